@@ -10,12 +10,6 @@ use std::path::Path;
 
 use sources::{Segments, Sources, production};
 
-/// The modules whose `mod.rs` may be part of a larger circle.
-const EXEMPT: [&str; 2] = [
-    "cli",     // it has the arguments that all commands share, and runs the commands
-    "desired", // `Spec` consists of its sections, and their methods look up other sections in it
-];
-
 /// For each layer, the layers that it may use.
 type Layers = BTreeMap<String, BTreeSet<String>>;
 
@@ -112,12 +106,8 @@ fn no_layer_uses_itself_through_others() {
 fn no_more_than_two_files_depend_on_each_other() {
     let sources = Sources::read();
     let dependencies = dependencies(&sources);
-    let (mut exempt, mut violations) = (BTreeSet::new(), Vec::new());
+    let mut violations = Vec::new();
     for circle in circles(&dependencies).into_iter().filter(|circle| circle.len() > 2) {
-        if let Some(module) = EXEMPT.into_iter().find(|module| circle.contains(&vec![(*module).to_owned()])) {
-            exempt.insert(module);
-            continue;
-        }
         violations.push("These files depend on each other. Move what they share to a file of its own:".to_owned());
         for module in &circle {
             let others: Vec<&str> =
@@ -126,7 +116,6 @@ fn no_more_than_two_files_depend_on_each_other() {
         }
     }
     assert!(violations.is_empty(), "{}", violations.join("\n"));
-    assert_eq!(exempt, BTreeSet::from(EXEMPT), "an exemption is no longer needed");
 }
 
 #[test]

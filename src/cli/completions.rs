@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use clap::{Args, Command, CommandFactory};
+use clap::{Args, Command};
 use clap_complete::Shell;
 use clap_complete::engine::CompletionCandidate;
 use clap_complete::env::{CompleteEnv, Shells};
 
-use super::{Cli, CliError, Exit};
+use super::{CliError, Exit};
 use crate::desired::Spec;
 use crate::spec;
 use crate::view::Ui;
@@ -49,12 +49,12 @@ pub fn run(args: &CompletionsArgs, ui: &mut Ui, command: &Command) -> Result<Exi
 /// Answers a completion script, if one has called this process. A failure completes nothing and prints nothing, because
 /// the user is typing.
 #[must_use]
-pub fn answer(args: impl IntoIterator<Item = OsString>) -> bool {
+pub fn answer(args: impl IntoIterator<Item = OsString>, commands: fn() -> Command) -> bool {
     if std::env::var_os(VARIABLE).is_none() {
         return false;
     }
     let folder = std::env::current_dir().ok();
-    let _ = CompleteEnv::with_factory(Cli::command).var(VARIABLE).try_complete(args, folder.as_deref());
+    let _ = CompleteEnv::with_factory(commands).var(VARIABLE).try_complete(args, folder.as_deref());
     true
 }
 

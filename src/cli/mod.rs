@@ -8,6 +8,7 @@ mod cluster;
 mod command_hints;
 mod completions;
 mod error;
+mod exit_code;
 mod explain;
 mod fence;
 mod import;
@@ -19,6 +20,7 @@ mod man;
 #[cfg(feature = "simulator")]
 mod new_simulation;
 mod node;
+mod options;
 mod plan;
 mod render;
 mod request;
@@ -36,15 +38,16 @@ mod volume;
 mod watch;
 
 use std::ffi::OsString;
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue};
-use clap::{ArgAction, Args, CommandFactory, Parser, Subcommand, ValueEnum};
+use clap::{CommandFactory, Parser, Subcommand};
 
 use error::CliError;
+use exit_code::Exit;
 use interrupt::Interrupt;
 use logging::TextLog;
+use options::{GlobalOptions, LogFormat, OutputFormat};
 
 use crate::view::{Colour, Ui};
 
@@ -77,42 +80,6 @@ Exit codes:
      unreachable node or a missing `--allow`.
 For a folder of specs, the worst result counts, in the order 1, 2, 3, 0.";
 
-/// The options of all commands.
-#[derive(Debug, Args)]
-#[command(next_help_heading = "Global options")]
-struct GlobalOptions {
-    /// Log each change on the nodes (-v), and each query as well (-vv)
-    ///
-    /// With `-v`, `plan` also prints all steps with their reasons and commands.
-    #[arg(short, long, global = true, action = ArgAction::Count)]
-    verbose: u8,
-    /// The format of the log
-    #[arg(long, global = true, value_name = "FORMAT", default_value = "text")]
-    log_format: LogFormat,
-    /// When to use colours
-    #[arg(long, global = true, value_name = "WHEN", default_value = "auto")]
-    color: Colour,
-    /// Store the journal and simulated clusters in this folder instead of `.bricklayer` next to the spec
-    #[arg(long, global = true, value_name = "DIR", env = "STATE_DIRECTORY", hide_env_values = true)]
-    state_dir: Option<PathBuf>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum LogFormat {
-    /// Readable lines
-    Text,
-    /// One JSON object per line
-    Json,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum OutputFormat {
-    /// Readable text
-    Human,
-    /// One JSON document per spec
-    Json,
-}
-
 #[derive(Debug, Subcommand)]
 enum CliCommand {
     Init(init::InitArgs),
@@ -136,31 +103,6 @@ enum CliCommand {
     Man(man::ManArgs),
 }
 
-/// The exit code of a command. The variants are in order, so that the maximum is the result for a folder of specs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Exit {
-    /// The cluster is up to date or healthy.
-    #[default]
-    Success,
-    /// Only blocked changes remain.
-    Blocked,
-    /// The cluster differs from the spec or is degraded, or a run is not finished.
-    Differs,
-    /// The command failed.
-    Error,
-}
-
-impl Exit {
-    fn code(self) -> u8 {
-        match self {
-            Self::Success => 0,
-            Self::Error => 1,
-            Self::Differs => 2,
-            Self::Blocked => 3,
-        }
-    }
-}
-
 /// All commands with their arguments. The reference in `docs/` is made from it.
 #[must_use]
 pub fn commands() -> clap::Command {
@@ -170,7 +112,7 @@ pub fn commands() -> clap::Command {
 /// Runs `bricklayer` with the arguments of this process.
 #[must_use]
 pub fn main() -> ExitCode {
-    if completions::answer(std::env::args_os()) {
+    if completions::answer(std::env::args_os(), commands) {
         return ExitCode::SUCCESS;
     }
     ExitCode::from(main_with(std::env::args_os()).code())
@@ -310,12 +252,5 @@ mod tests {
         }
         assert_eq!(long_option("-output".into(), "out"), "-output");
         assert!(Cli::try_parse_from(["bricklayer", "plan", "a.yaml", "-f", "b.yaml"]).is_err());
-    }
-
-    #[test]
-    fn exit_codes_are_ordered_from_best_to_worst() {
-        let mut exits = [Exit::Blocked, Exit::Success, Exit::Error, Exit::Differs];
-        exits.sort();
-        assert_eq!(exits.map(Exit::code), [0, 3, 2, 1]);
     }
 }

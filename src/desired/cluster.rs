@@ -9,6 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::word_or_map::{MapReader, word_or_map};
 use super::yaml_output::{OutputMap, OutputValue};
+use crate::model::{Findings, SpecPath};
 
 /// The version of the spec format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -101,6 +102,12 @@ impl<'de> Deserialize<'de> for TransportSpec {
 }
 
 impl TransportSpec {
+    pub(super) fn check(&self, findings: &mut Findings) {
+        if let Self::Ssh(ssh) = self {
+            check_ssh(ssh, &SpecPath::of(["transport", "ssh"]), findings);
+        }
+    }
+
     /// The hint for a spec without a transport.
     pub(super) const HINT: &str = "write how to connect to the nodes: `transport: {ssh: {user: root}}`, \
                                    `transport: local`, or `transport: simulated` to try things out";
@@ -151,5 +158,31 @@ impl JsonSchema for TransportSpec {
                 { "type": "object", "properties": { "ssh": ssh }, "required": ["ssh"], "additionalProperties": false }
             ]
         })
+    }
+}
+
+fn check_ssh(ssh: &SshSpec, path: &SpecPath, findings: &mut Findings) {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "_-.@".contains(c);
+    if let Some(user) = &ssh.user
+        && (user.is_empty() || user.starts_with('-') || !user.chars().all(is_allowed))
+    {
+        let hint = "use letters, digits and `_ - . @`, not starting with `-`";
+        findings.error(path.at("user"), "bad-name", format!("`{user}` is not a valid user name"), hint);
+    }
+    if ssh.port == Some(0) {
+        findings.error(
+            path.at("port"),
+            "bad-value",
+            "port 0 is not a valid port",
+            "write the port of the SSH server, usually 22",
+        );
+    }
+    for (key, file) in [("identityFile", &ssh.identity_file), ("knownHosts", &ssh.known_hosts)] {
+        let text = file.as_ref().map(|file| file.to_string_lossy());
+        if text.is_some_and(|text| text.is_empty() || text.starts_with('-') || text.contains(['%', '"', '\n'])) {
+            let hint =
+                "write an absolute path or one relative to the spec, without `%` and `\"`, not starting with `-`";
+            findings.error(path.at(key), "bad-value", format!("ssh does not accept the path in `{key}`"), hint);
+        }
     }
 }

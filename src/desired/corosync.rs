@@ -1,23 +1,10 @@
-//! The sections `corosync` and `quorumDevice` of a spec, and the timeouts that follow from them.
-
-use std::ops::RangeInclusive;
-use std::time::Duration;
+//! The sections `corosync` and `quorumDevice` of a spec.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Spec;
 use super::yaml_output::{OutputMap, OutputValue, choice, word};
 use crate::model::{Address, Interval, NodeName};
-
-/// Corosync's own default (corosync.conf(5)).
-const DEFAULT_TOKEN: Interval = Interval::seconds(3);
-/// How much Corosync adds to the token for each node beyond two (corosync.conf(5), `token_coefficient`).
-const TOKEN_COEFFICIENT: Duration = Duration::from_millis(650);
-/// The shortest and longest consensus timeout with two nodes; in between, it is a fifth of the token, as in cman (Red
-/// Hat Cluster Administration, "Changing Consensus Timeout"). A consensus timeout below the token is safe only with two
-/// nodes, because the remaining node needs no other node to agree (corosync.conf(5), `consensus`).
-const TWO_NODE_CONSENSUS: RangeInclusive<Duration> = Duration::from_millis(200)..=Duration::from_secs(2);
 
 /// When an unreachable node counts as lost, and when a node joins the cluster after a reboot.
 ///
@@ -118,51 +105,5 @@ impl QuorumDevice {
             .with("host", host.as_str())
             .with_some("algorithm", choice(algorithm))
             .with_some("tls", tls.as_ref().map(word))
-    }
-}
-
-impl Spec {
-    /// Whether the spec configures Corosync and Pacemaker. If not, bricklayer leaves both as they are.
-    #[must_use]
-    pub fn has_manager(&self) -> bool {
-        self.corosync.is_some()
-            || self.quorum_device.is_some()
-            || !self.fence_devices.is_empty()
-            || !self.failover_domains.is_empty()
-            || !self.services.is_empty()
-            || self.absent.has_manager()
-    }
-
-    /// The token timeout in `corosync.conf`.
-    #[must_use]
-    pub fn token(&self) -> Interval {
-        self.corosync.as_ref().and_then(|corosync| corosync.token).unwrap_or(DEFAULT_TOKEN)
-    }
-
-    /// The token timeout that Corosync uses. With more than two nodes, it is longer than the one in `corosync.conf`.
-    #[must_use]
-    pub fn effective_token(&self) -> Duration {
-        let extra_nodes = u32::try_from(self.nodes.len().saturating_sub(2)).unwrap_or(u32::MAX);
-        self.token().duration().saturating_add(TOKEN_COEFFICIENT.saturating_mul(extra_nodes))
-    }
-
-    /// How long the remaining nodes need to detect the loss of a node: the token timeout and the consensus timeout.
-    #[must_use]
-    pub fn detection(&self) -> Duration {
-        let token = self.effective_token();
-        token.saturating_add(self.consensus().unwrap_or(token.saturating_mul(6) / 5))
-    }
-
-    /// The consensus timeout in `corosync.conf`. With more than two nodes, Corosync calculates it (1.2 times the
-    /// token).
-    pub(crate) fn consensus(&self) -> Option<Duration> {
-        let (shortest, longest) = TWO_NODE_CONSENSUS.into_inner();
-        (self.nodes.len() == 2).then(|| (self.effective_token() / 5).clamp(shortest, longest))
-    }
-
-    /// The name or address that Corosync uses for `node`. The default is its storage address.
-    pub(crate) fn cluster_address_of<'a>(&'a self, node: &'a NodeName) -> &'a str {
-        let configured = self.nodes.get(node).and_then(|node| node.addresses.cluster.as_ref());
-        configured.map_or_else(|| self.storage_of(node), |address| address.name.as_str())
     }
 }

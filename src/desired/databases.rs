@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+pub(crate) use super::services::{access_file, settings_file};
 use super::{Mount, Postgresql, Resource, Service, Spec};
 use crate::model::{NodeName, ServiceName};
 
@@ -29,17 +30,4 @@ pub(crate) fn data_mount<'a>(spec: &'a Spec, database: &'a Postgresql) -> Option
         let below = data.strip_prefix(mount.path.as_str())?.strip_prefix('/')?;
         Some((mount, below))
     })
-}
-
-/// The folder on each node with the configuration files of a service's server.
-fn folder(service: &ServiceName) -> String {
-    format!("/etc/bricklayer/postgresql/{service}")
-}
-
-pub(crate) fn settings_file(service: &ServiceName) -> String {
-    folder(service) + "/postgresql.conf"
-}
-
-pub(crate) fn access_file(service: &ServiceName) -> String {
-    folder(service) + "/pg_hba.conf"
 }

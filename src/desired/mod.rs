@@ -7,6 +7,7 @@ mod cluster;
 pub(crate) mod conditions;
 mod corosync;
 pub(crate) mod corosync_conf;
+mod corosync_timeouts;
 pub(crate) mod databases;
 mod exceptions;
 mod failover_domains;
@@ -19,6 +20,7 @@ mod mounts;
 mod nodes;
 pub(crate) mod packages;
 mod parameters;
+mod references;
 mod rules;
 pub(crate) mod saved_spec;
 pub(crate) mod section_reader;
@@ -47,6 +49,7 @@ pub use failover_domains::FailoverDomain;
 pub use fencing::{FenceDevice, FenceLevels, Fencing};
 pub use mounts::{Mount, MountState};
 pub use nodes::{Addresses, NetworkAddress, Node};
+pub use rules::check_all;
 pub(crate) use rules::{check_fence_options, check_measured, is_mitigated, secrets};
 pub(crate) use services::FileAccess;
 pub use services::{
@@ -173,6 +176,11 @@ impl Spec {
         }
     }
 
+    /// Runs the checks that need only one section. Rules that look at other sections too are in `rules/`.
+    fn check_sections(&self, findings: &mut Findings) {
+        self.transport.check(findings);
+    }
+
     /// The sections as `bricklayer import` writes them.
     pub(crate) fn written(&self) -> OutputMap {
         let Self {
@@ -221,30 +229,16 @@ fn placeholder_name() -> ClusterName {
     ClusterName::new("unread").expect("`unread` is a valid cluster name")
 }
 
-/// The rules for each section, and for what sections have in common.
-static RULES: &[fn(&Spec, &mut Findings)] = &[
-    rules::cluster::check,
-    rules::nodes::check,
-    rules::paths::check,
-    rules::volumes::check,
-    rules::mounts::check,
-    rules::postgresql::check,
-    rules::corosync::check,
-    rules::heal_gates::check,
-    rules::fencing::check,
-    rules::domains::check,
-    rules::services::check,
-    rules::ids::check,
-    rules::cross_checks::check,
-];
-
-/// Returns all errors and warnings for `spec`.
-#[must_use]
-pub fn check_all(spec: &Spec) -> Findings {
-    let mut findings = Findings::default();
-    for check in RULES {
-        check(spec, &mut findings);
-    }
-    rules::exceptions::apply(spec, &mut findings);
-    findings
+/// Calls a generic function with each section that describes state on the nodes. The pattern has no `..`, so a new
+/// field of [`Spec`] does not compile until it is listed here.
+macro_rules! for_each_section {
+    ($spec:expr, $function:path) => {
+        for_each_section!($spec, $function; hosts, nodes, volumes, mounts, corosync, quorum_device, fence_devices,
+            fence_levels, fencing, failover_domains, services)
+    };
+    ($spec:expr, $function:path; $($section:ident),+) => {{
+        let Spec { api_version: _, cluster: _, transport: _, exceptions: _, absent: _, $($section),+ } = $spec;
+        $($function($section);)+
+    }};
 }
+pub(crate) use for_each_section;

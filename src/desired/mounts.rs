@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Spec;
 use super::yaml_output::{OutputMap, choice, names};
 use crate::model::{AbsPath, NodeName, VolumeName};
 
@@ -64,13 +63,5 @@ impl Mount {
     #[must_use]
     pub fn is_on(&self, node: &NodeName) -> bool {
         self.nodes.as_ref().is_none_or(|nodes| nodes.contains(node))
-    }
-
-    /// The nodes of `spec` that can mount the volume.
-    pub(crate) fn on<'a>(&'a self, spec: &'a Spec) -> Vec<&'a NodeName> {
-        match &self.nodes {
-            Some(nodes) => nodes.iter().filter(|node| spec.nodes.contains_key(*node)).collect(),
-            None => spec.nodes.keys().collect(),
-        }
     }
 }

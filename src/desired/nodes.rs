@@ -8,7 +8,6 @@ use serde::de::MapAccess;
 use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::Spec;
 use super::word_or_map::{MapReader, word_or_map};
 use super::yaml_output::{OutputMap, OutputValue};
 use crate::model::{Address, NodeName};
@@ -140,22 +139,5 @@ impl Node {
     #[must_use]
     pub fn storage<'a>(&'a self, name: &'a NodeName) -> &'a str {
         self.addresses.storage.as_ref().map_or_else(|| self.management(name), |address| address.name.as_str())
-    }
-}
-
-impl Spec {
-    /// Whether `name` is a name or an address of `node` in the spec.
-    pub(crate) fn is_called(&self, node: &NodeName, name: &str) -> bool {
-        let Some(configured) = self.nodes.get(node) else { return false };
-        let addresses = [&configured.addresses.cluster, &configured.addresses.storage];
-        let matches = |address: &NetworkAddress| {
-            address.name.as_str() == name || address.ip.is_some_and(|ip| ip.to_string() == name)
-        };
-        node.as_str() == name || configured.management(node) == name || addresses.into_iter().flatten().any(matches)
-    }
-
-    /// The address that GlusterFS uses for `node`.
-    pub(crate) fn storage_of<'a>(&'a self, node: &'a NodeName) -> &'a str {
-        self.nodes.get(node).map_or(node.as_str(), |configured| configured.storage(node))
     }
 }

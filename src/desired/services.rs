@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::Mount;
 use super::yaml_output::{OutputMap, OutputValue, choice, word};
-use super::{FailoverDomain, Mount, Spec, Volume};
-use crate::model::{DomainName, Interval, MountName, NodeName, ServiceName, VolumeName};
+use crate::model::{DomainName, Interval, MountName};
 
-pub(crate) use resources::FileAccess;
 pub use resources::{
     Cidr, Ip, Lsb, MountResource, Ocf, Operations, Postgresql, Resource, SqlDatabase, SqlRole, Systemd, Timeouts,
 };
+pub(crate) use resources::{FileAccess, StorageSections, access_file, settings_file};
 
 /// A group of resources that always run together on one node. They start in the order of the list and stop in reverse
 /// order. If the node fails, Pacemaker starts the service on another node.
@@ -104,18 +104,6 @@ impl Service {
             _ => None,
         })
     }
-
-    pub fn volumes<'a>(&'a self, spec: &'a Spec) -> impl Iterator<Item = (&'a VolumeName, &'a Volume)> {
-        self.mounts(&spec.mounts).filter_map(|(_, mount)| spec.volumes.get_key_value(&mount.volume))
-    }
-
-    /// The volumes of the service that survive the loss of a brick.
-    pub(crate) fn redundant_volumes<'a>(
-        &'a self,
-        spec: &'a Spec,
-    ) -> impl Iterator<Item = (&'a VolumeName, &'a Volume)> {
-        self.volumes(spec).filter(|(_, volume)| volume.is_redundant())
-    }
 }
 
 fn default_autostart() -> bool {
@@ -160,32 +148,4 @@ pub enum HealGate {
     Prefer,
     /// The service starts on any node. If its replica is stale, recent writes are lost.
     Off,
-}
-
-impl Spec {
-    #[must_use]
-    pub fn domain_of(&self, service: &Service) -> Option<&FailoverDomain> {
-        self.failover_domains.get(service.failover_domain.as_ref()?)
-    }
-
-    /// The nodes on which `service` may run: first the nodes of its failover domain, then all others unless the domain
-    /// is restricted.
-    pub(crate) fn serving<'a>(&'a self, service: &Service) -> Vec<&'a NodeName> {
-        let domain = self.domain_of(service);
-        let is_member = |node: &&NodeName| domain.is_some_and(|domain| domain.nodes.contains_key(*node));
-        let others =
-            self.nodes.keys().filter(|node| !is_member(node) && domain.is_none_or(|domain| !domain.restricted));
-        self.nodes.keys().filter(is_member).chain(others).collect()
-    }
-
-    /// The services without `state: absent`. The entry of a removed service may still contain its old configuration.
-    pub(crate) fn present_services(&self) -> impl Iterator<Item = (&ServiceName, &Service)> {
-        self.services.iter().filter(|(_, service)| service.state != Some(ServiceState::Absent))
-    }
-
-    /// Whether a service lists the mount. Pacemaker then mounts it, and only on the node on which the service runs.
-    pub(crate) fn is_managed(&self, mount: &MountName) -> bool {
-        let is_listed = |resource: &Resource| matches!(resource, Resource::Mount(listed) if listed.name == *mount);
-        self.present_services().flat_map(|(_, service)| &service.resources).any(is_listed)
-    }
 }

@@ -8,9 +8,9 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::parameters;
 use super::word_or_map::{MapReader, word_or_map};
 use super::yaml_output::{self, OutputMap, OutputValue, choice, word};
-use super::{Spec, parameters};
 use crate::model::{AbsPath, NodeName, VolumeName};
 use crate::tools::gluster_options;
 
@@ -166,13 +166,6 @@ pub struct Brick {
     pub filesystem: Option<Filesystem>,
 }
 
-impl Spec {
-    /// The volumes without `state: absent`. The entry of a removed volume may still contain its old configuration.
-    pub(crate) fn present_volumes(&self) -> impl Iterator<Item = (&VolumeName, &Volume)> {
-        self.volumes.iter().filter(|(_, volume)| volume.state != VolumeState::Absent)
-    }
-}
-
 impl Brick {
     fn written(&self) -> OutputValue {
         let Self { node, path, device, filesystem } = self;
@@ -183,11 +176,6 @@ impl Brick {
             .with("device", device.as_str())
             .with_some("filesystem", filesystem.filter(|kind| *kind != Filesystem::default()).map(Filesystem::name))
             .into()
-    }
-
-    /// The name of the brick in GlusterFS: `node01m:/glvol00/brick`.
-    pub(crate) fn gluster_name(&self, spec: &Spec) -> String {
-        format!("{}:{}", spec.storage_of(&self.node), self.path)
     }
 }
 

@@ -14,10 +14,15 @@ mod reload;
 mod tests;
 
 use super::assessment::{Assessment, Planner};
+use super::sections::HasPlanner;
+use crate::desired::{Corosync, QuorumDevice};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
 
 pub(super) struct ClusterMembership;
+
+impl HasPlanner for Corosync {}
+impl HasPlanner for QuorumDevice {}
 
 impl Planner for ClusterMembership {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {

@@ -23,6 +23,7 @@ mod request;
 mod rgmanager;
 mod safety;
 mod secrets;
+mod sections;
 mod split_brain_guard;
 mod volumes;
 
@@ -50,28 +51,6 @@ static PLANNERS: &[&dyn Planner] = &[
     &pacemaker::Pacemaker,
     &maintenance::Maintenance,
 ];
-
-/// A new section of the spec does not compile until it is here. Add its planner to [`PLANNERS`].
-const _: fn(&Spec) = |spec| {
-    let Spec {
-        api_version: _,
-        cluster: _,
-        transport: _,
-        hosts: _,
-        nodes: _,
-        volumes: _,
-        mounts: _,
-        corosync: _,
-        quorum_device: _,
-        fence_devices: _,
-        fence_levels: _,
-        fencing: _,
-        failover_domains: _,
-        services: _,
-        exceptions: _,
-        absent: _,
-    } = spec;
-};
 
 /// Makes a plan, and returns the queries to send next.
 ///

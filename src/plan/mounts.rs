@@ -4,7 +4,8 @@ mod mount_point;
 mod unit;
 
 use super::assessment::{Assessment, Planner};
-use crate::desired::MountState;
+use super::sections::HasPlanner;
+use crate::desired::{Mount, MountState};
 use crate::observed::services::adopted_mounts;
 use crate::observed::{PlanContext, units};
 use unit::MountPlanner;
@@ -12,6 +13,8 @@ use unit::MountPlanner;
 pub(super) use mount_point::mount_points_sealed;
 
 pub(super) struct Mounts;
+
+impl HasPlanner for Mount {}
 
 impl Planner for Mounts {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {

@@ -5,8 +5,9 @@ mod hosts;
 use std::collections::BTreeMap;
 
 use super::assessment::{Assessment, POLL, Planner};
+use super::sections::HasPlanner;
 use super::{postgresql, split_brain_guard};
-use crate::desired::{conditions, packages, subjects};
+use crate::desired::{Hosts, Node, conditions, packages, subjects};
 use crate::model::{Cause, Condition, Difference, Item, NodeName, Observed, Place, SpecPath, UnknownReason, Verb};
 use crate::observed::pacemaker::is_standby;
 use crate::observed::units::{self, Units};
@@ -18,6 +19,9 @@ use crate::tools::{corosync, gluster, node, systemd};
 const CLOCK_SKEW_MAX: f64 = 5.0;
 
 pub(super) struct NodeBasics;
+
+impl HasPlanner for Hosts {}
+impl HasPlanner for Node {}
 
 impl Planner for NodeBasics {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {

@@ -25,7 +25,10 @@ mod transaction;
 use std::collections::BTreeSet;
 
 use super::assessment::{Assessment, Planner};
-use crate::desired::{check_measured, conditions, subjects};
+use super::sections::HasPlanner;
+use crate::desired::{
+    FailoverDomain, FenceDevice, FenceLevels, Fencing, Service, check_measured, conditions, subjects,
+};
 use crate::model::{Cause, Item, NodeName, Observed, Place, ServiceName, SpecPath, Subject, UnknownReason, Verb};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, omitted};
@@ -39,6 +42,12 @@ use transaction::push;
 pub(super) use evacuation::{wait_for_services, why_only_on};
 
 pub(super) struct Pacemaker;
+
+impl HasPlanner for FailoverDomain {}
+impl HasPlanner for FenceDevice {}
+impl HasPlanner for FenceLevels {}
+impl HasPlanner for Fencing {}
+impl HasPlanner for Service {}
 
 impl Planner for Pacemaker {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {

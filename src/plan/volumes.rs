@@ -7,6 +7,7 @@ mod reshape;
 mod steps;
 
 use super::assessment::{Assessment, Planner};
+use super::sections::HasPlanner;
 use crate::desired::Volume;
 use crate::model::{Observed, Place, VolumeName};
 use crate::observed::PlanContext;
@@ -17,6 +18,8 @@ pub(super) use reshape::change;
 pub(super) use steps::heal_now;
 
 pub(super) struct Volumes;
+
+impl HasPlanner for Volume {}
 
 impl Planner for Volumes {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {

@@ -15,7 +15,7 @@ pub(super) fn tree(spec: &Spec, name: &ServiceName, service: &Service, findings:
     for (index, (resource, id)) in service.resources.iter().zip(&ids).enumerate() {
         let path = SpecPath::of(["services", name.as_str(), "resources"]).at(index);
         let mut warnings = Vec::new();
-        elements.extend(resource.settings().rgmanager_element(spec, id, &mut warnings));
+        elements.extend(resource.settings().rgmanager_element(spec.storage(), id, &mut warnings));
         for warning in warnings {
             findings.warn(path.at(resource.key()), "not-in-rgmanager", warning, "");
         }

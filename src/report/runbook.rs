@@ -312,7 +312,7 @@ impl<'a> Replicas<'a> {
 
 /// How to start a service by hand on one node, without Pacemaker.
 fn run_without_pacemaker(spec: &Spec, name: &ServiceName, service: &Service) -> Chapter {
-    let start = service.resources.iter().filter_map(|resource| resource.settings().manual_start(spec, name));
+    let start = service.resources.iter().filter_map(|resource| resource.settings().manual_start(spec.storage(), name));
     Chapter {
         title: format!("Run service {name} without Pacemaker"),
         steps: vec![

@@ -15,7 +15,7 @@ const MIN_TOKEN: Duration = Duration::from_millis(500);
 /// With a shorter token, a node counts as lost after a long pause of its machine.
 const SHORT_TOKEN: Duration = Duration::from_secs(2);
 
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     if !spec.has_manager() {
         return;
     }

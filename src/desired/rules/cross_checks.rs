@@ -12,7 +12,7 @@ use crate::desired::{FailoverDomain, HealGate, Resource, Service, Spec, Start, V
 use crate::model::{DomainName, Finding, Findings, ServiceName, SpecPath, VolumeName};
 
 /// Checks the spec if it configures Pacemaker.
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     if !spec.has_manager() {
         return;
     }

@@ -9,7 +9,7 @@ use crate::model::{Findings, NodeName, SpecPath};
 /// The worst priority, as in rgmanager.
 const WORST_PRIORITY: u32 = 100;
 
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, domain) in &spec.failover_domains {
         let path = SpecPath::of(["failoverDomains"]).at(name);
         let nodes = path.at("nodes");

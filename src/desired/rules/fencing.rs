@@ -10,7 +10,7 @@ use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath, did_you_mean};
 /// The highest fence level in Pacemaker (Pacemaker Explained, "Fencing Topologies").
 const MAX_LEVELS: usize = 9;
 
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, device) in &spec.fence_devices {
         fence_device::check(spec, (name, device), findings);
     }

@@ -4,7 +4,7 @@
 use crate::desired::{HealGate, Resource, Service, Spec};
 use crate::model::{Findings, ServiceName, SpecPath};
 
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, service) in spec.present_services() {
         check_service(spec, name, service, findings);
     }

@@ -17,7 +17,7 @@ fn fence_resource_ids(name: &FenceDeviceName, device: &FenceDevice) -> Vec<Strin
     device.per_node.keys().map(|node| fencer(name, node)).collect()
 }
 
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     let mut taken: BTreeMap<String, String> =
         RESERVED_IDS.iter().map(|id| ((*id).to_owned(), "an internal object".to_owned())).collect();
     let mut take = |id: String, what: String, path: SpecPath| {

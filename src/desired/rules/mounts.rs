@@ -8,7 +8,7 @@ use crate::tools::systemd;
 /// The maximum length of a unit name (`UNIT_NAME_MAX` in systemd, without the NUL).
 const UNIT_NAME_MAX: usize = 255;
 
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, mount) in &spec.mounts {
         let path = SpecPath::of(["mounts"]).at(name);
         check_nodes(spec, mount, &path, findings);

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use crate::desired::{Hosts, NetworkAddress, Node, Spec, TransportSpec};
 use crate::model::{Findings, NodeName, SpecPath, did_you_mean};
 
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     let path = SpecPath::of(["nodes"]);
     if spec.nodes.is_empty() {
         findings.error(path.clone(), "no-nodes", "the spec has no nodes", "add each node by its name: `node01: {}`");

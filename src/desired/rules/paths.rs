@@ -42,7 +42,7 @@ impl fmt::Display for UsedPath<'_> {
     }
 }
 
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     let mut all = Findings::default();
     check_nodes(spec, &mut all);
     // Otherwise, a mount on a hundred nodes would be reported a hundred times.

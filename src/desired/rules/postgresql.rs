@@ -33,7 +33,7 @@ const RESERVED_SETTINGS: &[&str] = &[
     "unix_socket_directories",
 ];
 
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     let mut ports: BTreeMap<u16, &ServiceName> = BTreeMap::new();
     let mut dirs: Vec<(&AbsPath, &ServiceName)> = Vec::new();
     for entry in all_resources(spec) {

@@ -29,7 +29,7 @@ pub(super) fn all_resources(spec: &Spec) -> impl Iterator<Item = ServiceResource
     })
 }
 
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, service) in spec.present_services() {
         check_service(spec, service, &SpecPath::of(["services"]).at(name), findings);
     }

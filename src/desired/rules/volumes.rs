@@ -11,7 +11,7 @@ use crate::model::{Finding, Findings, NodeName, SpecPath};
 /// The code of the warning about volumes with two replicas.
 const TWO_REPLICAS: &str = "replica-2";
 
-pub(in crate::desired) fn check(spec: &Spec, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, volume) in &spec.volumes {
         let path = SpecPath::of(["volumes"]).at(name);
         // The entry of a deleted volume may contain its old configuration, or nothing else.

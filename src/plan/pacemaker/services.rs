@@ -172,7 +172,7 @@ fn resources(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, servi
 }
 
 fn agent(cx: &PlanContext<'_>, service: &ServiceName, resource: &Resource) -> (Agent, BTreeMap<String, String>) {
-    let (agent, mut parameters) = resource.settings().agent(cx.spec, service);
+    let (agent, mut parameters) = resource.settings().agent(cx.spec.storage(), service);
     if let Resource::Postgresql(_) = resource {
         parameters.extend(postgresql::program_parameters(cx, service));
     }

@@ -7,8 +7,7 @@ use std::net::IpAddr;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
-use super::resource_type::{FileAccess, Operations, ResourceType, Timeouts, heartbeat};
-use crate::desired::Spec;
+use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
 use crate::desired::yaml_output::OutputMap;
 use crate::model::{Agent, AgentName, ResourceId, ServiceName};
 use crate::tools::xml::Element;
@@ -61,18 +60,18 @@ impl ResourceType for Ip {
             .with_some("monitorLink", self.monitor_link.then_some(true))
     }
 
-    fn agent(&self, _: &Spec, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
+    fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
         let mut parameters = BTreeMap::from([("ip".to_owned(), self.address.address.to_string())]);
         parameters.extend(self.address.prefix.map(|prefix| ("cidr_netmask".to_owned(), prefix.to_string())));
         parameters.extend(self.interface.as_ref().map(|interface| ("nic".to_owned(), interface.to_string())));
         (heartbeat("IPaddr2"), parameters)
     }
 
-    fn manual_start(&self, _: &Spec, _: &ServiceName) -> Option<String> {
+    fn manual_start(&self, _: StorageSections<'_>, _: &ServiceName) -> Option<String> {
         Some(format!("ip address add {} dev INTERFACE", String::from(self.address)))
     }
 
-    fn rgmanager_element(&self, _: &Spec, _: &str, _: &mut Vec<String>) -> Option<Element> {
+    fn rgmanager_element(&self, _: StorageSections<'_>, _: &str, _: &mut Vec<String>) -> Option<Element> {
         let element = Element::new("ip")
             .with("address", String::from(self.address))
             .with("monitor_link", if self.monitor_link { "1" } else { "0" });

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, Timeouts, init_script};
-use crate::desired::Spec;
+use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, StorageSections, Timeouts, init_script};
 use crate::desired::yaml_output::OutputMap;
 use crate::model::{Agent, AgentName, PackageName, ResourceId, ServiceName};
 use crate::tools::xml::Element;
@@ -60,15 +59,15 @@ impl ResourceType for Lsb {
         OutputMap::default().with("script", self.script.as_str())
     }
 
-    fn agent(&self, _: &Spec, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
+    fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
         (Agent::Lsb(self.script.to_string()), BTreeMap::new())
     }
 
-    fn manual_start(&self, _: &Spec, _: &ServiceName) -> Option<String> {
+    fn manual_start(&self, _: StorageSections<'_>, _: &ServiceName) -> Option<String> {
         Some(format!("/etc/init.d/{} start", self.script))
     }
 
-    fn rgmanager_element(&self, _: &Spec, _: &str, _: &mut Vec<String>) -> Option<Element> {
+    fn rgmanager_element(&self, _: StorageSections<'_>, _: &str, _: &mut Vec<String>) -> Option<Element> {
         Some(init_script(&self.script))
     }
 }

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, Timeouts, heartbeat};
-use crate::desired::Spec;
+use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
 use crate::desired::yaml_output::OutputMap;
 use crate::model::{Agent, MountName, NodeName, ResourceId, ServiceName};
 use crate::tools::mounts::BACKUP_SERVERS;
@@ -62,14 +61,15 @@ impl ResourceType for MountResource {
 
     /// The mount uses the node's own glusterd, or that of a node with a brick while its own starts. Nodes without
     /// bricks are not listed: Pacemaker restarts a service when this list changes, so a new node would interrupt it.
-    fn agent(&self, spec: &Spec, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
+    fn agent(&self, storage: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
         let agent = heartbeat("Filesystem");
-        let Some(mount) = spec.mounts.get(&self.name) else { return (agent, BTreeMap::new()) };
+        let Some(mount) = storage.mounts.get(&self.name) else { return (agent, BTreeMap::new()) };
         let mut options = mount.options.clone();
-        if !options.iter().any(|option| option.starts_with(BACKUP_SERVERS)) && spec.nodes.len() > 1 {
-            let bricks = spec.volumes.get(&mount.volume).map_or(&[][..], |volume| &volume.bricks);
-            let has_brick = |node: &&NodeName| bricks.iter().any(|brick| brick.node == **node);
-            let servers: Vec<&str> = spec.nodes.keys().filter(has_brick).map(|node| spec.storage_of(node)).collect();
+        if !options.iter().any(|option| option.starts_with(BACKUP_SERVERS)) && storage.nodes.len() > 1 {
+            let bricks = storage.volumes.get(&mount.volume).map_or(&[][..], |volume| &volume.bricks);
+            let has_brick = |node: &NodeName| bricks.iter().any(|brick| brick.node == *node);
+            let servers = storage.nodes.iter().filter(|(name, _)| has_brick(name));
+            let servers: Vec<&str> = servers.map(|(name, node)| node.storage(name)).collect();
             options.push(format!("{BACKUP_SERVERS}{}", servers.join(":")));
         }
         let parameters = BTreeMap::from([
@@ -81,13 +81,13 @@ impl ResourceType for MountResource {
         (agent, parameters)
     }
 
-    fn manual_start(&self, spec: &Spec, _: &ServiceName) -> Option<String> {
-        let mount = spec.mounts.get(&self.name)?;
+    fn manual_start(&self, storage: StorageSections<'_>, _: &ServiceName) -> Option<String> {
+        let mount = storage.mounts.get(&self.name)?;
         Some(format!("mount -t glusterfs localhost:/{} {}", mount.volume, mount.path))
     }
 
-    fn rgmanager_element(&self, spec: &Spec, id: &str, _: &mut Vec<String>) -> Option<Element> {
-        let mount = spec.mounts.get(&self.name)?;
+    fn rgmanager_element(&self, storage: StorageSections<'_>, id: &str, _: &mut Vec<String>) -> Option<Element> {
+        let mount = storage.mounts.get(&self.name)?;
         let element = Element::new("netfs")
             .with("name", id)
             .with("host", "localhost")

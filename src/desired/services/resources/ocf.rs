@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::resource_type::{FileAccess, Operations, ResourceType, Timeouts};
+use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts};
+use crate::desired::parameters;
 use crate::desired::rules::agent_options;
 use crate::desired::yaml_output::{self, OutputMap};
-use crate::desired::{Spec, parameters};
 use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
 use crate::tools::cluster_conf::counterpart_of_agent;
 use crate::tools::xml::Element;
@@ -85,16 +85,16 @@ impl ResourceType for Ocf {
             .with_any("parameters", yaml_output::options(&self.parameters))
     }
 
-    fn agent(&self, _: &Spec, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
+    fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
         let (provider, name) = self.agent.as_str().split_once(':').unwrap_or(("heartbeat", self.agent.as_str()));
         (Agent::Ocf(provider.to_owned(), name.to_owned()), self.parameters.clone())
     }
 
-    fn manual_start(&self, _: &Spec, _: &ServiceName) -> Option<String> {
+    fn manual_start(&self, _: StorageSections<'_>, _: &ServiceName) -> Option<String> {
         None
     }
 
-    fn rgmanager_element(&self, _: &Spec, id: &str, warnings: &mut Vec<String>) -> Option<Element> {
+    fn rgmanager_element(&self, _: StorageSections<'_>, id: &str, warnings: &mut Vec<String>) -> Option<Element> {
         let mut parameters = self.parameters.clone();
         let element = rgmanager_element(self.agent.as_str(), id, &mut parameters);
         if element.is_some() {

@@ -6,10 +6,9 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::resource_type::{FileAccess, Operations, ResourceType, Timeouts, heartbeat};
-use crate::desired::databases::settings_file;
+use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
+use crate::desired::parameters;
 use crate::desired::yaml_output::{self, OutputMap};
-use crate::desired::{Spec, parameters};
 use crate::model::{AbsPath, Agent, ResourceId, SecretRef, ServiceName, SqlName};
 use crate::tools::postgresql::{CONTROL_FILE, SOCKETS, USER};
 use crate::tools::xml::Element;
@@ -135,7 +134,7 @@ impl ResourceType for Postgresql {
     }
 
     /// Planning adds the paths of the programs, which depend on the nodes.
-    fn agent(&self, _: &Spec, service: &ServiceName) -> (Agent, BTreeMap<String, String>) {
+    fn agent(&self, _: StorageSections<'_>, service: &ServiceName) -> (Agent, BTreeMap<String, String>) {
         let parameters = [
             ("pgdata", self.data_dir.to_string()),
             ("pgdba", USER.to_owned()),
@@ -147,7 +146,7 @@ impl ResourceType for Postgresql {
         (heartbeat("pgsql"), parameters.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
     }
 
-    fn manual_start(&self, _: &Spec, service: &ServiceName) -> Option<String> {
+    fn manual_start(&self, _: StorageSections<'_>, service: &ServiceName) -> Option<String> {
         Some(format!(
             "su postgres -c '/usr/lib/postgresql/*/bin/pg_ctl -D {} -o \"-c \
              config_file=/etc/bricklayer/postgresql/{service}/postgresql.conf\" start'",
@@ -155,7 +154,7 @@ impl ResourceType for Postgresql {
         ))
     }
 
-    fn rgmanager_element(&self, _: &Spec, id: &str, warnings: &mut Vec<String>) -> Option<Element> {
+    fn rgmanager_element(&self, _: StorageSections<'_>, id: &str, warnings: &mut Vec<String>) -> Option<Element> {
         warnings.push("rgmanager only starts the server; configure it in its data directory".to_owned());
         let element = Element::new("postgres-8")
             .with("name", id)
@@ -164,4 +163,17 @@ impl ResourceType for Postgresql {
             .with("postmaster_options", format!("-p {}", self.port));
         Some(element)
     }
+}
+
+/// The folder on each node with the configuration files of a service's server.
+fn config_folder(service: &ServiceName) -> String {
+    format!("/etc/bricklayer/postgresql/{service}")
+}
+
+pub(crate) fn settings_file(service: &ServiceName) -> String {
+    config_folder(service) + "/postgresql.conf"
+}
+
+pub(crate) fn access_file(service: &ServiceName) -> String {
+    config_folder(service) + "/pg_hba.conf"
 }

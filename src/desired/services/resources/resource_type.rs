@@ -8,10 +8,12 @@ use serde::de::MapAccess;
 use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::desired::Spec;
 use crate::desired::word_or_map::{MapReader, word_or_map};
 use crate::desired::yaml_output::{OutputMap, OutputValue};
-use crate::model::{Agent, AgentName, Findings, Interval, PackageName, ServiceName, SpecPath};
+use crate::desired::{Mount, Node, Volume};
+use crate::model::{
+    Agent, AgentName, Findings, Interval, MountName, NodeName, PackageName, ServiceName, SpecPath, VolumeName,
+};
 use crate::tools::xml::Element;
 
 /// A type of resource. Only what has a default here can be left out.
@@ -42,14 +44,22 @@ pub(crate) trait ResourceType {
     fn written(&self) -> OutputMap;
 
     /// The resource agent and its parameters.
-    fn agent(&self, spec: &Spec, service: &ServiceName) -> (Agent, BTreeMap<String, String>);
+    fn agent(&self, storage: StorageSections<'_>, service: &ServiceName) -> (Agent, BTreeMap<String, String>);
 
     /// The command that starts the resource without Pacemaker, for the runbook. None if there is no such command.
-    fn manual_start(&self, spec: &Spec, service: &ServiceName) -> Option<String>;
+    fn manual_start(&self, storage: StorageSections<'_>, service: &ServiceName) -> Option<String>;
 
     /// The resource in the configuration of rgmanager, where `id` is its name. None if rgmanager has no agent for it.
     /// Adds a warning for everything that rgmanager does not support.
-    fn rgmanager_element(&self, spec: &Spec, id: &str, warnings: &mut Vec<String>) -> Option<Element>;
+    fn rgmanager_element(&self, storage: StorageSections<'_>, id: &str, warnings: &mut Vec<String>) -> Option<Element>;
+}
+
+/// The sections of the spec that a resource can refer to.
+#[derive(Clone, Copy)]
+pub(crate) struct StorageSections<'a> {
+    pub(crate) nodes: &'a BTreeMap<NodeName, Node>,
+    pub(crate) volumes: &'a BTreeMap<VolumeName, Volume>,
+    pub(crate) mounts: &'a BTreeMap<MountName, Mount>,
 }
 
 /// Whether operations on a resource wait for files on the volumes of its service.

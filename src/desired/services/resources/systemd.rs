@@ -6,8 +6,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, Timeouts, init_script};
-use crate::desired::Spec;
+use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, StorageSections, Timeouts, init_script};
 use crate::desired::yaml_output::OutputMap;
 use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
 use crate::tools::xml::Element;
@@ -90,15 +89,15 @@ impl ResourceType for Systemd {
         OutputMap::default().with("unit", self.unit.as_str())
     }
 
-    fn agent(&self, _: &Spec, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
+    fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
         (Agent::Systemd(self.unit.to_string()), BTreeMap::new())
     }
 
-    fn manual_start(&self, _: &Spec, _: &ServiceName) -> Option<String> {
+    fn manual_start(&self, _: StorageSections<'_>, _: &ServiceName) -> Option<String> {
         Some(format!("systemctl start {}", self.unit))
     }
 
-    fn rgmanager_element(&self, _: &Spec, _: &str, warnings: &mut Vec<String>) -> Option<Element> {
+    fn rgmanager_element(&self, _: StorageSections<'_>, _: &str, warnings: &mut Vec<String>) -> Option<Element> {
         warnings.push(format!("rgmanager needs an init script: /etc/init.d/{}", self.unit));
         Some(init_script(&self.unit))
     }
