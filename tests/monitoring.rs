@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::cli::run_quickstart;
 use crate::docs::{anchor, page, root};
-use crate::watch::{Daemon, get, start_listening, wait_for};
+use crate::watch::{BackgroundProcess, get, start_listening, wait_for};
 
 const RULES: &str = "contrib/prometheus/rules.yml";
 
@@ -69,7 +69,7 @@ fn the_alerts_pass_their_unit_tests() {
 }
 
 /// Starts Prometheus, which scrapes `target` each second and fires alerts at once. Returns its address.
-fn start_prometheus(folder: &Path, target: &str) -> Option<(Daemon, String)> {
+fn start_prometheus(folder: &Path, target: &str) -> Option<(BackgroundProcess, String)> {
     let rules = page(RULES);
     let rules: Vec<&str> = rules.lines().filter(|line| !line.trim().starts_with("for: ")).collect();
     fs::write(folder.join("rules.yml"), rules.join("\n")).unwrap();
@@ -87,7 +87,7 @@ fn start_prometheus(folder: &Path, target: &str) -> Option<(Daemon, String)> {
             .current_dir(folder)
             .stderr(Stdio::null()),
     )?;
-    Some((Daemon(prometheus), address))
+    Some((BackgroundProcess(prometheus), address))
 }
 
 /// Runs a query, and returns the response.

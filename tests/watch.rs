@@ -13,24 +13,24 @@ use std::time::{Duration, Instant};
 use crate::cli::{QUICKSTART, command, run, run_quickstart};
 
 /// A process that runs until the test ends.
-pub struct Daemon(pub Child);
+pub struct BackgroundProcess(pub Child);
 
-impl Drop for Daemon {
+impl Drop for BackgroundProcess {
     fn drop(&mut self) {
         self.0.kill().and_then(|()| self.0.wait()).expect("the process can be killed");
     }
 }
 
 /// Starts `watch` for the quickstart's cluster, and returns the file with its log.
-fn start(folder: &Path, args: &[&str]) -> (Daemon, PathBuf) {
+fn start(folder: &Path, args: &[&str]) -> (BackgroundProcess, PathBuf) {
     let log = folder.join("watch.log");
     let args = [&["watch", "--interval", "1s"], args].concat();
     let mut watch = command(QUICKSTART.as_ref(), folder, &args);
-    (Daemon(watch.stderr(File::create(&log).expect("a log")).spawn().expect("bricklayer runs")), log)
+    (BackgroundProcess(watch.stderr(File::create(&log).expect("a log")).spawn().expect("bricklayer runs")), log)
 }
 
 /// Starts `watch` with `--listen`, and returns the address that it listens at.
-pub fn start_listening(folder: &Path, args: &[&str]) -> (Daemon, String) {
+pub fn start_listening(folder: &Path, args: &[&str]) -> (BackgroundProcess, String) {
     let (watch, log) = start(folder, args);
     let text = wait_for("/metrics", || logged(&log));
     let address = text.split("http://").nth(1).and_then(|rest| rest.split('/').next()).expect("an address");

@@ -165,7 +165,7 @@ async fn apply_with(
     loop {
         let plan = cluster.plan(&allow).await;
         let label = cluster.label();
-        if !plan.can_go_on() {
+        if !plan.can_proceed() {
             let shown = plan_text::plan(&plan, &caption(cluster), ui.data_style());
             return report_without_run(args.output, ui, plan, label, &shown, started.elapsed());
         }
@@ -177,10 +177,10 @@ async fn apply_with(
         };
         match args.output {
             OutputFormat::Human => ui.data(&shown)?,
-            OutputFormat::Json => ui.talk(&shown),
+            OutputFormat::Json => ui.message(&shown),
         }
         if !without_question && !ask_for_approval(args, ui, &plan, cluster)? {
-            ui.talk(rejected);
+            ui.message(rejected);
             return Ok(Exit::Differs);
         }
         // `--yes` without `--plan` also approves steps that the plan does not show yet.
@@ -189,7 +189,7 @@ async fn apply_with(
         let progress = RunView::on(ui, steps_to);
         let report = apply_with_progress(args.timeout, (ui, progress), cluster, (&allow, approval), interrupt).await?;
         print_report(args.output, ui, &report, label)?;
-        let has_waited = plan.steps.iter().any(|step| matches!(step.item.work, Work::Wait(_)));
+        let has_waited = plan.steps.iter().any(|step| matches!(step.work, Work::Wait(_)));
         if has_waited && args.output == OutputFormat::Human && report.verdict == Verdict::UpToDate {
             print_recent_outages(ui, cluster, report.took).await?;
         }
@@ -211,7 +211,7 @@ async fn apply_with(
 /// Whether the run has set up every node of a simulated cluster.
 fn is_first_deployment(cluster: &dyn Cluster, report: &Report) -> bool {
     let is_new = |node| {
-        let install = Subject::new(SubjectKind::Node, node).item(Verb::Install);
+        let install = Subject::new(SubjectKind::Node, node).step_id(Verb::Install);
         report.done.iter().any(|done| done.id == install)
     };
     cluster.label().is_some() && report.verdict == Verdict::UpToDate && cluster.spec().nodes.keys().all(is_new)
@@ -241,7 +241,7 @@ async fn suggest_experiments(ui: &mut Ui, cluster: &mut dyn Cluster) {
             (format!("Switch {node} on again:"), command(&format!("simulate boot {node}"))),
         ],
     };
-    ui.talk(&format!("\n{}", report::suggestions(&suggestions, ui.talk_style())));
+    ui.message(&format!("\n{}", report::suggestions(&suggestions, ui.message_style())));
 }
 
 /// Prints when a node was lost, fenced, healed and a member again, if that was recent.

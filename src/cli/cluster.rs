@@ -243,7 +243,7 @@ impl Cluster for OpenCluster {
             let intent = Intent::default();
             let draft = |facts: &Facts| {
                 let cx = PlanContext::new(&self.spec, facts, &intent);
-                (report::history(&cx), cx.into_questions())
+                (report::history(&cx), cx.into_queries())
             };
             answered(self.transport.as_ref(), &SystemClock, &mut Facts::default(), draft).await
         })

@@ -44,7 +44,7 @@ impl SpecArguments {
 
     pub(super) fn complete_plan(&self, mut plan: Plan) -> Plan {
         for step in &mut plan.steps {
-            if let Work::Blocked(blocked) = &mut step.item.work {
+            if let Work::Blocked(blocked) = &mut step.work {
                 self.complete_in_place([&mut blocked.because].into_iter().chain(&mut blocked.hint));
             }
         }

@@ -46,7 +46,7 @@ pub async fn run(args: &FenceArgs, ui: &mut Ui, global: &GlobalOptions) -> Resul
         let manager = status.manager.unwrap_or_default();
         let without_prompt = cluster.arguments().command(&format!("bricklayer fence test --yes {node}"));
         if !yes && !confirm(ui, &node, &manager.services, &without_prompt)? {
-            ui.talk("nothing was run\n");
+            ui.message("nothing was run\n");
             return Ok(Exit::Differs);
         }
         let last = manager.fenced.iter().find(|event| event.node == node.as_str() && event.outcome == "success");

@@ -39,7 +39,7 @@ pub fn run(args: &InitArgs, ui: &mut Ui, state_dir: Option<&Path>) -> Result<Exi
         Ok(()) => {
             let arguments = SpecArguments::of(&args.file, state_dir);
             let next = arguments.complete("run `bricklayer plan` to see what it would create");
-            ui.talk(&format!("created {file}; {next}\n"));
+            ui.message(&format!("created {file}; {next}\n"));
             Ok(Exit::Success)
         }
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {

@@ -14,7 +14,7 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
 
 use super::{GlobalOptions, LogFormat};
-use crate::view::{Page, Paint, TextStyle};
+use crate::view::{Paint, TextStyle, WrappedText};
 
 /// How the log is printed if `--log-format` is `text`.
 #[derive(Clone, Copy, Debug)]
@@ -64,7 +64,7 @@ where
             _ => Paint::Plain,
         };
         let ShownFields { cluster, message, reason } = fields;
-        let mut page = Page::new(self.0);
+        let mut page = WrappedText::new(self.0);
         page.paragraph(0, 9, &[(Paint::Dim, &time), (Paint::Strong, &cluster), (paint, &message), (paint, &reason)]);
         writer.write_str(&page.finish())
     }

@@ -130,7 +130,7 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
     // `watch` has no other output than its log.
     let is_watch = matches!(cli.command, CliCommand::Watch(_));
     let default_level = if is_watch { "warn,bricklayer::watch=info" } else { "warn" };
-    let style = ui.talk_style();
+    let style = ui.message_style();
     let is_short = is_watch && ui.has_live_progress();
     let text_log = if is_short { TextLog::Short(style) } else { TextLog::Full { colour: style.colour } };
     logging::start(&cli.global, default_level, text_log);
@@ -192,8 +192,8 @@ fn without_wrong_tip(mut error: clap::Error) -> clap::Error {
 fn print_help_or_usage_error(ui: &mut Ui, error: &clap::Error) -> Exit {
     let text = error.render();
     if error.use_stderr() {
-        let text = if ui.talk_style().colour { text.ansi().to_string() } else { text.to_string() };
-        ui.talk(&text);
+        let text = if ui.message_style().colour { text.ansi().to_string() } else { text.to_string() };
+        ui.message(&text);
         return Exit::Error;
     }
     let text = if ui.data_style().colour { text.ansi().to_string() } else { text.to_string() };

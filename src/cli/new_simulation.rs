@@ -8,10 +8,10 @@ use std::path::Path;
 
 use crate::desired::{Brick, FenceDevice, Node, Resource, Spec};
 use crate::model::NodeName;
-use crate::transport::simulated::{Alias, Error, Machine, Simulated, World};
+use crate::transport::simulated::{Alias, Machine, Simulated, World, WorldFileError};
 
 /// Loads the saved cluster, and adds nodes and disks that are new in the spec.
-pub(super) fn open(spec: &Spec, state_folder: &Path) -> Result<Simulated, Error> {
+pub(super) fn open(spec: &Spec, state_folder: &Path) -> Result<Simulated, WorldFileError> {
     let simulated = Simulated::in_file(state_folder.join("world.json"));
     simulated.change(|world| {
         let new = World::empty(spec.nodes.iter().map(|(name, node)| (name.into(), addresses(name, node))));

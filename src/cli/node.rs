@@ -105,7 +105,7 @@ pub async fn run(args: &NodeArgs, ui: &mut Ui, global: &GlobalOptions) -> Result
             NodeCommand::ConfirmOff(ConfirmOffArgs { off, .. }) => confirm_off(ui, &node, off)?,
         };
         if !is_confirmed {
-            ui.talk("nothing was run\n");
+            ui.message("nothing was run\n");
             return Ok(Exit::Differs);
         }
         let (request, success) = match &args.command {

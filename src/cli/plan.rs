@@ -111,7 +111,7 @@ fn save(file: &Path, text: &str) -> io::Result<()> {
 fn exit_for(plan: &Plan) -> Exit {
     if plan.is_up_to_date() {
         Exit::Success
-    } else if plan.can_go_on() {
+    } else if plan.can_proceed() {
         Exit::Differs
     } else {
         Exit::Blocked

@@ -73,7 +73,7 @@ pub fn run(args: &RenderArgs, ui: &mut Ui) -> Result<Exit, CliError> {
     match &args.out {
         Some(out) => {
             write_new(out, &text)?;
-            ui.talk(&format!("wrote {}; check it with `ccs_config_validate -f {}`\n", out.display(), out.display()));
+            ui.message(&format!("wrote {}; check it with `ccs_config_validate -f {}`\n", out.display(), out.display()));
         }
         None => ui.data(&text)?,
     }

@@ -75,7 +75,7 @@ pub fn confirm_discard(ui: &mut Ui, node: &NodeName, confirmed: &[String]) -> Re
         "The replica on {node} will be discarded. Changes that no other replica has are lost. Discard the replica on \
          {node}?"
     );
-    confirm_node(ui, node, confirmed, &question, &format!("add `--give-up {node}` to discard its replica"))
+    confirm_node(ui, node, confirmed, &question, &format!("add `--discard {node}` to discard its replica"))
 }
 
 /// Asks the user to confirm that the disks of `node` are lost, unless `confirmed` contains its name.

@@ -73,7 +73,7 @@ enum ServiceRequest {
     /// its old brick and run `bricklayer apply`.
     ///
     /// After a split-brain, the node with the discarded replica may be on, because its glusterd does not start. Confirm
-    /// at the prompt or with `--give-up` that this replica is discarded.
+    /// at the prompt or with `--discard` that this replica is discarded.
     Recover(RecoverArgs),
     /// Make Pacemaker ignore a service, so that it is neither started, stopped nor moved
     Freeze(ServiceTarget),
@@ -113,7 +113,7 @@ struct RecoverArgs {
     off: Vec<String>,
     /// Confirm without a prompt that the replica on this node is discarded; can be repeated
     #[arg(long, value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
-    give_up: Vec<String>,
+    discard: Vec<String>,
 }
 
 pub async fn run(args: &ServiceArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
@@ -133,7 +133,7 @@ async fn list(output: OutputFormat, ui: &mut Ui, cluster: &mut dyn Cluster) -> R
         return Ok(Exit::Success);
     }
     if services.is_empty() {
-        ui.talk(&format!("{}: there are no services\n", cluster.name()));
+        ui.message(&format!("{}: there are no services\n", cluster.name()));
     }
     ui.data(&status::services(&services, ui.data_style()))?;
     Ok(Exit::Success)
@@ -173,10 +173,10 @@ async fn run_command(command: &ServiceRequest, ui: &mut Ui, global: &GlobalOptio
             ServiceRequest::Freeze(_) => Request::Freeze(name.clone()),
             ServiceRequest::Unfreeze(_) => Request::Unfreeze(name.clone()),
             ServiceRequest::Forget(_) => Request::Forget(name.clone()),
-            ServiceRequest::Recover(RecoverArgs { from, off, give_up, .. }) => {
+            ServiceRequest::Recover(RecoverArgs { from, off, discard, .. }) => {
                 let from = find_by_name("node", from, cluster.spec().nodes.keys())?.clone();
-                if !recover_prompt::confirm(ui, cluster, (&name, &from), (off, give_up)).await? {
-                    ui.talk("nothing was run\n");
+                if !recover_prompt::confirm(ui, cluster, (&name, &from), (off, discard)).await? {
+                    ui.message("nothing was run\n");
                     return Ok(Exit::Differs);
                 }
                 Request::Recover(name.clone(), from)

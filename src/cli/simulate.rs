@@ -14,7 +14,7 @@ use super::specs::{read, single_spec, state_folder};
 use super::{CliError, Exit, GlobalOptions, completions, new_simulation};
 use crate::desired::TransportSpec;
 use crate::model::NodeName;
-use crate::transport::simulated::{Error, Machine, World};
+use crate::transport::simulated::{Machine, World, WorldFileError};
 use crate::view::Ui;
 
 /// Simulate a failure, such as a power failure of a node, in a simulated cluster
@@ -71,7 +71,7 @@ pub fn run(args: &SimulateArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<E
         SimulateCommand::Boot(args) => change_node(ui, global, args, "is on", World::boot),
         SimulateCommand::Reinstall(args) => change_node(ui, global, args, "is a new machine", World::reinstall),
         SimulateCommand::KillCorosync(args) => {
-            change_node(ui, global, args, "has no Corosync process", World::kill_corosync)
+            change_node(ui, global, args, "has no Corosync process", simulator::kill_corosync)
         }
         SimulateCommand::Pass { time, path } => {
             let ms = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
@@ -120,11 +120,11 @@ fn change_world(
     let state_folder = state_folder(global.state_dir.as_deref(), path, &spec.cluster);
     create_private_folder(&state_folder)
         .map_err(|error| CliError::new(format!("{}: {error}", state_folder.display())))?;
-    let failed = |error: Error| CliError::new(error.to_string());
+    let failed = |error: WorldFileError| CliError::new(error.to_string());
     let cluster = new_simulation::open(&spec, &state_folder).map_err(failed)?;
     let nodes: Vec<NodeName> = spec.nodes.keys().cloned().collect();
     let message = cluster.change(|world| change(world, &nodes)).map_err(failed)??;
-    ui.talk(&format!("{} (simulated): {message}\n", spec.cluster));
+    ui.message(&format!("{} (simulated): {message}\n", spec.cluster));
     Ok(Exit::Success)
 }
 

@@ -77,7 +77,7 @@ pub async fn for_each_spec(
     let mut defined: Vec<(PathBuf, ClusterName)> = Vec::new();
     for (index, file) in spec::files(path)?.iter().enumerate() {
         if index > 0 {
-            ui.talk("\n");
+            ui.message("\n");
         }
         let opened = open(ui, file).and_then(|cluster| {
             refuse_duplicate(file, cluster.name(), &defined)?;
@@ -136,7 +136,7 @@ fn accept(ui: &mut Ui, file: &Path, loaded: LoadedSpec) -> Result<Spec, CliError
 /// Prints why a spec is invalid. Its warnings are left out, because they would hide the errors.
 pub fn show_errors(ui: &mut Ui, source: &Source, mut findings: Vec<Located>) {
     findings.retain(|located| located.finding.severity == Severity::Error);
-    ui.talk(&diagnostics::human(source, &findings, ui.talk_style().colour));
+    ui.message(&diagnostics::human(source, &findings, ui.message_style().colour));
 }
 
 /// The only spec at `path`, which can also be its folder. Returns an error if there are several. `what` is the option
@@ -163,7 +163,7 @@ pub(super) mod testing {
     use std::sync::LazyLock;
 
     use super::*;
-    use crate::model::{Cause, Item, Step, StepState, Subject, SubjectKind, Verb, Verdict};
+    use crate::model::{Cause, PlannedStep, Step, StepState, Subject, SubjectKind, Verb, Verdict};
 
     /// Returns `plan` and `verdict`, and counts its runs.
     pub struct FakeCluster {
@@ -173,9 +173,9 @@ pub(super) mod testing {
     }
 
     /// A step that is blocked because it was not in the approved plan.
-    fn unapproved_step() -> Step {
+    fn unapproved_step() -> PlannedStep {
         let because = "it was not in the approved plan";
-        let item = Item::blocked(
+        let step = Step::blocked(
             &Subject::new(SubjectKind::Volume, "data01"),
             Verb::Start,
             "start it",
@@ -183,7 +183,7 @@ pub(super) mod testing {
             because,
             "",
         );
-        Step { item, state: StepState::Blocked }
+        PlannedStep { step, state: StepState::Blocked }
     }
 
     impl Cluster for FakeCluster {

@@ -31,7 +31,7 @@ impl Spec {
 
     /// How long the remaining nodes need to detect the loss of a node: the token timeout and the consensus timeout.
     #[must_use]
-    pub fn detection(&self) -> Duration {
+    pub fn loss_detection_time(&self) -> Duration {
         let token = self.effective_token();
         token.saturating_add(self.consensus().unwrap_or(token.saturating_mul(6) / 5))
     }

@@ -20,7 +20,7 @@ fn of_service(service: &Service) -> Option<&Postgresql> {
 
 /// The nodes that may run a database.
 pub(crate) fn nodes(spec: &Spec) -> BTreeSet<&NodeName> {
-    all(spec).flat_map(|(_, service, _)| spec.serving(service)).collect()
+    all(spec).flat_map(|(_, service, _)| spec.eligible_nodes(service)).collect()
 }
 
 /// The mount that holds the data directory, and the rest of the path below it.

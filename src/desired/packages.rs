@@ -30,7 +30,8 @@ pub(crate) fn needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeFacts) -> 
 /// The packages that the resources of services list, if `node` may run them.
 pub(crate) fn services_needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeFacts) -> Vec<&'a str> {
     let is_supported = facts.family != Family::Other;
-    let here = spec.present_services().filter(|(_, service)| is_supported && spec.serving(service).contains(&node));
+    let here =
+        spec.present_services().filter(|(_, service)| is_supported && spec.eligible_nodes(service).contains(&node));
     here.flat_map(|(_, service)| &service.resources).flat_map(listed).collect()
 }
 
@@ -91,7 +92,7 @@ fn pacemaker_common(spec: &Spec) -> impl Iterator<Item = &'static str> {
 
 /// The packages of the database servers, as far as the version is known.
 pub(crate) fn postgresql_needed(spec: &Spec, name: &NodeName, node: &NodeFacts) -> Vec<&'static str> {
-    let here = databases::all(spec).filter(|(_, service, _)| spec.serving(service).contains(&name));
+    let here = databases::all(spec).filter(|(_, service, _)| spec.eligible_nodes(service).contains(&name));
     here.filter_map(|(.., database)| Some(ServerPrograms::of(node, database.version)?.package)).collect()
 }
 

@@ -51,7 +51,7 @@ impl Spec {
 
     /// The nodes on which `service` may run: first the nodes of its failover domain, then all others unless the domain
     /// is restricted.
-    pub(crate) fn serving<'a>(&'a self, service: &Service) -> Vec<&'a NodeName> {
+    pub(crate) fn eligible_nodes<'a>(&'a self, service: &Service) -> Vec<&'a NodeName> {
         let domain = self.domain_of(service);
         let is_member = |node: &&NodeName| domain.is_some_and(|domain| domain.nodes.contains_key(*node));
         let others =

@@ -167,7 +167,7 @@ pub fn time_to_fence(spec: &Spec, volume: &Volume, times: &FenceTimes) -> Option
         let fencing = spec.nodes.keys().map(|node| times.get(node).copied().unwrap_or(DEFAULT_FENCING_TIME)).max();
         TimeToFence {
             token,
-            consensus: spec.detection().saturating_sub(token),
+            consensus: spec.loss_detection_time().saturating_sub(token),
             delay: fence_delay(spec, times),
             fencing: fencing.unwrap_or(DEFAULT_FENCING_TIME),
         }
@@ -203,7 +203,7 @@ pub fn fencing_deadline(
     time_to_fence(spec, volume, times)?;
     let desired = brick_timeout(spec, volume, times).1;
     let timeout = mounted.map_or(desired, |mounted| mounted.min(desired));
-    Some(timeout.saturating_sub(spec.detection()).saturating_sub(MARGIN))
+    Some(timeout.saturating_sub(spec.loss_detection_time()).saturating_sub(MARGIN))
 }
 
 /// Whether a volume should be mounted again to make failover more reliable. Mounted clients keep their timeout,

@@ -11,7 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use super::parameters;
 use super::word_or_map::{MapReader, word_or_map};
 use super::yaml_output::{self, OutputMap, OutputValue, choice, word};
-use crate::model::{AbsPath, NodeName, VolumeName};
+use crate::model::{AbsPath, NodeName};
 use crate::tools::gluster_options;
 
 /// A GlusterFS volume. With `replica`, several bricks have a copy of each file. With `disperse`, files are

@@ -54,16 +54,16 @@ impl Eq for Answer {}
 /// The queries to run on each node.
 pub type PendingQueries = BTreeMap<NodeName, BTreeSet<Command>>;
 
-type Answers = BTreeMap<NodeName, BTreeMap<Command, Answer>>;
+type AnswersByNode = BTreeMap<NodeName, BTreeMap<Command, Answer>>;
 
 /// All answers that are still valid, by node and command. Answers from before a change are outdated.
 ///
 /// A missing answer only means that the command has not run yet. It never means "no" or "absent".
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
-    answers: Answers,
+    answers: AnswersByNode,
     /// The outdated answers that a planner has used. They are never read again, but most outputs will be the same.
-    outdated: Answers,
+    outdated: AnswersByNode,
 }
 
 impl Facts {

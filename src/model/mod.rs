@@ -11,7 +11,6 @@ mod facts;
 mod finding;
 mod history;
 mod import;
-mod item;
 mod names;
 mod pacemaker_config;
 mod plan;
@@ -22,6 +21,7 @@ pub(crate) mod secret_masking;
 mod size;
 mod spec_duration;
 mod status;
+mod step;
 mod subject;
 
 pub use approval::Approval;
@@ -32,7 +32,6 @@ pub use facts::{Answer, Facts, Observed, PendingQueries, UnknownReason};
 pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPath};
 pub use history::{Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, Reason};
 pub use import::{ImportReport, ImportResult, ImportedElement, Suggestion};
-pub use item::{Blocked, Cause, Difference, Hazard, Item, Lane, Place, Progress, Risk, Run, Wait, Work};
 pub use names::{
     AbsPath, Address, AgentName, ClusterName, DomainName, FenceDeviceName, InvalidName, MountName, NodeName,
     PackageName, ResourceId, ServiceName, SqlName, VolumeName,
@@ -40,7 +39,7 @@ pub use names::{
 pub use pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
 };
-pub use plan::{Allow, Intent, Plan, Request, Step, StepState};
+pub use plan::{Allow, Intent, Plan, PlannedStep, Request, StepState};
 pub use report::{Done, Failed, Report, RunEvent, Verdict};
 pub use runbook::{Chapter, Instruction, Runbook};
 pub use secret::{SecretError, SecretRef};
@@ -50,4 +49,5 @@ pub use status::{
     BrickStatus, FencedStatus, FencingStatus, Health, Installed, ManagerStatus, MemberStatus, MountStatus, NodeStatus,
     PeerStatus, PoolView, QuorumDeviceStatus, ServiceList, ServiceStatus, Status, VolumeStatus,
 };
-pub use subject::{Condition, ItemId, Subject, SubjectKind, SubjectState, Verb};
+pub use step::{Blocked, Cause, Difference, Hazard, Lane, Place, Progress, Risk, Run, Step, Wait, Work};
+pub use subject::{Condition, StepId, Subject, SubjectKind, SubjectState, Verb};

@@ -3,11 +3,12 @@
 //! `bricklayer plan` prints the same value that the reconcile loop executes.
 
 use std::collections::BTreeSet;
+use std::ops::{Deref, DerefMut};
 
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Approval, Cause, ClusterName, Finding, Item, ItemId, NodeName, Risk, ServiceName, VolumeName, Work};
+use super::{Approval, Cause, ClusterName, Finding, NodeName, Risk, ServiceName, Step, StepId, VolumeName, Work};
 
 /// The risks that the user allows for a run. [`Risk::Safe`] is always allowed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -34,13 +35,13 @@ pub struct Intent {
     /// The steps that the user approved. If this is `None`, every allowed step may run.
     pub approval: Option<Approval>,
     /// The steps that failed in this run and are not tried again, with the reason.
-    pub retries_exhausted: std::collections::BTreeMap<ItemId, String>,
+    pub retries_exhausted: std::collections::BTreeMap<StepId, String>,
     /// A one-time request, such as `service relocate`.
     pub request: Option<Request>,
     /// The steps whose command succeeded in this run, so that a one-time request does not repeat its step.
-    pub ran: BTreeSet<ItemId>,
+    pub ran: BTreeSet<StepId>,
     /// The waits that have made no progress for a while. A plan may add a step that speeds them up.
-    pub stalled: BTreeSet<ItemId>,
+    pub stalled: BTreeSet<StepId>,
 }
 
 /// A one-time request from the command line. It is planned like a change of the spec, so that all safety rules apply.
@@ -98,24 +99,38 @@ pub enum StepState {
     /// Everything that the step requires is met. It can run now, or it is a wait that is in progress.
     Ready,
     /// The step runs after these steps.
-    After(Vec<ItemId>),
+    After(Vec<StepId>),
     /// The step itself is blocked. `work.blocked` has the reason.
     Blocked,
     /// The step cannot run because it requires these steps, which are blocked.
-    BlockedBy(Vec<ItemId>),
+    BlockedBy(Vec<StepId>),
 }
 
 /// One difference between the spec and the cluster, and its place in the plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Step {
+pub struct PlannedStep {
     #[serde(flatten)]
-    pub item: Item,
+    pub step: Step,
     /// Whether the step can run now.
     pub state: StepState,
 }
 
-impl Step {
+impl Deref for PlannedStep {
+    type Target = Step;
+
+    fn deref(&self) -> &Step {
+        &self.step
+    }
+}
+
+impl DerefMut for PlannedStep {
+    fn deref_mut(&mut self) -> &mut Step {
+        &mut self.step
+    }
+}
+
+impl PlannedStep {
     /// Whether the step is blocked, directly or by a step that it requires.
     #[must_use]
     pub fn is_stuck(&self) -> bool {
@@ -130,7 +145,7 @@ pub struct Plan {
     /// The name of the cluster.
     pub cluster: ClusterName,
     /// The steps in order: each one comes after the steps that it requires.
-    pub steps: Vec<Step>,
+    pub steps: Vec<PlannedStep>,
     /// Problems with the spec or the nodes that a user has to resolve.
     pub findings: Vec<Finding>,
 }
@@ -145,46 +160,45 @@ impl Plan {
     /// Whether the cluster is up to date. Existing objects may still have to be adopted, which changes none of them.
     #[must_use]
     pub fn is_up_to_date(&self) -> bool {
-        self.steps.iter().all(|step| !step.is_stuck() && step.item.only_adopts())
+        self.steps.iter().all(|step| !step.is_stuck() && step.only_adopts())
     }
 
     /// The existing objects that a run adopts.
     pub fn adopts(&self) -> impl Iterator<Item = &str> {
         let steps = self.steps.iter().filter(|step| !step.is_stuck());
-        steps.flat_map(|step| &step.item.adopts).map(String::as_str)
+        steps.flat_map(|step| &step.adopts).map(String::as_str)
     }
 
     /// Whether any step or wait is not blocked.
     #[must_use]
-    pub fn can_go_on(&self) -> bool {
+    pub fn can_proceed(&self) -> bool {
         self.steps.iter().any(|step| !step.is_stuck())
     }
 
     /// The changes that are not blocked, without waits and adoptions.
-    pub fn changes(&self) -> impl Iterator<Item = &Item> {
+    pub fn changes(&self) -> impl Iterator<Item = &PlannedStep> {
         let steps = self.steps.iter().filter(|step| !step.is_stuck());
-        steps.map(|step| &step.item).filter(|item| matches!(item.work, Work::Run(_)) && !item.only_adopts())
+        steps.filter(|step| matches!(step.work, Work::Run(_)) && !step.only_adopts())
     }
 
     /// The steps that can run now.
-    pub fn ready(&self) -> impl Iterator<Item = &Step> {
-        self.steps.iter().filter(|step| step.state == StepState::Ready && matches!(step.item.work, Work::Run(_)))
+    pub fn ready(&self) -> impl Iterator<Item = &PlannedStep> {
+        self.steps.iter().filter(|step| step.state == StepState::Ready && matches!(step.work, Work::Run(_)))
     }
 
     /// The waits that are in progress.
-    pub fn waiting(&self) -> impl Iterator<Item = &Step> {
-        self.steps.iter().filter(|step| step.state == StepState::Ready && matches!(step.item.work, Work::Wait(_)))
+    pub fn waiting(&self) -> impl Iterator<Item = &PlannedStep> {
+        self.steps.iter().filter(|step| step.state == StepState::Ready && matches!(step.work, Work::Wait(_)))
     }
 
     /// The steps that are blocked directly, not by another step.
-    pub fn blocked(&self) -> impl Iterator<Item = &Step> {
+    pub fn blocked(&self) -> impl Iterator<Item = &PlannedStep> {
         self.steps.iter().filter(|step| step.state == StepState::Blocked)
     }
 
     /// Whether steps are blocked because the user has not approved them.
     #[must_use]
     pub fn needs_approval(&self) -> bool {
-        self.blocked()
-            .any(|step| matches!(&step.item.work, Work::Blocked(blocked) if blocked.cause == Cause::NotApproved))
+        self.blocked().any(|step| matches!(&step.work, Work::Blocked(blocked) if blocked.cause == Cause::NotApproved))
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{ItemId, NodeName, Plan};
+use super::{NodeName, Plan, StepId};
 
 /// Something that happened during a run, for progress output.
 #[derive(Clone, Debug, Serialize)]
@@ -15,32 +15,32 @@ pub enum RunEvent {
     Looking,
     Planned(Plan),
     Started {
-        id: ItemId,
+        id: StepId,
         summary: String,
         node: NodeName,
     },
     /// The command of a step has succeeded. Only the next observation shows whether the step is complete.
     Ran {
-        id: ItemId,
+        id: StepId,
         summary: String,
         node: NodeName,
         took: Duration,
     },
     /// The command of a step has failed. It runs again after `pause`, unless the next plan no longer has the step.
     Retrying {
-        id: ItemId,
+        id: StepId,
         why: String,
         pause: Duration,
     },
     /// A step has failed and is not tried again in this run.
     Failed {
-        id: ItemId,
+        id: StepId,
         why: String,
     },
     /// No step can run now.
     Waiting {
         /// The steps that the run waits for, each with its progress or the reason. The text can be empty.
-        on: Vec<(ItemId, String)>,
+        on: Vec<(StepId, String)>,
     },
 }
 
@@ -49,7 +49,7 @@ pub enum RunEvent {
 #[serde(rename_all = "camelCase")]
 pub struct Done {
     /// The id of the step, the same as in the plan.
-    pub id: ItemId,
+    pub id: StepId,
     /// What the step did.
     pub summary: String,
     /// The node on which the command of the step ran.
@@ -63,7 +63,7 @@ pub struct Done {
 #[serde(rename_all = "camelCase")]
 pub struct Failed {
     /// The id of the step, the same as in the plan.
-    pub id: ItemId,
+    pub id: StepId,
     /// What the step should have done.
     pub summary: String,
     /// The reason, usually the error message of the program that failed.

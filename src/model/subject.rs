@@ -228,9 +228,9 @@ impl fmt::Display for Verb {
 
 /// The id of a step: `volume/data00/create`. The same difference has the same id in every plan.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, JsonSchema)]
-pub struct ItemId(pub String);
+pub struct StepId(pub String);
 
-impl fmt::Display for ItemId {
+impl fmt::Display for StepId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&self.0)
     }
@@ -264,10 +264,10 @@ impl Subject {
 
     /// The id of the step that does `verb` to this object.
     #[must_use]
-    pub fn item(&self, verb: Verb) -> ItemId {
+    pub fn step_id(&self, verb: Verb) -> StepId {
         match &self.node {
-            Some(node) => ItemId(format!("{}/{}/{node}/{verb}", self.kind, self.name)),
-            None => ItemId(format!("{}/{}/{verb}", self.kind, self.name)),
+            Some(node) => StepId(format!("{}/{}/{node}/{verb}", self.kind, self.name)),
+            None => StepId(format!("{}/{}/{verb}", self.kind, self.name)),
         }
     }
 

@@ -136,7 +136,7 @@ impl<'a> PlanContext<'a> {
 
     /// The queries for the next wave, by node.
     #[must_use]
-    pub fn into_questions(self) -> PendingQueries {
+    pub fn into_queries(self) -> PendingQueries {
         self.unanswered.into_inner()
     }
 }

@@ -24,7 +24,12 @@ pub(crate) struct Database<'a> {
 impl<'a> Database<'a> {
     pub(crate) fn all(cx: &'a PlanContext<'a>) -> impl Iterator<Item = Self> {
         let databases = databases::all(cx.spec);
-        databases.map(move |(name, service, desired)| Self { cx, name, desired, nodes: cx.spec.serving(service) })
+        databases.map(move |(name, service, desired)| Self {
+            cx,
+            name,
+            desired,
+            nodes: cx.spec.eligible_nodes(service),
+        })
     }
 
     /// The ID of the server's resource in Pacemaker.

@@ -53,7 +53,7 @@ pub(crate) fn volume_with_closed_gate<'a>(
 pub(crate) fn why_closed(pacemaker: &PacemakerState, spec: &Spec, name: &ServiceName) -> Option<ClosedGate> {
     let service = spec.services.get(name)?;
     let can_run = |node: &&NodeName| takes_services(pacemaker, node);
-    let serving: Vec<&NodeName> = spec.serving(service).into_iter().filter(can_run).collect();
+    let serving: Vec<&NodeName> = spec.eligible_nodes(service).into_iter().filter(can_run).collect();
     let has_rule = |volume: &&VolumeName| has_rule(pacemaker, name, &attribute(volume.as_str()));
     let closed = serving.iter().filter_map(|node| volume_with_closed_gate(pacemaker, spec, service, node.as_str()));
     let closed: Vec<&VolumeName> = closed.filter(has_rule).collect();

@@ -236,13 +236,13 @@ volumes: {vol: {replica: 2, bricks: [node01:/glvol00/brick, node02:/glvol00/bric
 ";
 
     /// The nodes that would be queried for the volumes next.
-    fn asked(facts: &Facts) -> BTreeSet<NodeName> {
+    fn nodes_to_query(facts: &Facts) -> BTreeSet<NodeName> {
         let spec = crate::spec::from_bytes("c1.yaml", FILE.into()).spec.unwrap();
         let intent = Intent::default();
         let cx = PlanContext::new(&spec, facts, &intent);
         GlusterState::observed(&cx);
         let command = gluster::volumes().command;
-        let asked = cx.into_questions().into_iter().filter(|(_, commands)| commands.contains(&command));
+        let asked = cx.into_queries().into_iter().filter(|(_, commands)| commands.contains(&command));
         asked.map(|(node, _)| node).collect()
     }
 
@@ -250,7 +250,7 @@ volumes: {vol: {replica: 2, bricks: [node01:/glvol00/brick, node02:/glvol00/bric
     fn one_node_is_queried_for_the_volumes_and_another_only_if_it_does_not_know_them() {
         let node = |name: &str| NodeName::new(name).unwrap();
         let mut facts = Facts::default();
-        assert_eq!(asked(&facts), [node("node01")].into());
+        assert_eq!(nodes_to_query(&facts), [node("node01")].into());
         let mut says = |name: &str, command, recording: &str| {
             let answer = Answer::new(Ok(recorded_output::read(recording)), Timestamp::UNIX_EPOCH);
             facts.record(&node(name), command, answer);
@@ -258,6 +258,6 @@ volumes: {vol: {replica: 2, bricks: [node01:/glvol00/brick, node02:/glvol00/bric
         says("node01", gluster::pool().command, "10-glusterd-not-running/pool-list.txt");
         says("node01", gluster::volumes().command, "10-glusterd-not-running/volume-info.txt");
         says("node02", gluster::pool().command, "13-probed/node02.pool-list-after.txt");
-        assert_eq!(asked(&facts), [node("node02")].into());
+        assert_eq!(nodes_to_query(&facts), [node("node02")].into());
     }
 }

@@ -33,7 +33,7 @@ impl PacemakerState {
         let Observed::Known(pacemaker) = &first else { return first };
         let dc = cx.spec.nodes.keys().find(|node| pacemaker.state.dc.as_deref() == Some(node.as_str()));
         match dc.filter(|dc| **dc != pacemaker.node).map(|dc| Self::of_member(cx, dc)) {
-            Some(Observed::Known(own)) if own.is_coordinated() => Observed::Known(own),
+            Some(Observed::Known(own)) if own.has_dc_with_quorum() => Observed::Known(own),
             Some(Observed::Unknown(UnknownReason::NotAsked)) => Observed::Unknown(UnknownReason::NotAsked),
             _ => first,
         }
@@ -46,7 +46,7 @@ impl PacemakerState {
         let mut reasons = Vec::new();
         for node in cx.spec.nodes.keys() {
             match Self::of_member(cx, node) {
-                Observed::Known(pacemaker) if pacemaker.is_coordinated() => return Observed::Known(pacemaker),
+                Observed::Known(pacemaker) if pacemaker.has_dc_with_quorum() => return Observed::Known(pacemaker),
                 Observed::Known(pacemaker) => second_best = second_best.or(Some(pacemaker)),
                 Observed::Pending(condition) => off = off.or(Some(condition)),
                 Observed::Unknown(UnknownReason::NotAsked) => return Observed::Unknown(UnknownReason::NotAsked),
@@ -74,7 +74,7 @@ impl PacemakerState {
     }
 
     /// Whether there is a DC with quorum.
-    pub(crate) fn is_coordinated(&self) -> bool {
+    pub(crate) fn has_dc_with_quorum(&self) -> bool {
         self.state.dc.is_some() && self.state.quorate
     }
 
@@ -122,7 +122,7 @@ mod tests {
         let facts = says(&first);
         let cx = PlanContext::new(&spec, &facts, &intent);
         assert!(matches!(PacemakerState::observed(&cx), Observed::Unknown(UnknownReason::NotAsked)));
-        assert!(cx.into_questions().contains_key(&dc));
+        assert!(cx.into_queries().contains_key(&dc));
         let facts = says(&dc);
         let cx = PlanContext::new(&spec, &facts, &intent);
         assert_eq!(PacemakerState::observed(&cx).known().map(|pacemaker| &pacemaker.node), Some(&dc));

@@ -5,13 +5,13 @@
 
 use super::PlanContext;
 use crate::model::{NodeName, Observed, UnknownReason};
-use crate::tools::rgmanager::{self, State};
+use crate::tools::rgmanager::{self, RgmanagerState};
 
 pub(crate) struct Rgmanager<'a> {
     /// The nodes on which it is installed. There is at least one.
     pub(crate) nodes: Vec<&'a NodeName>,
     /// The answer of a node that knows the services, or else of any node.
-    pub(crate) state: Observed<State>,
+    pub(crate) state: Observed<RgmanagerState>,
 }
 
 impl<'a> Rgmanager<'a> {
@@ -19,9 +19,11 @@ impl<'a> Rgmanager<'a> {
     pub(crate) fn observed(cx: &PlanContext<'a>) -> Option<Self> {
         let has_it = |node: &&NodeName| cx.node_facts(node).known().is_some_and(|facts| facts.rgmanager);
         let nodes: Vec<&NodeName> = cx.spec.nodes.keys().filter(has_it).collect();
-        let answers: Vec<Observed<State>> = nodes.iter().map(|node| cx.query(node, &rgmanager::state())).collect();
-        let knows_services =
-            |answer: &&Observed<State>| answer.known().is_some_and(|state: &State| state.services.is_some());
+        let answers: Vec<Observed<RgmanagerState>> =
+            nodes.iter().map(|node| cx.query(node, &rgmanager::state())).collect();
+        let knows_services = |answer: &&Observed<RgmanagerState>| {
+            answer.known().is_some_and(|state: &RgmanagerState| state.services.is_some())
+        };
         let best = answers.iter().find(knows_services).or_else(|| answers.iter().find(|it| it.known().is_some()));
         let state = best.or(answers.first())?.clone();
         Some(Self { nodes, state })

@@ -27,7 +27,7 @@ pub(crate) fn final_failure<'a>(
     let failures: Vec<&FailedOperation> = state.failures_of(name.as_str()).collect();
     let is_stuck = |member: &ResourceState| !member.active && !matches!(member.role.as_str(), "Starting" | "Stopping");
     let failed_on = |node: &MemberState| failures.iter().any(|f| f.node == node.name && f.task == "start");
-    let serving = spec.serving(&spec.services[name]);
+    let serving = spec.eligible_nodes(&spec.services[name]);
     let may_serve =
         |node: &&MemberState| node.takes_services() && serving.iter().any(|name| name.as_str() == node.name);
     let nowhere_left = || state.members.iter().filter(may_serve).all(failed_on);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::model::{Condition, Findings, Item, UnknownReason};
+use crate::model::{Condition, Findings, Step, UnknownReason};
 use crate::observed::PlanContext;
 
 /// When to observe again what takes a moment, such as the start of a daemon.
@@ -21,7 +21,7 @@ pub(super) trait Planner: Sync {
 
 #[derive(Default)]
 pub(super) struct Assessment {
-    pub(super) items: Vec<Item>,
+    pub(super) steps: Vec<Step>,
     /// Conditions that were observed to be met. A step may run only if all conditions that it requires are in here.
     pub(super) met: BTreeSet<Condition>,
     /// Conditions that could not be checked, with the reason.
@@ -39,7 +39,7 @@ impl Assessment {
         self.unknown.insert(condition, why.clone());
     }
 
-    pub(super) fn item(&mut self, item: Item) {
-        self.items.push(item);
+    pub(super) fn add_step(&mut self, step: Step) {
+        self.steps.push(step);
     }
 }

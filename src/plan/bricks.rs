@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::assessment::{Assessment, POLL, Planner};
 use crate::desired::{Brick, Filesystem, Volume, conditions, subjects};
 use crate::model::{
-    AbsPath, Cause, Difference, Item, NodeName, Observed, Place, Risk, SpecPath, SubjectState, Verb, VolumeName,
+    AbsPath, Cause, Difference, NodeName, Observed, Place, Risk, SpecPath, Step, SubjectState, Verb, VolumeName,
 };
 use crate::observed::PlanContext;
 use crate::observed::bricks::{full_message, is_blank, nearly_full_message};
@@ -29,7 +29,7 @@ impl Planner for Bricks {
                     BrickPlanner { cx, gluster: &gluster, name: volume, volume: &cx.spec.volumes[volume], brick };
                 match &gluster.brick_dirs[node] {
                     Observed::Known(dirs) => planner.assess(dirs.get(brick.path.as_str()), devices.as_ref(), found),
-                    Observed::Pending(_) => planner.make(None, found),
+                    Observed::Pending(_) => planner.create_directory(None, found),
                     Observed::Unknown(why) => {
                         found.unknown(conditions::brick_ready(brick), why);
                         found.unknown(conditions::brick_served(brick), why);
@@ -91,41 +91,41 @@ impl BrickPlanner<'_> {
             return self.prepare(device, devices, found);
         }
         match &self.gluster.volumes {
-            Observed::Pending(_) if dir.volume_id.is_some() => return found.item(self.wait_for_volumes()),
+            Observed::Pending(_) if dir.volume_id.is_some() => return found.add_step(self.wait_for_volumes()),
             Observed::Unknown(why) if dir.volume_id.is_some() => {
                 return found.unknown(conditions::brick_ready(self.brick), why);
             }
             _ => {}
         }
-        if let Some(item) = self.unusable(dir) {
-            return found.item(item.provides(conditions::brick_ready(self.brick)));
+        if let Some(step) = self.why_unusable(dir) {
+            return found.add_step(step.provides(conditions::brick_ready(self.brick)));
         }
         if dir.on_root && !self.volume.allow_root_partition && !self.belongs(dir) {
-            let item = self.blocked(
+            let step = self.blocked(
                 Verb::Place,
                 format!("{} would be on the root file system of {}", self.brick.path, self.brick.node),
                 "mount a file system there, set a `device`, or, for tests only, set `allowRootPartition: true`",
             );
-            return found.item(item.provides(conditions::brick_ready(self.brick)));
+            return found.add_step(step.provides(conditions::brick_ready(self.brick)));
         }
         match dir.kind {
-            PathKind::Absent => self.make(Some(dir), found),
+            PathKind::Absent => self.create_directory(Some(dir), found),
             PathKind::Dir | PathKind::Other => found.met(conditions::brick_ready(self.brick)),
         }
     }
 
     /// The directory has a volume ID, but glusterd does not run yet and cannot report the volume.
-    fn wait_for_volumes(&self) -> Item {
+    fn wait_for_volumes(&self) -> Step {
         let (path, node) = (&self.brick.path, &self.brick.node);
         let summary = format!("glusterd to report which volume {path} on {node} belongs to");
-        Item::wait(&subjects::brick(self.brick), Verb::Identity, summary, POLL)
+        Step::wait(&subjects::brick(self.brick), Verb::Identity, summary, POLL)
             .requires(conditions::daemon_running(node, gluster::DAEMON))
             .provides(conditions::brick_ready(self.brick))
             .provisional_if(true)
     }
 
     /// Why the directory cannot be this brick, if it cannot.
-    fn unusable(&self, dir: &BrickDir) -> Option<Item> {
+    fn why_unusable(&self, dir: &BrickDir) -> Option<Step> {
         let (path, node) = (&self.brick.path, &self.brick.node);
         if dir.kind == PathKind::Other {
             let because = format!("{path} on {node} is not a directory");
@@ -142,9 +142,11 @@ impl BrickPlanner<'_> {
         }
         match (own_id, &dir.volume_id) {
             (Some(own), Some(there)) if own == *there => None,
-            (Some(_), _) => Some(self.lost(format!("{path} on {node} does not have the ID of volume {}", self.name))),
+            (Some(_), _) => {
+                Some(self.block_missing_brick(format!("{path} on {node} does not have the ID of volume {}", self.name)))
+            }
             (None, Some(there)) if dir.empty && (self.was_removed(there) || self.is_unused(there)) => {
-                Some(self.release(there))
+                Some(self.release_unused_volume_id(there))
             }
             (None, Some(there)) if self.was_removed(there) => Some(self.blocked(
                 Verb::Identity,
@@ -165,7 +167,7 @@ impl BrickPlanner<'_> {
     }
 
     /// The volume exists, and its brick is missing.
-    fn lost(&self, because: String) -> Item {
+    fn block_missing_brick(&self, because: String) -> Step {
         let hint = format!(
             "mount its file system, or, if its data is lost, run `bricklayer node replace {}`; until then, nothing is \
              created or started there",
@@ -204,11 +206,11 @@ impl BrickPlanner<'_> {
 
     /// glusterd sets the volume id before it knows whether the volume can be created or can have the brick. If not, the
     /// id stays, and would keep every volume from having the brick.
-    fn release(&self, id: &str) -> Item {
+    fn release_unused_volume_id(&self, id: &str) -> Step {
         let (path, node) = (&self.brick.path, &self.brick.node);
         let summary = format!("remove the leftover volume ID from {path} on {node}");
         let command = node::release_brick(path);
-        Item::run(&subjects::brick(self.brick), Verb::Release, summary, Place::On(node.clone()), command)
+        Step::run(&subjects::brick(self.brick), Verb::Release, summary, Place::On(node.clone()), command)
             .because(Difference::removed("volume ID of the empty directory", id))
     }
 
@@ -216,29 +218,29 @@ impl BrickPlanner<'_> {
         dir.volume_id.is_some() && self.existing_id() == dir.volume_id
     }
 
-    fn blocked(&self, verb: Verb, because: String, hint: &str) -> Item {
+    fn blocked(&self, verb: Verb, because: String, hint: &str) -> Step {
         let summary = format!("use {}:{} for volume {}", self.brick.node, self.brick.path, self.name);
-        Item::blocked(&subjects::brick(self.brick), verb, summary, Cause::Refused, because, hint)
+        Step::blocked(&subjects::brick(self.brick), verb, summary, Cause::Refused, because, hint)
     }
 
     /// Adds the requirement that glusterd can report whether a volume has this brick already. None if that is unknown.
-    fn once_volumes_are_known(&self, item: Item, found: &mut Assessment) -> Option<Item> {
+    fn once_volumes_are_known(&self, step: Step, found: &mut Assessment) -> Option<Step> {
         if let Observed::Unknown(why) = &self.gluster.volumes {
             found.unknown(conditions::brick_ready(self.brick), why);
             return None;
         }
-        Some(item.requires(conditions::daemon_running(&self.brick.node, gluster::DAEMON)))
+        Some(step.requires(conditions::daemon_running(&self.brick.node, gluster::DAEMON)))
     }
 
     /// Creates the directory.
-    fn make(&self, dir: Option<&BrickDir>, found: &mut Assessment) {
+    fn create_directory(&self, dir: Option<&BrickDir>, found: &mut Assessment) {
         let node = &self.brick.node;
         let own_file_system = dir.filter(|dir| !dir.on_root).and_then(|dir| AbsPath::new(&dir.mount).ok());
         let mount = match &self.brick.device {
             Some(_) => self.brick.path.parent(),
             None => own_file_system,
         };
-        let item = Item::run(
+        let step = Step::run(
             &subjects::brick(self.brick),
             Verb::Make,
             format!("create brick directory {} on {node}", self.brick.path),
@@ -248,11 +250,11 @@ impl BrickPlanner<'_> {
         .because(Difference::new("directory", self.brick.path.as_str()))
         .provides(conditions::brick_ready(self.brick))
         .provisional_if(dir.is_none() || self.gluster.volumes.known().is_none());
-        let Some(item) = self.once_volumes_are_known(item, found) else { return };
+        let Some(step) = self.once_volumes_are_known(step, found) else { return };
         let mounted = dir.is_some_and(|dir| mount.as_ref().is_some_and(|at| at.as_str() == dir.mount));
-        found.item(match &self.brick.device {
-            Some(_) if !mounted => item.requires(subjects::brick(self.brick).is(SubjectState::Mounted)),
-            _ => item,
+        found.add_step(match &self.brick.device {
+            Some(_) if !mounted => step.requires(subjects::brick(self.brick).is(SubjectState::Mounted)),
+            _ => step,
         });
     }
 
@@ -272,14 +274,14 @@ impl BrickPlanner<'_> {
         match seen.map(|device| (&device.content, &device.mount)) {
             None => return,
             Some((DeviceContent::Absent, _)) => {
-                return found.item(refuse(
+                return found.add_step(refuse(
                     format!("{node} has no block device {device}"),
                     "set `device` to an existing block device",
                 ));
             }
             Some((_, Some(elsewhere))) => {
                 let because = format!("{device} on {node} is mounted on {elsewhere}");
-                return found.item(refuse(because, "unmount it, or use another device"));
+                return found.add_step(refuse(because, "unmount it, or use another device"));
             }
             Some((DeviceContent::Signature(signature), None)) if signature == filesystem.name() => {
                 found.met(formatted.clone());
@@ -289,29 +291,29 @@ impl BrickPlanner<'_> {
                 let hint = format!(
                     "only blank devices are formatted; if you need nothing on it, run `wipefs --all {device}` on {node}"
                 );
-                return found.item(refuse(because, &hint));
+                return found.add_step(refuse(because, &hint));
             }
             Some((DeviceContent::Blank, None)) if self.existing_id().is_some() && !self.is_replaced() => {
                 let because = format!("{device} on {node} is blank, although volume {} has a brick on it", self.name);
-                return found.item(self.lost(because).provides(conditions::brick_ready(self.brick)));
+                return found.add_step(self.block_missing_brick(because).provides(conditions::brick_ready(self.brick)));
             }
             Some((DeviceContent::Blank, None)) => {
-                let Some(item) = self.once_volumes_are_known(self.format(device, filesystem), found) else { return };
-                found.item(item.provides(formatted.clone()));
+                let Some(step) = self.once_volumes_are_known(self.format(device, filesystem), found) else { return };
+                found.add_step(step.provides(formatted.clone()));
             }
         }
         let mount = self.mount(device, filesystem).requires(formatted);
         if self.existing_id().is_some() && !self.is_replaced() {
             // The brick is on the device already. Whether it is the right one is checked after the mount.
-            return found.item(mount.provides(conditions::brick_ready(self.brick)));
+            return found.add_step(mount.provides(conditions::brick_ready(self.brick)));
         }
-        found.item(mount);
-        self.make(None, found);
+        found.add_step(mount);
+        self.create_directory(None, found);
     }
 
-    fn format(&self, device: &AbsPath, filesystem: Filesystem) -> Item {
+    fn format(&self, device: &AbsPath, filesystem: Filesystem) -> Step {
         let name = filesystem.name();
-        Item::run(
+        Step::run(
             &subjects::brick(self.brick),
             Verb::Format,
             format!("format {device} with {name} on {}", self.brick.node),
@@ -323,7 +325,7 @@ impl BrickPlanner<'_> {
         .at_risk(Risk::Destructive, format!("data on {device} without a known signature is lost"))
     }
 
-    fn mount(&self, device: &AbsPath, filesystem: Filesystem) -> Item {
+    fn mount(&self, device: &AbsPath, filesystem: Filesystem) -> Step {
         let above = self.brick.path.parent().unwrap_or_else(|| self.brick.path.clone());
         let unit = systemd::MountUnit {
             owner: &format!("brick of volume {} in cluster {}", self.name, self.cx.spec.cluster),
@@ -334,7 +336,7 @@ impl BrickPlanner<'_> {
             before: &[gluster::UNIT],
             after: &[],
         };
-        Item::run(
+        Step::run(
             &subjects::brick(self.brick),
             Verb::Mount,
             format!("mount {device} at {above} on {}", self.brick.node),

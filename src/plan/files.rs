@@ -2,12 +2,12 @@
 
 use super::assessment::Assessment;
 use crate::desired::{conditions, subjects};
-use crate::model::{Command, Difference, Item, NodeName, Observed, Place, UnknownReason, Verb};
+use crate::model::{Command, Difference, NodeName, Observed, Place, Step, UnknownReason, Verb};
 use crate::observed::PlanContext;
 use crate::tools;
 
 /// Writes the file at `path` on `node` by the command `write`, unless it has `text`.
-pub(super) fn keep(
+pub(super) fn ensure_text(
     cx: &PlanContext<'_>,
     (path, node): (&str, &NodeName),
     text: &str,
@@ -15,8 +15,8 @@ pub(super) fn keep(
     found: &mut Assessment,
 ) {
     let seen = cx.query(node, &tools::node::text_of(path));
-    let item = compare((path, node), &seen, text, write(path, text), found);
-    found.items.extend(item);
+    let step = compare((path, node), &seen, text, write(path, text), found);
+    found.steps.extend(step);
 }
 
 /// Returns the step that writes a file, unless it has `text`.
@@ -26,7 +26,7 @@ pub(super) fn compare(
     text: &str,
     write: Command,
     found: &mut Assessment,
-) -> Option<Item> {
+) -> Option<Step> {
     let seen = match seen {
         Observed::Known(seen) => seen,
         Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked) => return None,
@@ -45,7 +45,7 @@ pub(super) fn compare(
         None => Difference::new(path, "current version"),
     };
     let summary = format!("write {path} on {node}");
-    let item = Item::run(&subjects::file(path, node), Verb::Write, summary, Place::On(node.clone()), write);
-    let item = item.replacing((**seen).clone());
-    Some(item.because(why).provides(conditions::file_written(path, node)))
+    let step = Step::run(&subjects::file(path, node), Verb::Write, summary, Place::On(node.clone()), write);
+    let step = step.replacing((**seen).clone());
+    Some(step.because(why).provides(conditions::file_written(path, node)))
 }

@@ -34,7 +34,7 @@ impl Planner for HealGates {
         }
         let (path, text) = (heal_gate::AGENT_FILE, heal_gate::agent());
         for node in cx.spec.nodes.keys() {
-            files::keep(cx, (path, node), text, node::write_program, found);
+            files::ensure_text(cx, (path, node), text, node::write_program, found);
         }
         let times = PacemakerState::observed(cx).known().map(PacemakerState::fence_times).unwrap_or_default();
         for (name, service) in cx.spec.present_services() {

@@ -30,7 +30,7 @@ mod volumes;
 use std::borrow::Cow;
 
 use crate::desired::Spec;
-use crate::model::{Blocked, Cause, Facts, Intent, Item, PendingQueries, Plan, Risk, Work};
+use crate::model::{Blocked, Cause, Facts, Intent, PendingQueries, Plan, Risk, Step, Work};
 use crate::observed::PlanContext;
 use crate::observed::omitted::OmittedObjects;
 use crate::observed::rgmanager::Rgmanager;
@@ -48,7 +48,7 @@ static PLANNERS: &[&dyn Planner] = &[
     &postgresql::Databases,
     &corosync::ClusterMembership,
     &heal_gate_agent::HealGates,
-    &pacemaker::Pacemaker,
+    &pacemaker::PacemakerPlanner,
     &maintenance::Maintenance,
 ];
 
@@ -62,31 +62,31 @@ pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueri
     let cx = PlanContext::new(spec, facts, intent);
     let mut found = Assessment::default();
     if let Some(refused) = intent.request.as_ref().and_then(|request| omitted::refuse_to_forget(spec, request)) {
-        found.item(refused);
+        found.add_step(refused);
         return (build_plan(spec, found, intent), PendingQueries::new());
     }
     let OmittedObjects { findings, spec: complete } = OmittedObjects::observed(&cx);
     found.findings = findings;
     match complete {
-        Ok(Cow::Borrowed(_)) => assessed(cx, found),
+        Ok(Cow::Borrowed(_)) => run_planners(cx, found),
         Ok(Cow::Owned(complete)) => {
-            let (plan, mut questions) = assessed(PlanContext::new(&complete, facts, intent), found);
-            for (node, commands) in cx.into_questions() {
+            let (plan, mut questions) = run_planners(PlanContext::new(&complete, facts, intent), found);
+            for (node, commands) in cx.into_queries() {
                 questions.entry(node).or_default().extend(commands);
             }
             (plan, questions)
         }
         // A request changes only one thing, and it may be needed to rescue data. So a conflict does not block it.
-        Err(_) if intent.request.is_some() => assessed(cx, found),
+        Err(_) if intent.request.is_some() => run_planners(cx, found),
         Err(conflict) => {
-            found.item(omitted::blocked(conflict));
-            (build_plan(spec, found, intent), cx.into_questions())
+            found.add_step(omitted::blocked(conflict));
+            (build_plan(spec, found, intent), cx.into_queries())
         }
     }
 }
 
 /// Runs all planners.
-fn assessed(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQueries) {
+fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQueries) {
     let PlanContext { spec, intent, .. } = cx;
     for planner in PLANNERS {
         planner.assess(&cx, &mut found);
@@ -99,10 +99,10 @@ fn assessed(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQueries
     #[cfg(test)]
     mutant::remove_dependency(&cx, &mut found);
     safety::guard(&cx, &mut found);
-    for item in &mut found.items {
-        block_if_not_allowed(item, intent);
+    for step in &mut found.steps {
+        block_if_not_allowed(step, intent);
     }
-    (build_plan(spec, found, intent), cx.into_questions())
+    (build_plan(spec, found, intent), cx.into_queries())
 }
 
 fn build_plan(spec: &Spec, found: Assessment, intent: &Intent) -> Plan {
@@ -111,7 +111,7 @@ fn build_plan(spec: &Spec, found: Assessment, intent: &Intent) -> Plan {
     findings.dedup();
     let mut steps = order::arrange(found, intent.approval.as_ref());
     for step in &mut steps {
-        if let Work::Blocked(blocked @ Blocked { hint: None, .. }) = &mut step.item.work {
+        if let Work::Blocked(blocked @ Blocked { hint: None, .. }) = &mut step.work {
             blocked.hint = Some(default_hint(blocked.cause).to_owned());
         }
     }
@@ -136,9 +136,9 @@ pub fn plan(spec: &Spec, facts: &Facts, intent: &Intent) -> Plan {
 }
 
 /// Blocks a step whose risk is not allowed, or that has failed for good in this run.
-fn block_if_not_allowed(item: &mut Item, intent: &Intent) {
-    let Work::Run(run) = &item.work else { return };
-    let blocked = if let Some(why) = intent.retries_exhausted.get(&item.id) {
+fn block_if_not_allowed(step: &mut Step, intent: &Intent) {
+    let Work::Run(run) = &step.work else { return };
+    let blocked = if let Some(why) = intent.retries_exhausted.get(&step.id) {
         Blocked { cause: Cause::Failed, because: why.clone(), hint: None }
     } else if intent.allow.permits(run.risk) {
         return;
@@ -152,5 +152,5 @@ fn block_if_not_allowed(item: &mut Item, intent: &Intent) {
             hint: Some(format!("to allow it, run `bricklayer apply --allow {}`", allowed.join(","))),
         }
     };
-    item.work = Work::Blocked(blocked);
+    step.work = Work::Blocked(blocked);
 }

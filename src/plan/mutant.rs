@@ -9,7 +9,7 @@ use std::future::Future;
 
 use super::assessment::Assessment;
 use super::safety::{RULES, SafetyRule};
-use crate::model::{Command, Condition, Item, SubjectKind, SubjectState, Verb, Work};
+use crate::model::{Command, Condition, Step, SubjectKind, SubjectState, Verb, Work};
 use crate::observed::PlanContext;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,7 +17,7 @@ pub(crate) enum Mutation {
     /// A condition that steps of one type require, on any node.
     Dependency {
         /// The type of the steps: the kind of their subject, and their verb.
-        item: (SubjectKind, Verb),
+        step: (SubjectKind, Verb),
         /// The type of the condition: the kind of its subject, and its state.
         condition: (SubjectKind, SubjectState),
     },
@@ -26,21 +26,21 @@ pub(crate) enum Mutation {
 }
 
 impl Mutation {
-    fn dependency(item: &Item, condition: &Condition) -> Self {
-        Self::Dependency { item: type_of(item), condition: (condition.subject.kind, condition.state) }
+    fn dependency(step: &Step, condition: &Condition) -> Self {
+        Self::Dependency { step: type_of(step), condition: (condition.subject.kind, condition.state) }
     }
 }
 
 /// The type of a step. All stages of a Pacemaker configuration have the same dependencies, so they are of one type.
-fn type_of(item: &Item) -> (SubjectKind, Verb) {
-    let verb = if item.verb == Verb::FirstConfigure { Verb::Configure } else { item.verb };
-    (item.subject.kind, verb)
+fn type_of(step: &Step) -> (SubjectKind, Verb) {
+    let verb = if step.verb == Verb::FirstConfigure { Verb::Configure } else { step.verb };
+    (step.subject.kind, verb)
 }
 
 impl fmt::Display for Mutation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Dependency { item: (kind, verb), condition: (of, state) } => {
+            Self::Dependency { step: (kind, verb), condition: (of, state) } => {
                 write!(f, "the dependency of {kind}/{verb} on: {of} is {state}")
             }
             Self::Rule(name) => write!(f, "the rule: {name}"),
@@ -96,20 +96,20 @@ pub(crate) async fn without<T>(mutation: &Mutation, run: impl Future<Output = T>
 
 /// Removes the missing dependency from all steps, or records all dependencies.
 pub(super) fn remove_dependency(cx: &PlanContext<'_>, found: &mut Assessment) {
-    let Assessment { items, met, .. } = found;
+    let Assessment { steps, met, .. } = found;
     MODE.with_borrow_mut(|mode| match mode {
-        PlannerMode::Without(Mutation::Dependency { item: step_type, condition }) => {
-            for item in items.iter_mut().filter(|item| type_of(item) == *step_type) {
-                item.requires.retain(|need| (need.subject.kind, need.state) != *condition);
+        PlannerMode::Without(Mutation::Dependency { step: step_type, condition }) => {
+            for step in steps.iter_mut().filter(|step| type_of(step) == *step_type) {
+                step.requires.retain(|need| (need.subject.kind, need.state) != *condition);
             }
         }
         // An incomplete plan does not run.
         PlannerMode::Recording(effects) if cx.is_complete() => {
-            for (item, need) in items.iter().flat_map(|item| item.requires.iter().map(move |need| (item, need))) {
-                let effect = effects.entry(Mutation::dependency(item, need)).or_default();
+            for (step, need) in steps.iter().flat_map(|step| step.requires.iter().map(move |need| (step, need))) {
+                let effect = effects.entry(Mutation::dependency(step, need)).or_default();
                 if !met.contains(need) {
                     effect.was_needed = true;
-                    providers(items, need, &mut effect.providers);
+                    providers(steps, need, &mut effect.providers);
                 }
             }
         }
@@ -118,11 +118,11 @@ pub(super) fn remove_dependency(cx: &PlanContext<'_>, found: &mut Assessment) {
 }
 
 /// Collects the commands that meet a condition, directly or because a wait requires them.
-fn providers(items: &[Item], condition: &Condition, all: &mut BTreeSet<Command>) {
-    for item in items.iter().filter(|item| item.provides.contains(condition)) {
-        match &item.work {
+fn providers(steps: &[Step], condition: &Condition, all: &mut BTreeSet<Command>) {
+    for step in steps.iter().filter(|step| step.provides.contains(condition)) {
+        match &step.work {
             Work::Run(run) => _ = all.insert(run.command.clone()),
-            Work::Wait(_) => item.requires.iter().for_each(|need| providers(items, need, all)),
+            Work::Wait(_) => step.requires.iter().for_each(|need| providers(steps, need, all)),
             Work::Blocked(_) => {}
         }
     }

@@ -8,7 +8,7 @@ use super::assessment::{Assessment, POLL, Planner};
 use super::sections::HasPlanner;
 use super::{postgresql, split_brain_guard};
 use crate::desired::{Hosts, Node, conditions, packages, subjects};
-use crate::model::{Cause, Condition, Difference, Item, NodeName, Observed, Place, SpecPath, UnknownReason, Verb};
+use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, SpecPath, Step, UnknownReason, Verb};
 use crate::observed::pacemaker::is_standby;
 use crate::observed::units::{self, Units};
 use crate::observed::{PlanContext, drained};
@@ -63,7 +63,7 @@ fn no_answer(cx: &PlanContext<'_>, name: &NodeName, why: &UnknownReason, found: 
             (because, hint)
         }
     };
-    found.item(Item::blocked(
+    found.add_step(Step::blocked(
         &subjects::node(name),
         Verb::Look,
         format!("query {name}"),
@@ -80,14 +80,14 @@ fn no_answer(cx: &PlanContext<'_>, name: &NodeName, why: &UnknownReason, found: 
 /// An interrupted installation may leave a `policy-rc.d` that prevents the start of services.
 fn release_hold(name: &NodeName, facts: &NodeFacts, found: &mut Assessment) {
     if facts.hold {
-        let item = Item::run(
+        let step = Step::run(
             &subjects::node(name),
             Verb::Release,
             format!("allow services to start again on {name}"),
             Place::On(name.clone()),
             node::release_hold(),
         );
-        found.item(item.because(Difference::removed("policy-rc.d", "left by an interrupted installation")));
+        found.add_step(step.because(Difference::removed("policy-rc.d", "left by an interrupted installation")));
     }
 }
 
@@ -103,7 +103,7 @@ fn install(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut
     if missing.is_empty() {
         return;
     }
-    let mut item = Item::run(
+    let mut step = Step::run(
         &subjects::node(name),
         Verb::Install,
         format!("install {} on {name}", missing.join(", ")),
@@ -112,9 +112,9 @@ fn install(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut
     );
     for package in missing {
         let installed = conditions::package_installed(name, package);
-        item = item.because(Difference::new(format!("package {package}"), "installed")).provides(installed);
+        step = step.because(Difference::new(format!("package {package}"), "installed")).provides(installed);
     }
-    found.item(postgresql::before_install(cx.spec, name, facts).into_iter().fold(item, Item::requires));
+    found.add_step(postgresql::before_install(cx.spec, name, facts).into_iter().fold(step, Step::requires));
 }
 
 /// On a system whose package manager bricklayer does not support, a program is installed if it can be run.
@@ -126,8 +126,8 @@ fn other_family(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found:
         }
         let summary = format!("install {what} on {name}");
         let because = format!("bricklayer does not support the package manager of {}", facts.os);
-        let item = Item::blocked(&subjects::node(name), verb, summary, Cause::Refused, because, hint);
-        found.item(item.provides(installed(package)));
+        let step = Step::blocked(&subjects::node(name), verb, summary, Cause::Refused, because, hint);
+        found.add_step(step.provides(installed(package)));
     };
     if packages::needs_gluster(cx.spec) {
         let lacking = missing(&cx.query(name, &gluster::pool())) == Some(&installed(gluster::PACKAGE));
@@ -160,26 +160,26 @@ fn glusterd(cx: &PlanContext<'_>, name: &NodeName, units: &Units, found: &mut As
         Observed::Unknown(UnknownReason::NotAsked) => return,
         Observed::Unknown(why) => {
             let summary = format!("query glusterd on {name}");
-            let item =
-                Item::blocked(&subjects::node(name), Verb::Glusterd, summary, Cause::Unknown, why.to_string(), "");
-            return found.item(item.provides(condition));
+            let step =
+                Step::blocked(&subjects::node(name), Verb::Glusterd, summary, Cause::Unknown, why.to_string(), "");
+            return found.add_step(step.provides(condition));
         }
     };
     if unit.active() {
         found.met(condition.clone());
     }
     if unit.active_state == "activating" {
-        let wait = Item::wait(&subjects::node(name), Verb::Glusterd, format!("glusterd to start on {name}"), POLL);
-        return found.item(wait.provides(condition));
+        let wait = Step::wait(&subjects::node(name), Verb::Glusterd, format!("glusterd to start on {name}"), POLL);
+        return found.add_step(wait.provides(condition));
     }
     if unit.active() && unit.enabled {
         return;
     }
     if let Some(blocked) = split_brain_guard::why_not_started(cx, name).filter(|_| !unit.active()) {
-        return found.item(blocked.provides(condition));
+        return found.add_step(blocked.provides(condition));
     }
     let verb = if unit.active() { "enable" } else { "start" };
-    let mut item = Item::run(
+    let mut step = Step::run(
         &subjects::node(name),
         Verb::Glusterd,
         format!("{verb} glusterd on {name}"),
@@ -190,12 +190,12 @@ fn glusterd(cx: &PlanContext<'_>, name: &NodeName, units: &Units, found: &mut As
     .provides(condition);
     if !unit.active() {
         let seen = if unit.loaded { unit.active_state.as_str() } else { "not installed" };
-        item = item.because(Difference::changed(gluster::UNIT, seen, "active"));
+        step = step.because(Difference::changed(gluster::UNIT, seen, "active"));
     }
     if !unit.enabled {
-        item = item.because(Difference::changed("at boot", "disabled", "enabled"));
+        step = step.because(Difference::changed("at boot", "disabled", "enabled"));
     }
-    found.item(item);
+    found.add_step(step);
 }
 
 fn all_facts<'a>(cx: &'a PlanContext<'_>) -> impl Iterator<Item = (&'a NodeName, Observed<NodeFacts>)> {

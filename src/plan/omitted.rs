@@ -1,22 +1,22 @@
 //! Steps that are blocked because the spec omits an object, or still has one.
 
 use crate::desired::Spec;
-use crate::model::{Cause, Item, Request, Subject, SubjectKind, Verb};
+use crate::model::{Cause, Request, Step, Subject, SubjectKind, Verb};
 use crate::observed::omitted::OmissionConflict;
 
 /// Refuses `service forget` for a service that is still in the spec.
-pub(super) fn refuse_to_forget(spec: &Spec, request: &Request) -> Option<Item> {
+pub(super) fn refuse_to_forget(spec: &Spec, request: &Request) -> Option<Step> {
     let Request::Forget(name) = request else { return None };
     spec.services.get(name)?;
     let because = format!("service {name} is still in the spec");
     let hint = "delete its lines first: it keeps running without them";
     let subject = Subject::new(SubjectKind::Service, name);
-    Some(Item::blocked(&subject, Verb::Forget, format!("stop managing service {name}"), Cause::Refused, because, hint))
+    Some(Step::blocked(&subject, Verb::Forget, format!("stop managing service {name}"), Cause::Refused, because, hint))
 }
 
 /// The step that blocks all changes, because applying the rest of the spec could remove the address of a service or its
 /// fencing.
-pub(super) fn blocked(conflict: OmissionConflict) -> Item {
+pub(super) fn blocked(conflict: OmissionConflict) -> Step {
     let summary = format!("keep {}", conflict.subject);
-    Item::blocked(&conflict.subject, Verb::Keep, summary, Cause::Unsafe, conflict.because, conflict.hint)
+    Step::blocked(&conflict.subject, Verb::Keep, summary, Cause::Unsafe, conflict.because, conflict.hint)
 }

@@ -5,48 +5,49 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use super::assessment::Assessment;
 use crate::model::{
-    Approval, Blocked, Cause, Condition, Item, ItemId, Step, StepState, Subject, SubjectKind, UnknownReason, Verb, Work,
+    Approval, Blocked, Cause, Condition, PlannedStep, Step, StepId, StepState, Subject, SubjectKind, UnknownReason,
+    Verb, Work,
 };
 
 /// Puts each step after those that provide what it requires, and sets its state. Without an approval, every step may
 /// run.
-pub(super) fn arrange(found: Assessment, approval: Option<&Approval>) -> Vec<Step> {
-    let Assessment { mut items, met, unknown, findings: _ } = found;
-    let unmet = unmet(&items, &met);
-    let ids: BTreeSet<ItemId> = items.iter().map(|item| item.id.clone()).collect();
-    let mut silent: Vec<BTreeSet<ItemId>> = Vec::with_capacity(items.len());
-    for (item, unmet) in items.iter_mut().zip(&unmet) {
-        silent.push(block_unprovided(item, &unmet.unprovided, &unknown, &ids));
+pub(super) fn arrange(found: Assessment, approval: Option<&Approval>) -> Vec<PlannedStep> {
+    let Assessment { mut steps, met, unknown, findings: _ } = found;
+    let unmet = unmet(&steps, &met);
+    let ids: BTreeSet<StepId> = steps.iter().map(|step| step.id.clone()).collect();
+    let mut silent: Vec<BTreeSet<StepId>> = Vec::with_capacity(steps.len());
+    for (step, unmet) in steps.iter_mut().zip(&unmet) {
+        silent.push(block_unprovided(step, &unmet.unprovided, &unknown, &ids));
     }
-    let mut steps: Vec<Option<Step>> = vec![None; items.len()];
+    let mut planned: Vec<Option<PlannedStep>> = vec![None; steps.len()];
     let mut order = sorted(&unmet);
     // Only a mistake in a planner makes steps require each other. They must not vanish from the plan, which would then
     // look complete.
-    let is_circular = |index: &usize| order.len() < items.len() && !order.contains(index);
-    for index in (0..items.len()).filter(is_circular).collect::<Vec<_>>() {
+    let is_circular = |index: &usize| order.len() < steps.len() && !order.contains(index);
+    for index in (0..steps.len()).filter(is_circular).collect::<Vec<_>>() {
         let because = "it and other steps require each other, which is a bug in bricklayer".to_owned();
-        items[index].work = Work::Blocked(Blocked { cause: Cause::Refused, because, hint: None });
+        steps[index].work = Work::Blocked(Blocked { cause: Cause::Refused, because, hint: None });
         order.push(index);
     }
-    let mut items: Vec<Option<Item>> = items.into_iter().map(Some).collect();
+    let mut steps: Vec<Option<Step>> = steps.into_iter().map(Some).collect();
     for &index in &order {
-        let Some(mut item) = items[index].take() else { continue };
-        let providers = unmet[index].providers.iter().filter_map(|&provider| steps[provider].as_ref());
-        let mut state = state(&item, providers, std::mem::take(&mut silent[index]));
+        let Some(mut step) = steps[index].take() else { continue };
+        let providers = unmet[index].providers.iter().filter_map(|&provider| planned[provider].as_ref());
+        let mut state = state(&step, providers, std::mem::take(&mut silent[index]));
         // A blocked step cannot run anyway, so nobody has to approve it.
         if !matches!(state, StepState::BlockedBy(_))
-            && let Some(blocked) = not_approved(&item, approval)
+            && let Some(blocked) = not_approved(&step, approval)
         {
-            (item.work, state) = (Work::Blocked(blocked), StepState::Blocked);
+            (step.work, state) = (Work::Blocked(blocked), StepState::Blocked);
         }
-        steps[index] = Some(Step { item, state });
+        planned[index] = Some(PlannedStep { step, state });
     }
-    order.into_iter().filter_map(|index| steps[index].take()).collect()
+    order.into_iter().filter_map(|index| planned[index].take()).collect()
 }
 
-fn not_approved(item: &Item, approval: Option<&Approval>) -> Option<Blocked> {
-    let Work::Run(run) = &item.work else { return None };
-    let because = approval?.objection(item, run)?.to_owned();
+fn not_approved(step: &Step, approval: Option<&Approval>) -> Option<Blocked> {
+    let Work::Run(run) = &step.work else { return None };
+    let because = approval?.objection(step, run)?.to_owned();
     Some(Blocked { cause: Cause::NotApproved, because, hint: None })
 }
 
@@ -59,16 +60,16 @@ struct UnmetConditions {
     unprovided: Vec<Condition>,
 }
 
-fn unmet(items: &[Item], met: &BTreeSet<Condition>) -> Vec<UnmetConditions> {
+fn unmet(steps: &[Step], met: &BTreeSet<Condition>) -> Vec<UnmetConditions> {
     let mut providers: BTreeMap<&Condition, Vec<usize>> = BTreeMap::new();
-    for (index, item) in items.iter().enumerate() {
-        for condition in &item.provides {
+    for (index, step) in steps.iter().enumerate() {
+        for condition in &step.provides {
             providers.entry(condition).or_default().push(index);
         }
     }
-    let of = |(own, item): (usize, &Item)| {
+    let of = |(own, step): (usize, &Step)| {
         let mut unmet = UnmetConditions::default();
-        for condition in item.requires.iter().filter(|condition| !met.contains(*condition)) {
+        for condition in step.requires.iter().filter(|condition| !met.contains(*condition)) {
             match providers.get(condition) {
                 Some(providers) => {
                     unmet.providers.extend(providers.iter().copied().filter(|provider| *provider != own));
@@ -78,42 +79,42 @@ fn unmet(items: &[Item], met: &BTreeSet<Condition>) -> Vec<UnmetConditions> {
         }
         unmet
     };
-    items.iter().enumerate().map(of).collect()
+    steps.iter().enumerate().map(of).collect()
 }
 
 /// Blocks a step that requires conditions which no step provides. If a condition is unknown because a node does not
 /// answer, the blocked step about that node has the reason. Then the id of that step is returned instead.
 fn block_unprovided(
-    item: &mut Item,
+    step: &mut Step,
     unprovided: &[Condition],
     unknown: &BTreeMap<Condition, UnknownReason>,
-    ids: &BTreeSet<ItemId>,
-) -> BTreeSet<ItemId> {
+    ids: &BTreeSet<StepId>,
+) -> BTreeSet<StepId> {
     let mut silent = BTreeSet::new();
     for condition in unprovided {
         let why = unknown.get(condition);
         let look = why
             .and_then(UnknownReason::missing_node)
-            .map(|node| Subject::new(SubjectKind::Node, node).item(Verb::Look));
+            .map(|node| Subject::new(SubjectKind::Node, node).step_id(Verb::Look));
         match look.filter(|look| ids.contains(look)) {
             Some(look) => {
                 silent.insert(look);
             }
-            None if matches!(item.work, Work::Blocked(_)) => {}
+            None if matches!(step.work, Work::Blocked(_)) => {}
             None => {
                 let because = match why {
                     Some(why) => format!("it is not known whether {condition}: {why}"),
                     None => format!("it is not known whether {condition}"),
                 };
-                item.work = Work::Blocked(Blocked { cause: Cause::Unknown, because, hint: None });
+                step.work = Work::Blocked(Blocked { cause: Cause::Unknown, because, hint: None });
             }
         }
     }
     silent
 }
 
-fn state<'a>(item: &Item, providers: impl Iterator<Item = &'a Step>, silent: BTreeSet<ItemId>) -> StepState {
-    if matches!(item.work, Work::Blocked(_)) {
+fn state<'a>(step: &Step, providers: impl Iterator<Item = &'a PlannedStep>, silent: BTreeSet<StepId>) -> StepState {
+    if matches!(step.work, Work::Blocked(_)) {
         return StepState::Blocked;
     }
     let mut blocked = silent;
@@ -121,10 +122,10 @@ fn state<'a>(item: &Item, providers: impl Iterator<Item = &'a Step>, silent: BTr
     for step in providers {
         match &step.state {
             StepState::Blocked => {
-                blocked.insert(step.item.id.clone());
+                blocked.insert(step.id.clone());
             }
             StepState::BlockedBy(on) => blocked.extend(on.iter().cloned()),
-            StepState::Ready | StepState::After(_) => after.push(step.item.id.clone()),
+            StepState::Ready | StepState::After(_) => after.push(step.id.clone()),
         }
     }
     match (blocked.is_empty(), after.is_empty()) {
@@ -170,11 +171,11 @@ mod tests {
     fn steps_that_require_each_other_are_blocked() {
         let [one, other] = ["one", "other"].map(|name| Subject::new(SubjectKind::Volume, name));
         let wait = |subject: &Subject, requires: &Subject| {
-            let wait = Item::wait(subject, Verb::Start, "wait", Duration::ZERO);
+            let wait = Step::wait(subject, Verb::Start, "wait", Duration::ZERO);
             wait.requires(requires.is(SubjectState::Ready)).provides(subject.is(SubjectState::Ready))
         };
-        let items = vec![wait(&one, &other), wait(&other, &one)];
-        let steps = arrange(Assessment { items, ..Assessment::default() }, None);
+        let steps = vec![wait(&one, &other), wait(&other, &one)];
+        let steps = arrange(Assessment { steps, ..Assessment::default() }, None);
         assert_eq!(
             steps.iter().map(|step| &step.state).collect::<Vec<_>>(),
             [&StepState::Blocked, &StepState::Blocked]

@@ -29,7 +29,7 @@ use super::sections::HasPlanner;
 use crate::desired::{
     FailoverDomain, FenceDevice, FenceLevels, Fencing, Service, check_measured, conditions, subjects,
 };
-use crate::model::{Cause, Item, NodeName, Observed, Place, ServiceName, SpecPath, Subject, UnknownReason, Verb};
+use crate::model::{Cause, NodeName, Observed, Place, ServiceName, SpecPath, Step, Subject, UnknownReason, Verb};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, omitted};
 use crate::tools::pacemaker::{self, ObjectChange};
@@ -41,7 +41,7 @@ use transaction::push;
 
 pub(super) use evacuation::{wait_for_services, why_only_on};
 
-pub(super) struct Pacemaker;
+pub(super) struct PacemakerPlanner;
 
 impl HasPlanner for FailoverDomain {}
 impl HasPlanner for FenceDevice {}
@@ -49,7 +49,7 @@ impl HasPlanner for FenceLevels {}
 impl HasPlanner for Fencing {}
 impl HasPlanner for Service {}
 
-impl Planner for Pacemaker {
+impl Planner for PacemakerPlanner {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         if !cx.spec.has_manager() {
             return;
@@ -59,7 +59,7 @@ impl Planner for Pacemaker {
             Observed::Pending(_) if cx.intent.request.is_some() => {
                 let because = "Pacemaker is not running on any node that answers";
                 let hint = "run `bricklayer apply` to start it";
-                found.item(Item::blocked(
+                found.add_step(Step::blocked(
                     &subjects::cib(cx.spec),
                     Verb::Look,
                     "query Pacemaker",
@@ -75,7 +75,7 @@ impl Planner for Pacemaker {
                 if let UnknownReason::Unreadable(..) = why {
                     let summary = "query Pacemaker";
                     let because = why.to_string();
-                    found.item(Item::blocked(
+                    found.add_step(Step::blocked(
                         &subjects::cib(cx.spec),
                         Verb::Look,
                         summary,
@@ -93,7 +93,9 @@ impl Planner for Pacemaker {
 fn configure_new(cx: &PlanContext<'_>, found: &mut Assessment) {
     let config = desired_config(cx, None, found);
     let wait = wait_for_election(cx.spec).provisional_if(true);
-    found.item(cx.spec.nodes.keys().fold(wait, |item, node| item.requires(conditions::member_joined(cx.spec, node))));
+    found.add_step(
+        cx.spec.nodes.keys().fold(wait, |step, node| step.requires(conditions::member_joined(cx.spec, node))),
+    );
     let stages = Stage::split(cx, None, &Element::new("configuration"), &config);
     if stages.is_empty() {
         return found.met(conditions::pacemaker_configured(cx.spec));
@@ -104,13 +106,13 @@ fn configure_new(cx: &PlanContext<'_>, found: &mut Assessment) {
             fence_agents::check_options(cx, node, &stage.changes, found);
         }
         let place = Place::AnyOf(cx.spec.nodes.keys().cloned().collect());
-        let item = push(cx, place, stage, (0, 0)).requires(conditions::has_dc(cx.spec));
-        found.item(services::add_requirements(cx, &stage.postponed, item).provisional_if(true));
+        let step = push(cx, place, stage, (0, 0)).requires(conditions::has_dc(cx.spec));
+        found.add_step(services::add_requirements(cx, &stage.postponed, step).provisional_if(true));
     }
     for (name, service) in &cx.spec.services {
         if service.should_run(None) {
-            let wait = Item::wait(&subjects::service(name), Verb::Start, format!("service {name} to start"), POLL);
-            found.item(wait.requires(conditions::pacemaker_configured(cx.spec)).provisional_if(true));
+            let wait = Step::wait(&subjects::service(name), Verb::Start, format!("service {name} to start"), POLL);
+            found.add_step(wait.requires(conditions::pacemaker_configured(cx.spec)).provisional_if(true));
         }
     }
 }
@@ -138,11 +140,11 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let RunningCluster { cx, pacemaker } = *cluster;
     let spec = cx.spec;
     found.met(conditions::pacemaker_answers(spec));
-    if pacemaker.is_coordinated() {
+    if pacemaker.has_dc_with_quorum() {
         found.met(conditions::has_dc(spec));
     } else {
         // Without quorum there is no election.
-        found.item(wait_for_election(spec).requires(conditions::member_joined(spec, &pacemaker.node)));
+        found.add_step(wait_for_election(spec).requires(conditions::member_joined(spec, &pacemaker.node)));
     }
     wait_for_new_members(cluster, found);
     if let Some(request) = &cx.intent.request {
@@ -151,10 +153,10 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     warn_of_stray_constraints(cluster, found);
     check_measured(spec, &pacemaker.fence_times(), &mut found.findings);
     if let Some((what, section)) = omitted::object_without_definition(spec, &pacemaker.cib) {
-        return found.item(block_object_without_definition(cluster, &what, section));
+        return found.add_step(block_object_without_definition(cluster, &what, section));
     }
     if let Some(conflict) = adopted::conflict(cluster) {
-        return found.item(conflict.provides(conditions::pacemaker_configured(spec)));
+        return found.add_step(conflict.provides(conditions::pacemaker_configured(spec)));
     }
     let mut config = desired_config(cx, Some(pacemaker), found);
     let current = &pacemaker.cib.configuration;
@@ -171,26 +173,26 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     }
     cluster.apply(&stages, found);
     if stages.iter().all(|stage| stage.is_second) {
-        outcome::fence_devices(cluster, &config.fencers, found);
+        outcome::retry_failed_devices(cluster, &config.fencers, found);
     }
     // In maintenance mode Pacemaker runs no monitors, so no gate changes until that ends.
     if stages.is_empty() && !pacemaker.state.maintenance {
         heal_gates::wait_for_opening(cluster, found);
     }
     for group in &config.services {
-        outcome::service(cluster, group, stages.is_empty(), found);
+        outcome::assess_service(cluster, group, stages.is_empty(), found);
     }
 }
 
 /// Blocks all changes of the CIB while it has an object without a definition, because they would remove that object.
-fn block_object_without_definition(cluster: &RunningCluster<'_>, what: &Subject, section: &str) -> Item {
+fn block_object_without_definition(cluster: &RunningCluster<'_>, what: &Subject, section: &str) -> Step {
     let because = format!("{what} is in the cluster but not in the spec, and its definition was never saved");
     let hint =
         format!("add it to the spec again, or remove it with `{}: {{state: absent}}` below `{section}`", what.name);
     let spec = cluster.cx.spec;
     let summary = "configure Pacemaker";
-    let item = Item::blocked(&subjects::cib(spec), Verb::Configure, summary, Cause::Unsafe, because, hint);
-    item.provides(conditions::pacemaker_configured(spec))
+    let step = Step::blocked(&subjects::cib(spec), Verb::Configure, summary, Cause::Unsafe, because, hint);
+    step.provides(conditions::pacemaker_configured(spec))
 }
 
 /// Pacemaker does not run services on a new member before it has accepted it.
@@ -200,7 +202,7 @@ fn wait_for_new_members(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let pending = |node: &&NodeName| state.member(node.as_str()).is_some_and(|member| member.pending);
     for node in spec.nodes.keys().filter(pending) {
         let subject = subjects::member(spec, node);
-        found.item(Item::wait(&subject, Verb::TakeIn, format!("Pacemaker to accept {node} as a member"), POLL));
+        found.add_step(Step::wait(&subject, Verb::TakeIn, format!("Pacemaker to accept {node} as a member"), POLL));
     }
 }
 

@@ -4,7 +4,7 @@ mod reachability;
 
 use super::assessment::{Assessment, POLL, Planner};
 use crate::desired::{conditions, subjects};
-use crate::model::{Cause, Difference, Item, Lane, NodeName, Observed, Place, SpecPath, UnknownReason, Verb};
+use crate::model::{Cause, Difference, Lane, NodeName, Observed, Place, SpecPath, Step, UnknownReason, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pool::TrustedPool;
 use crate::tools::gluster::{self, Peer, PeerState};
@@ -35,13 +35,13 @@ fn seed_membership(pool: &TrustedPool, seed: &NodeName, found: &mut Assessment) 
         Observed::Known(_) => found.met(conditions::in_pool(seed)),
         // Once its glusterd runs, it is a pool of one node.
         Observed::Pending(_) => {
-            let wait = Item::wait(
+            let wait = Step::wait(
                 &subjects::peer(seed),
                 Verb::Answer,
                 format!("glusterd on {seed} to report its peers"),
                 POLL,
             );
-            found.item(
+            found.add_step(
                 wait.requires(conditions::daemon_running(seed, gluster::DAEMON))
                     .provides(conditions::in_pool(seed))
                     .provisional_if(true),
@@ -75,7 +75,7 @@ fn known_peer(
     let back = pool.peer(cx.spec, node, seed);
     let what = match &peer.state {
         PeerState::Rejected => {
-            let item = Item::blocked(
+            let step = Step::blocked(
                 &subjects::peer(node),
                 Verb::Rejected,
                 format!("add {node} to the pool again"),
@@ -87,7 +87,7 @@ fn known_peer(
                      `bricklayer apply`"
                 ),
             );
-            return found.item(item.provides(conditions::in_pool(node)));
+            return found.add_step(step.provides(conditions::in_pool(node)));
         }
         PeerState::InCluster if peer.connected && back.is_some_and(Peer::is_settled) => {
             match unconnected(cx, pool, node) {
@@ -104,8 +104,9 @@ fn known_peer(
             found.findings.warn(SpecPath::of(["nodes", node.as_str()]), "port-closed", because, hint);
         }
     }
-    let wait = Item::wait(&subjects::peer(node), Verb::Connect, format!("peer {node} {what}"), POLL);
-    found.item(wait.requires(conditions::daemon_running(node, gluster::DAEMON)).provides(conditions::in_pool(node)));
+    let wait = Step::wait(&subjects::peer(node), Verb::Connect, format!("peer {node} {what}"), POLL);
+    found
+        .add_step(wait.requires(conditions::daemon_running(node, gluster::DAEMON)).provides(conditions::in_pool(node)));
 }
 
 /// A member that is not connected with `node` both ways. Every member takes part when a volume is created.
@@ -129,20 +130,21 @@ fn take_former_uuid(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, u
     if !cx.is_replaced(node) {
         let because = format!("the pool knows {node} under another UUID, so its disk was lost or replaced");
         let hint = format!("run `bricklayer node replace {node}` if it is a new machine that replaces the lost one");
-        let item = Item::blocked(&what, Verb::Adopt, summary, Cause::Refused, because, hint);
-        return found.item(item.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
+        let step = Step::blocked(&what, Verb::Adopt, summary, Cause::Refused, because, hint);
+        return found
+            .add_step(step.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
     }
     let others = pool.answers.iter().filter(|(other, _)| *other != node);
     let names =
         others.filter_map(|(other, seen)| Some((seen.known()?.own.clone(), cx.spec.storage_of(other).to_owned())));
     let own = pool.pool(node).map(|pool| pool.own.clone()).unwrap_or_default();
-    let item = Item::run(&what, Verb::Adopt, summary, Place::On(node.clone()), gluster::adopt(uuid, &names.collect()))
+    let step = Step::run(&what, Verb::Adopt, summary, Place::On(node.clone()), gluster::adopt(uuid, &names.collect()))
         .because(Difference::changed("UUID", own, uuid))
         .in_lane(Lane::Gluster)
         .requires(conditions::names_known(node))
         .provides(conditions::in_pool(node))
         .provides(conditions::known_by_storage_name(node));
-    found.item(item);
+    found.add_step(step);
 }
 
 /// A node that the seed does not know.
@@ -150,7 +152,7 @@ fn unknown_peer(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node:
     let what = subjects::peer(node);
     let address = cx.spec.storage_of(node);
     if pool.pool(node).is_some_and(|pool| !pool.peers.is_empty()) {
-        let item = Item::blocked(
+        let step = Step::blocked(
             &what,
             Verb::Join,
             format!("add {node} to the pool"),
@@ -158,7 +160,8 @@ fn unknown_peer(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node:
             format!("{node} and {seed} are in different trusted pools"),
             "detach it from its pool first (`gluster peer detach`), or remove it from the spec",
         );
-        return found.item(item.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
+        return found
+            .add_step(step.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
     }
     let own_volumes = match cx.query(node, &gluster::volumes()) {
         Observed::Known(volumes) => volumes.keys().next().map(|name| {
@@ -172,18 +175,20 @@ fn unknown_peer(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node:
         }
     };
     if let Some((cause, because, hint)) = own_volumes {
-        let item = Item::blocked(&what, Verb::Join, format!("add {node} to the pool"), cause, because, hint);
-        return found.item(item.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
+        let step = Step::blocked(&what, Verb::Join, format!("add {node} to the pool"), cause, because, hint);
+        return found
+            .add_step(step.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
     }
     if let Some(uuid) = pool.former_uuid(cx.spec, seed, node) {
         return take_former_uuid(cx, pool, node, uuid, found);
     }
     if let Some(PeeringObstacle { cause, because, hint }) = reachability::obstacle(cx, seed, node) {
-        let item = Item::blocked(&what, Verb::Join, format!("add {node} to the pool"), cause, because, hint);
-        return found.item(item.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
+        let step = Step::blocked(&what, Verb::Join, format!("add {node} to the pool"), cause, because, hint);
+        return found
+            .add_step(step.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
     }
     let provisional = pool.pool(node).is_none() || pool.pool(seed).is_none();
-    let mut item = Item::run(
+    let mut step = Step::run(
         &what,
         Verb::Join,
         format!("add {node} to the pool as {address}"),
@@ -202,10 +207,10 @@ fn unknown_peer(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node:
     // A glusterd that does not run yet may already be in a pool. Then the other nodes have to join that pool.
     for other in cx.spec.nodes.keys().filter(|other| *other != seed && *other != node) {
         if matches!(pool.answers[other], Observed::Pending(_)) && has_gluster(cx, other) {
-            item = item.requires(conditions::daemon_running(other, gluster::DAEMON));
+            step = step.requires(conditions::daemon_running(other, gluster::DAEMON));
         }
     }
-    found.item(item);
+    found.add_step(step);
 }
 
 /// Makes every other node know `node` by its storage name, because the names of bricks have it on every node.
@@ -220,7 +225,7 @@ fn storage_name(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, found
         return not_misnamed(cx, pool, node, found);
     };
     let seen = pool.peer(cx.spec, viewer, node).map(|peer| peer.hostnames.join(", ")).unwrap_or_default();
-    found.item(probe_from(node, viewer, address).because(Difference::changed("name", seen, address)));
+    found.add_step(probe_from(node, viewer, address).because(Difference::changed("name", seen, address)));
 }
 
 /// No node knows `node` by a wrong name. Either all know its storage name, or none knows it at all yet.
@@ -240,7 +245,7 @@ fn not_misnamed(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, found
     let others = || pool.answers.iter().filter(|(other, _)| *other != node);
     match others().find(|(_, seen)| !matches!(seen, Observed::Unknown(_))) {
         Some((prober, _)) => {
-            found.item(probe_from(node, prober, cx.spec.storage_of(node)).provisional_if(true));
+            found.add_step(probe_from(node, prober, cx.spec.storage_of(node)).provisional_if(true));
         }
         None => {
             if let Some((_, Observed::Unknown(why))) = others().next() {
@@ -251,8 +256,8 @@ fn not_misnamed(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, found
 }
 
 /// `prober` learns the name of `node` from a probe, and the others learn it from `prober`.
-fn probe_from(node: &NodeName, prober: &NodeName, address: &str) -> Item {
-    Item::run(
+fn probe_from(node: &NodeName, prober: &NodeName, address: &str) -> Step {
+    Step::run(
         &subjects::peer(node),
         Verb::Name,
         format!("register {node} in the pool as {address}"),

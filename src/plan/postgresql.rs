@@ -16,7 +16,7 @@ mod tests;
 use super::assessment::{Assessment, Planner};
 use crate::desired::conditions;
 use crate::desired::databases::{access_file, settings_file};
-use crate::model::{Item, NodeName, ServiceName};
+use crate::model::{NodeName, ServiceName, Step};
 use crate::observed::PlanContext;
 use crate::observed::databases::Database;
 use crate::tools::postgresql;
@@ -47,8 +47,8 @@ pub(super) fn database_exists(cx: &PlanContext<'_>, service: &ServiceName) -> bo
 
 /// Adds what the database of `service` needs before Pacemaker may start it, on each node that answers. An unreachable
 /// node gets its files when it is back.
-pub(super) fn add_requirements(cx: &PlanContext<'_>, service: &ServiceName, item: Item) -> Item {
-    let Some(database) = Database::of_service(cx, service) else { return item };
+pub(super) fn add_requirements(cx: &PlanContext<'_>, service: &ServiceName, step: Step) -> Step {
+    let Some(database) = Database::of_service(cx, service) else { return step };
     let answering: Vec<&NodeName> = database.nodes.iter().copied().filter(|node| cx.answers(node)).collect();
     let each = answering.into_iter().flat_map(|node| {
         [
@@ -58,7 +58,7 @@ pub(super) fn add_requirements(cx: &PlanContext<'_>, service: &ServiceName, item
             packages::unit_disabled(node),
         ]
     });
-    std::iter::once(conditions::database_made(service)).chain(each).fold(item, Item::requires)
+    std::iter::once(conditions::database_made(service)).chain(each).fold(step, Step::requires)
 }
 
 /// The parameters of the resource agent `pgsql` that depend on the installed version.

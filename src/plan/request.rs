@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::assessment::Assessment;
 use crate::desired::{Spec, conditions};
-use crate::model::{Cause, Condition, Item, NodeName, Request, ServiceName, Subject, SubjectKind, Verb};
+use crate::model::{Cause, Condition, NodeName, Request, ServiceName, Step, Subject, SubjectKind, Verb};
 use crate::tools::split_brain_guard;
 
 /// The condition that must be met when no step is left for the request.
@@ -21,12 +21,12 @@ fn goal(spec: &Spec, request: &Request) -> Condition {
 /// observed to be met. That no step is left is no evidence by itself.
 pub(super) fn remove_unrelated_steps(spec: &Spec, request: &Request, found: &mut Assessment) {
     // A heal gate opens after the heal, so the heal belongs to a relocation that waits for the gate.
-    let waits = found.items.iter().filter(|item| item.subject.kind == SubjectKind::Gate);
+    let waits = found.steps.iter().filter(|step| step.subject.kind == SubjectKind::Gate);
     let volumes: BTreeSet<String> = waits.map(|wait| wait.subject.name.clone()).collect();
-    let opens_gate = |item: &Item| volumes.contains(&item.subject.name) && heals_volume(item);
-    found.items.retain(|item| belongs_to(request, item) || opens_gate(item));
+    let opens_gate = |step: &Step| volumes.contains(&step.subject.name) && heals_volume(step);
+    found.steps.retain(|step| belongs_to(request, step) || opens_gate(step));
     let goal = goal(spec, request);
-    if !found.items.is_empty() || found.met.contains(&goal) {
+    if !found.steps.is_empty() || found.met.contains(&goal) {
         return;
     }
     let because = match found.unknown.get(&goal) {
@@ -34,83 +34,83 @@ pub(super) fn remove_unrelated_steps(spec: &Spec, request: &Request, found: &mut
         None => format!("it is not known whether {goal}"),
     };
     let hint = "run `bricklayer status` to see what does not answer";
-    found.item(Item::blocked(&goal.subject, Verb::See, "complete the request", Cause::Unknown, because, hint));
+    found.add_step(Step::blocked(&goal.subject, Verb::See, "complete the request", Cause::Unknown, because, hint));
 }
 
 /// Whether a step belongs to the request. Other differences are left for `apply`.
-fn belongs_to(request: &Request, item: &Item) -> bool {
-    let Subject { kind, ref name, .. } = item.subject;
+fn belongs_to(request: &Request, step: &Step) -> bool {
+    let Subject { kind, ref name, .. } = step.subject;
     match request {
         Request::Heal(volume) => {
-            kind == SubjectKind::Volume && name == volume.as_str() && matches!(item.verb, Verb::Heal | Verb::HealNow)
+            kind == SubjectKind::Volume && name == volume.as_str() && matches!(step.verb, Verb::Heal | Verb::HealNow)
         }
         Request::Drain(_) => {
             matches!(kind, SubjectKind::Drain | SubjectKind::Service)
-                || item.verb == Verb::HealNow
-                || configures_pacemaker(item)
+                || step.verb == Verb::HealNow
+                || configures_pacemaker(step)
         }
-        Request::Resume(node) => kind == SubjectKind::Resume || restores_node(node, item),
+        Request::Resume(node) => kind == SubjectKind::Resume || restores_node(node, step),
         Request::Replace(node) => {
             matches!(kind, SubjectKind::Resume | SubjectKind::Replace)
-                || restores_node(node, item)
-                || updates_split_brain_guard(item)
+                || restores_node(node, step)
+                || updates_split_brain_guard(step)
         }
-        Request::Fence(node, _) => fences(node, item) || configures_pacemaker(item),
-        Request::ConfirmOff(node) => fences(node, item) || continues_alone(item) || configures_pacemaker(item),
+        Request::Fence(node, _) => fences(node, step) || configures_pacemaker(step),
+        Request::ConfirmOff(node) => fences(node, step) || continues_alone(step) || configures_pacemaker(step),
         Request::Recover(service, _) => {
             matches!(kind, SubjectKind::Recovery | SubjectKind::Fencing)
-                || continues_alone(item)
-                || controls(service, item)
+                || continues_alone(step)
+                || controls(service, step)
         }
         // A service moves only once the heal gate of the new node is open.
-        Request::Relocate(service, _) => kind == SubjectKind::Gate || controls(service, item),
+        Request::Relocate(service, _) => kind == SubjectKind::Gate || controls(service, step),
         Request::Enable(service)
         | Request::Disable(service)
         | Request::Freeze(service)
         | Request::Unfreeze(service)
         | Request::Forget(service)
-        | Request::Restart(service) => controls(service, item),
-        Request::Measured(..) => configures_pacemaker(item),
+        | Request::Restart(service) => controls(service, step),
+        Request::Measured(..) => configures_pacemaker(step),
     }
 }
 
 /// Whether a step changes Pacemaker's configuration, or waits until Pacemaker can act on it.
-fn configures_pacemaker(item: &Item) -> bool {
-    matches!(item.subject.kind, SubjectKind::Cib | SubjectKind::Cluster)
+fn configures_pacemaker(step: &Step) -> bool {
+    matches!(step.subject.kind, SubjectKind::Cib | SubjectKind::Cluster)
 }
 
-fn controls(service: &ServiceName, item: &Item) -> bool {
-    let is_its_own = item.subject.kind == SubjectKind::Service && item.subject.name == service.as_str();
-    is_its_own || configures_pacemaker(item)
+fn controls(service: &ServiceName, step: &Step) -> bool {
+    let is_its_own = step.subject.kind == SubjectKind::Service && step.subject.name == service.as_str();
+    is_its_own || configures_pacemaker(step)
 }
 
-fn fences(node: &NodeName, item: &Item) -> bool {
-    item.subject.kind == SubjectKind::Fencing && item.subject.name == node.as_str()
+fn fences(node: &NodeName, step: &Step) -> bool {
+    step.subject.kind == SubjectKind::Fencing && step.subject.name == node.as_str()
 }
 
 /// Whether a step lets a node continue that waits for a replica which is off for good.
-fn continues_alone(item: &Item) -> bool {
-    item.subject.kind == SubjectKind::Guard && item.verb == Verb::Alone
+fn continues_alone(step: &Step) -> bool {
+    step.subject.kind == SubjectKind::Guard && step.verb == Verb::Alone
 }
 
 /// Whether a step updates the paths of bricks in the split-brain guard of a node. They can differ after a replacement.
-fn updates_split_brain_guard(item: &Item) -> bool {
-    let Subject { kind, name, .. } = &item.subject;
+fn updates_split_brain_guard(step: &Step) -> bool {
+    let Subject { kind, name, .. } = &step.subject;
     *kind == SubjectKind::Guard || (*kind == SubjectKind::File && name == split_brain_guard::UNIT_FILE)
 }
 
 /// Whether a step starts the bricks of a volume or heals it.
-fn heals_volume(item: &Item) -> bool {
-    item.subject.kind == SubjectKind::Volume && matches!(item.verb, Verb::Serve | Verb::Heal | Verb::HealNow)
+fn heals_volume(step: &Step) -> bool {
+    step.subject.kind == SubjectKind::Volume && matches!(step.verb, Verb::Serve | Verb::Heal | Verb::HealNow)
 }
 
 /// Whether a step brings `node` back: the steps on it and about it, and those for bricks and heals.
-fn restores_node(node: &NodeName, item: &Item) -> bool {
-    let Subject { kind, name, node: on } = &item.subject;
+fn restores_node(node: &NodeName, step: &Step) -> bool {
+    let Subject { kind, name, node: on } = &step.subject;
     match kind {
         SubjectKind::Cib | SubjectKind::Cluster => on.as_ref().is_none_or(|on| on == node),
         SubjectKind::Node | SubjectKind::Peer | SubjectKind::Guard => name == node.as_str(),
-        SubjectKind::Volume => heals_volume(item),
+        SubjectKind::Volume => heals_volume(step),
         _ => on.as_ref() == Some(node),
     }
 }
@@ -143,7 +143,7 @@ mod tests {
                 }
             };
             assert_eq!(plan.blocked().count(), 1, "{request:?}: {:#?}", plan.steps);
-            assert!(!plan.can_go_on());
+            assert!(!plan.can_proceed());
         }
     }
 }

@@ -4,33 +4,33 @@ use std::time::Duration;
 
 use super::assessment::Assessment;
 use crate::desired::subjects;
-use crate::model::{Blocked, Cause, Item, Lane, NodeName, Place, Request, ServiceName, Verb, Work};
+use crate::model::{Blocked, Cause, Lane, NodeName, Place, Request, ServiceName, Step, Verb, Work};
 use crate::observed::PlanContext;
 use crate::observed::rgmanager::{Rgmanager, node_called};
-use crate::tools::rgmanager::{self, Action, Member, Service, ServiceState, State};
+use crate::tools::rgmanager::{self, Member, RgmanagerService, RgmanagerServiceState, RgmanagerState, ServiceAction};
 
 /// How long until a service that starts or stops is observed again.
 const POLL: Duration = Duration::from_secs(2);
 
 /// Replaces all steps. Those of the planners assume that Pacemaker may run.
 pub(super) fn assess(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, found: &mut Assessment) {
-    found.items.clear();
+    found.steps.clear();
     let spec = cx.spec;
     let refuse = |summary: &str| {
         let because =
             format!("rgmanager is installed on {}, and Pacemaker must not run beside it", rgmanager.node_names());
         let hint = "until you migrate the cluster, use `bricklayer status` and `bricklayer service`; after that, remove \
                     rgmanager from all nodes";
-        Item::blocked(&subjects::cluster(spec), Verb::Configure, summary, Cause::Refused, because, hint)
+        Step::blocked(&subjects::cluster(spec), Verb::Configure, summary, Cause::Refused, because, hint)
     };
-    let item = match &cx.intent.request {
+    let step = match &cx.intent.request {
         None => Some(refuse("change the cluster")),
         Some(request) => match service_of(request) {
             Some(name) => requested(cx, rgmanager, name, request),
             None => Some(refuse("complete the request")),
         },
     };
-    found.items.extend(item);
+    found.steps.extend(step);
 }
 
 /// The service of a request that `clusvcadm` can complete.
@@ -47,10 +47,10 @@ fn service_of(request: &Request) -> Option<&ServiceName> {
 }
 
 /// The next step for a request, or `None` if it is complete.
-fn requested(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, name: &ServiceName, request: &Request) -> Option<Item> {
+fn requested(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, name: &ServiceName, request: &Request) -> Option<Step> {
     let subject = subjects::service(name);
     let blocked = |cause, because: String, hint: &str| {
-        Some(Item::blocked(&subject, Verb::Change, format!("change service {name}"), cause, because, hint))
+        Some(Step::blocked(&subject, Verb::Change, format!("change service {name}"), cause, because, hint))
     };
     if let Some(why) = rgmanager.why_unknown() {
         return blocked(Cause::Unknown, why, "run `clustat` on a node to see more");
@@ -65,26 +65,26 @@ fn requested(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, name: &ServiceName
     };
     let last_owner = service.last_owner.as_deref().unwrap_or("its last node");
     let (verb, action) = match next(service, request, target) {
-        Next::Nothing => {
+        NextAction::Nothing => {
             // A failed service becomes disabled even if it could not be stopped.
-            let why = cx.intent.retries_exhausted.get(&subject.item(Verb::Disable))?;
+            let why = cx.intent.retries_exhausted.get(&subject.step_id(Verb::Disable))?;
             let because = format!("service {name} is disabled, but parts of it may still run on {last_owner}: {why}");
-            return blocked(Cause::Failed, because, &check(last_owner, "before you enable the service"));
+            return blocked(Cause::Failed, because, &check_stopped_hint(last_owner, "before you enable the service"));
         }
-        Next::Wait => {
+        NextAction::Wait => {
             let summary = format!("rgmanager to start or stop service {name}");
-            return Some(Item::wait(&subject, Verb::Settle, summary, POLL));
+            return Some(Step::wait(&subject, Verb::Settle, summary, POLL));
         }
-        Next::CheckLastOwner => {
+        NextAction::CheckLastOwner => {
             let because = format!("service {name} failed to stop, so parts of it may still run on {last_owner}");
             let then = format!("and then run `bricklayer service disable {name}`");
-            return blocked(Cause::Refused, because, &check(last_owner, &then));
+            return blocked(Cause::Refused, because, &check_stopped_hint(last_owner, &then));
         }
-        Next::Refuse(because, hint) => return blocked(Cause::Refused, format!("service {name} {because}"), hint),
-        Next::Run(verb, action) => (verb, action),
+        NextAction::Refuse(because, hint) => return blocked(Cause::Refused, format!("service {name} {because}"), hint),
+        NextAction::Run(verb, action) => (verb, action),
     };
     let nodes = members_for(cx, rgmanager, state, service);
-    if service.state == ServiceState::Failed && nodes.is_empty() {
+    if service.state == RgmanagerServiceState::Failed && nodes.is_empty() {
         let because = format!("service {name} can be stopped only on {last_owner}, where rgmanager is not available");
         let hint = format!(
             "start rgmanager on {last_owner}; if {last_owner} has no power, run `clusvcadm -d {name}` on another node"
@@ -93,8 +93,8 @@ fn requested(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, name: &ServiceName
     }
     let place = Place::AnyOf(nodes);
     let command = rgmanager::control(name.as_str(), action);
-    let mut item = Item::run(&subject, verb, summary(name, action), place, command).in_lane(Lane::Cib);
-    if cx.intent.ran.contains(&item.id) {
+    let mut step = Step::run(&subject, verb, summary(name, action), place, command).in_lane(Lane::Cib);
+    if cx.intent.ran.contains(&step.id) {
         if verb == Verb::Restart {
             return None;
         }
@@ -104,67 +104,78 @@ fn requested(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, name: &ServiceName
             None => "rgmanager could not do it on any node".to_owned(),
         };
         let hint = Some("/var/log/cluster/rgmanager.log on the nodes has the reason".to_owned());
-        item.work = Work::Blocked(Blocked { cause: Cause::Failed, because, hint });
+        step.work = Work::Blocked(Blocked { cause: Cause::Failed, because, hint });
     }
-    Some(item)
+    Some(step)
 }
 
 /// A hint to check that a service which failed to stop does not run anymore.
-fn check(node: &str, then: &str) -> String {
+fn check_stopped_hint(node: &str, then: &str) -> String {
     format!("check on {node} that no process, mount or IP address of the service is left, {then}")
 }
 
 /// What a request needs next.
 #[derive(Debug, PartialEq)]
-enum Next<'a> {
+enum NextAction<'a> {
     Nothing,
     Wait,
-    Run(Verb, Action<'a>),
+    Run(Verb, ServiceAction<'a>),
     /// The service failed to stop. A second instance could destroy its data, so a user has to check the last owner.
     CheckLastOwner,
     /// The reason, which continues `service NAME`, and a hint.
     Refuse(&'static str, &'static str),
 }
 
-fn next<'a>(service: &Service, request: &Request, target: Option<&'a Member>) -> Next<'a> {
+fn next<'a>(service: &RgmanagerService, request: &Request, target: Option<&'a Member>) -> NextAction<'a> {
     match (request, service.state) {
-        (Request::Freeze(_), _) if service.frozen => Next::Nothing,
-        (Request::Freeze(_), _) => Next::Run(Verb::Change, Action::Freeze),
-        (Request::Unfreeze(_), _) if !service.frozen => Next::Nothing,
-        (Request::Unfreeze(_), _) => Next::Run(Verb::Change, Action::Unfreeze),
-        _ if service.frozen => Next::Refuse("is frozen", "run `bricklayer service unfreeze` first"),
-        (_, ServiceState::Starting | ServiceState::Stopping) => Next::Wait,
-        (Request::Disable(_), ServiceState::Disabled) | (Request::Enable(_), ServiceState::Started) => Next::Nothing,
-        (Request::Disable(_), _) => Next::Run(Verb::Disable, Action::Disable),
-        (_, ServiceState::Failed) => Next::CheckLastOwner,
-        (Request::Enable(_), _) => Next::Run(Verb::Enable, Action::Enable),
-        (_, ServiceState::Stopped | ServiceState::Disabled) => {
-            Next::Refuse("does not run", "run `bricklayer service enable` first")
+        (Request::Freeze(_), _) if service.frozen => NextAction::Nothing,
+        (Request::Freeze(_), _) => NextAction::Run(Verb::Change, ServiceAction::Freeze),
+        (Request::Unfreeze(_), _) if !service.frozen => NextAction::Nothing,
+        (Request::Unfreeze(_), _) => NextAction::Run(Verb::Change, ServiceAction::Unfreeze),
+        _ if service.frozen => NextAction::Refuse("is frozen", "run `bricklayer service unfreeze` first"),
+        (_, RgmanagerServiceState::Starting | RgmanagerServiceState::Stopping) => NextAction::Wait,
+        (Request::Disable(_), RgmanagerServiceState::Disabled)
+        | (Request::Enable(_), RgmanagerServiceState::Started) => NextAction::Nothing,
+        (Request::Disable(_), _) => NextAction::Run(Verb::Disable, ServiceAction::Disable),
+        (_, RgmanagerServiceState::Failed) => NextAction::CheckLastOwner,
+        (Request::Enable(_), _) => NextAction::Run(Verb::Enable, ServiceAction::Enable),
+        (_, RgmanagerServiceState::Stopped | RgmanagerServiceState::Disabled) => {
+            NextAction::Refuse("does not run", "run `bricklayer service enable` first")
         }
         (Request::Relocate(..), _) => match target {
-            Some(member) if service.owner.as_deref() == Some(&member.name) => Next::Nothing,
-            Some(member) if member.has_rgmanager => Next::Run(Verb::Relocate, Action::Relocate(&member.name)),
-            _ => Next::Refuse("cannot move to a node on which rgmanager does not run", "start rgmanager there first"),
+            Some(member) if service.owner.as_deref() == Some(&member.name) => NextAction::Nothing,
+            Some(member) if member.has_rgmanager => {
+                NextAction::Run(Verb::Relocate, ServiceAction::Relocate(&member.name))
+            }
+            _ => NextAction::Refuse(
+                "cannot move to a node on which rgmanager does not run",
+                "start rgmanager there first",
+            ),
         },
-        _ => Next::Run(Verb::Restart, Action::Restart),
+        _ => NextAction::Run(Verb::Restart, ServiceAction::Restart),
     }
 }
 
-fn summary(name: &ServiceName, action: Action<'_>) -> String {
+fn summary(name: &ServiceName, action: ServiceAction<'_>) -> String {
     match action {
-        Action::Enable => format!("start service {name}"),
-        Action::Disable => format!("stop service {name}"),
-        Action::Relocate(member) => format!("relocate service {name} to {member}"),
-        Action::Restart => format!("restart service {name}"),
-        Action::Freeze => format!("freeze service {name}"),
-        Action::Unfreeze => format!("unfreeze service {name}"),
+        ServiceAction::Enable => format!("start service {name}"),
+        ServiceAction::Disable => format!("stop service {name}"),
+        ServiceAction::Relocate(member) => format!("relocate service {name} to {member}"),
+        ServiceAction::Restart => format!("restart service {name}"),
+        ServiceAction::Freeze => format!("freeze service {name}"),
+        ServiceAction::Unfreeze => format!("unfreeze service {name}"),
     }
 }
 
 /// The nodes that can run `clusvcadm`, best first: rgmanager starts a service on the node that runs the command. A
 /// failed service is stopped only on that node, so it must be the last owner.
-fn members_for(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, state: &State, service: &Service) -> Vec<NodeName> {
-    let last_owner = service.last_owner.as_ref().filter(|_| service.state == ServiceState::Failed);
+fn members_for(
+    cx: &PlanContext<'_>,
+    rgmanager: &Rgmanager<'_>,
+    state: &RgmanagerState,
+    service: &RgmanagerService,
+) -> Vec<NodeName> {
+    let last_owner = service.last_owner.as_ref().filter(|_| service.state == RgmanagerServiceState::Failed);
     let is_allowed = |node: &&NodeName| last_owner.is_none_or(|owner| cx.spec.is_called(node, owner));
     let runs_rgmanager = |node: &&NodeName| {
         let member = state.members.iter().find(|member| node_called(cx, &member.name) == Some(*node));

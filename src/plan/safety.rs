@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::assessment::Assessment;
 use crate::desired::conditions;
 use crate::model::{
-    Blocked, Cause, Hazard, Item, Lane, NodeName, Observed, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
+    Blocked, Cause, Hazard, Lane, NodeName, Observed, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
     VolumeName, Work,
 };
 use crate::observed::PlanContext;
@@ -24,7 +24,7 @@ pub(super) struct SafetyRule {
     #[cfg_attr(not(test), expect(dead_code, reason = "a simulation test checks that every rule is needed"))]
     pub(super) name: &'static str,
     /// Whether the rule applies to a step.
-    applies_to: fn(&Item) -> bool,
+    applies_to: fn(&Step) -> bool,
     /// Adds what the steps require, or blocks them.
     pub(super) apply: fn(&PlanContext<'_>, &mut Assessment),
 }
@@ -67,7 +67,7 @@ pub(super) static RULES: &[SafetyRule] = &[
 
 pub(super) fn guard(cx: &PlanContext<'_>, found: &mut Assessment) {
     for rule in RULES {
-        if !found.items.iter().any(rule.applies_to) {
+        if !found.steps.iter().any(rule.applies_to) {
             continue;
         }
         #[cfg(not(test))]
@@ -77,33 +77,33 @@ pub(super) fn guard(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
 }
 
-fn changes_pool(item: &Item) -> bool {
-    matches!(&item.work, Work::Run(run) if run.lane == Lane::Gluster)
+fn changes_pool(step: &Step) -> bool {
+    matches!(&step.work, Work::Run(run) if run.lane == Lane::Gluster)
 }
 
-fn changes_cluster(item: &Item) -> bool {
-    item.hazards.contains(&Hazard::Cluster)
+fn changes_cluster(step: &Step) -> bool {
+    step.hazards.contains(&Hazard::Cluster)
 }
 
-fn changes_pacemaker(item: &Item) -> bool {
-    changes_cluster(item) || item.hazards.contains(&Hazard::Fencing)
+fn changes_pacemaker(step: &Step) -> bool {
+    changes_cluster(step) || step.hazards.contains(&Hazard::Fencing)
 }
 
-fn changes_quorum(item: &Item) -> bool {
-    item.hazards.contains(&Hazard::Quorum)
+fn changes_quorum(step: &Step) -> bool {
+    step.hazards.contains(&Hazard::Quorum)
 }
 
-fn changes_replicas(item: &Item) -> bool {
-    item.hazards.iter().any(|hazard| replicas(hazard).is_some())
+fn changes_replicas(step: &Step) -> bool {
+    step.hazards.iter().any(|hazard| replicas(hazard).is_some())
 }
 
-fn removes_access(item: &Item) -> bool {
-    item.hazards.iter().any(|hazard| access(hazard).is_some())
+fn removes_access(step: &Step) -> bool {
+    step.hazards.iter().any(|hazard| access(hazard).is_some())
 }
 
 /// The steps that a rule applies to and that are not blocked yet.
-fn runnable(found: &mut Assessment, applies_to: fn(&Item) -> bool) -> impl Iterator<Item = &mut Item> {
-    found.items.iter_mut().filter(move |item| matches!(item.work, Work::Run(_)) && applies_to(item))
+fn runnable(found: &mut Assessment, applies_to: fn(&Step) -> bool) -> impl Iterator<Item = &mut Step> {
+    found.steps.iter_mut().filter(move |step| matches!(step.work, Work::Run(_)) && applies_to(step))
 }
 
 /// glusterd notices an unreachable peer after about 25 s if no command disturbs it. A command before that blocks for
@@ -113,25 +113,25 @@ fn unreachable_peers(cx: &PlanContext<'_>, found: &mut Assessment) {
     for node in unreachable_but_connected(cx) {
         let subject = Subject::new(SubjectKind::Peer, &node);
         let noticed = subject.is(SubjectState::KnownToBeDisconnected);
-        for item in runnable(found, changes_pool) {
-            item.requires.push(noticed.clone());
+        for step in runnable(found, changes_pool) {
+            step.requires.push(noticed.clone());
         }
         let summary = format!("glusterd to notice that {node} is disconnected");
-        found.item(Item::wait(&subject, Verb::Away, summary, NOTICE_POLL).provides(noticed));
+        found.add_step(Step::wait(&subject, Verb::Away, summary, NOTICE_POLL).provides(noticed));
     }
 }
 
-fn block(item: &mut Item, because: String, hint: &str) {
-    item.work = Work::Blocked(Blocked { cause: Cause::Unsafe, because, hint: Some(hint.to_owned()) });
+fn block(step: &mut Step, because: String, hint: &str) {
+    step.work = Work::Blocked(Blocked { cause: Cause::Unsafe, because, hint: Some(hint.to_owned()) });
 }
 
 /// The steps with a hazard for a volume that are not blocked yet, each with that volume.
 fn dangerous_steps(
     found: &mut Assessment,
     volume: fn(&Hazard) -> Option<&VolumeName>,
-) -> impl Iterator<Item = (VolumeName, &mut Item)> {
-    let runs = found.items.iter_mut().filter(|item| matches!(item.work, Work::Run(_)));
-    runs.filter_map(move |item| Some((item.hazards.iter().find_map(volume)?.clone(), item)))
+) -> impl Iterator<Item = (VolumeName, &mut Step)> {
+    let runs = found.steps.iter_mut().filter(|step| matches!(step.work, Work::Run(_)));
+    runs.filter_map(move |step| Some((step.hazards.iter().find_map(volume)?.clone(), step)))
 }
 
 fn replicas(hazard: &Hazard) -> Option<&VolumeName> {
@@ -150,26 +150,26 @@ fn access(hazard: &Hazard) -> Option<&VolumeName> {
 
 /// glusterd itself does not prevent a change of replicas that are stale (gluster/glusterfs#895).
 fn healed(_: &PlanContext<'_>, found: &mut Assessment) {
-    for (volume, item) in dangerous_steps(found, replicas) {
-        item.requires.push(conditions::volume_healed(&volume));
+    for (volume, step) in dangerous_steps(found, replicas) {
+        step.requires.push(conditions::volume_healed(&volume));
     }
 }
 
 /// In a split-brain, it is unknown which replica is right, and a new brick would copy an arbitrary one. If no node
 /// reports the heal state, the volume may be in split-brain.
 fn no_split_brain(cx: &PlanContext<'_>, found: &mut Assessment) {
-    for (volume, item) in dangerous_steps(found, replicas) {
+    for (volume, step) in dangerous_steps(found, replicas) {
         let query = gluster::heal(volume.as_str());
         let answers: Vec<_> = cx.spec.nodes.keys().map(|node| cx.query(node, &query)).collect();
         match answers.iter().filter_map(Observed::known).map(|heal| heal.split_brain).max() {
             Some(0) => {}
             Some(entries) => block(
-                item,
+                step,
                 format!("{entries} entries of volume {volume} are in split-brain"),
                 &format!("resolve them first: `gluster volume heal {volume} info split-brain` lists them"),
             ),
             None => block(
-                item,
+                step,
                 format!("it is not known whether volume {volume} has entries in split-brain"),
                 &format!("run `gluster volume heal {volume} info split-brain` on a node to see more"),
             ),
@@ -182,9 +182,9 @@ fn maintenance(cx: &PlanContext<'_>, found: &mut Assessment) {
     if !PacemakerState::observed(cx).known().is_some_and(|pacemaker| pacemaker.state.maintenance) {
         return;
     }
-    for item in runnable(found, changes_pacemaker) {
+    for step in runnable(found, changes_pacemaker) {
         let because = "Pacemaker is in maintenance mode".to_owned();
-        block(item, because, "run `crm_attribute --name maintenance-mode --delete` on a node to end it");
+        block(step, because, "run `crm_attribute --name maintenance-mode --delete` on a node to end it");
     }
 }
 
@@ -192,35 +192,36 @@ fn maintenance(cx: &PlanContext<'_>, found: &mut Assessment) {
 /// a state that is wrong. Only fence devices can change: a wrong one may be the reason why the node is not fenced.
 fn fencing(cx: &PlanContext<'_>, found: &mut Assessment) {
     let Observed::Known(pacemaker) = PacemakerState::observed(cx) else { return };
-    for member in pacemaker.state.members.iter().filter(|member| member.unclean && pacemaker.is_coordinated()) {
+    for member in pacemaker.state.members.iter().filter(|member| member.unclean && pacemaker.has_dc_with_quorum()) {
         let subject = Subject::new(SubjectKind::Fencing, &member.name);
         let over = subject.is(SubjectState::Over);
-        for item in found.items.iter_mut().filter(|item| changes_cluster(item)) {
-            item.requires.push(over.clone());
+        for step in found.steps.iter_mut().filter(|step| changes_cluster(step)) {
+            step.requires.push(over.clone());
         }
-        found
-            .item(Item::wait(&subject, Verb::End, format!("{} to be fenced", member.name), NOTICE_POLL).provides(over));
+        found.add_step(
+            Step::wait(&subject, Verb::End, format!("{} to be fenced", member.name), NOTICE_POLL).provides(over),
+        );
     }
 }
 
 /// A volume is not stopped or deleted while a node has it mounted.
 fn not_mounted(cx: &PlanContext<'_>, found: &mut Assessment) {
-    for (volume, item) in dangerous_steps(found, access) {
+    for (volume, step) in dangerous_steps(found, access) {
         let user = mounts_of(cx, &volume).find_map(|(node, mount)| Some((node, mount.ok()??)));
         if let Some((node, path)) = user {
             let because = format!("volume {volume} is mounted at {path} on {node}");
-            block(item, because, "if its mount has `state: absent` in the spec, `apply` unmounts it first");
+            block(step, because, "if its mount has `state: absent` in the spec, `apply` unmounts it first");
         }
     }
 }
 
 /// A volume is not stopped or deleted while it is unknown whether a node has it mounted.
 fn known_not_mounted(cx: &PlanContext<'_>, found: &mut Assessment) {
-    for (volume, item) in dangerous_steps(found, access) {
+    for (volume, step) in dangerous_steps(found, access) {
         let silent = mounts_of(cx, &volume).find_map(|(node, mount)| Some((node, mount.err()?)));
         if let Some((node, why)) = silent {
             let because = format!("it is not known whether {node} has volume {volume} mounted: {why}");
-            block(item, because, "bring the node back, or remove it from the spec");
+            block(step, because, "bring the node back, or remove it from the spec");
         }
     }
 }
@@ -244,9 +245,9 @@ fn mounts_of<'a>(
 
 /// While a member is missing, the cluster may lose quorum if it gets one vote less or needs one more.
 fn quorum(cx: &PlanContext<'_>, found: &mut Assessment) {
-    for item in runnable(found, changes_quorum) {
+    for step in runnable(found, changes_quorum) {
         if let Some(because) = missing_member(cx) {
-            block(item, because, "bring it back first; no other step depends on this one");
+            block(step, because, "bring it back first; no other step depends on this one");
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use super::assessment::{Assessment, Planner};
 use crate::model::{
-    Cause, Condition, Difference, Failure, Item, NodeName, Observed, Place, SecretError, SecretRef, Subject,
+    Cause, Condition, Difference, Failure, NodeName, Observed, Place, SecretError, SecretRef, Step, Subject,
     SubjectKind, SubjectState, UnknownReason, Verb,
 };
 use crate::observed::{PlanContext, fence_secrets};
@@ -44,16 +44,16 @@ fn place(cx: &PlanContext<'_>, node: &NodeName, path: &str, secret: &SecretRef, 
         Observed::Known(_) => Difference::changed(path, "outdated", "current version"),
         Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked) => return,
         Observed::Unknown(UnknownReason::NoAnswer(_, Failure::Secret(error))) => {
-            return found.item(unreadable(&subject, &summary, &error).provides(secrets_in_place));
+            return found.add_step(unreadable(&subject, &summary, &error).provides(secrets_in_place));
         }
         Observed::Unknown(why) => return found.unknown(secrets_in_place, &why),
     };
-    let item = Item::run(&subject, Verb::Place, summary, Place::On(node.clone()), secret_files::write(path, secret));
-    found.item(item.because(why).provides(secrets_in_place));
+    let step = Step::run(&subject, Verb::Place, summary, Place::On(node.clone()), secret_files::write(path, secret));
+    found.add_step(step.because(why).provides(secrets_in_place));
 }
 
 /// The blocked step for a secret that bricklayer itself cannot read.
-pub(super) fn unreadable(subject: &Subject, summary: &str, error: &SecretError) -> Item {
+pub(super) fn unreadable(subject: &Subject, summary: &str, error: &SecretError) -> Step {
     let (because, hint) = error.message_and_hint();
-    Item::blocked(subject, Verb::Place, summary, Cause::Refused, because, hint)
+    Step::blocked(subject, Verb::Place, summary, Cause::Refused, because, hint)
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use super::assessment::{Assessment, Planner};
 use super::files;
 use crate::desired::{Brick, Spec, Volume, conditions, heal_gates, subjects};
-use crate::model::{Cause, Difference, Item, NodeName, Observed, Place, Subject, SubjectKind, Verb, VolumeName};
+use crate::model::{Cause, Difference, NodeName, Observed, Place, Step, Subject, SubjectKind, Verb, VolumeName};
 use crate::observed::gluster::GlusterState;
 use crate::observed::{PlanContext, units};
 use crate::tools::node::BrickDir;
@@ -37,13 +37,13 @@ impl Planner for SplitBrainGuard {
             }
             let replicas: Vec<GuardedPair<'_>> = pairs.iter().map(|pair| pair.parameters(cx.spec, &gluster)).collect();
             let text = split_brain_guard::unit(&owner, &replicas);
-            files::keep(cx, (SCRIPT_FILE, name), split_brain_guard::script(), node::write, found);
+            files::ensure_text(cx, (SCRIPT_FILE, name), split_brain_guard::script(), node::write, found);
             // Without the script, the unit would keep glusterd from starting.
             let unit = cx.query(name, &node::text_of(UNIT_FILE));
             let unit = files::compare((UNIT_FILE, name), &unit, &text, node::write(UNIT_FILE, &text), found);
             let is_written = unit.is_some();
-            found.items.extend(unit.map(|item| item.requires(conditions::file_written(SCRIPT_FILE, name))));
-            found.items.extend(reload_systemd(cx, name, is_written));
+            found.steps.extend(unit.map(|step| step.requires(conditions::file_written(SCRIPT_FILE, name))));
+            found.steps.extend(reload_systemd(cx, name, is_written));
         }
     }
 }
@@ -94,22 +94,22 @@ fn pairs<'a>(
 }
 
 /// Reloads systemd after glusterd's unit has changed, or if this plan changes it (`is_written`).
-fn reload_systemd(cx: &PlanContext<'_>, name: &NodeName, is_written: bool) -> Option<Item> {
+fn reload_systemd(cx: &PlanContext<'_>, name: &NodeName, is_written: bool) -> Option<Step> {
     let units = units::of_node(cx, name);
     let unit = units::glusterd(units.known()?);
-    let item = || {
+    let step = || {
         let summary = format!("reload systemd unit files on {name}");
-        let item = Item::run(&subject(name), Verb::Reload, summary, Place::On(name.clone()), systemd::reload());
-        let item = item.because(Difference::changed(gluster::UNIT, "outdated", "current version"));
-        if is_written { item.requires(conditions::file_written(UNIT_FILE, name)).provisional_if(true) } else { item }
+        let step = Step::run(&subject(name), Verb::Reload, summary, Place::On(name.clone()), systemd::reload());
+        let step = step.because(Difference::changed(gluster::UNIT, "outdated", "current version"));
+        if is_written { step.requires(conditions::file_written(UNIT_FILE, name)).provisional_if(true) } else { step }
     };
-    (unit.needs_reload || (is_written && unit.loaded)).then(item)
+    (unit.needs_reload || (is_written && unit.loaded)).then(step)
 }
 
 /// Whether the plan reloads systemd on a node. One reload is enough for all units.
 pub(super) fn reloads_systemd(name: &NodeName, found: &Assessment) -> bool {
-    let reload = subject(name).item(Verb::Reload);
-    found.items.iter().any(|item| item.id == reload)
+    let reload = subject(name).step_id(Verb::Reload);
+    found.steps.iter().any(|step| step.id == reload)
 }
 
 fn subject(name: &NodeName) -> Subject {
@@ -117,7 +117,7 @@ fn subject(name: &NodeName) -> Subject {
 }
 
 /// The blocked step that explains why glusterd on `name` is not started.
-pub(super) fn why_not_started(cx: &PlanContext<'_>, name: &NodeName) -> Option<Item> {
+pub(super) fn why_not_started(cx: &PlanContext<'_>, name: &NodeName) -> Option<Step> {
     let guarded = guarded(cx.spec);
     if guarded.is_empty() {
         return None;
@@ -139,12 +139,12 @@ fn stale_elsewhere(dir: &BrickDir) -> u64 {
 }
 
 /// The blocked step for a brick that is not served and has diverged from another replica, or may have.
-fn why_not_served(spec: &Spec, gluster: &GlusterState, BrickPair { name, own, other }: &BrickPair<'_>) -> Option<Item> {
+fn why_not_served(spec: &Spec, gluster: &GlusterState, BrickPair { name, own, other }: &BrickPair<'_>) -> Option<Step> {
     let dir = |brick: &Brick| gluster.brick_dir(&brick.node, brick.path.as_str());
     let here = dir(own).filter(|here| here.process.is_none() && stale_elsewhere(here) > 0)?;
     let summary = format!("start glusterd on {}", own.node);
     let blocked = |cause, because, hint: String| {
-        Item::blocked(&subjects::node(&own.node), Verb::Glusterd, summary, cause, because, hint)
+        Step::blocked(&subjects::node(&own.node), Verb::Glusterd, summary, cause, because, hint)
     };
     let (own_copy, other_copy) = (own.gluster_name(spec), other.gluster_name(spec));
     match dir(other) {
@@ -189,7 +189,7 @@ pub(super) fn nodes_waiting_for<'a>(cx: &'a PlanContext<'_>, lost: &NodeName) ->
 }
 
 /// Starts glusterd on a node although the replica on `lost` cannot be checked.
-pub(super) fn serve_without(name: &NodeName, lost: &NodeName) -> Item {
+pub(super) fn serve_without(name: &NodeName, lost: &NodeName) -> Step {
     let summary = format!("start glusterd without waiting for {lost} on {name}");
-    Item::run(&subject(name), Verb::Alone, summary, Place::On(name.clone()), split_brain_guard::start_without_peers())
+    Step::run(&subject(name), Verb::Alone, summary, Place::On(name.clone()), split_brain_guard::start_without_peers())
 }

@@ -29,10 +29,10 @@ impl Planner for Volumes {
             let planner = VolumePlanner { cx, gluster: &gluster, gluster_nodes: &gluster_nodes, name, volume };
             match &gluster.volumes {
                 Observed::Known(volumes) => match volumes.get(name.as_str()) {
-                    Some(there) => planner.compare(there, found),
-                    None => planner.make(false, found),
+                    Some(there) => planner.plan_existing_volume(there, found),
+                    None => planner.plan_new_volume(false, found),
                 },
-                Observed::Pending(_) => planner.make(true, found),
+                Observed::Pending(_) => planner.plan_new_volume(true, found),
                 Observed::Unknown(why) => planner.unknown(why, found),
             }
         }

@@ -51,10 +51,10 @@ pub fn cluster_conf(
 }
 
 /// The name of each node in `cluster.conf`. It must be the address of the node in the network of the cluster.
-type Names<'a> = BTreeMap<&'a NodeName, &'a str>;
+type ConfNodeNames<'a> = BTreeMap<&'a NodeName, &'a str>;
 
-fn node_names<'a>(spec: &'a Spec, findings: &mut Findings) -> Names<'a> {
-    let names: Names<'_> = spec.nodes.keys().map(|node| (node, spec.cluster_address_of(node))).collect();
+fn node_names<'a>(spec: &'a Spec, findings: &mut Findings) -> ConfNodeNames<'a> {
+    let names: ConfNodeNames<'_> = spec.nodes.keys().map(|node| (node, spec.cluster_address_of(node))).collect();
     for (node, name) in names.iter().filter(|(node, name)| node.as_str() != **name) {
         let message = format!("{node} is called {name} in cluster.conf, because cman finds a node by its name");
         findings.warn(SpecPath::of(["nodes", node.as_str()]), "renamed-node", message, "");
@@ -62,7 +62,7 @@ fn node_names<'a>(spec: &'a Spec, findings: &mut Findings) -> Names<'a> {
     names
 }
 
-fn cluster_nodes(spec: &Spec, names: &Names<'_>, findings: &mut Findings) -> Vec<Element> {
+fn cluster_nodes(spec: &Spec, names: &ConfNodeNames<'_>, findings: &mut Findings) -> Vec<Element> {
     let has_second_link = names.iter().all(|(node, name)| spec.storage_of(node) != *name);
     let numbered = spec.nodes.iter().zip(1_u32..);
     numbered
@@ -80,7 +80,7 @@ fn cluster_nodes(spec: &Spec, names: &Names<'_>, findings: &mut Findings) -> Vec
         .collect()
 }
 
-fn resource_manager(spec: &Spec, names: &Names<'_>, findings: &mut Findings) -> Element {
+fn resource_manager(spec: &Spec, names: &ConfNodeNames<'_>, findings: &mut Findings) -> Element {
     let domains = spec.failover_domains.iter().map(|(name, domain)| failover_domain(name.as_str(), domain, names));
     let services = spec.present_services().map(|(name, service)| cluster_service(spec, name, service, findings));
     let mut services: Vec<Element> = services.collect();
@@ -92,7 +92,7 @@ fn resource_manager(spec: &Spec, names: &Names<'_>, findings: &mut Findings) -> 
         .with_children(services)
 }
 
-fn failover_domain(name: &str, domain: &FailoverDomain, names: &Names<'_>) -> Element {
+fn failover_domain(name: &str, domain: &FailoverDomain, names: &ConfNodeNames<'_>) -> Element {
     let FailoverDomain { ordered, restricted, failback, nodes } = domain;
     let flag = |flag: bool| if flag { "1" } else { "0" };
     let members = nodes.iter().map(|(node, priority)| {

@@ -42,16 +42,16 @@ fn expressible() -> impl Strategy<Value = String> {
     })
 }
 
-type Domain = ([bool; 3], Vec<u32>, usize);
-type Service = (bool, &'static str, usize, Vec<String>);
+type RandomDomain = ([bool; 3], Vec<u32>, usize);
+type RandomService = (bool, &'static str, usize, Vec<String>);
 
 fn text(
     count: usize,
     second_link: bool,
     token: u32,
     fencing: &str,
-    domains: &[Domain],
-    services: &[Service],
+    domains: &[RandomDomain],
+    services: &[RandomService],
 ) -> String {
     let each = |write: &dyn Fn(usize) -> String| (1..=count).map(write).collect::<Vec<_>>().join(", ");
     let mut text =

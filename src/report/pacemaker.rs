@@ -16,7 +16,7 @@ pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: 
     let pacemaker = seen.known();
     let status = ManagerStatus {
         rgmanager: false,
-        quorate: pacemaker.map(PacemakerState::is_coordinated),
+        quorate: pacemaker.map(PacemakerState::has_dc_with_quorum),
         coordinator: pacemaker.and_then(|pacemaker| pacemaker.state.dc.clone()),
         maintenance: pacemaker.map(|pacemaker| pacemaker.state.maintenance),
         members: spec.nodes.keys().map(|node| member(cx, pacemaker, node)).collect(),

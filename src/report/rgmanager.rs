@@ -4,7 +4,7 @@ use crate::desired::ServiceState as Desired;
 use crate::model::{ManagerStatus, MemberStatus, NodeName, ServiceName, ServiceStatus};
 use crate::observed::PlanContext;
 use crate::observed::rgmanager::{Rgmanager, node_called};
-use crate::tools::rgmanager::{Member, Service, ServiceState, State};
+use crate::tools::rgmanager::{Member, RgmanagerService, RgmanagerServiceState, RgmanagerState};
 
 pub(super) fn status(
     cx: &PlanContext<'_>,
@@ -39,8 +39,8 @@ pub(super) fn status(
     status
 }
 
-fn member(cx: &PlanContext<'_>, state: Option<&State>, node: &NodeName) -> MemberStatus {
-    let of_member = |state: &State| {
+fn member(cx: &PlanContext<'_>, state: Option<&RgmanagerState>, node: &NodeName) -> MemberStatus {
+    let of_member = |state: &RgmanagerState| {
         match state.members.iter().find(|member| node_called(cx, &member.name) == Some(node)) {
             Some(Member { online: true, has_rgmanager: true, .. }) => "online",
             Some(Member { online: true, .. }) => "without rgmanager",
@@ -51,19 +51,19 @@ fn member(cx: &PlanContext<'_>, state: Option<&State>, node: &NodeName) -> Membe
     MemberStatus { name: node.clone(), id: cx.spec.nodes[node].id, state: state.map(of_member) }
 }
 
-fn service(cx: &PlanContext<'_>, state: Option<&State>, name: &ServiceName) -> ServiceStatus {
+fn service(cx: &PlanContext<'_>, state: Option<&RgmanagerState>, name: &ServiceName) -> ServiceStatus {
     let services = state.and_then(|state| state.services.as_ref());
     let service = services.map(|all| all.iter().find(|service| service.name == name.as_str()));
-    let word = |service: Option<&Service>| match service {
+    let word = |service: Option<&RgmanagerService>| match service {
         None => "not configured",
-        Some(Service { frozen: true, .. }) => "frozen",
+        Some(RgmanagerService { frozen: true, .. }) => "frozen",
         Some(service) => match service.state {
-            ServiceState::Started => "started",
-            ServiceState::Starting => "starting",
-            ServiceState::Stopping => "stopping",
+            RgmanagerServiceState::Started => "started",
+            RgmanagerServiceState::Starting => "starting",
+            RgmanagerServiceState::Stopping => "stopping",
             // Only a disabled service was stopped on purpose.
-            ServiceState::Disabled => "stopped",
-            ServiceState::Stopped | ServiceState::Failed => "failed",
+            RgmanagerServiceState::Disabled => "stopped",
+            RgmanagerServiceState::Stopped | RgmanagerServiceState::Failed => "failed",
         },
     };
     let owner = service.flatten().and_then(|service| service.owner.as_deref());

@@ -336,7 +336,7 @@ mod tests {
     use crate::model::{AbsPath, Answer, Facts, Failure, Intent, Plan, Verdict, Work};
     use crate::run::observe::observe;
     use crate::simulation::cluster_gen;
-    use crate::simulation::harness::{self, WorldClock, timeless};
+    use crate::simulation::harness::{self, WorldClock, with_paused_clock};
     use crate::transport::simulated::{Machine, Simulated};
 
     const FILE: &str = include_str!("../../specs/article.yaml");
@@ -384,7 +384,7 @@ mod tests {
             sim.world().kill_glusterd(&name.into());
         }
         let (mut facts, intent) = (Facts::default(), Intent::default());
-        timeless(observe(&moved, &intent, &sim, &WorldClock(&sim), &mut facts));
+        with_paused_clock(observe(&moved, &intent, &sim, &WorldClock(&sim), &mut facts));
         let status = status(&PlanContext::new(&moved, &facts, &intent));
         let shown: Vec<_> = status.bricks.iter().map(|brick| (brick.online, brick.pending)).collect();
         assert_eq!(shown, [(Some(false), Some(0)), (None, None)]);
@@ -410,16 +410,16 @@ mod tests {
 
     fn seen(spec: &Spec, sim: &Simulated) -> (Status, Plan) {
         let (mut facts, intent) = (Facts::default(), Intent::default());
-        let plan = timeless(observe(spec, &intent, sim, &WorldClock(sim), &mut facts));
+        let plan = with_paused_clock(observe(spec, &intent, sim, &WorldClock(sim), &mut facts));
         (status(&PlanContext::new(spec, &facts, &intent)), plan)
     }
 
     #[track_caller]
     fn heal_is_blocked_by(plan: &Plan, cause: &str) {
-        let heal = plan.blocked().find(|step| step.item.id.0 == "volume/data00/heal");
+        let heal = plan.blocked().find(|step| step.id.0 == "volume/data00/heal");
         let heal = heal.unwrap_or_else(|| panic!("the heal is not blocked: {:#?}", plan.steps));
-        assert!(matches!(&heal.item.work, Work::Blocked(held) if held.because == cause), "{heal:?}");
-        assert!(!plan.can_go_on(), "{:#?}", plan.steps);
+        assert!(matches!(&heal.work, Work::Blocked(held) if held.because == cause), "{heal:?}");
+        assert!(!plan.can_proceed(), "{:#?}", plan.steps);
     }
 
     #[test]
@@ -510,7 +510,7 @@ mod tests {
     fn a_disk_that_hangs_is_reported_although_its_node_answers() {
         let (spec, sim) = deployed();
         let (mut facts, intent) = (Facts::default(), Intent::default());
-        timeless(observe(&spec, &intent, &sim, &WorldClock(&sim), &mut facts));
+        with_paused_clock(observe(&spec, &intent, &sim, &WorldClock(&sim), &mut facts));
         let look = crate::tools::node::bricks([&AbsPath::new(BRICK).unwrap()]).command;
         let silence = Answer::new(Err(Failure::TimedOut(look.deadline)), jiff::Timestamp::UNIX_EPOCH);
         facts.record(&NodeName::new("node02").unwrap(), look, silence);

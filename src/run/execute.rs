@@ -11,7 +11,7 @@ use futures::future::join_all;
 use super::journal::{Journal, JournalEntry};
 use super::observe::Clock;
 use crate::model::{
-    Command, Failure, Hazard, Item, ItemId, Lane, Lease, NodeName, Outcome, Run, SecretError, Step, Work,
+    Command, Failure, Hazard, Lane, Lease, NodeName, Outcome, PlannedStep, Run, SecretError, Step, StepId, Work,
 };
 use crate::tools::{self, Judgement, rgmanager};
 use crate::transport::Transport;
@@ -19,7 +19,7 @@ use crate::transport::Transport;
 /// A step that is about to run on a node.
 #[derive(Clone, Debug)]
 pub struct Task {
-    pub id: ItemId,
+    pub id: StepId,
     pub summary: String,
     pub node: NodeName,
     pub command: Command,
@@ -56,14 +56,14 @@ pub enum TaskResult {
 ///
 /// Steps that put quorum at risk run only when no other step is ready. While they run, services move, and Pacemaker
 /// accepts no configuration.
-pub fn select_tasks<'a>(ready: impl Iterator<Item = &'a Step>) -> Vec<Task> {
-    let (quorum_steps, other_steps): (Vec<&Step>, Vec<&Step>) =
-        ready.partition(|step| step.item.hazards.contains(&Hazard::Quorum));
+pub fn select_tasks<'a>(ready: impl Iterator<Item = &'a PlannedStep>) -> Vec<Task> {
+    let (quorum_steps, other_steps): (Vec<&PlannedStep>, Vec<&PlannedStep>) =
+        ready.partition(|step| step.hazards.contains(&Hazard::Quorum));
     let steps = if other_steps.is_empty() { quorum_steps } else { other_steps };
     let mut used_lanes = BTreeSet::new();
     let mut tasks = Vec::new();
-    for Step { item, .. } in steps {
-        let Some(task) = task(item) else { continue };
+    for step in steps {
+        let Some(task) = task(step) else { continue };
         if task.lane != Lane::Free && !used_lanes.insert(task.lane) {
             continue;
         }
@@ -72,10 +72,10 @@ pub fn select_tasks<'a>(ready: impl Iterator<Item = &'a Step>) -> Vec<Task> {
     tasks
 }
 
-fn task(item: &Item) -> Option<Task> {
-    let Work::Run(Run { place, command, lane, .. }) = &item.work else { return None };
+fn task(step: &Step) -> Option<Task> {
+    let Work::Run(Run { place, command, lane, .. }) = &step.work else { return None };
     let node = place.first()?.clone();
-    Some(Task { id: item.id.clone(), summary: item.summary.clone(), node, command: command.clone(), lane: *lane })
+    Some(Task { id: step.id.clone(), summary: step.summary.clone(), node, command: command.clone(), lane: *lane })
 }
 
 /// Runs tasks on the nodes.
@@ -115,7 +115,7 @@ impl Executor<'_> {
         let finished = |(task, outcome): (Task, Outcome)| {
             let result = task_result(&task.command, outcome);
             if let Err(error) = log(&task, Some(format!("{result:?}"))) {
-                tracing::error!(%error, item = %task.id, "the result of a step could not be written to the journal");
+                tracing::error!(%error, step = %task.id, "the result of a step could not be written to the journal");
             }
             FinishedTask { task, result, took }
         };
@@ -145,16 +145,16 @@ fn task_result(command: &Command, outcome: Outcome) -> TaskResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tools::rgmanager::{Action, control};
+    use crate::tools::rgmanager::{ServiceAction, control};
 
     #[test]
     fn a_service_is_not_restarted_again_if_it_may_have_been_restarted() {
         let result = |action, failure| task_result(&control("site", action), Err(failure));
         for failure in [Failure::Lost("reset".to_owned()), Failure::TimedOut(Duration::from_secs(600))] {
-            assert!(matches!(result(Action::Restart, failure.clone()), TaskResult::RetriesExhausted(_)));
-            assert!(matches!(result(Action::Enable, failure), TaskResult::Later(_)));
+            assert!(matches!(result(ServiceAction::Restart, failure.clone()), TaskResult::RetriesExhausted(_)));
+            assert!(matches!(result(ServiceAction::Enable, failure), TaskResult::Later(_)));
         }
         let did_not_run = Failure::Unreachable("timeout".to_owned());
-        assert!(matches!(result(Action::Restart, did_not_run), TaskResult::Later(_)));
+        assert!(matches!(result(ServiceAction::Restart, did_not_run), TaskResult::Later(_)));
     }
 }

@@ -12,7 +12,7 @@ use std::sync::{Mutex, PoisonError};
 use jiff::Timestamp;
 use serde::Serialize;
 
-use crate::model::{Command, ItemId, NodeName};
+use crate::model::{Command, NodeName, StepId};
 
 /// An append-only file. Simulation tests have no file, and their entries are dropped.
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ pub struct JournalEntry<'a> {
     pub at: Timestamp,
     /// The run of bricklayer that sent the command. This is the name with which it owns the leases of the nodes.
     pub run: &'a str,
-    pub item: &'a ItemId,
+    pub step: &'a StepId,
     pub node: &'a NodeName,
     pub command: String,
     /// The result of the command. `None` before the command runs.
@@ -36,8 +36,8 @@ pub struct JournalEntry<'a> {
 impl<'a> JournalEntry<'a> {
     /// An entry for a command that has not run yet.
     #[must_use]
-    pub fn new(at: Timestamp, run: &'a str, item: &'a ItemId, node: &'a NodeName, command: &Command) -> Self {
-        Self { at, run, item, node, command: command.to_string(), outcome: None }
+    pub fn new(at: Timestamp, run: &'a str, step: &'a StepId, node: &'a NodeName, command: &Command) -> Self {
+        Self { at, run, step, node, command: command.to_string(), outcome: None }
     }
 }
 

@@ -31,7 +31,7 @@ pub struct Leases {
 
 /// Why a lease cannot be taken.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Error {
+pub enum LeaseError {
     /// The holder is the owner of the lease, or a step of a killed run that is still running on the node.
     #[error("another run of bricklayer is changing {node}: {holder}")]
     Taken { node: NodeName, holder: String },
@@ -78,11 +78,11 @@ impl Leases {
     ///
     /// # Errors
     /// At the first node whose lease cannot be taken. The run keeps the leases that it has taken before.
-    pub async fn take(&mut self, transport: &dyn Transport, nodes: &BTreeSet<NodeName>) -> Result<(), Error> {
+    pub async fn take(&mut self, transport: &dyn Transport, nodes: &BTreeSet<NodeName>) -> Result<(), LeaseError> {
         for node in nodes {
             let since = transport.now();
             match self.take_one(transport, node).await {
-                Err(Error::Taken { holder, .. }) if (self.is_gone)(&holder) => {
+                Err(LeaseError::Taken { holder, .. }) if (self.is_gone)(&holder) => {
                     tracing::info!(%node, %holder, "taking over the lease of a run that has ended");
                     self.release_one(transport, node, &holder).await;
                     self.take_one(transport, node).await?;
@@ -94,13 +94,13 @@ impl Leases {
         Ok(())
     }
 
-    async fn take_one(&self, transport: &dyn Transport, node: &NodeName) -> Result<(), Error> {
+    async fn take_one(&self, transport: &dyn Transport, node: &NodeName) -> Result<(), LeaseError> {
         let ttl = self.lease.ttl.as_secs().to_string();
-        let failed = |why: String| Error::Failed { node: node.clone(), why };
+        let failed = |why: String| LeaseError::Failed { node: node.clone(), why };
         match run_script(transport, node, ["take", &self.lease.owner, &ttl]).await {
             Ok(output) if output.success() => Ok(()),
             Ok(output) if output.status == NOT_AVAILABLE => {
-                Err(Error::Taken { node: node.clone(), holder: output.stderr.trim().to_owned() })
+                Err(LeaseError::Taken { node: node.clone(), holder: output.stderr.trim().to_owned() })
             }
             Ok(output) => Err(failed(output.stderr.trim().to_owned())),
             Err(failure) => Err(failed(failure.to_string())),

@@ -45,12 +45,12 @@ pub async fn answered<T>(
         if queries.is_empty() {
             return result;
         }
-        ask(transport, clock, facts, queries).await;
+        send_queries(transport, clock, facts, queries).await;
     }
 }
 
 /// Runs `queries` on all nodes in parallel, and records the answers.
-pub async fn ask(transport: &dyn Transport, clock: &dyn Clock, facts: &mut Facts, queries: PendingQueries) {
+pub async fn send_queries(transport: &dyn Transport, clock: &dyn Clock, facts: &mut Facts, queries: PendingQueries) {
     let query_node = |(node, commands): (NodeName, Vec<Command>)| async move {
         let outcomes = transport.run(&node, &commands, None).await;
         let at = clock.now();

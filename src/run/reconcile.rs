@@ -15,11 +15,11 @@ use super::backoff::Jitter;
 use super::execute::{self, Executor, FinishedTask, Task, TaskResult};
 use super::journal::Journal;
 use super::lease::Leases;
-use super::observe::{Clock, ask, observe};
+use super::observe::{Clock, observe, send_queries};
 use crate::desired::Spec;
 use crate::model::{
-    Answer, Cause, Command, Done, Facts, Failed, Failure, Intent, ItemId, NodeName, Plan, Progress, Report, RunEvent,
-    Step, SubjectKind, Verdict, Wait, Work,
+    Answer, Cause, Command, Done, Facts, Failed, Failure, Intent, NodeName, Plan, PlannedStep, Progress, Report,
+    RunEvent, StepId, SubjectKind, Verdict, Wait, Work,
 };
 use crate::transport::Transport;
 
@@ -139,13 +139,13 @@ struct Session<'a> {
     leases: Leases,
     jitter: Jitter,
     facts: Facts,
-    tries: BTreeMap<ItemId, StepAttempts>,
+    tries: BTreeMap<StepId, StepAttempts>,
     /// Steps whose command has succeeded, until the next observation shows whether they are complete.
-    unconfirmed: BTreeMap<ItemId, Done>,
+    unconfirmed: BTreeMap<StepId, Done>,
     done: Vec<Done>,
     failed: Vec<Failed>,
     /// The remaining work of each wait with measurable progress, and when it last changed.
-    wait_progress: BTreeMap<ItemId, (u64, Instant)>,
+    wait_progress: BTreeMap<StepId, (u64, Instant)>,
     /// How often in a row the nodes were observed again because state was unknown.
     unknown_retries: u32,
     /// The time that the run may still spend waiting.
@@ -183,14 +183,14 @@ impl Session<'_> {
                 return (plan, RunEnd::Early);
             }
             let now = self.now();
-            let is_due = |step: &&Step| self.tries.get(&step.item.id).is_none_or(|tries| tries.not_before <= now);
+            let is_due = |step: &&PlannedStep| self.tries.get(&step.id).is_none_or(|tries| tries.not_before <= now);
             let tasks = execute::select_tasks(plan.ready().filter(is_due));
             if !tasks.is_empty() {
                 self.unknown_retries = 0;
                 self.idle_since = None;
                 self.run_tasks(&plan, tasks, events).await;
             } else if let Some(next) = self.next_observation(&plan, now) {
-                let on = plan.waiting().map(|step| (step.item.id.clone(), remaining(step))).collect();
+                let on = plan.waiting().map(|step| (step.id.clone(), remaining(step))).collect();
                 events(RunEvent::Waiting { on });
                 // The pause before another try of a step does not count as waiting.
                 if plan.ready().next().is_none() && !self.spend_waiting_time(next - now) {
@@ -234,7 +234,7 @@ impl Session<'_> {
         let Reconciler { spec, transport, clock, .. } = *self.reconciler;
         let observe = async {
             let queries = self.facts.outdated_queries();
-            ask(transport, clock, &mut self.facts, queries).await;
+            send_queries(transport, clock, &mut self.facts, queries).await;
             observe(spec, &self.intent, transport, clock, &mut self.facts).await
         };
         tokio::select! {
@@ -249,19 +249,19 @@ impl Session<'_> {
         let now = self.now();
         let before = std::mem::take(&mut self.wait_progress);
         for step in plan.waiting() {
-            let (id, Some(Progress { left, .. })) = (&step.item.id, progress(step)) else { continue };
+            let (id, Some(Progress { left, .. })) = (&step.id, progress(step)) else { continue };
             let since = before.get(id).filter(|(left_before, _)| left_before == left).map_or(now, |(_, since)| *since);
             self.wait_progress.insert(id.clone(), (*left, since));
         }
         let stalled =
-            |(id, (_, since)): (&ItemId, &(u64, Instant))| (now - *since >= STALLED_AFTER).then(|| id.clone());
+            |(id, (_, since)): (&StepId, &(u64, Instant))| (now - *since >= STALLED_AFTER).then(|| id.clone());
         self.intent.stalled = self.wait_progress.iter().filter_map(stalled).collect();
     }
 
     /// Compares the new plan with the steps that have run. A step that the plan no longer contains is complete. A step
     /// that it still contains had no effect.
     fn confirm_steps(&mut self, plan: &Plan) {
-        let planned: BTreeSet<&ItemId> = plan.steps.iter().map(|step| &step.item.id).collect();
+        let planned: BTreeSet<&StepId> = plan.steps.iter().map(|step| &step.id).collect();
         let now = self.now();
         for (id, done) in std::mem::take(&mut self.unconfirmed) {
             if planned.contains(&id) {
@@ -282,7 +282,7 @@ impl Session<'_> {
         self.tries.retain(|id, _| planned.contains(id));
     }
 
-    fn stop_retrying(&mut self, id: &ItemId, summary: &str, why: String) {
+    fn stop_retrying(&mut self, id: &StepId, summary: &str, why: String) {
         self.intent.retries_exhausted.insert(id.clone(), why.clone());
         self.failed.push(Failed { id: id.clone(), summary: summary.to_owned(), why });
     }
@@ -296,7 +296,7 @@ impl Session<'_> {
             return true;
         }
         if let Err(error) = self.leases.take(self.reconciler.transport, &answering).await {
-            let on = plan.ready().map(|step| (step.item.id.clone(), error.to_string())).collect();
+            let on = plan.ready().map(|step| (step.id.clone(), error.to_string())).collect();
             events(RunEvent::Waiting { on });
             let pause = self.jitter.randomize(LEASE_RETRY_PAUSE);
             if self.spend_waiting_time(pause) {
@@ -388,9 +388,9 @@ impl Session<'_> {
     /// longer the run has waited, the less often it observes, because that costs the nodes processor time.
     fn next_observation(&mut self, plan: &Plan, now: Instant) -> Option<Instant> {
         let idle_since = *self.idle_since.get_or_insert(now);
-        let pauses = plan.ready().filter_map(|step| Some(self.tries.get(&step.item.id)?.not_before));
+        let pauses = plan.ready().filter_map(|step| Some(self.tries.get(&step.id)?.not_before));
         let slower = ((now - idle_since) / 8).min(MAX_POLL_INTERVAL);
-        let polls = plan.waiting().filter_map(|step| match &step.item.work {
+        let polls = plan.waiting().filter_map(|step| match &step.work {
             Work::Wait(wait) => Some(now + wait.poll.max(slower)),
             Work::Run(_) | Work::Blocked(_) => None,
         });
@@ -426,20 +426,20 @@ async fn stopped(stop: &mut watch::Receiver<bool>) {
 
 /// Whether the step is blocked by unknown state that another observation may resolve. Steps about a node itself do not
 /// count: they are blocked because it does not answer.
-fn is_blocked_by_unknown_state(step: &Step) -> bool {
-    step.item.subject.kind != SubjectKind::Node
-        && matches!(&step.item.work, Work::Blocked(blocked) if blocked.cause == Cause::Unknown)
+fn is_blocked_by_unknown_state(step: &PlannedStep) -> bool {
+    step.subject.kind != SubjectKind::Node
+        && matches!(&step.work, Work::Blocked(blocked) if blocked.cause == Cause::Unknown)
 }
 
 /// The progress of a wait, if it can be measured.
-fn progress(step: &Step) -> Option<&Progress> {
-    match &step.item.work {
+fn progress(step: &PlannedStep) -> Option<&Progress> {
+    match &step.work {
         Work::Wait(Wait { progress, .. }) => progress.as_ref(),
         Work::Run(_) | Work::Blocked(_) => None,
     }
 }
 
 /// Describes what is left of a wait: `12 entries left`. Empty if its progress cannot be measured.
-fn remaining(step: &Step) -> String {
+fn remaining(step: &PlannedStep) -> String {
     progress(step).map(|Progress { left, unit }| format!("{left} {unit} left")).unwrap_or_default()
 }

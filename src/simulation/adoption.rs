@@ -40,7 +40,7 @@ fn parse(text: &str) -> Spec {
 
 fn plan(sim: &Simulated, spec: &Spec) -> Plan {
     let intent = Intent { allow: Allow::all(), ..Intent::default() };
-    harness::timeless(observe(spec, &intent, sim, &harness::WorldClock(sim), &mut Facts::default()))
+    harness::with_paused_clock(observe(spec, &intent, sim, &harness::WorldClock(sim), &mut Facts::default()))
 }
 
 /// A cluster as people build it with `gluster`, `pcs` and an editor. Nothing in it is from bricklayer.
@@ -96,7 +96,7 @@ fn apply(sim: &Simulated, spec: &Spec) {
 
 /// The changes that a plan shows, as `field: old → new`.
 fn differences(plan: &Plan) -> Vec<String> {
-    let all = plan.steps.iter().flat_map(|step| &step.item.why);
+    let all = plan.steps.iter().flat_map(|step| &step.why);
     let value = |value: &Option<String>| value.clone().unwrap_or_default();
     all.map(|change| format!("{}: {} → {}", change.field, value(&change.from), value(&change.to))).collect()
 }
@@ -238,6 +238,6 @@ fn an_adopted_service_can_be_relocated_and_stays_there() {
 fn a_spec_that_lacks_a_resource_of_an_existing_group_removes_nothing() {
     let without_mount = EXISTING.lines().filter(|line| !line.contains("id: fs.data")).collect::<Vec<_>>().join("\n");
     let steps = plan(&built_by_hand(), &parse(&without_mount)).steps;
-    let blocked = steps.iter().find(|step| step.item.id.0 == "cib/test/configure").unwrap();
-    assert!(matches!(&blocked.item.work, Work::Blocked(why) if why.because.contains("fs.data")), "{blocked:#?}");
+    let blocked = steps.iter().find(|step| step.id.0 == "cib/test/configure").unwrap();
+    assert!(matches!(&blocked.work, Work::Blocked(why) if why.because.contains("fs.data")), "{blocked:#?}");
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::harness::{ApplyOptions, RecordingTransport, WorldClock, apply, timeless};
+use super::harness::{ApplyOptions, RecordingTransport, WorldClock, apply, with_paused_clock};
 use super::{cluster_gen, node};
 use crate::model::{Allow, Approval, Effect, Facts, Intent, Verdict};
 use crate::run::observe::observe;
@@ -24,7 +24,7 @@ fn a_node_that_comes_back_after_the_approval_is_not_changed() {
             |command: &crate::model::Command| command.effect == Effect::Changes && command.program.name() != "lease";
         sim.trace().iter().any(|traced| traced.node == node(name) && is_change(&traced.command))
     };
-    timeless(async {
+    with_paused_clock(async {
         sim.world().cut_power(&node("node02"), None);
         let intent = Intent { allow: Allow::all(), ..Intent::default() };
         let plan = observe(&spec, &intent, &sim, &WorldClock(&sim), &mut Facts::default()).await;

@@ -7,7 +7,7 @@ use super::seeds::Rng;
 use crate::desired::{Brick, Hosts, Mount, Node, Spec, Volume, VolumeState};
 use crate::model::NodeName;
 use crate::tools::systemd::mount_unit_name;
-use crate::transport::simulated::{Filesystem, Machine, Mount as ActiveMount, Simulated, World};
+use crate::transport::simulated::{ActiveMount, LocalFilesystem, Machine, Simulated, World};
 
 /// Blank machines with the disks that the bricks in `specs` need.
 pub fn blank<'a>(specs: impl IntoIterator<Item = &'a Spec>) -> World {
@@ -291,7 +291,7 @@ impl ManualSetup<'_> {
         }
         if self.fault_factor > 1 && is_replicated && self.has_fault(5) {
             // A split-brain.
-            self.sim.world().dispute(&machine_of(victim), victim.path.as_str());
+            self.sim.world().cause_split_brain(&machine_of(victim), victim.path.as_str());
         }
         if self.has_fault(30) {
             self.sim.world().kill_brick(&machine_of(victim), victim.path.as_str());
@@ -339,7 +339,7 @@ impl ManualSetup<'_> {
             let file = format!("/etc/systemd/system/{unit}");
             match self.rng.below(10 / self.fault_factor) {
                 // With `mount`, without a unit.
-                0 if self.sim.world().can_mount(&node, &source, "") => {
+                0 if simulator::can_mount(&self.sim.world(), &node, &source, "") => {
                     let active = ActiveMount { source, fstype: "fuse.glusterfs".to_owned(), tcp_timeout: None };
                     let mut world = self.sim.world();
                     world.node_mut(&node).make_directories(path);
@@ -406,7 +406,7 @@ impl ManualSetup<'_> {
         if node.devices.get(&device).is_some_and(Option::is_none) {
             match kind {
                 "" => _ = node.devices.remove(&device),
-                kind => _ = node.devices.insert(device, Some(Filesystem::new(kind))),
+                kind => _ = node.devices.insert(device, Some(LocalFilesystem::new(kind))),
             }
         }
     }

@@ -105,7 +105,7 @@ fn delete_part(rng: &mut Rng, value: &mut Value, is_top: bool) {
                 None => _ = map.remove(key),
             }
         }
-        Value::Array(items) if !items.is_empty() => _ = items.remove(rng.below(items.len())),
+        Value::Array(steps) if !steps.is_empty() => _ = steps.remove(rng.below(steps.len())),
         _ => {}
     }
 }
@@ -118,10 +118,10 @@ fn delete_references(value: &mut Value, name: &str) {
             map.retain(|key, child| key != name && !is_name(child));
             map.values_mut().for_each(|child| delete_references(child, name));
         }
-        Value::Array(items) => {
-            let refers = |item: &Value| item.as_object().is_some_and(|map| map.values().any(is_name));
-            items.retain(|item| !is_name(item) && !refers(item));
-            for child in items {
+        Value::Array(steps) => {
+            let refers = |step: &Value| step.as_object().is_some_and(|map| map.values().any(is_name));
+            steps.retain(|step| !is_name(step) && !refers(step));
+            for child in steps {
                 delete_references(child, name);
             }
         }
@@ -155,7 +155,7 @@ fn services_survive(seed: u64) -> Result<(), String> {
     let before = running(world);
     let report = apply(&sim, &spec, &allow);
     let fail = |message: String| {
-        let steps: Vec<_> = report.left.steps.iter().map(|step| (&step.item.id, &step.item.work)).collect();
+        let steps: Vec<_> = report.left.steps.iter().map(|step| (&step.id, &step.work)).collect();
         Err(format!(
             "{message}\nallowed risks: {:?}\ncomplete spec: {complete}\napplied spec: {rest}\nverdict {:?}: {steps:#?}",
             allow.0, report.verdict

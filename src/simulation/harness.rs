@@ -24,7 +24,7 @@ use crate::transport::Transport;
 use crate::transport::simulated::{Machine, Simulated};
 
 /// Runs `test` on a paused clock, which jumps ahead whenever all tasks wait.
-pub fn timeless<T>(test: impl Future<Output = T>) -> T {
+pub fn with_paused_clock<T>(test: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
     runtime.expect("a runtime without threads").block_on(test)
 }
@@ -299,7 +299,7 @@ pub fn run(sim: &Simulated, spec: &Spec, request: Option<Request>) -> Option<Rep
 pub fn run_allowed(sim: &Simulated, spec: &Spec, request: Option<Request>, allow: &Allow) -> Option<Report> {
     let options =
         ApplyOptions { spec, allow, owner: "first", limit: Duration::from_secs(600), request, approval: None };
-    timeless(apply(&RecordingTransport::new(sim, spec), &options, |_| ()))
+    with_paused_clock(apply(&RecordingTransport::new(sim, spec), &options, |_| ()))
 }
 
 impl CommandLog {

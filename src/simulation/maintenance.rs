@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use super::harness::{self, WorldClock, timeless};
+use super::harness::{self, WorldClock, with_paused_clock};
 use super::{cluster_gen, node};
 use crate::desired::Spec;
 use crate::model::{Allow, Effect, Facts, Intent, Plan, Request, ServiceName, Verdict, Work};
@@ -73,7 +73,7 @@ fn run_with(spec: &Spec, sim: &Simulated, request: Option<Request>) -> Option<Ve
 
 fn plan(sim: &Simulated, request: Option<Request>) -> Plan {
     let intent = Intent { allow: Allow::all(), request, ..Intent::default() };
-    timeless(observe(spec(), &intent, sim, &WorldClock(sim), &mut Facts::default()))
+    with_paused_clock(observe(spec(), &intent, sim, &WorldClock(sim), &mut Facts::default()))
 }
 
 /// Why draining a node is blocked after `event`, or `None` if it is not.
@@ -81,7 +81,7 @@ fn why_drain_is_blocked(name: &str, event: impl FnOnce(&Simulated)) -> Option<St
     let sim = Simulated::new(new_cluster());
     event(&sim);
     let plan = plan(&sim, Some(Request::Drain(node(name))));
-    let reason = plan.blocked().find_map(|step| match &step.item.work {
+    let reason = plan.blocked().find_map(|step| match &step.work {
         Work::Blocked(blocked) => Some(blocked.because.clone()),
         _ => None,
     });
@@ -301,9 +301,9 @@ fn node_replace_is_blocked_if_files_would_be_lost_or_the_new_directory_is_not_em
         let intent =
             Intent { allow: Allow::all(), request: Some(Request::Replace(node("node02"))), ..Intent::default() };
         let spec = spec_with_moved_brick();
-        let plan = timeless(observe(&spec, &intent, &sim, &WorldClock(&sim), &mut Facts::default()));
+        let plan = with_paused_clock(observe(&spec, &intent, &sim, &WorldClock(&sim), &mut Facts::default()));
         assert_eq!(plan.ready().count(), 0, "no step may run: {:#?}", plan.steps);
-        let mut reasons = plan.blocked().filter_map(|step| match &step.item.work {
+        let mut reasons = plan.blocked().filter_map(|step| match &step.work {
             Work::Blocked(blocked) => Some(blocked.because.clone()),
             _ => None,
         });

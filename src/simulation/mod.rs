@@ -42,7 +42,7 @@ fn node<Name: TryFrom<String>>(name: &str) -> Name {
 fn apply_converges_after_random_faults() {
     check_seeds(80, "apply_converges_after_random_faults", |seed| {
         let scenario = Scenario::random(seed);
-        harness::timeless(async {
+        harness::with_paused_clock(async {
             let undisturbed = scenario.converge(&Interference::None).await?;
             scenario.converges_after_random_faults(seed, &undisturbed).await
         })
@@ -53,7 +53,7 @@ fn apply_converges_after_random_faults() {
 fn running_every_command_twice_gives_the_same_cluster() {
     check_seeds(30, "running_every_command_twice_gives_the_same_cluster", |seed| {
         let scenario = Scenario::random(seed);
-        harness::timeless(async {
+        harness::with_paused_clock(async {
             let once = scenario.converge(&Interference::None).await?;
             let twice = scenario.converge(&Interference::RunTwice).await?;
             scenario.expect_same_result(&once, &twice)
@@ -64,7 +64,7 @@ fn running_every_command_twice_gives_the_same_cluster() {
 #[test]
 fn a_small_cluster_converges_after_a_fault_at_any_command() {
     check_seeds_up_to(1, 6, "a_small_cluster_converges_after_a_fault_at_any_command", |seed| {
-        harness::timeless(Scenario::small(seed).converges_after_each_single_fault())
+        harness::with_paused_clock(Scenario::small(seed).converges_after_each_single_fault())
     });
 }
 
@@ -73,7 +73,7 @@ fn a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_fau
     let name = "a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_faults";
     check_seeds(8, name, |seed| {
         let cluster = NewCluster::random(seed)?;
-        harness::timeless(cluster.scenario.converges_after_random_faults(seed, &cluster.summary))
+        harness::with_paused_clock(cluster.scenario.converges_after_random_faults(seed, &cluster.summary))
     });
 }
 
@@ -81,7 +81,7 @@ fn a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_fau
 fn the_first_plan_contains_every_step_to_create_a_cluster() {
     check_seeds_up_to(10, 400, "the_first_plan_contains_every_step_to_create_a_cluster", |seed| {
         let scenario = if seed.is_multiple_of(2) { Scenario::with_pacemaker(seed) } else { Scenario::small(seed) };
-        harness::timeless(scenario.first_plan_is_complete())
+        harness::with_paused_clock(scenario.first_plan_is_complete())
     });
 }
 
@@ -89,7 +89,7 @@ fn the_first_plan_contains_every_step_to_create_a_cluster() {
 fn apply_converges_on_a_damaged_pacemaker_cluster() {
     check_seeds(14, "apply_converges_on_a_damaged_pacemaker_cluster", |seed| {
         let scenario = Scenario::damaged_with_pacemaker(seed);
-        harness::timeless(scenario.converge(&Interference::None)).map(|_| ())
+        harness::with_paused_clock(scenario.converge(&Interference::None)).map(|_| ())
     });
 }
 
@@ -97,8 +97,8 @@ fn apply_converges_on_a_damaged_pacemaker_cluster() {
 fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
     check_seeds(25, "the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run", |seed| {
         let scenario = Scenario::random(seed);
-        let same_plan = harness::timeless(scenario.plans_deterministically())?;
-        let trace = || harness::timeless(scenario.trace_with_faults(seed));
+        let same_plan = harness::with_paused_clock(scenario.plans_deterministically())?;
+        let trace = || harness::with_paused_clock(scenario.trace_with_faults(seed));
         let is_deterministic = same_plan && trace() == trace();
         if is_deterministic { Ok(()) } else { Err("two plans or two runs differ".to_owned()) }
     });
@@ -108,7 +108,7 @@ fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
 fn two_operators_never_change_the_cluster_at_the_same_time() {
     check_seeds(25, "two_operators_never_change_the_cluster_at_the_same_time", |seed| {
         let scenario = Scenario::random(seed);
-        harness::timeless(async {
+        harness::with_paused_clock(async {
             let alone = scenario.converge(&Interference::None).await?;
             scenario.converges_with_a_second_operator(seed, &alone).await
         })
@@ -118,7 +118,7 @@ fn two_operators_never_change_the_cluster_at_the_same_time() {
 #[test]
 fn applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last() {
     check_seeds(25, "applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last", |seed| {
-        harness::timeless(scenario::edits_lead_to_the_same_cluster(seed))
+        harness::with_paused_clock(scenario::edits_lead_to_the_same_cluster(seed))
     });
 }
 
@@ -126,7 +126,7 @@ fn applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last
 fn a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps() {
     check_seeds(25, "a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps", |seed| {
         let scenario = if seed.is_multiple_of(2) { Scenario::random(seed) } else { Scenario::damaged(seed) };
-        harness::timeless(async {
+        harness::with_paused_clock(async {
             let undisturbed = scenario.converge(&Interference::None).await?;
             scenario.blocks_only_dependent_steps(seed, &undisturbed).await
         })

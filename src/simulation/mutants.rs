@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
-use super::harness::{Interference, timeless};
+use super::harness::{Interference, with_paused_clock};
 use super::scenario::{RunSummary, Scenario};
 use super::seeds;
 use crate::model::Command;
@@ -66,7 +66,7 @@ fn run_baseline(without_pacemaker: u64, with_pacemaker: u64) -> Baseline {
     let baseline = Mutex::new(Baseline::default());
     seeds::for_each_number(without_pacemaker + with_pacemaker, |number| {
         let scenario = scenario(number, without_pacemaker);
-        let (summary, effects) = timeless(record_effects(scenario.converge(&Interference::None)));
+        let (summary, effects) = with_paused_clock(record_effects(scenario.converge(&Interference::None)));
         let mut baseline = baseline.lock().expect("no thread panics while it holds the lock");
         // If the complete planner fails here, the other simulation tests report it.
         let Ok(summary) = summary else { return };
@@ -88,7 +88,7 @@ fn run_baseline(without_pacemaker: u64, with_pacemaker: u64) -> Baseline {
 fn is_detected(mutation: &Mutation, effective: &[Effective], baseline: &BTreeMap<u64, (Scenario, RunSummary)>) -> bool {
     let fails_undisturbed = |(number, _): &Effective| {
         let (scenario, expected) = &baseline[number];
-        let summary = timeless(without(mutation, scenario.converge(&Interference::None)));
+        let summary = with_paused_clock(without(mutation, scenario.converge(&Interference::None)));
         summary.and_then(|summary| scenario.expect_same_result(expected, &summary)).is_err()
     };
     // Rejects the commands that were to meet the dependency. Then the steps that depend on them must be blocked.
@@ -117,8 +117,8 @@ fn is_detected(mutation: &Mutation, effective: &[Effective], baseline: &BTreeMap
 
 /// Whether the mutation changes the result of a run with interference.
 fn changes_result(mutation: &Mutation, scenario: &Scenario, interference: &Interference) -> bool {
-    let Ok(expected) = timeless(scenario.apply_with_interference(interference)) else { return false };
-    timeless(without(mutation, scenario.apply_with_interference(interference)))
+    let Ok(expected) = with_paused_clock(scenario.apply_with_interference(interference)) else { return false };
+    with_paused_clock(without(mutation, scenario.apply_with_interference(interference)))
         .and_then(|summary| scenario.expect_same_result(&expected, &summary))
         .is_err()
 }

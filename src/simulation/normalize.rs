@@ -10,14 +10,14 @@ use crate::model::AbsPath;
 use crate::tools::gluster::LAYOUT;
 use crate::tools::gluster_options;
 use crate::tools::systemd::mount_unit_name;
-use crate::transport::simulated::{Active, Directory, Filesystem, Machine, Node, Volume, World};
+use crate::transport::simulated::{Active, Directory, LocalFilesystem, Machine, Node, Volume, World};
 
 /// The state of a cluster as text lines, without what differs between equivalent clusters.
 pub type NormalizedState = BTreeSet<String>;
 
 /// The lasting state of a cluster.
 pub fn normalize(world: &World, spec: &Spec) -> NormalizedState {
-    let normalizer = Normalizer { world, spec };
+    let normalizer = StateNormalizer { world, spec };
     let resources = world.nodes.values().filter(|node| node.is_on()).flat_map(|node| node.held.keys());
     let resources = resources.map(|id| format!("the cluster runs {id}"));
     world.nodes.iter().flat_map(|(name, node)| normalizer.node(name, node)).chain(resources).collect()
@@ -26,7 +26,7 @@ pub fn normalize(world: &World, spec: &Spec) -> NormalizedState {
 /// Whether two states of one cluster are the same, including their transient parts. `changed` is the node that most
 /// likely differs. It is compared first, which saves time.
 pub fn is_same(before: &World, after: &World, spec: &Spec, changed: &Machine) -> bool {
-    let lines = |world| Normalizer { world, spec }.node(changed, &world.nodes[changed]);
+    let lines = |world| StateNormalizer { world, spec }.node(changed, &world.nodes[changed]);
     lines(before) == lines(after)
         && normalize(before, spec) == normalize(after, spec)
         && transient_state(before) == transient_state(after)
@@ -115,12 +115,12 @@ pub fn diff(a: &NormalizedState, b: &NormalizedState) -> String {
     only_in("- ", a, b) + &only_in("+ ", b, a)
 }
 
-struct Normalizer<'a> {
+struct StateNormalizer<'a> {
     world: &'a World,
     spec: &'a Spec,
 }
 
-impl Normalizer<'_> {
+impl StateNormalizer<'_> {
     fn node(&self, name: &Machine, node: &Node) -> Vec<String> {
         let foreign = self.foreign_mount_units(node);
         let mut lines = Vec::new();
@@ -181,7 +181,7 @@ impl Normalizer<'_> {
         mounts.filter(|(unit, _)| is_foreign(unit)).collect()
     }
 
-    fn directories(&self, filesystem: &Filesystem) -> Vec<String> {
+    fn directories(&self, filesystem: &LocalFilesystem) -> Vec<String> {
         let line = |(path, directory): (&String, &Directory)| {
             let Directory {
                 volume_id,

@@ -63,7 +63,7 @@ fn apply(sim: &Simulated, spec: &Spec) -> Option<Verdict> {
 
 fn plan(sim: &Simulated, spec: &Spec) -> Plan {
     let intent = Intent { allow: Allow::all(), ..Intent::default() };
-    harness::timeless(observe(spec, &intent, sim, &harness::WorldClock(sim), &mut Facts::default()))
+    harness::with_paused_clock(observe(spec, &intent, sim, &harness::WorldClock(sim), &mut Facts::default()))
 }
 
 #[test]
@@ -105,8 +105,8 @@ fn an_omitted_resource_blocks_the_cib_change_if_its_definition_was_never_saved()
         }
         let spec = parse(&[&[cluster], &rest[..]].concat());
         let steps = plan(&sim, &spec).steps;
-        let step = steps.iter().find(|step| step.item.id.0 == "cib/test/configure").unwrap();
-        assert!(matches!(&step.item.work, Work::Blocked(held) if held.because.starts_with(resource)), "{step:#?}");
+        let step = steps.iter().find(|step| step.id.0 == "cib/test/configure").unwrap();
+        assert!(matches!(&step.work, Work::Blocked(held) if held.because.starts_with(resource)), "{step:#?}");
         assert_eq!(apply(&sim, &spec), Some(Verdict::Blocked));
     }
 }
@@ -117,13 +117,13 @@ fn a_renamed_service_does_not_take_the_address_of_the_running_one() {
     let renamed = parse(&[CLUSTER, DATA, SERVICES, &DB.replace("db:", "database:")]);
     let plan = plan(&sim, &renamed);
     let [step] = &plan.steps[..] else { panic!("{:#?}", plan.steps) };
-    assert!(matches!(&step.item.work, Work::Blocked(held) if held.cause == Cause::Unsafe), "{step:#?}");
+    assert!(matches!(&step.work, Work::Blocked(held) if held.cause == Cause::Unsafe), "{step:#?}");
     assert_eq!(apply(&sim, &renamed), Some(Verdict::Blocked));
     assert_eq!(nodes_running(&sim, "db"), ["node01"]);
     // With two services omitted, the message names the one that conflicts.
     let renamed = parse(&[CLUSTER, DATA, &SERVICES.replace("web:", "site:")]);
     let steps = self::plan(&sim, &renamed).steps;
-    assert_eq!(steps.iter().map(|step| step.item.id.0.as_str()).collect::<Vec<_>>(), ["service/web/keep"]);
+    assert_eq!(steps.iter().map(|step| step.id.0.as_str()).collect::<Vec<_>>(), ["service/web/keep"]);
 }
 
 #[test]
@@ -134,8 +134,8 @@ fn a_volume_stays_sharded_when_its_profile_is_removed() {
     assert_eq!(apply(&sim, &spec_with("profile: virt,")), Some(Verdict::UpToDate));
     let removed = plan(&sim, &spec_with(""));
     assert!(removed.findings.iter().any(|finding| finding.code == "sharding-stays"), "{:#?}", removed.findings);
-    let risky = removed.steps.iter().find(|step| step.item.id.0.ends_with("reset-cluster.quorum-type")).unwrap();
-    assert!(matches!(&risky.item.work, Work::Run(run) if run.risk == Risk::Disruptive), "{risky:#?}");
+    let risky = removed.steps.iter().find(|step| step.id.0.ends_with("reset-cluster.quorum-type")).unwrap();
+    assert!(matches!(&risky.work, Work::Run(run) if run.risk == Risk::Disruptive), "{risky:#?}");
 
     assert_eq!(apply(&sim, &spec_with("")), Some(Verdict::UpToDate));
     let option = |name: &str| {
@@ -148,7 +148,7 @@ fn a_volume_stays_sharded_when_its_profile_is_removed() {
 
 /// The highest risk of all steps, with the impact of that step.
 fn risk(plan: &Plan) -> (Risk, Vec<String>) {
-    let runs = plan.steps.iter().filter_map(|step| match &step.item.work {
+    let runs = plan.steps.iter().filter_map(|step| match &step.work {
         Work::Run(run) => Some((run.risk, run.impact.clone())),
         Work::Wait(_) | Work::Blocked(_) => None,
     });
@@ -191,7 +191,7 @@ nodes: {node01: {id: 1}, node02: {id: 2}}
 
 fn status(sim: &Simulated, spec: &Spec) -> Status {
     let (intent, mut facts) = (Intent::default(), Facts::default());
-    harness::timeless(observe(spec, &intent, sim, &harness::WorldClock(sim), &mut facts));
+    harness::with_paused_clock(observe(spec, &intent, sim, &harness::WorldClock(sim), &mut facts));
     let mut status = report::status(&PlanContext::new(spec, &facts, &intent));
     status.omitted.sort();
     status
@@ -274,11 +274,11 @@ fn an_omitted_node_stays_a_member() {
     let two_plugs = device("node01: vm1, node02: vm2");
     let remaining = parse(&[NODES, &two_plugs, DATA, SERVICES, DB]);
     let [step] = &plan(&sim, &remaining).steps[..] else { panic!("there are other steps") };
-    assert_eq!(step.item.id.0, "node/node03/keep");
+    assert_eq!(step.id.0, "node/node03/keep");
     assert_eq!(apply(&sim, &remaining), Some(Verdict::Blocked));
     let removed = NODES.replace("node02: {id: 2}", "node02: {id: 2}, node03: {state: absent}");
     let removed = plan(&sim, &parse(&[&removed, &two_plugs, DATA, SERVICES, DB]));
-    assert!(removed.steps.iter().any(|step| step.item.id.0.starts_with("cib/")), "{:#?}", removed.steps);
+    assert!(removed.steps.iter().any(|step| step.id.0.starts_with("cib/")), "{:#?}", removed.steps);
 }
 
 #[test]
@@ -371,12 +371,12 @@ fn a_forgotten_service_keeps_running_and_is_no_longer_managed() {
 fn mounting_the_volume_of_a_removed_service_on_all_nodes_is_disruptive() {
     let sim = create_cluster();
     let removed = parse(&[CLUSTER, DATA, SERVICES, "  db: {state: absent}\n"]);
-    let is_mount = |step: &&crate::model::Step| step.item.id.0.starts_with("mount/data/");
+    let is_mount = |step: &&crate::model::PlannedStep| step.id.0.starts_with("mount/data/");
     let first = plan(&sim, &removed);
     let mounts: Vec<_> = first.steps.iter().filter(is_mount).collect();
     assert_eq!(mounts.len(), 2, "{:#?}", first.steps);
     for step in mounts {
-        let Work::Run(run) = &step.item.work else { panic!("{step:#?}") };
+        let Work::Run(run) = &step.work else { panic!("{step:#?}") };
         assert_eq!(run.risk, Risk::Disruptive);
         assert!(run.impact.iter().any(|impact| impact.contains("until now, a service mounted /data")), "{step:#?}");
         assert!(matches!(step.state, crate::model::StepState::After(_)), "{step:#?}");

@@ -19,9 +19,9 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         ("replace-mount", _) if replaces_active_mount(world, node, command) => Risk::Disruptive,
         // If the new configuration requires more votes than there are, the partition loses quorum and stops all
         // services.
-        ("corosync-cfgtool", ["-R"]) if world.would_hush(node) => Risk::Disruptive,
+        ("corosync-cfgtool", ["-R"]) if simulator::would_lose_quorum(world, node) => Risk::Disruptive,
         ("push-cib", _) => match &command.stdin {
-            Stdin::Text(configuration) if world.would_disturb(node, configuration) => Risk::Disruptive,
+            Stdin::Text(configuration) if simulator::would_disturb(world, node, configuration) => Risk::Disruptive,
             _ => Risk::Safe,
         },
         ("gluster", [_, _, "volume", "stop", ..])

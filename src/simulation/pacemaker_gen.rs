@@ -291,7 +291,7 @@ impl DamageInjector<'_> {
     fn lose_node(&self, node: &Machine, after: Duration) {
         self.sim.world().fence_modes.insert(FENCE_DEVICE.to_owned(), FenceMode::OnlyOff);
         self.sim.world().cut_power(node, None);
-        self.sim.advance(self.spec.detection() + after);
+        self.sim.advance(self.spec.loss_detection_time() + after);
     }
 
     /// The other nodes have no quorum after their restart, because they wait until they have seen all nodes once.
@@ -355,7 +355,7 @@ impl DamageInjector<'_> {
     /// The database crashes, or cannot start on one node or on all.
     fn fail_service(&mut self, node: &Machine) {
         match self.rng.below(3) {
-            0 => self.sim.world().kill_resource(node, "db-postgresql"),
+            0 => simulator::kill_resource(&mut self.sim.world(), node, "db-postgresql"),
             1 => {
                 self.break_on_all_nodes("db-postgresql");
                 self.restart("db");

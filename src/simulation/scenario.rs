@@ -107,7 +107,7 @@ impl Scenario {
         if has_outage {
             // Fencing that is still in progress would switch the node off again.
             let mut seconds = 0..60;
-            while sim.world().fences() && seconds.next().is_some() {
+            while simulator::has_pending_fencing(&sim.world()) && seconds.next().is_some() {
                 sleep(Duration::from_secs(1)).await;
             }
             sim.world().restore();
@@ -192,7 +192,7 @@ impl Scenario {
         }
         // While a state is unknown, the operator may still wait for something that happens by itself.
         let is_state_unknown = matches!(interference, Interference::GarbleReplies(_));
-        if report.left.ready().next().is_some() || (report.left.can_go_on() && !is_state_unknown) {
+        if report.left.ready().next().is_some() || (report.left.can_proceed() && !is_state_unknown) {
             return fail(&format!(
                 "the run ended with the verdict {:?}, but some steps were not blocked\n{}",
                 report.verdict,
@@ -403,11 +403,11 @@ impl Scenario {
 /// The steps of a plan, one per line, with the reasons of blocked ones.
 fn format_plan(plan: &Plan) -> String {
     plan.steps.iter().fold(String::new(), |text, step| {
-        let reason = match &step.item.work {
+        let reason = match &step.work {
             crate::model::Work::Blocked(blocked) => blocked.because.as_str(),
             _ => "",
         };
-        format!("{text}  {} {:?} {reason}\n", step.item.id, step.state)
+        format!("{text}  {} {:?} {reason}\n", step.id, step.state)
     })
 }
 

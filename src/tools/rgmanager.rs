@@ -17,11 +17,11 @@ const SERVICE_DEADLINE: Duration = Duration::from_secs(600);
 
 /// The state of the cluster, as one member knows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct State {
+pub struct RgmanagerState {
     pub quorate: bool,
     pub members: Vec<Member>,
     /// `None` while rgmanager is stopped on the member that was asked.
-    pub services: Option<Vec<Service>>,
+    pub services: Option<Vec<RgmanagerService>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -33,10 +33,10 @@ pub struct Member {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Service {
+pub struct RgmanagerService {
     /// The name without its type `service:`.
     pub name: String,
-    pub state: ServiceState,
+    pub state: RgmanagerServiceState,
     /// Whether rgmanager ignores the service.
     pub frozen: bool,
     /// The member on which the service runs.
@@ -46,7 +46,7 @@ pub struct Service {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ServiceState {
+pub enum RgmanagerServiceState {
     Started,
     Starting,
     Stopping,
@@ -61,11 +61,11 @@ pub enum ServiceState {
 
 /// Queries a member for the state of the cluster.
 #[must_use]
-pub fn state() -> Query<State> {
+pub fn state() -> Query<RgmanagerState> {
     Query { command: Command::reads(Program::Tool("clustat"), ["-x"]), read: read_state }
 }
 
-fn read_state(output: &Output) -> Result<State, ReadError> {
+fn read_state(output: &Output) -> Result<RgmanagerState, ReadError> {
     succeeded(output, PACKAGE)?;
     let document = xml::parse(&output.stdout).map_err(ReadError::Garbled)?;
     let root = document.root_element();
@@ -77,7 +77,7 @@ fn read_state(output: &Output) -> Result<State, ReadError> {
         has_rgmanager: is_set(node, "rgmanager"),
     };
     let quorum = child("quorum").ok_or_else(|| ReadError::Garbled("`quorum` is missing".to_owned()))?;
-    Ok(State {
+    Ok(RgmanagerState {
         quorate: is_set(quorum, "quorate"),
         members: child("nodes").into_iter().flat_map(elements).map(member).collect(),
         services: child("groups").map(|groups| elements(groups).map(read_service).collect()).transpose()?,
@@ -88,22 +88,22 @@ fn elements<'a, 'input>(parent: Node<'a, 'input>) -> impl Iterator<Item = Node<'
     parent.children().filter(Node::is_element)
 }
 
-fn read_service(node: Node<'_, '_>) -> Result<Service, ReadError> {
+fn read_service(node: Node<'_, '_>) -> Result<RgmanagerService, ReadError> {
     let get = |name: &str| node.attribute(name).unwrap_or_default();
     let name = get("name");
     // The numbers are those of `RG_STATE_*` in resgroup.h.
     let state = match get("state") {
-        "112" => ServiceState::Started,
-        "111" | "116" | "118" | "120" => ServiceState::Starting,
-        "113" | "117" => ServiceState::Stopping,
-        "110" | "115" => ServiceState::Stopped,
-        "119" => ServiceState::Disabled,
-        "114" => ServiceState::Failed,
+        "112" => RgmanagerServiceState::Started,
+        "111" | "116" | "118" | "120" => RgmanagerServiceState::Starting,
+        "113" | "117" => RgmanagerServiceState::Stopping,
+        "110" | "115" => RgmanagerServiceState::Stopped,
+        "119" => RgmanagerServiceState::Disabled,
+        "114" => RgmanagerServiceState::Failed,
         other => return Err(ReadError::Garbled(format!("unknown state `{other}` of {name}"))),
     };
-    let runs = !matches!(state, ServiceState::Stopped | ServiceState::Disabled);
+    let runs = !matches!(state, RgmanagerServiceState::Stopped | RgmanagerServiceState::Disabled);
     let member = |name: &str| Some(get(name)).filter(|it| !["", "none", "unknown"].contains(it)).map(str::to_owned);
-    Ok(Service {
+    Ok(RgmanagerService {
         name: name.strip_prefix("service:").unwrap_or(name).to_owned(),
         state,
         // Bit 0 of the flags is `frozen`, bit 1 is `partial`.
@@ -115,7 +115,7 @@ fn read_service(node: Node<'_, '_>) -> Result<Service, ReadError> {
 
 /// What `clusvcadm` can do to a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Action<'a> {
+pub enum ServiceAction<'a> {
     /// Starts the service on the member that runs the command.
     Enable,
     /// Stops the service. If it has failed, it is stopped only on the member that runs the command, and becomes
@@ -128,17 +128,17 @@ pub enum Action<'a> {
 }
 
 #[must_use]
-pub fn control(service: &str, action: Action<'_>) -> Command {
+pub fn control(service: &str, action: ServiceAction<'_>) -> Command {
     let option = match action {
-        Action::Enable => "-e",
-        Action::Disable => "-d",
-        Action::Relocate(_) => "-r",
-        Action::Restart => "-R",
-        Action::Freeze => "-Z",
-        Action::Unfreeze => "-U",
+        ServiceAction::Enable => "-e",
+        ServiceAction::Disable => "-d",
+        ServiceAction::Relocate(_) => "-r",
+        ServiceAction::Restart => "-R",
+        ServiceAction::Freeze => "-Z",
+        ServiceAction::Unfreeze => "-U",
     };
     let target = match action {
-        Action::Relocate(member) => &["-m", member][..],
+        ServiceAction::Relocate(member) => &["-m", member][..],
         _ => &[],
     };
     let args = [option, service].into_iter().chain(target.iter().copied());
@@ -160,15 +160,15 @@ mod tests {
     fn the_state_of_members_and_services_is_read() {
         let started = read_state(&recorded_output::read("rgmanager/started.txt")).unwrap();
         let member = |name: &str| Member { name: name.to_owned(), online: true, has_rgmanager: true };
-        let service = Service {
+        let service = RgmanagerService {
             name: "site".to_owned(),
-            state: ServiceState::Started,
+            state: RgmanagerServiceState::Started,
             frozen: false,
             owner: Some("web1".to_owned()),
             last_owner: Some("web2".to_owned()),
         };
         let members = vec![member("web1"), member("web2")];
-        assert_eq!(started, State { quorate: true, members, services: Some(vec![service]) });
+        assert_eq!(started, RgmanagerState { quorate: true, members, services: Some(vec![service]) });
     }
 
     #[test]
@@ -192,7 +192,7 @@ mod tests {
             [read("112", "1"), read("112", "2"), read("112", "3")].map(|it| it.unwrap().frozen),
             [true, false, true]
         );
-        assert_eq!(read("117", "0").unwrap().state, ServiceState::Stopping, "it is stopped for a recovery");
+        assert_eq!(read("117", "0").unwrap().state, RgmanagerServiceState::Stopping, "it is stopped for a recovery");
         assert!(matches!(read("99", "0"), Err(ReadError::Garbled(_))));
     }
 }

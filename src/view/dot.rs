@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use super::style::clean;
-use crate::model::{Condition, ItemId, Place, Plan, Step, StepState, Work};
+use crate::model::{Condition, Place, Plan, PlannedStep, StepId, StepState, Work};
 
 /// Formats a plan in the DOT language.
 #[must_use]
@@ -15,7 +15,7 @@ pub fn plan(plan: &Plan) -> String {
         quoted(plan.cluster.as_str())
     );
     for step in &plan.steps {
-        let (id, label) = (quoted(&step.item.id.0), quoted(&label(step)));
+        let (id, label) = (quoted(&step.id.0), quoted(&label(step)));
         let _ = writeln!(text, "  {id} [label={label}, {}];", style(step));
     }
     for (provider, condition, dependent) in edges(plan) {
@@ -26,8 +26,8 @@ pub fn plan(plan: &Plan) -> String {
     text
 }
 
-fn label(step: &Step) -> String {
-    let place = match &step.item.work {
+fn label(step: &PlannedStep) -> String {
+    let place = match &step.work {
         Work::Run(run) => match &run.place {
             Place::On(node) => node.to_string(),
             Place::AnyOf(nodes) => nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(" or "),
@@ -35,21 +35,21 @@ fn label(step: &Step) -> String {
         Work::Wait(_) => "wait".to_owned(),
         Work::Blocked(blocked) => format!("blocked: {}", blocked.because),
     };
-    format!("{}\n{place}", step.item.summary)
+    format!("{}\n{place}", step.summary)
 }
 
 /// The colour shows whether the step can run. A dashed border marks a provisional step, a thick one a step that is not
 /// safe.
-fn style(step: &Step) -> String {
-    let colour = match (&step.state, &step.item.work) {
+fn style(step: &PlannedStep) -> String {
+    let colour = match (&step.state, &step.work) {
         (StepState::Blocked, _) | (_, Work::Blocked(_)) => "#f4b6b6",
         (StepState::BlockedBy(_), _) => "#e3e3e3",
         (_, Work::Wait(_)) => "#fff3bf",
         (StepState::Ready, _) => "#b7e4c7",
         (StepState::After(_), _) => "#d0e3f7",
     };
-    let dashed = if step.item.provisional { ", style=\"rounded,filled,dashed\"" } else { "" };
-    let thick = match &step.item.work {
+    let dashed = if step.provisional { ", style=\"rounded,filled,dashed\"" } else { "" };
+    let thick = match &step.work {
         Work::Run(run) if run.risk != crate::model::Risk::Safe => ", penwidth=3",
         _ => "",
     };
@@ -57,18 +57,18 @@ fn style(step: &Step) -> String {
 }
 
 /// Returns each pair of steps with the condition that the first one provides and the second one requires.
-fn edges(plan: &Plan) -> Vec<(&ItemId, &Condition, &ItemId)> {
-    let mut providers: BTreeMap<&Condition, Vec<&ItemId>> = BTreeMap::new();
+fn edges(plan: &Plan) -> Vec<(&StepId, &Condition, &StepId)> {
+    let mut providers: BTreeMap<&Condition, Vec<&StepId>> = BTreeMap::new();
     for step in &plan.steps {
-        for condition in &step.item.provides {
-            providers.entry(condition).or_default().push(&step.item.id);
+        for condition in &step.provides {
+            providers.entry(condition).or_default().push(&step.id);
         }
     }
     let mut edges = Vec::new();
     for step in &plan.steps {
-        for condition in &step.item.requires {
+        for condition in &step.requires {
             let from = providers.get(condition).into_iter().flatten();
-            edges.extend(from.map(|provider| (*provider, condition, &step.item.id)));
+            edges.extend(from.map(|provider| (*provider, condition, &step.id)));
         }
     }
     edges

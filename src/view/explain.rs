@@ -1,12 +1,12 @@
 //! The text output of `explain`: the meaning, type, default and example of a key, and the keys below it.
 
-use super::style::{Page, Paint, TextStyle};
+use super::style::{Paint, TextStyle, WrappedText};
 use crate::model::Explanation;
 
 #[must_use]
 pub fn explain(explanation: &Explanation, style: TextStyle) -> String {
     let Explanation { path, kind, is_required, default, text, example, values, keys } = explanation;
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     if !path.is_empty() {
         let required = if *is_required { ", required" } else { "" };
         page.paragraph(0, 2, &[(Paint::Strong, path), (Paint::Dim, &format!("({}{required})", kind.replace('`', "")))]);
@@ -39,19 +39,19 @@ pub fn explain(explanation: &Explanation, style: TextStyle) -> String {
     page.finish()
 }
 
-fn write_heading(page: &mut Page, heading: &str) {
+fn write_heading(page: &mut WrappedText, heading: &str) {
     page.blank_line();
     page.paragraph(0, 0, &[(Paint::Strong, heading)]);
 }
 
-fn write_code(page: &mut Page, code: &str) {
+fn write_code(page: &mut WrappedText, code: &str) {
     for line in code.lines() {
         page.line(2, &[(Paint::Help, line)]);
     }
 }
 
 /// Writes paragraphs, lists and blocks of code.
-fn write_markdown(page: &mut Page, text: &str) {
+fn write_markdown(page: &mut WrappedText, text: &str) {
     for block in text.split("\n\n") {
         page.blank_line();
         if let Some(code) = block.strip_prefix("```yaml\n") {

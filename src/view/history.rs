@@ -6,14 +6,14 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 
 use super::plan_text::heading;
-use super::style::{Page, Paint, TextStyle};
+use super::style::{Paint, TextStyle, WrappedText};
 use crate::model::{Absence, AbsenceCause, FenceAttempt, History, Interruption, NodeName, Reason, ServiceName};
 
 /// Formats the history for users. The newest entry is last, where a terminal shows it.
 #[must_use]
 pub fn history(history: &History, label: Option<&str>, style: TextStyle) -> String {
     let History { cluster, asked_at: _, unreachable_nodes, absences, interruptions } = history;
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     let has_outages = !interruptions.is_empty() || absences.iter().any(|it| it.cause == AbsenceCause::Failure);
     let summary = match (has_outages, unreachable_nodes.is_empty()) {
         (true, _) => "outages in the last 30 days",
@@ -66,7 +66,7 @@ fn downtimes(history: &History) -> BTreeMap<&ServiceName, String> {
 /// node.
 #[must_use]
 pub fn latest(history: &History, lately: Duration, style: TextStyle) -> String {
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     let lately = SignedDuration::try_from(lately).unwrap_or(SignedDuration::MAX);
     let is_recent =
         |absence: &&Absence| history.asked_at.is_some_and(|now| now.duration_since(absence.ended_at()) < lately);
@@ -83,7 +83,7 @@ enum HistoryEntry<'a> {
 }
 
 /// Writes one loss of a node as a heading and a timeline.
-fn write_absence(page: &mut Page, absence: &Absence, unreachable_nodes: &[NodeName]) {
+fn write_absence(page: &mut WrappedText, absence: &Absence, unreachable_nodes: &[NodeName]) {
     let begin = absence.began_at;
     let state = match absence.member_at {
         Some(back) => format!("was offline for {}", length(back.duration_since(begin))),
@@ -162,7 +162,7 @@ fn fencing_lines(attempts: &[FenceAttempt]) -> Vec<(Timestamp, String)> {
 }
 
 /// Writes an outage of a service that does not belong to the loss of a node.
-fn write_interruption(page: &mut Page, outage: &Interruption, unreachable_nodes: &[NodeName]) {
+fn write_interruption(page: &mut WrappedText, outage: &Interruption, unreachable_nodes: &[NodeName]) {
     let Interruption { service, from, cause, since, until: _, to, down_ms: _ } = outage;
     let why = match cause {
         Reason::Failed { resource, outcome } => format!("{resource} failed on {from} ({outcome})"),

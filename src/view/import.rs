@@ -1,13 +1,13 @@
 //! The output of `import`: what differs from the imported configuration, as text or as JSON.
 
 use super::json::Document;
-use super::style::{Page, Paint, TextStyle, count};
+use super::style::{Paint, TextStyle, WrappedText, count};
 use crate::model::{ImportReport, ImportResult, ImportedElement, Suggestion};
 
 /// Lists every element that the spec does not have as it was, and the suggestions. The last line has the totals.
 #[must_use]
 pub fn text(report: &ImportReport, style: TextStyle) -> String {
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     for element in report.elements.iter().filter(|element| element.result != ImportResult::Imported) {
         let ImportedElement { file, line, element, result, reason } = element;
         let reason = reason.as_deref().unwrap_or_default();
@@ -27,7 +27,7 @@ pub fn text(report: &ImportReport, style: TextStyle) -> String {
 }
 
 /// Each entry is one line, so that editors and `grep` find its position.
-fn entry(page: &mut Page, place: &str, (paint, label): (Paint, &str), text: &str) {
+fn entry(page: &mut WrappedText, place: &str, (paint, label): (Paint, &str), text: &str) {
     page.line(0, &[(Paint::Strong, place), (paint, label), (Paint::Plain, " "), (Paint::Plain, text)]);
 }
 

@@ -27,7 +27,7 @@ use output_block::Target;
 
 pub use output_block::OutputBlock;
 pub use progress::{RunView, StepStream};
-pub use style::{Page, Paint, Piece, TextStyle, clean, count, spent};
+pub use style::{Paint, Piece, TextStyle, WrappedText, clean, count, format_elapsed};
 
 /// When to use colours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -123,7 +123,7 @@ impl Ui {
         for (target, text) in block.take() {
             match target {
                 Target::Data => self.data(&text)?,
-                Target::Talk => self.talk(&text),
+                Target::Talk => self.message(&text),
             }
         }
         Ok(())
@@ -137,7 +137,7 @@ impl Ui {
 
     /// The format of standard error.
     #[must_use]
-    pub fn talk_style(&self) -> TextStyle {
+    pub fn message_style(&self) -> TextStyle {
         self.err.style
     }
 
@@ -171,7 +171,7 @@ impl Ui {
     }
 
     /// Writes `text` to standard error. Errors are ignored, because there is no other place to report them.
-    pub fn talk(&mut self, text: &str) {
+    pub fn message(&mut self, text: &str) {
         let _ = self.err.write(text);
     }
 
@@ -188,7 +188,7 @@ impl Ui {
     }
 
     fn labelled(&mut self, label: &str, paint: Paint, message: &str, hints: &[String]) {
-        let mut page = Page::new(self.err.style);
+        let mut page = WrappedText::new(self.err.style);
         let mut lines = message.lines();
         page.paragraph(0, 2, &[(paint, label), (Paint::Plain, lines.next().unwrap_or_default())]);
         for line in lines {
@@ -197,7 +197,7 @@ impl Ui {
         for hint in hints {
             page.paragraph(0, 2, &[(Paint::Help, "hint:"), (Paint::Plain, hint)]);
         }
-        self.talk(&page.finish());
+        self.message(&page.finish());
     }
 
     /// Asks a yes-or-no question. Every answer except `y` and `yes` means no. Returns `None` if no user can answer.
@@ -287,7 +287,7 @@ mod tests {
     fn a_closed_pipe_is_not_an_error() {
         let mut ui = Ui::over(Box::new(ClosedPipe), Box::new(ClosedPipe), None);
         assert!(ui.data("one").is_ok() && ui.data("two").is_ok());
-        ui.talk("three");
+        ui.message("three");
     }
 
     #[test]

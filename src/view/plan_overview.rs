@@ -4,7 +4,7 @@
 mod lines;
 mod nodes;
 
-use super::style::{Page, Paint};
+use super::style::{Paint, WrappedText};
 use super::symbols;
 use crate::model::{Plan, Risk};
 use lines::OverviewLine;
@@ -14,7 +14,7 @@ use lines::OverviewLine;
 const PROVISIONAL: &str = "* depends on state that is not visible yet. It is planned again before it runs.";
 
 /// Formats the steps of a plan that are not blocked.
-pub(super) fn write_steps(page: &mut Page, plan: &Plan, services: &[&str]) {
+pub(super) fn write_steps(page: &mut WrappedText, plan: &Plan, services: &[&str]) {
     let lines = lines::of(plan, services);
     let mut group = None;
     for line in &lines {
@@ -31,7 +31,7 @@ pub(super) fn write_steps(page: &mut Page, plan: &Plan, services: &[&str]) {
     }
 }
 
-fn write_line(page: &mut Page, line: &OverviewLine) {
+fn write_line(page: &mut WrappedText, line: &OverviewLine) {
     let risk = if line.risk == Risk::Safe { String::new() } else { format!("[{}]", line.risk) };
     let (symbol, paint) = line.symbol;
     let text = line.text();

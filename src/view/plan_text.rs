@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::plan_overview;
-use super::style::{Page, Paint, TextStyle, count};
+use super::style::{Paint, TextStyle, WrappedText, count};
 use super::symbols::{difference, risk_paint, symbol};
 use crate::model::secret_masking::masked;
 use crate::model::{
-    Difference, Finding, Item, ItemId, Place, Plan, Risk, Run, Severity, Stdin, Step, StepState, Wait, Work,
+    Difference, Finding, Place, Plan, PlannedStep, Risk, Run, Severity, Stdin, Step, StepId, StepState, Wait, Work,
 };
 
 /// The column at which the details of a step start.
@@ -28,7 +28,7 @@ pub struct Caption<'a> {
 /// Formats a plan for users: as an overview, or with details as a list of all steps with their reasons and commands.
 #[must_use]
 pub fn plan(plan: &Plan, caption: &Caption<'_>, style: TextStyle) -> String {
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     write_head(&mut page, plan, caption.label);
     if plan.is_empty() {
         return page.finish();
@@ -46,12 +46,12 @@ pub fn plan(plan: &Plan, caption: &Caption<'_>, style: TextStyle) -> String {
 /// Formats the findings and the first line of a plan, for a run that continues without a question.
 #[must_use]
 pub fn head(plan: &Plan, label: Option<&str>, style: TextStyle) -> String {
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     write_head(&mut page, plan, label);
     page.finish()
 }
 
-fn write_head(page: &mut Page, plan: &Plan, label: Option<&str>) {
+fn write_head(page: &mut WrappedText, plan: &Plan, label: Option<&str>) {
     for finding in &plan.findings {
         write_finding(page, finding);
     }
@@ -71,7 +71,7 @@ pub fn heading(cluster: &str, label: Option<&str>) -> String {
     label.map_or_else(|| cluster.to_owned(), |label| format!("{cluster} ({label})"))
 }
 
-fn write_finding(page: &mut Page, finding: &Finding) {
+fn write_finding(page: &mut WrappedText, finding: &Finding) {
     let Finding { path, severity, code, message, hint } = finding;
     let (word, paint) = match severity {
         Severity::Error => ("error:", Paint::Bad),
@@ -86,45 +86,44 @@ fn write_finding(page: &mut Page, finding: &Finding) {
 }
 
 /// Writes the steps that are not blocked, in order. An empty line separates steps for different types of objects.
-fn write_unblocked_steps(page: &mut Page, plan: &Plan) {
-    let steps: Vec<&Step> = plan.steps.iter().filter(|step| !step.is_stuck()).collect();
-    let numbers: BTreeMap<&ItemId, usize> = steps.iter().zip(1..).map(|(step, n)| (&step.item.id, n)).collect();
+fn write_unblocked_steps(page: &mut WrappedText, plan: &Plan) {
+    let steps: Vec<&PlannedStep> = plan.steps.iter().filter(|step| !step.is_stuck()).collect();
+    let numbers: BTreeMap<&StepId, usize> = steps.iter().zip(1..).map(|(step, n)| (&step.id, n)).collect();
     let mut kind = None;
     for step in steps {
-        if kind != Some(step.item.subject.kind) {
+        if kind != Some(step.subject.kind) {
             page.blank_line();
-            kind = Some(step.item.subject.kind);
+            kind = Some(step.subject.kind);
         }
         write_step(page, step, &numbers);
     }
 }
 
-fn write_step(page: &mut Page, step: &Step, numbers: &BTreeMap<&ItemId, usize>) {
-    let item = &step.item;
-    let (symbol, paint) = symbol(item);
-    let number = numbers.get(&item.id).map_or_else(String::new, usize::to_string);
-    let place = place(item);
-    let risk = risk(item).filter(|risk| *risk != Risk::Safe);
+fn write_step(page: &mut WrappedText, step: &PlannedStep, numbers: &BTreeMap<&StepId, usize>) {
+    let (symbol, paint) = symbol(step);
+    let number = numbers.get(&step.id).map_or_else(String::new, usize::to_string);
+    let place = place(step);
+    let risk = risk(step).filter(|risk| *risk != Risk::Safe);
     let risk_label = risk.map_or_else(String::new, |risk| format!("[{risk}]"));
-    let provisional = if item.provisional { "(provisional)" } else { "" };
+    let provisional = if step.provisional { "(provisional)" } else { "" };
     page.paragraph(
         3usize.saturating_sub(number.len()),
         BODY,
         &[
             (Paint::Dim, number.as_str()),
             (paint, symbol),
-            (Paint::Strong, &item.summary),
+            (Paint::Strong, &step.summary),
             (Paint::Plain, &place),
             (risk_paint(risk.unwrap_or(Risk::Safe)), &risk_label),
             (Paint::Dim, provisional),
         ],
     );
-    for difference in &item.why {
+    for difference in &step.why {
         write_difference(page, difference);
     }
-    match &item.work {
-        Work::Run(run) => write_run(page, run, item.replaces.as_deref()),
-        Work::Wait(wait) => write_wait(page, wait, &item.summary),
+    match &step.work {
+        Work::Run(run) => write_run(page, run, step.replaces.as_deref()),
+        Work::Wait(wait) => write_wait(page, wait, &step.summary),
         Work::Blocked(_) => {}
     }
     if let StepState::After(ids) = &step.state {
@@ -135,10 +134,10 @@ fn write_step(page: &mut Page, step: &Step, numbers: &BTreeMap<&ItemId, usize>) 
 }
 
 /// Where the step runs: `on node01`. Empty if the summary already names the node.
-fn place(item: &Item) -> String {
-    let Work::Run(Run { place, .. }) = &item.work else { return String::new() };
+fn place(step: &Step) -> String {
+    let Work::Run(Run { place, .. }) = &step.work else { return String::new() };
     match place {
-        Place::On(node) if item.summary.split(' ').any(|word| word == node.as_str()) => String::new(),
+        Place::On(node) if step.summary.split(' ').any(|word| word == node.as_str()) => String::new(),
         Place::On(node) => format!("on {node}"),
         Place::AnyOf(nodes) => match nodes.as_slice() {
             [] => String::new(),
@@ -149,18 +148,18 @@ fn place(item: &Item) -> String {
     }
 }
 
-fn risk(item: &Item) -> Option<Risk> {
-    match &item.work {
+fn risk(step: &Step) -> Option<Risk> {
+    match &step.work {
         Work::Run(run) => Some(run.risk),
         Work::Wait(_) | Work::Blocked(_) => None,
     }
 }
 
-fn write_difference(page: &mut Page, change: &Difference) {
+fn write_difference(page: &mut WrappedText, change: &Difference) {
     page.paragraph(BODY, BODY + 2, &difference(&format!("{}:", change.field), change));
 }
 
-fn write_run(page: &mut Page, run: &Run, replaced: Option<&str>) {
+fn write_run(page: &mut WrappedText, run: &Run, replaced: Option<&str>) {
     let Run { place: _, command, risk: _, impact, lane: _ } = run;
     for impact in impact {
         page.paragraph(BODY, BODY + 2, &[(Paint::Warn, "impact:"), (Paint::Plain, impact)]);
@@ -177,7 +176,7 @@ fn write_run(page: &mut Page, run: &Run, replaced: Option<&str>) {
 }
 
 /// Writes the standard input of a command: all of it, or only the lines that differ from the text that it replaces.
-fn write_text(page: &mut Page, replaced: Option<&str>, text: &str) {
+fn write_text(page: &mut WrappedText, replaced: Option<&str>, text: &str) {
     let (before, after) = (masked(replaced.unwrap_or_default()), masked(text));
     let [old, new] = [&before, &after].map(|text| text.lines().collect::<BTreeSet<&str>>());
     for line in before.lines().filter(|line| !new.contains(line)) {
@@ -191,7 +190,7 @@ fn write_text(page: &mut Page, replaced: Option<&str>, text: &str) {
     }
 }
 
-fn write_wait(page: &mut Page, wait: &Wait, summary: &str) {
+fn write_wait(page: &mut WrappedText, wait: &Wait, summary: &str) {
     let Wait { on, progress, poll: _ } = wait;
     if on != summary {
         page.paragraph(BODY, BODY + 2, &[(Paint::Plain, on)]);
@@ -202,21 +201,21 @@ fn write_wait(page: &mut Page, wait: &Wait, summary: &str) {
 }
 
 /// Writes the blocked changes. Each one is followed by the steps that require it.
-fn write_blocked_steps(page: &mut Page, plan: &Plan) {
+fn write_blocked_steps(page: &mut WrappedText, plan: &Plan) {
     for step in plan.blocked() {
         write_blocked_step(page, 2, step);
-        for change in &step.item.why {
+        for change in &step.why {
             page.paragraph(4, 6, &difference(&format!("{}:", change.field), change));
         }
-        write_dependents(page, 4, plan, &step.item.id);
+        write_dependents(page, 4, plan, &step.id);
     }
 }
 
 /// Writes a blocked change with its reason and its hint.
-pub(super) fn write_blocked_step(page: &mut Page, indent: usize, step: &Step) {
+pub(super) fn write_blocked_step(page: &mut WrappedText, indent: usize, step: &PlannedStep) {
     page.blank_line();
-    page.paragraph(indent, indent + 2, &[(Paint::Bad, "!"), (Paint::Strong, &step.item.summary)]);
-    if let Work::Blocked(held) = &step.item.work {
+    page.paragraph(indent, indent + 2, &[(Paint::Bad, "!"), (Paint::Strong, &step.summary)]);
+    if let Work::Blocked(held) = &step.work {
         page.paragraph(indent + 2, indent + 4, &[(Paint::Bad, "blocked:"), (Paint::Plain, &held.because)]);
         if let Some(hint) = &held.hint {
             page.paragraph(indent + 2, indent + 4, &[(Paint::Help, "hint:"), (Paint::Plain, hint)]);
@@ -225,17 +224,17 @@ pub(super) fn write_blocked_step(page: &mut Page, indent: usize, step: &Step) {
 }
 
 /// Writes the changes that cannot run because `blocked` is blocked or has failed.
-pub(super) fn write_dependents(page: &mut Page, indent: usize, plan: &Plan, blocked: &ItemId) {
-    let is_change = |step: &&Step| !matches!(step.item.work, Work::Wait(_));
+pub(super) fn write_dependents(page: &mut WrappedText, indent: usize, plan: &Plan, blocked: &StepId) {
+    let is_change = |step: &&PlannedStep| !matches!(step.work, Work::Wait(_));
     let dependents = plan.steps.iter().filter(|step| is_listed_under(step, blocked)).filter(is_change);
-    let dependents: Vec<&str> = dependents.map(|step| &*step.item.summary).collect();
+    let dependents: Vec<&str> = dependents.map(|step| &*step.summary).collect();
     if !dependents.is_empty() {
         page.paragraph(indent, indent + 2, &[(Paint::Plain, "also blocks:"), (Paint::Dim, &dependents.join("; "))]);
     }
 }
 
 /// Whether `blocked` is the first change that blocks `step`. A step with several such changes is listed only once.
-fn is_listed_under(step: &Step, blocked: &ItemId) -> bool {
+fn is_listed_under(step: &PlannedStep, blocked: &StepId) -> bool {
     matches!(&step.state, StepState::BlockedBy(causes) if causes.first() == Some(blocked))
 }
 
@@ -254,11 +253,11 @@ impl Tally {
         let adopts = plan.adopts().count();
         let mut tally = Self { runs: 0, waits: 0, blocked: 0, adopts, risks: BTreeMap::new() };
         for step in &plan.steps {
-            match (&step.state, &step.item.work) {
+            match (&step.state, &step.work) {
                 (StepState::BlockedBy(_), Work::Wait(_)) => {}
                 (StepState::Blocked | StepState::BlockedBy(_), _) | (_, Work::Blocked(_)) => tally.blocked += 1,
                 (_, Work::Wait(_)) => tally.waits += 1,
-                (_, Work::Run(_)) if step.item.only_adopts() => {}
+                (_, Work::Run(_)) if step.only_adopts() => {}
                 (_, Work::Run(run)) => {
                     tally.runs += 1;
                     if run.risk != Risk::Safe {
@@ -290,11 +289,11 @@ impl Tally {
 }
 
 /// Writes the number of changes, the options that they need and `command`, which applies them.
-fn write_summary(page: &mut Page, plan: &Plan, command: Option<&str>) {
+fn write_summary(page: &mut WrappedText, plan: &Plan, command: Option<&str>) {
     let tally = Tally::of(plan);
     // While every change is blocked, there may still be something to wait for, but nothing to apply.
     let has_work = tally.runs + tally.adopts > 0 || tally.blocked == 0;
-    let command = command.filter(|_| plan.can_go_on() && has_work);
+    let command = command.filter(|_| plan.can_proceed() && has_work);
     page.blank_line();
     if tally.runs + tally.blocked > 0 {
         let risks = tally.risks.iter().map(|(risk, n)| {
@@ -317,13 +316,12 @@ fn write_summary(page: &mut Page, plan: &Plan, command: Option<&str>) {
 }
 
 /// What a step waits for, with its progress.
-fn wait(step: &Step) -> String {
-    let item = &step.item;
-    match &item.work {
+fn wait(step: &PlannedStep) -> String {
+    match &step.work {
         Work::Wait(Wait { progress: Some(progress), .. }) => {
-            format!("{} ({} {} left)", item.summary, progress.left, progress.unit)
+            format!("{} ({} {} left)", step.summary, progress.left, progress.unit)
         }
-        _ => item.summary.clone(),
+        _ => step.summary.clone(),
     }
 }
 
@@ -342,14 +340,14 @@ pub(crate) mod tests {
         Command::changes(Program::Tool("gluster"), args.iter().copied())
     }
 
-    fn after(item: &Item) -> StepState {
-        StepState::After(vec![item.id.clone()])
+    fn after(step: &Step) -> StepState {
+        StepState::After(vec![step.id.clone()])
     }
 
     /// A plan with a step of every type.
     pub(crate) fn every_sort() -> Plan {
         let (one, two) = (node("node01"), node("node02"));
-        let unit = Item::run(
+        let unit = Step::run(
             &Subject::on(SubjectKind::Unit, "glusterd", &one),
             Verb::Start,
             "start glusterd on node01",
@@ -360,7 +358,7 @@ pub(crate) mod tests {
         .because(Difference::changed("enabled", "disabled", "enabled"))
         .provides(Subject::on(SubjectKind::Unit, "glusterd", &one).is(SubjectState::Running));
         let volume = Subject::new(SubjectKind::Volume, "data00");
-        let create = Item::run(
+        let create = Step::run(
             &volume,
             Verb::Create,
             "create volume data00 (replica 2)",
@@ -381,11 +379,11 @@ pub(crate) mod tests {
         .provisional_if(true)
         .requires(Subject::on(SubjectKind::Unit, "glusterd", &one).is(SubjectState::Running))
         .provides(volume.is(SubjectState::Created));
-        let heal = Item::wait(&volume, Verb::Heal, "heal of data00", std::time::Duration::from_secs(5))
+        let heal = Step::wait(&volume, Verb::Heal, "heal of data00", std::time::Duration::from_secs(5))
             .remaining(12, "entries")
             .requires(volume.is(SubjectState::Created))
             .provides(volume.is(SubjectState::Healed));
-        let mount = Item::run(
+        let mount = Step::run(
             &Subject::on(SubjectKind::Mount, "gldata00", &two),
             Verb::Replace,
             "mount data00 at /gldata00",
@@ -400,7 +398,7 @@ pub(crate) mod tests {
         .because(Difference::changed("options", "defaults", "log-level=WARNING"))
         .at_risk(Risk::Disruptive, "/gldata00 is briefly unmounted on node02")
         .requires(volume.is(SubjectState::Created));
-        let grow = Item::blocked(
+        let grow = Step::blocked(
             &volume,
             Verb::Grow,
             "add brick node03m:/glvol00/brick to volume data00",
@@ -410,9 +408,9 @@ pub(crate) mod tests {
         )
         .because(Difference::changed("replica", "2", "3"))
         .provides(volume.is(SubjectState::Grown));
-        let later = Item::run(&volume, Verb::Set, "set options of data00", Place::On(one), gluster(&["volume", "set"]))
+        let later = Step::run(&volume, Verb::Set, "set options of data00", Place::On(one), gluster(&["volume", "set"]))
             .requires(volume.is(SubjectState::Grown));
-        let step = |item: &Item, state| Step { item: item.clone(), state };
+        let step = |step: &Step, state| PlannedStep { step: step.clone(), state };
         Plan {
             cluster: ClusterName::new("cluster01").unwrap(),
             steps: vec![
@@ -525,7 +523,7 @@ pub(crate) mod tests {
     #[test]
     fn a_plan_that_only_waits_says_for_what() {
         let mut waits = Plan { findings: vec![], ..every_sort() };
-        waits.steps.retain(|step| matches!(step.item.work, Work::Wait(_)));
+        waits.steps.retain(|step| matches!(step.work, Work::Wait(_)));
         waits.steps[0].state = StepState::Ready;
         insta::assert_snapshot!(plan(&waits, &caption(), TextStyle::plain()), @r"
         cluster01 (simulated): waiting for heal of data00 (12 entries left)

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::Ui;
-use super::style::{Page, Paint, TextStyle, clean, count, spent};
-use crate::model::{ItemId, NodeName, Place, Plan, RunEvent, Work};
+use super::style::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
+use crate::model::{NodeName, Place, Plan, RunEvent, StepId, Work};
 
 /// How often the spinners move.
 const TICK: Duration = Duration::from_millis(100);
@@ -30,8 +30,8 @@ pub enum StepStream {
 pub struct RunView {
     steps_to: StepStream,
     // Events only have the ids of steps. Users recognize them by their summaries.
-    summaries: BTreeMap<ItemId, String>,
-    running: BTreeMap<ItemId, NodeName>,
+    summaries: BTreeMap<StepId, String>,
+    running: BTreeMap<StepId, NodeName>,
     // The width of the column for nodes.
     node_width: usize,
     waits: WaitLog,
@@ -42,7 +42,7 @@ pub struct RunView {
 struct LiveProgress {
     lines: MultiProgress,
     overall: ProgressBar,
-    steps: BTreeMap<ItemId, ProgressBar>,
+    steps: BTreeMap<StepId, ProgressBar>,
     done: usize,
     remaining: usize,
 }
@@ -80,14 +80,14 @@ impl RunView {
             live.update(event, &self.summaries, self.node_width);
         }
         let is_result = matches!(event, RunEvent::Ran { .. }) && self.steps_to == StepStream::Data;
-        let style = if is_result { ui.data_style() } else { ui.talk_style() };
+        let style = if is_result { ui.data_style() } else { ui.message_style() };
         let Some(line) = self.line(style, event) else { return };
         let mut print = || {
             if is_result {
                 // If standard output cannot be written, the report at the end of the run fails, too.
                 let _ = ui.data(&line);
             } else {
-                ui.talk(&line);
+                ui.message(&line);
             }
         };
         match &self.live {
@@ -99,7 +99,7 @@ impl RunView {
     fn remember(&mut self, event: &RunEvent) {
         match event {
             RunEvent::Planned(plan) => {
-                self.summaries.extend(plan.steps.iter().map(|s| (s.item.id.clone(), s.item.summary.clone())));
+                self.summaries.extend(plan.steps.iter().map(|s| (s.id.clone(), s.summary.clone())));
                 self.node_width = self.node_width.max(widest_node(plan));
             }
             RunEvent::Started { id, summary, node } => {
@@ -117,7 +117,7 @@ impl RunView {
 
     /// The text for `event`, or `None` if the event is not printed. Failures are in the report at the end of the run.
     fn line(&mut self, style: TextStyle, event: &RunEvent) -> Option<String> {
-        let mut page = Page::new(style);
+        let mut page = WrappedText::new(style);
         match event {
             RunEvent::Looking | RunEvent::Planned(_) | RunEvent::Started { .. } | RunEvent::Failed { .. } => {
                 return None;
@@ -127,7 +127,7 @@ impl RunView {
             }
             RunEvent::Retrying { id, why, pause } => {
                 let summary = without_node(self.summary(id), self.node(id));
-                let retry = format!("failed, next try in {}: {why}", spent(*pause));
+                let retry = format!("failed, next try in {}: {why}", format_elapsed(*pause));
                 let node = format!("{}:", self.node(id));
                 page.paragraph(
                     0,
@@ -146,9 +146,10 @@ impl RunView {
         Some(page.finish())
     }
 
-    fn write_completed(&self, page: &mut Page, summary: &str, node: &str, took: Duration) {
+    fn write_completed(&self, page: &mut WrappedText, summary: &str, node: &str, took: Duration) {
         // Most steps take no time worth reading.
-        let took = if took < Duration::from_millis(100) { String::new() } else { format!("  {}", spent(took)) };
+        let took =
+            if took < Duration::from_millis(100) { String::new() } else { format!("  {}", format_elapsed(took)) };
         let width = page.style().width.saturating_sub("✓   ".chars().count() + self.node_width + took.len());
         let summary = shorten(&without_node(summary, node), width);
         let node = pad(node, self.node_width);
@@ -164,11 +165,11 @@ impl RunView {
         );
     }
 
-    fn summary<'a>(&'a self, id: &'a ItemId) -> &'a str {
+    fn summary<'a>(&'a self, id: &'a StepId) -> &'a str {
         self.summaries.get(id).unwrap_or(&id.0)
     }
 
-    fn node(&self, id: &ItemId) -> &str {
+    fn node(&self, id: &StepId) -> &str {
         self.running.get(id).map_or("", NodeName::as_str)
     }
 
@@ -182,7 +183,7 @@ impl RunView {
 
 /// The width of the longest name of a node on which a step of `plan` runs.
 fn widest_node(plan: &Plan) -> usize {
-    let places = plan.steps.iter().filter_map(|step| match &step.item.work {
+    let places = plan.steps.iter().filter_map(|step| match &step.work {
         Work::Run(run) => Some(&run.place),
         Work::Wait(_) | Work::Blocked(_) => None,
     });
@@ -212,15 +213,15 @@ fn without_node(summary: &str, node: &str) -> String {
 
 /// Shortens a list in `text` so that it fits: `install corosync, pacemaker and 7 more`.
 fn shorten(text: &str, width: usize) -> String {
-    let items: Vec<&str> = text.split(", ").collect();
-    if text.chars().count() <= width || items.len() < 3 {
+    let steps: Vec<&str> = text.split(", ").collect();
+    if text.chars().count() <= width || steps.len() < 3 {
         return text.to_owned();
     }
-    let start = |kept: usize| format!("{} and {} more", items[..kept].join(", "), items.len() - kept);
-    (1..items.len() - 1).rev().map(start).find(|text| text.chars().count() <= width).unwrap_or_else(|| start(1))
+    let start = |kept: usize| format!("{} and {} more", steps[..kept].join(", "), steps.len() - kept);
+    (1..steps.len() - 1).rev().map(start).find(|text| text.chars().count() <= width).unwrap_or_else(|| start(1))
 }
 
-fn waiting(on: &[(ItemId, String)], summaries: &BTreeMap<ItemId, String>) -> String {
+fn waiting(on: &[(StepId, String)], summaries: &BTreeMap<StepId, String>) -> String {
     let waits = on.iter().map(|(id, details)| {
         let summary = summaries.get(id).unwrap_or(&id.0);
         if details.is_empty() { summary.clone() } else { format!("{summary}: {details}") }
@@ -236,7 +237,7 @@ impl LiveProgress {
         Self { lines, overall, steps: BTreeMap::new(), done: 0, remaining: 0 }
     }
 
-    fn update(&mut self, event: &RunEvent, summaries: &BTreeMap<ItemId, String>, node_width: usize) {
+    fn update(&mut self, event: &RunEvent, summaries: &BTreeMap<StepId, String>, node_width: usize) {
         match event {
             RunEvent::Looking => self.overall.set_message("querying the nodes"),
             RunEvent::Planned(plan) => {
@@ -269,7 +270,7 @@ impl LiveProgress {
         format!("{} done, {} remaining", count(self.done, "step"), self.remaining)
     }
 
-    fn remove_line(&mut self, id: &ItemId) {
+    fn remove_line(&mut self, id: &StepId) {
         if let Some(line) = self.steps.remove(id) {
             line.finish_and_clear();
             self.lines.remove(&line);
@@ -291,7 +292,7 @@ mod tests {
     fn without_a_terminal_each_completed_step_is_one_line() {
         let (mut ui, out, err) = testing::ui(None);
         let plan = every_sort();
-        let [start, create, heal] = [0, 1, 2].map(|i| plan.steps[i].item.clone());
+        let [start, create, heal] = [0, 1, 2].map(|i| plan.steps[i].step.clone());
         let node = NodeName::new("node01").unwrap();
         let ran = |summary: &str, ms| RunEvent::Ran {
             id: start.id.clone(),

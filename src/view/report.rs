@@ -2,7 +2,7 @@
 //! steps were printed when they ended (see `progress`).
 
 use super::plan_text;
-use super::style::{Page, Paint, TextStyle, count, spent};
+use super::style::{Paint, TextStyle, WrappedText, count, format_elapsed};
 use crate::model::{Failed, Plan, Report, Verdict};
 
 /// How many of the remaining steps are listed.
@@ -12,7 +12,7 @@ const LISTED: usize = 5;
 #[must_use]
 pub fn report(report: &Report, label: Option<&str>, style: TextStyle) -> String {
     let Report { verdict, done, failed, left, took } = report;
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     for failed in failed {
         write_failed(&mut page, failed, left);
     }
@@ -25,11 +25,11 @@ pub fn report(report: &Report, label: Option<&str>, style: TextStyle) -> String 
         Verdict::Unfinished | Verdict::Blocked => Paint::Warn,
     };
     let steps = if done.is_empty() { "no steps".to_owned() } else { count(done.len(), "step") };
-    let work = format!("{steps} done in {}", spent(*took));
+    let work = format!("{steps} done in {}", format_elapsed(*took));
     let sentence = match verdict {
         Verdict::UpToDate if done.is_empty() => "up to date, no changes".to_owned(),
         // A plan can have more steps than were necessary in the end, so their number would only confuse.
-        Verdict::UpToDate => format!("up to date after {}", spent(*took)),
+        Verdict::UpToDate => format!("up to date after {}", format_elapsed(*took)),
         Verdict::Failed => format!("{} failed; {work}", count(failed.len(), "step")),
         Verdict::Unfinished if left.needs_approval() => {
             format!("some steps are not in the approved plan; {work}")
@@ -49,7 +49,7 @@ pub fn report(report: &Report, label: Option<&str>, style: TextStyle) -> String 
 /// Formats the result of a successful request: one sentence.
 #[must_use]
 pub fn result(sentence: &str, style: TextStyle) -> String {
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     page.paragraph(0, 2, &[(Paint::Plain, sentence)]);
     page.finish()
 }
@@ -57,7 +57,7 @@ pub fn result(sentence: &str, style: TextStyle) -> String {
 /// Formats commands to try next, each with what it does. The commands are not wrapped, so that they can be pasted.
 #[must_use]
 pub fn suggestions(commands: &[(String, String)], style: TextStyle) -> String {
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     page.paragraph(0, 2, &[(Paint::Strong, "Try next:")]);
     for (purpose, command) in commands {
         page.paragraph(2, 4, &[(Paint::Plain, purpose)]);
@@ -66,7 +66,7 @@ pub fn suggestions(commands: &[(String, String)], style: TextStyle) -> String {
     page.finish()
 }
 
-fn write_failed(page: &mut Page, failed: &Failed, left: &Plan) {
+fn write_failed(page: &mut WrappedText, failed: &Failed, left: &Plan) {
     let Failed { id, summary, why } = failed;
     page.blank_line();
     page.paragraph(0, 2, &[(Paint::Bad, "✗"), (Paint::Strong, summary)]);
@@ -77,12 +77,12 @@ fn write_failed(page: &mut Page, failed: &Failed, left: &Plan) {
 }
 
 /// Writes the blocked changes, except those that are listed as failed already, and the steps that can still run.
-fn write_remaining(page: &mut Page, left: &Plan, failed: &[Failed]) {
-    for step in left.blocked().filter(|step| !failed.iter().any(|failed| failed.id == step.item.id)) {
+fn write_remaining(page: &mut WrappedText, left: &Plan, failed: &[Failed]) {
+    for step in left.blocked().filter(|step| !failed.iter().any(|failed| failed.id == step.id)) {
         plan_text::write_blocked_step(page, 0, step);
-        plan_text::write_dependents(page, 2, left, &step.item.id);
+        plan_text::write_dependents(page, 2, left, &step.id);
     }
-    let remaining: Vec<&str> = left.ready().chain(left.waiting()).map(|step| &*step.item.summary).collect();
+    let remaining: Vec<&str> = left.ready().chain(left.waiting()).map(|step| &*step.summary).collect();
     if !remaining.is_empty() {
         let more = remaining.len().saturating_sub(LISTED);
         let more = if more > 0 { format!("; and {more} more") } else { String::new() };
@@ -108,12 +108,12 @@ pub(crate) mod tests {
 
     use super::super::plan_text::tests::every_sort;
     use super::*;
-    use crate::model::{Done, ItemId, NodeName};
+    use crate::model::{Done, NodeName, StepId};
 
     /// The report of a run with a completed, a failed, a blocked and a remaining step.
     pub(crate) fn sample_report() -> Report {
         let done = |node: &str, summary: &str, ms| Done {
-            id: ItemId(format!("test/{summary}")),
+            id: StepId(format!("test/{summary}")),
             summary: summary.into(),
             node: NodeName::new(node).unwrap(),
             took: Duration::from_millis(ms),
@@ -122,7 +122,7 @@ pub(crate) mod tests {
             verdict: Verdict::Failed,
             done: vec![done("node01", "start glusterd", 812), done("node02x", "install glusterfs-server", 72_000)],
             failed: vec![Failed {
-                id: ItemId("volume/data00/create".into()),
+                id: StepId("volume/data00/create".into()),
                 summary: "create volume data00 (replica 2)".into(),
                 why: "gluster said:\n\x1b[31mvolume create: data00: failed: Host node02m is not in 'Peer in Cluster' state".into(),
             }],

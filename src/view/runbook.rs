@@ -1,12 +1,12 @@
 //! The text output of `runbook`: a Markdown document, to print or to store next to the spec.
 
-use super::style::{Page, Paint, TextStyle};
+use super::style::{Paint, TextStyle, WrappedText};
 use crate::model::{Chapter, Instruction, Runbook};
 
 #[must_use]
 pub fn runbook(runbook: &Runbook, style: TextStyle) -> String {
     let Runbook { cluster, chapters } = runbook;
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     page.paragraph(0, 0, &[(Paint::Strong, &format!("# Runbook of {cluster}"))]);
     page.blank_line();
     let intro = "Generated from the spec, without querying any node. Replace NODE with the name of the affected node. \

@@ -44,7 +44,7 @@ struct SavedRun {
 
 /// Why a saved plan cannot be used.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum SavedPlanError {
     #[error("it is not a plan from `bricklayer plan --out`: {0}")]
     NotAPlan(#[from] serde_json::Error),
     #[error("its format is `{0}`, not `bricklayer/v1`: save the plan again with this version of bricklayer")]
@@ -56,9 +56,9 @@ impl SavedPlan {
     ///
     /// # Errors
     /// Fails if `text` is not such a plan.
-    pub fn read(text: &str) -> Result<Self, Error> {
+    pub fn read(text: &str) -> Result<Self, SavedPlanError> {
         let saved: Self = serde_json::from_str(text)?;
-        if saved.api_version == "bricklayer/v1" { Ok(saved) } else { Err(Error::OtherForm(saved.api_version)) }
+        if saved.api_version == "bricklayer/v1" { Ok(saved) } else { Err(SavedPlanError::OtherForm(saved.api_version)) }
     }
 }
 
@@ -160,7 +160,7 @@ mod tests {
     fn progress_of_a_wait_does_not_change_a_plan() {
         assert_eq!(changes(|_| {}), [""; 0]);
         let heal_progresses = |plan: &mut Plan| {
-            let Work::Wait(wait) = &mut plan.steps[2].item.work else { panic!("the third step waits") };
+            let Work::Wait(wait) = &mut plan.steps[2].work else { panic!("the third step waits") };
             wait.progress = Some(Progress { left: 3, unit: "entries" });
         };
         assert_eq!(changes(heal_progresses), [""; 0]);
@@ -174,17 +174,17 @@ mod tests {
         );
         let add = |plan: &mut Plan| {
             let mut step = plan.steps[0].clone();
-            step.item.id.0 = "unit/glusterd/node09/start".into();
+            step.id.0 = "unit/glusterd/node09/start".into();
             plan.steps.push(step);
         };
         assert_eq!(changes(add), ["+ start glusterd on node01 (unit/glusterd/node09/start)"]);
         let alter = |plan: &mut Plan| {
-            let Work::Run(run) = &mut plan.steps[0].item.work else { panic!("the first step runs") };
+            let Work::Run(run) = &mut plan.steps[0].work else { panic!("the first step runs") };
             run.command.args.push("--force".into());
             run.risk = Risk::Destructive;
         };
         assert_eq!(changes(alter), ["~ start glusterd on node01 (unit/glusterd/node01/start): changed command, risk"]);
-        let block = |plan: &mut Plan| plan.steps[0].item.work = plan.steps[4].item.work.clone();
+        let block = |plan: &mut Plan| plan.steps[0].work = plan.steps[4].work.clone();
         assert_eq!(changes(block), ["~ start glusterd on node01 (unit/glusterd/node01/start): changed type of step"]);
     }
 
@@ -196,8 +196,8 @@ mod tests {
 
     #[test]
     fn a_file_that_is_not_a_plan_of_this_version_is_rejected() {
-        assert!(matches!(SavedPlan::read("{}"), Err(Error::NotAPlan(_))));
+        assert!(matches!(SavedPlan::read("{}"), Err(SavedPlanError::NotAPlan(_))));
         let text = Document::new(every_sort(), None).text().replacen("bricklayer/v1", "bricklayer/v9", 1);
-        assert!(matches!(SavedPlan::read(&text), Err(Error::OtherForm(_))));
+        assert!(matches!(SavedPlan::read(&text), Err(SavedPlanError::OtherForm(_))));
     }
 }

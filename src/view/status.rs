@@ -1,7 +1,7 @@
 //! The text output of `status`: the health of the cluster with its reasons, and a table for each type of object.
 
 use super::plan_text::heading;
-use super::style::{Page, Paint, Piece, TextStyle, clean};
+use super::style::{Paint, Piece, TextStyle, WrappedText, clean};
 use crate::model::{
     BrickStatus, FencedStatus, FencingStatus, Finding, Health, Installed, ManagerStatus, MemberStatus, MountStatus,
     NodeName, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ServiceStatus, Status, VolumeStatus, human_size,
@@ -14,7 +14,7 @@ type Cell = (Paint, String);
 #[must_use]
 pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String {
     let Status { cluster, health, because, notices, nodes, pool, volumes, bricks, mounts, manager, omitted } = status;
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     let (paint, word) = match health {
         Health::Healthy => (Paint::Good, "healthy"),
         Health::Degraded => (Paint::Bad, "degraded"),
@@ -44,7 +44,7 @@ pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String 
 
 /// Writes the tables about Pacemaker and Corosync. They come first, because an engineer on call looks for members and
 /// services.
-fn write_manager(page: &mut Page, manager: &ManagerStatus) {
+fn write_manager(page: &mut WrappedText, manager: &ManagerStatus) {
     let ManagerStatus {
         rgmanager,
         quorate,
@@ -188,12 +188,12 @@ fn pending(entries: Option<u64>) -> Cell {
 /// Formats the services of a cluster as a table.
 #[must_use]
 pub fn services(services: &[ServiceStatus], style: TextStyle) -> String {
-    let mut page = Page::new(style);
+    let mut page = WrappedText::new(style);
     write_services(&mut page, services);
     page.finish()
 }
 
-fn write_services(page: &mut Page, services: &[ServiceStatus]) {
+fn write_services(page: &mut WrappedText, services: &[ServiceStatus]) {
     let service = |ServiceStatus { name, owner, state, waits_for: _, failure }: &ServiceStatus| {
         let paint = match state.as_deref() {
             Some("started") => Paint::Good,
@@ -216,7 +216,7 @@ fn write_services(page: &mut Page, services: &[ServiceStatus]) {
 }
 
 /// Writes a table after an empty line, or nothing if there are no rows.
-fn write_table<const N: usize>(page: &mut Page, head: [&str; N], rows: impl Iterator<Item = [Cell; N]>) {
+fn write_table<const N: usize>(page: &mut WrappedText, head: [&str; N], rows: impl Iterator<Item = [Cell; N]>) {
     let rows: Vec<[Cell; N]> = rows.collect();
     if rows.is_empty() {
         return;
@@ -245,7 +245,7 @@ fn write_table<const N: usize>(page: &mut Page, head: [&str; N], rows: impl Iter
 
 /// The lines of a table cell. Only long sentences, such as the reason of a failure, have several.
 fn wrapped(text: &str, width: usize) -> Vec<String> {
-    let mut page = Page::new(TextStyle { width, ..TextStyle::plain() });
+    let mut page = WrappedText::new(TextStyle { width, ..TextStyle::plain() });
     page.paragraph(0, 0, &[(Paint::Plain, text)]);
     page.finish().lines().map(str::to_owned).collect()
 }

@@ -1,6 +1,6 @@
 //! Wrapping, colours and sanitizing for all text output.
 //!
-//! Everything that a view prints goes through [`Page`], and so through [`clean`]. Output of a node can therefore never
+//! Everything that a view prints goes through [`WrappedText`], and so through [`clean`]. Output of a node can therefore never
 //! move the cursor, change the window title or hide a line.
 
 use std::time::Duration;
@@ -64,12 +64,12 @@ pub type Piece<'a> = (Paint, &'a str);
 
 /// Text under construction, wrapped at words.
 #[derive(Debug)]
-pub struct Page {
+pub struct WrappedText {
     text: String,
     style: TextStyle,
 }
 
-impl Page {
+impl WrappedText {
     #[must_use]
     pub fn new(style: TextStyle) -> Self {
         Self { text: String::new(), style }
@@ -226,7 +226,7 @@ fn skip_string(rest: &mut Chars<'_>) {
 
 /// Formats a duration for users: `0.8s`, `42s`, `3m 20s`, `2h 5m`.
 #[must_use]
-pub fn spent(time: Duration) -> String {
+pub fn format_elapsed(time: Duration) -> String {
     let seconds = time.as_secs();
     match seconds {
         0..10 => format!("{:.1}s", time.as_secs_f64()),
@@ -267,28 +267,28 @@ mod tests {
 
     #[test]
     fn a_paragraph_is_wrapped_at_words_and_keeps_long_words_whole() {
-        let mut page = Page::new(TextStyle { width: 20, ..TextStyle::plain() });
+        let mut page = WrappedText::new(TextStyle { width: 20, ..TextStyle::plain() });
         page.paragraph(2, 4, &[(Paint::Good, "one two three"), (Paint::Plain, "/a/path/that/is/much/too/long four")]);
         assert_eq!(page.finish(), "  one two three\n    /a/path/that/is/much/too/long\n    four\n");
     }
 
     #[test]
     fn a_command_in_backticks_stays_on_one_line() {
-        let mut page = Page::new(TextStyle { width: 20, ..TextStyle::plain() });
+        let mut page = WrappedText::new(TextStyle { width: 20, ..TextStyle::plain() });
         page.paragraph(0, 2, &[(Paint::Plain, "to see more, run `bricklayer status a.yaml` or ask` someone else")]);
         assert_eq!(page.finish(), "to see more, run\n  `bricklayer status a.yaml`\n  or ask` someone\n  else\n");
     }
 
     #[test]
     fn a_colour_ends_with_its_words_and_at_the_end_of_the_line() {
-        let mut page = Page::new(TextStyle { width: 12, colour: true, ..TextStyle::plain() });
+        let mut page = WrappedText::new(TextStyle { width: 12, colour: true, ..TextStyle::plain() });
         page.paragraph(0, 2, &[(Paint::Plain, "a"), (Paint::Good, "long word here")]);
         assert_eq!(page.finish(), "a \x1b[32mlong word\x1b[0m\n  \x1b[32mhere\x1b[0m\n");
     }
 
     #[test]
     fn durations_are_formatted_with_at_most_two_units() {
-        let formatted = [800, 42_000, 200_000, 7_500_000].map(|ms| spent(Duration::from_millis(ms)));
+        let formatted = [800, 42_000, 200_000, 7_500_000].map(|ms| format_elapsed(Duration::from_millis(ms)));
         assert_eq!(formatted, ["0.8s", "42s", "3m 20s", "2h 5m"]);
     }
 }

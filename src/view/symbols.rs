@@ -1,7 +1,7 @@
 //! What both forms of a plan's text output share: the symbols and colours of changes.
 
 use super::style::{Paint, Piece};
-use crate::model::{Difference, Item, Risk, Work};
+use crate::model::{Difference, Risk, Step, Work};
 
 /// A symbol with its colour.
 pub(super) type Symbol = (&'static str, Paint);
@@ -10,11 +10,11 @@ pub(super) const ADDED: Symbol = ("+", Paint::Good);
 pub(super) const REMOVED: Symbol = ("-", Paint::Bad);
 pub(super) const CHANGED: Symbol = ("~", Paint::Warn);
 
-pub(super) fn symbol(item: &Item) -> Symbol {
-    match &item.work {
+pub(super) fn symbol(step: &Step) -> Symbol {
+    match &step.work {
         Work::Wait(_) => ("…", Paint::Dim),
         Work::Blocked(_) => ("!", Paint::Bad),
-        Work::Run(_) => symbol_of(&item.why),
+        Work::Run(_) => symbol_of(&step.why),
     }
 }
 

@@ -7,19 +7,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::log_event::LogEvent;
-use crate::model::{Blocked, Cause, Item, ItemId, Plan, RunEvent, Step, Work};
+use crate::model::{Blocked, Cause, Plan, PlannedStep, RunEvent, Step, StepId, Work};
 
 /// The state of a cluster as the log describes it.
 #[derive(Debug, Default)]
 pub struct ChangeLog {
     /// The needed steps, with their summaries.
-    needed: BTreeMap<ItemId, String>,
+    needed: BTreeMap<StepId, String>,
     /// The blocked steps, with the reasons.
-    blocked: BTreeMap<ItemId, (Item, String)>,
-    failing: BTreeMap<ItemId, LastFailure>,
+    blocked: BTreeMap<StepId, (Step, String)>,
+    failing: BTreeMap<StepId, LastFailure>,
     /// Steps whose command has succeeded, until the plan no longer contains them.
-    ran: BTreeSet<ItemId>,
-    waiting: BTreeSet<ItemId>,
+    ran: BTreeSet<StepId>,
+    waiting: BTreeSet<StepId>,
     findings: BTreeSet<String>,
     /// Why a lease is not available.
     lease: Option<String>,
@@ -59,15 +59,15 @@ impl ChangeLog {
         for step in &plan.steps {
             self.compare_step(step, &mut events);
         }
-        let planned: BTreeSet<&ItemId> = plan.steps.iter().map(|step| &step.item.id).collect();
-        let any_unknown = plan.steps.iter().any(|step| is_unknown(&step.item));
+        let planned: BTreeSet<&StepId> = plan.steps.iter().map(|step| &step.id).collect();
+        let any_unknown = plan.steps.iter().any(|step| is_unknown(step));
         if !any_unknown {
             self.resolve_missing_steps(&planned, &mut events);
         }
         self.compare_findings(plan, &mut events);
         // While any state is unknown, a step is certainly unblocked only if unknown state had blocked the step itself,
         // or if the plan still contains the step.
-        let is_certain = |item: &Item| !any_unknown || is_unknown(item) || planned.contains(&item.id);
+        let is_certain = |step: &Step| !any_unknown || is_unknown(step) || planned.contains(&step.id);
         self.unblock_steps(plan, is_certain, &mut events);
         if plan.is_empty() && !std::mem::replace(&mut self.is_up_to_date, plan.is_empty()) {
             self.lease = None;
@@ -77,35 +77,34 @@ impl ChangeLog {
         events
     }
 
-    fn compare_step(&mut self, step: &Step, events: &mut Vec<LogEvent>) {
-        let Step { item, .. } = step;
-        match &item.work {
+    fn compare_step(&mut self, step: &PlannedStep, events: &mut Vec<LogEvent>) {
+        match &step.work {
             Work::Blocked(Blocked { cause: Cause::Failed, because, .. }) => {
-                events.extend(self.failed(&item.id, because, true));
+                events.extend(self.failed(&step.id, because, true));
             }
-            Work::Blocked(held) => {
-                let former = self.blocked.insert(item.id.clone(), (item.clone(), held.because.clone()));
-                if former.is_none_or(|(former, because)| is_other_reason(&former, &because, item, &held.because)) {
-                    events.push(LogEvent::blocked(item, held));
+            Work::Blocked(blocked) => {
+                let former = self.blocked.insert(step.id.clone(), (Step::clone(step), blocked.because.clone()));
+                if former.is_none_or(|(former, because)| is_other_reason(&former, &because, step, &blocked.because)) {
+                    events.push(LogEvent::blocked(step, blocked));
                 }
             }
-            Work::Run(_) | Work::Wait(_) if step.is_stuck() || item.provisional => {}
+            Work::Run(_) | Work::Wait(_) if step.is_stuck() || step.provisional => {}
             Work::Run(_) => {
-                if self.needed.insert(item.id.clone(), item.summary.clone()).is_none() {
-                    events.push(LogEvent::differs(item));
+                if self.needed.insert(step.id.clone(), step.summary.clone()).is_none() {
+                    events.push(LogEvent::differs(step));
                 }
             }
             Work::Wait(_) => {
-                if self.waiting.insert(item.id.clone()) {
-                    events.push(LogEvent::Waits { id: item.id.clone(), on: item.summary.clone() });
+                if self.waiting.insert(step.id.clone()) {
+                    events.push(LogEvent::Waits { id: step.id.clone(), on: step.summary.clone() });
                 }
             }
         }
     }
 
     /// Forgets every step that is not in `planned`. Steps that `watch` has not run itself are logged as resolved.
-    fn resolve_missing_steps(&mut self, planned: &BTreeSet<&ItemId>, events: &mut Vec<LogEvent>) {
-        let missing: Vec<ItemId> = self.needed.keys().filter(|id| !planned.contains(id)).cloned().collect();
+    fn resolve_missing_steps(&mut self, planned: &BTreeSet<&StepId>, events: &mut Vec<LogEvent>) {
+        let missing: Vec<StepId> = self.needed.keys().filter(|id| !planned.contains(id)).cloned().collect();
         for id in missing {
             let summary = self.needed.remove(&id).unwrap_or_default();
             if !self.ran.contains(&id) {
@@ -117,13 +116,13 @@ impl ChangeLog {
         self.waiting.retain(|id| planned.contains(id));
     }
 
-    fn unblock_steps(&mut self, plan: &Plan, is_certain: impl Fn(&Item) -> bool, events: &mut Vec<LogEvent>) {
-        let still_blocked: BTreeSet<&ItemId> = plan.blocked().map(|step| &step.item.id).collect();
+    fn unblock_steps(&mut self, plan: &Plan, is_certain: impl Fn(&Step) -> bool, events: &mut Vec<LogEvent>) {
+        let still_blocked: BTreeSet<&StepId> = plan.blocked().map(|step| &step.id).collect();
         let is_unblocked =
-            |(id, (item, _)): &(&ItemId, &(Item, String))| !still_blocked.contains(id) && is_certain(item);
-        let unblocked: Vec<ItemId> = self.blocked.iter().filter(is_unblocked).map(|(id, _)| id.clone()).collect();
+            |(id, (step, _)): &(&StepId, &(Step, String))| !still_blocked.contains(id) && is_certain(step);
+        let unblocked: Vec<StepId> = self.blocked.iter().filter(is_unblocked).map(|(id, _)| id.clone()).collect();
         let unblocked = unblocked.iter().filter_map(|id| self.blocked.remove(id));
-        events.extend(unblocked.map(|(item, _)| LogEvent::no_longer_blocked(&item)));
+        events.extend(unblocked.map(|(step, _)| LogEvent::no_longer_blocked(&step)));
     }
 
     fn compare_findings(&mut self, plan: &Plan, events: &mut Vec<LogEvent>) {
@@ -132,7 +131,7 @@ impl ChangeLog {
         self.findings = findings;
     }
 
-    fn failed(&mut self, id: &ItemId, why: &str, is_last_try: bool) -> Vec<LogEvent> {
+    fn failed(&mut self, id: &StepId, why: &str, is_last_try: bool) -> Vec<LogEvent> {
         let former = self.failing.get(id);
         if former.is_some_and(|former| former.why == why && (former.is_last_try || !is_last_try)) {
             return Vec::new();
@@ -144,7 +143,7 @@ impl ChangeLog {
 
     /// Returns what to log if the run waits for a lease. In that case, `on` contains steps that could run. Other waits
     /// are logged when the plan first contains them.
-    fn waits_for_lease(&mut self, on: &[(ItemId, String)]) -> Vec<LogEvent> {
+    fn waits_for_lease(&mut self, on: &[(StepId, String)]) -> Vec<LogEvent> {
         let lease = on.iter().find(|(id, _)| self.needed.contains_key(id)).map(|(_, why)| why.clone());
         if lease.is_none() || self.lease == lease {
             return Vec::new();
@@ -163,9 +162,9 @@ impl ChangeLog {
 
 /// Whether a step is blocked for a different reason than before. An unreachable node can cause various error messages,
 /// so for unknown state only the text before the first colon is compared.
-fn is_other_reason(former: &Item, former_reason: &str, item: &Item, reason: &str) -> bool {
+fn is_other_reason(former: &Step, former_reason: &str, step: &Step, reason: &str) -> bool {
     let beginning = |text: &str| text.split(':').next().map(str::to_owned);
-    if is_unknown(former) && is_unknown(item) {
+    if is_unknown(former) && is_unknown(step) {
         beginning(former_reason) != beginning(reason)
     } else {
         former_reason != reason
@@ -173,8 +172,8 @@ fn is_other_reason(former: &Item, former_reason: &str, item: &Item, reason: &str
 }
 
 /// Whether the step is blocked because state is unknown.
-fn is_unknown(item: &Item) -> bool {
-    matches!(&item.work, Work::Blocked(held) if held.cause == Cause::Unknown)
+fn is_unknown(step: &Step) -> bool {
+    matches!(&step.work, Work::Blocked(blocked) if blocked.cause == Cause::Unknown)
 }
 
 #[cfg(test)]
@@ -189,28 +188,28 @@ mod tests {
         Subject::new(SubjectKind::Volume, "v")
     }
 
-    fn step() -> Item {
+    fn step() -> Step {
         let place = Place::On(NodeName::new("n1").unwrap());
-        Item::run(&volume(), Verb::Start, "start volume v", place, gluster::start("v", false))
+        Step::run(&volume(), Verb::Start, "start volume v", place, gluster::start("v", false))
     }
 
-    fn blocked(cause: Cause, because: &str) -> Item {
-        Item::blocked(&volume(), Verb::Shape, "change volume v", cause, because, "")
+    fn blocked(cause: Cause, because: &str) -> Step {
+        Step::blocked(&volume(), Verb::Shape, "change volume v", cause, because, "")
     }
 
-    fn unreachable(because: &str) -> Item {
-        Item::blocked(&Subject::new(SubjectKind::Node, "n2"), Verb::Look, "query n2", Cause::Unknown, because, "")
+    fn unreachable(because: &str) -> Step {
+        Step::blocked(&Subject::new(SubjectKind::Node, "n2"), Verb::Look, "query n2", Cause::Unknown, because, "")
     }
 
-    fn plan(items: impl IntoIterator<Item = Item>) -> Plan {
+    fn plan(steps: impl IntoIterator<Item = Step>) -> Plan {
         let state =
-            |item: &Item| if matches!(item.work, Work::Blocked(_)) { StepState::Blocked } else { StepState::Ready };
-        let steps = items.into_iter().map(|item| Step { state: state(&item), item }).collect();
+            |step: &Step| if matches!(step.work, Work::Blocked(_)) { StepState::Blocked } else { StepState::Ready };
+        let steps = steps.into_iter().map(|step| PlannedStep { state: state(&step), step }).collect();
         Plan { cluster: ClusterName::new("c").unwrap(), steps, findings: vec![] }
     }
 
     fn ran() -> RunEvent {
-        let Item { id, summary, .. } = step();
+        let Step { id, summary, .. } = step();
         RunEvent::Ran { id, summary, node: NodeName::new("n1").unwrap(), took: Duration::from_secs(1) }
     }
 

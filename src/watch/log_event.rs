@@ -4,34 +4,34 @@
 
 use std::time::Duration;
 
-use crate::model::{Blocked, Cause, Difference, Item, ItemId, NodeName, SubjectKind, Work};
-use crate::view::spent;
+use crate::model::{Blocked, Cause, Difference, NodeName, Step, StepId, SubjectKind, Work};
+use crate::view::format_elapsed;
 
 /// A change in the state of a cluster that is worth a log message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LogEvent {
     /// A step is needed.
     Differs {
-        id: ItemId,
+        id: StepId,
         summary: String,
         /// The fields that differ.
         why: String,
     },
     /// The cluster needs time, for example for a self-heal.
     Waits {
-        id: ItemId,
+        id: StepId,
         on: String,
     },
     /// The command of a step has succeeded.
     Ran {
-        id: ItemId,
+        id: StepId,
         summary: String,
         node: NodeName,
         took: Duration,
     },
     /// The command of a step has failed.
     Fails {
-        id: ItemId,
+        id: StepId,
         summary: String,
         why: String,
         /// Whether this was the last try in this tick.
@@ -39,17 +39,17 @@ pub enum LogEvent {
     },
     /// A step is no longer needed, although `watch` has not run it.
     Resolved {
-        id: ItemId,
+        id: StepId,
         summary: String,
     },
     Blocked {
-        id: ItemId,
+        id: StepId,
         summary: String,
         because: String,
         hint: Option<String>,
     },
     NoLongerBlocked {
-        id: ItemId,
+        id: StepId,
         summary: String,
     },
     Unreachable {
@@ -70,30 +70,30 @@ pub enum LogEvent {
 
 impl LogEvent {
     #[must_use]
-    pub fn differs(item: &Item) -> Self {
-        let why: Vec<String> = item.why.iter().map(difference).collect();
-        Self::Differs { id: item.id.clone(), summary: item.summary.clone(), why: why.join(", ") }
+    pub fn differs(step: &Step) -> Self {
+        let why: Vec<String> = step.why.iter().map(difference).collect();
+        Self::Differs { id: step.id.clone(), summary: step.summary.clone(), why: why.join(", ") }
     }
 
     /// The event for a blocked step. The step that only reports an unreachable node has an event of its own.
     #[must_use]
-    pub fn blocked(item: &Item, blocked: &Blocked) -> Self {
+    pub fn blocked(step: &Step, blocked: &Blocked) -> Self {
         let Blocked { cause, because, hint } = blocked;
-        if item.subject.kind == SubjectKind::Node && *cause == Cause::Unknown {
-            return Self::Unreachable { node: item.subject.name.clone(), because: because.clone() };
+        if step.subject.kind == SubjectKind::Node && *cause == Cause::Unknown {
+            return Self::Unreachable { node: step.subject.name.clone(), because: because.clone() };
         }
-        let (id, summary) = (item.id.clone(), item.summary.clone());
+        let (id, summary) = (step.id.clone(), step.summary.clone());
         Self::Blocked { id, summary, because: because.clone(), hint: hint.clone() }
     }
 
-    /// The event for a step that is no longer blocked. `item` is the step while it was blocked.
+    /// The event for a step that is no longer blocked. `step` is the step while it was blocked.
     #[must_use]
-    pub fn no_longer_blocked(item: &Item) -> Self {
-        let was_unknown = matches!(&item.work, Work::Blocked(blocked) if blocked.cause == Cause::Unknown);
-        if item.subject.kind == SubjectKind::Node && was_unknown {
-            return Self::Reachable { node: item.subject.name.clone() };
+    pub fn no_longer_blocked(step: &Step) -> Self {
+        let was_unknown = matches!(&step.work, Work::Blocked(blocked) if blocked.cause == Cause::Unknown);
+        if step.subject.kind == SubjectKind::Node && was_unknown {
+            return Self::Reachable { node: step.subject.name.clone() };
         }
-        Self::NoLongerBlocked { id: item.id.clone(), summary: item.summary.clone() }
+        Self::NoLongerBlocked { id: step.id.clone(), summary: step.summary.clone() }
     }
 
     pub fn log(&self, cluster: &str) {
@@ -103,31 +103,31 @@ impl LogEvent {
             };
         }
         match self {
-            Self::Differs { id, summary, why } => log!(info, "differs", item = %id, why, "change needed: {summary}"),
-            Self::Waits { id, on } => log!(info, "waits", item = %id, "waiting for {on}"),
+            Self::Differs { id, summary, why } => log!(info, "differs", step = %id, why, "change needed: {summary}"),
+            Self::Waits { id, on } => log!(info, "waits", step = %id, "waiting for {on}"),
             Self::Ran { id, summary, node, took } => {
                 let seconds = took.as_secs_f64();
-                log!(info, "ran", item = %id, %node, seconds, "done in {}: {summary}", spent(*took));
+                log!(info, "ran", step = %id, %node, seconds, "done in {}: {summary}", format_elapsed(*took));
             }
             Self::Fails { id, summary, why, is_last_try: false } => {
-                log!(warn, "retries", item = %id, why, "failed, retrying: {summary}");
+                log!(warn, "retries", step = %id, why, "failed, retrying: {summary}");
             }
             Self::Fails { id, summary, why, is_last_try: true } => {
-                log!(error, "fails", item = %id, why, "failed, retrying later: {summary}");
+                log!(error, "fails", step = %id, why, "failed, retrying later: {summary}");
             }
-            Self::Resolved { id, summary } => log!(info, "gone", item = %id, "no longer needed: {summary}"),
+            Self::Resolved { id, summary } => log!(info, "no-longer-needed", step = %id, "no longer needed: {summary}"),
             Self::Blocked { id, summary, because, hint } => {
-                log!(warn, "held", item = %id, because, hint, "blocked: {summary}");
+                log!(warn, "blocked", step = %id, because, hint, "blocked: {summary}");
             }
             Self::NoLongerBlocked { id, summary } => {
-                log!(info, "no-longer-held", item = %id, "no longer blocked: {summary}");
+                log!(info, "no-longer-blocked", step = %id, "no longer blocked: {summary}");
             }
             Self::Unreachable { node, because } => log!(warn, "unreachable", node, because, "{node} does not answer"),
             Self::Reachable { node } => log!(info, "reachable", node, "{node} answers again"),
-            Self::Finding(message) => log!(warn, "doubt", "{message}"),
-            Self::WaitsForLease(why) => log!(warn, "kept-out", "waiting: {why}"),
-            Self::TickFailed(why) => log!(error, "trouble", "{why}"),
-            Self::UpToDate => log!(info, "as-written", "the cluster is up to date"),
+            Self::Finding(message) => log!(warn, "warning", "{message}"),
+            Self::WaitsForLease(why) => log!(warn, "waits-for-lease", "waiting: {why}"),
+            Self::TickFailed(why) => log!(error, "run-failed", "{why}"),
+            Self::UpToDate => log!(info, "up-to-date", "the cluster is up to date"),
         }
     }
 }

@@ -56,7 +56,7 @@ fn shortest_poll(plan: &Plan) -> Option<Duration> {
     if plan.ready().next().is_some() {
         return None;
     }
-    let polls = plan.waiting().filter_map(|step| match &step.item.work {
+    let polls = plan.waiting().filter_map(|step| match &step.work {
         Work::Wait(wait) => Some(wait.poll),
         Work::Run(_) | Work::Blocked(_) => None,
     });

@@ -11,8 +11,8 @@ use tokio::time::{advance, sleep, timeout};
 use super::*;
 use crate::desired::Spec;
 use crate::model::{
-    ClusterName, Item, NodeName, Place, Plan, Report, Status, Step, StepState, Subject, SubjectKind, Verb, Verdict,
-    Work,
+    ClusterName, NodeName, Place, Plan, PlannedStep, Report, Status, Step, StepState, Subject, SubjectKind, Verb,
+    Verdict, Work,
 };
 use crate::spec;
 use crate::tools::gluster;
@@ -89,14 +89,14 @@ impl Worker for FakeWorker {
 }
 
 fn plan(cluster: &str, has_step: bool) -> Plan {
-    let item = Item::run(
+    let step = Step::run(
         &Subject::new(SubjectKind::Volume, "v"),
         Verb::Start,
         "start volume v",
         Place::On(NodeName::new("n1").unwrap()),
         gluster::start("v", false),
     );
-    let steps = has_step.then_some(Step { item, state: StepState::Ready }).into_iter().collect();
+    let steps = has_step.then_some(PlannedStep { step, state: StepState::Ready }).into_iter().collect();
     Plan { cluster: ClusterName::new(cluster).unwrap(), steps, findings: vec![] }
 }
 
@@ -327,8 +327,8 @@ async fn an_unfinished_run_counts_as_failed_unless_only_waits_remain() {
     };
     assert_eq!(TickResult::of(&report), TickResult::Failed);
     let poll = Duration::from_secs(2);
-    let wait = Item::wait(&Subject::new(SubjectKind::Volume, "v"), Verb::Heal, "volume v to heal", poll);
+    let wait = Step::wait(&Subject::new(SubjectKind::Volume, "v"), Verb::Heal, "volume v to heal", poll);
     assert!(matches!(wait.work, Work::Wait(_)));
-    report.left.steps = vec![Step { item: wait, state: StepState::Ready }];
+    report.left.steps = vec![PlannedStep { step: wait, state: StepState::Ready }];
     assert_eq!(TickResult::of(&report), TickResult::Waiting { poll, has_progress: false });
 }

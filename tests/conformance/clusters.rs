@@ -24,7 +24,7 @@ const DATABASE: &str = "service01-postgresql";
 pub const LAB: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/lab");
 
 /// A cluster that can run a command list.
-pub trait TestCluster {
+pub trait ComparedCluster {
     /// Runs commands in sequence.
     fn run(&self, node: &NodeName, commands: &[Command], lease: Option<&Lease>) -> Vec<Outcome>;
     fn perform(&self, action: &ManualAction);
@@ -78,7 +78,7 @@ fn disable_services(node: &mut Node) {
     }
 }
 
-impl TestCluster for SimulatedCluster {
+impl ComparedCluster for SimulatedCluster {
     fn run(&self, node: &NodeName, commands: &[Command], lease: Option<&Lease>) -> Vec<Outcome> {
         block_on(self.transport.run(node, commands, lease))
     }
@@ -91,7 +91,7 @@ impl TestCluster for SimulatedCluster {
             ManualAction::Cut(node) => world.cut_power(&node.into(), None),
             ManualAction::Boot(node) => world.boot(&node.into()),
             ManualAction::PlaceFenceKey(node) => world.node_mut(&node.into()).put(FENCE_KEY, "the key\n", "600"),
-            ManualAction::KillDatabase(node) => world.kill_resource(&node.into(), DATABASE),
+            ManualAction::KillDatabase(node) => simulator::kill_resource(&mut world, &node.into(), DATABASE),
         }
     }
 
@@ -129,7 +129,7 @@ impl LabCluster {
     }
 }
 
-impl TestCluster for LabCluster {
+impl ComparedCluster for LabCluster {
     fn run(&self, node: &NodeName, commands: &[Command], lease: Option<&Lease>) -> Vec<Outcome> {
         self.runtime.block_on(self.transport.run(node, commands, lease))
     }

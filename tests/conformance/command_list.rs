@@ -44,12 +44,12 @@ pub const CLUSTER_MANAGER: CommandList = CommandList {
 };
 
 /// A line of a command list.
-pub struct Step {
+pub struct ListLine {
     pub line: &'static str,
-    pub action: Action,
+    pub action: LineAction,
 }
 
-pub enum Action {
+pub enum LineAction {
     /// A heading that names the state that the cluster has reached.
     Title,
     /// Runs a command and compares its outcome.
@@ -73,11 +73,11 @@ pub enum Action {
     Manual(ManualAction),
 }
 
-impl Step {
+impl ListLine {
     /// The command whose outcome is compared.
     pub fn command(&self) -> Option<&Command> {
         match &self.action {
-            Action::Run { command, .. } => Some(command),
+            LineAction::Run { command, .. } => Some(command),
             _ => None,
         }
     }
@@ -90,7 +90,7 @@ impl Step {
     /// The node and lease owner of a command whose outcome is compared.
     pub fn target(&self) -> Option<(&NodeName, Option<&str>)> {
         match &self.action {
-            Action::Run { node, owner, .. } => Some((node, *owner)),
+            LineAction::Run { node, owner, .. } => Some((node, *owner)),
             _ => None,
         }
     }
@@ -116,7 +116,7 @@ pub enum ManualAction {
 }
 
 impl CommandList {
-    pub fn steps(&self) -> Vec<Step> {
+    pub fn steps(&self) -> Vec<ListLine> {
         let mut steps = Vec::new();
         let mut texts = BTreeMap::new();
         let mut lines = self.text.lines().peekable();
@@ -138,7 +138,7 @@ impl CommandList {
             if let Some(name) = line.strip_prefix("text ") {
                 texts.insert(name, input);
             } else {
-                steps.push(Step { line, action: parse_action(line, &input, &texts) });
+                steps.push(ListLine { line, action: parse_action(line, &input, &texts) });
             }
         }
         steps
@@ -147,17 +147,22 @@ impl CommandList {
 
 type Texts = BTreeMap<&'static str, String>;
 
-fn parse_action(line: &'static str, input: &str, texts: &Texts) -> Action {
+fn parse_action(line: &'static str, input: &str, texts: &Texts) -> LineAction {
     if line.starts_with("== ") {
-        Action::Title
+        LineAction::Title
     } else if let Some(hand) = line.strip_prefix("hand ") {
-        Action::Manual(manual_action(hand))
+        LineAction::Manual(manual_action(hand))
     } else if let Some(node) = line.strip_prefix("settle ") {
-        Action::Settle { node: node_name(node), command: parse_command("crm_mon -1 --output-as=xml") }
+        LineAction::Settle { node: node_name(node), command: parse_command("crm_mon -1 --output-as=xml") }
     } else if let Some(rest) = line.strip_prefix("until ") {
         let (call, text) = rest.split_once(" ~ ").or_else(|| rest.split_once(" !~ ")).unwrap();
         let (node, command) = call.split_once(": ").unwrap();
-        Action::Until { node: node_name(node), command: parse_command(command), text, expected: rest.contains(" ~ ") }
+        LineAction::Until {
+            node: node_name(node),
+            command: parse_command(command),
+            text,
+            expected: rest.contains(" ~ "),
+        }
     } else {
         let (place, call) = line.split_once(": ").unwrap();
         let (node, owner) = place.split_once(" as ").map_or((place, None), |(node, owner)| (node, Some(owner)));
@@ -166,7 +171,7 @@ fn parse_action(line: &'static str, input: &str, texts: &Texts) -> Action {
             None if input.is_empty() => parse_command(call),
             None => parse_command(call).with_input(input),
         };
-        Action::Run { node: node_name(node), owner, command }
+        LineAction::Run { node: node_name(node), owner, command }
     }
 }
 

@@ -18,7 +18,7 @@ use std::process::{Command as Process, Stdio};
 use bricklayer::tools::scripts;
 
 use self::clusters::{LAB, LabCluster, SimulatedCluster};
-use self::command_list::{CLUSTER_MANAGER, CommandList, STORAGE, Step};
+use self::command_list::{CLUSTER_MANAGER, CommandList, ListLine, STORAGE};
 
 /// The lab's directory. The test sets this variable when it runs itself again on the lab's admin host.
 const LAB_DIR_VARIABLE: &str = "BRICKLAYER_CONFORMANCE_LAB";
@@ -103,8 +103,9 @@ const SCRIPTS_WITHOUT_STEPS: [&str; 13] = [
 
 #[test]
 fn every_script_is_part_of_a_command_list_or_listed_as_an_exception() {
-    let steps: Vec<Step> = [STORAGE, CLUSTER_MANAGER].iter().flat_map(CommandList::steps).collect();
-    let used: BTreeSet<&str> = steps.iter().filter_map(Step::command).map(|command| command.program.name()).collect();
+    let steps: Vec<ListLine> = [STORAGE, CLUSTER_MANAGER].iter().flat_map(CommandList::steps).collect();
+    let used: BTreeSet<&str> =
+        steps.iter().filter_map(ListLine::command).map(|command| command.program.name()).collect();
     let missing: Vec<&str> =
         scripts::ALL.iter().map(|script| script.name).filter(|name| !used.contains(name)).collect();
     assert_eq!(missing, SCRIPTS_WITHOUT_STEPS);
@@ -124,7 +125,7 @@ fn assert_matches_recording(list: &CommandList, printed: &[String], which: &str)
 }
 
 /// A lab that is removed when this is dropped.
-struct Lab {
+struct ConformanceLab {
     name: String,
     dir: PathBuf,
 }
@@ -133,7 +134,7 @@ struct Lab {
 fn run_on_admin_host(list: &CommandList, test: &str) -> String {
     let name = format!("c{}-{}", std::process::id(), list.nodes.len());
     let dir = Path::new("/var/tmp").join(format!("bricklayer-lab.{name}"));
-    let lab = Lab { name, dir };
+    let lab = ConformanceLab { name, dir };
     let up: Vec<&str> = ["up"].into_iter().chain(list.nodes.iter().copied()).collect();
     assert!(lab.script(&up), "the lab did not start");
     let program = std::env::current_exe().unwrap();
@@ -144,7 +145,7 @@ fn run_on_admin_host(list: &CommandList, test: &str) -> String {
     std::fs::read_to_string(lab.dir.join(TRANSCRIPT_FILE)).unwrap()
 }
 
-impl Lab {
+impl ConformanceLab {
     fn script(&self, args: &[&str]) -> bool {
         let mut script = Process::new(LAB);
         script.env("LAB_NAME", &self.name).env("LAB_DIR", &self.dir).env(LAB_DIR_VARIABLE, &self.dir);
@@ -153,7 +154,7 @@ impl Lab {
     }
 }
 
-impl Drop for Lab {
+impl Drop for ConformanceLab {
     fn drop(&mut self) {
         let _ = std::fs::remove_file(self.dir.join(TRANSCRIPT_FILE));
         self.script(&["down"]);

@@ -9,12 +9,12 @@ use bricklayer::model::{Command, Output};
 /// Replaces each UUID and other random value by the number of its first appearance. So the comparison still shows which
 /// values are equal.
 #[derive(Default)]
-pub struct Normalizer {
+pub struct OutputNormalizer {
     uuids: BTreeMap<String, usize>,
     random_values: BTreeMap<String, usize>,
 }
 
-impl Normalizer {
+impl OutputNormalizer {
     /// Normalizes what `command` printed.
     pub fn normalize(&mut self, command: &Command, output: &Output) -> Output {
         let stdout = match command.program.name() {

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use bricklayer::model::{Command, Lease, NodeName, Outcome, Output, Program};
 
-use super::clusters::TestCluster;
-use super::command_list::{Action, EPOCH, Step};
-use super::normalize::Normalizer;
+use super::clusters::ComparedCluster;
+use super::command_list::{EPOCH, LineAction, ListLine};
+use super::normalize::OutputNormalizer;
 
 /// How often a waiting step checks its condition, at intervals of [`ATTEMPT_INTERVAL`].
 const MAX_ATTEMPTS: u32 = 240;
@@ -16,25 +16,25 @@ const SETTLED_AFTER: u32 = 12;
 const ATTEMPT_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Runs all steps and returns one block of text for each.
-pub fn record(cluster: &impl TestCluster, steps: &[Step]) -> Vec<String> {
-    let mut normalizer = Normalizer::default();
+pub fn record(cluster: &impl ComparedCluster, steps: &[ListLine]) -> Vec<String> {
+    let mut normalizer = OutputNormalizer::default();
     // Consecutive commands for the same node are sent in one round trip, as bricklayer does.
-    let together = |one: &Step, next: &Step| one.target().is_some() && one.target() == next.target();
+    let together = |one: &ListLine, next: &ListLine| one.target().is_some() && one.target() == next.target();
     let parts = steps.chunk_by(|one, next| together(one, next) && !next.needs_epoch());
     parts.flat_map(|part| record_part(cluster, part, &mut normalizer)).collect()
 }
 
-fn record_part(cluster: &impl TestCluster, part: &[Step], normalizer: &mut Normalizer) -> Vec<String> {
+fn record_part(cluster: &impl ComparedCluster, part: &[ListLine], normalizer: &mut OutputNormalizer) -> Vec<String> {
     let result = match &part[0].action {
-        Action::Title => String::new(),
-        Action::Manual(action) => {
+        LineAction::Title => String::new(),
+        LineAction::Manual(action) => {
             cluster.perform(action);
             String::new()
         }
-        Action::Until { node, command, text, expected } => wait_until(cluster, || {
+        LineAction::Until { node, command, text, expected } => wait_until(cluster, || {
             stdout_if_successful(cluster, node, command).is_some_and(|stdout| stdout.contains(text) == *expected)
         }),
-        Action::Settle { node, command } => {
+        LineAction::Settle { node, command } => {
             let (mut last, mut same) = (None, 0);
             wait_until(cluster, || {
                 let now =
@@ -44,13 +44,13 @@ fn record_part(cluster: &impl TestCluster, part: &[Step], normalizer: &mut Norma
                 same == SETTLED_AFTER
             })
         }
-        Action::Run { node, owner, .. } => return record_commands(cluster, part, node, *owner, normalizer),
+        LineAction::Run { node, owner, .. } => return record_commands(cluster, part, node, *owner, normalizer),
     };
     vec![format!("{}\n{result}", part[0].line)]
 }
 
 /// Waits until the condition holds. Returns a line for the transcript if it never does.
-fn wait_until(cluster: &impl TestCluster, mut condition: impl FnMut() -> bool) -> String {
+fn wait_until(cluster: &impl ComparedCluster, mut condition: impl FnMut() -> bool) -> String {
     let reached = (0..MAX_ATTEMPTS).any(|_| {
         let reached = condition();
         if !reached {
@@ -62,18 +62,18 @@ fn wait_until(cluster: &impl TestCluster, mut condition: impl FnMut() -> bool) -
 }
 
 /// The normalized standard output of a command, if it succeeds.
-fn stdout_if_successful(cluster: &impl TestCluster, node: &NodeName, command: &Command) -> Option<String> {
+fn stdout_if_successful(cluster: &impl ComparedCluster, node: &NodeName, command: &Command) -> Option<String> {
     let output = cluster.run(node, std::slice::from_ref(command), None).remove(0).ok().filter(Output::success)?;
     // This uses its own normalizer: the number of attempts is random and must not affect the numbering of UUIDs.
-    Some(Normalizer::default().normalize(command, &output).stdout)
+    Some(OutputNormalizer::default().normalize(command, &output).stdout)
 }
 
 fn record_commands(
-    cluster: &impl TestCluster,
-    part: &[Step],
+    cluster: &impl ComparedCluster,
+    part: &[ListLine],
     node: &NodeName,
     owner: Option<&str>,
-    normalizer: &mut Normalizer,
+    normalizer: &mut OutputNormalizer,
 ) -> Vec<String> {
     let mut commands: Vec<Command> = part.iter().filter_map(|step| step.command().cloned()).collect();
     if part[0].needs_epoch() {
@@ -93,7 +93,7 @@ fn record_commands(
 }
 
 /// The current epoch of the CIB.
-fn epoch(cluster: &impl TestCluster, node: &NodeName) -> String {
+fn epoch(cluster: &impl ComparedCluster, node: &NodeName) -> String {
     let query = Command::reads(Program::Tool("cibadmin"), ["-Q"]);
     let cib = cluster.run(node, &[query], None).remove(0).unwrap().stdout;
     let (_, rest) = cib.split_once(" epoch=\"").unwrap();

@@ -19,7 +19,7 @@ use tempfile::TempDir;
 
 pub use client::{Client, Log};
 pub use phases::Phases;
-pub use run::{Plan, Run, Running, now, report};
+pub use run::{FinishedCommand, JsonPlan, Running, now, report};
 use run::{run_command, stdout_of};
 pub use seed::{random_number, seed};
 
@@ -104,7 +104,7 @@ impl Lab {
     }
 
     /// Runs `tests/lab/lab`.
-    pub fn run(&self, args: &[&str]) -> Run {
+    pub fn run(&self, args: &[&str]) -> FinishedCommand {
         let mut command = self.command("timeout");
         run_command(
             command.args(["--kill-after=5", COMMAND_TIMEOUT, SCRIPT]).args(args),
@@ -119,7 +119,7 @@ impl Lab {
     }
 
     /// Runs a shell command on a node. It may fail.
-    pub fn try_sh(&self, node: &str, command: &str) -> Run {
+    pub fn try_sh(&self, node: &str, command: &str) -> FinishedCommand {
         self.run(&["in", node, "sh", "-c", command])
     }
 
@@ -153,18 +153,18 @@ impl Lab {
     }
 
     /// Runs bricklayer on the admin host. `args` must include the path of the spec.
-    pub fn bricklayer(&self, args: &[&str]) -> Run {
+    pub fn bricklayer(&self, args: &[&str]) -> FinishedCommand {
         self.run(&[&["admin", env!("CARGO_BIN_EXE_bricklayer")], args].concat())
     }
 
     /// Applies a spec without confirmation.
-    pub fn apply(&self, spec: &str) -> Run {
+    pub fn apply(&self, spec: &str) -> FinishedCommand {
         self.bricklayer(&["apply", "--yes", spec])
     }
 
     #[track_caller]
-    pub fn plan(&self, spec: &str) -> Plan {
-        Plan::of(&self.bricklayer(&["plan", "-o", "json", spec]))
+    pub fn plan(&self, spec: &str) -> JsonPlan {
+        JsonPlan::of(&self.bricklayer(&["plan", "-o", "json", spec]))
     }
 
     /// Starts bricklayer on the admin host in the background.

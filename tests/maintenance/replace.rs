@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use crate::cli::run;
 
 /// A simulated cluster whose spec the test edits.
-pub(super) struct Cluster {
+pub(super) struct EditableCluster {
     folder: tempfile::TempDir,
 }
 
-impl Cluster {
+impl EditableCluster {
     pub(super) fn new(file: &str) -> Self {
         let cluster = Self { folder: tempfile::tempdir().expect("a temporary folder") };
         cluster.write_spec(file);
@@ -83,7 +83,7 @@ fn node_replace_heals_any_brick_of_arbiter_and_dispersed_volumes() {
     for (nodes, shape, lost) in cases {
         let file = spec_with_shape(nodes, shape);
         for moved in [file.clone(), file.replace(&format!("{lost}:/b/vol/brick"), &format!("{lost}:/b/vol/new"))] {
-            let cluster = Cluster::new(&file);
+            let cluster = EditableCluster::new(&file);
             cluster.reinstall(lost);
             cluster.write_spec(&moved);
             let output = cluster.replace(0, lost);
@@ -109,7 +109,7 @@ fn with_moved_bricks(file: &str) -> String {
 
 #[test]
 fn node_replace_heals_one_replica_set_at_a_time_and_only_while_all_other_bricks_are_online() {
-    let cluster = Cluster::new(TWO_SETS);
+    let cluster = EditableCluster::new(TWO_SETS);
     let output = cluster.replace_node02_once_node03_is_back();
     let at = |words: &str| output.find(words).unwrap_or_else(|| panic!("{words} is not in {output}"));
     assert!(at("fill brick /b/a/1 on node02") < at("fill brick /b/b/2 on node02"));
@@ -118,7 +118,7 @@ fn node_replace_heals_one_replica_set_at_a_time_and_only_while_all_other_bricks_
 
 #[test]
 fn node_replace_moves_bricks_to_new_paths_one_replica_set_at_a_time() {
-    let cluster = Cluster::new(TWO_SETS);
+    let cluster = EditableCluster::new(TWO_SETS);
     cluster.write_spec(&with_moved_bricks(TWO_SETS));
     let output = cluster.replace_node02_once_node03_is_back();
     let at = |words: &str| output.find(words).unwrap_or_else(|| panic!("{words} is not in {output}"));
@@ -130,7 +130,7 @@ fn node_replace_moves_bricks_to_new_paths_one_replica_set_at_a_time() {
 
 #[test]
 fn status_shows_the_current_path_of_a_brick_until_it_has_moved() {
-    let cluster = Cluster::new(TWO_SETS);
+    let cluster = EditableCluster::new(TWO_SETS);
     let before = cluster.bricklayer(0, &["status"]);
     cluster.write_spec(&with_moved_bricks(TWO_SETS));
     assert_eq!(cluster.bricklayer(0, &["status"]), before);
@@ -138,7 +138,7 @@ fn status_shows_the_current_path_of_a_brick_until_it_has_moved() {
 
 #[test]
 fn node_replace_can_keep_the_path_of_one_brick_and_change_that_of_another() {
-    let cluster = Cluster::new(TWO_SETS);
+    let cluster = EditableCluster::new(TWO_SETS);
     cluster.reinstall("node02");
     cluster.write_spec(&TWO_SETS.replace("node02:/b/b/2", "node02:/b/b/new"));
     let output = cluster.replace(0, "node02");
@@ -151,7 +151,7 @@ fn node_replace_can_keep_the_path_of_one_brick_and_change_that_of_another() {
 
 #[test]
 fn changing_a_brick_path_moves_nothing_and_suggests_node_replace() {
-    let cluster = Cluster::new(TWO_SETS);
+    let cluster = EditableCluster::new(TWO_SETS);
     cluster.write_spec(&with_moved_bricks(TWO_SETS));
     let spec = cluster.spec_path();
     let replaces = format!(
@@ -182,7 +182,7 @@ fn changing_a_brick_path_moves_nothing_and_suggests_node_replace() {
 
 #[test]
 fn node_replace_also_moves_bricks_of_a_healthy_node() {
-    let cluster = Cluster::new(TWO_SETS);
+    let cluster = EditableCluster::new(TWO_SETS);
     cluster.write_spec(&with_moved_bricks(TWO_SETS));
     let output = cluster.replace(0, "node02");
     assert!(output.contains("fill brick /b/a/new on node02"), "{output}");
@@ -191,7 +191,7 @@ fn node_replace_also_moves_bricks_of_a_healthy_node() {
 
 #[test]
 fn node_replace_refuses_a_spec_that_also_changes_other_bricks() {
-    let cluster = Cluster::new(TWO_SETS);
+    let cluster = EditableCluster::new(TWO_SETS);
     let refused = |file: String, because: &str| {
         cluster.write_spec(&file);
         let output = cluster.replace(3, "node02");

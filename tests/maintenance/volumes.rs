@@ -1,11 +1,11 @@
 //! Tests changes of volumes that glusterd refuses, on the embedded simulated cluster.
 
-use super::replace::{Cluster, spec_with_shape};
+use super::replace::{EditableCluster, spec_with_shape};
 
 #[test]
 fn a_stopped_volume_gets_new_bricks_once_it_is_started() {
     let stopped = |nodes| spec_with_shape(nodes, "replica: 2, state: stopped");
-    let cluster = Cluster::new(&stopped(2));
+    let cluster = EditableCluster::new(&stopped(2));
     cluster.write_spec(&stopped(4));
     let output = cluster.bricklayer(3, &["apply", "--yes"]);
     assert!(output.contains("glusterd adds bricks to running volumes only"), "{output}");

@@ -38,13 +38,13 @@ if [ -f "$file" ]; then echo "name=\"$name\" host=\"$node\" value=\"$(cat "$file
 "#;
 
 /// Two nodes, each with one brick of a replicated volume.
-struct Cluster {
+struct SandboxPair {
     shared: TempDir,
     nodes: [Sandbox; 2],
     bricks: [Child; 2],
 }
 
-impl Drop for Cluster {
+impl Drop for SandboxPair {
     fn drop(&mut self) {
         for brick in &mut self.bricks {
             let _ = brick.kill();
@@ -53,7 +53,7 @@ impl Drop for Cluster {
     }
 }
 
-impl Cluster {
+impl SandboxPair {
     fn new() -> Option<Self> {
         let shared = tempfile::tempdir().unwrap();
         let node = |name: &str| {
@@ -256,7 +256,7 @@ fn the_agent_describes_and_validates_its_parameters() {
 
 #[test]
 fn stopping_the_agent_does_not_change_the_gate() {
-    let Some(cluster) = Cluster::new() else { return };
+    let Some(cluster) = SandboxPair::new() else { return };
     assert_eq!(cluster.run_agent("node01", "monitor"), STOPPED);
     for name in ["node01", "node02"] {
         for _ in 0..2 {
@@ -274,7 +274,7 @@ fn stopping_the_agent_does_not_change_the_gate() {
 
 #[test]
 fn a_gate_opens_only_after_a_recent_report_from_the_other_node() {
-    let Some(cluster) = Cluster::new() else { return };
+    let Some(cluster) = SandboxPair::new() else { return };
     // This report may come from an agent that stopped long ago.
     fs::write(cluster.shared.path().join("healview-data00-node01@node02"), "0@1.00").unwrap();
     assert_eq!(cluster.run_agent("node01", "start"), SUCCESS);
@@ -286,7 +286,7 @@ fn a_gate_opens_only_after_a_recent_report_from_the_other_node() {
 
 #[test]
 fn the_up_to_date_node_closes_the_gate_of_a_stale_replica_until_it_has_healed() {
-    let Some(cluster) = Cluster::started() else { return };
+    let Some(cluster) = SandboxPair::started() else { return };
     cluster.add_pending_heals("node02", 3);
     // node02 closes the gate of node01 even if the agent there does not run.
     assert_eq!(cluster.run_agent("node02", "monitor"), SUCCESS);
@@ -307,7 +307,7 @@ fn the_up_to_date_node_closes_the_gate_of_a_stale_replica_until_it_has_healed() 
 
 #[test]
 fn missing_reports_change_no_gate_and_the_gate_of_the_active_node_stays_open() {
-    let Some(cluster) = Cluster::started() else { return };
+    let Some(cluster) = SandboxPair::started() else { return };
     // node02 is lost, and its attributes with it.
     for file in ["healview-data00-node01@node02", "healgate-data00@node02"] {
         fs::remove_file(cluster.shared.path().join(file)).unwrap();
@@ -331,7 +331,7 @@ fn missing_reports_change_no_gate_and_the_gate_of_the_active_node_stays_open() {
 #[test]
 fn in_a_split_brain_the_active_replica_stays_open_unless_it_was_stale_before() {
     for split_brain in [true, false] {
-        let Some(cluster) = Cluster::started() else { return };
+        let Some(cluster) = SandboxPair::started() else { return };
         cluster.mount("node02");
         cluster.run_monitors(1);
         if split_brain {
@@ -354,10 +354,10 @@ fn in_a_split_brain_the_active_replica_stays_open_unless_it_was_stale_before() {
 fn a_gate_closes_when_its_brick_stops_responding_and_before_the_client_writes_without_it() {
     const RESPONSIVE: &str = "rtt:0.1/0.1 lastack:20";
     const UNRESPONSIVE: &str = "backoff:2 rtt:0.1/0.1 lastack:2000 unacked:1";
-    let Some(mut cluster) = Cluster::started() else { return };
+    let Some(mut cluster) = SandboxPair::started() else { return };
     let client = MountProcess::new(cluster.node("node01"));
     let (mount_pid, other) = (client.0.id(), std::process::id());
-    let gates_after = |cluster: &Cluster, connections: &[(u32, &str)]| {
+    let gates_after = |cluster: &SandboxPair, connections: &[(u32, &str)]| {
         cluster.set_connections("node01", connections);
         cluster.run_monitors(2);
         cluster.gates()
@@ -392,7 +392,7 @@ fn a_gate_closes_when_its_brick_stops_responding_and_before_the_client_writes_wi
 
 #[test]
 fn a_process_of_another_user_cannot_hide_an_unresponsive_brick() {
-    let Some(cluster) = Cluster::started() else { return };
+    let Some(cluster) = SandboxPair::started() else { return };
     let sandbox = cluster.node("node01");
     let client = MountProcess::new(sandbox);
     for folder in ["", "bin"] {
@@ -408,14 +408,14 @@ fn a_process_of_another_user_cannot_hide_an_unresponsive_brick() {
 
 #[test]
 fn a_probe_deletes_the_permanent_attribute_if_the_volume_is_no_longer_mounted() {
-    let Some(mut cluster) = Cluster::started() else { return };
+    let Some(mut cluster) = SandboxPair::started() else { return };
     cluster.mount("node01");
     cluster.run_monitors(1);
-    let calls = |cluster: &Cluster, words: &str| cluster.node("node01").read("calls").matches(words).count();
+    let calls = |cluster: &SandboxPair, words: &str| cluster.node("node01").read("calls").matches(words).count();
     assert_eq!(calls(&cluster, "crm_attribute -N node01 -n healgate-data00 -l forever -v 1\n"), 1);
-    let dropped = |cluster: &Cluster| calls(cluster, "crm_attribute -N node01 -n healgate-data00 -l forever -D\n");
+    let dropped = |cluster: &SandboxPair| calls(cluster, "crm_attribute -N node01 -n healgate-data00 -l forever -D\n");
     let before = dropped(&cluster);
-    let probes = |cluster: &mut Cluster| {
+    let probes = |cluster: &mut SandboxPair| {
         let interval =
             cluster.nodes[0].environment.iter_mut().find(|(name, _)| *name == "OCF_RESKEY_CRM_meta_interval");
         interval.unwrap().1 = "0".to_owned();
@@ -430,7 +430,7 @@ fn a_probe_deletes_the_permanent_attribute_if_the_volume_is_no_longer_mounted() 
 
 #[test]
 fn ipv6_addresses_are_passed_to_ss_in_brackets() {
-    let Some(mut cluster) = Cluster::new() else { return };
+    let Some(mut cluster) = SandboxPair::new() else { return };
     let hosts = cluster.nodes[0].environment.iter_mut().find(|(name, _)| *name == "OCF_RESKEY_hosts").unwrap();
     hosts.1 = "node01=fd00::11 node02=fd00::12".to_owned();
     cluster.mount("node01");
@@ -440,7 +440,7 @@ fn ipv6_addresses_are_passed_to_ss_in_brackets() {
 
 #[test]
 fn a_gate_closes_if_the_brick_is_stopped_or_unreadable() {
-    let Some(mut cluster) = Cluster::started() else { return };
+    let Some(mut cluster) = SandboxPair::started() else { return };
     cluster.bricks[1].kill().unwrap();
     cluster.bricks[1].wait().unwrap();
     cluster.run_monitors(2);
@@ -453,7 +453,7 @@ fn a_gate_closes_if_the_brick_is_stopped_or_unreadable() {
 
 #[test]
 fn the_gate_of_an_unreplicated_brick_opens_without_reports_from_other_nodes() {
-    let Some(mut cluster) = Cluster::new() else { return };
+    let Some(mut cluster) = SandboxPair::new() else { return };
     let alone = format!("node01:{}/node01", cluster.shared.path().display());
     let sets = cluster.nodes[0].environment.iter_mut().find(|(name, _)| *name == "OCF_RESKEY_sets").unwrap();
     sets.1 = alone;
@@ -467,7 +467,7 @@ fn the_gate_of_an_unreplicated_brick_opens_without_reports_from_other_nodes() {
 
 #[test]
 fn after_fencing_connections_to_the_lost_node_are_closed_and_the_gate_opens() {
-    let Some(mut cluster) = Cluster::started() else { return };
+    let Some(mut cluster) = SandboxPair::started() else { return };
     cluster.lose_active_node();
     cluster.notify_stop("pre", "stop", "60000");
     assert_eq!(cluster.gates(), [None, Some("0".to_owned())], "node01 may continue to write until it is fenced");
@@ -481,7 +481,7 @@ fn after_fencing_connections_to_the_lost_node_are_closed_and_the_gate_opens() {
 
 #[test]
 fn a_monitor_that_runs_during_fencing_does_not_stop_the_service_that_starts_afterwards() {
-    let Some(mut cluster) = Cluster::started() else { return };
+    let Some(mut cluster) = SandboxPair::started() else { return };
     cluster.lose_active_node();
     cluster.notify_stop("pre", "stop", "60000");
     assert_eq!(cluster.run_agent("node02", "monitor"), SUCCESS);
@@ -495,7 +495,7 @@ fn a_monitor_that_runs_during_fencing_does_not_stop_the_service_that_starts_afte
 
 #[test]
 fn after_late_fencing_the_gate_stays_closed_until_the_fenced_node_reports_again() {
-    let Some(mut cluster) = Cluster::started() else { return };
+    let Some(mut cluster) = SandboxPair::started() else { return };
     cluster.lose_active_node();
     cluster.notify_stop("pre", "stop", "50");
     sleep(Duration::from_millis(60));
@@ -517,7 +517,7 @@ fn after_late_fencing_the_gate_stays_closed_until_the_fenced_node_reports_again(
 
 #[test]
 fn only_the_loss_of_a_node_that_may_run_the_service_closes_the_gate() {
-    let Some(mut cluster) = Cluster::started() else { return };
+    let Some(mut cluster) = SandboxPair::started() else { return };
     // The agent stops normally, and its node is still a member.
     cluster.node("node02").fake_program("crm_resource", "echo 'resource service01-mount is running on: node01 '");
     cluster.notify_stop("pre", "stop", "0");
@@ -535,7 +535,7 @@ fn only_the_loss_of_a_node_that_may_run_the_service_closes_the_gate() {
 
 #[test]
 fn a_service_on_a_stale_local_replica_stops_when_the_up_to_date_one_is_lost() {
-    let Some(cluster) = Cluster::started() else { return };
+    let Some(cluster) = SandboxPair::started() else { return };
     cluster.mount("node02");
     cluster.add_pending_heals("node01", 1);
     let client = MountProcess::new(cluster.node("node02"));
@@ -552,7 +552,7 @@ fn a_service_on_a_stale_local_replica_stops_when_the_up_to_date_one_is_lost() {
 
 #[test]
 fn a_brick_that_missed_writes_is_stale_after_its_process_returns() {
-    let Some(cluster) = Cluster::started() else { return };
+    let Some(cluster) = SandboxPair::started() else { return };
     cluster.mount("node02");
     let client = MountProcess::new(cluster.node("node02"));
     cluster.set_connections("node02", &[(client.0.id(), "rtt:0.1/0.1 lastack:20")]);

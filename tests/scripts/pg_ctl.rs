@@ -13,11 +13,11 @@ const VERSION: &str = "99";
 const SYNCED: &str = "-o -c recovery_init_sync_method=syncfs -c restart_after_crash=off";
 
 /// A node with the address 10.0.0.1. It has mounted a volume that has one brick on this node and one on another.
-struct Node {
+struct MountingNode {
     sandbox: Sandbox,
 }
 
-impl Node {
+impl MountingNode {
     fn new() -> Self {
         let sandbox = Sandbox::new();
         for (name, text) in [
@@ -107,9 +107,9 @@ impl Node {
 }
 
 /// Returns a function that creates a node, changes it, and runs `assertion` on it.
-fn after_each_change(assertion: fn(&Node)) -> impl Fn(fn(&Node)) {
+fn after_each_change(assertion: fn(&MountingNode)) -> impl Fn(fn(&MountingNode)) {
     move |change| {
-        let node = Node::new();
+        let node = MountingNode::new();
         change(&node);
         assertion(&node);
     }
@@ -117,7 +117,7 @@ fn after_each_change(assertion: fn(&Node)) -> impl Fn(fn(&Node)) {
 
 #[test]
 fn if_all_replicas_are_local_their_file_systems_are_synced_before_the_server_starts() {
-    let node = Node::new();
+    let node = MountingNode::new();
     assert_eq!(node.calls("start"), (vec!["/b0".to_owned()], format!("{SYNCED} GIVEN ARGUMENTS")));
     assert_eq!(node.calls("stop"), (Vec::new(), "GIVEN ARGUMENTS".to_owned()));
     node.add_brick(1, "one", true);
@@ -126,7 +126,7 @@ fn if_all_replicas_are_local_their_file_systems_are_synced_before_the_server_sta
 
 #[test]
 fn arbiter_bricks_do_not_count_as_replicas() {
-    let node = Node::new();
+    let node = MountingNode::new();
     node.add_brick(2, "two", true);
     node.add_replica_set([0, 1, 2], true);
     assert_eq!(node.calls("start"), (vec!["/b0".to_owned()], format!("{SYNCED} GIVEN ARGUMENTS")));
@@ -145,7 +145,7 @@ fn arbiter_bricks_do_not_count_as_replicas() {
     node.assert_files_synced();
 
     // Without a reachable replica, the local arbiter is not enough.
-    let node = Node::new();
+    let node = MountingNode::new();
     node.add_brick(0, "two", false);
     node.add_brick(2, "one", true);
     node.add_replica_set([0, 1, 2], true);
@@ -154,7 +154,7 @@ fn arbiter_bricks_do_not_count_as_replicas() {
 
 #[test]
 fn files_are_synced_individually_if_a_replica_is_remote_or_its_host_is_unknown() {
-    let check = after_each_change(Node::assert_files_synced);
+    let check = after_each_change(MountingNode::assert_files_synced);
     check(|node| node.add_brick(1, "two", true));
     check(|node| node.add_brick(2, "two", true));
     check(|node| node.add_brick(1, "nobody", true));
@@ -174,7 +174,7 @@ fn files_are_synced_individually_if_a_replica_is_remote_or_its_host_is_unknown()
     });
     check(|node| fs::remove_file(node.sandbox.path("mount/.meta/graphs/active/vol-client-1/private")).unwrap());
 
-    let node = Node::new();
+    let node = MountingNode::new();
     node.add_brick(1, "two", true);
     for number in 0..200 {
         node.file(&format!("mount/data/base/1/a file {number}"), "");
@@ -187,7 +187,7 @@ fn files_are_synced_individually_if_a_replica_is_remote_or_its_host_is_unknown()
 
 #[test]
 fn the_server_syncs_its_own_files_if_the_wrapper_cannot() {
-    let check = after_each_change(Node::assert_server_syncs);
+    let check = after_each_change(MountingNode::assert_server_syncs);
     check(|node| drop(node.sandbox.write("broken", "")));
     check(|node| symlink("/elsewhere", node.sandbox.path("mount/data/pg_tblspc/16384")).unwrap());
     check(|node| symlink("/elsewhere", node.sandbox.path("mount/data/pg_wal")).unwrap());
@@ -209,7 +209,7 @@ fn the_server_syncs_its_own_files_if_the_wrapper_cannot() {
 
 #[test]
 fn nothing_is_synced_after_a_clean_shutdown() {
-    let node = Node::new();
+    let node = MountingNode::new();
     let state = |state: &str| {
         let text = format!("pg_control version number: 1300\nDatabase cluster state:   {state}\n");
         node.sandbox.write("state", &text);

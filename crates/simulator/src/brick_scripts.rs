@@ -1,6 +1,6 @@
 //! Simulates bricklayer's scripts that prepare directories and file systems for bricks.
 
-use super::disks::{Filesystem, is_below};
+use super::disks::{LocalFilesystem, is_below};
 use super::output::{Call, failed, silent};
 use super::world::World;
 use crate::{NodeName, Output};
@@ -53,6 +53,6 @@ pub fn format_device(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     if let Some(filesystem) = state {
         return failed(3, format!("{device} is not blank, it holds: {}; it is left alone\n", filesystem.kind));
     }
-    *state = Some(Filesystem::new(kind));
+    *state = Some(LocalFilesystem::new(kind));
     silent()
 }

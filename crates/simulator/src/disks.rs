@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::cluster::Database;
+use super::cluster::DataDirectory;
 use super::node::Node;
 
 /// The mount point of the root file system.
@@ -12,7 +12,7 @@ pub const ROOT: &str = "/";
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Mount {
+pub struct ActiveMount {
     /// A device or `HOST:/VOLUME`.
     pub source: String,
     /// `xfs`, `ext4` or `fuse.glusterfs`.
@@ -25,7 +25,7 @@ pub struct Mount {
 /// A local file system.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Filesystem {
+pub struct LocalFilesystem {
     /// `xfs` or `ext4`.
     pub kind: String,
     pub size_kb: u64,
@@ -34,7 +34,7 @@ pub struct Filesystem {
     pub directories: BTreeMap<String, Directory>,
 }
 
-impl Filesystem {
+impl LocalFilesystem {
     /// An empty file system.
     #[must_use]
     pub fn new(kind: &str) -> Self {
@@ -72,7 +72,7 @@ pub struct Directory {
     pub process: Option<Process>,
     /// `PostgreSQL` databases by path relative to the brick.
     #[serde(default)]
-    pub databases: BTreeMap<String, Database>,
+    pub databases: BTreeMap<String, DataDirectory>,
 }
 
 impl Directory {
@@ -117,7 +117,7 @@ impl Node {
 
     /// The local file system that contains `path`. `None` if `path` is on a mounted Gluster volume.
     #[must_use]
-    pub(crate) fn filesystem(&self, path: &str) -> Option<&Filesystem> {
+    pub(crate) fn filesystem(&self, path: &str) -> Option<&LocalFilesystem> {
         match self.mounts.get(self.mount_of(path)) {
             None => Some(&self.root),
             Some(mount) => self.devices.get(&mount.source)?.as_ref(),
@@ -125,7 +125,7 @@ impl Node {
     }
 
     /// Like `filesystem`, for changes.
-    pub fn filesystem_mut(&mut self, path: &str) -> Option<&mut Filesystem> {
+    pub fn filesystem_mut(&mut self, path: &str) -> Option<&mut LocalFilesystem> {
         let mount_point = self.mount_of(path).to_owned();
         match self.mounts.get(&mount_point) {
             None => Some(&mut self.root),

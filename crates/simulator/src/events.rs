@@ -3,6 +3,7 @@
 //! Tests trigger them, and so do the simulated faults of the transport.
 
 use super::node::{Active, Node, Power};
+use super::systemd;
 use super::world::{Cut, NoQuorum, World};
 use crate::NodeName;
 
@@ -39,11 +40,11 @@ impl World {
         // Like systemd, mount local file systems first. Otherwise glusterd would not find its bricks. Volumes are
         // mounted after glusterd has started, because it serves them.
         let (mounts, mut services): (Vec<_>, Vec<_>) =
-            enabled.into_iter().partition(|unit| self.is_local_mount(name, unit));
+            enabled.into_iter().partition(|unit| systemd::is_local_mount(self, name, unit));
         services.sort_by_key(|unit| (unit == super::cluster::PACEMAKER, super::systemd::is_mount(unit)));
         for unit in mounts.iter().chain(&services) {
             // A unit that does not start stays failed, as on a real node.
-            let _ = self.start_unit(name, unit);
+            let _ = systemd::start_unit(self, name, unit);
         }
     }
 
@@ -116,7 +117,7 @@ impl World {
     }
 
     /// Puts one file of a brick into split-brain.
-    pub fn dispute(&mut self, node: &NodeName, path: &str) {
+    pub fn cause_split_brain(&mut self, node: &NodeName, path: &str) {
         if let Some(directory) = self.nodes.get_mut(node).and_then(|node| node.directory_mut(path)) {
             directory.split_brain = 1;
         }

@@ -5,6 +5,7 @@
 use super::node::Active;
 use super::output::silent;
 use super::world::World;
+use super::{mounts, systemd};
 use crate::{NodeName, Output};
 
 pub const UNIT: &str = "glusterd.service";
@@ -30,77 +31,75 @@ enum Decision {
 /// A brick of this node and one of its other replicas: volume, path, host of the other replica, and its path.
 type ReplicaPair = [String; 4];
 
-impl World {
-    /// Whether glusterd may start. If a replica could not be reached, schedules another attempt.
-    pub(super) fn may_serve_bricks(&mut self, at: &NodeName) -> bool {
-        let decisions = self.replica_pairs(at).into_iter().map(|pair| self.decide(at, &pair));
-        let decision = decisions.max().unwrap_or(Decision::Serve);
-        let again_ms = (decision == Decision::Retry).then_some(self.clock_ms + RETRY_MS);
-        self.node_mut(at).asks_again_ms = again_ms;
-        decision == Decision::Serve
-    }
+/// Whether glusterd may start. If a replica could not be reached, schedules another attempt.
+pub(super) fn may_serve_bricks(world: &mut World, at: &NodeName) -> bool {
+    let decisions = replica_pairs(world, at).into_iter().map(|pair| decide(world, at, &pair));
+    let decision = decisions.max().unwrap_or(Decision::Serve);
+    let again_ms = (decision == Decision::Retry).then_some(world.clock_ms + RETRY_MS);
+    world.node_mut(at).asks_again_ms = again_ms;
+    decision == Decision::Serve
+}
 
-    /// Whether the script delays the restart of glusterd. The heal gate's agent needs this time to notice that a brick
-    /// was down.
-    pub(super) fn guard_delays_restart(&mut self, at: &NodeName) -> bool {
-        let node = &self.nodes[at];
-        let has_heal_gate = |volume: &str| node.held.contains_key(&format!("healgate-{volume}"));
-        let is_down = |path: &str| node.directory(path).is_some_and(|brick| brick.process.is_none());
-        let must_wait = self.replica_pairs(at).iter().any(|[volume, path, ..]| has_heal_gate(volume) && is_down(path));
-        let at_ms = self.clock_ms + NOTICE_DELAY_MS;
-        let node = self.node_mut(at);
-        let has_waited = node.files.remove(WAITED).is_some();
-        if !must_wait || has_waited {
-            return false;
-        }
-        node.put(WAITED, "", "0644");
-        if let Some(unit) = node.units.get_mut(UNIT) {
-            unit.active = Active::Restarting { at_ms };
-        }
-        true
+/// Whether the script delays the restart of glusterd. The heal gate's agent needs this time to notice that a brick
+/// was down.
+pub(super) fn guard_delays_restart(world: &mut World, at: &NodeName) -> bool {
+    let node = &world.nodes[at];
+    let has_heal_gate = |volume: &str| node.held.contains_key(&format!("healgate-{volume}"));
+    let is_down = |path: &str| node.directory(path).is_some_and(|brick| brick.process.is_none());
+    let must_wait = replica_pairs(world, at).iter().any(|[volume, path, ..]| has_heal_gate(volume) && is_down(path));
+    let at_ms = world.clock_ms + NOTICE_DELAY_MS;
+    let node = world.node_mut(at);
+    let has_waited = node.files.remove(WAITED).is_some();
+    if !must_wait || has_waited {
+        return false;
     }
-
-    /// Starts glusterd again on nodes where the script could not reach a replica and the delay is over.
-    pub(super) fn retry_guards(&mut self) {
-        let now = self.clock_ms;
-        let is_due = |name: &&NodeName| {
-            let node = &self.nodes[*name];
-            node.is_on() && node.asks_again_ms.is_some_and(|again_ms| again_ms <= now)
-        };
-        for name in self.nodes.keys().filter(is_due).cloned().collect::<Vec<_>>() {
-            let _ = self.start_unit(&name, UNIT);
-        }
+    node.put(WAITED, "", "0644");
+    if let Some(unit) = node.units.get_mut(UNIT) {
+        unit.active = Active::Restarting { at_ms };
     }
+    true
+}
 
-    /// Reads the script's arguments from the drop-in: `[VOLUME BRICK HOST BRICK]...`.
-    fn replica_pairs(&self, at: &NodeName) -> Vec<ReplicaPair> {
-        let text = self.nodes[at].files.get(UNIT_FILE).map_or("", |file| file.text.as_str());
-        let line = text.lines().find_map(|line| line.strip_prefix("ExecCondition=")).unwrap_or_default();
-        let words: Vec<String> = line.split_whitespace().skip(2).map(str::to_owned).collect();
-        words.chunks(4).filter_map(|pair| pair.to_vec().try_into().ok()).collect()
+/// Starts glusterd again on nodes where the script could not reach a replica and the delay is over.
+pub(super) fn retry_guards(world: &mut World) {
+    let now = world.clock_ms;
+    let is_due = |name: &&NodeName| {
+        let node = &world.nodes[*name];
+        node.is_on() && node.asks_again_ms.is_some_and(|again_ms| again_ms <= now)
+    };
+    for name in world.nodes.keys().filter(is_due).cloned().collect::<Vec<_>>() {
+        let _ = systemd::start_unit(world, &name, UNIT);
     }
+}
 
-    fn decide(&self, at: &NodeName, [volume, path, other_host, other_path]: &ReplicaPair) -> Decision {
-        let node = &self.nodes[at];
-        let is_mounted = node.mounts.values().any(|mount| mount.source.ends_with(&format!(":/{volume}")));
-        // A replica that has nothing to heal on others cannot be part of a split-brain.
-        let must_compare = |brick: &super::disks::Directory| brick.pending() > 0 && brick.process.is_none();
-        if is_mounted || !node.directory(path).is_some_and(must_compare) {
-            return Decision::Serve;
-        }
-        let other_node = self.node_called(at, other_host).map(|name| &self.nodes[name]);
-        let reachable = other_node.filter(|other| self.brick_answers(at, &other.glusterd.uuid, other_path));
-        match reachable.and_then(|other| other.directory(other_path)) {
-            Some(other) if other.pending() > 0 => Decision::SplitBrain,
-            None if !node.files.contains_key(ALONE) => Decision::Retry,
-            _ => Decision::Serve,
-        }
+/// Reads the script's arguments from the drop-in: `[VOLUME BRICK HOST BRICK]...`.
+fn replica_pairs(world: &World, at: &NodeName) -> Vec<ReplicaPair> {
+    let text = world.nodes[at].files.get(UNIT_FILE).map_or("", |file| file.text.as_str());
+    let line = text.lines().find_map(|line| line.strip_prefix("ExecCondition=")).unwrap_or_default();
+    let words: Vec<String> = line.split_whitespace().skip(2).map(str::to_owned).collect();
+    words.chunks(4).filter_map(|pair| pair.to_vec().try_into().ok()).collect()
+}
+
+fn decide(world: &World, at: &NodeName, [volume, path, other_host, other_path]: &ReplicaPair) -> Decision {
+    let node = &world.nodes[at];
+    let is_mounted = node.mounts.values().any(|mount| mount.source.ends_with(&format!(":/{volume}")));
+    // A replica that has nothing to heal on others cannot be part of a split-brain.
+    let must_compare = |brick: &super::disks::Directory| brick.pending() > 0 && brick.process.is_none();
+    if is_mounted || !node.directory(path).is_some_and(must_compare) {
+        return Decision::Serve;
+    }
+    let other_node = world.node_called(at, other_host).map(|name| &world.nodes[name]);
+    let reachable = other_node.filter(|other| mounts::brick_answers(world, at, &other.glusterd.uuid, other_path));
+    match reachable.and_then(|other| other.directory(other_path)) {
+        Some(other) if other.pending() > 0 => Decision::SplitBrain,
+        None if !node.files.contains_key(ALONE) => Decision::Retry,
+        _ => Decision::Serve,
     }
 }
 
 /// `go-on-alone`
 pub(super) fn go_on_alone(world: &mut World, at: &NodeName) -> Output {
     world.node_mut(at).put(ALONE, "", "0644");
-    let _ = world.start_unit(at, UNIT);
+    let _ = systemd::start_unit(world, at, UNIT);
     silent()
 }

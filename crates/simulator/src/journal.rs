@@ -22,7 +22,7 @@ const MAX_ENTRIES: usize = 500;
 /// The logs of a machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Journal {
+pub struct NodeLogs {
     /// The start and end of each boot before the current one.
     pub boots: Vec<(u64, u64)>,
     /// Messages of Pacemaker: time, daemon and text.
@@ -39,29 +39,27 @@ impl Node {
     }
 }
 
-impl World {
-    /// Logs a message of one of Pacemaker's daemons.
-    pub(crate) fn log(&mut self, at: &NodeName, daemon: &str, text: String) {
-        let now = self.clock_ms;
-        if let Some(node) = self.nodes.get_mut(at) {
-            node.journal.events.push((now, daemon.to_owned(), text));
-            keep_last(&mut node.journal.events);
-        }
+/// Logs a message of one of Pacemaker's daemons.
+pub(crate) fn log(world: &mut World, at: &NodeName, daemon: &str, text: String) {
+    let now = world.clock_ms;
+    if let Some(node) = world.nodes.get_mut(at) {
+        node.journal.events.push((now, daemon.to_owned(), text));
+        keep_last(&mut node.journal.events);
     }
+}
 
-    /// Logs that a node's self-heal daemon has healed entries of a volume.
-    pub(crate) fn log_heal(&mut self, at: &NodeName, volume: &str, entries: u64) {
-        let now = self.clock_ms;
-        let Some(node) = self.nodes.get_mut(at) else { return };
-        let healed = &mut node.journal.healed;
-        match healed.last_mut() {
-            Some((_, end, last, sum)) if last == volume && now < *end + MERGE_MS => {
-                (*end, *sum) = (now, *sum + entries);
-            }
-            _ => healed.push((now, now, volume.to_owned(), entries)),
+/// Logs that a node's self-heal daemon has healed entries of a volume.
+pub(crate) fn log_heal(world: &mut World, at: &NodeName, volume: &str, entries: u64) {
+    let now = world.clock_ms;
+    let Some(node) = world.nodes.get_mut(at) else { return };
+    let healed = &mut node.journal.healed;
+    match healed.last_mut() {
+        Some((_, end, last, sum)) if last == volume && now < *end + MERGE_MS => {
+            (*end, *sum) = (now, *sum + entries);
         }
-        keep_last(healed);
+        _ => healed.push((now, now, volume.to_owned(), entries)),
     }
+    keep_last(healed);
 }
 
 fn keep_last<T>(entries: &mut Vec<T>) {

@@ -8,7 +8,7 @@ const FILE: &str = "/run/bricklayer/lease";
 
 /// `lease take OWNER TTL` and `lease release OWNER`.
 pub fn lease(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let holder = world.lease_holder(at);
+    let holder = lease_holder(world, at);
     let now = uptime_seconds(world, at);
     let node = world.node_mut(at);
     match call.args {
@@ -32,14 +32,12 @@ pub fn lease(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
 }
 
-impl World {
-    /// The owner of a node's lease, unless it has expired. The expiry counts in seconds of the node's uptime.
-    #[must_use]
-    pub fn lease_holder(&self, at: &NodeName) -> Option<String> {
-        let (owner, expiry) = self.nodes[at].files.get(FILE)?.text.trim_end().split_once('\t')?;
-        let expiry: u64 = expiry.parse().ok()?;
-        (expiry > uptime_seconds(self, at)).then(|| owner.to_owned())
-    }
+/// The owner of a node's lease, unless it has expired. The expiry counts in seconds of the node's uptime.
+#[must_use]
+pub fn lease_holder(world: &World, at: &NodeName) -> Option<String> {
+    let (owner, expiry) = world.nodes[at].files.get(FILE)?.text.trim_end().split_once('\t')?;
+    let expiry: u64 = expiry.parse().ok()?;
+    (expiry > uptime_seconds(world, at)).then(|| owner.to_owned())
 }
 
 fn uptime_seconds(world: &World, at: &NodeName) -> u64 {

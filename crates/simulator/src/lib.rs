@@ -33,9 +33,15 @@ mod world_file;
 #[cfg(test)]
 mod tests;
 
-pub use cluster::{Cib, Element, FenceMode, GateEvent, GateRule};
-pub use disks::{Directory, Filesystem, Mount};
+pub use cluster::{
+    CibCopy, Element, FenceMode, GateEvent, GateRule, dc_of, has_pending_fencing, has_votes, kill_corosync,
+    kill_resource, pacemaker_peers, run_gate_agent, runs_pacemaker, would_disturb, would_lose_quorum,
+};
+pub use disks::{ActiveMount, Directory, LocalFilesystem};
+pub use lease::lease_holder;
+pub use mounts::{brick_answers, can_mount};
 pub use node::{Active, Alias, BrickRef, File, Node, NodeName, Peer, Volume};
 pub use output::Output;
-pub use world::{Cut, Error, World, mix};
+pub use time::start_bricks;
+pub use world::{Cut, World, WorldFileError, mix};
 pub use world_file::Store;

@@ -5,9 +5,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::cluster::{Corosync, Held, Pacemaker};
-use super::disks::{Directory, Filesystem, Mount};
-use super::journal::Journal;
+use super::cluster::{CorosyncDaemon, NodePacemaker, StartedResource};
+use super::disks::{ActiveMount, Directory, LocalFilesystem};
+use super::journal::NodeLogs;
 use super::memo::Memo;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -60,11 +60,11 @@ pub struct Node {
     pub units: BTreeMap<String, Unit>,
     /// Regular files by path.
     pub files: BTreeMap<String, File>,
-    pub root: Filesystem,
+    pub root: LocalFilesystem,
     /// Block devices by path, each with its file system unless it is blank.
-    pub devices: BTreeMap<String, Option<Filesystem>>,
+    pub devices: BTreeMap<String, Option<LocalFilesystem>>,
     /// Mounts by mount point.
-    pub mounts: BTreeMap<String, Mount>,
+    pub mounts: BTreeMap<String, ActiveMount>,
     /// How far its clock is ahead of the real time.
     pub clock_offset_ms: i64,
     pub booted_ms: u64,
@@ -72,12 +72,12 @@ pub struct Node {
     pub glusterd: Glusterd,
     /// The Corosync process, while it runs.
     #[serde(default)]
-    pub corosync: Option<Corosync>,
+    pub corosync: Option<CorosyncDaemon>,
     #[serde(default)]
-    pub pacemaker: Pacemaker,
+    pub pacemaker: NodePacemaker,
     /// What resource agents have started on this node, by resource ID.
     #[serde(default)]
-    pub held: BTreeMap<String, Held>,
+    pub held: BTreeMap<String, StartedResource>,
     /// When the `guard` script checks replicas again that could not be reached.
     #[serde(default)]
     pub asks_again_ms: Option<u64>,
@@ -94,7 +94,7 @@ pub struct Node {
     #[serde(default)]
     pub unstoppable: BTreeMap<String, String>,
     #[serde(default)]
-    pub journal: Journal,
+    pub journal: NodeLogs,
     /// The most recently assigned process ID.
     pub next_pid: u32,
 }
@@ -123,11 +123,11 @@ pub struct File {
     pub written_ms: u64,
     /// Its host names, if it was parsed as `/etc/hosts`.
     #[serde(skip)]
-    hosts: Memo<Hosts>,
+    hosts: Memo<HostAddresses>,
 }
 
 /// The addresses in `/etc/hosts` by host name.
-type Hosts = BTreeMap<String, BTreeSet<String>>;
+type HostAddresses = BTreeMap<String, BTreeSet<String>>;
 
 impl File {
     /// A file that belongs to root.
@@ -144,8 +144,8 @@ impl File {
     }
 }
 
-fn parse_hosts(text: &str) -> Hosts {
-    let mut hosts = Hosts::new();
+fn parse_hosts(text: &str) -> HostAddresses {
+    let mut hosts = HostAddresses::new();
     for line in text.lines() {
         let mut words = line.split('#').next().unwrap_or_default().split_whitespace();
         let Some(address) = words.next() else { continue };
@@ -318,7 +318,7 @@ impl Node {
             pid: 96,
             since_ms: 0,
         };
-        let mut root = Filesystem { size_kb: 30_787_492, free_kb: 24_512_008, ..Filesystem::new("ext4") };
+        let mut root = LocalFilesystem { size_kb: 30_787_492, free_kb: 24_512_008, ..LocalFilesystem::new("ext4") };
         for path in ["/etc", "/etc/systemd", "/etc/systemd/system", "/mnt", "/root", "/run", "/tmp", "/var"] {
             root.directories.insert(path.to_owned(), Directory::default());
         }
@@ -337,14 +337,14 @@ impl Node {
             power: Power::On,
             glusterd: Glusterd::default(),
             corosync: None,
-            pacemaker: Pacemaker::default(),
+            pacemaker: NodePacemaker::default(),
             held: BTreeMap::new(),
             asks_again_ms: None,
             unplugged: BTreeSet::new(),
             sealed: BTreeSet::new(),
             broken: BTreeMap::new(),
             unstoppable: BTreeMap::new(),
-            journal: Journal::default(),
+            journal: NodeLogs::default(),
             next_pid: 400,
         }
     }

@@ -19,7 +19,7 @@ const DISABLED: u8 = 119;
 /// A service in `cluster.conf`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Service {
+pub struct ClusterConfService {
     pub state: u8,
     #[serde(default)]
     pub frozen: bool,
@@ -58,7 +58,7 @@ fn clustat(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         );
     }
     text += "  </nodes>\n  <groups>\n";
-    for (name, Service { state, frozen, owner, last_owner, .. }) in &world.rgmanager {
+    for (name, ClusterConfService { state, frozen, owner, last_owner, .. }) in &world.rgmanager {
         let [owner, last_owner] = [owner, last_owner].map(|it| it.as_ref().map_or("none", NodeName::as_str));
         let flags = u8::from(*frozen);
         let _ = writeln!(

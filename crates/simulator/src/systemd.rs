@@ -1,12 +1,12 @@
 //! Simulates `systemctl` of systemd 252, and the effects of starting and stopping units.
 
 use super::cluster::{COROSYNC, JOIN, PACEMAKER, QDEVICE};
-use super::disks::Mount;
-use super::guard;
+use super::disks::ActiveMount;
 use super::node::{Active, Unit};
 use super::output::{Call, failed, printed, silent};
 use super::world::World;
-use crate::{NodeName, Output};
+use super::{guard, mounts, time};
+use crate::{NodeName, Output, cluster};
 
 const UNIT_FOLDER: &str = "/etc/systemd/system/";
 /// The service units in packages, with their descriptions.
@@ -138,189 +138,191 @@ fn setting<'a>(text: &'a str, key: &str) -> Option<&'a str> {
         .filter(|value| !value.is_empty())
 }
 
-impl World {
-    fn unit(&self, at: &NodeName, unit: &str) -> Option<&Unit> {
-        self.nodes[at].units.get(unit)
-    }
+fn unit_state<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w Unit> {
+    world.nodes[at].units.get(unit)
+}
 
-    fn active(&self, at: &NodeName, unit: &str) -> Active {
-        self.unit(at, unit).map_or(Active::Inactive, |unit| unit.active)
-    }
+fn active(world: &World, at: &NodeName, unit: &str) -> Active {
+    unit_state(world, at, unit).map_or(Active::Inactive, |unit| unit.active)
+}
 
-    /// The text of a unit file in `/etc`.
-    fn unit_file(&self, at: &NodeName, unit: &str) -> Option<&str> {
-        self.nodes[at].files.get(&format!("{UNIT_FOLDER}{unit}")).map(|file| file.text.as_str())
-    }
+/// The text of a unit file in `/etc`.
+fn unit_file<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w str> {
+    world.nodes[at].files.get(&format!("{UNIT_FOLDER}{unit}")).map(|file| file.text.as_str())
+}
 
-    /// The text of a unit file in `/etc`, or for glusterd the text of bricklayer's drop-in.
-    fn text_on_disk(&self, at: &NodeName, unit: &str) -> Option<&str> {
-        let drop_in = || self.nodes[at].files.get(guard::UNIT_FILE).map(|file| file.text.as_str());
-        if unit == guard::UNIT { drop_in() } else { self.unit_file(at, unit) }
-    }
+/// The text of a unit file in `/etc`, or for glusterd the text of bricklayer's drop-in.
+fn text_on_disk<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w str> {
+    let drop_in = || world.nodes[at].files.get(guard::UNIT_FILE).map(|file| file.text.as_str());
+    if unit == guard::UNIT { drop_in() } else { unit_file(world, at, unit) }
+}
 
-    /// The unit file as systemd uses it. While the unit is in use, this is the text that systemd last read.
-    fn unit_text(&self, at: &NodeName, unit: &str) -> Option<String> {
-        let in_use = self.unit(at, unit).filter(|unit| unit.active != Active::Inactive);
-        in_use.and_then(|unit| unit.read.clone()).or_else(|| self.text_on_disk(at, unit).map(str::to_owned))
-    }
+/// The unit file as systemd uses it. While the unit is in use, this is the text that systemd last read.
+fn unit_text(world: &World, at: &NodeName, unit: &str) -> Option<String> {
+    let in_use = unit_state(world, at, unit).filter(|unit| unit.active != Active::Inactive);
+    in_use.and_then(|unit| unit.read.clone()).or_else(|| text_on_disk(world, at, unit).map(str::to_owned))
+}
 
-    fn has_file(&self, at: &NodeName, unit: &str) -> bool {
-        self.unit_file(at, unit).is_some() || (unit.ends_with(".service") && self.unit(at, unit).is_some())
-    }
+fn has_file(world: &World, at: &NodeName, unit: &str) -> bool {
+    unit_file(world, at, unit).is_some() || (unit.ends_with(".service") && unit_state(world, at, unit).is_some())
+}
 
-    /// Whether systemd has generated the unit of a mount from `/etc/fstab`.
-    fn is_in_fstab(&self, at: &NodeName, unit: &str) -> bool {
-        let table = self.nodes[at].files.get("/etc/fstab").map_or("", |file| file.text.as_str());
-        let mut paths = table.lines().filter_map(|line| line.split_whitespace().nth(1));
-        self.unit_file(at, unit).is_none() && paths.any(|path| mount_unit(path) == unit)
-    }
+/// Whether systemd has generated the unit of a mount from `/etc/fstab`.
+fn is_in_fstab(world: &World, at: &NodeName, unit: &str) -> bool {
+    let table = world.nodes[at].files.get("/etc/fstab").map_or("", |file| file.text.as_str());
+    let mut paths = table.lines().filter_map(|line| line.split_whitespace().nth(1));
+    unit_file(world, at, unit).is_none() && paths.any(|path| mount_unit(path) == unit)
+}
 
-    fn is_stale(&self, at: &NodeName, unit: &str) -> bool {
-        let in_use = self.unit(at, unit).filter(|unit| unit.active != Active::Inactive);
-        // glusterd can run without having read any file in `/etc`, if it was started before the drop-in existed.
-        let read = in_use.map(|in_use| in_use.read.as_deref()).filter(|read| unit == guard::UNIT || read.is_some());
-        read.is_some_and(|read| self.text_on_disk(at, unit).is_some_and(|text| Some(text) != read))
-    }
+fn is_stale(world: &World, at: &NodeName, unit: &str) -> bool {
+    let in_use = unit_state(world, at, unit).filter(|unit| unit.active != Active::Inactive);
+    // glusterd can run without having read any file in `/etc`, if it was started before the drop-in existed.
+    let read = in_use.map(|in_use| in_use.read.as_deref()).filter(|read| unit == guard::UNIT || read.is_some());
+    read.is_some_and(|read| text_on_disk(world, at, unit).is_some_and(|text| Some(text) != read))
+}
 
-    fn load_state(&self, at: &NodeName, unit: &str) -> &'static str {
-        let text = self.unit_text(at, unit);
-        let is_misnamed = |text: &String| setting(text, "Where").is_none_or(|path| mount_unit(path) != unit);
-        if is_mount(unit) && text.as_ref().is_some_and(is_misnamed) {
-            "bad-setting"
-        } else if self.has_file(at, unit) || self.active(at, unit) == Active::Active {
-            "loaded"
-        } else {
-            "not-found"
-        }
+fn load_state(world: &World, at: &NodeName, unit: &str) -> &'static str {
+    let text = unit_text(world, at, unit);
+    let is_misnamed = |text: &String| setting(text, "Where").is_none_or(|path| mount_unit(path) != unit);
+    if is_mount(unit) && text.as_ref().is_some_and(is_misnamed) {
+        "bad-setting"
+    } else if has_file(world, at, unit) || active(world, at, unit) == Active::Active {
+        "loaded"
+    } else {
+        "not-found"
     }
+}
 
-    /// Whether a unit mounts a local file system.
-    #[must_use]
-    pub(crate) fn is_local_mount(&self, at: &NodeName, unit: &str) -> bool {
-        self.unit_file(at, unit).and_then(|text| setting(text, "What")).is_some_and(|what| what.starts_with("/dev/"))
+/// Whether a unit mounts a local file system.
+#[must_use]
+pub(crate) fn is_local_mount(world: &World, at: &NodeName, unit: &str) -> bool {
+    unit_file(world, at, unit).and_then(|text| setting(text, "What")).is_some_and(|what| what.starts_with("/dev/"))
+}
+
+pub(crate) fn start_unit(world: &mut World, at: &NodeName, unit: &str) -> Result<(), UnitError> {
+    match load_state(world, at, unit) {
+        "not-found" => return Err(UnitError::NotFound),
+        "bad-setting" => return Err(UnitError::BadSetting),
+        _ if active(world, at, unit) == Active::Active => return Ok(()),
+        // systemd skips a unit if its `ExecCondition` fails, and reports no error.
+        _ if unit == guard::UNIT && !guard::may_serve_bricks(world, at) => return Ok(()),
+        _ => {}
     }
+    let text = unit_text(world, at, unit);
+    let started = match unit {
+        COROSYNC => cluster::start_corosync(world, at),
+        JOIN => cluster::start_joining(world, at),
+        QDEVICE => cluster::start_qdevice(world, at),
+        PACEMAKER => cluster::start_corosync_for(world, at) && cluster::start_pacemaker(world, at),
+        _ if is_mount(unit) => mount_by_unit(world, at, text.as_deref()),
+        _ => true,
+    };
+    if unit == PACEMAKER && !started {
+        // Corosync did not start, so systemd did not try to start Pacemaker.
+        return Err(UnitError::JobFailed);
+    }
+    let since_ms = world.clock_ms;
+    let node = world.node_mut(at);
+    let pid = node.new_pid();
+    let new = || Unit { wanted_by: None, active: Active::Inactive, read: None, pid: 0, since_ms: 0 };
+    let state = node.units.entry(unit.to_owned()).or_insert_with(new);
+    state.active = if started { Active::Active } else { Active::Failed };
+    state.read = text;
+    state.pid = pid;
+    state.since_ms = since_ms;
+    if unit == "glusterd.service" {
+        start_glusterd(world, at);
+    }
+    match (started, unit) {
+        (true, _) => Ok(()),
+        (false, COROSYNC | QDEVICE) => Err(UnitError::ProcessFailed),
+        _ => Err(UnitError::JobFailed),
+    }
+}
 
-    pub(crate) fn start_unit(&mut self, at: &NodeName, unit: &str) -> Result<(), UnitError> {
-        match self.load_state(at, unit) {
-            "not-found" => return Err(UnitError::NotFound),
-            "bad-setting" => return Err(UnitError::BadSetting),
-            _ if self.active(at, unit) == Active::Active => return Ok(()),
-            // systemd skips a unit if its `ExecCondition` fails, and reports no error.
-            _ if unit == guard::UNIT && !self.may_serve_bricks(at) => return Ok(()),
-            _ => {}
-        }
-        let text = self.unit_text(at, unit);
-        let started = match unit {
-            COROSYNC => self.start_corosync(at),
-            JOIN => self.start_joining(at),
-            QDEVICE => self.start_qdevice(at),
-            PACEMAKER => self.start_corosync_for(at) && self.start_pacemaker(at),
-            _ if is_mount(unit) => self.mount_by_unit(at, text.as_deref()),
-            _ => true,
-        };
-        if unit == PACEMAKER && !started {
-            // Corosync did not start, so systemd did not try to start Pacemaker.
+fn start_glusterd(world: &mut World, at: &NodeName) {
+    let (uuid, now) = (world.uuid(), world.clock_ms);
+    let node = world.node_mut(at);
+    if node.glusterd.uuid.is_empty() {
+        node.glusterd.uuid = uuid;
+    }
+    node.glusterd.started_ms = now;
+    node.glusterd.bricks_from_peers.clear();
+    node.glusterd.shd_pid = node.new_pid();
+    time::start_bricks(world, at);
+}
+
+fn stop_unit(world: &mut World, at: &NodeName, unit: &str) -> Result<(), UnitError> {
+    if load_state(world, at, unit) == "not-found" {
+        return Err(UnitError::NotFound);
+    }
+    let path = unit_text(world, at, unit).and_then(|text| setting(&text, "Where").map(str::to_owned));
+    let node = world.node_mut(at);
+    if let Some(path) = path {
+        let busy = node.processes().any(|(brick, _)| node.mount_of(brick) == path);
+        if busy {
             return Err(UnitError::JobFailed);
         }
-        let since_ms = self.clock_ms;
-        let node = self.node_mut(at);
-        let pid = node.new_pid();
-        let new = || Unit { wanted_by: None, active: Active::Inactive, read: None, pid: 0, since_ms: 0 };
-        let state = node.units.entry(unit.to_owned()).or_insert_with(new);
-        state.active = if started { Active::Active } else { Active::Failed };
-        state.read = text;
-        state.pid = pid;
-        state.since_ms = since_ms;
-        if unit == "glusterd.service" {
-            self.start_glusterd(at);
-        }
-        match (started, unit) {
-            (true, _) => Ok(()),
-            (false, COROSYNC | QDEVICE) => Err(UnitError::ProcessFailed),
-            _ => Err(UnitError::JobFailed),
-        }
+        node.mounts.remove(&path);
     }
+    match unit {
+        "glusterd.service" => node.end_bricks(),
+        PACEMAKER => cluster::stop_pacemaker(world, at),
+        COROSYNC => {
+            // Pacemaker requires Corosync, so systemd stops it first.
+            let _ = stop_unit(world, at, PACEMAKER);
+            cluster::end_qdevice(world, at, Active::Inactive);
+            cluster::end_corosync(world, at, true);
+        }
+        QDEVICE => cluster::end_qdevice(world, at, Active::Inactive),
+        _ => {}
+    }
+    let node = world.node_mut(at);
+    if let Some(state) = node.units.get_mut(unit) {
+        state.active = Active::Inactive;
+    }
+    Ok(())
+}
 
-    fn start_glusterd(&mut self, at: &NodeName) {
-        let (uuid, now) = (self.uuid(), self.clock_ms);
-        let node = self.node_mut(at);
-        if node.glusterd.uuid.is_empty() {
-            node.glusterd.uuid = uuid;
-        }
-        node.glusterd.started_ms = now;
-        node.glusterd.bricks_from_peers.clear();
-        node.glusterd.shd_pid = node.new_pid();
-        self.serve(at);
-    }
+/// Restarts a unit. With Corosync, this also restarts the quorum device daemon.
+fn restart_unit(world: &mut World, at: &NodeName, unit: &str) -> Result<(), UnitError> {
+    let restarts_qdevice = unit == COROSYNC && active(world, at, QDEVICE) == Active::Active;
+    stop_unit(world, at, unit)?;
+    start_unit(world, at, unit)?;
+    if restarts_qdevice { start_unit(world, at, QDEVICE) } else { Ok(()) }
+}
 
-    fn stop_unit(&mut self, at: &NodeName, unit: &str) -> Result<(), UnitError> {
-        if self.load_state(at, unit) == "not-found" {
-            return Err(UnitError::NotFound);
-        }
-        let path = self.unit_text(at, unit).and_then(|text| setting(&text, "Where").map(str::to_owned));
-        let node = self.node_mut(at);
-        if let Some(path) = path {
-            let busy = node.processes().any(|(brick, _)| node.mount_of(brick) == path);
-            if busy {
-                return Err(UnitError::JobFailed);
-            }
-            node.mounts.remove(&path);
-        }
-        match unit {
-            "glusterd.service" => node.end_bricks(),
-            PACEMAKER => self.stop_pacemaker(at),
-            COROSYNC => {
-                // Pacemaker requires Corosync, so systemd stops it first.
-                let _ = self.stop_unit(at, PACEMAKER);
-                self.end_qdevice(at, Active::Inactive);
-                self.end_corosync(at, true);
-            }
-            QDEVICE => self.end_qdevice(at, Active::Inactive),
-            _ => {}
-        }
-        let node = self.node_mut(at);
-        if let Some(state) = node.units.get_mut(unit) {
-            state.active = Active::Inactive;
-        }
-        Ok(())
-    }
-
-    /// Restarts a unit. With Corosync, this also restarts the quorum device daemon.
-    fn restart_unit(&mut self, at: &NodeName, unit: &str) -> Result<(), UnitError> {
-        let restarts_qdevice = unit == COROSYNC && self.active(at, QDEVICE) == Active::Active;
-        self.stop_unit(at, unit)?;
-        self.start_unit(at, unit)?;
-        if restarts_qdevice { self.start_unit(at, QDEVICE) } else { Ok(()) }
-    }
-
-    fn mount_by_unit(&mut self, at: &NodeName, text: Option<&str>) -> bool {
-        let text = text.unwrap_or_default();
-        let (Some(what), Some(path)) = (setting(text, "What"), setting(text, "Where")) else { return false };
-        let fstype = setting(text, "Type").unwrap_or("auto");
-        let options = setting(text, "Options").unwrap_or_default();
-        let device = self.nodes[at].devices.get(what).and_then(Option::as_ref);
-        let fstype = match fstype {
-            "glusterfs" if self.can_mount(at, what, options) => "fuse.glusterfs",
-            "xfs" | "ext4" if device.is_some_and(|device| device.kind == fstype) => fstype,
-            _ => return false,
-        };
-        let mount = Mount { source: what.to_owned(), fstype: fstype.to_owned(), tcp_timeout: self.tcp_timeout(what) };
-        let node = self.node_mut(at);
-        node.make_directories(path);
-        node.mounts.insert(path.to_owned(), mount);
-        true
-    }
+fn mount_by_unit(world: &mut World, at: &NodeName, text: Option<&str>) -> bool {
+    let text = text.unwrap_or_default();
+    let (Some(what), Some(path)) = (setting(text, "What"), setting(text, "Where")) else { return false };
+    let fstype = setting(text, "Type").unwrap_or("auto");
+    let options = setting(text, "Options").unwrap_or_default();
+    let device = world.nodes[at].devices.get(what).and_then(Option::as_ref);
+    let fstype = match fstype {
+        "glusterfs" if mounts::can_mount(world, at, what, options) => "fuse.glusterfs",
+        "xfs" | "ext4" if device.is_some_and(|device| device.kind == fstype) => fstype,
+        _ => return false,
+    };
+    let mount = ActiveMount {
+        source: what.to_owned(),
+        fstype: fstype.to_owned(),
+        tcp_timeout: mounts::tcp_timeout(world, what),
+    };
+    let node = world.node_mut(at);
+    node.make_directories(path);
+    node.mounts.insert(path.to_owned(), mount);
+    true
 }
 
 pub(super) fn run_job(world: &mut World, at: &NodeName, verb: &str, unit: &str) -> Output {
     let mut stderr = String::new();
-    if world.is_stale(at, unit) {
+    if is_stale(world, at, unit) {
         stderr = format!("Warning: The unit file, source configuration file or drop-ins of {unit} {CHANGED_ON_DISK}");
     }
     let result = match verb {
-        "start" => world.start_unit(at, unit),
-        "stop" => world.stop_unit(at, unit),
-        _ => world.restart_unit(at, unit),
+        "start" => start_unit(world, at, unit),
+        "stop" => stop_unit(world, at, unit),
+        _ => restart_unit(world, at, unit),
     };
     match result {
         Ok(()) => Output { stderr, ..silent() },
@@ -349,7 +351,7 @@ pub(super) fn run_job(world: &mut World, at: &NodeName, verb: &str, unit: &str) 
 fn sysv_messages(world: &World, at: &NodeName, verb: &str, units: &[String]) -> String {
     let is_debian = world.nodes[at].family == "debian";
     let with_script =
-        units.iter().filter(|unit| is_debian && SYSV_UNITS.contains(&unit.as_str()) && world.has_file(at, unit));
+        units.iter().filter(|unit| is_debian && SYSV_UNITS.contains(&unit.as_str()) && has_file(world, at, unit));
     with_script.fold(String::new(), |text, unit| {
         let (helper, name) = ("/lib/systemd/systemd-sysv-install", unit.trim_end_matches(".service"));
         format!(
@@ -360,18 +362,18 @@ fn sysv_messages(world: &World, at: &NodeName, verb: &str, units: &[String]) -> 
 
 /// The target that starts a unit at boot if it is enabled. `None` if the unit file has no `WantedBy`.
 fn wanted_by(world: &World, at: &NodeName, unit: &str) -> Option<String> {
-    match world.unit_file(at, unit) {
+    match unit_file(world, at, unit) {
         Some(text) => setting(text, "WantedBy").map(str::to_owned),
         None => Some("multi-user.target".to_owned()),
     }
 }
 
 fn enable(world: &mut World, at: &NodeName, unit: &str) -> Output {
-    if !world.has_file(at, unit) {
+    if !has_file(world, at, unit) {
         return failed(1, format!("Failed to enable unit: Unit file {unit} does not exist.\n"));
     }
     let Some(target) = wanted_by(world, at, unit) else { return failed(0, NO_INSTALL) };
-    let folder = if world.unit_file(at, unit).is_some() { UNIT_FOLDER } else { "/lib/systemd/system/" };
+    let folder = if unit_file(world, at, unit).is_some() { UNIT_FOLDER } else { "/lib/systemd/system/" };
     let units = &mut world.node_mut(at).units;
     let new = || Unit { wanted_by: None, active: Active::Inactive, read: None, pid: 0, since_ms: 0 };
     let state = units.entry(unit.to_owned()).or_insert_with(new);
@@ -384,7 +386,7 @@ fn enable(world: &mut World, at: &NodeName, unit: &str) -> Output {
 }
 
 fn disable(world: &mut World, at: &NodeName, unit: &str) -> Output {
-    let exists = world.has_file(at, unit);
+    let exists = has_file(world, at, unit);
     let state = world.nodes.get_mut(at).and_then(|node| node.units.get_mut(unit));
     match state.and_then(|state| state.wanted_by.take()) {
         Some(target) => failed(0, format!("Removed \"{UNIT_FOLDER}{target}.wants/{unit}\".\n")),
@@ -396,7 +398,7 @@ fn disable(world: &mut World, at: &NodeName, unit: &str) -> Output {
 fn reload(world: &mut World, at: &NodeName) -> Output {
     let names: Vec<String> = world.nodes[at].units.keys().cloned().collect();
     for unit in names {
-        let text = world.text_on_disk(at, &unit).map(str::to_owned);
+        let text = text_on_disk(world, at, &unit).map(str::to_owned);
         let state = world.nodes.get_mut(at).and_then(|node| node.units.get_mut(&unit));
         if let (Some(state), Some(text)) = (state, text) {
             state.read = Some(text);
@@ -406,9 +408,9 @@ fn reload(world: &mut World, at: &NodeName) -> Output {
 }
 
 fn file_state(world: &World, at: &NodeName, unit: &str) -> &'static str {
-    match world.unit(at, unit).and_then(|unit| unit.wanted_by.as_ref()) {
-        _ if world.is_in_fstab(at, unit) => "generated",
-        _ if !world.has_file(at, unit) => "",
+    match unit_state(world, at, unit).and_then(|unit| unit.wanted_by.as_ref()) {
+        _ if is_in_fstab(world, at, unit) => "generated",
+        _ if !has_file(world, at, unit) => "",
         Some(_) => "enabled",
         None if wanted_by(world, at, unit).is_none() => "static",
         None => "disabled",
@@ -426,7 +428,7 @@ fn is_enabled(world: &World, at: &NodeName, units: &[String]) -> Output {
 }
 
 fn is_active(world: &World, at: &NodeName, units: &[String]) -> Output {
-    let mut output = each(units, |unit| printed(format!("{}\n", states(world.active(at, unit), unit).0)));
+    let mut output = each(units, |unit| printed(format!("{}\n", states(active(world, at, unit), unit).0)));
     output.status = if output.stdout.lines().any(|state| state == "active") { 0 } else { 3 };
     output
 }
@@ -456,14 +458,13 @@ fn show(world: &World, at: &NodeName, wanted: &[&str], units: &[String]) -> Outp
 
 /// A unit's properties, in the order in which `systemctl show` prints them.
 fn properties(world: &World, at: &NodeName, unit: &str) -> Vec<(&'static str, String)> {
-    let text = world.unit_text(at, unit).unwrap_or_default();
-    let active = world.active(at, unit);
+    let text = unit_text(world, at, unit).unwrap_or_default();
+    let active = active(world, at, unit);
     let (active_state, sub_state) = states(active, unit);
-    let pid = world.unit(at, unit).filter(|_| active == Active::Active).map_or(0, |unit| unit.pid);
+    let pid = unit_state(world, at, unit).filter(|_| active == Active::Active).map_or(0, |unit| unit.pid);
     let booted_ms = world.nodes.get(at).map_or(0, |node| node.booted_ms);
     // 0 means that the unit is not active, so a unit that starts at boot gets 1.
-    let since_us = world
-        .unit(at, unit)
+    let since_us = unit_state(world, at, unit)
         .filter(|_| active == Active::Active)
         .map_or(0, |unit| unit.since_ms.saturating_sub(booted_ms) * 1000 + 1);
     let from_file = |key: &str| setting(&text, key).unwrap_or_default().to_owned();
@@ -478,16 +479,16 @@ fn properties(world: &World, at: &NodeName, unit: &str) -> Vec<(&'static str, St
         vec![("MainPID", pid.to_string())]
     };
     let description = SERVICES.iter().find(|(name, _)| *name == unit).map(|(_, description)| (*description).to_owned());
-    let fragment = match world.unit_file(at, unit) {
+    let fragment = match unit_file(world, at, unit) {
         Some(_) => format!("{UNIT_FOLDER}{unit}"),
-        None if world.has_file(at, unit) => format!("/lib/systemd/system/{unit}"),
+        None if has_file(world, at, unit) => format!("/lib/systemd/system/{unit}"),
         None => String::new(),
     };
-    let stale = if world.is_stale(at, unit) { "yes" } else { "no" };
+    let stale = if is_stale(world, at, unit) { "yes" } else { "no" };
     let common = [
         ("Id", unit.to_owned()),
         ("Description", description.unwrap_or_else(|| setting(&text, "Description").unwrap_or(unit).to_owned())),
-        ("LoadState", world.load_state(at, unit).to_owned()),
+        ("LoadState", load_state(world, at, unit).to_owned()),
         ("ActiveState", active_state.to_owned()),
         ("SubState", sub_state.to_owned()),
         ("FragmentPath", fragment),

@@ -8,9 +8,9 @@ use std::time::Duration;
 use super::{NodeName, Output, World};
 
 /// A simulated cluster that tests can change through a shared reference.
-pub struct Cluster(RefCell<World>);
+pub struct TestWorld(RefCell<World>);
 
-impl Cluster {
+impl TestWorld {
     pub fn new(world: World) -> Self {
         Self(RefCell::new(world))
     }
@@ -66,8 +66,8 @@ fn blank_nodes(names: &[&str]) -> World {
 }
 
 /// Nodes like those on which the samples were recorded, with `GlusterFS`.
-fn gluster_nodes(names: &[&str]) -> Cluster {
-    let sim = Cluster::new(blank_nodes(names));
+fn gluster_nodes(names: &[&str]) -> TestWorld {
+    let sim = TestWorld::new(blank_nodes(names));
     for name in names {
         assert!(sim.by_hand(&node(name), "install-packages", &["debian", "glusterfs-server"]).success());
         if *name != "node09" {
@@ -79,12 +79,12 @@ fn gluster_nodes(names: &[&str]) -> Cluster {
 }
 
 /// A recorded command with its output.
-struct Sample {
+struct Recording {
     command: Vec<String>,
     output: Output,
 }
 
-fn sample(name: &str) -> Sample {
+fn sample(name: &str) -> Recording {
     let text = recorded(name);
     let (head, rest) = text.split_once("\n# exit ").unwrap();
     let (status, rest) = rest.split_once("\n# stdout\n").unwrap();
@@ -95,7 +95,7 @@ fn sample(name: &str) -> Sample {
     };
     let stdout = if stdout.is_empty() { String::new() } else { format!("{stdout}\n") };
     let command = split_words(head.strip_prefix("$ LC_ALL=C ").unwrap());
-    Sample { command, output: Output { status: status.parse().unwrap(), stdout, stderr: stderr.to_owned() } }
+    Recording { command, output: Output { status: status.parse().unwrap(), stdout, stderr: stderr.to_owned() } }
 }
 
 /// Splits a command into words. Samples use only single quotes.
@@ -150,9 +150,9 @@ fn is_uuid(word: &str) -> bool {
 }
 
 /// Runs the commands of samples in the folder `state`, in order, and compares their output with the recorded one.
-fn replay(sim: &Cluster, state: &str, names: &[&str]) {
+fn replay(sim: &TestWorld, state: &str, names: &[&str]) {
     for name in names {
-        let Sample { command, output: recorded } = sample(&format!("{state}/{name}"));
+        let Recording { command, output: recorded } = sample(&format!("{state}/{name}"));
         let at = if name.starts_with("node0") { node(&name[..6]) } else { node("node01") };
         let args: Vec<&str> = command[1..].iter().map(String::as_str).collect();
         let simulated = sim.by_hand(&at, &command[0], &args);
@@ -164,7 +164,7 @@ fn replay(sim: &Cluster, state: &str, names: &[&str]) {
 }
 
 /// Removes directories that a refused `volume create` left behind. This was also done between the recordings.
-fn remove_bricks(sim: &Cluster) {
+fn remove_bricks(sim: &TestWorld) {
     for node in sim.world().nodes.values_mut() {
         for path in ["/glvol00/brick", "/glvol00/brick2"] {
             node.filesystem_mut(path).unwrap().directories.remove(path);
@@ -218,7 +218,7 @@ fn gluster_prints_the_same_as_recorded_commands() {
     replay_failures(&sim);
 }
 
-fn replay_options(sim: &Cluster) {
+fn replay_options(sim: &TestWorld) {
     replay(sim, "30-options", &["volume-set-vol-network.ping-timeout-10", "volume-set-same-again"]);
     replay(sim, "30-options", &["volume-set-unknown", "volume-set-bad-number", "volume-set-bad-bool"]);
     replay(sim, "30-options", &["volume-set-out-of-range", "volume-set-user", "volume-set-several"]);
@@ -236,7 +236,7 @@ fn replay_options(sim: &Cluster) {
     }
 }
 
-fn replay_failures(sim: &Cluster) {
+fn replay_failures(sim: &TestWorld) {
     sim.world().kill_brick(&node("node02"), "/glvol00/brick");
     replay(sim, "40-brick-killed", &ALL_QUERIES);
     sim.world().write_files("vol", 20).unwrap();
@@ -255,7 +255,7 @@ fn a_stopped_glusterd_and_a_missing_package_cause_different_errors() {
     let sim = gluster_nodes(&["node01"]);
     sim.by_hand(&node("node01"), "systemctl", &["stop", "glusterd"]);
     replay(&sim, "10-glusterd-not-running", &["peer-status", "volume-info", "volume-create", "volume-heal-vol-info"]);
-    let blank = Cluster::new(blank_nodes(&["node01"]));
+    let blank = TestWorld::new(blank_nodes(&["node01"]));
     assert_eq!(blank.by_hand(&node("node01"), "gluster", &["peer", "status"]).status, 127);
     assert_eq!(blank.by_hand(&node("node01"), "no-such-program", &[]).status, 127);
 }

@@ -11,9 +11,9 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::{FenceMode, GateRule};
-use super::disks::{Directory, Filesystem, Mount};
+use super::disks::{ActiveMount, Directory, LocalFilesystem};
 use super::node::{Active, Alias, BrickRef, Node, Peer, Power, Unit, Volume};
-use super::rgmanager::Service;
+use super::rgmanager::ClusterConfService;
 use crate::NodeName;
 
 /// The real time when a simulation starts: 2026-01-01T00:00:00Z.
@@ -40,7 +40,7 @@ pub struct World {
     pub packages: BTreeMap<String, BTreeSet<String>>,
     /// The services of rgmanager. Nodes with its package are machines of RHEL 6.
     #[serde(default)]
-    pub rgmanager: BTreeMap<String, Service>,
+    pub rgmanager: BTreeMap<String, ClusterConfService>,
     /// Broken network links.
     pub cuts: BTreeSet<Cut>,
     /// Volumes that are locked by a hanging transaction, and until when.
@@ -99,7 +99,7 @@ pub struct Cut {
 
 /// The state of a connection between two glusterds, as one of them sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Connection {
+pub enum PeerConnection {
     Connected,
     /// The peer is unreachable, but glusterd has not noticed yet and waits for its answers.
     Silent,
@@ -108,7 +108,7 @@ pub enum Connection {
 
 /// Why the file of a simulated cluster could not be loaded or saved.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum WorldFileError {
     #[error("cannot access the simulated cluster in {path}: {source}")]
     Io {
         path: String,
@@ -179,25 +179,25 @@ impl World {
     /// Loads a cluster that `save` has written. Returns `None` if the file does not exist.
     ///
     /// # Errors
-    /// [`Error`] if the file cannot be read or is invalid.
-    pub fn load(path: &Path) -> Result<Option<Self>, Error> {
+    /// [`WorldFileError`] if the file cannot be read or is invalid.
+    pub fn load(path: &Path) -> Result<Option<Self>, WorldFileError> {
         let path_text = || path.display().to_string();
         let text = match std::fs::read_to_string(path) {
             Ok(text) => text,
             Err(source) if source.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-            Err(source) => return Err(Error::Io { path: path_text(), source }),
+            Err(source) => return Err(WorldFileError::Io { path: path_text(), source }),
         };
-        serde_json::from_str(&text).map(Some).map_err(|source| Error::Form { path: path_text(), source })
+        serde_json::from_str(&text).map(Some).map_err(|source| WorldFileError::Form { path: path_text(), source })
     }
 
     /// Saves the cluster for the next run. The file is replaced atomically, so an interruption cannot damage it.
     ///
     /// # Errors
-    /// [`Error`] if the file cannot be written.
-    pub(crate) fn save(&self, path: &Path) -> Result<(), Error> {
-        let io_error = |source| Error::Io { path: path.display().to_string(), source };
-        let text =
-            serde_json::to_string(self).map_err(|source| Error::Form { path: path.display().to_string(), source })?;
+    /// [`WorldFileError`] if the file cannot be written.
+    pub(crate) fn save(&self, path: &Path) -> Result<(), WorldFileError> {
+        let io_error = |source| WorldFileError::Io { path: path.display().to_string(), source };
+        let text = serde_json::to_string(self)
+            .map_err(|source| WorldFileError::Form { path: path.display().to_string(), source })?;
         let temporary = path.with_extension("new");
         std::fs::write(&temporary, text).map_err(io_error)?;
         std::fs::rename(&temporary, path).map_err(io_error)
@@ -207,14 +207,16 @@ impl World {
     pub fn give_storage(&mut self, node: &NodeName, device: &str, path: &str) {
         let Some(node) = self.nodes.get_mut(node) else { return };
         node.make_directories(path);
-        node.devices.insert(device.to_owned(), Some(Filesystem::new("xfs")));
+        node.devices.insert(device.to_owned(), Some(LocalFilesystem::new("xfs")));
         let unit = super::systemd::mount_unit(path);
         let text = format!("[Mount]\nWhat={device}\nWhere={path}\nType=xfs\n\n[Install]\nWantedBy=local-fs.target\n");
         node.put(&format!("/etc/systemd/system/{unit}"), &text, "644");
         let wanted_by = Some("local-fs.target".to_owned());
         node.units.insert(unit, Unit { wanted_by, active: Active::Active, read: Some(text), pid: 0, since_ms: 0 });
-        node.mounts
-            .insert(path.to_owned(), Mount { source: device.to_owned(), fstype: "xfs".to_owned(), tcp_timeout: None });
+        node.mounts.insert(
+            path.to_owned(),
+            ActiveMount { source: device.to_owned(), fstype: "xfs".to_owned(), tcp_timeout: None },
+        );
     }
 
     /// The node with this name.
@@ -238,14 +240,14 @@ impl World {
     }
 
     /// The next pseudorandom number. Equal worlds draw equal numbers.
-    pub(crate) fn draw(&mut self) -> u64 {
+    pub(crate) fn next_random(&mut self) -> u64 {
         self.draws = self.draws.wrapping_add(1);
         mix(self.draws)
     }
 
     /// Generates a UUID.
     pub(crate) fn uuid(&mut self) -> String {
-        let (high, low) = (self.draw(), self.draw());
+        let (high, low) = (self.next_random(), self.next_random());
         let bits = |value: u64, shift: u32, mask: u64| (value >> shift) & mask;
         format!(
             "{:08x}-{:04x}-4{:03x}-{:04x}-{:012x}",
@@ -357,7 +359,7 @@ impl World {
 
     /// The connection from the glusterd of `a` to that of `b`, as `a` sees it.
     #[must_use]
-    pub(crate) fn connection(&self, a: &NodeName, b: &NodeName) -> Connection {
+    pub(crate) fn connection(&self, a: &NodeName, b: &NodeName) -> PeerConnection {
         let (node_a, node_b) = (&self.nodes[a], &self.nodes[b]);
         let silent_since = match (node_b.power, self.cut_between(a, b)) {
             (Power::Off { since_ms, served, .. }, _) => served.then_some(since_ms),
@@ -365,22 +367,22 @@ impl World {
             (Power::On, None) => {
                 let connected_ms = node_a.glusterd.started_ms.max(node_b.glusterd.started_ms) + HANDSHAKE_MS;
                 let is_connected = node_b.serves() && connected_ms <= self.clock_ms;
-                return if is_connected { Connection::Connected } else { Connection::Disconnected };
+                return if is_connected { PeerConnection::Connected } else { PeerConnection::Disconnected };
             }
         };
         let sent_request = self.asked.contains(&(a.clone(), b.clone()));
         let timeout_ms = if sent_request { REQUEST_TIMEOUT_MS } else { KEEPALIVE_TIMEOUT_MS };
         match silent_since {
             Some(since) if node_a.glusterd.started_ms < since && self.clock_ms < since + timeout_ms => {
-                Connection::Silent
+                PeerConnection::Silent
             }
-            _ => Connection::Disconnected,
+            _ => PeerConnection::Disconnected,
         }
     }
 
     /// The peers of `at` whose machines still exist, and the connection to each.
     #[must_use]
-    pub(crate) fn members(&self, at: &NodeName) -> Vec<(NodeName, &Peer, Connection)> {
+    pub(crate) fn members(&self, at: &NodeName) -> Vec<(NodeName, &Peer, PeerConnection)> {
         let peers = self.nodes[at].glusterd.peers.iter();
         peers.filter_map(|peer| self.node_with(&peer.uuid).map(|n| (n.clone(), peer, self.connection(at, n)))).collect()
     }
@@ -403,7 +405,7 @@ impl World {
     #[must_use]
     pub(crate) fn takes_writes(&self, brick: &BrickRef) -> bool {
         let node = self.node_with(&brick.uuid).map(|node| &self.nodes[node]);
-        let full = node.and_then(|node| node.filesystem(&brick.path)).is_some_and(Filesystem::is_full);
+        let full = node.and_then(|node| node.filesystem(&brick.path)).is_some_and(LocalFilesystem::is_full);
         !full && self.brick_is_up(&brick.uuid, &brick.path)
     }
 

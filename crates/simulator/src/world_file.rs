@@ -6,7 +6,7 @@
 use std::fs::{self, File};
 use std::path::PathBuf;
 
-use super::world::{Error, World};
+use super::world::{World, WorldFileError};
 
 /// The cluster advances by the real time since its last change, but by no more than this. By
 /// then, heals, restarts and failovers have finished.
@@ -27,8 +27,8 @@ impl Store {
     /// Applies `change` to the current state and saves the result. Also copies it to `world`.
     ///
     /// # Errors
-    /// [`Error`] if the file cannot be read or written. Then nothing has changed.
-    pub fn change<T>(&self, world: &mut World, change: impl FnOnce(&mut World) -> T) -> Result<T, Error> {
+    /// [`WorldFileError`] if the file cannot be read or written. Then nothing has changed.
+    pub fn change<T>(&self, world: &mut World, change: impl FnOnce(&mut World) -> T) -> Result<T, WorldFileError> {
         let _lock = self.lock()?;
         *world = World::load(&self.path)?.unwrap_or_default();
         world.advance(self.since_last_change_ms().min(MAX_ADVANCE_MS));
@@ -40,11 +40,11 @@ impl Store {
     /// Waits until no other process changes the cluster. Dropping the returned file releases the lock.
     ///
     /// The lock is on a separate file because saving replaces the cluster's file.
-    fn lock(&self) -> Result<File, Error> {
+    fn lock(&self) -> Result<File, WorldFileError> {
         let path = self.path.with_extension("lock");
         let lock = File::options().write(true).create(true).truncate(false).open(&path);
         let locked = lock.and_then(|file| file.lock().map(|()| file));
-        locked.map_err(|source| Error::Io { path: path.display().to_string(), source })
+        locked.map_err(|source| WorldFileError::Io { path: path.display().to_string(), source })
     }
 
     /// The real time since any process last changed the cluster. Zero if the clock was set back in the meantime.

@@ -58,7 +58,7 @@ async fn apply_all(
         let consent = Consent { without_question: true, steps: None };
         return change(args, ui, clusters.into_iter().map(|cluster| (cluster, consent.clone())), interrupt).await;
     }
-    let styles = (ui.data_style(), ui.talk_style());
+    let styles = (ui.data_style(), ui.message_style());
     let plans = stream::iter(clusters).map(|cluster| async move {
         let (mut ui, block) = Ui::collecting(styles);
         (block, plan(args, &mut ui, cluster).await)
@@ -77,7 +77,7 @@ async fn apply_all(
     }
     let question = format!("Apply these plans to {}?", count(approved.len(), "cluster"));
     if !ask(ui, &question, "review the plans, then run the command with `--yes`")? {
-        ui.talk("nothing was run\n");
+        ui.message("nothing was run\n");
         return Ok(Exit::Differs);
     }
     Ok(worst.max(change(args, ui, approved, interrupt).await?))
@@ -96,7 +96,7 @@ async fn plan(args: &ApplyArgs, ui: &mut Ui, mut cluster: Box<dyn Cluster>) -> R
     let started = Instant::now();
     let plan = cluster.plan(&allow(&args.allow)).await;
     let shown = plan_text::plan(&plan, &caption(cluster.as_ref()), ui.data_style());
-    if !plan.can_go_on() {
+    if !plan.can_proceed() {
         let label = cluster.label();
         cluster.close().await;
         let exit = report_without_run(args.output, ui, plan, label, &shown, started.elapsed())?;
@@ -104,7 +104,7 @@ async fn plan(args: &ApplyArgs, ui: &mut Ui, mut cluster: Box<dyn Cluster>) -> R
     }
     match args.output {
         OutputFormat::Human => ui.data(&shown)?,
-        OutputFormat::Json => ui.talk(&shown),
+        OutputFormat::Json => ui.message(&shown),
     }
     Ok(Planned::Ready(cluster, Approval::of(&plan)))
 }
@@ -116,7 +116,7 @@ async fn change(
     clusters: impl IntoIterator<Item = ApprovedCluster>,
     interrupt: &Interrupt,
 ) -> Result<Exit, CliError> {
-    let styles = (ui.data_style(), ui.talk_style());
+    let styles = (ui.data_style(), ui.message_style());
     let has_failed = &Cell::new(false);
     let runs = stream::iter(clusters).map(|(mut cluster, consent)| async move {
         let (mut ui, block) = Ui::collecting(styles);
@@ -144,7 +144,7 @@ async fn print_blocks<T>(ui: &mut Ui, blocks: impl Stream<Item = (OutputBlock, T
     let (mut results, mut printed) = (Vec::new(), Ok(()));
     while let Some((block, result)) = blocks.next().await {
         if !results.is_empty() && !block.is_empty() {
-            ui.talk("\n");
+            ui.message("\n");
         }
         // A full disk must not end the runs of the other clusters in the middle of a step.
         printed = printed.and_then(|()| ui.print(&block));

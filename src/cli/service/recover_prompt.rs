@@ -11,18 +11,18 @@ use crate::model::{BrickStatus, NodeName, ServiceName, Status, VolumeName};
 use crate::view::Ui;
 
 /// Returns whether the user has confirmed every node whose replica is discarded, at a prompt or on the command line
-/// (`off` and `give_up`).
+/// (`off` and `discard`).
 pub async fn confirm(
     ui: &mut Ui,
     cluster: &mut dyn Cluster,
     (service, from): (&ServiceName, &NodeName),
-    (off, give_up): (&[String], &[String]),
+    (off, discard): (&[String], &[String]),
 ) -> Result<bool, CliError> {
     let status = cluster.status().await;
-    ui.talk(&describe_replicas(&status, cluster.spec(), service, from));
+    ui.message(&describe_replicas(&status, cluster.spec(), service, from));
     for node in other_nodes(cluster.spec(), service, from) {
         let is_confirmed = if is_split_brain(&status, &volumes(cluster.spec(), service), &node, from) {
-            confirm_discard(ui, &node, give_up)
+            confirm_discard(ui, &node, discard)
         } else {
             confirm_off(ui, &node, off)
         };

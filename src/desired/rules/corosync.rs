@@ -65,7 +65,7 @@ fn check_nodes(spec: &Spec, findings: &mut Findings) {
 fn check_token(spec: &Spec, findings: &mut Findings) {
     let token = spec.token();
     let path = SpecPath::of(["corosync", "token"]);
-    let detection = Seconds(spec.detection());
+    let detection = Seconds(spec.loss_detection_time());
     let message =
         format!("with a token of {token}, a node counts as lost after {detection} of silence (token and consensus)");
     if token.duration() < MIN_TOKEN {

@@ -85,7 +85,7 @@ fn check_token(spec: &Spec, times: &FenceTimes, findings: &mut Findings) {
 /// The mounts of a service must be available on every node on which the service may run.
 fn check_places(spec: &Spec, name: &ServiceName, service: &Service, path: &SpecPath, findings: &mut Findings) {
     let domain = spec.domain_of(service);
-    let nodes = spec.serving(service);
+    let nodes = spec.eligible_nodes(service);
     for (index, resource) in service.resources.iter().enumerate() {
         let Resource::Mount(resource) = resource else { continue };
         let Some(mount) = spec.mounts.get(&resource.name).filter(|mount| mount.nodes.is_some()) else { continue };

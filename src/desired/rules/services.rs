@@ -121,7 +121,7 @@ fn check_units(spec: &Spec, findings: &mut Findings) {
             _ => continue,
         };
         let mut other = None;
-        for node in spec.serving(entry.service) {
+        for node in spec.eligible_nodes(entry.service) {
             other = taken.insert((unit, node), entry.service_name).or(other);
         }
         if let Some(other) = other {

@@ -3,7 +3,7 @@
 use super::conditions::{conf_written, has_first_cib, has_key, reloaded};
 use super::members;
 use crate::desired::subjects;
-use crate::model::{Cause, Item, Verb};
+use crate::model::{Cause, Step, Verb};
 use crate::observed::corosync::CorosyncState;
 use crate::plan::assessment::Assessment;
 use crate::tools::corosync;
@@ -21,7 +21,7 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
         let hint = format!("set `{setting}` there on every node, then run `corosync-cfgtool -R` on one{restart}");
         let summary = format!("set {setting} in {} on {node}", corosync::CONF);
         let subject = subjects::file(corosync::CONF, node);
-        found.item(Item::blocked(&subject, Verb::Write, summary, Cause::Refused, because, hint));
+        found.add_step(Step::blocked(&subject, Verb::Write, summary, Cause::Refused, because, hint));
     }
     members::assess(state, found);
 }

@@ -3,7 +3,7 @@
 
 use super::conditions::join_files_written;
 use crate::desired::{Spec, Start, VolumeState, corosync_conf, subjects};
-use crate::model::{Difference, Item, NodeName, Place, Verb};
+use crate::model::{Difference, NodeName, Place, Step, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::units;
 use crate::plan::assessment::Assessment;
@@ -22,8 +22,8 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
         match corosync_conf::start(state.spec()) {
             Start::OnBoot => remove(state, name, membership, found),
             Start::AfterHeal => {
-                files::keep(state.cx, (SCRIPT_FILE, name), after_heal::script(), node::write, found);
-                files::keep(state.cx, (UNIT_FILE, name), &unit(state.spec(), name), node::write, found);
+                files::ensure_text(state.cx, (SCRIPT_FILE, name), after_heal::script(), node::write, found);
+                files::ensure_text(state.cx, (UNIT_FILE, name), &unit(state.spec(), name), node::write, found);
                 enable(state, name, membership, found);
             }
         }
@@ -37,7 +37,7 @@ pub(super) fn unit(spec: &Spec, node: &NodeName) -> String {
     });
     JoinUnit {
         owner: &format!("cluster {}", spec.cluster),
-        settle: spec.detection().as_secs() + 1,
+        settle: spec.loss_detection_time().as_secs() + 1,
         timeout: JOIN_TIMEOUT,
         volumes: on_node.map(|(name, _)| name.as_str()).collect(),
     }
@@ -51,26 +51,26 @@ fn enable(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
     let early: Vec<&str> = units::CLUSTER.into_iter().filter(|unit| membership.unit(unit).enabled).collect();
     if !early.is_empty() {
         let summary = format!("disable Corosync and Pacemaker at boot on {node}");
-        let mut item = Item::run(&subject, Verb::Disable, summary, place(), systemd::disable(&early));
+        let mut step = Step::run(&subject, Verb::Disable, summary, place(), systemd::disable(&early));
         for unit in early {
-            item = item.because(Difference::changed(format!("{unit} at boot"), "enabled", "disabled"));
+            step = step.because(Difference::changed(format!("{unit} at boot"), "enabled", "disabled"));
         }
-        found.item(item);
+        found.add_step(step);
     }
     let unit = membership.unit(UNIT);
     if unit.enabled && (!unit.needs_reload || split_brain_guard::reloads_systemd(node, found)) {
         return;
     }
     let summary = format!("enable {UNIT} on {node}");
-    let item = Item::run(&subject, Verb::Enable, summary, place(), systemd::enable(&[UNIT]));
-    let mut item = join_files_written(node).into_iter().fold(item, Item::requires);
+    let step = Step::run(&subject, Verb::Enable, summary, place(), systemd::enable(&[UNIT]));
+    let mut step = join_files_written(node).into_iter().fold(step, Step::requires);
     if !unit.enabled {
-        item = item.because(Difference::changed(format!("{UNIT} at boot"), "disabled", "enabled"));
+        step = step.because(Difference::changed(format!("{UNIT} at boot"), "disabled", "enabled"));
     }
     if unit.needs_reload {
-        item = item.because(Difference::changed(UNIT, "outdated", "current version"));
+        step = step.because(Difference::changed(UNIT, "outdated", "current version"));
     }
-    found.item(item);
+    found.add_step(step);
 }
 
 /// Disables the unit if the spec has changed from `afterHeal` to `onBoot`.
@@ -81,7 +81,7 @@ fn remove(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
     }
     let summary = format!("disable {UNIT} on {node}");
     let place = Place::On(node.clone());
-    let item =
-        Item::run(&subjects::member(state.spec(), node), Verb::Retire, summary, place, systemd::disable_now(UNIT));
-    found.item(item.because(Difference::removed(format!("{UNIT} at boot"), "enabled")));
+    let step =
+        Step::run(&subjects::member(state.spec(), node), Verb::Retire, summary, place, systemd::disable_now(UNIT));
+    found.add_step(step.because(Difference::removed(format!("{UNIT} at boot"), "enabled")));
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::conditions::{self as own, conf_written, has_certificate, has_first_cib, has_key};
 use super::members::report_unknown;
 use crate::desired::{Tls, conditions, subjects};
-use crate::model::{Cause, Difference, Hazard, Item, NodeName, Observed, Place, Risk, Subject, Verb};
+use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Risk, Step, Subject, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::plan::assessment::Assessment;
 use crate::tools::corosync::{self, AuthKey, Keys};
@@ -37,10 +37,10 @@ fn conf(state: &CorosyncState<'_>, node: &NodeName, found: &mut Assessment) {
         return found.met(conf_written(node));
     }
     if let Some(blocked) = conf_obstacle(state, node) {
-        return found.item(blocked.provides(conf_written(node)));
+        return found.add_step(blocked.provides(conf_written(node)));
     }
     let summary = format!("write {} on {node}", corosync::CONF);
-    let mut item = Item::run(
+    let mut step = Step::run(
         &conf_file(node),
         Verb::Write,
         summary,
@@ -49,33 +49,33 @@ fn conf(state: &CorosyncState<'_>, node: &NodeName, found: &mut Assessment) {
     )
     .requires(conditions::package_installed(node, corosync::DAEMON))
     .provides(conf_written(node));
-    item.why = why(state, (**seen).as_deref());
+    step.why = why(state, (**seen).as_deref());
     // This node starts with it from now on, whether the reload succeeds or not.
     if let Some((now, desired)) = state.quorum_rises() {
         let impact = format!("once {node} restarts, it needs {desired} votes for quorum instead of {now}");
-        item = item.at_risk(Risk::Disruptive, impact);
+        step = step.at_risk(Risk::Disruptive, impact);
     }
     if state.quorum_rises().is_some() || state.loses_device() {
-        item = item.endangers(Hazard::Quorum);
+        step = step.endangers(Hazard::Quorum);
     }
     if state.spec().quorum_device.as_ref().is_some_and(|device| device.tls() != Tls::Off) {
-        item = state.answering().fold(item, |item, (other, _)| item.requires(has_certificate(state.spec(), other)));
+        step = state.answering().fold(step, |step, (other, _)| step.requires(has_certificate(state.spec(), other)));
     }
-    found.item(item);
+    found.add_step(step);
 }
 
 /// Why `corosync.conf` is not written.
-fn conf_obstacle(state: &CorosyncState<'_>, node: &NodeName) -> Option<Item> {
+fn conf_obstacle(state: &CorosyncState<'_>, node: &NodeName) -> Option<Step> {
     let blocked = |cause, because: String, hint: &str| {
         let summary = format!("write {} on {node}", corosync::CONF);
-        Some(Item::blocked(&conf_file(node), Verb::Write, summary, cause, because, hint))
+        Some(Step::blocked(&conf_file(node), Verb::Write, summary, cause, because, hint))
     };
     if state.nodes[node].is_foreign() {
         let because = format!("{} on {node} is not managed by bricklayer", corosync::CONF);
         let hint = "compare it with the spec, then move it away on every node: bricklayer writes a new one";
         // The node may belong to another cluster, so it does not join this one.
         let joined = conditions::member_joined(state.spec(), node);
-        return blocked(Cause::Refused, because, hint).map(|item| item.provides(joined));
+        return blocked(Cause::Refused, because, hint).map(|step| step.provides(joined));
     }
     if let Some((because, hint)) = state.omitted() {
         return blocked(Cause::Unsafe, because, &hint);
@@ -135,35 +135,39 @@ fn keys(state: &CorosyncState<'_>, found: &mut Assessment) {
         if key.is_private {
             found.met(has_key(name));
         } else {
-            found.item(copy_key(&source, name).because(Difference::changed("permissions", "too open", "root only")));
+            found.add_step(copy_key(&source, name).because(Difference::changed(
+                "permissions",
+                "too open",
+                "root only",
+            )));
         }
     }
     for name in lacking {
-        found.item(if holders.is_empty() && *name == source { make_key(name) } else { copy_key(&source, name) });
+        found.add_step(if holders.is_empty() && *name == source { make_key(name) } else { copy_key(&source, name) });
     }
 }
 
-fn make_key(node: &NodeName) -> Item {
+fn make_key(node: &NodeName) -> Step {
     let summary = format!("create the Corosync key on {node}");
-    Item::run(&own::key(node), Verb::Make, summary, Place::On(node.clone()), corosync::make_key())
+    Step::run(&own::key(node), Verb::Make, summary, Place::On(node.clone()), corosync::make_key())
         .because(Difference::new(corosync::KEY, "256 random bytes"))
         .requires(conditions::package_installed(node, corosync::DAEMON))
         .provides(has_key(node))
 }
 
 /// Also sets mode and owner. If `from` and `to` are the same node, it does only that.
-fn copy_key(from: &NodeName, to: &NodeName) -> Item {
+fn copy_key(from: &NodeName, to: &NodeName) -> Step {
     let summary = if from == to {
         format!("restrict access to the Corosync key on {to}")
     } else {
         format!("copy the Corosync key from {from} to {to}")
     };
-    let item = Item::run(&own::key(to), Verb::Copy, summary, Place::On(to.clone()), corosync::copy_key(from));
-    let item = item.requires(conditions::package_installed(to, corosync::DAEMON)).provides(has_key(to));
+    let step = Step::run(&own::key(to), Verb::Copy, summary, Place::On(to.clone()), corosync::copy_key(from));
+    let step = step.requires(conditions::package_installed(to, corosync::DAEMON)).provides(has_key(to));
     if from == to {
-        item
+        step
     } else {
-        item.because(Difference::new(corosync::KEY, format!("same as on {from}"))).requires(has_key(from))
+        step.because(Difference::new(corosync::KEY, format!("same as on {from}"))).requires(has_key(from))
     }
 }
 
@@ -173,8 +177,8 @@ fn different_keys(holders: &BTreeMap<&NodeName, &AuthKey>, lacking: &[&NodeName]
     let hint = format!("delete {} where it is the wrong one", corosync::KEY);
     for name in holders.keys().chain(lacking) {
         let summary = format!("copy the Corosync key to {name}");
-        let item = Item::blocked(&own::key(name), Verb::Copy, summary, Cause::Refused, because.clone(), hint.clone());
-        found.item(item.provides(has_key(name)));
+        let step = Step::blocked(&own::key(name), Verb::Copy, summary, Cause::Refused, because.clone(), hint.clone());
+        found.add_step(step.provides(has_key(name)));
     }
 }
 
@@ -192,8 +196,8 @@ fn no_known_key(state: &CorosyncState<'_>, lacking: &[&NodeName], found: &mut As
     };
     for name in lacking {
         let summary = format!("create the Corosync key for {name}");
-        let item = Item::blocked(&own::key(name), Verb::Make, summary, Cause::Unknown, because.clone(), hint);
-        found.item(item.provides(has_key(name)));
+        let step = Step::blocked(&own::key(name), Verb::Make, summary, Cause::Unknown, because.clone(), hint);
+        found.add_step(step.provides(has_key(name)));
     }
 }
 
@@ -212,12 +216,12 @@ fn first_cib(state: &CorosyncState<'_>, found: &mut Assessment) {
         }
         let summary = format!("shorten Pacemaker's first DC election on {name}");
         let subject = own::first_cib(state.spec(), name);
-        let mut item = Item::run(&subject, Verb::Seed, summary, Place::On((*name).clone()), pacemaker::seed())
+        let mut step = Step::run(&subject, Verb::Seed, summary, Place::On((*name).clone()), pacemaker::seed())
             .because(Difference::new("dc-deadtime", "2s"))
             .provides(has_first_cib(state.spec(), name));
         for other in &new {
-            item = item.requires(conditions::package_installed(other, pacemaker::DAEMON));
+            step = step.requires(conditions::package_installed(other, pacemaker::DAEMON));
         }
-        found.item(item);
+        found.add_step(step);
     }
 }

@@ -2,7 +2,7 @@
 
 use super::conditions::{conf_written, has_first_cib, has_key, join_files_written, reloaded};
 use crate::desired::{Start, conditions, corosync_conf, subjects};
-use crate::model::{Cause, Condition, Difference, Item, NodeName, Observed, Place, Subject, UnknownReason, Verb};
+use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, Step, Subject, UnknownReason, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::units::{self, COROSYNC, PACEMAKER};
 use crate::plan::assessment::{Assessment, POLL};
@@ -46,31 +46,31 @@ fn membership_of(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMe
         return;
     };
     let subject = subjects::member(state.spec(), node);
-    let wait = |on: &str| Item::wait(&subject, Verb::Join, format!("{node} to join the cluster: {on}"), POLL);
+    let wait = |on: &str| Step::wait(&subject, Verb::Join, format!("{node} to join the cluster: {on}"), POLL);
     let is_active = |unit: &str| membership.unit(unit).active();
     let is_changing =
         |unit: &str| ["activating", "deactivating", "reloading"].contains(&&*membership.unit(unit).active_state);
     let joins_by_itself = is_active(after_heal::UNIT) || membership.unit(after_heal::UNIT).active_state == "activating";
     if joins_by_itself && corosync_conf::start(state.spec()) == Start::AfterHeal {
-        return found.item(wait("its bricks are not healed yet").provides(joined));
+        return found.add_step(wait("its bricks are not healed yet").provides(joined));
     }
     let is_any_changing = units::CLUSTER.iter().any(|unit| is_changing(unit));
     if is_any_changing || units::CLUSTER.iter().all(|unit| is_active(unit)) {
         // An unreachable node does not come back while others wait for it.
         let missing = state.missing_for_quorum(node).into_iter();
         let others = missing.map(|other| conditions::daemon_running(other, corosync::DAEMON));
-        return found.item(others.fold(wait(&reason), Item::requires).provides(joined));
+        return found.add_step(others.fold(wait(&reason), Step::requires).provides(joined));
     }
-    found.item(start(state, node, membership));
+    found.add_step(start(state, node, membership));
     let wait = wait("the other members do not see it yet")
         .requires(conditions::daemon_running(node, corosync::DAEMON))
         .requires(conditions::daemon_running(node, pacemaker::DAEMON));
-    found.item(wait.provides(joined).provisional_if(true));
+    found.add_step(wait.provides(joined).provisional_if(true));
 }
 
 /// Starts the units that do not run. If no cluster runs yet, all nodes start in one round: they wait for each other
 /// before they run anything.
-fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership) -> Item {
+fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership) -> Step {
     let first = state.is_off_everywhere();
     let command = match corosync_conf::start(state.spec()) {
         Start::OnBoot if state.is_adopted() => systemd::start(&units::CLUSTER),
@@ -80,31 +80,31 @@ fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership
         Start::AfterHeal => systemd::start(&[after_heal::UNIT]),
     };
     let summary = format!("start Corosync and Pacemaker on {node}");
-    let mut item =
-        Item::run(&subjects::member(state.spec(), node), Verb::Start, summary, Place::On(node.clone()), command)
+    let mut step =
+        Step::run(&subjects::member(state.spec(), node), Verb::Start, summary, Place::On(node.clone()), command)
             .requires(conditions::names_known(node))
             .requires(conditions::package_installed(node, pacemaker::DAEMON))
             .provides(conditions::daemon_running(node, corosync::DAEMON))
             .provides(conditions::daemon_running(node, pacemaker::DAEMON));
-    item = maintenance::healed_before_return(state.cx, node).into_iter().fold(item, Item::requires);
+    step = maintenance::healed_before_return(state.cx, node).into_iter().fold(step, Step::requires);
     for (other, there) in state.answering().filter(|(other, _)| first || *other == node) {
-        item = item.requires(has_key(other)).requires(has_first_cib(state.spec(), other));
+        step = step.requires(has_key(other)).requires(has_first_cib(state.spec(), other));
         // If `corosync.conf` must not change before this node is back, the node does not wait for the change.
         if !(state.must_wait() && there.is_ours()) {
-            item = item.requires(conf_written(other)).requires(reloaded(state.spec()));
+            step = step.requires(conf_written(other)).requires(reloaded(state.spec()));
         }
     }
     if corosync_conf::start(state.spec()) == Start::AfterHeal && !first {
-        item = join_files_written(node).into_iter().fold(item, Item::requires);
+        step = join_files_written(node).into_iter().fold(step, Step::requires);
     }
     for unit in units::CLUSTER {
         let unit_now = membership.unit(unit);
         if !unit_now.active() {
             let seen = if unit_now.loaded { unit_now.active_state.as_str() } else { "not installed" };
-            item = item.because(Difference::changed(unit, seen, "active"));
+            step = step.because(Difference::changed(unit, seen, "active"));
         }
     }
-    item
+    step
 }
 
 /// Enables the units of a running member at boot, unless the spec has them wait for the heal.
@@ -118,11 +118,11 @@ fn enable(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
     }
     let summary = format!("enable Corosync and Pacemaker at boot on {node}");
     let subject = subjects::member(state.spec(), node);
-    let mut item = Item::run(&subject, Verb::Enable, summary, Place::On(node.clone()), systemd::enable(&disabled));
+    let mut step = Step::run(&subject, Verb::Enable, summary, Place::On(node.clone()), systemd::enable(&disabled));
     for unit in disabled {
-        item = item.because(Difference::changed(format!("{unit} at boot"), "disabled", "enabled"));
+        step = step.because(Difference::changed(format!("{unit} at boot"), "disabled", "enabled"));
     }
-    found.item(item);
+    found.add_step(step);
 }
 
 /// Reports that `what` on `node` is unknown. A node that does not answer at all has a blocked step of its own.
@@ -137,7 +137,7 @@ pub(super) fn report_unknown(
     if *why == UnknownReason::NotAsked || !state.nodes[node].answers {
         return found.unknown(condition, why);
     }
-    let item =
-        Item::blocked(subject, Verb::Look, format!("check {what} on {node}"), Cause::Unknown, why.to_string(), "");
-    found.item(item.provides(condition));
+    let step =
+        Step::blocked(subject, Verb::Look, format!("check {what} on {node}"), Cause::Unknown, why.to_string(), "");
+    found.add_step(step.provides(condition));
 }

@@ -5,7 +5,7 @@
 
 use super::conditions::{self as own, conf_written, device_removed, has_certificate, reloaded};
 use crate::desired::{QuorumDevice, Tls, conditions};
-use crate::model::{Cause, Condition, Difference, Hazard, Item, NodeName, Observed, Place, SubjectState, Verb};
+use crate::model::{Cause, Condition, Difference, Hazard, NodeName, Observed, Place, Step, SubjectState, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::units::QDEVICE;
 use crate::plan::assessment::{Assessment, POLL};
@@ -36,9 +36,9 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
             "activating" | "deactivating" => {
                 let change = if unit.active_state == "activating" { "start" } else { "stop" };
                 let summary = format!("corosync-qdevice to {change} on {name}");
-                found.item(Item::wait(&own::device(state.spec(), name), Verb::Settle, summary, POLL));
+                found.add_step(Step::wait(&own::device(state.spec(), name), Verb::Settle, summary, POLL));
             }
-            _ => found.item(start(state, device, name, &unit.active_state)),
+            _ => found.add_step(start(state, device, name, &unit.active_state)),
         }
     }
 }
@@ -63,24 +63,24 @@ fn certificate(state: &CorosyncState<'_>, device: &QuorumDevice, node: &NodeName
         "`{certify}` creates them for all nodes, as root on a machine that can log in to all; or set `tls: off`"
     );
     let summary = format!("install a certificate for quorum device {} on {node}", device.host);
-    let item = Item::blocked(&own::device(state.spec(), node), Verb::Certify, summary, Cause::Refused, because, hint);
-    found.item(item.provides(condition));
+    let step = Step::blocked(&own::device(state.spec(), node), Verb::Certify, summary, Cause::Refused, because, hint);
+    found.add_step(step.provides(condition));
 }
 
 /// The daemon's unit requires Corosync's. With `start: afterHeal` the daemon starts at once, too: a member votes before
 /// it runs services.
-fn start(state: &CorosyncState<'_>, device: &QuorumDevice, node: &NodeName, seen: &str) -> Item {
+fn start(state: &CorosyncState<'_>, device: &QuorumDevice, node: &NodeName, seen: &str) -> Step {
     let summary = format!("start corosync-qdevice on {node}");
     let command = systemd::enable_now(QDEVICE);
     let seen = if seen.is_empty() { "not installed" } else { seen };
-    let item = Item::run(&own::device(state.spec(), node), Verb::Start, summary, Place::On(node.clone()), command)
+    let step = Step::run(&own::device(state.spec(), node), Verb::Start, summary, Place::On(node.clone()), command)
         .because(Difference::changed(QDEVICE, seen, "active"))
         .requires(conditions::package_installed(node, corosync::QDEVICE))
         .requires(conditions::daemon_running(node, corosync::DAEMON))
         .requires(conf_written(node))
         // The daemon stops at once if the settings that Corosync runs with have no device.
         .requires(reloaded(state.spec()));
-    if device.tls() == Tls::Off { item } else { item.requires(has_certificate(state.spec(), node)) }
+    if device.tls() == Tls::Off { step } else { step.requires(has_certificate(state.spec(), node)) }
 }
 
 /// A daemon that runs should have the settings of the spec, start at boot, and have the device's vote.
@@ -94,9 +94,9 @@ fn running(
     let place = || Place::On(node.clone());
     if !membership.unit(QDEVICE).enabled {
         let summary = format!("enable corosync-qdevice at boot on {node}");
-        let item =
-            Item::run(&own::device(state.spec(), node), Verb::Enable, summary, place(), systemd::enable(&[QDEVICE]));
-        found.item(item.because(Difference::changed(format!("{QDEVICE} at boot"), "disabled", "enabled")));
+        let step =
+            Step::run(&own::device(state.spec(), node), Verb::Enable, summary, place(), systemd::enable(&[QDEVICE]));
+        found.add_step(step.because(Difference::changed(format!("{QDEVICE} at boot"), "disabled", "enabled")));
     }
     let Some(daemon) = membership.device.as_ref().and_then(Observed::known) else { return };
     let why = differences(device, daemon);
@@ -105,18 +105,18 @@ fn running(
     }
     let restarted = own::device(state.spec(), node).is(SubjectState::Restarted);
     let summary = format!("restart corosync-qdevice on {node}");
-    let mut item =
-        Item::run(&own::device(state.spec(), node), Verb::Restart, summary, place(), systemd::restart(&[QDEVICE]))
+    let mut step =
+        Step::run(&own::device(state.spec(), node), Verb::Restart, summary, place(), systemd::restart(&[QDEVICE]))
             .endangers(Hazard::Quorum)
             .requires(conf_written(node))
             .requires(reloaded(state.spec()))
             .provides(restarted.clone());
-    item.why = why;
+    step.why = why;
     // One after the other, because a node has no vote of the device while its daemon restarts.
     if let Some(previous) = previous.replace(restarted) {
-        item = item.requires(previous);
+        step = step.requires(previous);
     }
-    found.item(item);
+    found.add_step(step);
 }
 
 fn differences(device: &QuorumDevice, daemon: &QuorumDeviceState) -> Vec<Difference> {
@@ -141,11 +141,11 @@ fn wait_for_vote(
     let summary = format!("quorum device {host} to vote for {node}");
     let facts = state.cx.node_facts(node);
     if facts.known().is_some_and(|facts| membership.unit(QDEVICE).active_for(facts.uptime) < VOTE_TIMEOUT) {
-        return found.item(Item::wait(&own::device(state.spec(), node), Verb::Vote, summary, POLL));
+        return found.add_step(Step::wait(&own::device(state.spec(), node), Verb::Vote, summary, POLL));
     }
     let because = format!("quorum device {host} does not vote for {node}: {}", daemon.connection.to_lowercase());
     let hint = format!("check that corosync-qnetd runs on {host}, and that the nodes can reach its port 5403");
-    found.item(Item::blocked(&own::device(state.spec(), node), Verb::Vote, summary, Cause::Unknown, because, hint));
+    found.add_step(Step::blocked(&own::device(state.spec(), node), Verb::Vote, summary, Cause::Unknown, because, hint));
 }
 
 /// The spec has no device. The daemon stops before Corosync is reloaded: a daemon whose device is removed while it runs
@@ -164,13 +164,13 @@ fn remove(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
     }
     let summary = format!("disable corosync-qdevice on {node}");
     let place = Place::On(node.clone());
-    let mut item =
-        Item::run(&own::device(state.spec(), node), Verb::Retire, summary, place, systemd::disable_now(QDEVICE))
+    let mut step =
+        Step::run(&own::device(state.spec(), node), Verb::Retire, summary, place, systemd::disable_now(QDEVICE))
             .because(Difference::removed(QDEVICE, if is_idle { "enabled" } else { "active" }))
             .requires(conf_written(node))
             .provides(device_removed(state.spec(), node));
     if !is_idle {
-        item = item.endangers(Hazard::Quorum);
+        step = step.endangers(Hazard::Quorum);
     }
-    found.item(item);
+    found.add_step(step);
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::conditions::{conf_written, device_removed, reloaded, running_conf};
 use crate::desired::{conditions, subjects};
-use crate::model::{Condition, Difference, Hazard, Item, NodeName, Place, Risk, SubjectState, Verb};
+use crate::model::{Condition, Difference, Hazard, NodeName, Place, Risk, Step, SubjectState, Verb};
 use crate::observed::corosync::CorosyncState;
 use crate::observed::units;
 use crate::plan::assessment::Assessment;
@@ -38,27 +38,27 @@ fn reload(state: &CorosyncState<'_>, found: &mut Assessment) {
     let nodes: Vec<NodeName> = state.running().map(|(name, _)| name.clone()).collect();
     let summary = "reload corosync.conf on all members".to_owned();
     let subject = running_conf(state.spec());
-    let mut item = Item::run(&subject, Verb::Reload, summary, Place::AnyOf(nodes), corosync::reload());
+    let mut step = Step::run(&subject, Verb::Reload, summary, Place::AnyOf(nodes), corosync::reload());
     // Each member reads its own file, even if it does not answer bricklayer.
     let readers: BTreeSet<&NodeName> = state.answering().map(|(name, _)| name).chain(state.members()).collect();
     for name in readers {
-        item = item.requires(conf_written(name));
+        step = step.requires(conf_written(name));
         if state.loses_device() {
-            item = item.requires(device_removed(state.spec(), name)).endangers(Hazard::Quorum);
+            step = step.requires(device_removed(state.spec(), name)).endangers(Hazard::Quorum);
         }
     }
     let changes_address = |difference: &Difference| {
         difference.field.ends_with("_addr") && difference.from.is_some() && difference.to.is_some()
     };
     if why.values().any(changes_address) {
-        item = item.at_risk(Risk::Disruptive, "members lose contact with each other if a new address does not work");
+        step = step.at_risk(Risk::Disruptive, "members lose contact with each other if a new address does not work");
     }
     if let Some((now, desired)) = state.quorum_rises() {
         let impact = format!("quorum needs {desired} votes instead of {now} from now on");
-        item = item.at_risk(Risk::Disruptive, impact).endangers(Hazard::Quorum);
+        step = step.at_risk(Risk::Disruptive, impact).endangers(Hazard::Quorum);
     }
-    item.why = why.into_values().collect();
-    found.item(item.provides(reloaded(state.spec())));
+    step.why = why.into_values().collect();
+    found.add_step(step.provides(reloaded(state.spec())));
 }
 
 /// Settings that a reload cannot change need a restart of each member, one after the other.
@@ -73,22 +73,22 @@ fn restart(state: &CorosyncState<'_>, found: &mut Assessment) {
         let restarted = subject.is(SubjectState::Restarted);
         let command = systemd::restart(&units::CLUSTER).within(RESTART_DEADLINE);
         let summary = format!("restart Corosync and Pacemaker on {name}");
-        let mut item = Item::run(&subject, Verb::Restart, summary, Place::On(name.clone()), command)
+        let mut step = Step::run(&subject, Verb::Restart, summary, Place::On(name.clone()), command)
             .at_risk(Risk::Disruptive, format!("services on {name} move or stop"))
             .endangers(Hazard::Quorum)
             .requires(reloaded(state.spec()))
             .provides(restarted.clone());
         for other in state.nodes.keys() {
-            item = item.requires(conditions::member_joined(state.spec(), other)).requires(conf_written(other));
+            step = step.requires(conditions::member_joined(state.spec(), other)).requires(conf_written(other));
         }
         for (key, (now, desired)) in differs {
             let (from, to) = (now.map(str::to_owned), desired.map(str::to_owned));
-            item = item.because(Difference { field: key.to_owned(), from, to });
+            step = step.because(Difference { field: key.to_owned(), from, to });
         }
         if let Some(previous) = previous.replace(restarted) {
-            item = item.requires(previous);
+            step = step.requires(previous);
         }
-        found.item(item);
+        found.add_step(step);
     }
 }
 

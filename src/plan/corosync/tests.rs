@@ -8,8 +8,8 @@ use jiff::Timestamp;
 
 use crate::desired::{Spec, corosync_conf};
 use crate::model::{
-    Allow, Answer, Cause, Command, Facts, Failure, Intent, NodeName, Outcome, Output, Plan, Risk, Step, StepState,
-    SubjectKind, Work,
+    Allow, Answer, Cause, Command, Facts, Failure, Intent, NodeName, Outcome, Output, Plan, PlannedStep, Risk,
+    StepState, SubjectKind, Work,
 };
 use crate::observed::units::QDEVICE;
 use crate::tools::{after_heal, corosync};
@@ -94,7 +94,7 @@ impl TestCluster {
     }
 
     /// The same nodes with another spec.
-    fn under(mut self, file: &str) -> Self {
+    fn with_spec(mut self, file: &str) -> Self {
         self.spec = spec(file);
         self
     }
@@ -109,7 +109,7 @@ impl TestCluster {
             let (plan, questions) = crate::plan::draft(&self.spec, &facts, intent);
             let mut news = false;
             for (node, command) in questions.iter().flat_map(|(node, all)| all.iter().map(move |one| (node, one))) {
-                if let Some(outcome) = self.nodes[node.as_str()].says(command) {
+                if let Some(outcome) = self.nodes[node.as_str()].answer_to(command) {
                     facts.record(node, command.clone(), Answer::new(outcome, Timestamp::UNIX_EPOCH));
                     news = true;
                 }
@@ -122,7 +122,7 @@ impl TestCluster {
 }
 
 impl FakeNode {
-    fn says(&self, command: &Command) -> Option<Outcome> {
+    fn answer_to(&self, command: &Command) -> Option<Outcome> {
         if self.is_unreachable {
             return Some(Err(Failure::Unreachable("no route to host".to_owned())));
         }
@@ -194,18 +194,18 @@ struct TestPlan(Plan);
 impl TestPlan {
     /// The steps for Corosync that would run, in order. `*` marks a step that waits for another one.
     fn runs(&self) -> Vec<String> {
-        let star = |step: &Step| if matches!(step.state, StepState::Ready) { "" } else { "*" };
-        let open = |step: &&Step| matches!(step.state, StepState::Ready | StepState::After(_));
-        let ours = self.0.steps.iter().filter(|step| matches!(step.item.work, Work::Run(_)) && is_ours(step));
-        ours.filter(open).map(|step| format!("{}{}", step.item.id, star(step))).collect()
+        let star = |step: &PlannedStep| if matches!(step.state, StepState::Ready) { "" } else { "*" };
+        let open = |step: &&PlannedStep| matches!(step.state, StepState::Ready | StepState::After(_));
+        let ours = self.0.steps.iter().filter(|step| matches!(step.work, Work::Run(_)) && is_ours(step));
+        ours.filter(open).map(|step| format!("{}{}", step.id, star(step))).collect()
     }
 
-    fn step(&self, id: &str) -> &Step {
-        self.0.steps.iter().find(|step| step.item.id.0 == id).unwrap_or_else(|| panic!("no {id}: {:?}", self.ids()))
+    fn step(&self, id: &str) -> &PlannedStep {
+        self.0.steps.iter().find(|step| step.id.0 == id).unwrap_or_else(|| panic!("no {id}: {:?}", self.ids()))
     }
 
     fn ids(&self) -> Vec<&str> {
-        self.0.steps.iter().map(|step| step.item.id.0.as_str()).collect()
+        self.0.steps.iter().map(|step| step.id.0.as_str()).collect()
     }
 
     fn has(&self, id: &str) -> bool {
@@ -213,7 +213,7 @@ impl TestPlan {
     }
 
     fn command(&self, id: &str) -> String {
-        match &self.step(id).item.work {
+        match &self.step(id).work {
             Work::Run(run) => run.command.to_string(),
             other => panic!("{id}: {other:?}"),
         }
@@ -221,7 +221,7 @@ impl TestPlan {
 
     /// Why a step is blocked.
     fn blocked(&self, id: &str) -> (Cause, &str) {
-        match &self.step(id).item.work {
+        match &self.step(id).work {
             Work::Blocked(blocked) => (blocked.cause, &blocked.because),
             other => panic!("{id}: {other:?}"),
         }
@@ -230,7 +230,7 @@ impl TestPlan {
     /// The differences of a step, one in each line.
     fn why(&self, id: &str) -> Vec<String> {
         let text = |value: &Option<String>| value.clone().unwrap_or_else(|| "-".to_owned());
-        let why = &self.step(id).item.why;
+        let why = &self.step(id).why;
         why.iter().map(|one| format!("{}: {} → {}", one.field, text(&one.from), text(&one.to))).collect()
     }
 
@@ -243,8 +243,8 @@ impl TestPlan {
     }
 }
 
-fn is_ours(step: &Step) -> bool {
-    let subject = &step.item.subject;
+fn is_ours(step: &PlannedStep) -> bool {
+    let subject = &step.subject;
     match subject.kind {
         SubjectKind::File
         | SubjectKind::Secret
@@ -297,7 +297,7 @@ fn new_nodes_get_the_same_file_and_key_and_start_in_one_round() {
         assert_eq!(after.len(), 6, "all files, keys and seeds of both: {after:?}");
     }
     assert_eq!(plan.command("member/c1/node02/start"), "systemctl enable --now corosync.service pacemaker.service");
-    assert!(plan.step("member/c1/node01/join").item.provisional);
+    assert!(plan.step("member/c1/node01/join").provisional);
 }
 
 #[test]
@@ -308,22 +308,22 @@ fn members_that_match_the_spec_need_no_step() {
 #[test]
 fn a_change_is_written_on_every_node_and_then_reloaded_once() {
     let old = FILE.replace("20s", "3s");
-    let plan = TestCluster::running(&old).under(FILE).plan();
+    let plan = TestCluster::running(&old).with_spec(FILE).plan();
     assert_eq!(plan.runs(), [CONF_1, CONF_2, &format!("{RELOAD}*")]);
     assert_eq!(plan.why(CONF_1), ["totem.consensus: 600 → 2000", "totem.token: 3000 → 20000"]);
     let written = |node: &mut FakeNode| drop(node.files.insert(corosync::CONF.to_owned(), conf(FILE)));
-    let plan = TestCluster::running(&old).under(FILE).with_all(written).plan();
+    let plan = TestCluster::running(&old).with_spec(FILE).with_all(written).plan();
     assert_eq!(plan.runs(), [RELOAD]);
     assert_eq!(plan.why(RELOAD), ["totem.consensus: 600 → 2000", "totem.token: 3000 → 20000"]);
     let half = |node: &mut FakeNode| node.runs = Some((conf(FILE), vec![1, 2]));
-    let plan = TestCluster::running(&old).under(FILE).with_all(written).with("node01", half).plan();
+    let plan = TestCluster::running(&old).with_spec(FILE).with_all(written).with("node01", half).plan();
     assert_eq!(plan.runs(), [RELOAD], "what one member runs with is not what all run with");
 }
 
 #[test]
 fn there_is_no_reload_while_the_file_of_a_member_is_unknown() {
     let old = FILE.replace("20s", "3s");
-    let cluster = TestCluster::running(&old).under(FILE).with("node02", |node| node.is_unreachable = true);
+    let cluster = TestCluster::running(&old).with_spec(FILE).with("node02", |node| node.is_unreachable = true);
     assert_eq!(cluster.plan().blocked_on(RELOAD), ["node/node02/look"]);
     let gone = cluster.with("node01", |node| node.runs = Some((conf(&FILE.replace("20s", "3s")), vec![1])));
     assert_eq!(gone.plan().runs(), [CONF_1, &format!("{RELOAD}*")], "a node that is no member reads no file");
@@ -333,7 +333,7 @@ fn there_is_no_reload_while_the_file_of_a_member_is_unknown() {
 fn settings_that_a_reload_cannot_change_restart_one_member_after_the_other() {
     let old = FILE.replace("cluster: c1\n", "cluster: c0\n");
     let written = |node: &mut FakeNode| drop(node.files.insert(corosync::CONF.to_owned(), conf(FILE)));
-    let cluster = TestCluster::running(&old).under(FILE).with_all(written);
+    let cluster = TestCluster::running(&old).with_spec(FILE).with_all(written);
     let (first, second) = ("member/c1/node01/restart", "member/c1/node02/restart");
     assert_eq!(cluster.plan().blocked(first).0, Cause::NotAllowed);
     let plan = cluster.plan_with(&allowed());
@@ -350,10 +350,11 @@ fn settings_that_a_reload_cannot_change_restart_one_member_after_the_other() {
 #[test]
 fn two_node_stays_while_a_member_is_missing_and_the_missing_one_may_come_back() {
     let more = format!("{FILE}quorumDevice: {{host: qd1, algorithm: ffsplit}}\n");
-    let plan = TestCluster::running(FILE).under(&more).plan_with(&allowed());
+    let plan = TestCluster::running(FILE).with_spec(&more).plan_with(&allowed());
     assert!(plan.runs().contains(&format!("{RELOAD}*")), "{:?}", plan.runs());
     let alone = |node: &mut FakeNode| node.runs = Some((conf(FILE), vec![1]));
-    let cluster = TestCluster::running(FILE).under(&more).with("node01", alone).with("node02", |node| node.runs = None);
+    let cluster =
+        TestCluster::running(FILE).with_spec(&more).with("node01", alone).with("node02", |node| node.runs = None);
     let plan = cluster.plan_with(&allowed());
     let (cause, because) = plan.blocked(CONF_1);
     assert_eq!(cause, Cause::Unsafe);
@@ -398,7 +399,7 @@ fn a_new_node_gets_no_first_cib_if_another_node_has_run_before() {
 fn a_member_sees_all_others_and_is_seen_by_them() {
     let blind = |node: &mut FakeNode| node.runs = Some((conf(FILE), vec![2]));
     let plan = TestCluster::running(FILE).with("node02", blind).plan();
-    assert!(plan.step("member/c1/node01/join").item.summary.contains("it and node02 do not see each other yet"));
+    assert!(plan.step("member/c1/node01/join").summary.contains("it and node02 do not see each other yet"));
     assert!(plan.has("member/c1/node02/join"));
     let alone = |node: &mut FakeNode| {
         node.runs = Some((conf(FILE), vec![1]));
@@ -406,7 +407,7 @@ fn a_member_sees_all_others_and_is_seen_by_them() {
     };
     let plan =
         TestCluster::running(FILE).with("node01", alone).with("node02", |node| node.is_unreachable = true).plan();
-    assert!(plan.step("member/c1/node01/join").item.summary.contains("waits for node02 to join first"));
+    assert!(plan.step("member/c1/node01/join").summary.contains("waits for node02 to join first"));
     let after = |node: &mut FakeNode| node.runs = Some((conf(FILE), vec![1]));
     let plan =
         TestCluster::running(FILE).with("node01", after).with("node02", |node| node.is_unreachable = true).plan();
@@ -434,7 +435,7 @@ fn members_are_enabled_at_boot() {
 #[test]
 fn a_node_that_joins_after_its_heal_joins_by_itself() {
     let file = FILE.replace("token: 20s", "token: 20s, start: afterHeal");
-    let plan = TestCluster::running(FILE).under(&file).plan();
+    let plan = TestCluster::running(FILE).with_spec(&file).plan();
     for verb in ["disable", "enable*"] {
         assert!(plan.runs().contains(&format!("member/c1/node02/{verb}")), "{:?}", plan.runs());
     }
@@ -444,7 +445,7 @@ fn a_node_that_joins_after_its_heal_joins_by_itself() {
         node.files.insert(after_heal::SCRIPT_FILE.to_owned(), after_heal::script().to_owned());
         node.at_boot = vec![after_heal::UNIT];
     };
-    let cluster = TestCluster::running(FILE).under(&file).with_all(ready);
+    let cluster = TestCluster::running(FILE).with_spec(&file).with_all(ready);
     assert_eq!(cluster.plan().runs(), [""; 0]);
     let alone = |node: &mut FakeNode| node.runs = Some((conf(FILE), vec![1]));
     let back = cluster.with("node01", alone).with("node02", |node| node.runs = None);
@@ -462,7 +463,7 @@ fn a_third_node_joins_after_the_others_have_reloaded_their_file() {
         FILE.replace("corosync:", "  node03: {id: 3, addresses: {cluster: node03h, storage: node03m}}\ncorosync:");
     let mut cluster = TestCluster::running(FILE);
     cluster.nodes.insert("node03", FakeNode::default());
-    let plan = cluster.under(&three).plan_with(&allowed());
+    let plan = cluster.with_spec(&three).plan_with(&allowed());
     let StepState::After(after) = &plan.step("member/c1/node03/start").state else { panic!("{:?}", plan.runs()) };
     assert!(after.iter().any(|id| id.0 == RELOAD), "{after:?}");
     assert!(plan.why(RELOAD).contains(&"quorum.two_node: 1 → -".to_owned()), "{:?}", plan.why(RELOAD));
@@ -472,8 +473,8 @@ fn a_third_node_joins_after_the_others_have_reloaded_their_file() {
         );
         node.runs = Some((three, vec![1, 2, 3]));
     });
-    let back = back.under(FILE);
+    let back = back.with_spec(FILE);
     assert_eq!(back.plan().blocked(CONF_1), (Cause::Unsafe, "node node03 is no longer in the spec"));
-    let plan = back.under(&FILE.replace("corosync:", "  node03: {state: absent}\ncorosync:")).plan();
+    let plan = back.with_spec(&FILE.replace("corosync:", "  node03: {state: absent}\ncorosync:")).plan();
     assert!(plan.blocked(CONF_1).1.contains("the node with ID 3 is a member"), "{:?}", plan.blocked(CONF_1));
 }

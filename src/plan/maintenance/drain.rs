@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use super::obstacles::{NodeState, Obstacle};
+use super::obstacles::{DrainCandidate, Obstacle};
 use crate::desired::conditions;
 use crate::model::{
-    Command, Condition, Difference, Hazard, Item, Lane, NodeName, Place, Risk, Subject, SubjectKind, SubjectState, Verb,
+    Command, Condition, Difference, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, units};
@@ -25,17 +25,17 @@ const POLL: Duration = Duration::from_secs(1);
 const STOP_DEADLINE: Duration = Duration::from_secs(180);
 
 struct Drain<'a> {
-    state: &'a NodeState<'a>,
+    state: &'a DrainCandidate<'a>,
     node: &'a NodeName,
     subject: Subject,
 }
 
 pub(super) fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
-    let state = NodeState::observed(cx, node);
+    let state = DrainCandidate::observed(cx, node);
     let subject = Subject::new(SubjectKind::Drain, node);
     if let Some(Obstacle { cause, because, hint }) = state.obstacle() {
         let summary = format!("drain {node}");
-        return found.item(Item::blocked(&subject, Verb::Begin, summary, cause, because, hint));
+        return found.add_step(Step::blocked(&subject, Verb::Begin, summary, cause, because, hint));
     }
     let drain = Drain { state: &state, node, subject };
     drain.mark(found);
@@ -53,8 +53,8 @@ impl Drain<'_> {
         self.subject.is(state)
     }
 
-    fn run(&self, verb: Verb, summary: String, command: Command) -> Item {
-        Item::run(&self.subject, verb, summary, Place::On(self.node.clone()), command)
+    fn run(&self, verb: Verb, summary: String, command: Command) -> Step {
+        Step::run(&self.subject, verb, summary, Place::On(self.node.clone()), command)
     }
 
     /// From now on, nothing that was stopped on the node is started again.
@@ -62,9 +62,10 @@ impl Drain<'_> {
         if self.state.marked == Some(true) {
             return found.met(self.is(SubjectState::Marked));
         }
-        let item = self.run(Verb::Mark, format!("mark {} as drained", self.node), files::mark_drained());
-        found
-            .item(item.because(Difference::new(files::DRAINED, "marker file")).provides(self.is(SubjectState::Marked)));
+        let step = self.run(Verb::Mark, format!("mark {} as drained", self.node), files::mark_drained());
+        found.add_step(
+            step.because(Difference::new(files::DRAINED, "marker file")).provides(self.is(SubjectState::Marked)),
+        );
     }
 
     /// Puts the node into standby, and waits until its services run elsewhere.
@@ -76,36 +77,36 @@ impl Drain<'_> {
         if self.state.is_standby() {
             found.met(self.is(SubjectState::Standby));
         } else {
-            found.item(self.standby(pacemaker));
+            found.add_step(self.standby(pacemaker));
         }
-        let before = found.items.len();
+        let before = found.steps.len();
         if self.state.is_standby() {
             wait_for_services(self.state.cx, pacemaker, found);
-            found.items[before..]
+            found.steps[before..]
                 .iter_mut()
-                .for_each(|item| item.provides.push(self.is(SubjectState::FreeOfResources)));
+                .for_each(|step| step.provides.push(self.is(SubjectState::FreeOfResources)));
         }
         if count > 0 || !self.state.is_standby() {
-            let wait = Item::wait(&self.subject, Verb::Move, format!("services to move away from {}", self.node), POLL);
+            let wait = Step::wait(&self.subject, Verb::Move, format!("services to move away from {}", self.node), POLL);
             let wait = wait.remaining(count, "resources").requires(self.is(SubjectState::Standby));
-            found.item(wait.provides(self.is(SubjectState::FreeOfResources)));
-        } else if found.items.len() == before {
+            found.add_step(wait.provides(self.is(SubjectState::FreeOfResources)));
+        } else if found.steps.len() == before {
             found.met(self.is(SubjectState::FreeOfResources));
         }
     }
 
-    fn standby(&self, pacemaker: &PacemakerState) -> Item {
+    fn standby(&self, pacemaker: &PacemakerState) -> Step {
         let summary = format!("put {} into standby", self.node);
         let place = Place::On(pacemaker.node.clone());
         let command = pacemaker::standby(self.node.as_str(), true);
-        let item = Item::run(&self.subject, Verb::Standby, summary, place, command)
+        let step = Step::run(&self.subject, Verb::Standby, summary, place, command)
             .because(Difference::changed("standby", "off", "on"))
             .in_lane(Lane::Cib)
             .endangers(Hazard::Cluster)
             .requires(self.is(SubjectState::Marked))
             .provides(self.is(SubjectState::Standby));
-        self.state.services_here().fold(item, |item, name| {
-            item.at_risk(Risk::Disruptive, format!("service {name} moves away from {}", self.node))
+        self.state.services_here().fold(step, |step, name| {
+            step.at_risk(Risk::Disruptive, format!("service {name} moves away from {}", self.node))
         })
     }
 
@@ -116,11 +117,13 @@ impl Drain<'_> {
         for (name, entries) in pending.iter().filter(|(_, entries)| **entries > 0) {
             met = false;
             let summary = format!("volume {name} to heal");
-            let wait = Item::wait(&self.subject, Verb::Heal, summary, POLL).part(name).remaining(*entries, "entries");
+            let wait = Step::wait(&self.subject, Verb::Heal, summary, POLL).part(name).remaining(*entries, "entries");
             if self.state.cx.intent.stalled.contains(&wait.id) {
-                found.items.extend(heal_now(self.state.cx, &self.state.gluster, name));
+                found.steps.extend(heal_now(self.state.cx, &self.state.gluster, name));
             }
-            found.item(wait.requires(self.is(SubjectState::FreeOfResources)).provides(self.is(SubjectState::Healed)));
+            found.add_step(
+                wait.requires(self.is(SubjectState::FreeOfResources)).provides(self.is(SubjectState::Healed)),
+            );
         }
         if met {
             found.met(self.is(SubjectState::Healed));
@@ -134,13 +137,13 @@ impl Drain<'_> {
             return found.met(self.is(SubjectState::OutOfTheCluster));
         }
         let summary = format!("stop Pacemaker and Corosync on {}", self.node);
-        let item = self.run(Verb::Leave, summary, systemd::stop(&units).within(STOP_DEADLINE));
-        let stops = |item: Item, unit: &&str| item.because(Difference::changed(*unit, "active", "inactive"));
-        let mut item = units.iter().fold(item, stops);
+        let step = self.run(Verb::Leave, summary, systemd::stop(&units).within(STOP_DEADLINE));
+        let stops = |step: Step, unit: &&str| step.because(Difference::changed(*unit, "active", "inactive"));
+        let mut step = units.iter().fold(step, stops);
         for state in [SubjectState::Marked, SubjectState::FreeOfResources, SubjectState::Healed] {
-            item = item.requires(self.is(state));
+            step = step.requires(self.is(state));
         }
-        found.item(item.provides(self.is(SubjectState::OutOfTheCluster)));
+        found.add_step(step.provides(self.is(SubjectState::OutOfTheCluster)));
     }
 
     /// Stops the bricks. They disconnect their clients.
@@ -149,7 +152,7 @@ impl Drain<'_> {
             return;
         }
         let summary = format!("stop glusterd and its bricks on {}", self.node);
-        let mut item = self
+        let mut step = self
             .run(Verb::Stop, summary, gluster::stop_all())
             .because(Difference::changed(gluster::UNIT, "active", "inactive"))
             .at_risk(
@@ -159,8 +162,8 @@ impl Drain<'_> {
         for state in
             [SubjectState::Marked, SubjectState::FreeOfResources, SubjectState::Healed, SubjectState::OutOfTheCluster]
         {
-            item = item.requires(self.is(state));
+            step = step.requires(self.is(state));
         }
-        found.item(item);
+        found.add_step(step);
     }
 }

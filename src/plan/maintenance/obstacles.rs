@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::desired::volume_shape;
-use crate::model::{Blocked, Cause, Item, NodeName, Observed, ServiceName, UnknownReason, Work};
+use crate::model::{Blocked, Cause, NodeName, Observed, ServiceName, Step, UnknownReason, Work};
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::units::{self, Units};
@@ -33,7 +33,7 @@ pub(super) fn unknown(because: impl Into<String>) -> Obstacle {
 }
 
 /// The state of the node, and of the others that are to continue without it.
-pub(super) struct NodeState<'a> {
+pub(super) struct DrainCandidate<'a> {
     pub(super) cx: &'a PlanContext<'a>,
     node: &'a NodeName,
     pub(super) gluster: Rc<GlusterState>,
@@ -43,7 +43,7 @@ pub(super) struct NodeState<'a> {
     pub(super) marked: Option<bool>,
 }
 
-impl<'a> NodeState<'a> {
+impl<'a> DrainCandidate<'a> {
     pub(super) fn observed(cx: &'a PlanContext<'a>, node: &'a NodeName) -> Self {
         let pacemaker = cx.spec.has_manager().then(|| PacemakerState::observed(cx));
         let (gluster, units) = (GlusterState::observed(cx), units::of_node(cx, node));
@@ -126,7 +126,7 @@ impl<'a> NodeState<'a> {
             let hint = "run `crm_attribute --name maintenance-mode --delete` on a node to end it";
             return Some(obstacle(Cause::Unsafe, "Pacemaker is in maintenance mode and does not move services", hint));
         }
-        if !pacemaker.is_coordinated() {
+        if !pacemaker.has_dc_with_quorum() {
             return Some(obstacle(Cause::Unsafe, "the cluster has no DC with quorum", MEMBERS_FIRST));
         }
         let stuck = |name| Some((name, why_only_on(self.cx, pacemaker, name, node)?));
@@ -159,7 +159,7 @@ impl<'a> NodeState<'a> {
         }
         let mut found = Assessment::default();
         wait_for_services(self.cx, pacemaker, &mut found);
-        found.items.into_iter().find_map(|Item { subject, work, .. }| match work {
+        found.steps.into_iter().find_map(|Step { subject, work, .. }| match work {
             Work::Blocked(Blocked { cause, because, hint }) => {
                 Some(obstacle(cause, format!("{subject} does not run: {because}"), hint.unwrap_or_default()))
             }

@@ -13,7 +13,7 @@ use super::obstacles::{Obstacle, obstacle, unknown};
 use super::resume;
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::model::{
-    Cause, Condition, Difference, Item, Lane, NodeName, Observed, Place, Risk, Subject, SubjectKind, SubjectState,
+    Cause, Condition, Difference, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState,
     UnknownReason, Verb, VolumeName,
 };
 use crate::observed::PlanContext;
@@ -64,10 +64,10 @@ pub(super) fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessme
     let all = resume::bricks(cx, node);
     let empty = all.filter_map(|(name, brick)| EmptyBrick::new(cx, &gluster, name, brick)).collect();
     let replace = Replace { cx, gluster: &gluster, node, empty };
-    if let Some(item) = replace.blocked_fill() {
+    if let Some(step) = replace.blocked_fill() {
         // Then nothing is done for the node, not even the steps of every plan.
-        found.items.clear();
-        return found.item(item);
+        found.steps.clear();
+        return found.add_step(step);
     }
     if !replace.empty.is_empty() {
         replace.learn_volumes(found);
@@ -90,10 +90,10 @@ impl Replace<'_> {
     }
 
     /// The blocked step, with its reason, if the empty bricks of the new machine cannot be filled from other replicas.
-    fn blocked_fill(&self) -> Option<Item> {
+    fn blocked_fill(&self) -> Option<Step> {
         let summary = format!("fill the bricks on {}", self.node);
         let blocked = |Obstacle { cause, because, hint }: Obstacle| {
-            Item::blocked(&subject(self.node), Verb::Fill, summary, cause, because, hint)
+            Step::blocked(&subject(self.node), Verb::Fill, summary, cause, because, hint)
         };
         let of_paths = || self.empty.iter().find_map(|empty| self.path_obstacle(empty));
         self.volume_obstacle().or_else(of_paths).map(blocked)
@@ -206,13 +206,15 @@ impl Replace<'_> {
         if knows {
             return found.met(self.is(SubjectState::InformedOfTheVolumes));
         }
-        let wait = Item::wait(
+        let wait = Step::wait(
             &subject(self.node),
             Verb::Learn,
             format!("{} to receive the volume configuration", self.node),
             POLL,
         );
-        found.item(wait.requires(conditions::in_pool(self.node)).provides(self.is(SubjectState::InformedOfTheVolumes)));
+        found.add_step(
+            wait.requires(conditions::in_pool(self.node)).provides(self.is(SubjectState::InformedOfTheVolumes)),
+        );
     }
 
     /// Makes glusterd find the directories of bricks that are reset.
@@ -223,14 +225,14 @@ impl Replace<'_> {
         }
         let summary = format!("restart glusterd to detect new bricks on {}", self.node);
         let place = Place::On(self.node.clone());
-        let item = Item::run(&subject(self.node), Verb::Find, summary, place, systemd::restart(&[gluster::UNIT]));
-        if self.cx.intent.ran.contains(&item.id) {
+        let step = Step::run(&subject(self.node), Verb::Find, summary, place, systemd::restart(&[gluster::UNIT]));
+        if self.cx.intent.ran.contains(&step.id) {
             return found.met(self.is(SubjectState::AwareOfItsBrickDirectories));
         }
         let ready = reset.map(|empty| conditions::brick_ready(empty.brick));
-        let item = ready
-            .fold(item.in_lane(Lane::Gluster).requires(self.is(SubjectState::InformedOfTheVolumes)), Item::requires);
-        found.item(item.provides(self.is(SubjectState::AwareOfItsBrickDirectories)));
+        let step = ready
+            .fold(step.in_lane(Lane::Gluster).requires(self.is(SubjectState::InformedOfTheVolumes)), Step::requires);
+        found.add_step(step.provides(self.is(SubjectState::AwareOfItsBrickDirectories)));
     }
 
     /// Fills the bricks, one after the other.
@@ -240,14 +242,14 @@ impl Replace<'_> {
             let brick = empty.brick;
             let at = subjects::brick(brick);
             let filled = at.is(SubjectState::Filled);
-            let item = self.fill_one(&at, empty);
-            found.item(previous.replace(filled.clone()).into_iter().fold(item, Item::requires));
-            let wait = Item::wait(&at, Verb::Filled, format!("brick {} on {} to heal", brick.path, self.node), POLL);
-            found.item(wait.requires(conditions::brick_served(brick)).provides(filled).provisional_if(true));
+            let step = self.fill_one(&at, empty);
+            found.add_step(previous.replace(filled.clone()).into_iter().fold(step, Step::requires));
+            let wait = Step::wait(&at, Verb::Filled, format!("brick {} on {} to heal", brick.path, self.node), POLL);
+            found.add_step(wait.requires(conditions::brick_served(brick)).provides(filled).provisional_if(true));
         }
     }
 
-    fn fill_one(&self, at: &Subject, EmptyBrick { name, brick, old }: &EmptyBrick<'_>) -> Item {
+    fn fill_one(&self, at: &Subject, EmptyBrick { name, brick, old }: &EmptyBrick<'_>) -> Step {
         let spec = self.cx.spec;
         let called = |brick: &Brick| format!("{}:{}", self.gluster.host(spec, name, brick), brick.path);
         let summary = format!("fill brick {} on {} from the other bricks of volume {name}", brick.path, self.node);
@@ -264,7 +266,7 @@ impl Replace<'_> {
             ),
         };
         let others = self.gluster.pool.connected.iter().filter(|other| *other != self.node);
-        Item::run(at, Verb::Fill, summary, Place::AnyOf(others.cloned().collect()), command)
+        Step::run(at, Verb::Fill, summary, Place::AnyOf(others.cloned().collect()), command)
             .because(why)
             .in_lane(Lane::Gluster)
             .at_risk(Risk::Destructive, format!("the old data of this brick on {} is discarded", self.node))
@@ -283,9 +285,9 @@ impl Replace<'_> {
         let mut filled = resume::bricks(self.cx, self.node).filter(is_filled);
         let (path, left) = filled.find_map(|(name, brick)| Some((&brick.path, self.left(name, brick)?)))?;
         let at = Subject::on(SubjectKind::Brick, path, self.node);
-        let wait = Item::wait(&at, Verb::Filled, format!("brick {path} on {} to heal", self.node), POLL);
+        let wait = Step::wait(&at, Verb::Filled, format!("brick {path} on {} to heal", self.node), POLL);
         let wait = if left > 0 { wait.remaining(left, "entries") } else { wait };
-        found.item(wait.provides(at.is(SubjectState::Filled)));
+        found.add_step(wait.provides(at.is(SubjectState::Filled)));
         Some(at.is(SubjectState::Filled))
     }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use crate::desired::{Brick, VolumeState, conditions};
 use crate::model::{
-    Condition, Difference, Hazard, Item, Lane, NodeName, Observed, Place, Request, Risk, Subject, SubjectKind,
+    Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Request, Risk, Step, Subject, SubjectKind,
     SubjectState, Verb, VolumeName,
 };
 use crate::observed::PlanContext;
@@ -48,12 +48,12 @@ pub(super) fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessme
     match cx.is_drained(node) {
         Some(true) => {
             let summary = format!("remove the drain marker on {node}");
-            let item =
-                Item::run(&subject(node), Verb::Unmark, summary, Place::On(node.clone()), files::unmark_drained())
+            let step =
+                Step::run(&subject(node), Verb::Unmark, summary, Place::On(node.clone()), files::unmark_drained())
                     .because(Difference::removed(files::DRAINED, "marker file"))
                     .requires(subject(node).is(SubjectState::OutOfStandby))
                     .provides(unmarked);
-            found.item(ready.into_iter().fold(item, Item::requires));
+            found.add_step(ready.into_iter().fold(step, Step::requires));
         }
         Some(false) => {
             let is_met = |condition: &Condition| found.met.contains(condition);
@@ -76,12 +76,12 @@ fn end_standby(cx: &PlanContext<'_>, node: &NodeName, ready: &[Condition], found
     };
     let summary = format!("take {node} out of standby");
     let command = pacemaker::standby(node.as_str(), false);
-    let item = Item::run(&subject(node), Verb::TakeIn, summary, Place::On(place), command)
+    let step = Step::run(&subject(node), Verb::TakeIn, summary, Place::On(place), command)
         .because(Difference::changed("standby", "on", "off"))
         .in_lane(Lane::Cib)
         .endangers(Hazard::Cluster)
         .at_risk(Risk::Safe, format!("services with `failback` move back to {node}"))
         .provides(out_of_standby)
         .provisional_if(provisional);
-    found.item(ready.iter().cloned().fold(item, Item::requires));
+    found.add_step(ready.iter().cloned().fold(step, Step::requires));
 }

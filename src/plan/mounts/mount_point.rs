@@ -6,7 +6,7 @@
 use super::unit::{MountPlanner, ObservedMount};
 use crate::desired::{Mount, MountState};
 use crate::model::{
-    AbsPath, Cause, Condition, Difference, Item, MountName, NodeName, Observed, Place, Subject, SubjectKind,
+    AbsPath, Cause, Condition, Difference, MountName, NodeName, Observed, Place, Step, Subject, SubjectKind,
     SubjectState, UnknownReason, Verb,
 };
 use crate::observed::PlanContext;
@@ -48,18 +48,18 @@ pub(super) fn assess(planner: &MountPlanner<'_>, now: &ObservedMount, found: &mu
     let by_unit = now.is_ours() && now.mounted;
     let blocked = |because: String, hint: &str| {
         let summary = format!("make the empty mount point {path} read-only on {node}");
-        Item::blocked(&planner.subject(), Verb::Seal, summary, Cause::Refused, because, hint).provides(sealed.clone())
+        Step::blocked(&planner.subject(), Verb::Seal, summary, Cause::Refused, because, hint).provides(sealed.clone())
     };
     let why = match point {
         Some(MountPointState::Mounted) if !by_unit => return found.met(sealed),
         Some(MountPointState::Sealed) => return found.met(sealed),
         Some(MountPointState::Used) => {
             let because = format!("there are files in {path} on {node} while nothing is mounted there");
-            return found.item(blocked(because, "move them away: the mount would hide them"));
+            return found.add_step(blocked(because, "move them away: the mount would hide them"));
         }
         Some(MountPointState::Other) => {
             let because = format!("{path} on {node} is not a directory");
-            return found.item(blocked(because, "move it away, or use another path"));
+            return found.add_step(blocked(because, "move it away, or use another path"));
         }
         Some(MountPointState::Absent) | None => Difference::new(path.as_str(), "read-only while not mounted"),
         Some(MountPointState::Open | MountPointState::Mounted) => {
@@ -68,9 +68,9 @@ pub(super) fn assess(planner: &MountPlanner<'_>, now: &ObservedMount, found: &mu
     };
     let summary = format!("make the empty mount point {path} read-only on {node}");
     let command = mounts::make_mount_point(path);
-    let item = Item::run(&planner.subject(), Verb::Seal, summary, Place::On(node.clone()), command).because(why);
-    let item = if by_unit { item.requires(planner.subject().is(SubjectState::Unmounted)) } else { item };
-    found.item(item.provides(sealed));
+    let step = Step::run(&planner.subject(), Verb::Seal, summary, Place::On(node.clone()), command).because(why);
+    let step = if by_unit { step.requires(planner.subject().is(SubjectState::Unmounted)) } else { step };
+    found.add_step(step.provides(sealed));
 }
 
 /// The mount points on `node` that Pacemaker mounts on.

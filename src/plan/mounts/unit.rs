@@ -2,7 +2,7 @@
 
 use crate::desired::{Mount, conditions, mount_unit};
 use crate::model::{
-    Cause, Condition, Difference, Item, MountName, NodeName, Observed, Place, Risk, Subject, SubjectKind, SubjectState,
+    Cause, Condition, Difference, MountName, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState,
     Verb,
 };
 use crate::observed::PlanContext;
@@ -62,8 +62,8 @@ impl MountPlanner<'_> {
         let summary = format!("mount {} at {} on {}", self.mount.volume, self.mount.path, self.node);
         let because = format!("{} on {} mounts it in another way", mounts::FSTAB, self.node);
         let hint = "change the line there, or unmount it and remove the line: bricklayer then writes a mount unit";
-        found.item(
-            Item::blocked(&self.subject(), Verb::Foreign, summary, Cause::Refused, because, hint).provides(mounted),
+        found.add_step(
+            Step::blocked(&self.subject(), Verb::Foreign, summary, Cause::Refused, because, hint).provides(mounted),
         );
     }
 
@@ -106,7 +106,7 @@ impl MountPlanner<'_> {
             return found.met(mounted);
         }
         if let Some(blocked) = self.foreign(now) {
-            return found.item(blocked.provides(mounted));
+            return found.add_step(blocked.provides(mounted));
         }
         if now.is_in_fstab() {
             return self.compare_with_fstab(mounted, found);
@@ -114,15 +114,15 @@ impl MountPlanner<'_> {
         let was_of_service = now.text.is_none() && self.was_used_by_service(now);
         if was_of_service && self.is_being_stopped() {
             let summary = format!("Pacemaker to unmount {} on {}", self.mount.path, self.node);
-            return found.item(Item::wait(&self.subject(), Verb::Release, summary, POLL).provides(mounted));
+            return found.add_step(Step::wait(&self.subject(), Verb::Release, summary, POLL).provides(mounted));
         }
         if was_of_service && let Some(resource) = self.mounted_by() {
             let summary = format!("mount {} at {} on {}", self.mount.volume, self.mount.path, self.node);
             let because =
                 format!("resource {resource} of Pacemaker mounts it, and bricklayer does not manage that resource");
             let hint = "remove the mount from the spec";
-            let item = Item::blocked(&self.subject(), Verb::Mount, summary, Cause::Refused, because, hint);
-            return found.item(item.provides(mounted));
+            let step = Step::blocked(&self.subject(), Verb::Mount, summary, Cause::Refused, because, hint);
+            return found.add_step(step.provides(mounted));
         }
         let (verb, command) = if as_written {
             (Verb::Mount, systemd::enable_now(&self.unit_name()))
@@ -130,13 +130,13 @@ impl MountPlanner<'_> {
             (Verb::Replace, systemd::replace_mount(&self.mount.path, &text))
         };
         let summary = format!("mount {} at {} on {}", self.mount.volume, self.mount.path, self.node);
-        let mut item = Item::run(&self.subject(), verb, summary, Place::On(self.node.clone()), command)
+        let mut step = Step::run(&self.subject(), verb, summary, Place::On(self.node.clone()), command)
             .requires(conditions::in_pool(self.node))
             .requires(conditions::volume_usable(&self.mount.volume))
             .provides(mounted);
-        item.why = self.why(now, as_written);
+        step.why = self.why(now, as_written);
         if now.mounted && !as_written {
-            item = item.at_risk(Risk::Disruptive, format!("{} is briefly unmounted", self.mount.path));
+            step = step.at_risk(Risk::Disruptive, format!("{} is briefly unmounted", self.mount.path));
         }
         if was_of_service {
             let impact = format!(
@@ -144,13 +144,13 @@ impl MountPlanner<'_> {
                  mount {}",
                 self.mount.path, self.name
             );
-            item = item.at_risk(Risk::Disruptive, impact);
+            step = step.at_risk(Risk::Disruptive, impact);
             // The service has to be removed first.
             if self.cx.spec.has_manager() {
-                item = item.requires(conditions::pacemaker_configured(self.cx.spec));
+                step = step.requires(conditions::pacemaker_configured(self.cx.spec));
             }
         }
-        found.item(item);
+        found.add_step(step);
     }
 
     /// Whether a service had the mount before: only for services does bricklayer make mount points read-only.
@@ -194,10 +194,10 @@ impl MountPlanner<'_> {
     }
 
     /// A unit file that somebody else wrote is not replaced.
-    fn foreign(&self, now: &ObservedMount) -> Option<Item> {
+    fn foreign(&self, now: &ObservedMount) -> Option<Step> {
         let foreign = now.text.as_ref().is_some_and(|text| !text.starts_with(MARK));
         foreign.then(|| {
-            Item::blocked(
+            Step::blocked(
                 &self.subject(),
                 Verb::Foreign,
                 format!("mount {} at {} on {}", self.mount.volume, self.mount.path, self.node),
@@ -220,17 +220,17 @@ impl MountPlanner<'_> {
         let gone = self.subject().is(SubjectState::Unmounted);
         if now.mounted || now.unit.enabled || now.unit.active() {
             let summary = format!("unmount {} on {}", self.mount.path, self.node);
-            let item =
-                Item::run(&self.subject(), Verb::Unmount, summary, place(), systemd::disable_now(&self.unit_name()))
+            let step =
+                Step::run(&self.subject(), Verb::Unmount, summary, place(), systemd::disable_now(&self.unit_name()))
                     .because(Difference::removed(self.mount.path.as_str(), "mounted"))
                     .at_risk(Risk::Disruptive, format!("programs that use {} lose access to it", self.mount.path));
-            found.item(item.provides(gone.clone()));
+            found.add_step(step.provides(gone.clone()));
         } else {
             found.met(gone.clone());
         }
         let summary = format!("remove the mount unit for {} on {}", self.mount.path, self.node);
         let command = systemd::remove_mount_unit(&self.mount.path);
-        let item = Item::run(&self.subject(), Verb::Remove, summary, place(), command);
-        found.item(item.because(Difference::removed(self.unit_name(), "unit of bricklayer")).requires(gone));
+        let step = Step::run(&self.subject(), Verb::Remove, summary, place(), command);
+        found.add_step(step.because(Difference::removed(self.unit_name(), "unit of bricklayer")).requires(gone));
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use crate::desired::{Hosts, Spec, conditions, subjects};
-use crate::model::{Condition, Difference, Item, NodeName, Observed, Place, Verb};
+use crate::model::{Condition, Difference, NodeName, Observed, Place, Step, Verb};
 use crate::observed::PlanContext;
 use crate::plan::assessment::Assessment;
 use crate::tools::{corosync, gluster, node};
@@ -40,7 +40,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &NodeName, wanted: &str, found:
             if seen.as_deref().is_some_and(|seen| all(seen) == all(&wanted)) || (seen.is_none() && wanted.is_empty()) {
                 return found.met(condition);
             }
-            let item = Item::run(
+            let step = Step::run(
                 &subjects::node(name),
                 Verb::Hosts,
                 format!("update the nodes' names in /etc/hosts on {name}"),
@@ -53,7 +53,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &NodeName, wanted: &str, found:
                 from: seen.as_deref().map(lines),
                 to: Some(lines(&wanted)),
             };
-            found.item(item.because(why).provides(condition));
+            found.add_step(step.because(why).provides(condition));
         }
         Observed::Pending(_) => {}
         Observed::Unknown(why) => found.unknown(condition, &why),

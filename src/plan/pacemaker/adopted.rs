@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::cluster::RunningCluster;
 use crate::desired::{FenceDevice, MountResource, Recovery, Resource, Spec, fence_resource_names, ids, subjects};
 use crate::model::{
-    Cause, DesiredGroup, FenceDeviceName, Fencer, Item, NodeName, PacemakerConfig, Primitive, Request, Subject,
+    Cause, DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Request, Step, Subject,
     SubjectKind, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
@@ -160,7 +160,7 @@ pub(super) fn reduce_request(pacemaker: &PacemakerState, request: &Request, grou
 }
 
 /// Blocks all changes of the CIB if adopting an object would remove a part of it.
-pub(super) fn conflict(cluster: &RunningCluster<'_>) -> Option<Item> {
+pub(super) fn conflict(cluster: &RunningCluster<'_>) -> Option<Step> {
     let spec = cluster.cx.spec;
     let cib = &cluster.pacemaker.cib;
     let owned = cib.owned();
@@ -180,7 +180,7 @@ pub(super) fn conflict(cluster: &RunningCluster<'_>) -> Option<Item> {
     let (subject, because) = services.or_else(devices)?;
     let because = format!("{subject} exists in Pacemaker already, and {because}");
     let hint = "`bricklayer import --live` writes a spec that has everything";
-    Some(Item::blocked(&subjects::cib(spec), Verb::Configure, "configure Pacemaker", Cause::Unsafe, because, hint))
+    Some(Step::blocked(&subjects::cib(spec), Verb::Configure, "configure Pacemaker", Cause::Unsafe, because, hint))
 }
 
 /// What an existing resource with the name of the service would lose.

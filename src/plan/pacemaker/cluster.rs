@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::desired::{Spec, conditions, subjects};
-use crate::model::{Item, Place, Verb};
+use crate::model::{Place, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::assessment::Assessment;
@@ -23,15 +23,15 @@ impl RunningCluster<'_> {
     }
 
     /// Adds a step, unless it has succeeded in this run.
-    pub(super) fn add_once(&self, item: Item, found: &mut Assessment) {
-        if !self.cx.intent.ran.contains(&item.id) {
-            found.item(item);
+    pub(super) fn add_once(&self, step: Step, found: &mut Assessment) {
+        if !self.cx.intent.ran.contains(&step.id) {
+            found.add_step(step);
         }
     }
 }
 
 /// The members elect a DC by themselves.
-pub(super) fn wait_for_election(spec: &Spec) -> Item {
+pub(super) fn wait_for_election(spec: &Spec) -> Step {
     let summary = "the members to elect a DC";
-    Item::wait(&subjects::cluster(spec), Verb::Coordinator, summary, POLL).provides(conditions::has_dc(spec))
+    Step::wait(&subjects::cluster(spec), Verb::Coordinator, summary, POLL).provides(conditions::has_dc(spec))
 }

@@ -7,7 +7,7 @@
 use super::cluster::RunningCluster;
 use crate::desired::conditions;
 use crate::model::{
-    Cause, Condition, Difference, Item, NodeName, Place, Risk, Subject, SubjectKind, SubjectState, Verb,
+    Cause, Condition, Difference, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::corosync::waiting_for_all;
 use crate::plan::assessment::Assessment;
@@ -28,29 +28,30 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut 
     let summary = format!("confirm that {node} is off");
     let member = cluster.pacemaker.state.member(node.as_str());
     let hint = "confirm this only for a node without power: switch it off first, or bring it back";
-    let blocked = |because| Item::blocked(&subject(node), Verb::Confirm, summary.clone(), Cause::Unsafe, because, hint);
+    let blocked = |because| Step::blocked(&subject(node), Verb::Confirm, summary.clone(), Cause::Unsafe, because, hint);
     if cluster.cx.answers(node) {
-        return found.item(blocked(format!("{node} answers, so it is not off")).provides(off(node)));
+        return found.add_step(blocked(format!("{node} answers, so it is not off")).provides(off(node)));
     }
     if member.is_some_and(|member| member.online || member.pending) {
-        return found.item(blocked(format!("{node} is a member of the cluster, so it is not off")).provides(off(node)));
+        return found
+            .add_step(blocked(format!("{node} is a member of the cluster, so it is not off")).provides(off(node)));
     }
     let waiting: Vec<&NodeName> = waiting_for_all(cluster.cx).collect();
     for waiter in &waiting {
         let summary = format!("stop waiting for {node} on {waiter}");
         let place = Place::On((*waiter).clone());
-        let item = Item::run(&subject(node), Verb::Unblock, summary, place, stop_waiting()).part(waiter);
-        found.item(
-            item.because(Difference::changed("wait_for_all", "waiting", "cancelled"))
+        let step = Step::run(&subject(node), Verb::Unblock, summary, place, stop_waiting()).part(waiter);
+        found.add_step(
+            step.because(Difference::changed("wait_for_all", "waiting", "cancelled"))
                 .at_risk(Risk::Destructive, format!("if {node} is still running, both nodes write to the same data"))
                 .provides(conditions::member_joined(cluster.cx.spec, waiter)),
         );
     }
     let alone = split_brain_guard::nodes_waiting_for(cluster.cx, node);
     for waiter in &alone {
-        let item = split_brain_guard::serve_without(waiter, node);
-        found.item(
-            item.at_risk(Risk::Destructive, format!("changes that only {node} has are missing")).provides(off(node)),
+        let step = split_brain_guard::serve_without(waiter, node);
+        found.add_step(
+            step.at_risk(Risk::Destructive, format!("changes that only {node} has are missing")).provides(off(node)),
         );
     }
     if waiting.is_empty() && member.is_none_or(|member| !member.unclean) {
@@ -59,10 +60,10 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut 
         }
         return;
     }
-    let item =
-        Item::run(&subject(node), Verb::Confirm, summary, cluster.place(), pacemaker::confirm_off(node.as_str()));
-    found.item(
-        item.because(Difference::changed("state", "to be fenced", "off"))
+    let step =
+        Step::run(&subject(node), Verb::Confirm, summary, cluster.place(), pacemaker::confirm_off(node.as_str()));
+    found.add_step(
+        step.because(Difference::changed("state", "to be fenced", "off"))
             .at_risk(
                 Risk::Destructive,
                 format!("if {node} is still running, it and the node that takes over write to the same data"),

@@ -21,7 +21,7 @@ pub(in crate::plan) fn why_only_on(
         return Some("it is frozen".to_owned());
     }
     let mut reasons = Vec::new();
-    for other in cx.spec.serving(service).into_iter().filter(|other| *other != node) {
+    for other in cx.spec.eligible_nodes(service).into_iter().filter(|other| *other != node) {
         if !pacemaker.state.member(other.as_str()).is_some_and(MemberState::takes_services) {
             reasons.push(format!("{other} is offline or in standby"));
         } else if let Some(volume) = gates::volume_with_closed_gate(pacemaker, cx.spec, service, other.as_str()) {
@@ -41,7 +41,7 @@ pub(in crate::plan) fn wait_for_services(cx: &PlanContext<'_>, pacemaker: &Pacem
     let times = pacemaker.fence_times();
     for (name, service) in cx.spec.present_services() {
         if pacemaker.cib.resource(name.as_str()).is_some() {
-            outcome::service(&cluster, &services::group(cx, &times, name, service), true, found);
+            outcome::assess_service(&cluster, &services::group(cx, &times, name, service), true, found);
         }
     }
 }

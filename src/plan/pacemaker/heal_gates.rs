@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::cluster::{POLL, RunningCluster};
 use crate::desired::{Service, conditions, heal_gates, subjects};
 use crate::model::{
-    Cause, Gate, GateStrength, Item, NodeName, ServiceName, Subject, SubjectKind, Verb, VolumeName, Work,
+    Cause, Gate, GateStrength, NodeName, ServiceName, Step, Subject, SubjectKind, Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::gates::{ClosedGate, has_rule, missing_nodes, takes_services, volume_with_closed_gate};
@@ -30,8 +30,8 @@ pub(super) fn rules(
         let closed = owners.iter().find(|owner| !pacemaker.cib.is_open(owner, attribute));
         let (false, true, Some(owner)) = (has_rule, gate.force == GateStrength::Strict, closed) else { return true };
         let summary = format!("{} to report its state on {owner}, where service {name} runs", gate.watcher);
-        let wait = Item::wait(&subjects::service(name), Verb::Gate, summary, POLL);
-        found.item(wait.requires(conditions::pacemaker_configured(cx.spec)));
+        let wait = Step::wait(&subjects::service(name), Verb::Gate, summary, POLL);
+        found.add_step(wait.requires(conditions::pacemaker_configured(cx.spec)));
         false
     });
     gates
@@ -42,10 +42,10 @@ pub(super) fn rules(
 pub(super) fn wait_for_opening(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let spec = cluster.cx.spec;
     for (name, service) in &spec.services {
-        for node in spec.serving(service) {
+        for node in spec.eligible_nodes(service) {
             let volume = volume_with_closed_gate(cluster.pacemaker, spec, service, node.as_str());
             let wait = volume.and_then(|volume| wait_for_gate(cluster, (name, volume), node, found));
-            found.items.extend(wait);
+            found.steps.extend(wait);
         }
     }
 }
@@ -57,27 +57,27 @@ pub(super) fn wait_for_gate(
     (service, volume): (&ServiceName, &VolumeName),
     node: &NodeName,
     found: &Assessment,
-) -> Option<Item> {
+) -> Option<Step> {
     let pacemaker = cluster.pacemaker;
     let opens = has_rule(pacemaker, service, &attribute(volume.as_str()))
         && takes_services(pacemaker, node)
         && missing_nodes(pacemaker, cluster.cx.spec, volume).is_empty();
     let summary = format!("the replica of volume {volume} on {node} to be up to date");
-    let wait = Item::wait(&Subject::on(SubjectKind::Gate, volume, node), Verb::Open, summary, POLL);
+    let wait = Step::wait(&Subject::on(SubjectKind::Gate, volume, node), Verb::Open, summary, POLL);
     // While the heal is blocked, the gate does not open.
     let healed = conditions::volume_healed(volume);
-    let heals = |item: &Item| item.provides.contains(&healed) && matches!(item.work, Work::Blocked(_));
-    let is_blocked = found.items.iter().any(heals);
+    let heals = |step: &Step| step.provides.contains(&healed) && matches!(step.work, Work::Blocked(_));
+    let is_blocked = found.steps.iter().any(heals);
     opens.then(|| if is_blocked { wait.requires(healed) } else { wait })
 }
 
 /// The step for a service whose gate is closed. It is blocked if the user has to bring back a node with a replica.
-pub(super) fn wait_for_service(name: &ServiceName, ClosedGate { because, hint }: ClosedGate) -> Item {
+pub(super) fn wait_for_service(name: &ServiceName, ClosedGate { because, hint }: ClosedGate) -> Step {
     let subject = subjects::service(name);
     match hint {
         Some(hint) => {
-            Item::blocked(&subject, Verb::Start, format!("start service {name}"), Cause::Unsafe, because, hint)
+            Step::blocked(&subject, Verb::Start, format!("start service {name}"), Cause::Unsafe, because, hint)
         }
-        None => Item::wait(&subject, Verb::Start, format!("service {name} to start: {because}"), POLL),
+        None => Step::wait(&subject, Verb::Start, format!("service {name} to start: {because}"), POLL),
     }
 }

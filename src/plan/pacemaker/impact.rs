@@ -6,16 +6,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::cluster::RunningCluster;
 use crate::desired::{ServiceState, ids};
 use crate::model::{NodeName, Request, Risk, ServiceName};
-use crate::tools::pacemaker::{self, Action, ActionKind};
+use crate::tools::pacemaker::{self, ActionKind, PredictedAction};
 use crate::tools::xml::Element;
 
 /// The risk of applying `candidate`, and a sentence for each service, resource or node that the simulated actions
 /// affect.
-pub(super) fn predict(cluster: &RunningCluster<'_>, candidate: &Element, actions: &[Action]) -> (Risk, Vec<String>) {
+pub(super) fn predict(
+    cluster: &RunningCluster<'_>,
+    candidate: &Element,
+    actions: &[PredictedAction],
+) -> (Risk, Vec<String>) {
     let now = pacemaker::owned_resources(&cluster.pacemaker.cib.configuration);
     let then = pacemaker::owned_resources(candidate);
     let ours: BTreeSet<&str> = now.union(&then).copied().collect();
-    let mut by_service: BTreeMap<&ServiceName, Vec<&Action>> = BTreeMap::new();
+    let mut by_service: BTreeMap<&ServiceName, Vec<&PredictedAction>> = BTreeMap::new();
     let mut risk = Risk::Safe;
     let mut impact = Vec::new();
     // This also counts for a service that does not run: it would lack the resource when it starts again.
@@ -76,7 +80,10 @@ fn service_of<'a>(cluster: &'a RunningCluster<'_>, resource: &str) -> Option<&'a
 }
 
 /// The effect of an action on a fence device, a foreign resource or a node.
-fn without_service(ours: &BTreeSet<&str>, Action { verb, object, node, to }: &Action) -> Option<(Risk, String)> {
+fn without_service(
+    ours: &BTreeSet<&str>,
+    PredictedAction { verb, object, node, to }: &PredictedAction,
+) -> Option<(Risk, String)> {
     let on = node.as_deref().unwrap_or("a node");
     let sentence = match verb {
         ActionKind::Fence => return Some((Risk::Disruptive, format!("{object} is fenced"))),
@@ -96,9 +103,9 @@ fn instance_of(object: &str) -> &str {
 }
 
 /// The effect of the actions on a service as a whole.
-fn of_service(cluster: &RunningCluster<'_>, service: &ServiceName, actions: &[&Action]) -> (Risk, String) {
+fn of_service(cluster: &RunningCluster<'_>, service: &ServiceName, actions: &[&PredictedAction]) -> (Risk, String) {
     let first = |verb: ActionKind| actions.iter().find(|action| action.verb == verb);
-    let on = |action: &Action| action.node.clone().unwrap_or_else(|| "a node".to_owned());
+    let on = |action: &PredictedAction| action.node.clone().unwrap_or_else(|| "a node".to_owned());
     if let Some(moved) = first(ActionKind::Move) {
         let to = moved.to.clone().unwrap_or_else(|| "another node".to_owned());
         let risk = if is_move_requested(cluster, service) { Risk::Safe } else { Risk::Disruptive };

@@ -4,7 +4,7 @@ use super::cluster::{POLL, RunningCluster};
 use super::heal_gates;
 use crate::desired::{Resource, Service, Spec, conditions, ids, subjects};
 use crate::model::{
-    Cause, DesiredGroup, Fencer, Hazard, Item, Lane, Role, Score, ServiceName, Subject, SubjectKind, Verb,
+    Cause, DesiredGroup, Fencer, Hazard, Lane, Role, Score, ServiceName, Step, Subject, SubjectKind, Verb,
 };
 use crate::observed::gates;
 use crate::observed::services::{describe_failure, final_failure};
@@ -12,19 +12,24 @@ use crate::plan::assessment::Assessment;
 use crate::tools::pacemaker::{self, FailedOperation};
 
 /// `is_configured` says whether Pacemaker already has the configuration of `group`.
-pub(super) fn service(cluster: &RunningCluster<'_>, group: &DesiredGroup, is_configured: bool, found: &mut Assessment) {
-    if let Some(item) = next_step(cluster, group) {
+pub(super) fn assess_service(
+    cluster: &RunningCluster<'_>,
+    group: &DesiredGroup,
+    is_configured: bool,
+    found: &mut Assessment,
+) {
+    if let Some(step) = next_step(cluster, group) {
         let configured = conditions::pacemaker_configured(cluster.cx.spec);
-        found.item(if is_configured { item } else { item.requires(configured) });
+        found.add_step(if is_configured { step } else { step.requires(configured) });
     }
 }
 
 /// A device that failed on all nodes is retried once in each run. Its cause may have been fixed since, and Pacemaker
 /// does not retry it by itself.
-pub(super) fn fence_devices(cluster: &RunningCluster<'_>, devices: &[Fencer], found: &mut Assessment) {
+pub(super) fn retry_failed_devices(cluster: &RunningCluster<'_>, devices: &[Fencer], found: &mut Assessment) {
     let state = &cluster.pacemaker.state;
     // A restart of Pacemaker clears its failures and retries the devices.
-    if found.items.iter().any(|item| item.hazards.contains(&Hazard::Quorum)) {
+    if found.steps.iter().any(|step| step.hazards.contains(&Hazard::Quorum)) {
         return;
     }
     for Fencer { id, .. } in devices {
@@ -34,24 +39,31 @@ pub(super) fn fence_devices(cluster: &RunningCluster<'_>, devices: &[Fencer], fo
         }
         let subject = Subject::new(SubjectKind::FenceDevice, id);
         let Some(failure) = state.failures.iter().find(|failure| failure.resource == *id) else {
-            let wait = Item::wait(&subject, Verb::Start, format!("fence device {id} to start"), POLL);
-            found.item(wait.requires(conditions::has_dc(cluster.cx.spec)));
+            let wait = Step::wait(&subject, Verb::Start, format!("fence device {id} to start"), POLL);
+            found.add_step(wait.requires(conditions::has_dc(cluster.cx.spec)));
             continue;
         };
         let summary = format!("retry fence device {id}");
         let retry =
-            Item::run(&subject, Verb::Cleanup, summary, cluster.place(), pacemaker::cleanup(id)).in_lane(Lane::Cib);
+            Step::run(&subject, Verb::Cleanup, summary, cluster.place(), pacemaker::cleanup(id)).in_lane(Lane::Cib);
         if cluster.cx.intent.ran.contains(&retry.id) {
             let summary = format!("start fence device {id}");
             let hint = "fix the cause: without fencing, services do not fail over when a node is lost";
-            found.item(Item::blocked(&subject, Verb::Start, summary, Cause::Failed, describe_failure(failure), hint));
+            found.add_step(Step::blocked(
+                &subject,
+                Verb::Start,
+                summary,
+                Cause::Failed,
+                describe_failure(failure),
+                hint,
+            ));
         } else {
-            found.item(retry.endangers(Hazard::Fencing));
+            found.add_step(retry.endangers(Hazard::Fencing));
         }
     }
 }
 
-fn next_step(cluster: &RunningCluster<'_>, group: &DesiredGroup) -> Option<Item> {
+fn next_step(cluster: &RunningCluster<'_>, group: &DesiredGroup) -> Option<Step> {
     let name = &group.id;
     let pacemaker = cluster.pacemaker;
     let role = group.role.map(Role::word).or_else(|| pacemaker.cib.meta(name.as_str(), "target-role"));
@@ -68,14 +80,14 @@ fn next_step(cluster: &RunningCluster<'_>, group: &DesiredGroup) -> Option<Item>
         (true, Some(owner)) if target.is_none_or(|node| node == owner) => None,
         (true, _) => Some(wait_for_start(cluster, group, target)),
         (false, _) if exists && !pacemaker.state.is_group_stopped(name.as_str()) => {
-            Some(Item::wait(&subjects::service(name), Verb::Stop, format!("service {name} to stop"), POLL))
+            Some(Step::wait(&subjects::service(name), Verb::Stop, format!("service {name} to stop"), POLL))
         }
         (false, _) => None,
     }
 }
 
 /// Waits for Pacemaker to start a service on the right node, or reports why it cannot.
-fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Option<&str>) -> Item {
+fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Option<&str>) -> Step {
     let name = &group.id;
     let state = &cluster.pacemaker.state;
     if let Some(failure) = final_failure(cluster.pacemaker, cluster.cx.spec, name) {
@@ -88,13 +100,13 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     }
     let missing = state.group(name.as_str()).filter(|member| !(member.active && member.role == "Started")).count();
     let where_to = target.map(|node| format!(" on {node}")).unwrap_or_default();
-    let wait = Item::wait(&subjects::service(name), Verb::Start, format!("service {name} to start{where_to}"), POLL);
+    let wait = Step::wait(&subjects::service(name), Verb::Start, format!("service {name} to start{where_to}"), POLL);
     // Without a DC, nothing starts.
     let wait = wait.requires(conditions::has_dc(cluster.cx.spec));
     wait.remaining(u64::try_from(missing).unwrap_or(0), "resources")
 }
 
-fn failed(spec: &Spec, name: &ServiceName, failure: &FailedOperation) -> Item {
+fn failed(spec: &Spec, name: &ServiceName, failure: &FailedOperation) -> Step {
     let hint = if lacks_package(&spec.services[name], name, failure) {
         format!(
             "add its package to the resource in the spec (`packages: [NAME]`), run `bricklayer apply`, and then \
@@ -103,7 +115,7 @@ fn failed(spec: &Spec, name: &ServiceName, failure: &FailedOperation) -> Item {
     } else {
         format!("fix the cause, then run `bricklayer service enable {name}`")
     };
-    Item::blocked(
+    Step::blocked(
         &subjects::service(name),
         Verb::Start,
         format!("start service {name}"),
@@ -129,8 +141,8 @@ pub(super) fn clear_failures(cluster: &RunningCluster<'_>, name: &ServiceName, f
     if state.failures_of(name.as_str()).next().is_some() {
         let summary = format!("clear the failures of service {name}");
         let command = pacemaker::cleanup(name.as_str());
-        let item = Item::run(&subjects::service(name), Verb::Cleanup, summary, cluster.place(), command);
-        cluster.add_once(item.in_lane(Lane::Cib), found);
+        let step = Step::run(&subjects::service(name), Verb::Cleanup, summary, cluster.place(), command);
+        cluster.add_once(step.in_lane(Lane::Cib), found);
     }
 }
 
@@ -168,8 +180,8 @@ mod tests {
         assert!(pacemaker.state.members.iter().any(|member| member.name == "node03" && member.takes_services()));
         let mut found = Assessment::default();
         let config = desired_config(&cx, Some(&pacemaker), &mut found);
-        service(&RunningCluster { cx: &cx, pacemaker: &pacemaker }, &config.services[0], true, &mut found);
-        let failed = |item: &Item| matches!(&item.work, Work::Blocked(blocked) if blocked.cause == Cause::Failed);
-        assert!(found.items.iter().any(failed), "{:?}", found.items);
+        assess_service(&RunningCluster { cx: &cx, pacemaker: &pacemaker }, &config.services[0], true, &mut found);
+        let failed = |step: &Step| matches!(&step.work, Work::Blocked(blocked) if blocked.cause == Cause::Failed);
+        assert!(found.steps.iter().any(failed), "{:?}", found.steps);
     }
 }

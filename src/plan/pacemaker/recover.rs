@@ -11,7 +11,7 @@ use super::stages::Stage;
 use super::{confirm_off, outcome, services};
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::model::{
-    Cause, Condition, DesiredGroup, Difference, Item, Lane, NodeName, Place, Risk, Role, ServiceName, Subject,
+    Cause, Condition, DesiredGroup, Difference, Lane, NodeName, Place, Risk, Role, ServiceName, Step, Subject,
     SubjectKind, SubjectState, Verb, VolumeName,
 };
 use crate::observed::gluster::GlusterState;
@@ -48,18 +48,18 @@ impl LostReplicas<'_> {
 pub(super) fn assess(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, found: &mut Assessment) {
     let gluster = GlusterState::observed(cluster.cx);
     let volumes = lost_replicas(cluster, &gluster, name, from);
-    if let Some(item) = volumes.iter().find_map(|lost| obstacle(cluster, &gluster, lost, name, from)) {
-        return found.item(item);
+    if let Some(step) = volumes.iter().find_map(|lost| obstacle(cluster, &gluster, lost, name, from)) {
+        return found.add_step(step);
     }
     let silent = volumes.iter().flat_map(|lost| &lost.bricks).filter(|lost| !lost.has_diverged);
     for node in silent.map(|lost| &lost.brick.node).collect::<BTreeSet<_>>() {
         confirm_off::assess(cluster, node, found);
     }
-    let wait = Item::wait(&subjects::service(name), Verb::Start, format!("service {name} to start on {from}"), POLL);
+    let wait = Step::wait(&subjects::service(name), Verb::Start, format!("service {name} to start on {from}"), POLL);
     let lost: Vec<&LostReplicas<'_>> = volumes.iter().filter(|lost| !lost.bricks.is_empty()).collect();
     if !lost.is_empty() {
-        found.items.extend(lost.iter().map(|lost| remove_bricks(cluster, &gluster, lost, from)));
-        return found.item(lost.iter().fold(wait, |wait, lost| wait.requires(lost.removed())).provisional_if(true));
+        found.steps.extend(lost.iter().map(|lost| remove_bricks(cluster, &gluster, lost, from)));
+        return found.add_step(lost.iter().fold(wait, |wait, lost| wait.requires(lost.removed())).provisional_if(true));
     }
     start(cluster, name, from, wait, found);
 }
@@ -103,11 +103,11 @@ fn obstacle(
     lost: &LostReplicas<'_>,
     service: &ServiceName,
     from: &NodeName,
-) -> Option<Item> {
+) -> Option<Step> {
     let LostReplicas { name, volume, .. } = lost;
     let blocked = |cause, because, hint: &str| {
         let summary = format!("start service {service} from the replica on {from}");
-        Some(Item::blocked(&lost.subject(), Verb::GiveUp, summary, cause, because, hint))
+        Some(Step::blocked(&lost.subject(), Verb::GiveUp, summary, cause, because, hint))
     };
     let have_all_diverged = lost.bricks.iter().all(|lost| lost.has_diverged);
     if let Some(owner) = cluster.pacemaker.state.owner(service.as_str())
@@ -147,32 +147,32 @@ fn remove_bricks(
     gluster: &GlusterState,
     lost: &LostReplicas<'_>,
     from: &NodeName,
-) -> Item {
+) -> Step {
     let spec = cluster.cx.spec;
     let LostReplicas { name, volume, bricks } = lost;
     let names: Vec<String> = bricks.iter().map(|lost| lost.brick.gluster_name(spec)).collect();
     let summary = format!("remove all replicas of volume {name} except the one on {from}");
     let command = gluster::remove_bricks(name.as_str(), 1, &names);
-    let mut item = Item::run(&lost.subject(), Verb::GiveUp, summary, Place::On(from.clone()), command)
+    let mut step = Step::run(&lost.subject(), Verb::GiveUp, summary, Place::On(from.clone()), command)
         .in_lane(Lane::Gluster)
         .at_risk(Risk::Destructive, format!("changes that {from} does not have are lost"))
         .provides(lost.removed());
     let diverged = bricks.iter().filter(|lost| lost.has_diverged).map(|lost| lost.brick);
     let kept = gluster.bricks(name, volume).iter().filter(|brick| brick.node == *from);
     for message in databases::replica_ages(cluster.cx, name, kept.chain(diverged)) {
-        item = item.at_risk(Risk::Destructive, message);
+        step = step.at_risk(Risk::Destructive, message);
     }
     for (LostBrick { brick, has_diverged }, name) in bricks.iter().zip(names) {
-        item = item.because(Difference::removed("brick", name));
+        step = step.because(Difference::removed("brick", name));
         if !has_diverged {
-            item = item.requires(confirm_off::off(&brick.node));
+            step = step.requires(confirm_off::off(&brick.node));
         }
     }
-    item
+    step
 }
 
 /// Updates the heal gates for the bricks that are left, and starts the service.
-fn start(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, wait: Item, found: &mut Assessment) {
+fn start(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, wait: Step, found: &mut Assessment) {
     let spec = cluster.cx.spec;
     let pacemaker = cluster.pacemaker;
     let service = &spec.services[name];
@@ -186,7 +186,7 @@ fn start(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, wait
     let is_stopped = pacemaker.state.is_group_stopped(name.as_str());
     if is_stopped && gates::volume_with_closed_gate(pacemaker, spec, service, from.as_str()).is_some() {
         let wait = if stages.is_empty() { wait } else { wait.requires(conditions::pacemaker_configured(spec)) };
-        return found.item(wait);
+        return found.add_step(wait);
     }
-    outcome::service(cluster, &group, stages.is_empty(), found);
+    outcome::assess_service(cluster, &group, stages.is_empty(), found);
 }

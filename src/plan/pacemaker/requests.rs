@@ -9,7 +9,7 @@ use crate::desired::heal_gates::strict_volumes;
 use crate::desired::saved_spec::SavedSpec;
 use crate::desired::{Spec, conditions, subjects, timing};
 use crate::model::{
-    Cause, Difference, Hazard, Item, Lane, NodeName, Place, Request, Risk, ServiceName, Subject, SubjectKind, Verb,
+    Cause, Difference, Hazard, Lane, NodeName, Place, Request, Risk, ServiceName, Step, Subject, SubjectKind, Verb,
     VolumeName,
 };
 use crate::observed::gates;
@@ -18,8 +18,8 @@ use crate::plan::heal_gate_agent;
 use crate::tools::pacemaker::{self, MemberState};
 
 pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mut Assessment) {
-    if let Some(item) = frozen(cluster, request) {
-        return found.item(item);
+    if let Some(step) = frozen(cluster, request) {
+        return found.add_step(step);
     }
     match request {
         Request::Fence(node, since) => return fence(cluster, node, since.as_deref(), found),
@@ -40,7 +40,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
     let Some(group) = services::requested(cluster.cx, cluster.pacemaker, request) else { return };
     if cluster.pacemaker.cib.resource(group.id.as_str()).is_none() {
         let because = format!("service {} is not configured in Pacemaker yet", group.id);
-        let blocked = Item::blocked(
+        let blocked = Step::blocked(
             &subjects::service(&group.id),
             Verb::Change,
             format!("change service {}", group.id),
@@ -48,19 +48,19 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
             because,
             "run `bricklayer apply` first",
         );
-        return found.item(blocked);
+        return found.add_step(blocked);
     }
     if let Request::Relocate(name, to) = request
         && let Some(volume) = volume_with_closed_gate(cluster, name, to)
         && let Some(wait) = heal_gates::wait_for_gate(cluster, (name, volume), to, found)
     {
-        return found.item(wait);
+        return found.add_step(wait);
     }
     if let Request::Relocate(name, to) = request
         && let Some((because, hint)) = why_not_relocated(cluster, name, to)
     {
         let summary = format!("relocate service {name} to {to}");
-        return found.item(Item::blocked(
+        return found.add_step(Step::blocked(
             &subjects::service(name),
             Verb::Relocate,
             summary,
@@ -74,17 +74,17 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
     cluster.apply(&stages, found);
     match request {
         Request::Restart(name) => {
-            let item = restart(cluster, name).requires(conditions::pacemaker_configured(cluster.cx.spec));
-            cluster.add_once(item, found);
+            let step = restart(cluster, name).requires(conditions::pacemaker_configured(cluster.cx.spec));
+            cluster.add_once(step, found);
         }
         Request::Freeze(_) | Request::Unfreeze(_) => {}
-        _ => outcome::service(cluster, &group, stages.is_empty(), found),
+        _ => outcome::assess_service(cluster, &group, stages.is_empty(), found),
     }
 }
 
 /// Refuses to change a frozen service. Pacemaker would do nothing now, and act on the change once the service is
 /// unfrozen.
-fn frozen(cluster: &RunningCluster<'_>, request: &Request) -> Option<Item> {
+fn frozen(cluster: &RunningCluster<'_>, request: &Request) -> Option<Step> {
     let (Request::Enable(name)
     | Request::Disable(name)
     | Request::Relocate(name, _)
@@ -96,7 +96,7 @@ fn frozen(cluster: &RunningCluster<'_>, request: &Request) -> Option<Item> {
     cluster.pacemaker.cib.is_frozen(name.as_str()).then(|| {
         let because = format!("service {name} is frozen");
         let hint = format!("run `bricklayer service unfreeze {name}` first");
-        Item::blocked(
+        Step::blocked(
             &subjects::service(name),
             Verb::Change,
             format!("change service {name}"),
@@ -179,23 +179,23 @@ fn forget(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessme
     });
     let candidate = pacemaker::without_service(&cib.configuration, name.as_str(), saved.as_deref());
     let command = pacemaker::push(&candidate, (cib.admin_epoch, cib.epoch));
-    let item = Item::run(&subject, Verb::Forget, format!("stop managing service {name}"), cluster.place(), command);
+    let step = Step::run(&subject, Verb::Forget, format!("stop managing service {name}"), cluster.place(), command);
     if let Some(other) = shares_protection(cluster.cx.spec, name) {
         let because = format!(
             "service {name} would lose its protection against stale replicas, which it shares with service {other}"
         );
         let hint = "add it to the spec again, or remove it with `state: absent`";
-        return found.item(Item::blocked(&subject, Verb::Forget, item.summary, Cause::Refused, because, hint));
+        return found.add_step(Step::blocked(&subject, Verb::Forget, step.summary, Cause::Refused, because, hint));
     }
     if cib.services().any(|id| id == name.as_str()) {
-        let item = item.because(Difference::removed("managed by", "bricklayer"));
-        let item = item.in_lane(Lane::Cib).endangers(Hazard::Cluster);
-        return found.item(item.requires(conditions::has_dc(cluster.cx.spec)));
+        let step = step.because(Difference::removed("managed by", "bricklayer"));
+        let step = step.in_lane(Lane::Cib).endangers(Hazard::Cluster);
+        return found.add_step(step.requires(conditions::has_dc(cluster.cx.spec)));
     }
-    if !cluster.cx.intent.ran.contains(&item.id) {
+    if !cluster.cx.intent.ran.contains(&step.id) {
         let because = format!("bricklayer manages no service {name} in this cluster");
         let hint = "`bricklayer status` lists the services";
-        found.item(Item::blocked(&subject, Verb::Forget, item.summary, Cause::Refused, because, hint));
+        found.add_step(Step::blocked(&subject, Verb::Forget, step.summary, Cause::Refused, because, hint));
     }
 }
 
@@ -207,15 +207,15 @@ fn shares_protection<'a>(spec: &'a Spec, name: &ServiceName) -> Option<&'a Servi
     spec.present_services().find(|(other, service)| *other != name && is_gated(service)).map(|(other, _)| other)
 }
 
-fn restart(cluster: &RunningCluster<'_>, name: &ServiceName) -> Item {
+fn restart(cluster: &RunningCluster<'_>, name: &ServiceName) -> Step {
     let service = &cluster.cx.spec.services[name];
     let longest = timing::longest_operation(cluster.cx.spec, service, &cluster.pacemaker.fence_times());
     let resources = u32::try_from(service.resources.len()).unwrap_or(1).max(1);
     let within = longest.saturating_mul(2 * resources).min(Duration::from_secs(3600));
     let subject = subjects::service(name);
     let command = pacemaker::restart(name.as_str(), within);
-    let item = Item::run(&subject, Verb::Restart, format!("restart service {name}"), cluster.place(), command);
-    item.in_lane(Lane::Cib).endangers(Hazard::Cluster)
+    let step = Step::run(&subject, Verb::Restart, format!("restart service {name}"), cluster.place(), command);
+    step.in_lane(Lane::Cib).endangers(Hazard::Cluster)
 }
 
 fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, found: &mut Assessment) {
@@ -224,7 +224,7 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
     let last = state.fenced.iter().find(|event| event.target == node.as_str() && event.status == "success");
     if last.and_then(|event| event.completed.as_deref()) != since && last.is_some() {
         if state.member(node.as_str()).is_none_or(|member| !member.online || member.pending) {
-            found.item(Item::wait(&subject, Verb::Return, format!("{node} to rejoin the cluster"), POLL));
+            found.add_step(Step::wait(&subject, Verb::Return, format!("{node} to rejoin the cluster"), POLL));
         }
         return;
     }
@@ -233,7 +233,7 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
     let on = other.and_then(|member| cluster.cx.spec.nodes.keys().find(|name| name.as_str() == member.name));
     let (Some(on), true) = (on, state.member(node.as_str()).is_some_and(|member| member.online)) else {
         let because = format!("a fence test needs {node} and another member online");
-        return found.item(Item::blocked(
+        return found.add_step(Step::blocked(
             &subject,
             Verb::Fence,
             summary,
@@ -243,12 +243,12 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
         ));
     };
     let command = pacemaker::fence(node.as_str());
-    let item = Item::run(&subject, Verb::Fence, summary, Place::On(on.clone()), command).in_lane(Lane::Cib);
-    let mut item =
-        item.endangers(Hazard::Cluster).at_risk(Risk::Disruptive, format!("{node} is switched off and on again"));
+    let step = Step::run(&subject, Verb::Fence, summary, Place::On(on.clone()), command).in_lane(Lane::Cib);
+    let mut step =
+        step.endangers(Hazard::Cluster).at_risk(Risk::Disruptive, format!("{node} is switched off and on again"));
     let services = cluster.cx.spec.services.keys().filter(|name| state.owner(name.as_str()) == Some(node.as_str()));
     for name in services {
-        item = item.at_risk(Risk::Disruptive, format!("service {name} moves to another node"));
+        step = step.at_risk(Risk::Disruptive, format!("service {name} moves to another node"));
     }
-    found.item(item);
+    found.add_step(step);
 }

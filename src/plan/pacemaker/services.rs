@@ -11,8 +11,8 @@ use crate::desired::{
     subjects,
 };
 use crate::model::{
-    Agent, Condition, DesiredGroup, Gate, GateStrength, Item, NodeName, Observed, Operation, PacemakerConfig,
-    Primitive, Request, Role, Score, ServiceName, SpecPath, Verb,
+    Agent, Condition, DesiredGroup, Gate, GateStrength, NodeName, Observed, Operation, PacemakerConfig, Primitive,
+    Request, Role, Score, ServiceName, SpecPath, Step, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, databases};
@@ -122,7 +122,7 @@ pub(super) fn requested(cx: &PlanContext<'_>, pacemaker: &PacemakerState, reques
             group.node_scores.insert(to.clone(), Score::Always);
         }
         // While the service is down, a constraint keeps it from starting on another node.
-        Request::Restart(_) if !cx.intent.ran.contains(&subjects::service(name).item(Verb::Restart)) => {
+        Request::Restart(_) if !cx.intent.ran.contains(&subjects::service(name).step_id(Verb::Restart)) => {
             let owner = pacemaker.state.owner(name.as_str()).and_then(|owner| NodeName::new(owner).ok());
             group.node_scores.extend(owner.map(|owner| (owner, Score::Always)));
         }
@@ -222,7 +222,7 @@ fn interface(cx: &PlanContext<'_>, service: &Service, ip: &Ip) -> Result<Option<
         None => ("its network".to_owned(), network::interfaces_to(ip.address.address)),
     };
     let mut common: Option<String> = None;
-    for node in cx.spec.serving(service) {
+    for node in cx.spec.eligible_nodes(service) {
         let Observed::Known(interfaces) = cx.query(node, &query) else { continue };
         let [one] = &interfaces[..] else {
             return Err(format!(
@@ -259,23 +259,23 @@ fn link_monitor(interface: &str) -> Primitive {
 
 /// Adds the requirements of all services and fence devices that are configured now, which are all but the `postponed`
 /// services.
-pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<ServiceName>, item: Item) -> Item {
+pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<ServiceName>, step: Step) -> Step {
     let services = cx.spec.present_services().filter(|(name, _)| !postponed.contains(*name));
-    let item = services.fold(item, |item, (name, _)| postgresql::add_requirements(cx, name, item));
+    let step = services.fold(step, |step, (name, _)| postgresql::add_requirements(cx, name, step));
     // The heal gate follows from the shape. If only the spec lacks the `replica` of a volume, the volume must keep its
     // gate.
     let volumes = cx.spec.present_services().flat_map(|(_, service)| service.volumes(cx.spec));
     let wrong_shape = volumes.filter(|(name, volume)| volumes::has_wrong_shape(cx, name, volume));
-    let item = wrong_shape.fold(item, |item, (name, _)| item.requires(conditions::volume_shaped(name)));
+    let step = wrong_shape.fold(step, |step, (name, _)| step.requires(conditions::volume_shaped(name)));
     let mount_points = mounts::mount_points_sealed(cx);
     let agents = agent_installed(cx.spec);
-    add_fencing_requirements(cx, mount_points.into_iter().chain(agents).fold(item, Item::requires))
+    add_fencing_requirements(cx, mount_points.into_iter().chain(agents).fold(step, Step::requires))
 }
 
 /// Adds the requirements of fence devices. Only nodes that answer have any, because a device may have to fence the
 /// others.
-pub(super) fn add_fencing_requirements(cx: &PlanContext<'_>, item: Item) -> Item {
-    secrets::secrets_in_place(cx).into_iter().chain(packages_installed(cx)).fold(item, Item::requires)
+pub(super) fn add_fencing_requirements(cx: &PlanContext<'_>, step: Step) -> Step {
+    secrets::secrets_in_place(cx).into_iter().chain(packages_installed(cx)).fold(step, Step::requires)
 }
 
 /// The conditions that the packages of all services are installed, on each node that answers. Pacemaker does not start

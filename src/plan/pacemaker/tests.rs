@@ -52,8 +52,8 @@ impl FakeNodes {
         loop {
             let cx = PlanContext::new(&spec, &facts, &intent);
             let mut found = Assessment::default();
-            Pacemaker.assess(&cx, &mut found);
-            let queries = cx.into_questions();
+            PacemakerPlanner.assess(&cx, &mut found);
+            let queries = cx.into_queries();
             if queries.is_empty() {
                 return (found, simulated);
             }
@@ -68,22 +68,22 @@ impl FakeNodes {
     }
 
     /// The transactions, in their order.
-    fn transactions(&self) -> Vec<Item> {
+    fn transactions(&self) -> Vec<Step> {
         let (found, simulated) = self.assess();
         assert_eq!(simulated, usize::from(self.configuration.is_some()), "only the next transaction is simulated");
-        found.items.into_iter().filter(|item| item.subject.kind == SubjectKind::Cib).collect()
+        found.steps.into_iter().filter(|step| step.subject.kind == SubjectKind::Cib).collect()
     }
 }
 
 /// The configuration that a transaction applies, and the epoch that it expects.
-fn pushed(item: &Item) -> (&str, &str) {
-    let Work::Run(run) = &item.work else { panic!("{item:?}") };
-    let Stdin::Text(text) = &run.command.stdin else { panic!("{item:?}") };
+fn pushed(step: &Step) -> (&str, &str) {
+    let Work::Run(run) = &step.work else { panic!("{step:?}") };
+    let Stdin::Text(text) = &run.command.stdin else { panic!("{step:?}") };
     (text, &run.command.args[1])
 }
 
-fn ids(transactions: &[Item]) -> Vec<&str> {
-    transactions.iter().map(|item| item.id.0.as_str()).collect()
+fn ids(transactions: &[Step]) -> Vec<&str> {
+    transactions.iter().map(|step| step.id.0.as_str()).collect()
 }
 
 fn service() -> ServiceName {
@@ -91,11 +91,11 @@ fn service() -> ServiceName {
 }
 
 /// Whether a transaction requires the database of the service or its files.
-fn waits_for_database(item: &Item) -> bool {
+fn waits_for_database(step: &Step) -> bool {
     let is_of_database = |need: &Condition| {
         *need == conditions::database_made(&service()) || need.subject.name.starts_with("/etc/bricklayer/postgresql")
     };
-    item.requires.iter().any(is_of_database)
+    step.requires.iter().any(is_of_database)
 }
 
 const FIRST: &str = "cib/cluster01-tuned/first/configure";
@@ -156,6 +156,6 @@ fn a_database_that_cannot_be_made_blocks_only_its_service() {
     assert!(waits_for_database(&transactions[0]));
     let (found, _) = prepared.assess();
     assert!(!found.met.iter().any(|met| met.state == SubjectState::AsWritten));
-    let waits = found.items.iter().find(|item| item.subject.kind == SubjectKind::Service).unwrap();
+    let waits = found.steps.iter().find(|step| step.subject.kind == SubjectKind::Service).unwrap();
     assert!(waits.requires.iter().any(|need| need.state == SubjectState::AsWritten));
 }

@@ -4,14 +4,14 @@ use super::cluster::RunningCluster;
 use super::stages::Stage;
 use super::{impact, services};
 use crate::desired::{conditions, subjects};
-use crate::model::{Cause, Difference, Hazard, Item, Lane, Observed, PacemakerConfig, Place, Risk, UnknownReason};
+use crate::model::{Cause, Difference, Hazard, Lane, Observed, PacemakerConfig, Place, Risk, Step, UnknownReason};
 use crate::observed::PlanContext;
 use crate::plan::assessment::Assessment;
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 
 /// Applies a stage. Pacemaker's configuration must still have these epochs, or the command fails.
-pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u64, u64)) -> Item {
+pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u64, u64)) -> Step {
     let objects: Vec<&ObjectChange> = stage.changes.iter().filter(|change| !is_bookkeeping(change)).collect();
     let adopts = adopted_objects(&stage.changes);
     let summary = match objects[..] {
@@ -21,12 +21,12 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
         _ => format!("configure {} objects in Pacemaker", objects.len()),
     };
     let command = pacemaker::push(&stage.candidate, epochs);
-    let item = Item::run(&subjects::cib(cx.spec), stage.verb(), summary, place, command)
+    let step = Step::run(&subjects::cib(cx.spec), stage.verb(), summary, place, command)
         .replacing(Some(stage.before.to_string()))
         .in_lane(Lane::Cib)
         .endangers(if configures_only_fencing(stage) { Hazard::Fencing } else { Hazard::Cluster });
-    let item = if stage.is_last() { item.provides(conditions::pacemaker_configured(cx.spec)) } else { item };
-    Item { why: stage.changes.iter().flat_map(differences).collect(), adopts, ..item }
+    let step = if stage.is_last() { step.provides(conditions::pacemaker_configured(cx.spec)) } else { step };
+    Step { why: stage.changes.iter().flat_map(differences).collect(), adopts, ..step }
 }
 
 /// The existing objects that bricklayer manages after the transaction, and did not before.
@@ -82,54 +82,54 @@ impl RunningCluster<'_> {
         };
         self.apply_next(next, found);
         // They change a configuration that does not exist yet.
-        found.items.extend(others.iter().map(|stage| self.step(stage).provisional_if(true)));
+        found.steps.extend(others.iter().map(|stage| self.step(stage).provisional_if(true)));
     }
 
-    fn step(&self, stage: &Stage) -> Item {
+    fn step(&self, stage: &Stage) -> Step {
         let cib = &self.pacemaker.cib;
         let place = Place::On(self.pacemaker.node.clone());
         let epochs = (cib.admin_epoch, cib.epoch);
-        let item = push(self.cx, place, stage, epochs).requires(conditions::has_dc(self.cx.spec));
+        let step = push(self.cx, place, stage, epochs).requires(conditions::has_dc(self.cx.spec));
         if self.cx.intent.request.is_some() {
-            item
-        } else if item.hazards.contains(&Hazard::Fencing) {
-            services::add_fencing_requirements(self.cx, item)
+            step
+        } else if step.hazards.contains(&Hazard::Fencing) {
+            services::add_fencing_requirements(self.cx, step)
         } else {
-            services::add_requirements(self.cx, &stage.postponed, item)
+            services::add_requirements(self.cx, &stage.postponed, step)
         }
     }
 
     fn apply_next(&self, stage: &Stage, found: &mut Assessment) {
-        let item = self.step(stage);
+        let step = self.step(stage);
         if !self.cx.is_complete() {
             // The missing answers may still change the configuration, so it is too early for a dry run.
-            return found.item(item);
+            return found.add_step(step);
         }
         match self.cx.query(&self.pacemaker.node, &pacemaker::dry_run(&stage.candidate)) {
             Observed::Known(trial) if trial.errors.is_empty() => {
                 let (risk, impact) = impact::predict(self, &stage.candidate, &trial.actions);
-                found.item(impact.into_iter().fold(item, |item, sentence| item.at_risk(risk, sentence)));
+                found.add_step(impact.into_iter().fold(step, |step, sentence| step.at_risk(risk, sentence)));
             }
             Observed::Known(trial) => {
                 let because = format!("Pacemaker rejects the configuration: {}", trial.errors.join("; "));
                 let hint = "the cause is probably an object that bricklayer does not manage: see `cibadmin -Q`";
-                found.item(Item { why: item.why, ..self.blocked(stage, Cause::Refused, because, hint) });
+                found.add_step(Step { why: step.why, ..self.blocked(stage, Cause::Refused, because, hint) });
             }
             // Nothing is pushed without a dry run. The cluster will answer soon, and is observed again.
             Observed::Pending(_) => {
-                found.item(item.at_risk(Risk::Safe, "a dry run comes first").provisional_if(true));
+                found.add_step(step.at_risk(Risk::Safe, "a dry run comes first").provisional_if(true));
             }
-            Observed::Unknown(UnknownReason::NotAsked) => found.item(item),
+            Observed::Unknown(UnknownReason::NotAsked) => found.add_step(step),
             Observed::Unknown(why) => {
-                found.item(self.blocked(stage, Cause::Unknown, format!("the dry run has no result: {why}"), ""));
+                found.add_step(self.blocked(stage, Cause::Unknown, format!("the dry run has no result: {why}"), ""));
             }
         }
     }
 
-    fn blocked(&self, stage: &Stage, cause: Cause, because: String, hint: &str) -> Item {
+    fn blocked(&self, stage: &Stage, cause: Cause, because: String, hint: &str) -> Step {
         let spec = self.cx.spec;
         let summary = "configure Pacemaker";
-        let item = Item::blocked(&subjects::cib(spec), stage.verb(), summary, cause, because, hint);
-        if stage.is_last() { item.provides(conditions::pacemaker_configured(spec)) } else { item }
+        let step = Step::blocked(&subjects::cib(spec), stage.verb(), summary, cause, because, hint);
+        if stage.is_last() { step.provides(conditions::pacemaker_configured(spec)) } else { step }
     }
 }

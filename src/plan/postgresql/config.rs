@@ -4,7 +4,7 @@
 use super::running::RunningServer;
 use crate::desired::conditions;
 use crate::desired::databases::{self, access_file, settings_file};
-use crate::model::{Cause, Item, NodeName, Verb};
+use crate::model::{Cause, NodeName, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::databases::Database;
 use crate::plan::assessment::Assessment;
@@ -22,17 +22,17 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
         let settings = old.map(|old| postgresql::setting_changes(old, &texts[0].1)).unwrap_or_default();
         let mut differ = false;
         for ((path, text), seen) in texts.iter().zip(&seen) {
-            let Some(mut item) = files::compare((path, name), seen, text, postgresql::write(path, text), found) else {
+            let Some(mut step) = files::compare((path, name), seen, text, postgresql::write(path, text), found) else {
                 continue;
             };
             differ = true;
             if *path == texts[0].0 {
                 if !settings.is_empty() {
-                    item.why.clone_from(&settings);
+                    step.why.clone_from(&settings);
                 }
-                item = block_if_rejected(database, name, &programs, text, item);
+                step = block_if_rejected(database, name, &programs, text, step);
             }
-            found.item(item.requires(conditions::package_installed(name, programs.package)));
+            found.add_step(step.requires(conditions::package_installed(name, programs.package)));
         }
         if let Some(server) = server.filter(|server| server.runs == PortOwner::Ours) {
             let is_current = !differ && server.has_read != Some(false);
@@ -45,7 +45,7 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
 pub(super) fn control_program(cx: &PlanContext<'_>, found: &mut Assessment) {
     let (path, text) = (postgresql::CONTROL_FILE, postgresql::control());
     for name in databases::nodes(cx.spec) {
-        files::keep(cx, (path, name), text, node::write_program, found);
+        files::ensure_text(cx, (path, name), text, node::write_program, found);
     }
 }
 
@@ -73,17 +73,17 @@ fn block_if_rejected(
     node: &NodeName,
     programs: &ServerPrograms,
     text: &str,
-    item: Item,
-) -> Item {
+    step: Step,
+) -> Step {
     let is_installed =
         database.cx.node_facts(node).known().is_some_and(|facts| facts.packages.contains_key(programs.package));
     if !is_installed {
-        return item;
+        return step;
     }
     let seen = database.cx.query(node, &postgresql::settings_error(programs, text));
-    let Some(reason) = seen.known().and_then(Option::as_ref) else { return item };
+    let Some(reason) = seen.known().and_then(Option::as_ref) else { return step };
     let because = format!("PostgreSQL rejects the settings of service {}: {reason}", database.name);
     let hint = "correct `settings` in the spec; until then, the database keeps its current settings";
-    let blocked = Item::blocked(&item.subject, Verb::Write, item.summary, Cause::Refused, because, hint);
-    Item { why: item.why, provides: item.provides, ..blocked }
+    let blocked = Step::blocked(&step.subject, Verb::Write, step.summary, Cause::Refused, because, hint);
+    Step { why: step.why, provides: step.provides, ..blocked }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::same_version;
 use crate::desired::{Brick, Mount, Volume, conditions, subjects};
-use crate::model::{Cause, Difference, Hazard, Item, NodeName, Observed, Place, UnknownReason, Verb};
+use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Step, UnknownReason, Verb};
 use crate::observed::databases::{DataOnBricks, Database, data_on_bricks};
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
@@ -35,7 +35,7 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
     let hint = "update all nodes that may run it to the same version, one node at a time";
     let obstacle = obstacle.or_else(|| Some((difference?, hint)));
     if let Some((because, hint)) = obstacle {
-        found.item(blocked(database, &because, hint));
+        found.add_step(blocked(database, &because, hint));
     } else if !there.is_empty() {
         found.met(conditions::database_made(database.name));
     } else if let Some(why) = &data.unknown {
@@ -45,15 +45,15 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
     }
 }
 
-fn blocked(database: &Database<'_>, because: &str, hint: &str) -> Item {
+fn blocked(database: &Database<'_>, because: &str, hint: &str) -> Step {
     let summary = format!("check the database of service {}", database.name);
-    let item = Item::blocked(&subjects::database(database.name), Verb::Look, summary, Cause::Refused, because, hint);
-    item.provides(conditions::database_made(database.name))
+    let step = Step::blocked(&subjects::database(database.name), Verb::Look, summary, Cause::Refused, because, hint);
+    step.provides(conditions::database_made(database.name))
 }
 
 fn refuse_path(database: &Database<'_>, found: &mut Assessment) {
     let because = format!("{} is not below the path of a mount in the spec", database.desired.data_dir);
-    found.item(blocked(database, &because, "set `dataDir` to a directory below the path of a mount"));
+    found.add_step(blocked(database, &because, "set `dataDir` to a directory below the path of a mount"));
 }
 
 /// Why a service cannot use its existing database.
@@ -151,8 +151,8 @@ fn make(
     let summary = format!("create the database of service {} in {}", database.name, database.desired.data_dir);
     if data.dirs.iter().any(|(_, dir)| dir.busy) {
         let summary = format!("the database of service {} to be created", database.name);
-        let wait = Item::wait(&subject, Verb::Make, summary, POLL);
-        return found.item(wait.provides(conditions::database_made(database.name)));
+        let wait = Step::wait(&subject, Verb::Make, summary, POLL);
+        return found.add_step(wait.provides(conditions::database_made(database.name)));
     }
     let Some((node, programs)) = maker(database, volume) else { return };
     let gluster = GlusterState::observed(database.cx);
@@ -160,25 +160,25 @@ fn make(
     let started = there.is_some_and(|there| there.started);
     let command = postgresql::make(&mount.volume, below, &programs);
     let version = programs.version.map_or_else(|| programs.package.to_owned(), |version| version.to_string());
-    let mut item = Item::run(&subject, Verb::Make, summary, Place::On(node.clone()), command)
+    let mut step = Step::run(&subject, Verb::Make, summary, Place::On(node.clone()), command)
         .because(Difference::new("database", format!("PostgreSQL {version}")))
         .requires(conditions::package_installed(node, programs.package))
         .provides(conditions::database_made(database.name))
         .provisional_if(!started);
     if started {
-        item = item.endangers(Hazard::Once(mount.volume.clone()));
+        step = step.endangers(Hazard::Once(mount.volume.clone()));
     }
     if data.dirs.iter().any(|(_, dir)| dir.unfinished) {
-        item = item.because(Difference::removed("incomplete database", "from an interrupted run"));
+        step = step.because(Difference::removed("incomplete database", "from an interrupted run"));
     }
-    item = volume.bricks.iter().fold(item, |item, brick| item.requires(conditions::brick_served(brick)));
+    step = volume.bricks.iter().fold(step, |step, brick| step.requires(conditions::brick_served(brick)));
     if let Observed::Pending(condition) = PacemakerState::observed(database.cx)
         && has_pacemaker_run(database)
     {
         // The identifier that Pacemaker's configuration keeps must be read first.
-        item = item.requires(condition);
+        step = step.requires(condition);
     }
-    found.item(item);
+    found.add_step(step);
 }
 
 /// Whether Pacemaker has ever run on a node that may serve the database, as far as that is known.

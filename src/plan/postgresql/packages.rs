@@ -2,7 +2,7 @@
 
 use crate::desired::{Spec, databases};
 use crate::model::{
-    Cause, Condition, Difference, Item, NodeName, Observed, Place, Subject, SubjectKind, SubjectState, UnknownReason,
+    Cause, Condition, Difference, NodeName, Observed, Place, Step, Subject, SubjectKind, SubjectState, UnknownReason,
     Verb,
 };
 use crate::observed::PlanContext;
@@ -58,8 +58,8 @@ fn configure_packages(name: &NodeName, seen: &Observed<Option<String>>, found: &
     }
     let summary = format!("disable the default database of PostgreSQL packages on {name}");
     let subject = Subject::on(SubjectKind::File, CREATECLUSTER, name);
-    let item = Item::run(&subject, Verb::Set, summary, Place::On(name.clone()), postgresql::prevent_package_database());
-    found.item(item.because(Difference::new("create_main_cluster", "false")).provides(creates_no_database(name)));
+    let step = Step::run(&subject, Verb::Set, summary, Place::On(name.clone()), postgresql::prevent_package_database());
+    found.add_step(step.because(Difference::new("create_main_cluster", "false")).provides(creates_no_database(name)));
 }
 
 fn disable_unit(name: &NodeName, node: &NodeFacts, units: &Units, found: &mut Assessment) {
@@ -78,15 +78,15 @@ fn disable_unit(name: &NodeName, node: &NodeFacts, units: &Units, found: &mut As
         let because =
             format!("{id} on {name} is {} and serves a database that is not in the spec", running.active_state);
         let hint = format!("move that database to another machine, or stop it: `systemctl disable --now {id}`");
-        let item = Item::blocked(&subject, Verb::Disable, summary, Cause::Refused, because, hint);
-        return found.item(item.provides(unit_disabled(name)));
+        let step = Step::blocked(&subject, Verb::Disable, summary, Cause::Refused, because, hint);
+        return found.add_step(step.provides(unit_disabled(name)));
     }
     if !unit.active() && !unit.enabled {
         return found.met(unit_disabled(name));
     }
-    let item = Item::run(&subject, Verb::Disable, summary, Place::On(name.clone()), systemd::disable_now(POSTGRESQL));
+    let step = Step::run(&subject, Verb::Disable, summary, Place::On(name.clone()), systemd::disable_now(POSTGRESQL));
     let why = Difference::changed("started by", "systemd", "Pacemaker only");
-    found.item(item.because(why).provides(unit_disabled(name)));
+    found.add_step(step.because(why).provides(unit_disabled(name)));
 }
 
 /// Blocks the installation on a node if it is unknown which version to install.
@@ -112,5 +112,5 @@ fn check_version(database: &Database<'_>, name: &NodeName, found: &mut Assessmen
             "set `version` to the number in the name of the package `postgresql-NN`",
         ),
     };
-    found.item(Item::blocked(&subject, Verb::Version, summary, Cause::Refused, because, hint));
+    found.add_step(Step::blocked(&subject, Verb::Version, summary, Cause::Refused, because, hint));
 }

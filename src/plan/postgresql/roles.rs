@@ -3,7 +3,7 @@
 
 use crate::desired::{SqlDatabase, SqlRole, conditions};
 use crate::model::{
-    Command, Condition, Difference, Failure, Item, NodeName, Observed, Place, Risk, ServiceName, SpecPath, SqlName,
+    Command, Condition, Difference, Failure, NodeName, Observed, Place, Risk, ServiceName, SpecPath, SqlName, Step,
     Subject, SubjectKind, SubjectState, UnknownReason, Verb,
 };
 use crate::observed::databases::Database;
@@ -88,24 +88,24 @@ impl DatabaseServer<'_> {
         match self.database.cx.query(self.node, &postgresql::password(self.programs, port, name, password, salt)) {
             Observed::Known(same) if *same => return found.met(up_to_date(&subject)),
             Observed::Unknown(UnknownReason::NoAnswer(_, Failure::Secret(error))) => {
-                return found.item(secrets::unreadable(&subject, &summary, &error).provides(up_to_date(&subject)));
+                return found.add_step(secrets::unreadable(&subject, &summary, &error).provides(up_to_date(&subject)));
             }
             Observed::Unknown(why) if stored.is_some() && why != UnknownReason::NotAsked => {
                 let summary = format!("the database of service {service} to check the password of role {name}");
-                return found.item(Item::wait(&subject, Verb::Set, summary, POLL).provides(up_to_date(&subject)));
+                return found.add_step(Step::wait(&subject, Verb::Set, summary, POLL).provides(up_to_date(&subject)));
             }
             _ => {}
         }
         let command = postgresql::set_role_password(self.programs, port, name, password);
-        let item = self.item(&subject, summary, command).because(why);
+        let step = self.step(&subject, summary, command).because(why);
         // The server starts with its service, which needs Pacemaker's configuration.
         let is_running = self.catalog.is_some();
-        let item =
-            if is_running { item } else { item.requires(conditions::pacemaker_configured(self.database.cx.spec)) };
-        found.item(if stored.is_some() {
-            item.at_risk(Risk::Disruptive, format!("clients that log in as {name} need the new password"))
+        let step =
+            if is_running { step } else { step.requires(conditions::pacemaker_configured(self.database.cx.spec)) };
+        found.add_step(if stored.is_some() {
+            step.at_risk(Risk::Disruptive, format!("clients that log in as {name} need the new password"))
         } else {
-            item
+            step
         });
     }
 
@@ -122,18 +122,18 @@ impl DatabaseServer<'_> {
             None => (format!("create database {name} of service {service}"), Difference::new("owner", owner.as_str())),
         };
         let command = postgresql::set_database_owner(self.programs, port, name, owner);
-        let item = self.item(&subject, summary, command).because(why);
-        let item = item.requires(up_to_date(&self::subject(SubjectKind::Role, service, owner)));
-        found.item(match is {
-            Some(is) => item.at_risk(Risk::Disruptive, format!("{is} no longer owns database {name}")),
-            None => item,
+        let step = self.step(&subject, summary, command).because(why);
+        let step = step.requires(up_to_date(&self::subject(SubjectKind::Role, service, owner)));
+        found.add_step(match is {
+            Some(is) => step.at_risk(Risk::Disruptive, format!("{is} no longer owns database {name}")),
+            None => step,
         });
     }
 
-    fn item(&self, subject: &Subject, summary: String, command: Command) -> Item {
-        let item =
-            Item::run(subject, Verb::Set, summary, Place::On(self.node.clone()), command).provides(up_to_date(subject));
-        item.provisional_if(self.catalog.is_none())
+    fn step(&self, subject: &Subject, summary: String, command: Command) -> Step {
+        let step =
+            Step::run(subject, Verb::Set, summary, Place::On(self.node.clone()), command).provides(up_to_date(subject));
+        step.provisional_if(self.catalog.is_none())
     }
 }
 

@@ -4,7 +4,7 @@ use super::roles;
 use crate::desired::databases::{access_file, settings_file};
 use crate::desired::{conditions, ids, timing};
 use crate::model::{
-    Cause, Condition, Difference, Hazard, Item, Lane, NodeName, Observed, Place, Risk, Subject, SubjectKind,
+    Cause, Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind,
     SubjectState, UnknownReason, Verb,
 };
 use crate::observed::databases::{Database, settings_awaiting_restart};
@@ -31,21 +31,21 @@ impl RunningServer<'_> {
             // A server that has just started may still recover.
             Observed::Unknown(_) => {
                 let summary = format!("the database of service {} to accept connections", self.database.name);
-                return found.item(Item::wait(&self.subject(), Verb::Answer, summary, POLL));
+                return found.add_step(Step::wait(&self.subject(), Verb::Answer, summary, POLL));
             }
         };
         roles::assess_running(self.database, self.node, self.programs, &catalog, found);
         if let Some(reason) = catalog.rejected.as_ref().filter(|_| changes.is_empty()) {
-            return found.item(self.rejected_settings(reason));
+            return found.add_step(self.rejected_settings(reason));
         }
         if self.is_current {
             found.met(self.reloaded());
         } else {
-            found.item(self.reload());
+            found.add_step(self.reload());
         }
         let settings = settings_awaiting_restart(&catalog, changes);
         if !settings.is_empty() {
-            found.item(self.restart(settings));
+            found.add_step(self.restart(settings));
         }
     }
 
@@ -57,17 +57,17 @@ impl RunningServer<'_> {
         self.subject().is(SubjectState::Reloaded)
     }
 
-    fn rejected_settings(&self, reason: &str) -> Item {
+    fn rejected_settings(&self, reason: &str) -> Step {
         let summary = format!("reload the settings of service {}", self.database.name);
         let because = format!("PostgreSQL rejects its settings: {reason}");
         let hint = "correct `settings` in the spec: until then, the database keeps running but cannot start again";
-        Item::blocked(&self.subject(), Verb::Reload, summary, Cause::Refused, because, hint)
+        Step::blocked(&self.subject(), Verb::Reload, summary, Cause::Refused, because, hint)
     }
 
-    fn reload(&self) -> Item {
+    fn reload(&self) -> Step {
         let summary = format!("reload the settings of service {} on {}", self.database.name, self.node);
         let command = postgresql::reload(self.programs, &self.database.desired.data_dir);
-        Item::run(&self.subject(), Verb::Reload, summary, Place::On(self.node.clone()), command)
+        Step::run(&self.subject(), Verb::Reload, summary, Place::On(self.node.clone()), command)
             .because(Difference::changed("files", "not loaded", "loaded"))
             .requires(conditions::file_written(&settings_file(self.database.name), self.node))
             .requires(conditions::file_written(&access_file(self.database.name), self.node))
@@ -75,7 +75,7 @@ impl RunningServer<'_> {
     }
 
     /// Pacemaker restarts the database where it is. It would take any other restart for a failure.
-    fn restart(&self, settings: Vec<Difference>) -> Item {
+    fn restart(&self, settings: Vec<Difference>) -> Step {
         let (cx, name) = (self.database.cx, self.database.name);
         let service = &cx.spec.services[name];
         let summary = format!("restart the database of service {name} on {}", self.node);
@@ -83,8 +83,8 @@ impl RunningServer<'_> {
         if pacemaker.known().is_some_and(|pacemaker| pacemaker.cib.is_frozen(name.as_str())) {
             let because = format!("service {name} is frozen");
             let hint = format!("run `bricklayer service unfreeze {name}`, then `bricklayer apply`");
-            let item = Item::blocked(&self.subject(), Verb::Restart, summary, Cause::Refused, because, hint);
-            return Item { why: settings, ..item };
+            let step = Step::blocked(&self.subject(), Verb::Restart, summary, Cause::Refused, because, hint);
+            return Step { why: settings, ..step };
         }
         let database = self.database.resource_id();
         let members = ids::members(name, service).into_iter();
@@ -97,7 +97,7 @@ impl RunningServer<'_> {
             _ => format!("the database of service {name} is down for some seconds, together with {}", after.join(", ")),
         };
         let command = pacemaker::restart(&database, within);
-        let item = Item::run(&self.subject(), Verb::Restart, summary, Place::On(self.node.clone()), command)
+        let step = Step::run(&self.subject(), Verb::Restart, summary, Place::On(self.node.clone()), command)
             .in_lane(Lane::Cib)
             .endangers(Hazard::Cluster)
             .at_risk(Risk::Disruptive, impact)
@@ -105,6 +105,6 @@ impl RunningServer<'_> {
             // A change of Pacemaker's configuration may restart it anyway.
             .requires(conditions::pacemaker_configured(cx.spec))
             .provisional_if(!self.is_current);
-        Item { why: settings, ..item }
+        Step { why: settings, ..step }
     }
 }

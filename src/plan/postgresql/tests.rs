@@ -139,7 +139,7 @@ impl FakeServers {
             let mut found = Assessment::default();
             Databases.assess(&cx, &mut found);
             let identifier = identifier(&cx, &ServiceName::new("service01").unwrap());
-            let queries = cx.into_questions();
+            let queries = cx.into_queries();
             if queries.is_empty() {
                 return Assessed { found, identifier };
             }
@@ -168,13 +168,13 @@ impl Assessed {
         self.found.met.contains(&database_made())
     }
 
-    fn item(&self, id: &str) -> Option<&Item> {
-        self.found.items.iter().find(|item| item.id.0 == id)
+    fn step(&self, id: &str) -> Option<&Step> {
+        self.found.steps.iter().find(|step| step.id.0 == id)
     }
 
     /// Why the database is blocked, if it is.
     fn blocked(&self) -> Option<String> {
-        match &self.item("database/service01/look")?.work {
+        match &self.step("database/service01/look")?.work {
             Work::Blocked(blocked) => Some(blocked.because.clone()),
             Work::Run(_) | Work::Wait(_) => None,
         }
@@ -182,14 +182,14 @@ impl Assessed {
 
     /// The command of a step.
     fn command(&self, id: &str) -> String {
-        match &self.item(id).unwrap().work {
+        match &self.step(id).unwrap().work {
             Work::Run(run) => run.command.to_string(),
             other => panic!("{other:?}"),
         }
     }
 
     fn makes_database(&self) -> bool {
-        self.item("database/service01/make").is_some_and(|item| matches!(item.work, Work::Run(_)))
+        self.step("database/service01/make").is_some_and(|step| matches!(step.work, Work::Run(_)))
     }
 }
 
@@ -197,12 +197,12 @@ impl Assessed {
 fn a_database_is_made_by_a_node_with_a_brick_once_all_bricks_are_served() {
     let state = FakeServers::new().assess();
     assert_eq!((state.exists(), state.blocked()), (false, None));
-    let item = state.item("database/service01/make").unwrap();
-    let Work::Run(run) = &item.work else { panic!("{item:?}") };
+    let step = state.step("database/service01/make").unwrap();
+    let Work::Run(run) = &step.work else { panic!("{step:?}") };
     assert_eq!(run.command.to_string(), "make-database vol pgsql /usr/lib/postgresql/15/bin postgres");
     assert_eq!(run.place.first().unwrap().as_str(), "node01");
-    assert_eq!(item.hazards, [Hazard::Once("vol".to_owned().try_into().unwrap())]);
-    let requires: Vec<String> = item.requires.iter().map(ToString::to_string).collect();
+    assert_eq!(step.hazards, [Hazard::Once("vol".to_owned().try_into().unwrap())]);
+    let requires: Vec<String> = step.requires.iter().map(ToString::to_string).collect();
     for need in [
         "package postgresql-15 on node01 is installed",
         "brick /glvol00/brick on node01 is served",
@@ -210,9 +210,9 @@ fn a_database_is_made_by_a_node_with_a_brick_once_all_bricks_are_served() {
     ] {
         assert!(requires.contains(&need.to_owned()), "{need} is none of {requires:?}");
     }
-    assert!(!item.provisional);
+    assert!(!step.provisional);
     let before = FakeServers { has_volume: false, ..FakeServers::new() }.assess();
-    assert!(before.item("database/service01/make").unwrap().provisional);
+    assert!(before.step("database/service01/make").unwrap().provisional);
 }
 
 #[test]
@@ -236,7 +236,7 @@ fn no_database_is_made_while_a_brick_is_unknown_or_has_other_data() {
     assert!(other.blocked().unwrap().contains("files that are not a database"));
     let busy = FakeServers::new().with("node01", Some("absent\t-\t-\tbusy")).assess();
     assert!(!busy.makes_database());
-    assert!(matches!(busy.item("database/service01/make").unwrap().work, Work::Wait(_)));
+    assert!(matches!(busy.step("database/service01/make").unwrap().work, Work::Wait(_)));
     let left = FakeServers::new().with("node01", Some("absent\t-\t-\tyes")).assess();
     assert!(left.makes_database());
 }
@@ -277,9 +277,9 @@ fn a_running_server_is_reloaded_after_its_files_have_changed() {
     let fresh = FakeServers::new().assess();
     let texts: BTreeMap<String, String> = fresh
         .found
-        .items
+        .steps
         .iter()
-        .filter_map(|item| match &item.work {
+        .filter_map(|step| match &step.work {
             Work::Run(run) if run.command.program.name() == "write-config" => match &run.command.stdin {
                 crate::model::Stdin::Text(text) => Some((run.command.args[0].clone(), text.clone())),
                 _ => None,
@@ -290,7 +290,7 @@ fn a_running_server_is_reloaded_after_its_files_have_changed() {
     let paths: Vec<&str> = texts.keys().map(String::as_str).collect();
     let folder = "/etc/bricklayer/postgresql/service01";
     assert_eq!(paths, [format!("{folder}/pg_hba.conf"), format!("{folder}/postgresql.conf")]);
-    assert!(fresh.item("database/service01/node01/reload").is_none());
+    assert!(fresh.step("database/service01/node01/reload").is_none());
 
     let ours = "server\tours\nreload\tneeded\n";
     let stale = FakeServers { files: texts.clone(), server_state: ours, ..FakeServers::new() }
@@ -301,8 +301,8 @@ fn a_running_server_is_reloaded_after_its_files_have_changed() {
     let ours = "server\tours\nreload\tno\n";
     let read =
         FakeServers { files: texts, server_state: ours, ..FakeServers::new() }.with("node01", Some(THERE)).assess();
-    assert!(read.item("database/service01/node01/reload").is_none());
-    assert!(read.item("database/service01/node01/restart").is_none());
+    assert!(read.step("database/service01/node01/reload").is_none());
+    assert!(read.step("database/service01/node01/restart").is_none());
 }
 
 /// A running server with current settings that reports `catalog`.
@@ -317,7 +317,7 @@ fn reporting(catalog: &'static str) -> Assessed {
 #[test]
 fn a_restart_shows_each_setting_that_needs_it_with_both_values() {
     let waits = reporting("setting\tport\t5432\t-\nsetting\tshared_buffers\t128MB\t1GB\n");
-    let restart = waits.item("database/service01/node01/restart").unwrap();
+    let restart = waits.step("database/service01/node01/restart").unwrap();
     assert_eq!(restart.why, [Difference::changed("shared_buffers", "128MB", "1GB")]);
     let Work::Run(run) = &restart.work else { panic!("{restart:?}") };
     assert_eq!(run.risk, Risk::Disruptive);
@@ -330,9 +330,9 @@ fn only_roles_and_databases_of_the_spec_are_changed() {
     let catalog = "role\tsame\t4096:c2FsdA==\nrole\tchanged\t-\nrole\tforeign\t-\ndatabase\tshop\tsame\n\
                    database\tmoved\tforeign\ndatabase\tforeign\tforeign\n";
     let found = reporting(catalog).found;
-    let summary = |item: &Item| (item.summary.clone(), item.why.clone());
-    let of_sql = |item: &&Item| item.subject.name.starts_with("service01.");
-    let all: Vec<_> = found.items.iter().filter(of_sql).map(summary).collect();
+    let summary = |step: &Step| (step.summary.clone(), step.why.clone());
+    let of_sql = |step: &&Step| step.subject.name.starts_with("service01.");
+    let all: Vec<_> = found.steps.iter().filter(of_sql).map(summary).collect();
     let expected = [
         (
             "change the password of role changed",
@@ -348,20 +348,20 @@ fn only_roles_and_databases_of_the_spec_are_changed() {
 #[test]
 fn a_server_with_rejected_settings_is_neither_reloaded_nor_restarted() {
     let rejects = reporting("setting\tshared_buffers\t128MB\tabc\nrejected\tinvalid value for `shared_buffers`\n");
-    let Work::Blocked(blocked) = &rejects.item("database/service01/node01/reload").unwrap().work else { panic!() };
+    let Work::Blocked(blocked) = &rejects.step("database/service01/node01/reload").unwrap().work else { panic!() };
     assert_eq!(blocked.because, "PostgreSQL rejects its settings: invalid value for `shared_buffers`");
-    assert!(rejects.item("database/service01/node01/restart").is_none());
+    assert!(rejects.step("database/service01/node01/restart").is_none());
 }
 
 #[test]
 fn only_pacemaker_starts_a_server() {
     let enabled = FakeServers { running: vec!["postgresql.service"], ..FakeServers::new() }.assess();
-    let Work::Run(run) = &enabled.item("unit/postgresql.service/node01/disable").unwrap().work else { panic!() };
+    let Work::Run(run) = &enabled.step("unit/postgresql.service/node01/disable").unwrap().work else { panic!() };
     assert_eq!(run.command.to_string(), "systemctl disable --now postgresql.service");
     // A failed server must not hide a running one.
     let running = vec!["postgresql.service", "postgresql@15-main.service"];
     let foreign = FakeServers { running, failed: vec!["postgresql@13-main.service"], ..FakeServers::new() }.assess();
-    let Work::Blocked(blocked) = &foreign.item("unit/postgresql.service/node01/disable").unwrap().work else {
+    let Work::Blocked(blocked) = &foreign.step("unit/postgresql.service/node01/disable").unwrap().work else {
         panic!()
     };
     assert_eq!(blocked.cause, Cause::Refused);

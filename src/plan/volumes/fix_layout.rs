@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::steps::VolumePlanner;
-use crate::model::{Cause, Command, Condition, Difference, Item, Observed, SubjectState, Verb};
+use crate::model::{Cause, Command, Condition, Difference, Observed, Step, SubjectState, Verb};
 use crate::observed::pool::unreachable_but_connected;
 use crate::plan::assessment::{Assessment, POLL};
 use crate::tools::gluster::{self, FixLayoutStatus, LAYOUT};
@@ -33,9 +33,9 @@ pub(super) fn mark(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo, foun
         found.met(marked.clone());
     } else {
         let summary = format!("mark the layout of volume {} as outdated", volume.name);
-        let item =
+        let step =
             volume.step(Verb::Note, summary, set_mark(volume, PENDING)).because(Difference::new(LAYOUT, PENDING));
-        found.item(item.provides(marked.clone()));
+        found.add_step(step.provides(marked.clone()));
     }
     marked
 }
@@ -51,24 +51,24 @@ pub(super) fn rebalance(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo,
         Observed::Known(status) => match *status {
             FixLayoutStatus::NotBegun => {
                 let summary = format!("rebalance the layout of volume {} (fix-layout)", volume.name);
-                let item = volume.step(Verb::Spread, summary, gluster::fix_layout(volume.name.as_str()));
+                let step = volume.step(Verb::Spread, summary, gluster::fix_layout(volume.name.as_str()));
                 let why = Difference::changed("layout", "without the new bricks", "all bricks");
-                found.item(item.because(why));
+                found.add_step(step.because(why));
             }
             FixLayoutStatus::Underway => {
                 let summary = format!("the layout rebalance of volume {} to end", volume.name);
-                found.item(Item::wait(&subject, Verb::Spread, summary, POLL));
+                found.add_step(Step::wait(&subject, Verb::Spread, summary, POLL));
             }
             FixLayoutStatus::Done => {
                 let summary = format!("mark the layout of volume {} as up to date", volume.name);
-                let item = volume.step(Verb::Note, summary, set_mark(volume, DONE));
-                found.item(item.because(Difference::changed(LAYOUT, PENDING, DONE)));
+                let step = volume.step(Verb::Note, summary, set_mark(volume, DONE));
+                found.add_step(step.because(Difference::changed(LAYOUT, PENDING, DONE)));
             }
         },
         Observed::Pending(_) => {}
         Observed::Unknown(why) => {
             let summary = format!("rebalance the layout of volume {} (fix-layout)", volume.name);
-            found.item(Item::blocked(&subject, Verb::Spread, summary, Cause::Unknown, why.to_string(), ""));
+            found.add_step(Step::blocked(&subject, Verb::Spread, summary, Cause::Unknown, why.to_string(), ""));
         }
     }
 }

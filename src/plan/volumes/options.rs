@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::desired::timing::{self, FenceTimes, PING_TIMEOUT, TCP_TIMEOUT};
 use crate::desired::{Spec, Volume};
-use crate::model::{Cause, Difference, Findings, Item, SpecPath, Subject, Verb, VolumeName};
+use crate::model::{Cause, Difference, Findings, SpecPath, Step, Subject, Verb, VolumeName};
 use crate::tools::gluster::{NOTHING_OWNED, OWNED_OPTIONS};
 use crate::tools::gluster_options;
 
@@ -162,7 +162,7 @@ pub(super) fn sharding(
     subject: &Subject,
     option: &Difference,
     findings: &mut Findings,
-) -> Option<Item> {
+) -> Option<Step> {
     let Difference { field, from, to } = option;
     let now = from.as_deref().unwrap_or_default();
     let hint = format!(
@@ -176,7 +176,7 @@ pub(super) fn sharding(
         return None;
     };
     let summary = format!("set {field} of volume {volume} to {to}");
-    Some(Item::blocked(subject, Verb::Set, summary, Cause::Refused, because, hint).part(field))
+    Some(Step::blocked(subject, Verb::Set, summary, Cause::Refused, because, hint).part(field))
 }
 
 /// What users notice when an option returns to its default.

@@ -8,7 +8,7 @@ use super::steps::{VolumePlanner, exists, heal_now, started};
 use super::{fix_layout, options};
 use crate::desired::{Brick, VolumeState, conditions, volume_shape};
 use crate::model::{
-    Cause, Difference, Hazard, Item, NodeName, Observed, Request, Risk, SubjectState, UnknownReason, Verb,
+    Cause, Difference, Hazard, NodeName, Observed, Request, Risk, Step, SubjectState, UnknownReason, Verb,
 };
 use crate::observed::bricks;
 use crate::observed::pacemaker::PacemakerState;
@@ -41,27 +41,27 @@ impl VolumePlanner<'_> {
         if let UnknownReason::Unreadable(..) = why {
             let summary = format!("query volume {}", self.name);
             let hint = "run the same command on the node to see more";
-            found.item(Item::blocked(&self.subject(), Verb::Look, summary, Cause::Unknown, why.to_string(), hint));
+            found.add_step(Step::blocked(&self.subject(), Verb::Look, summary, Cause::Unknown, why.to_string(), hint));
         }
     }
 
     /// The volume does not exist.
-    pub(super) fn make(&self, provisional: bool, found: &mut Assessment) {
+    pub(super) fn plan_new_volume(&self, provisional: bool, found: &mut Assessment) {
         if self.volume.state == VolumeState::Absent {
             return;
         }
-        found.item(self.create().provisional_if(provisional));
+        found.add_step(self.create().provisional_if(provisional));
         let initial = options::changes(self.volume, &self.desired_options(&BTreeMap::new()), &BTreeMap::new());
         if !initial.set.is_empty() {
-            found.item(self.set(&initial).requires(exists(self.name)).provisional_if(provisional));
+            found.add_step(self.set(&initial).requires(exists(self.name)).provisional_if(provisional));
         }
         if self.volume.state == VolumeState::Started {
-            found.item(self.start().requires(exists(self.name)).provisional_if(provisional));
+            found.add_step(self.start().requires(exists(self.name)).provisional_if(provisional));
         }
     }
 
     /// The volume exists.
-    pub(super) fn compare(&self, there: &gluster::VolumeInfo, found: &mut Assessment) {
+    pub(super) fn plan_existing_volume(&self, there: &gluster::VolumeInfo, found: &mut Assessment) {
         found.met(exists(self.name));
         if there.started {
             found.met(started(self.name));
@@ -74,7 +74,7 @@ impl VolumePlanner<'_> {
         }
         match (self.volume.state, there.started) {
             (VolumeState::Started, false) => {
-                found.item(self.start());
+                found.add_step(self.start());
                 let why = UnknownReason::Unavailable(format!("volume {} is stopped", self.name));
                 found.unknown(conditions::volume_healed(self.name), &why);
             }
@@ -83,7 +83,9 @@ impl VolumePlanner<'_> {
                 self.heal(there, found);
             }
             // Bricks can be added to a running volume only.
-            (VolumeState::Stopped, true) => found.item(self.stop().requires(self.subject().is(SubjectState::Grown))),
+            (VolumeState::Stopped, true) => {
+                found.add_step(self.stop().requires(self.subject().is(SubjectState::Grown)))
+            }
             (VolumeState::Stopped | VolumeState::Absent, _) => {
                 let why = UnknownReason::Unavailable(format!(
                     "volume {} is stopped, and only started volumes heal",
@@ -96,11 +98,11 @@ impl VolumePlanner<'_> {
 
     fn remove(&self, there: &gluster::VolumeInfo, found: &mut Assessment) {
         if there.started {
-            found.item(self.stop());
+            found.add_step(self.stop());
         } else {
             found.met(self.subject().is(SubjectState::Stopped));
         }
-        let item = self
+        let step = self
             .step(Verb::Delete, format!("delete volume {}", self.name), gluster::delete(self.name.as_str()))
             .because(Difference::removed(
                 "volume",
@@ -110,7 +112,7 @@ impl VolumePlanner<'_> {
             .endangers(Hazard::Access(self.name.clone()))
             .requires(self.subject().is(SubjectState::Stopped));
         // glusterd does not delete a volume while a peer is down: the peer would bring it back.
-        found.item(self.cx.spec.nodes.keys().map(conditions::in_pool).fold(item, Item::requires));
+        found.add_step(self.cx.spec.nodes.keys().map(conditions::in_pool).fold(step, Step::requires));
     }
 
     /// Plans the shape of the spec. Returns whether the volume can have it. If not, options derived from it would be
@@ -125,18 +127,18 @@ impl VolumePlanner<'_> {
                 let summary = format!("add bricks to volume {}", self.name);
                 let because = "it is stopped, and glusterd adds bricks to running volumes only";
                 let hint = "set `state: started` until the volume has its new bricks";
-                found.item(Item::blocked(&self.subject(), Verb::Grow, summary, Cause::Refused, because, hint));
+                found.add_step(Step::blocked(&self.subject(), Verb::Grow, summary, Cause::Refused, because, hint));
             }
             BrickSetChange::Add { bricks, raise } => {
-                let mut item = self.grow(there, &bricks, raise).provides(self.subject().is(SubjectState::Grown));
+                let mut step = self.grow(there, &bricks, raise).provides(self.subject().is(SubjectState::Grown));
                 if !raise {
-                    item = item.requires(fix_layout::mark(self, there, found));
+                    step = step.requires(fix_layout::mark(self, there, found));
                 }
-                found.item(item);
+                found.add_step(step);
             }
             BrickSetChange::Move(node) => {
                 found.met(self.subject().is(SubjectState::Grown));
-                found.item(self.blocked_relocation(there, node));
+                found.add_step(self.blocked_relocation(there, node));
             }
             BrickSetChange::Impossible(because) => {
                 found.met(self.subject().is(SubjectState::Grown));
@@ -144,8 +146,8 @@ impl VolumePlanner<'_> {
                 let summary = format!("change volume {} to {desired}", self.name);
                 let hint = "the type of a volume and the order of its bricks cannot be changed: set the existing ones \
                             in the spec, or create a second volume and copy the data";
-                let item = Item::blocked(&self.subject(), Verb::Shape, summary, Cause::Refused, because, hint);
-                found.item(item.provides(conditions::volume_shaped(self.name)));
+                let step = Step::blocked(&self.subject(), Verb::Shape, summary, Cause::Refused, because, hint);
+                found.add_step(step.provides(conditions::volume_shaped(self.name)));
                 return false;
             }
         }
@@ -166,11 +168,11 @@ impl VolumePlanner<'_> {
         for (name, now) in &changes.reset {
             let summary = format!("reset option {name} of volume {} to its default", self.name);
             let command = gluster::reset(self.name.as_str(), name);
-            let item = self.step(Verb::Reset, summary, command).part(name).because(Difference::removed(name, now));
+            let step = self.step(Verb::Reset, summary, command).part(name).because(Difference::removed(name, now));
             if let Some(impact) = options::impact_of_reset(name, self.volume) {
-                found.item(item.at_risk(Risk::Disruptive, impact));
+                found.add_step(step.at_risk(Risk::Disruptive, impact));
             } else {
-                found.item(item.provides(self.subject().is(SubjectState::WithoutOutdatedOptions)));
+                found.add_step(step.provides(self.subject().is(SubjectState::WithoutOutdatedOptions)));
                 resets_done = false;
             }
         }
@@ -178,14 +180,14 @@ impl VolumePlanner<'_> {
             found.met(self.subject().is(SubjectState::WithoutOutdatedOptions));
         }
         for option in &changes.sharding {
-            found.items.extend(options::sharding(self.name, &self.subject(), option, &mut found.findings));
+            found.steps.extend(options::sharding(self.name, &self.subject(), option, &mut found.findings));
         }
         if !changes.set.is_empty() {
             // Options that are no longer managed are reset before the list of managed options is updated.
-            let item = self.set(&changes).requires(self.subject().is(SubjectState::WithoutOutdatedOptions));
+            let step = self.set(&changes).requires(self.subject().is(SubjectState::WithoutOutdatedOptions));
             // Pacemaker has to know first that clients wait less time for a lost node.
             let lowers = self.cx.spec.has_manager() && options::lowers_ping_timeout(&changes.set, &there.options);
-            found.item(if lowers { item.requires(conditions::pacemaker_configured(self.cx.spec)) } else { item });
+            found.add_step(if lowers { step.requires(conditions::pacemaker_configured(self.cx.spec)) } else { step });
         }
     }
 
@@ -202,7 +204,7 @@ impl VolumePlanner<'_> {
             .filter(|b| self.gluster.brick_dir(&b.node, b.path.as_str()).is_some_and(|dir| dir.process.is_none()))
             .filter(|b| !bricks::needs_filling(self.cx, self.gluster, b))
             .collect();
-        let missing = self.missing(there);
+        let missing = self.missing_brick_count(there);
         if missing == 0 {
             found.met(conditions::volume_usable(self.name));
         } else if dead.len() < missing {
@@ -212,24 +214,24 @@ impl VolumePlanner<'_> {
         if dead.is_empty() {
             return;
         }
-        let give = |item: Item| {
-            let item = dead.iter().fold(item, |item, brick| item.provides(conditions::brick_served(brick)));
-            if dead.len() < missing { item } else { item.provides(conditions::volume_usable(self.name)) }
+        let give = |step: Step| {
+            let step = dead.iter().fold(step, |step, brick| step.provides(conditions::brick_served(brick)));
+            if dead.len() < missing { step } else { step.provides(conditions::volume_usable(self.name)) }
         };
         if dead.iter().any(|brick| self.just_started(&brick.node)) {
             let summary = format!("the bricks of volume {} to start", self.name);
-            return found.item(give(Item::wait(&self.subject(), Verb::Serve, summary, POLL)));
+            return found.add_step(give(Step::wait(&self.subject(), Verb::Serve, summary, POLL)));
         }
         let summary = format!("start the stopped bricks of volume {}", self.name);
-        let mut item = give(self.step(Verb::Serve, summary, gluster::start(self.name.as_str(), true)));
+        let mut step = give(self.step(Verb::Serve, summary, gluster::start(self.name.as_str(), true)));
         for brick in &dead {
             let field = format!("process of {}:{}", brick.node, brick.path);
-            item = item
+            step = step
                 .because(Difference::changed(field, "none", "running"))
                 .requires(conditions::brick_ready(brick))
                 .requires(conditions::daemon_running(&brick.node, gluster::DAEMON));
         }
-        found.item(item);
+        found.add_step(step);
     }
 
     /// What is at the path of an existing brick, and on which node. None if its node is not in the spec or not known.
@@ -239,7 +241,7 @@ impl VolumePlanner<'_> {
     }
 
     /// How many more bricks must be served for clients to use the volume.
-    fn missing(&self, there: &gluster::VolumeInfo) -> usize {
+    fn missing_brick_count(&self, there: &gluster::VolumeInfo) -> usize {
         let served = |brick: &&gluster::BrickInfo| self.brick_dir(brick).is_some_and(|(_, dir)| dir.process.is_some());
         let shape = volume_shape::of_existing(there);
         let sets = there.bricks.chunks(volume_shape::set_size(shape));
@@ -263,7 +265,7 @@ impl VolumePlanner<'_> {
     fn heal(&self, there: &gluster::VolumeInfo, found: &mut Assessment) {
         let is_requested = self.cx.intent.request == Some(Request::Heal(self.name.clone()));
         if is_requested {
-            found.items.extend(heal_now(self.cx, self.gluster, self.name.as_str()));
+            found.steps.extend(heal_now(self.cx, self.gluster, self.name.as_str()));
         }
         let bricks: Vec<&Brick> = self.existing_bricks().collect();
         let dirs: Vec<_> = bricks.iter().map(|b| self.gluster.brick_dir(&b.node, b.path.as_str())).collect();
@@ -279,29 +281,29 @@ impl VolumePlanner<'_> {
             all_served.then(|| bricks::split_brain_entries(self.cx, self.gluster, self.name, pending)).flatten();
         if let Some(because) = bricks::split_brain_message(self.name, split_brain) {
             let hint = format!("resolve them first: `gluster volume heal {} info split-brain` lists them", self.name);
-            let item = Item::blocked(&self.subject(), Verb::Heal, summary, Cause::Refused, because, hint);
-            return found.item(item.provides(conditions::volume_healed(self.name)));
+            let step = Step::blocked(&self.subject(), Verb::Heal, summary, Cause::Refused, because, hint);
+            return found.add_step(step.provides(conditions::volume_healed(self.name)));
         }
         if let Some((cause, because, hint)) = self.obstacle(there) {
-            let item = Item::blocked(&self.subject(), Verb::Heal, summary, cause, because, hint);
-            return found.item(item.provides(conditions::volume_healed(self.name)));
+            let step = Step::blocked(&self.subject(), Verb::Heal, summary, cause, because, hint);
+            return found.add_step(step.provides(conditions::volume_healed(self.name)));
         }
-        let mut item = Item::wait(&self.subject(), Verb::Heal, summary, HEAL_POLL)
+        let mut step = Step::wait(&self.subject(), Verb::Heal, summary, HEAL_POLL)
             .provides(conditions::volume_healed(self.name))
             .provisional_if(pending == 0);
         if pending > 0 {
-            item = item.remaining(pending, "entries");
+            step = step.remaining(pending, "entries");
         }
         // A heal skips entries that are written to at that moment. Without a push, the next one starts after ten
         // minutes (`cluster.heal-timeout`).
-        if !is_requested && all_served && self.cx.intent.stalled.contains(&item.id) {
+        if !is_requested && all_served && self.cx.intent.stalled.contains(&step.id) {
             let now = heal_now(self.cx, self.gluster, self.name.as_str());
-            found.items.extend(now.map(|now| Item { speeds_up: Some(item.id.clone()), ..now }));
+            found.steps.extend(now.map(|now| Step { speeds_up: Some(step.id.clone()), ..now }));
         }
         for brick in bricks {
-            item = item.requires(conditions::brick_served(brick));
+            step = step.requires(conditions::brick_served(brick));
         }
-        found.item(item);
+        found.add_step(step);
     }
 
     /// Why entries cannot be healed, and what to do about it: a brick that lacks them is full or does not answer. The

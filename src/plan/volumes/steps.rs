@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::options::OptionChanges;
 use crate::desired::{Brick, Volume, conditions, subjects, volume_shape};
 use crate::model::{
-    Cause, Command, Condition, Difference, Hazard, Item, Lane, NodeName, Place, Risk, Subject, SubjectKind,
+    Cause, Command, Condition, Difference, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind,
     SubjectState, Verb, VolumeName,
 };
 use crate::observed::PlanContext;
@@ -29,26 +29,26 @@ impl VolumePlanner<'_> {
 
     /// A change by glusterd. It waits until all members are connected: two that change a volume while disconnected
     /// reject each other.
-    pub(super) fn step(&self, verb: Verb, summary: String, command: Command) -> Item {
-        let item =
-            Item::run(&self.subject(), verb, summary, self.gluster_nodes.clone(), command).in_lane(Lane::Gluster);
-        self.gluster.pool.disconnected(self.cx.spec).map(conditions::in_pool).fold(item, Item::requires)
+    pub(super) fn step(&self, verb: Verb, summary: String, command: Command) -> Step {
+        let step =
+            Step::run(&self.subject(), verb, summary, self.gluster_nodes.clone(), command).in_lane(Lane::Gluster);
+        self.gluster.pool.disconnected(self.cx.spec).map(conditions::in_pool).fold(step, Step::requires)
     }
 
-    pub(super) fn create(&self) -> Item {
+    pub(super) fn create(&self) -> Step {
         let shape = self.volume.shape();
-        let mut item = self.step(
+        let mut step = self.step(
             Verb::Create,
             format!("create volume {} ({})", self.name, volume_shape::describe(shape, self.volume.bricks.len())),
             gluster::create(self.name.as_str(), shape, &self.brick_names(&self.volume.bricks), self.force()),
         );
         for (index, brick) in self.volume.bricks.iter().enumerate() {
             let called = brick.gluster_name(self.cx.spec);
-            item = item
+            step = step
                 .because(Difference::new(format!("brick {}", index + 1), called))
                 .requires(conditions::brick_ready(brick));
         }
-        self.membership(&self.volume.bricks).fold(item, Item::requires).provides(exists(self.name))
+        self.node_requirements(&self.volume.bricks).fold(step, Step::requires).provides(exists(self.name))
     }
 
     fn brick_names<'b>(&self, bricks: impl IntoIterator<Item = &'b Brick>) -> Vec<String> {
@@ -56,7 +56,7 @@ impl VolumePlanner<'_> {
     }
 
     /// What the nodes of `bricks` need before they can hold bricks.
-    fn membership<'b>(&self, bricks: impl IntoIterator<Item = &'b Brick>) -> impl Iterator<Item = Condition> {
+    fn node_requirements<'b>(&self, bricks: impl IntoIterator<Item = &'b Brick>) -> impl Iterator<Item = Condition> {
         let holders: BTreeSet<&NodeName> = bricks.into_iter().map(|brick| &brick.node).collect();
         holders.into_iter().flat_map(|node| conditions::can_hold_bricks(self.cx.spec, node))
     }
@@ -66,33 +66,33 @@ impl VolumePlanner<'_> {
         self.volume.allow_root_partition
     }
 
-    pub(super) fn start(&self) -> Item {
-        let mut item = self
+    pub(super) fn start(&self) -> Step {
+        let mut step = self
             .step(Verb::Start, format!("start volume {}", self.name), gluster::start(self.name.as_str(), false))
             .because(Difference::changed("state", "stopped", "started"))
             .provides(started(self.name))
             .provides(conditions::volume_usable(self.name));
         for brick in self.gluster.planned_bricks(self.cx, self.name, self.volume) {
-            item = item.requires(conditions::brick_ready(brick)).provides(conditions::brick_served(brick));
+            step = step.requires(conditions::brick_ready(brick)).provides(conditions::brick_served(brick));
         }
-        item
+        step
     }
 
-    pub(super) fn set(&self, changes: &OptionChanges) -> Item {
+    pub(super) fn set(&self, changes: &OptionChanges) -> Step {
         if changes.why.is_empty() {
             let command = gluster::set(self.name.as_str(), &changes.set);
-            let item = self.step(Verb::Set, format!("adopt volume {}", self.name), command);
-            return Item { adopts: vec![self.subject().to_string()], ..item };
+            let step = self.step(Verb::Set, format!("adopt volume {}", self.name), command);
+            return Step { adopts: vec![self.subject().to_string()], ..step };
         }
         let number = changes.set.len();
         let plural = if number == 1 { "" } else { "s" };
         let summary = format!("set {number} option{plural} of volume {}", self.name);
-        let mut item = self.step(Verb::Set, summary, gluster::set(self.name.as_str(), &changes.set));
-        item.why.clone_from(&changes.why);
-        item
+        let mut step = self.step(Verb::Set, summary, gluster::set(self.name.as_str(), &changes.set));
+        step.why.clone_from(&changes.why);
+        step
     }
 
-    pub(super) fn stop(&self) -> Item {
+    pub(super) fn stop(&self) -> Step {
         self.step(Verb::Stop, format!("stop volume {}", self.name), gluster::stop(self.name.as_str()))
             .because(Difference::changed("state", "started", "stopped"))
             .at_risk(Risk::Disruptive, format!("clients lose access to volume {}", self.name))
@@ -102,7 +102,7 @@ impl VolumePlanner<'_> {
 
     /// The blocked step for bricks of `node` that have other paths in the spec. Moving them discards the old bricks, so
     /// a user has to request it.
-    pub(super) fn blocked_relocation(&self, there: &gluster::VolumeInfo, node: &NodeName) -> Item {
+    pub(super) fn blocked_relocation(&self, there: &gluster::VolumeInfo, node: &NodeName) -> Step {
         let pairs = self.volume.bricks.iter().zip(&there.bricks);
         let moved = pairs.filter(|(desired, existing)| desired.path.as_str() != existing.path);
         let moved: Vec<String> =
@@ -113,10 +113,10 @@ impl VolumePlanner<'_> {
              the new directories from the other replicas and discards the old ones"
         );
         let summary = format!("move the bricks of volume {} on {node}", self.name);
-        Item::blocked(&self.subject(), Verb::Move, summary, Cause::Refused, because, hint)
+        Step::blocked(&self.subject(), Verb::Move, summary, Cause::Refused, because, hint)
     }
 
-    pub(super) fn grow(&self, there: &gluster::VolumeInfo, new: &[&Brick], raise: bool) -> Item {
+    pub(super) fn grow(&self, there: &gluster::VolumeInfo, new: &[&Brick], raise: bool) -> Step {
         let shape = self.volume.shape();
         let now = volume_shape::describe(volume_shape::of_existing(there), there.bricks.len());
         let then = volume_shape::describe(shape, self.volume.bricks.len());
@@ -126,23 +126,23 @@ impl VolumePlanner<'_> {
         let nodes: BTreeSet<&NodeName> = new.iter().map(|brick| &brick.node).collect();
         let force = self.force() || (raise && nodes.len() < new.len());
         let command = gluster::add_bricks(self.name.as_str(), raise.then_some(shape), &names, force);
-        let mut item = self
+        let mut step = self
             .step(Verb::Grow, format!("grow volume {} to {then}", self.name), command)
             .because(Difference::changed("shape", now, then))
             .requires(started(self.name));
         if volume_shape::set_size(volume_shape::of_existing(there)) > 1 {
-            item = item.endangers(Hazard::Replicas(self.name.clone()));
+            step = step.endangers(Hazard::Replicas(self.name.clone()));
         }
         for (brick, name) in new.iter().zip(names) {
-            item = item.because(Difference::new("brick", name)).requires(conditions::brick_ready(brick));
+            step = step.because(Difference::new("brick", name)).requires(conditions::brick_ready(brick));
         }
-        item = self.membership(new.iter().copied()).fold(item, Item::requires);
+        step = self.node_requirements(new.iter().copied()).fold(step, Step::requires);
         let impact = if raise {
             "self-heal copies all files to the new bricks while clients continue to read and write"
         } else {
             "new files are spread over all bricks; existing files stay where they are until you rebalance the volume"
         };
-        item.at_risk(Risk::Safe, impact)
+        step.at_risk(Risk::Safe, impact)
     }
 }
 
@@ -156,10 +156,10 @@ pub(super) fn started(volume: &VolumeName) -> Condition {
 }
 
 /// Starts a heal, once in each run.
-pub(in crate::plan) fn heal_now(cx: &PlanContext<'_>, gluster: &GlusterState, name: &str) -> Option<Item> {
+pub(in crate::plan) fn heal_now(cx: &PlanContext<'_>, gluster: &GlusterState, name: &str) -> Option<Step> {
     let place = Place::AnyOf(gluster.pool.connected.clone());
     let summary = format!("heal volume {name} now");
     let now =
-        Item::run(&Subject::new(SubjectKind::Volume, name), Verb::HealNow, summary, place, gluster::heal_now(name));
+        Step::run(&Subject::new(SubjectKind::Volume, name), Verb::HealNow, summary, place, gluster::heal_now(name));
     (!cx.intent.ran.contains(&now.id)).then(|| now.in_lane(Lane::Gluster))
 }

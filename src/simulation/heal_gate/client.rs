@@ -10,7 +10,7 @@ use crate::simulation::node;
 use crate::transport::simulated::World;
 
 #[derive(Default)]
-pub struct Client {
+pub struct SimulatedClient {
     /// How many acknowledged rows each stale replica misses.
     missing_rows: BTreeMap<&'static str, u64>,
     /// Since when the client on one node cannot reach the brick on another, in seconds.
@@ -21,7 +21,7 @@ pub struct Client {
 pub fn reachable_bricks(world: &World, client: &str) -> Vec<&'static str> {
     let answers = |name: &&&str| {
         let uuid = &world.nodes[&node(name)].glusterd.uuid;
-        world.brick_answers(&node(client), uuid, BRICK)
+        simulator::brick_answers(world, &node(client), uuid, BRICK)
     };
     NODES.iter().filter(answers).copied().collect()
 }
@@ -34,7 +34,7 @@ pub fn is_blamed(world: &World, name: &str) -> bool {
     bricks.any(|brick| brick.blames.contains_key(&format!("{name}:{BRICK}")))
 }
 
-impl Client {
+impl SimulatedClient {
     pub fn is_stale(&self, name: &str) -> bool {
         self.missing_rows.contains_key(name)
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::fixture::{BRICK, CLUSTER_NETWORK, FENCE_DEVICE, NODES, STORAGE_NETWORK, VOLUME, other};
 use super::run::{FaultRun, FencingMode};
 use crate::model::Allow;
-use crate::simulation::harness::{ApplyOptions, RecordingTransport, apply, timeless};
+use crate::simulation::harness::{ApplyOptions, RecordingTransport, apply, with_paused_clock};
 use crate::simulation::node;
 use crate::simulation::seeds::Rng;
 use crate::transport::simulated::{Fault, FenceMode, Schedule, Simulated, World};
@@ -98,7 +98,7 @@ fn cut_network(world: &mut World, rng: &mut Rng, only_storage_is_cut: bool) -> S
         }
         4 => {
             world.cut_network(&first, &second, STORAGE_NETWORK, Some(for_ms));
-            world.kill_corosync(&first);
+            simulator::kill_corosync(world, &first);
             format!("Corosync on {first} is killed, and the storage network is cut")
         }
         _ => {
@@ -123,7 +123,7 @@ fn kill_daemon(world: &mut World, rng: &mut Rng, only_storage_is_cut: bool) -> S
             "glusterd and its brick"
         }
         _ => {
-            world.kill_corosync(&node(name));
+            simulator::kill_corosync(world, &node(name));
             "Corosync"
         }
     };
@@ -164,7 +164,7 @@ fn run_bricklayer(run: &mut FaultRun<'_>, rng: &mut Rng) -> Result<String, Strin
         *result = result.clone().and(checked);
     };
     let transport = RecordingTransport::new(&operator, spec).before_each_batch(&check_second);
-    let report = timeless(apply(&transport, &options, |_| ()));
+    let report = with_paused_clock(apply(&transport, &options, |_| ()));
     // If a fence device reports false success, bricklayer is not responsible for the consequences.
     let is_reliable = run.lock().expect("no thread panics while it holds the lock").fencing == FencingMode::Reliable;
     let violations = if is_reliable { transport.log().violations.clone() } else { Vec::new() };
@@ -186,7 +186,7 @@ pub fn repair(run: &mut FaultRun<'_>) {
         world.restore();
     }
     for name in NODES {
-        run.sim.world().serve(&node(name));
+        simulator::start_bricks(&mut run.sim.world(), &node(name));
         start_pacemaker(&run.sim, name);
     }
 }
@@ -194,7 +194,7 @@ pub fn repair(run: &mut FaultRun<'_>) {
 /// Starts Pacemaker like a user if it does not run. The start fails while Pacemaker cannot run yet. Then it stays
 /// stopped, and the test goes on.
 fn start_pacemaker(sim: &Simulated, name: &str) {
-    let is_running = sim.world().manages(&node(name));
+    let is_running = simulator::runs_pacemaker(&sim.world(), &node(name));
     if !is_running {
         let _ = sim.by_hand(&node(name), "systemctl", &["restart", "pacemaker.service"]);
     }

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::client::{Client, is_blamed, reachable_bricks};
+use super::client::{SimulatedClient, is_blamed, reachable_bricks};
 use super::faults;
 use super::fixture::{Fixture, GATE, MOUNT_POINT, NODES, VOLUME, other};
 use super::takeover::Takeover;
 use crate::simulation::node;
 use crate::simulation::seeds::Rng;
-use crate::transport::simulated::{Cib, Simulated, World};
+use crate::transport::simulated::{CibCopy, Simulated, World};
 
 /// How often faults are injected in a run.
 const FAULT_ROUNDS: usize = 14;
@@ -47,7 +47,7 @@ pub struct FaultRun<'a> {
     /// The faults and failovers so far, for messages.
     pub history: Vec<String>,
     ping_timeout_s: u64,
-    client: Client,
+    client: SimulatedClient,
     /// The nodes that run the service.
     active: BTreeSet<&'static str>,
     /// Since when each replica has been blamed by the other while both nodes are in the cluster, in seconds.
@@ -94,7 +94,7 @@ impl<'a> FaultRun<'a> {
             heals_stalled_until_ms: None,
             history: Vec::new(),
             ping_timeout_s: fixture.ping_timeout_s(),
-            client: Client::default(),
+            client: SimulatedClient::default(),
             active: BTreeSet::new(),
             blamed_since: BTreeMap::new(),
             last_up_to_date: BTreeMap::new(),
@@ -262,12 +262,12 @@ fn blamed_since(world: &World, before: &BTreeMap<&'static str, u64>) -> BTreeMap
 
 /// Whether Pacemaker on this node has the other node in its cluster.
 pub(super) fn sees_other(world: &World, name: &str) -> bool {
-    world.peers(&node(name)).contains(&node(other(name)))
+    simulator::pacemaker_peers(world, &node(name)).contains(&node(other(name)))
 }
 
 /// The CIB of the cluster that a node belongs to.
-pub(super) fn cib_of<'a>(world: &'a World, name: &str) -> Option<&'a Cib> {
-    world.dc_of(&node(name)).and_then(|dc| world.nodes[&dc].pacemaker.cib.as_ref())
+pub(super) fn cib_of<'a>(world: &'a World, name: &str) -> Option<&'a CibCopy> {
+    simulator::dc_of(world, &node(name)).and_then(|dc| world.nodes[&dc].pacemaker.cib.as_ref())
 }
 
 fn is_gate_open(world: &World, name: &str) -> bool {
@@ -278,5 +278,5 @@ fn is_gate_open(world: &World, name: &str) -> bool {
 /// Whether a node has quorum and has joined the Pacemaker cluster.
 pub(super) fn has_joined(world: &World, name: &str) -> bool {
     let daemon = &world.nodes[&node(name)].pacemaker.daemon;
-    world.has_votes(&node(name)) && daemon.as_ref().is_some_and(|daemon| daemon.joined_ms.is_some())
+    simulator::has_votes(world, &node(name)) && daemon.as_ref().is_some_and(|daemon| daemon.joined_ms.is_some())
 }

@@ -24,11 +24,11 @@ const SIBLING: &str = NODES[1];
 const NOTE_FOLDER: &str = "/run/bricklayer/";
 
 /// An event in the input format of `script.sh`, and the decision of the simulated agent.
-type Decided = (String, String);
+type GateDecision = (String, String);
 
 /// The connection of the client on this node to the brick on the other node.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Connection {
+enum BrickConnection {
     Answers,
     /// Silent, but not for long enough that an agent can detect it.
     JustSilent,
@@ -39,13 +39,13 @@ enum Connection {
 
 /// The state of the cluster, except what the agent itself changes.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
-struct State {
+struct AgentEnvironment {
     clock_s: u64,
     mounted: bool,
     /// The number of entries to heal in the index of this node's brick. `None` if it cannot be read.
     index: Option<u64>,
     brick_runs: bool,
-    connection: Connection,
+    connection: BrickConnection,
     sibling_is_member: bool,
     sibling_may_serve: bool,
     sibling_is_off: bool,
@@ -53,14 +53,14 @@ struct State {
     sibling_view: Option<String>,
 }
 
-impl State {
+impl AgentEnvironment {
     fn new() -> Self {
         Self {
             clock_s: Fixture::with_gate().world.clock_ms / 1000 + 60,
             mounted: false,
             index: Some(0),
             brick_runs: true,
-            connection: Connection::Answers,
+            connection: BrickConnection::Answers,
             sibling_is_member: true,
             sibling_may_serve: false,
             sibling_is_off: false,
@@ -70,7 +70,7 @@ impl State {
 
     /// Lets some seconds pass and changes some random parts.
     fn pass(&mut self, rng: &mut Rng) {
-        use Connection::{Answers, Closed, JustSilent, Silent};
+        use BrickConnection::{Answers, Closed, JustSilent, Silent};
         self.clock_s += 1 + rng.below(8) as u64;
         self.mounted ^= rng.chance(10);
         self.brick_runs ^= rng.chance(if self.brick_runs { 10 } else { 40 });
@@ -108,13 +108,13 @@ impl State {
             }
             None => drop(bricks.remove(BRICK)),
         }
-        if self.connection == Connection::Closed {
+        if self.connection == BrickConnection::Closed {
             world.kill_brick(&sibling, BRICK);
         }
         let silent_ms = match self.connection {
-            Connection::Answers | Connection::Closed => None,
-            Connection::JustSilent => Some(1000),
-            Connection::Silent => Some(3000),
+            BrickConnection::Answers | BrickConnection::Closed => None,
+            BrickConnection::JustSilent => Some(1000),
+            BrickConnection::Silent => Some(3000),
         };
         if let Some(silent_ms) = silent_ms {
             let (from, to, since_ms) = (sibling.clone(), me.clone(), world.clock_ms - silent_ms);
@@ -137,9 +137,9 @@ impl State {
         let Self { clock_s, mounted, brick_runs, sibling_is_member, sibling_may_serve, sibling_is_off, .. } = self;
         let index = self.index.map_or("unreadable".to_owned(), |entries| entries.to_string());
         let connection = match self.connection {
-            Connection::Answers | Connection::JustSilent => "answers",
-            Connection::Silent => "silent",
-            Connection::Closed => "none",
+            BrickConnection::Answers | BrickConnection::JustSilent => "answers",
+            BrickConnection::Silent => "silent",
+            BrickConnection::Closed => "none",
         };
         let view = self.sibling_view.as_deref().unwrap_or("none");
         format!(
@@ -158,7 +158,7 @@ fn attribute(world: &mut World, name: &str, attribute: &str) -> String {
 }
 
 /// Changes attributes like the sibling's agent, or like a crash of Pacemaker's attribute daemon, which loses them.
-fn change_attributes(world: &mut World, state: &State, rng: &mut Rng) {
+fn change_attributes(world: &mut World, state: &AgentEnvironment, rng: &mut Rng) {
     match rng.below(20) {
         0 => drop(attributes(world, ME).remove(GATE)),
         1 | 2 => drop(attributes(world, ME).insert(GATE.to_owned(), "0".to_owned())),
@@ -189,9 +189,9 @@ fn decision(world: &mut World) -> String {
 }
 
 /// The events of a seed with the decisions of the simulated agent. If `without` is set, the agent lacks this rule.
-pub fn simulate(without: Option<GateRule>, seed: u64) -> Vec<Decided> {
+pub fn simulate(without: Option<GateRule>, seed: u64) -> Vec<GateDecision> {
     let mut rng = Rng::new(seed);
-    let mut state = State::new();
+    let mut state = AgentEnvironment::new();
     let mut world = state.world();
     world.node_mut(&node(ME)).files.retain(|path, _| !path.starts_with(NOTE_FOLDER));
     for name in NODES {
@@ -212,7 +212,7 @@ pub fn simulate(without: Option<GateRule>, seed: u64) -> Vec<Decided> {
             _ => ("monitor", GateEvent::Monitor),
         };
         let gates = NODES.map(|name| attribute(&mut world, name, GATE)).join(" ");
-        world.run_gate_agent(&node(ME), &node(SIBLING), event);
+        simulator::run_gate_agent(&mut world, &node(ME), &node(SIBLING), event);
         (format!("{name} {} {gates}", state.line()), decision(&mut world))
     };
     (0..EVENTS).map(|_| decide()).collect()
@@ -220,7 +220,7 @@ pub fn simulate(without: Option<GateRule>, seed: u64) -> Vec<Decided> {
 
 /// The decisions of the script on the same events.
 #[expect(clippy::disallowed_methods, reason = "the script runs in a local shell, not on a node")]
-fn run_script(simulated: &[Decided]) -> Vec<String> {
+fn run_script(simulated: &[GateDecision]) -> Vec<String> {
     let config = cib_of(&Fixture::with_gate().world, ME).expect("Pacemaker runs").configuration.config();
     let agent = config.primitives().find(|primitive| primitive.id == GATE).expect("the heal gate is configured");
     let folder = tempfile::tempdir().expect("a temporary folder can be created");

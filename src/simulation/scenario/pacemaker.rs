@@ -8,7 +8,7 @@ use super::{RunSummary, Scenario};
 use crate::desired::Spec;
 use crate::model::{Allow, Verdict};
 use crate::simulation::cluster_gen;
-use crate::simulation::harness::{Interference, RecordingTransport, timeless};
+use crate::simulation::harness::{Interference, RecordingTransport, with_paused_clock};
 use crate::simulation::pacemaker_gen::{self, Damage, Edit, SpecTemplate};
 use crate::simulation::seeds::Rng;
 use crate::transport::simulated::{Simulated, World};
@@ -89,7 +89,7 @@ impl NewCluster {
             let spec = template.spec();
             let world = cluster_gen::blank([&spec, later]);
             let scenario = Scenario { spec, world, allow: Allow::all(), limit: LIMIT };
-            let (summary, world) = timeless(scenario.converge_without_fencing())?;
+            let (summary, world) = with_paused_clock(scenario.converge_without_fencing())?;
             if summary.verdict != Verdict::UpToDate {
                 return Err(scenario.failure("the cluster is not complete", &summary.transcript));
             }

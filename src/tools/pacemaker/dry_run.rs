@@ -13,12 +13,12 @@ pub struct DryRun {
     /// The errors from `crm_verify`. The list is empty if the configuration is valid.
     pub errors: Vec<String>,
     /// What Pacemaker would do after the change.
-    pub actions: Vec<Action>,
+    pub actions: Vec<PredictedAction>,
 }
 
 /// An action that Pacemaker would take.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Action {
+pub struct PredictedAction {
     pub verb: ActionKind,
     /// The ID of the resource, or the name of the node to fence.
     pub object: String,
@@ -28,7 +28,7 @@ pub struct Action {
     pub to: Option<String>,
 }
 
-/// The type of an [`Action`].
+/// The type of an [`PredictedAction`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ActionKind {
     Start,
@@ -77,7 +77,7 @@ fn read(output: &Output) -> Result<DryRun, ReadError> {
 }
 
 /// Parses the actions in the output of `crm_simulate`: those in its summary, and the fencing in its transition.
-fn actions(simulation: &str) -> Result<Vec<Action>, ReadError> {
+fn actions(simulation: &str) -> Result<Vec<PredictedAction>, ReadError> {
     let document = xml::parse(simulation).map_err(ReadError::Garbled)?;
     let mut found = Vec::new();
     for node in document.descendants() {
@@ -92,15 +92,20 @@ fn actions(simulation: &str) -> Result<Vec<Action>, ReadError> {
                     _ => continue,
                 };
                 let on = named("node").or_else(|| named("source"));
-                found.push(Action { verb, object: named("resource").unwrap_or_default(), node: on, to: named("dest") });
+                found.push(PredictedAction {
+                    verb,
+                    object: named("resource").unwrap_or_default(),
+                    node: on,
+                    to: named("dest"),
+                });
             }
             "node_action" if matches!(node.attribute("action"), Some("fence" | "reboot" | "off")) => {
                 let object = named("node").unwrap_or_default();
-                found.push(Action { verb: ActionKind::Fence, object, node: None, to: None });
+                found.push(PredictedAction { verb: ActionKind::Fence, object, node: None, to: None });
             }
             "fencing_action" => {
                 let object = named("target").or_else(|| named("node")).unwrap_or_default();
-                found.push(Action { verb: ActionKind::Fence, object, node: None, to: None });
+                found.push(PredictedAction { verb: ActionKind::Fence, object, node: None, to: None });
             }
             _ => {}
         }

@@ -24,7 +24,7 @@ pub use cib::{
     owned_resources,
 };
 pub use compare::{ObjectChange, changes};
-pub use dry_run::{Action, ActionKind, DryRun, dry_run, push};
+pub use dry_run::{ActionKind, DryRun, PredictedAction, dry_run, push};
 pub use first_cib::{has_run, seed};
 pub use metadata::{Metadata, metadata};
 pub use render::{candidate, gate_id, location_id, with_measured_times, with_monitors, with_request, without_service};

@@ -25,8 +25,8 @@ use tokio::time::Instant;
 pub use faults::{Fault, Schedule};
 use simulator::Store;
 pub use simulator::{
-    Active, Alias, BrickRef, Cib, Cut, Directory, Element, Error, FenceMode, File, Filesystem, GateEvent, GateRule,
-    Mount, Node, NodeName as Machine, Peer, Volume, World,
+    Active, ActiveMount, Alias, BrickRef, CibCopy, Cut, Directory, Element, FenceMode, File, GateEvent, GateRule,
+    LocalFilesystem, Node, NodeName as Machine, Peer, Volume, World, WorldFileError,
 };
 
 use super::Transport;
@@ -171,7 +171,7 @@ impl Simulated {
     ///
     /// # Errors
     /// If the file of the cluster cannot be read or written. Then nothing has changed.
-    pub fn change<T>(&self, change: impl FnOnce(&mut World) -> T) -> Result<T, Error> {
+    pub fn change<T>(&self, change: impl FnOnce(&mut World) -> T) -> Result<T, WorldFileError> {
         let mut world = self.world();
         match &self.shared.store {
             Some(store) => store.change(&mut world, change),
@@ -371,7 +371,7 @@ impl Operator {
             Fault::PowerCut { node, for_ms } => world.cut_power(node, Some(*for_ms)),
             Fault::LinkCut { a, b, for_ms } => world.cut_link(a, b, Some(*for_ms)),
             Fault::KillGlusterd { node } => world.kill_glusterd(node),
-            Fault::KillCorosync { node } => world.kill_corosync(node),
+            Fault::KillCorosync { node } => simulator::kill_corosync(world, node),
             Fault::NetworkCut { a, b, network, for_ms } => world.cut_network(a, b, *network, Some(*for_ms)),
             Fault::KillBricks { node } => {
                 if let Some(node) = world.nodes.get_mut(node) {
@@ -418,7 +418,7 @@ impl TracedOutcome {
 fn perform(world: &mut World, node: &Machine, command: &Command, lease: Option<&Lease>) -> (Outcome, u64) {
     let changes = command.effect == Effect::Changes;
     if let Some(lease) = lease.filter(|_| changes) {
-        let holder = world.lease_holder(node);
+        let holder = simulator::lease_holder(world, node);
         if holder.as_deref() != Some(lease.owner.as_str()) {
             return (Err(Failure::Leased(holder.unwrap_or_else(|| "nobody".to_owned()))), 0);
         }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::super::symbols::{self, Symbol};
 use super::nodes;
-use crate::model::{Difference, Item, NodeName, Place, Plan, Risk, Run, Subject, SubjectKind, Verb, Work};
+use crate::model::{Difference, NodeName, Place, Plan, PlannedStep, Risk, Run, Step, Subject, SubjectKind, Verb, Work};
 
 /// Stands for the nodes in the text of a line.
 const NODES: &str = "\u{0}";
@@ -118,8 +118,8 @@ impl OverviewLine {
 /// The lines for all steps that can run, by group. `services` are the names in the spec.
 pub(super) fn of(plan: &Plan, services: &[&str]) -> Vec<OverviewLine> {
     let mut lines: Vec<OverviewLine> = Vec::new();
-    for item in plan.changes() {
-        for line in lines_of(item, plan, services) {
+    for step in plan.changes() {
+        for line in lines_of(step, plan, services) {
             match lines.iter_mut().find(|earlier| earlier.is_same_step(&line)) {
                 Some(earlier) => earlier.merge(line),
                 None => lines.push(line),
@@ -138,21 +138,21 @@ pub(super) fn of(plan: &Plan, services: &[&str]) -> Vec<OverviewLine> {
     lines
 }
 
-fn lines_of(item: &Item, plan: &Plan, services: &[&str]) -> Vec<OverviewLine> {
-    let Work::Run(run) = &item.work else { return Vec::new() };
-    let mut lines = match item.subject.kind {
-        SubjectKind::Cib if item.subject.node.is_none() && !item.why.is_empty() => cib_lines(&item.why, services),
-        SubjectKind::Volume if is_tuning(item) => {
-            let group = OverviewSection::Volume(item.subject.name.clone());
-            item.why.iter().filter(|change| !is_bookkeeping(change)).map(|change| setting(&group, change)).collect()
+fn lines_of(step: &Step, plan: &Plan, services: &[&str]) -> Vec<OverviewLine> {
+    let Work::Run(run) = &step.work else { return Vec::new() };
+    let mut lines = match step.subject.kind {
+        SubjectKind::Cib if step.subject.node.is_none() && !step.why.is_empty() => cib_lines(&step.why, services),
+        SubjectKind::Volume if is_tuning(step) => {
+            let group = OverviewSection::Volume(step.subject.name.clone());
+            step.why.iter().filter(|change| !is_bookkeeping(change)).map(|change| setting(&group, change)).collect()
         }
         _ => Vec::new(),
     };
     if lines.is_empty() {
-        lines.push(step_line(item, &run.place, group_of(&item.subject, plan)));
+        lines.push(step_line(step, &run.place, group_of(&step.subject, plan)));
     }
     for line in &mut lines {
-        line.provisional = item.provisional;
+        line.provisional = step.provisional;
     }
     if run.risk != Risk::Safe {
         mark_risk(&mut lines, run);
@@ -178,32 +178,32 @@ fn mark_risk(lines: &mut [OverviewLine], run: &Run) {
     }
 }
 
-fn step_line(item: &Item, place: &Place, group: OverviewSection) -> OverviewLine {
+fn step_line(step: &Step, place: &Place, group: OverviewSection) -> OverviewLine {
     let place = match place {
         Place::On(node) => Some(node),
         Place::AnyOf(_) => None,
     };
-    let of_subject = item.subject.node.as_ref().or(place).map(NodeName::as_str);
-    let is_named = |name: &str| item.summary.split(' ').any(|word| word == name);
+    let of_subject = step.subject.node.as_ref().or(place).map(NodeName::as_str);
+    let is_named = |name: &str| step.summary.split(' ').any(|word| word == name);
     // A step can change one node by a command on another one, such as `gluster peer probe`.
-    let node = [Some(&*item.subject.name), of_subject].into_iter().flatten().find(|name| {
+    let node = [Some(&*step.subject.name), of_subject].into_iter().flatten().find(|name| {
         is_named(name)
             && (Some(*name) == of_subject
-                || matches!(item.subject.kind, SubjectKind::Peer | SubjectKind::Node | SubjectKind::Guard))
+                || matches!(step.subject.kind, SubjectKind::Peer | SubjectKind::Node | SubjectKind::Guard))
     });
-    let mut text = template(&item.summary, node).replace(&format!(" of {group}"), "");
-    if let (Some(node), None) = (&item.subject.node, node) {
+    let mut text = template(&step.summary, node).replace(&format!(" of {group}"), "");
+    if let (Some(node), None) = (&step.subject.node, node) {
         text = format!("{text} on {node}");
     }
-    if item.subject.kind == SubjectKind::Peer {
+    if step.subject.kind == SubjectKind::Peer {
         // The address is in the spec. Without it, many nodes are one line.
         text =
             text.split_once(" as ").filter(|(_, name)| !name.contains(' ')).map_or(text.clone(), |(to, _)| to.into());
     }
-    let mut line = OverviewLine::new(group, symbols::symbol(item), text);
+    let mut line = OverviewLine::new(group, symbols::symbol(step), text);
     line.nodes.extend(node.map(str::to_owned));
-    line.changes = item.why.iter().filter(|change| is_changed_setting(change)).cloned().collect();
-    line.is_file = item.subject.kind == SubjectKind::File && line.changes.is_empty();
+    line.changes = step.why.iter().filter(|change| is_changed_setting(change)).cloned().collect();
+    line.is_file = step.subject.kind == SubjectKind::File && line.changes.is_empty();
     line
 }
 
@@ -227,9 +227,8 @@ fn group_of(subject: &Subject, plan: &Plan) -> OverviewSection {
         SubjectKind::Peer => OverviewSection::Pool,
         SubjectKind::Volume | SubjectKind::Gate | SubjectKind::Recovery => OverviewSection::Volume(name.clone()),
         SubjectKind::Brick => {
-            let needs_it = |item: &&Item| item.requires.iter().any(|condition| condition.subject == *subject);
-            let mut volumes =
-                plan.steps.iter().map(|step| &step.item).filter(|item| item.subject.kind == SubjectKind::Volume);
+            let needs_it = |step: &&PlannedStep| step.requires.iter().any(|condition| condition.subject == *subject);
+            let mut volumes = plan.steps.iter().filter(|step| step.subject.kind == SubjectKind::Volume);
             volumes
                 .find(needs_it)
                 .map_or(OverviewSection::Nodes, |volume| OverviewSection::Volume(volume.subject.name.clone()))
@@ -262,8 +261,8 @@ fn group_of_file(path: &str) -> OverviewSection {
 }
 
 /// Whether a step only changes options of a volume that exists. Then the options say more than the summary.
-fn is_tuning(item: &Item) -> bool {
-    !item.provisional && matches!(item.verb, Verb::Set | Verb::Reset)
+fn is_tuning(step: &Step) -> bool {
+    !step.provisional && matches!(step.verb, Verb::Set | Verb::Reset)
 }
 
 fn is_bookkeeping(change: &Difference) -> bool {
@@ -362,18 +361,18 @@ mod tests {
     use super::super::super::plan_text::{Caption, plan as print};
     use super::super::super::style::TextStyle;
     use crate::model::{
-        ClusterName, Command, Difference, Item, NodeName, Place, Plan, Program, Risk, Step, StepState, Subject,
+        ClusterName, Command, Difference, NodeName, Place, Plan, PlannedStep, Program, Risk, Step, StepState, Subject,
         SubjectKind, Verb,
     };
 
-    fn plan(items: impl IntoIterator<Item = Item>) -> Plan {
-        let steps = items.into_iter().map(|item| Step { item, state: StepState::Ready }).collect();
+    fn plan(steps: impl IntoIterator<Item = Step>) -> Plan {
+        let steps = steps.into_iter().map(|step| PlannedStep { step, state: StepState::Ready }).collect();
         Plan { cluster: ClusterName::new("c1").unwrap(), steps, findings: vec![] }
     }
 
-    fn run(subject: &Subject, verb: Verb, summary: &str, node: &NodeName) -> Item {
+    fn run(subject: &Subject, verb: Verb, summary: &str, node: &NodeName) -> Step {
         let command = Command::changes(Program::Tool("true"), [""; 0]);
-        Item::run(subject, verb, summary, Place::On(node.clone()), command)
+        Step::run(subject, verb, summary, Place::On(node.clone()), command)
     }
 
     fn overview(plan: &Plan) -> String {

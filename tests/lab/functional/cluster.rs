@@ -54,7 +54,7 @@ fn reload_count(lab: &Lab) -> usize {
 }
 
 fn completed_steps(lab: &Lab, step: &str) -> usize {
-    let ended = |line: &&serde_json::Value| line["item"] == step && !line["outcome"].is_null();
+    let ended = |line: &&serde_json::Value| line["step"] == step && !line["outcome"].is_null();
     lab.journal().iter().filter(ended).count()
 }
 

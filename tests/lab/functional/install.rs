@@ -17,7 +17,7 @@ fn missing_packages_are_installed_without_starting_their_services() {
     assert!(lab.gluster("volume info alone").contains("Status: Started"));
     lab.sh("node01", "test ! -e /usr/sbin/policy-rc.d");
     let installed =
-        lab.journal().into_iter().find(|line| line["item"] == "node/node01/install" && line["outcome"] == "Done");
+        lab.journal().into_iter().find(|line| line["step"] == "node/node01/install" && line["outcome"] == "Done");
     let installed = installed.expect("the installation is in the journal")["at"].clone();
     let installed = installed.as_str().expect("the time is a string").to_owned();
     // glusterd was started once, and only after the installation.

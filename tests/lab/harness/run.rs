@@ -22,7 +22,7 @@ pub fn now() -> SystemTime {
 }
 
 /// A completed command.
-pub struct Run {
+pub struct FinishedCommand {
     label: String,
     /// The exit code, or 128 plus the signal's number.
     pub code: i32,
@@ -32,10 +32,10 @@ pub struct Run {
 }
 
 /// Runs a command to completion and prints its output.
-pub fn run_command(command: &mut Command, label: &str) -> Run {
+pub fn run_command(command: &mut Command, label: &str) -> FinishedCommand {
     let start = Instant::now();
     let output = command.output().unwrap_or_else(|error| panic!("{label}: {error}"));
-    Run::of(label, output.status, &output.stdout, &output.stderr, start)
+    FinishedCommand::of(label, output.status, &output.stdout, &output.stderr, start)
 }
 
 /// The standard output of a command, which may fail.
@@ -44,7 +44,7 @@ pub fn stdout_of(command: &mut Command) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-impl Run {
+impl FinishedCommand {
     fn of(label: &str, status: ExitStatus, stdout: &[u8], stderr: &[u8], start: Instant) -> Self {
         use std::os::unix::process::ExitStatusExt;
         let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
@@ -85,15 +85,15 @@ impl Run {
 }
 
 /// The output of `bricklayer plan -o json`.
-pub struct Plan {
+pub struct JsonPlan {
     steps: Vec<Value>,
     /// The exit code of `bricklayer plan`.
     pub code: i32,
 }
 
-impl Plan {
+impl JsonPlan {
     #[track_caller]
-    pub(super) fn of(run: &Run) -> Self {
+    pub(super) fn of(run: &FinishedCommand) -> Self {
         let plan: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|error| panic!("no plan: {error}"));
         Self { steps: plan["steps"].as_array().expect("a plan has steps").clone(), code: run.code }
     }
@@ -168,13 +168,13 @@ impl Running {
 
     /// Waits for the command to complete.
     #[track_caller]
-    pub fn end(mut self) -> Run {
+    pub fn end(mut self) -> FinishedCommand {
         while !self.has_ended() {
             assert!(self.start.elapsed() < ENDS_WITHIN, "{} did not end in time", self.label);
             sleep(Duration::from_millis(20));
         }
         let Self { label, child, start } = self;
         let output = child.wait_with_output().expect("it is a child process");
-        Run::of(&label, output.status, &output.stdout, &output.stderr, start)
+        FinishedCommand::of(&label, output.status, &output.stdout, &output.stderr, start)
     }
 }

@@ -65,8 +65,8 @@ fn a_split_brain_is_contained_and_resolved_while_the_service_runs() {
     assert_eq!(database_start_time(&lab), since, "the database was restarted");
 
     let recover = ["service", "recover", SERVICE, "--from", "node02", &spec];
-    lab.bricklayer(&recover).exits(1).prints("--give-up node01");
-    lab.bricklayer(&[&recover[..], &["--give-up", "node01"]].concat()).exits(0).prints("started on node02");
+    lab.bricklayer(&recover).exits(1).prints("--discard node01");
+    lab.bricklayer(&[&recover[..], &["--discard", "node01"]].concat()).exits(0).prints("started on node02");
     assert_eq!(database_start_time(&lab), since);
     lab.sh("node01", "rm -rf /glvol00/brick");
     apply_and_assert_recovered(&lab, &spec);

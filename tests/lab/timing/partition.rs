@@ -83,7 +83,7 @@ fn no_rows_are_lost_if_the_active_node_is_fenced_in_a_partition() {
 }
 
 /// How long the heal gate assumes that the clients of a lost node wait for the other replica, in milliseconds.
-fn fencing_patience_ms(lab: &Lab) -> u64 {
+fn configured_fencing_deadline_ms(lab: &Lab) -> u64 {
     let patience = lab.sh("node01", "crm_resource --resource healgate-data00 --get-parameter patience");
     patience.trim().parse().expect("a number of milliseconds")
 }
@@ -92,14 +92,14 @@ fn fencing_patience_ms(lab: &Lab) -> u64 {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_service_still_fails_over_if_fencing_takes_ten_seconds_longer_than_tested() {
     let (lab, _) = deploy(&NODES, &[SHORT_PING_TIMEOUT]);
-    let short = fencing_patience_ms(&lab);
+    let short = configured_fencing_deadline_ms(&lab);
     // The mounted volume keeps the short ping-timeout until the service restarts.
     let spec = lab.spec_from("postgres-ha-tuned.yaml", &[]);
     lab.apply(&spec).exits(0);
-    assert_eq!(fencing_patience_ms(&lab), short);
+    assert_eq!(configured_fencing_deadline_ms(&lab), short);
     lab.bricklayer(&["service", "restart", SERVICE, &spec]).exits(0);
     lab.apply(&spec).exits(0);
-    assert!(fencing_patience_ms(&lab) >= short + 10_000);
+    assert!(configured_fencing_deadline_ms(&lab) >= short + 10_000);
 
     lab.block_hypervisor("node01");
     lab.set_hypervisor_mode("slow");

@@ -11,7 +11,7 @@ use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, VIP, apply_and_as
 const MAX_DELAY_MS: u64 = 6000;
 
 /// A power cut, from the failure until the cluster has reacted.
-struct Cut {
+struct PowerCut {
     node: &'static str,
     from: SystemTime,
     to: SystemTime,
@@ -27,7 +27,7 @@ pub fn consecutive_power_cuts(count: usize) {
         sleep(Duration::from_millis(random_number(seed + round) % MAX_DELAY_MS));
         cut_power(&lab, &spec, node)
     });
-    let cuts: Vec<Cut> = cuts.collect();
+    let cuts: Vec<PowerCut> = cuts.collect();
     let log = client.stop();
     log.assert_no_rows_lost(&lab, VIP);
     apply_and_assert_recovered(&lab, &spec);
@@ -41,7 +41,7 @@ pub fn consecutive_power_cuts(count: usize) {
 
 /// Cuts a node's power, waits for the cluster's reaction, and restores the initial state with bricklayer.
 #[track_caller]
-fn cut_power(lab: &Lab, spec: &str, node: &'static str) -> Cut {
+fn cut_power(lab: &Lab, spec: &str, node: &'static str) -> PowerCut {
     let from = now();
     lab.run(&["cut", node]).exits(0);
     if node == "node01" {
@@ -53,7 +53,7 @@ fn cut_power(lab: &Lab, spec: &str, node: &'static str) -> Cut {
     lab.wait_until_booted(node);
     lab.apply(spec).exits(0);
     lab.wait_for_service_on("node01", SERVICE);
-    Cut { node, from, to }
+    PowerCut { node, from, to }
 }
 
 /// Formats outages, from the shortest to the longest.

@@ -1,12 +1,13 @@
 //! Simulates what resource and fence agents do on a node: they start and stop addresses, mounts, databases and units.
 
-use super::cib_config::Primitive;
-use super::data::{StartedResource, Task, rc};
+use super::cib_config::CibPrimitive;
+use super::data::{OperationKind, StartedResource, rc};
+use super::database;
 use super::fencing::missing_agent;
-use crate::NodeName;
-use crate::disks::{Mount, is_below};
+use crate::disks::{ActiveMount, is_below};
 use crate::node::Active;
 use crate::world::World;
+use crate::{NodeName, mounts, systemd};
 
 /// The OCF exit status of an agent, and the reason of a failure.
 pub type AgentResult = (u8, String);
@@ -14,19 +15,19 @@ pub type AgentResult = (u8, String);
 /// How long an operation takes. Measured: 0.1 s for an address, 0.2 to 1 s for a mount, 0.7 s for a fence device.
 /// `PostgreSQL` starts in 1.3 s, or in 6 s after a crash, and stops in 1.2 s.
 #[must_use]
-pub fn operation_ms(kind: &str, task: Task) -> u64 {
+pub fn operation_ms(kind: &str, task: OperationKind) -> u64 {
     match (kind, task) {
         ("IPaddr2", _) => 200,
-        ("Filesystem", Task::Start) => 1000,
+        ("Filesystem", OperationKind::Start) => 1000,
         ("Filesystem", _) => 300,
-        ("pgsql", Task::Start) => 4000,
-        ("pgsql", Task::Stop) => 1200,
-        (_, Task::Start) => 700,
+        ("pgsql", OperationKind::Start) => 4000,
+        ("pgsql", OperationKind::Stop) => 1200,
+        (_, OperationKind::Start) => 700,
         _ => 150,
     }
 }
 
-pub fn start(world: &mut World, at: &NodeName, primitive: &Primitive) -> AgentResult {
+pub fn start(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
     if let Some(reason) = world.nodes[at].broken.get(&primitive.id) {
         return (rc::ERROR, reason.clone());
     }
@@ -40,7 +41,7 @@ pub fn start(world: &mut World, at: &NodeName, primitive: &Primitive) -> AgentRe
         ("ocf", "IPaddr2") if !primitive.parameters.contains_key("ip") => {
             (rc::CONFIGURED, "IP address (the ip parameter) is mandatory".to_owned())
         }
-        ("systemd", unit) => match world.start_unit(at, &format!("{unit}.service")) {
+        ("systemd", unit) => match systemd::start_unit(world, at, &format!("{unit}.service")) {
             Ok(()) => (rc::OK, String::new()),
             Err(_) => (rc::INSTALLED, String::new()),
         },
@@ -61,7 +62,7 @@ pub fn start(world: &mut World, at: &NodeName, primitive: &Primitive) -> AgentRe
     result
 }
 
-pub fn stop(world: &mut World, at: &NodeName, primitive: &Primitive) -> AgentResult {
+pub fn stop(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
     if let Some(reason) = world.nodes[at].unstoppable.get(&primitive.id) {
         return (rc::ERROR, reason.clone());
     }
@@ -91,7 +92,7 @@ pub fn stop(world: &mut World, at: &NodeName, primitive: &Primitive) -> AgentRes
 }
 
 #[must_use]
-pub fn is_running(world: &World, at: &NodeName, primitive: &Primitive) -> bool {
+pub fn is_running(world: &World, at: &NodeName, primitive: &CibPrimitive) -> bool {
     let node = &world.nodes[at];
     match (primitive.class.as_str(), primitive.kind.as_str()) {
         ("ocf", "Filesystem") => {
@@ -101,7 +102,7 @@ pub fn is_running(world: &World, at: &NodeName, primitive: &Primitive) -> bool {
         ("ocf", "pgsql") => {
             // Without its volume, the server process exists but does not answer.
             node.held.get(&primitive.id).is_some_and(|resource| {
-                resource.parameters.get("pgdata").is_some_and(|data| world.volume_at(at, data).is_some())
+                resource.parameters.get("pgdata").is_some_and(|data| database::volume_at(world, at, data).is_some())
             })
         }
         ("systemd", unit) => {
@@ -112,7 +113,7 @@ pub fn is_running(world: &World, at: &NodeName, primitive: &Primitive) -> bool {
 }
 
 /// Starting a fence device queries it once, for which its credentials must be on the node.
-fn fence_device(world: &World, at: &NodeName, primitive: &Primitive) -> AgentResult {
+fn fence_device(world: &World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
     let node = &world.nodes[at];
     if let Some(error) = missing_agent(node, &primitive.kind) {
         return (rc::ERROR, error);
@@ -127,31 +128,31 @@ fn fence_device(world: &World, at: &NodeName, primitive: &Primitive) -> AgentRes
     (rc::OK, String::new())
 }
 
-fn mount(world: &mut World, at: &NodeName, primitive: &Primitive) -> AgentResult {
+fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
     let get = |name: &str| primitive.parameters.get(name).cloned().unwrap_or_default();
     let (device, directory, options) = (get("device"), get("directory"), get("options"));
     if !world.nodes[at].is_directory(&directory) {
         return (rc::INSTALLED, format!("Couldn't find directory  [{directory}] to use as a mount point"));
     }
     let glusterfs = get("fstype") == "glusterfs";
-    if !glusterfs || !world.can_mount(at, &device, &options) {
+    if !glusterfs || !mounts::can_mount(world, at, &device, &options) {
         return (rc::ERROR, format!("Couldn't mount device [{device}] as {directory}"));
     }
-    let tcp_timeout = world.tcp_timeout(&device);
-    let mount = Mount { source: device, fstype: "fuse.glusterfs".to_owned(), tcp_timeout };
+    let tcp_timeout = mounts::tcp_timeout(world, &device);
+    let mount = ActiveMount { source: device, fstype: "fuse.glusterfs".to_owned(), tcp_timeout };
     world.node_mut(at).mounts.insert(directory, mount);
     (rc::OK, String::new())
 }
 
-fn database(world: &World, at: &NodeName, primitive: &Primitive) -> AgentResult {
+fn database(world: &World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
     let get = |name: &str| primitive.parameters.get(name).cloned();
     let pgctl = get("pgctl").unwrap_or_else(|| "/usr/bin/pg_ctl".to_owned());
     let is_our_wrapper = pgctl.starts_with("/usr/local/");
-    if world.postgresql(at).is_none() || (is_our_wrapper && !world.nodes[at].files.contains_key(&pgctl)) {
+    if database::postgresql(world, at).is_none() || (is_our_wrapper && !world.nodes[at].files.contains_key(&pgctl)) {
         return (rc::INSTALLED, format!("Setup problem: couldn't find command: {pgctl}"));
     }
     let data = get("pgdata").unwrap_or_else(|| "/var/lib/pgsql/data".to_owned());
-    if world.database_at(at, &data).is_none() {
+    if database::database_at(world, at, &data).is_none() {
         return (rc::INSTALLED, format!("Configuration file {data}/postgresql.conf doesn't exist"));
     }
     // PostgreSQL's packaged unit uses the same port.

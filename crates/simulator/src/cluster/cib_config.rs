@@ -14,7 +14,7 @@ pub struct Config {
     pub options: BTreeMap<String, String>,
     pub nodes: BTreeMap<NodeName, ConfiguredNode>,
     /// Sorted by priority, then in the order of the document.
-    pub resources: Vec<Resource>,
+    pub resources: Vec<CibResource>,
     pub locations: Vec<Location>,
 }
 
@@ -28,7 +28,7 @@ pub struct ConfiguredNode {
 
 /// A group, a clone, or a primitive that is in neither.
 #[derive(Clone, Debug)]
-pub struct Resource {
+pub struct CibResource {
     pub id: String,
     pub group: bool,
     /// A clone runs on every node that may run it.
@@ -36,11 +36,11 @@ pub struct Resource {
     /// Meta attributes of the group, clone or primitive itself.
     pub meta: BTreeMap<String, String>,
     /// Members in start order. A primitive is its own only member.
-    pub members: Vec<Primitive>,
+    pub members: Vec<CibPrimitive>,
 }
 
 #[derive(Clone, Debug)]
-pub struct Primitive {
+pub struct CibPrimitive {
     pub id: String,
     /// `ocf`, `stonith`, `systemd` or `lsb`.
     pub class: String,
@@ -53,13 +53,13 @@ pub struct Primitive {
     /// Meta attributes, including those inherited from the group or clone.
     pub meta: BTreeMap<String, String>,
     /// Operations by name, such as `monitor`.
-    pub operations: BTreeMap<String, Operation>,
+    pub operations: BTreeMap<String, CibOperation>,
     /// Hash of the agent and its parameters. If it changes, the resource is restarted.
     pub digest: String,
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct Operation {
+pub struct CibOperation {
     pub interval_ms: u64,
     pub timeout_ms: u64,
     /// What Pacemaker does after a failure, such as `fence` or `block`.
@@ -90,7 +90,7 @@ impl Config {
             options.entry(name.to_owned()).or_insert_with(|| value.to_owned());
         }
         let nodes = section("nodes").children_named("node").filter_map(configured_node).collect();
-        let mut resources: Vec<Resource> = section("resources").children.iter().filter_map(resource).collect();
+        let mut resources: Vec<CibResource> = section("resources").children.iter().filter_map(resource).collect();
         // Pacemaker places and shows resources with a higher priority first.
         resources.sort_by_key(|resource| std::cmp::Reverse(resource.priority()));
         let locations = section("constraints").children_named("rsc_location").filter_map(location).collect();
@@ -109,18 +109,23 @@ impl Config {
         self.options.get(option).and_then(|value| duration_ms(value)).unwrap_or(default)
     }
 
-    pub fn primitives(&self) -> impl Iterator<Item = &Primitive> {
+    pub fn primitives(&self) -> impl Iterator<Item = &CibPrimitive> {
         self.resources.iter().flat_map(|resource| &resource.members)
     }
 
     /// Fence devices that are not disabled.
-    pub fn fence_devices(&self) -> impl Iterator<Item = &Primitive> {
+    pub fn fence_devices(&self) -> impl Iterator<Item = &CibPrimitive> {
         self.primitives().filter(|primitive| primitive.class == "stonith" && !primitive.is_stopped())
     }
 
     /// The sum of the location constraints for a resource on a node. Stickiness is not included.
     #[must_use]
-    pub fn location_score(&self, resource: &Resource, node: &NodeName, attributes: &BTreeMap<String, String>) -> i64 {
+    pub fn location_score(
+        &self,
+        resource: &CibResource,
+        node: &NodeName,
+        attributes: &BTreeMap<String, String>,
+    ) -> i64 {
         let ids = || std::iter::once(&resource.id).chain(resource.members.iter().map(|member| &member.id));
         let applies = |location: &&Location| {
             let here = location.node.as_ref().is_none_or(|named| named == node);
@@ -134,7 +139,7 @@ impl Config {
     }
 }
 
-impl Resource {
+impl CibResource {
     fn priority(&self) -> i64 {
         let meta = if self.group || self.clone {
             Some(&self.meta)
@@ -151,7 +156,7 @@ pub fn add_scores(a: i64, b: i64) -> i64 {
     if a <= -INFINITY || b <= -INFINITY { -INFINITY } else { (a + b).clamp(-INFINITY, INFINITY) }
 }
 
-impl Primitive {
+impl CibPrimitive {
     /// Whether `target-role` is `Stopped`.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
@@ -236,30 +241,30 @@ fn configured_node(node: &Element) -> Option<(NodeName, ConfiguredNode)> {
     Some((name, ConfiguredNode { id: node.id().to_owned(), attributes: nvpairs(node, "instance_attributes") }))
 }
 
-fn resource(element: &Element) -> Option<Resource> {
+fn resource(element: &Element) -> Option<CibResource> {
     let (meta, id) = (nvpairs(element, "meta_attributes"), element.id().to_owned());
     let (group, clone) = (element.name == "group", element.name == "clone");
-    let members: Vec<Primitive> = match element.name.as_str() {
+    let members: Vec<CibPrimitive> = match element.name.as_str() {
         "primitive" => vec![primitive(element, &BTreeMap::new())],
         "group" => element.children_named("primitive").map(|member| primitive(member, &meta)).collect(),
         // Only clones of a primitive are simulated, and no bundles.
         "clone" => element.children_named("primitive").take(1).map(|member| primitive(member, &meta)).collect(),
         _ => return None,
     };
-    Some(Resource { id, group, clone, meta, members })
+    Some(CibResource { id, group, clone, meta, members })
 }
 
-fn primitive(element: &Element, group: &BTreeMap<String, String>) -> Primitive {
+fn primitive(element: &Element, group: &BTreeMap<String, String>) -> CibPrimitive {
     let text = |name: &str| element.get(name).map(str::to_owned);
     let operation = |op: &Element| {
         let ms = |name: &str| op.get(name).and_then(duration_ms).unwrap_or(0);
         let on_fail = op.get("on-fail").map(str::to_owned);
         let timeout_ms = if op.get("timeout").is_some() { ms("timeout") } else { 20_000 };
-        Some((op.get("name")?.to_owned(), Operation { interval_ms: ms("interval"), timeout_ms, on_fail }))
+        Some((op.get("name")?.to_owned(), CibOperation { interval_ms: ms("interval"), timeout_ms, on_fail }))
     };
     let mut meta = group.clone();
     meta.extend(nvpairs(element, "meta_attributes"));
-    Primitive {
+    CibPrimitive {
         id: element.id().to_owned(),
         class: text("class").unwrap_or_default(),
         provider: text("provider"),

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::cib_config::{Config, duration_ms};
-use super::data::{Cib, History, Task, rc};
+use super::data::{CibCopy, OperationHistory, OperationKind, rc};
 use crate::NodeName;
 
 #[derive(Clone, Debug, Default)]
 pub struct ClusterState {
     /// Whether the partition has quorum.
     pub quorate: bool,
-    pub nodes: BTreeMap<NodeName, NodeStatus>,
+    pub nodes: BTreeMap<NodeName, CrmMonNode>,
     /// Each resource on every node where it runs or was last tried.
     pub instances: BTreeMap<String, Vec<Instance>>,
     /// Running resources that are not configured any more, with their agents.
@@ -20,7 +20,7 @@ pub struct ClusterState {
 /// The status of a node, as `crm_mon` shows it.
 #[derive(Clone, Debug, Default)]
 #[allow(clippy::struct_excessive_bools, reason = "they are the attributes that crm_mon shows, one for one")]
-pub struct NodeStatus {
+pub struct CrmMonNode {
     pub id: String,
     /// Whether it is a member.
     pub online: bool,
@@ -38,7 +38,7 @@ pub struct NodeStatus {
     pub attributes: BTreeMap<String, String>,
 }
 
-impl NodeStatus {
+impl CrmMonNode {
     #[must_use]
     pub fn can_run_resources(&self) -> bool {
         self.online && !self.pending && !self.unclean && !self.standby
@@ -56,7 +56,7 @@ pub struct Instance {
     /// Whether it failed to stop.
     pub stuck: bool,
     /// The running operation.
-    pub pending: Option<Task>,
+    pub pending: Option<OperationKind>,
     /// Digest of the parameters with which it was started.
     pub digest: String,
     /// How often it failed there.
@@ -65,7 +65,7 @@ pub struct Instance {
 
 impl ClusterState {
     #[must_use]
-    pub fn from_cib(cib: &Cib, config: &Config, quorate: bool, now_ms: u64) -> Self {
+    pub fn from_cib(cib: &CibCopy, config: &Config, quorate: bool, now_ms: u64) -> Self {
         let fencing = config.is_on("stonith-enabled", true);
         let mut cluster = Self { quorate, ..Self::default() };
         for (name, configured) in &config.nodes {
@@ -78,7 +78,7 @@ impl ClusterState {
             let is_clean = state.is_some_and(|state| is_online || !state.expected);
             // `crm_mon` shows a member without Pacemaker as pending and in standby, even if `standby` is not set.
             let lacks_pacemaker = state.is_some_and(|state| state.in_ccm && !state.online && !state.expected);
-            let status = NodeStatus {
+            let status = CrmMonNode {
                 id: configured.id.clone(),
                 online: is_online || lacks_pacemaker,
                 pending: lacks_pacemaker || (is_online && state.is_some_and(|state| !state.member)),
@@ -105,7 +105,14 @@ impl ClusterState {
         cluster
     }
 
-    fn add_instance(&mut self, config: &Config, node: &NodeName, resource: &str, history: &History, failures: i64) {
+    fn add_instance(
+        &mut self,
+        config: &Config,
+        node: &NodeName,
+        resource: &str,
+        history: &OperationHistory,
+        failures: i64,
+    ) {
         if !config.primitives().any(|primitive| primitive.id == resource) {
             if !history.is_active() {
                 return;
@@ -114,13 +121,13 @@ impl ClusterState {
         }
         let last = history.last.as_ref();
         let has_failed = |op: &&super::data::Op| op.rc.is_some_and(|rc| !matches!(rc, rc::OK | rc::STOPPED));
-        let failed_start = last.filter(has_failed).is_some_and(|op| op.task != Task::Stop);
+        let failed_start = last.filter(has_failed).is_some_and(|op| op.task != OperationKind::Stop);
         let failed_monitor = history.monitor.as_ref().is_some_and(|op| op.rc.is_some_and(|rc| rc != rc::OK));
         let instance = Instance {
             node: node.clone(),
             active: history.is_active(),
             failed: failed_start || (failed_monitor && history.is_active()),
-            stuck: last.filter(has_failed).is_some_and(|op| op.task == Task::Stop),
+            stuck: last.filter(has_failed).is_some_and(|op| op.task == OperationKind::Stop),
             pending: last.filter(|op| op.rc.is_none()).map(|op| op.task),
             digest: history.digest.clone(),
             failures,
@@ -171,7 +178,7 @@ pub fn fail_count(attributes: &BTreeMap<String, String>, resource: &str) -> i64 
 }
 
 /// The failures that still count: none once `failure-timeout` has passed since the last one.
-fn current_failures(config: &Config, resource: &str, history: &History, failures: i64, now_ms: u64) -> i64 {
+fn current_failures(config: &Config, resource: &str, history: &OperationHistory, failures: i64, now_ms: u64) -> i64 {
     let primitive = config.primitives().find(|primitive| primitive.id == resource);
     let timeout = primitive.and_then(|primitive| duration_ms(primitive.meta.get("failure-timeout")?));
     let since = history.failed().map(|op| op.at_ms + op.took_ms);

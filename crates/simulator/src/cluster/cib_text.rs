@@ -1,15 +1,15 @@
 //! Renders the CIB as `cibadmin -Q` prints it: header, configuration and status.
 
-use super::data::{Cib, History, NodeState, Op, Task, rc};
-use super::times;
+use super::data::{CibCopy, CibNodeState, Op, OperationHistory, OperationKind, rc};
 use super::xml_element::Element;
+use super::{corosync, pacemaker, times};
 use crate::NodeName;
 use crate::world::World;
 
 #[must_use]
-pub fn document(world: &World, at: &NodeName, cib: &Cib) -> Element {
+pub fn document(world: &World, at: &NodeName, cib: &CibCopy) -> Element {
     let (admin_epoch, epoch, num_updates) = cib.version;
-    let dc = world.dc_of(at).filter(|_| !cib.status.is_empty());
+    let dc = pacemaker::dc_of(world, at).filter(|_| !cib.status.is_empty());
     let mut root = Element::new("cib")
         .with("crm_feature_set", "3.16.1")
         .with("validate-with", "pacemaker-3.9")
@@ -24,14 +24,16 @@ pub fn document(world: &World, at: &NodeName, cib: &Cib) -> Element {
             .with("update-user", &cib.user);
     }
     if let Some(dc) = &dc {
-        root = root.with("have-quorum", u8::from(world.has_votes(at))).with("dc-uuid", world.id_of(at, dc));
+        root = root
+            .with("have-quorum", u8::from(corosync::has_votes(world, at)))
+            .with("dc-uuid", pacemaker::id_of(world, at, dc));
     }
     let states = cib.status.iter().map(|(name, state)| node_state(world, at, name, state));
     root.with_children([Element::clone(&cib.configuration), Element::new("status").with_children(states)])
 }
 
-fn node_state(world: &World, at: &NodeName, name: &NodeName, state: &NodeState) -> Element {
-    let id = world.id_of(at, name);
+fn node_state(world: &World, at: &NodeName, name: &NodeName, state: &CibNodeState) -> Element {
+    let id = pacemaker::id_of(world, at, name);
     let role = |is: bool| if is { "member" } else { "down" };
     let resources = state.history.iter().map(|(resource, history)| lrm_resource(world, at, name, resource, history));
     let lrm =
@@ -54,7 +56,7 @@ fn node_state(world: &World, at: &NodeName, name: &NodeName, state: &NodeState) 
     if state.member { element.with_children([lrm, transient]) } else { element }
 }
 
-fn lrm_resource(world: &World, at: &NodeName, node: &NodeName, id: &str, history: &History) -> Element {
+fn lrm_resource(world: &World, at: &NodeName, node: &NodeName, id: &str, history: &OperationHistory) -> Element {
     let parts: Vec<&str> = history.agent.split(':').collect();
     let (class, provider, kind) = match parts.as_slice() {
         [class, provider, kind] => (*class, Some(*provider), *kind),
@@ -75,9 +77,17 @@ fn lrm_resource(world: &World, at: &NodeName, node: &NodeName, id: &str, history
         .with_children(list)
 }
 
-fn lrm_op(world: &World, at: &NodeName, node: &NodeName, id: &str, op: &Op, name: &str, history: &History) -> Element {
+fn lrm_op(
+    world: &World,
+    at: &NodeName,
+    node: &NodeName,
+    id: &str,
+    op: &Op,
+    name: &str,
+    history: &OperationHistory,
+) -> Element {
     let rc = op.rc.unwrap_or(193);
-    let expected = if op.task == Task::Probe { rc::STOPPED } else { rc::OK };
+    let expected = if op.task == OperationKind::Probe { rc::STOPPED } else { rc::OK };
     let (status, _) = op.execution();
     let key = format!("{}:1:{expected}:00000000-0000-4000-8000-000000000001", op.call);
     Element::new("lrm_rsc_op")

@@ -1,5 +1,6 @@
 //! Simulates `crm_attribute` for permanent attributes of a node, such as `standby`.
 
+use super::pacemaker;
 use super::xml_element::Element;
 use crate::output::{Call, failed, printed, silent};
 use crate::world::World;
@@ -16,13 +17,13 @@ pub fn crm_attribute(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     let (Some(target), Some(name)) = (value("--node"), value("--name")) else {
         return failed(64, "crm_attribute: the simulator supports only attributes of nodes\n");
     };
-    if world.cib(at).is_none() {
+    if pacemaker::cib(world, at).is_none() {
         return failed(
             DISCONNECTED,
             "crm_attribute: Could not connect to the CIB: Transport endpoint is not connected\n",
         );
     }
-    let Some(dc) = world.dc_of(at) else {
+    let Some(dc) = pacemaker::dc_of(world, at) else {
         return failed(TIMED_OUT, "crm_attribute: Error performing operation: Timer expired\n");
     };
     let now_ms = world.clock_ms;
@@ -53,7 +54,7 @@ pub fn crm_attribute(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     if new_value != current.as_deref() {
         cib.record_config_change(now_ms, at, "crm_attribute", "root");
     }
-    world.replicate(&dc);
+    pacemaker::replicate(world, &dc);
     match new_value {
         Some(_) => silent(),
         None => printed(format!("Deleted nodes attribute: id={id} name={name}\n")),

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::cib_config::{Config, INFINITY, Primitive, Resource, is_true};
+use super::cib_config::{CibPrimitive, CibResource, Config, INFINITY, is_true};
 use super::cib_status::ClusterState;
-use super::data::{Cib, Fencing, History, Op, Task, rc};
+use super::data::{CibCopy, FencingEntry, Op, OperationHistory, OperationKind, rc};
 use super::xml_element::Element;
-use super::{pacemaker, times};
+use super::{corosync, pacemaker, times};
 use crate::node::Active;
 use crate::output::Call;
 use crate::world::World;
@@ -18,7 +18,7 @@ pub fn crm_mon(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let result = |root: Element, status: i32| Output { status, stdout: root.print(), stderr: String::new() };
     let daemon = Element::new("pacemakerd").with("sys_from", "pacemakerd").with("state", "running");
     let daemon = daemon.with("last_updated", times::short(world, at, world.clock_ms));
-    let Some(cib) = world.cib(at) else {
+    let Some(cib) = pacemaker::cib(world, at) else {
         // Corosync was killed, but Pacemaker's unit is still active: its CIB manager does not answer.
         let unit = world.nodes[at].units.get(pacemaker::UNIT);
         if unit.is_some_and(|unit| unit.active == Active::Active) {
@@ -32,9 +32,9 @@ pub fn crm_mon(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         return result(root.with_children([status(102, "Not connected", &errors)]), 102);
     };
     let config = cib.configuration.config();
-    let quorate = world.has_votes(at);
+    let quorate = corosync::has_votes(world, at);
     let cluster = ClusterState::from_cib(cib, &config, quorate, world.clock_ms);
-    let dc = world.dc_of(at).filter(|_| !cib.status.is_empty());
+    let dc = pacemaker::dc_of(world, at).filter(|_| !cib.status.is_empty());
     let mut parts = vec![daemon, summary(world, at, cib, &config, &cluster, dc.as_ref())];
     parts.push(nodes(&cluster, dc.as_ref()));
     parts.extend(resources(&config, &cluster));
@@ -60,7 +60,7 @@ pub fn status(code: i32, message: &str, errors: &[&str]) -> Element {
 fn summary(
     world: &World,
     at: &NodeName,
-    cib: &Cib,
+    cib: &CibCopy,
     config: &Config,
     cluster: &ClusterState,
     dc: Option<&NodeName>,
@@ -84,7 +84,7 @@ fn summary(
         .with("client", &cib.client)
         .with("origin", &cib.origin);
     // A clone counts once for each node.
-    let instances = |resource: &Resource| if resource.clone { cluster.nodes.len() } else { resource.members.len() };
+    let instances = |resource: &CibResource| if resource.clone { cluster.nodes.len() } else { resource.members.len() };
     let count = config.resources.iter().map(instances).sum::<usize>() + cluster.orphans.len();
     let disabled = config.primitives().filter(|primitive| primitive.is_stopped()).count();
     let blocked = config.primitives().filter(|primitive| is_blocked(cluster, primitive)).count();
@@ -145,8 +145,8 @@ pub fn resources(config: &Config, cluster: &ClusterState) -> Option<Element> {
     (!list.is_empty()).then(|| Element::new("resources").with_children(list))
 }
 
-fn resource_element(config: &Config, cluster: &ClusterState, resource: &Resource) -> Element {
-    let primitive_element = |primitive: &Primitive| {
+fn resource_element(config: &Config, cluster: &ClusterState, resource: &CibResource) -> Element {
+    let primitive_element = |primitive: &CibPrimitive| {
         let element = Element::new("resource").with("id", &primitive.id).with("resource_agent", primitive.agent());
         add_state(config, cluster, element, &primitive.id, &primitive.meta, false)
     };
@@ -167,7 +167,7 @@ fn resource_element(config: &Config, cluster: &ClusterState, resource: &Resource
 }
 
 /// A clone with one instance for each node. Instances that do not run are shown as stopped.
-fn clone_element(config: &Config, cluster: &ClusterState, resource: &Resource) -> Element {
+fn clone_element(config: &Config, cluster: &ClusterState, resource: &CibResource) -> Element {
     let primitive = &resource.members[0];
     let count = cluster.nodes.len();
     let instances: Vec<_> = cluster.running(&primitive.id).cloned().collect();
@@ -193,7 +193,7 @@ fn is_managed(config: &Config, meta: &BTreeMap<String, String>) -> bool {
     is("is-managed", true) && !is("maintenance", false) && !config.is_on("maintenance-mode", false)
 }
 
-fn is_blocked(cluster: &ClusterState, primitive: &Primitive) -> bool {
+fn is_blocked(cluster: &ClusterState, primitive: &CibPrimitive) -> bool {
     let is_stuck = cluster.running(&primitive.id).any(|instance| instance.stuck);
     is_stuck && matches!(primitive.on_fail("stop"), Some("block"))
 }
@@ -211,8 +211,8 @@ fn add_state(
         running.iter().any(|instance| cluster.nodes.get(&instance.node).is_some_and(|node| node.maintenance));
     let role = match running.first().map(|instance| instance.pending) {
         None => "Stopped",
-        Some(Some(Task::Start)) => "Starting",
-        Some(Some(Task::Stop)) => "Stopping",
+        Some(Some(OperationKind::Start)) => "Starting",
+        Some(Some(OperationKind::Stop)) => "Stopping",
         Some(_) => "Started",
     };
     let target = meta.get("target-role").map(|role| {
@@ -264,7 +264,7 @@ fn node_attributes(cluster: &ClusterState) -> Option<Element> {
     (!nodes.is_empty()).then(|| Element::new("node_attributes").with_children(nodes))
 }
 
-fn node_history(world: &World, at: &NodeName, cib: &Cib, config: &Config) -> Element {
+fn node_history(world: &World, at: &NodeName, cib: &CibCopy, config: &Config) -> Element {
     let nodes = cib.status.iter().filter_map(|(name, state)| {
         let list: Vec<Element> = state
             .history
@@ -284,16 +284,16 @@ fn resource_history(
     at: &NodeName,
     config: &Config,
     id: &str,
-    history: &History,
+    history: &OperationHistory,
     failures: i64,
 ) -> Option<Element> {
     let primitive = config.primitives().find(|primitive| primitive.id == id);
-    let is_shown = |op: &&Op| !(op.task == Task::Probe && op.rc == Some(rc::STOPPED));
+    let is_shown = |op: &&Op| !(op.task == OperationKind::Probe && op.rc == Some(rc::STOPPED));
     let failed = history.failure.as_ref();
     let mut ops: Vec<&Op> = [failed, history.last.as_ref(), history.monitor.as_ref()].into_iter().flatten().collect();
     ops.retain(is_shown);
     // A failed monitor is shown once. Any other failure is shown twice: as the last operation and as the failure.
-    ops.dedup_by(|a, b| a == b && a.task == Task::Monitor);
+    ops.dedup_by(|a, b| a == b && a.task == OperationKind::Monitor);
     if ops.is_empty() {
         return None;
     }
@@ -312,7 +312,7 @@ fn resource_history(
 
 fn operation(world: &World, at: &NodeName, op: &Op) -> Element {
     let call = if op.rc.is_some() { op.call.to_string() } else { "-1".to_owned() };
-    let task = if op.task == Task::Probe { "probe" } else { op.task.name() };
+    let task = if op.task == OperationKind::Probe { "probe" } else { op.task.name() };
     Element::new("operation_history")
         .with("call", call)
         .with("task", task)
@@ -335,7 +335,7 @@ pub(super) fn rc_text(rc: u8) -> &'static str {
     }
 }
 
-fn failures(world: &World, at: &NodeName, cib: &Cib) -> Option<Element> {
+fn failures(world: &World, at: &NodeName, cib: &CibCopy) -> Option<Element> {
     let all = cib.status.iter().flat_map(|(name, state)| state.history.iter().map(move |entry| (name, entry)));
     let list: Vec<Element> = all
         .filter_map(|(name, (id, history))| {
@@ -362,15 +362,15 @@ fn failures(world: &World, at: &NodeName, cib: &Cib) -> Option<Element> {
 }
 
 /// The `fence_history` element; `None` if there is none.
-fn fence_history(world: &World, at: &NodeName, fencing: &[Fencing]) -> Option<Element> {
+fn fence_history(world: &World, at: &NodeName, fencing: &[FencingEntry]) -> Option<Element> {
     let list: Vec<Element> = fencings(world, at, fencing, false);
     (!list.is_empty()).then(|| Element::new("fence_history").with_children(list))
 }
 
 /// The fencing history, newest first; with `only_successful`, without failed and running operations.
-pub fn fencings(world: &World, at: &NodeName, all: &[Fencing], only_successful: bool) -> Vec<Element> {
-    let is_shown = |fencing: &&Fencing| !only_successful || fencing.success == Some(true);
-    let mut events: Vec<&Fencing> = all.iter().filter(is_shown).collect();
+pub fn fencings(world: &World, at: &NodeName, all: &[FencingEntry], only_successful: bool) -> Vec<Element> {
+    let is_shown = |fencing: &&FencingEntry| !only_successful || fencing.success == Some(true);
+    let mut events: Vec<&FencingEntry> = all.iter().filter(is_shown).collect();
     events.sort_by_key(|fencing| std::cmp::Reverse(fencing.until_ms));
     events
         .into_iter()

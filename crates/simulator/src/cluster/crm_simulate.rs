@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use super::cib_status::{ClusterState, Instance};
 use super::crm_mon;
-use super::data::Cib;
+use super::data::CibCopy;
 use super::scheduler::{self, MemberPlacement, Placement};
 use super::xml_element::Element;
 use crate::NodeName;
 
 #[must_use]
-pub fn simulate(cib: &Cib, quorate: bool, dc: Option<&NodeName>, now_ms: u64) -> Element {
+pub fn simulate(cib: &CibCopy, quorate: bool, dc: Option<&NodeName>, now_ms: u64) -> Element {
     let config = cib.configuration.config();
     let mut cluster = ClusterState::from_cib(cib, &config, quorate, now_ms);
     let fenced = scheduler::to_fence(&config, &cluster);

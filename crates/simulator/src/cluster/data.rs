@@ -14,7 +14,7 @@ use crate::NodeName;
 /// A running Corosync.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Corosync {
+pub struct CorosyncDaemon {
     /// The configuration in force. The file may have changed since.
     pub conf: CorosyncConf,
     /// The key that encrypts its messages, or nothing if it needs none.
@@ -42,16 +42,16 @@ pub struct Corosync {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Pacemaker {
-    pub daemon: Option<Daemon>,
+pub struct NodePacemaker {
+    pub daemon: Option<PacemakerDaemon>,
     /// The node's copy of the CIB. The configuration is kept in `/var/lib/pacemaker/cib`, the status only while the
     /// daemons run.
-    pub cib: Option<Cib>,
+    pub cib: Option<CibCopy>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Daemon {
+pub struct PacemakerDaemon {
     pub started_ms: u64,
     /// The node's DC (designated controller).
     pub dc: Option<NodeName>,
@@ -72,14 +72,14 @@ pub struct Daemon {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Job {
-    pub task: Task,
+    pub task: OperationKind,
     pub since_ms: u64,
     pub until_ms: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Task {
+pub enum OperationKind {
     Start,
     Stop,
     /// The recurring monitor.
@@ -88,7 +88,7 @@ pub enum Task {
     Probe,
 }
 
-impl Task {
+impl OperationKind {
     /// The name of the operation in Pacemaker, for which a probe is a monitor.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -103,7 +103,7 @@ impl Task {
 /// One node's copy of the CIB.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Cib {
+pub struct CibCopy {
     /// `admin_epoch`, `epoch` and `num_updates`. The highest version is the newest.
     pub version: (u64, u64, u64),
     /// When the configuration was last changed.
@@ -116,12 +116,12 @@ pub struct Cib {
     pub user: String,
     pub configuration: CibConfiguration,
     /// The `node_state` of each node that has been seen.
-    pub status: BTreeMap<NodeName, NodeState>,
+    pub status: BTreeMap<NodeName, CibNodeState>,
     /// The fencing history, oldest first.
-    pub fencing: Vec<Fencing>,
+    pub fencing: Vec<FencingEntry>,
 }
 
-impl Default for Cib {
+impl Default for CibCopy {
     fn default() -> Self {
         let sections = ["crm_config", "nodes", "resources", "constraints"].map(Element::new);
         Self {
@@ -137,7 +137,7 @@ impl Default for Cib {
     }
 }
 
-impl Cib {
+impl CibCopy {
     /// Raises the epoch and records who changed the configuration.
     pub(crate) fn record_config_change(&mut self, now_ms: u64, origin: &NodeName, client: &str, user: &str) {
         self.version = (self.version.0, self.version.1 + 1, 0);
@@ -169,7 +169,7 @@ impl Cib {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[allow(clippy::struct_excessive_bools, reason = "they are the attributes of the CIB's node_state, one for one")]
-pub struct NodeState {
+pub struct CibNodeState {
     /// Whether it is a member of the Corosync partition.
     pub in_ccm: bool,
     /// Whether its controller can be reached.
@@ -181,13 +181,13 @@ pub struct NodeState {
     /// Transient attributes, which a reboot removes.
     pub attributes: BTreeMap<String, String>,
     /// Operations by resource.
-    pub history: BTreeMap<String, History>,
+    pub history: BTreeMap<String, OperationHistory>,
 }
 
 /// The latest operations on a resource of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct History {
+pub struct OperationHistory {
     /// The agent's full name, such as `ocf:heartbeat:pgsql`.
     pub agent: String,
     /// The last start, stop or probe.
@@ -206,7 +206,7 @@ pub struct History {
 pub struct Op {
     /// Its number on its node (call ID).
     pub call: u32,
-    pub task: Task,
+    pub task: OperationKind,
     /// Zero unless the operation recurs.
     pub interval_ms: u64,
     /// The agent's exit status; `None` while the operation runs.
@@ -250,7 +250,7 @@ pub mod rc {
 /// An entry of the fencing history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Fencing {
+pub struct FencingEntry {
     pub target: NodeName,
     /// The node that executes it.
     pub by: NodeName,
@@ -301,7 +301,7 @@ pub struct StartedResource {
 /// A `PostgreSQL` data directory on a volume.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Database {
+pub struct DataDirectory {
     /// Major version, such as `15`.
     pub version: String,
     /// The system identifier, which is unique.

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::data::{Database, StartedResource};
+use super::data::{DataDirectory, StartedResource};
 use super::times;
 use crate::disks::{Directory, is_below};
 use crate::node::{Active, BrickRef, Volume};
 use crate::output::{Call, failed, printed, silent};
 use crate::world::World;
-use crate::{NodeName, Output};
+use crate::{NodeName, Output, mounts, time};
 
 /// How long `make-database` takes. Measured: 7.8 s, including the sync to disk.
 const MAKE_MS: u64 = 7800;
@@ -17,61 +17,60 @@ const INITDB: &str = include_str!("initdb.txt");
 /// Number of files in a new database.
 const FILES: u64 = 966;
 
-impl World {
-    /// The volume that is mounted above `path`, and the rest of the path. `None` if a client on `at` cannot read the
-    /// volume.
-    #[must_use]
-    pub(crate) fn volume_at(&self, at: &NodeName, path: &str) -> Option<(String, String)> {
-        let node = &self.nodes[at];
-        let point = node.mount_of(path);
-        let mount = node.mounts.get(point).filter(|mount| mount.fstype == "fuse.glusterfs")?;
-        let name = mount.source.split_once(':')?.1.trim_start_matches('/').to_owned();
-        let volume = self.volume(&name)?;
-        let below = path.strip_prefix(point)?.trim_start_matches('/').to_owned();
-        (volume.started() && self.has_quorum(at, volume)).then_some((name, below))
-    }
+/// The volume that is mounted above `path`, and the rest of the path. `None` if a client on `at` cannot read the
+/// volume.
+#[must_use]
+pub(crate) fn volume_at(world: &World, at: &NodeName, path: &str) -> Option<(String, String)> {
+    let node = &world.nodes[at];
+    let point = node.mount_of(path);
+    let mount = node.mounts.get(point).filter(|mount| mount.fstype == "fuse.glusterfs")?;
+    let name = mount.source.split_once(':')?.1.trim_start_matches('/').to_owned();
+    let volume = world.volume(&name)?;
+    let below = path.strip_prefix(point)?.trim_start_matches('/').to_owned();
+    (volume.started() && mounts::has_quorum(world, at, volume)).then_some((name, below))
+}
 
-    /// The database at `path`, read through the mount above it.
-    #[must_use]
-    pub(crate) fn database_at(&self, at: &NodeName, path: &str) -> Option<&Database> {
-        let (volume, below) = self.volume_at(at, path)?;
-        self.database_on(at, self.volume(&volume)?, &below)
-    }
+/// The database at `path`, read through the mount above it.
+#[must_use]
+pub(crate) fn database_at<'w>(world: &'w World, at: &NodeName, path: &str) -> Option<&'w DataDirectory> {
+    let (volume, below) = volume_at(world, at, path)?;
+    database_on(world, at, world.volume(&volume)?, &below)
+}
 
-    /// The database as a client on `at` reads it: in each replica set, from a brick that no reachable brick marks as
-    /// stale.
-    fn database_on(&self, at: &NodeName, volume: &Volume, below: &str) -> Option<&Database> {
-        volume.bricks.chunks(volume.set_size()).find_map(|set| {
-            let up: Vec<&BrickRef> =
-                set.iter().filter(|brick| self.brick_answers(at, &brick.uuid, &brick.path)).collect();
-            let is_stale = |brick: &&&BrickRef| {
-                let key = self.brick_key(&brick.uuid, &brick.path).unwrap_or_default();
-                up.iter()
-                    .filter_map(|other| self.brick(&other.uuid, &other.path))
-                    .any(|(_, directory)| directory.blames.contains_key(&key))
-            };
-            let source = up.iter().find(|brick| !is_stale(brick)).or_else(|| up.first())?;
-            self.brick(&source.uuid, &source.path)?.1.databases.get(below)
-        })
-    }
+/// The database as a client on `at` reads it: in each replica set, from a brick that no reachable brick marks as
+/// stale.
+fn database_on<'w>(world: &'w World, at: &NodeName, volume: &Volume, below: &str) -> Option<&'w DataDirectory> {
+    volume.bricks.chunks(volume.set_size()).find_map(|set| {
+        let up: Vec<&BrickRef> =
+            set.iter().filter(|brick| mounts::brick_answers(world, at, &brick.uuid, &brick.path)).collect();
+        let is_stale = |brick: &&&BrickRef| {
+            let key = world.brick_key(&brick.uuid, &brick.path).unwrap_or_default();
+            up.iter()
+                .filter_map(|other| world.brick(&other.uuid, &other.path))
+                .any(|(_, directory)| directory.blames.contains_key(&key))
+        };
+        let source = up.iter().find(|brick| !is_stale(brick)).or_else(|| up.first())?;
+        world.brick(&source.uuid, &source.path)?.1.databases.get(below)
+    })
+}
 
-    /// Writes a database to each replica that a client on `at` can reach.
-    pub(crate) fn store_database(&mut self, at: &NodeName, volume: &Volume, below: &str, database: &Database) {
-        let first_set = volume.bricks.iter().take(volume.set_size());
-        let up: Vec<&BrickRef> = first_set.filter(|brick| self.brick_answers(at, &brick.uuid, &brick.path)).collect();
-        for brick in up {
-            self.on_brick(brick, |directory| _ = directory.databases.insert(below.to_owned(), database.clone()));
-        }
+/// Writes a database to each replica that a client on `at` can reach.
+pub(crate) fn store_database(world: &mut World, at: &NodeName, volume: &Volume, below: &str, database: &DataDirectory) {
+    let first_set = volume.bricks.iter().take(volume.set_size());
+    let up: Vec<&BrickRef> =
+        first_set.filter(|brick| mounts::brick_answers(world, at, &brick.uuid, &brick.path)).collect();
+    for brick in up {
+        time::on_brick(world, brick, |directory| _ = directory.databases.insert(below.to_owned(), database.clone()));
     }
+}
 
-    /// The major version of the installed `PostgreSQL`.
-    #[must_use]
-    pub(crate) fn postgresql(&self, at: &NodeName) -> Option<String> {
-        self.nodes[at].packages.iter().find_map(|(name, version)| match name.strip_prefix("postgresql-")? {
-            "server" => version.split('.').next().map(str::to_owned),
-            number => number.parse::<u32>().is_ok().then(|| number.to_owned()),
-        })
-    }
+/// The major version of the installed `PostgreSQL`.
+#[must_use]
+pub(crate) fn postgresql(world: &World, at: &NodeName) -> Option<String> {
+    world.nodes[at].packages.iter().find_map(|(name, version)| match name.strip_prefix("postgresql-")? {
+        "server" => version.split('.').next().map(str::to_owned),
+        number => number.parse::<u32>().is_ok().then(|| number.to_owned()),
+    })
 }
 
 /// `query-database DIR...`. It reads the bricks themselves, not a mount.
@@ -116,22 +115,22 @@ pub fn query_control(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
 /// `make-database VOLUME PATH BIN USER`.
 pub fn make_database(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [volume, path, bin, user] = call.args else { return failed(2, "make-database: VOLUME PATH BIN USER\n") };
-    let Some(version) = world.postgresql(at) else {
+    let Some(version) = postgresql(world, at) else {
         return failed(127, format!("{bin}/initdb: No such file or directory\n"));
     };
-    if !world.can_mount(at, &format!("localhost:/{volume}"), "") {
+    if !mounts::can_mount(world, at, &format!("localhost:/{volume}"), "") {
         return failed(1, "Mounting glusterfs on /run/bricklayer/make-database/volume failed.\n");
     }
     let Some(found) = world.volume(volume).cloned() else { return failed(1, "no such volume\n") };
-    if world.database_on(at, &found, path).is_some() {
+    if database_on(world, at, &found, path).is_some() {
         return silent();
     }
-    let identifier = (7_500_000_000_000_000_000_u64 + world.draw() % 100_000_000_000_000_000).to_string();
+    let identifier = (7_500_000_000_000_000_000_u64 + world.next_random() % 100_000_000_000_000_000).to_string();
     if world.write_files(volume, FILES).is_err() {
         return failed(1, "install: cannot create directory: Read-only file system\n");
     }
-    let database = Database { version, identifier, roles: BTreeMap::new(), databases: BTreeMap::new() };
-    world.store_database(at, &found, path, &database);
+    let database = DataDirectory { version, identifier, roles: BTreeMap::new(), databases: BTreeMap::new() };
+    store_database(world, at, &found, path, &database);
     world.hang_ms += MAKE_MS;
     Output { stderr: INITDB.replace("USER", user).replace("BIN", bin), ..silent() }
 }
@@ -145,7 +144,7 @@ pub fn query_server(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     let parameter = |resource: &StartedResource, name: &str, default: &str| {
         resource.parameters.get(name).map_or(default, String::as_str).to_owned()
     };
-    let ids = if *user == "postgres" && world.postgresql(at).is_some() { "104:112" } else { "-" };
+    let ids = if *user == "postgres" && postgresql(world, at).is_some() { "104:112" } else { "-" };
     let server = node.held.values().find(|resource| {
         resource.agent == "pgsql" && resource.parameters.get("pgdata").is_some_and(|pgdata| pgdata == data)
     });
@@ -172,7 +171,7 @@ pub fn runuser(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let ["-u", _, "--", _, "reload", "-D", data] = call.args else {
         return failed(1, "runuser: the simulator supports only pg_ctl reload\n");
     };
-    let (now, missing) = (world.clock_ms, world.database_at(at, data).is_none());
+    let (now, missing) = (world.clock_ms, database_at(world, at, data).is_none());
     let mut servers = world.node_mut(at).held.values_mut().filter(|server| server.agent == "pgsql");
     match servers.find(|server| server.parameters.get("pgdata").is_some_and(|own| own == data)) {
         Some(server) => {

@@ -7,11 +7,12 @@
 
 use std::collections::BTreeSet;
 
-use super::cib_config::Primitive;
-use super::data::{History, StartedResource};
-use crate::NodeName;
+use super::cib_config::CibPrimitive;
+use super::data::{OperationHistory, StartedResource};
+use super::{corosync, heal_gate_lost_replica, operations, pacemaker};
 use crate::node::Power;
 use crate::world::World;
+use crate::{NodeName, mounts};
 
 pub const AGENT: &str = "healgate";
 
@@ -26,7 +27,7 @@ const SILENCE_MS: u64 = 2000;
 
 /// A safety rule of the agent. The simulation tests disable each rule and expect data loss or an outage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rule {
+pub enum GateRule {
     /// The gate of a node is closed while a sibling blames it.
     Blame,
     /// A gate opens only after every sibling has reported.
@@ -45,14 +46,14 @@ pub enum Rule {
     Following,
 }
 
-impl Rule {
+impl GateRule {
     pub const ALL: [Self; 7] =
         [Self::Blame, Self::Hearing, Self::Patience, Self::Silence, Self::Return, Self::Reopening, Self::Following];
 }
 
 /// Why Pacemaker runs the agent.
 #[derive(Clone, Copy, Debug)]
-pub enum Event {
+pub enum GateEvent {
     /// The recurring monitor.
     Monitor,
     /// The notification that a sibling is about to be fenced.
@@ -71,16 +72,16 @@ enum ReplicaState {
 }
 
 /// The node and the path of a brick.
-type Brick<'a> = (&'a str, &'a str);
+type NodeAndPath<'a> = (&'a str, &'a str);
 
 /// The volume's replica sets (parameter `sets`).
-fn replica_sets(primitive: &Primitive) -> Vec<Vec<Brick<'_>>> {
+fn replica_sets(primitive: &CibPrimitive) -> Vec<Vec<NodeAndPath<'_>>> {
     let sets = primitive.parameters.get("sets").map_or("", String::as_str);
     sets.split(' ').map(|set| set.split(',').filter_map(|brick| brick.split_once(':')).collect()).collect()
 }
 
 /// The node attribute that opens or closes the gate.
-pub(super) fn gate_attribute(primitive: &Primitive) -> String {
+pub(super) fn gate_attribute(primitive: &CibPrimitive) -> String {
     format!("healgate-{}", primitive.parameters.get("volume").map_or("", String::as_str))
 }
 
@@ -90,19 +91,19 @@ fn up_to_date_marker(attribute: &str) -> String {
 }
 
 /// The cluster resources that mount the volume, with their mount points.
-fn volume_mounts(primitive: &Primitive) -> impl Iterator<Item = (&str, &str)> {
+fn volume_mounts(primitive: &CibPrimitive) -> impl Iterator<Item = (&str, &str)> {
     let mounts = primitive.parameters.get("mounts").map_or("", String::as_str);
     mounts.split(' ').filter_map(|mount| mount.split_once('='))
 }
 
 /// Whether the clients of the volume keep a quorum, so that none writes to a single replica.
-pub(super) fn has_client_quorum(primitive: &Primitive) -> bool {
+pub(super) fn has_client_quorum(primitive: &CibPrimitive) -> bool {
     primitive.parameters.get("quorum").is_some_and(|quorum| quorum != "0")
 }
 
 /// The nodes that share a replica set with `name`.
-pub(super) fn siblings(primitive: &Primitive, name: &NodeName) -> BTreeSet<NodeName> {
-    let has = |set: &&Vec<Brick<'_>>| set.iter().any(|(node, _)| *node == name.as_str());
+pub(super) fn siblings(primitive: &CibPrimitive, name: &NodeName) -> BTreeSet<NodeName> {
+    let has = |set: &&Vec<NodeAndPath<'_>>| set.iter().any(|(node, _)| *node == name.as_str());
     let sets = replica_sets(primitive);
     let nodes = sets.iter().filter(has).flatten().map(|(node, _)| NodeName::from(*node));
     nodes.filter(|node| node != name).collect()
@@ -125,346 +126,343 @@ fn report_attribute(attribute: &str, sibling: &NodeName) -> String {
     format!("{attribute}.view-{sibling}")
 }
 
-impl World {
-    /// Runs the monitor of a gate agent if it is due, and publishes the gates. Other resources are ignored.
-    pub(super) fn run_gate_monitor(&mut self, dc: &NodeName, name: &NodeName, primitive: &Primitive) {
-        self.record_membership_change(name);
-        let now = self.clock_ms;
-        let Some(held) = self.node_mut(name).held.get_mut(&primitive.id).filter(|_| primitive.kind == AGENT) else {
-            return;
-        };
-        let StartedResource { since_ms, read_ms, .. } = held;
-        let is_idle = now >= *since_ms + BURST_MS && now < *read_ms + ROUND_MS;
-        if !is_idle {
-            *read_ms = now;
-            if self.can_exchange_reports(dc, name) {
-                self.run_gate_round(dc, name, primitive);
-            }
-        }
-        self.publish_gates(dc, &gate_attribute(primitive));
-    }
-
-    /// Runs the agent on a node for one event only. A test compares its decisions with those of the real script.
-    pub fn run_gate_agent(&mut self, name: &NodeName, sibling: &NodeName, event: Event) {
-        let config = self.config_of(name);
-        match event {
-            Event::Monitor => {
-                let agents = config.primitives().filter(|primitive| primitive.kind == AGENT);
-                agents.for_each(|agent| self.run_gate_round(name, name, agent));
-            }
-            Event::Fencing => self.notify_gates_before_fencing(name, &config, sibling),
-            Event::Fenced => self.notify_gates_after_fencing(name, &config, sibling),
+/// Runs the monitor of a gate agent if it is due, and publishes the gates. Other resources are ignored.
+pub(super) fn run_gate_monitor(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) {
+    heal_gate_lost_replica::record_membership_change(world, name);
+    let now = world.clock_ms;
+    let Some(held) = world.node_mut(name).held.get_mut(&primitive.id).filter(|_| primitive.kind == AGENT) else {
+        return;
+    };
+    let StartedResource { since_ms, read_ms, .. } = held;
+    let is_idle = now >= *since_ms + BURST_MS && now < *read_ms + ROUND_MS;
+    if !is_idle {
+        *read_ms = now;
+        if can_exchange_reports(world, dc, name) {
+            run_gate_round(world, dc, name, primitive);
         }
     }
+    publish_gates(world, dc, &gate_attribute(primitive));
+}
 
-    fn run_gate_round(&mut self, dc: &NodeName, name: &NodeName, primitive: &Primitive) {
-        let Some(volume) = primitive.parameters.get("volume") else { return };
-        let attribute = gate_attribute(primitive);
-        let is_mounted = self.has_volume_mounted(name, primitive);
-        let open = if has_client_quorum(primitive) {
-            is_mounted || self.volume(volume).is_some_and(|volume| self.has_quorum(name, volume))
-        } else {
-            if !is_mounted {
-                self.check_for_lost_siblings(dc, name, primitive);
-            }
-            for sibling in siblings(primitive, name) {
-                self.report_on_sibling(dc, name, &sibling, primitive);
-            }
-            self.gate_opens(dc, name, primitive)
-        };
-        self.set_gate(name, &attribute, open);
-        if is_mounted {
-            self.node_mut(name).put(&serving_marker(&attribute), "", "0644");
-        } else {
-            self.node_mut(name).files.remove(&serving_marker(&attribute));
+/// Runs the agent on a node for one event only. A test compares its decisions with those of the real script.
+pub fn run_gate_agent(world: &mut World, name: &NodeName, sibling: &NodeName, event: GateEvent) {
+    let config = operations::config_of(world, name);
+    match event {
+        GateEvent::Monitor => {
+            let agents = config.primitives().filter(|primitive| primitive.kind == AGENT);
+            agents.for_each(|agent| run_gate_round(world, name, name, agent));
         }
+        GateEvent::Fencing => heal_gate_lost_replica::notify_gates_before_fencing(world, name, &config, sibling),
+        GateEvent::Fenced => heal_gate_lost_replica::notify_gates_after_fencing(world, name, &config, sibling),
     }
+}
 
-    /// Whether the gate of a node opens, on a volume without client quorum.
-    fn gate_opens(&mut self, dc: &NodeName, name: &NodeName, primitive: &Primitive) -> bool {
-        let attribute = gate_attribute(primitive);
-        let state = self.reported_replica_state(dc, name, primitive);
-        let bricks_run = self.runs_all_bricks(name, primitive);
-        if self.has_volume_mounted(name, primitive) {
-            if state == ReplicaState::UpToDate
-                || (state == ReplicaState::Stale && !self.blames_any_brick(name, primitive))
-            {
-                self.set_up_to_date(name, &attribute, state == ReplicaState::UpToDate);
-            }
-            return self.service_may_continue(name, primitive, bricks_run);
+fn run_gate_round(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) {
+    let Some(volume) = primitive.parameters.get("volume") else { return };
+    let attribute = gate_attribute(primitive);
+    let is_mounted = has_volume_mounted(world, name, primitive);
+    let open = if has_client_quorum(primitive) {
+        is_mounted || world.volume(volume).is_some_and(|volume| mounts::has_quorum(world, name, volume))
+    } else {
+        if !is_mounted {
+            heal_gate_lost_replica::check_for_lost_siblings(world, dc, name, primitive);
         }
-        let open = match state {
-            _ if !bricks_run || self.awaits_lost_sibling(dc, name, primitive) => false,
-            ReplicaState::Unknown => self.attribute_of(name, &attribute) == Some("1"),
-            ReplicaState::UpToDate => true,
-            ReplicaState::Stale => false,
-        };
-        self.set_up_to_date(name, &attribute, open);
-        open
-    }
-
-    /// Whether a running service may continue: an up-to-date replica can be reached, or could be until this round.
-    fn service_may_continue(&mut self, name: &NodeName, primitive: &Primitive, bricks_run: bool) -> bool {
-        let attribute = gate_attribute(primitive);
-        let unreachable_marker = format!("/run/bricklayer/{attribute}.lost");
-        let is_up_to_date = bricks_run && self.nodes[name].files.contains_key(&up_to_date_marker(&attribute));
-        if !is_up_to_date && !self.reaches_other_up_to_date_brick(name, primitive) {
-            let is_first_round = !self.nodes[name].files.contains_key(&unreachable_marker);
-            self.node_mut(name).put(&unreachable_marker, "", "0644");
-            return is_first_round;
-        }
-        if !bricks_run {
-            // The client writes only to the other replica.
-            self.set_up_to_date(name, &attribute, false);
-        }
-        self.node_mut(name).files.remove(&unreachable_marker);
-        true
-    }
-
-    /// The gates of a node that returns to a partition, before its agents have run again.
-    pub(super) fn gates_of_returning_node(&self, dc: &NodeName, name: &NodeName) -> Vec<(String, String)> {
-        let config = self.config_of(dc);
-        let kept_gate = |agent: &Primitive| {
-            let attribute = gate_attribute(agent);
-            // A probe that does not find the volume mounted removes the permanent attribute.
-            let has_permanent = self.nodes[name].files.contains_key(&serving_marker(&attribute))
-                && self.has_volume_mounted(name, agent);
-            let value = self.attribute_of(name, &attribute).or(has_permanent.then_some("1"))?.to_owned();
-            Some((attribute, value))
-        };
-        config.primitives().filter(|primitive| primitive.kind == AGENT).filter_map(kept_gate).collect()
-    }
-
-    /// A node attribute in the memory of the node's own `pacemaker-attrd`.
-    pub(super) fn attribute_of(&self, name: &NodeName, attribute: &str) -> Option<&str> {
-        self.nodes[name].pacemaker.daemon.as_ref()?.attributes.get(attribute).map(String::as_str)
-    }
-
-    fn set_attribute(&mut self, name: &NodeName, attribute: &str, value: String) {
-        if let Some(daemon) = &mut self.node_mut(name).pacemaker.daemon {
-            daemon.attributes.insert(attribute.to_owned(), value);
-        }
-    }
-
-    pub(super) fn set_gate(&mut self, name: &NodeName, attribute: &str, open: bool) {
-        self.set_attribute(name, attribute, if open { "1" } else { "0" }.to_owned());
-    }
-
-    /// Writes the changed gates of a partition to its CIB. It waits some time after the first change, so that gates
-    /// that change together are written together.
-    fn publish_gates(&mut self, dc: &NodeName, attribute: &str) {
-        let Some(cib) = &self.nodes[dc].pacemaker.cib else { return };
-        let changed: Vec<(NodeName, String)> = self
-            .peers(dc)
-            .into_iter()
-            .filter(|name| self.can_exchange_reports(dc, name))
-            .filter_map(|name| Some((name.clone(), self.attribute_of(&name, attribute)?.to_owned())))
-            .filter(|(name, value)| {
-                cib.status.get(name).and_then(|state| state.attributes.get(attribute)) != Some(value)
-            })
-            .collect();
-        let due = format!("{attribute}.due");
-        let now = self.clock_ms;
-        let node = self.node_mut(dc);
-        let (Some(cib), Some(daemon)) = (&mut node.pacemaker.cib, &mut node.pacemaker.daemon) else { return };
-        if changed.is_empty() {
-            daemon.attributes.remove(&due);
-            return;
-        }
-        let since_text = daemon.attributes.entry(due.clone()).or_insert_with(|| now.to_string());
-        if since_text.parse::<u64>().is_ok_and(|since_ms| now < since_ms + DAMPENING_MS) {
-            return;
-        }
-        daemon.attributes.remove(&due);
-        for (name, value) in changed {
-            cib.status.entry(name).or_default().attributes.insert(attribute.to_owned(), value);
-        }
-        cib.record_status_change();
-    }
-
-    /// Reports to a sibling whether the node blames it. Closes the sibling's gate if it is blamed or silent, unless it
-    /// may run the service.
-    fn report_on_sibling(&mut self, dc: &NodeName, name: &NodeName, sibling: &NodeName, primitive: &Primitive) {
-        let blamed = self.blames_sibling(name, sibling, primitive);
-        let silent = blamed == Some(false) && self.is_silent_for_client(name, sibling, primitive);
-        let value = match blamed {
-            Some(true) => "1",
-            Some(false) if !silent => "0",
-            _ => "-",
-        };
-        let attribute = gate_attribute(primitive);
-        let view = report_attribute(&attribute, sibling);
-        let previous = self.attribute_of(name, &view).and_then(|text| Some(text.split_once(' ')?.0.to_owned()));
-        let text = format!("{value}@{} {}", self.clock_ms, previous.unwrap_or_default());
-        self.set_attribute(name, &view, text);
-        let closes = silent || (blamed == Some(true) && self.follows_rule(Rule::Blame));
-        if closes && self.can_exchange_reports(dc, sibling) && !self.may_serve(dc, sibling, primitive) {
-            self.set_gate(sibling, &attribute, false);
-        }
-    }
-
-    /// Whether a report of one node reaches the other now. Corosync reports a lost node only later.
-    fn can_exchange_reports(&self, one: &NodeName, other: &NodeName) -> bool {
-        one == other || self.hears(one, other)
-    }
-
-    /// Whether the client of a node that runs the service has had no answer from a brick of `other` for so long that
-    /// its agent notices. This matters only where the client can continue with a brick of its own node.
-    fn is_silent_for_client(&self, name: &NodeName, other: &NodeName, primitive: &Primitive) -> bool {
-        let has_silent_brick = |set: &Vec<Brick<'_>>| {
-            let has_own_brick =
-                set.iter().any(|(node, path)| *node == name.as_str() && self.has_running_brick(name, path));
-            has_own_brick
-                && set.iter().any(|(node, path)| *node == other.as_str() && !self.seems_to_answer(name, other, path))
-        };
-        self.follows_rule(Rule::Silence)
-            && self.has_volume_mounted(name, primitive)
-            && replica_sets(primitive).iter().any(has_silent_brick)
-    }
-
-    /// Whether a brick of another node answers, or has been silent for too short a time to be noticed.
-    fn seems_to_answer(&self, name: &NodeName, other: &NodeName, path: &str) -> bool {
-        let since_ms = match (self.nodes[other].power, self.cut_between(name, other)) {
-            (Power::Off { since_ms, .. }, _) => Some(since_ms),
-            (Power::On, cut) => cut.map(|cut| cut.since_ms),
-        };
-        self.brick_answers(name, &self.nodes[other].glusterd.uuid, path)
-            || since_ms.is_some_and(|since_ms| self.clock_ms < since_ms + SILENCE_MS)
-    }
-
-    /// Whether the volume may be mounted on a node, according to the CIB of `dc`. This may also be true for a lost
-    /// node.
-    pub(super) fn may_serve(&self, dc: &NodeName, name: &NodeName, primitive: &Primitive) -> bool {
-        let state = self.nodes[dc].pacemaker.cib.as_ref().and_then(|cib| cib.status.get(name));
-        let may_be_active =
-            |resource: &str| state.and_then(|state| state.history.get(resource)).is_some_and(History::is_active);
-        volume_mounts(primitive).any(|(resource, _)| may_be_active(resource))
-    }
-
-    /// Whether all bricks of a node are running.
-    fn runs_all_bricks(&self, name: &NodeName, primitive: &Primitive) -> bool {
-        let runs_or_is_remote = |(node, path): &Brick<'_>| *node != name.as_str() || self.has_running_brick(name, path);
-        replica_sets(primitive).iter().flatten().all(runs_or_is_remote)
-    }
-
-    pub(super) fn set_up_to_date(&mut self, name: &NodeName, attribute: &str, up_to_date: bool) {
-        let node = self.node_mut(name);
-        if up_to_date {
-            node.put(&up_to_date_marker(attribute), "", "0644");
-        } else {
-            node.files.remove(&up_to_date_marker(attribute));
-        }
-    }
-
-    /// Whether a brick of the node blames any other.
-    fn blames_any_brick(&self, name: &NodeName, primitive: &Primitive) -> bool {
-        let sets = replica_sets(primitive);
-        let own_bricks = sets.iter().flatten().filter(|(node, _)| *node == name.as_str());
-        own_bricks
-            .into_iter()
-            .any(|(_, path)| self.nodes[name].directory(path).is_some_and(|brick| !brick.blames.is_empty()))
-    }
-
-    fn has_running_brick(&self, name: &NodeName, path: &str) -> bool {
-        self.nodes[name].directory(path).is_some_and(|directory| directory.process.is_some())
-    }
-
-    pub(super) fn follows_rule(&self, rule: Rule) -> bool {
-        self.gate_without != Some(rule)
-    }
-
-    /// Whether the node has the volume mounted for a cluster resource.
-    pub(super) fn has_volume_mounted(&self, name: &NodeName, primitive: &Primitive) -> bool {
-        volume_mounts(primitive)
-            .any(|(_, path)| self.nodes[name].mounts.get(path).is_some_and(|mount| mount.fstype == "fuse.glusterfs"))
-    }
-
-    /// Whether a client on the node can reach a brick in one of the node's replica sets that the node's own bricks do
-    /// not blame.
-    fn reaches_other_up_to_date_brick(&self, name: &NodeName, primitive: &Primitive) -> bool {
-        let sets = replica_sets(primitive);
-        let own_sets = sets.iter().filter(|set| set.iter().any(|(node, _)| *node == name.as_str()));
-        let is_up_to_date = |(node, path): &Brick<'_>| {
-            let other = NodeName::from(*node);
-            let blames = |own_brick: &Brick<'_>| {
-                let directory = self.nodes[name].directory(own_brick.1);
-                own_brick.0 == name.as_str()
-                    && directory.is_some_and(|brick| brick.blames.contains_key(&format!("{node}:{path}")))
-            };
-            other != *name && self.seems_to_answer(name, &other, path) && !sets.iter().flatten().any(blames)
-        };
-        own_sets.flatten().any(is_up_to_date)
-    }
-
-    /// Whether siblings blame the replicas of a node.
-    fn reported_replica_state(&mut self, dc: &NodeName, name: &NodeName, primitive: &Primitive) -> ReplicaState {
-        let mut state = ReplicaState::UpToDate;
         for sibling in siblings(primitive, name) {
-            match self.report_from(dc, &sibling, name, primitive) {
-                Some(true) if self.follows_rule(Rule::Blame) => state = ReplicaState::Stale,
-                None if self.follows_rule(Rule::Hearing) && state == ReplicaState::UpToDate => {
-                    state = ReplicaState::Unknown;
-                }
-                _ => {}
-            }
+            report_on_sibling(world, dc, name, &sibling, primitive);
         }
-        state
+        gate_opens(world, dc, name, primitive)
+    };
+    set_gate(world, name, &attribute, open);
+    if is_mounted {
+        world.node_mut(name).put(&serving_marker(&attribute), "", "0644");
+    } else {
+        world.node_mut(name).files.remove(&serving_marker(&attribute));
     }
+}
 
-    /// Whether `from` blames `of`. `None` if `from` cannot read its bricks or has not reported recently. The first
-    /// report to arrive does not count, because it may be old.
-    pub(super) fn report_from(
-        &mut self,
-        dc: &NodeName,
-        from: &NodeName,
-        of: &NodeName,
-        agent: &Primitive,
-    ) -> Option<bool> {
+/// Whether the gate of a node opens, on a volume without client quorum.
+fn gate_opens(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) -> bool {
+    let attribute = gate_attribute(primitive);
+    let state = reported_replica_state(world, dc, name, primitive);
+    let bricks_run = runs_all_bricks(world, name, primitive);
+    if has_volume_mounted(world, name, primitive) {
+        if state == ReplicaState::UpToDate
+            || (state == ReplicaState::Stale && !blames_any_brick(world, name, primitive))
+        {
+            set_up_to_date(world, name, &attribute, state == ReplicaState::UpToDate);
+        }
+        return service_may_continue(world, name, primitive, bricks_run);
+    }
+    let open = match state {
+        _ if !bricks_run || heal_gate_lost_replica::awaits_lost_sibling(world, dc, name, primitive) => false,
+        ReplicaState::Unknown => attribute_of(world, name, &attribute) == Some("1"),
+        ReplicaState::UpToDate => true,
+        ReplicaState::Stale => false,
+    };
+    set_up_to_date(world, name, &attribute, open);
+    open
+}
+
+/// Whether a running service may continue: an up-to-date replica can be reached, or could be until this round.
+fn service_may_continue(world: &mut World, name: &NodeName, primitive: &CibPrimitive, bricks_run: bool) -> bool {
+    let attribute = gate_attribute(primitive);
+    let unreachable_marker = format!("/run/bricklayer/{attribute}.lost");
+    let is_up_to_date = bricks_run && world.nodes[name].files.contains_key(&up_to_date_marker(&attribute));
+    if !is_up_to_date && !reaches_other_up_to_date_brick(world, name, primitive) {
+        let is_first_round = !world.nodes[name].files.contains_key(&unreachable_marker);
+        world.node_mut(name).put(&unreachable_marker, "", "0644");
+        return is_first_round;
+    }
+    if !bricks_run {
+        // The client writes only to the other replica.
+        set_up_to_date(world, name, &attribute, false);
+    }
+    world.node_mut(name).files.remove(&unreachable_marker);
+    true
+}
+
+/// The gates of a node that returns to a partition, before its agents have run again.
+pub(super) fn gates_of_returning_node(world: &World, dc: &NodeName, name: &NodeName) -> Vec<(String, String)> {
+    let config = operations::config_of(world, dc);
+    let kept_gate = |agent: &CibPrimitive| {
         let attribute = gate_attribute(agent);
-        let note = report_file(&attribute, from);
-        let recorded = self.nodes[of].files.get(&note).map(|file| file.text.clone());
-        let report =
-            self.attribute_of(from, &report_attribute(&attribute, of)).and_then(|text| self.arrived_report(text));
-        let can_report = self.peers(dc).contains(from) && self.nodes[from].held.contains_key(&agent.id);
-        let Some(report) = report.filter(|_| can_report) else {
-            self.node_mut(of).files.remove(&note);
-            return None;
-        };
-        let now = self.clock_ms;
-        let before = recorded.as_deref().and_then(|recorded| recorded.split_once(' '));
-        let (report, since) = match before {
-            Some((previous, since)) if previous == report || !self.can_exchange_reports(of, from) => {
-                (previous.to_owned(), since.parse().ok())
-            }
-            Some(_) => (report, Some(now)),
-            None => (report, None),
-        };
-        let since_text = since.map_or("-".to_owned(), |since: u64| since.to_string());
-        self.node_mut(of).put(&note, &format!("{report} {since_text}"), "0644");
-        let is_recent = since.is_some_and(|since| now <= since + 3 * ROUND_MS);
-        let (value, _) = report.split_once('@')?;
-        (is_recent && value != "-").then_some(value == "1")
-    }
+        // A probe that does not find the volume mounted removes the permanent attribute.
+        let has_permanent =
+            world.nodes[name].files.contains_key(&serving_marker(&attribute)) && has_volume_mounted(world, name, agent);
+        let value = attribute_of(world, name, &attribute).or(has_permanent.then_some("1"))?.to_owned();
+        Some((attribute, value))
+    };
+    config.primitives().filter(|primitive| primitive.kind == AGENT).filter_map(kept_gate).collect()
+}
 
-    /// The latest report that has arrived. If two agents report at the same moment, neither has the other's report yet.
-    fn arrived_report(&self, reports: &str) -> Option<String> {
-        let (last, before) = reports.split_once(' ')?;
-        let is_new = last.ends_with(&format!("@{}", self.clock_ms));
-        Some(if is_new { before } else { last }.to_owned()).filter(|report| !report.is_empty())
-    }
+/// A node attribute in the memory of the node's own `pacemaker-attrd`.
+pub(super) fn attribute_of<'w>(world: &'w World, name: &NodeName, attribute: &str) -> Option<&'w str> {
+    world.nodes[name].pacemaker.daemon.as_ref()?.attributes.get(attribute).map(String::as_str)
+}
 
-    /// Whether a brick of the node blames a brick of the sibling in the same replica set. `None` if a brick cannot be
-    /// read.
-    fn blames_sibling(&self, name: &NodeName, sibling: &NodeName, primitive: &Primitive) -> Option<bool> {
-        let mut blames_any = false;
-        for set in replica_sets(primitive) {
-            for (_, path) in set.iter().filter(|(node, _)| *node == name.as_str()) {
-                let own = self.nodes[name].directory(path)?;
-                let is_of_sibling = |(node, _): &&Brick<'_>| *node == sibling.as_str();
-                let blamed = |(node, path): &Brick<'_>| own.blames.contains_key(&format!("{node}:{path}"));
-                blames_any |= set.iter().filter(is_of_sibling).any(blamed);
+fn set_attribute(world: &mut World, name: &NodeName, attribute: &str, value: String) {
+    if let Some(daemon) = &mut world.node_mut(name).pacemaker.daemon {
+        daemon.attributes.insert(attribute.to_owned(), value);
+    }
+}
+
+pub(super) fn set_gate(world: &mut World, name: &NodeName, attribute: &str, open: bool) {
+    set_attribute(world, name, attribute, if open { "1" } else { "0" }.to_owned());
+}
+
+/// Writes the changed gates of a partition to its CIB. It waits some time after the first change, so that gates
+/// that change together are written together.
+fn publish_gates(world: &mut World, dc: &NodeName, attribute: &str) {
+    let Some(cib) = &world.nodes[dc].pacemaker.cib else { return };
+    let changed: Vec<(NodeName, String)> = pacemaker::pacemaker_peers(world, dc)
+        .into_iter()
+        .filter(|name| can_exchange_reports(world, dc, name))
+        .filter_map(|name| Some((name.clone(), attribute_of(world, &name, attribute)?.to_owned())))
+        .filter(|(name, value)| cib.status.get(name).and_then(|state| state.attributes.get(attribute)) != Some(value))
+        .collect();
+    let due = format!("{attribute}.due");
+    let now = world.clock_ms;
+    let node = world.node_mut(dc);
+    let (Some(cib), Some(daemon)) = (&mut node.pacemaker.cib, &mut node.pacemaker.daemon) else { return };
+    if changed.is_empty() {
+        daemon.attributes.remove(&due);
+        return;
+    }
+    let since_text = daemon.attributes.entry(due.clone()).or_insert_with(|| now.to_string());
+    if since_text.parse::<u64>().is_ok_and(|since_ms| now < since_ms + DAMPENING_MS) {
+        return;
+    }
+    daemon.attributes.remove(&due);
+    for (name, value) in changed {
+        cib.status.entry(name).or_default().attributes.insert(attribute.to_owned(), value);
+    }
+    cib.record_status_change();
+}
+
+/// Reports to a sibling whether the node blames it. Closes the sibling's gate if it is blamed or silent, unless it
+/// may run the service.
+fn report_on_sibling(world: &mut World, dc: &NodeName, name: &NodeName, sibling: &NodeName, primitive: &CibPrimitive) {
+    let blamed = blames_sibling(world, name, sibling, primitive);
+    let silent = blamed == Some(false) && is_silent_for_client(world, name, sibling, primitive);
+    let value = match blamed {
+        Some(true) => "1",
+        Some(false) if !silent => "0",
+        _ => "-",
+    };
+    let attribute = gate_attribute(primitive);
+    let view = report_attribute(&attribute, sibling);
+    let previous = attribute_of(world, name, &view).and_then(|text| Some(text.split_once(' ')?.0.to_owned()));
+    let text = format!("{value}@{} {}", world.clock_ms, previous.unwrap_or_default());
+    set_attribute(world, name, &view, text);
+    let closes = silent || (blamed == Some(true) && follows_rule(world, GateRule::Blame));
+    if closes && can_exchange_reports(world, dc, sibling) && !may_serve(world, dc, sibling, primitive) {
+        set_gate(world, sibling, &attribute, false);
+    }
+}
+
+/// Whether a report of one node reaches the other now. Corosync reports a lost node only later.
+fn can_exchange_reports(world: &World, one: &NodeName, other: &NodeName) -> bool {
+    one == other || corosync::receives_from(world, one, other)
+}
+
+/// Whether the client of a node that runs the service has had no answer from a brick of `other` for so long that
+/// its agent notices. This matters only where the client can continue with a brick of its own node.
+fn is_silent_for_client(world: &World, name: &NodeName, other: &NodeName, primitive: &CibPrimitive) -> bool {
+    let has_silent_brick = |set: &Vec<NodeAndPath<'_>>| {
+        let has_own_brick =
+            set.iter().any(|(node, path)| *node == name.as_str() && has_running_brick(world, name, path));
+        has_own_brick
+            && set.iter().any(|(node, path)| *node == other.as_str() && !seems_to_answer(world, name, other, path))
+    };
+    follows_rule(world, GateRule::Silence)
+        && has_volume_mounted(world, name, primitive)
+        && replica_sets(primitive).iter().any(has_silent_brick)
+}
+
+/// Whether a brick of another node answers, or has been silent for too short a time to be noticed.
+fn seems_to_answer(world: &World, name: &NodeName, other: &NodeName, path: &str) -> bool {
+    let since_ms = match (world.nodes[other].power, world.cut_between(name, other)) {
+        (Power::Off { since_ms, .. }, _) => Some(since_ms),
+        (Power::On, cut) => cut.map(|cut| cut.since_ms),
+    };
+    mounts::brick_answers(world, name, &world.nodes[other].glusterd.uuid, path)
+        || since_ms.is_some_and(|since_ms| world.clock_ms < since_ms + SILENCE_MS)
+}
+
+/// Whether the volume may be mounted on a node, according to the CIB of `dc`. This may also be true for a lost
+/// node.
+pub(super) fn may_serve(world: &World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) -> bool {
+    let state = world.nodes[dc].pacemaker.cib.as_ref().and_then(|cib| cib.status.get(name));
+    let may_be_active =
+        |resource: &str| state.and_then(|state| state.history.get(resource)).is_some_and(OperationHistory::is_active);
+    volume_mounts(primitive).any(|(resource, _)| may_be_active(resource))
+}
+
+/// Whether all bricks of a node are running.
+fn runs_all_bricks(world: &World, name: &NodeName, primitive: &CibPrimitive) -> bool {
+    let runs_or_is_remote =
+        |(node, path): &NodeAndPath<'_>| *node != name.as_str() || has_running_brick(world, name, path);
+    replica_sets(primitive).iter().flatten().all(runs_or_is_remote)
+}
+
+pub(super) fn set_up_to_date(world: &mut World, name: &NodeName, attribute: &str, up_to_date: bool) {
+    let node = world.node_mut(name);
+    if up_to_date {
+        node.put(&up_to_date_marker(attribute), "", "0644");
+    } else {
+        node.files.remove(&up_to_date_marker(attribute));
+    }
+}
+
+/// Whether a brick of the node blames any other.
+fn blames_any_brick(world: &World, name: &NodeName, primitive: &CibPrimitive) -> bool {
+    let sets = replica_sets(primitive);
+    let own_bricks = sets.iter().flatten().filter(|(node, _)| *node == name.as_str());
+    own_bricks
+        .into_iter()
+        .any(|(_, path)| world.nodes[name].directory(path).is_some_and(|brick| !brick.blames.is_empty()))
+}
+
+fn has_running_brick(world: &World, name: &NodeName, path: &str) -> bool {
+    world.nodes[name].directory(path).is_some_and(|directory| directory.process.is_some())
+}
+
+pub(super) fn follows_rule(world: &World, rule: GateRule) -> bool {
+    world.gate_without != Some(rule)
+}
+
+/// Whether the node has the volume mounted for a cluster resource.
+pub(super) fn has_volume_mounted(world: &World, name: &NodeName, primitive: &CibPrimitive) -> bool {
+    volume_mounts(primitive)
+        .any(|(_, path)| world.nodes[name].mounts.get(path).is_some_and(|mount| mount.fstype == "fuse.glusterfs"))
+}
+
+/// Whether a client on the node can reach a brick in one of the node's replica sets that the node's own bricks do
+/// not blame.
+fn reaches_other_up_to_date_brick(world: &World, name: &NodeName, primitive: &CibPrimitive) -> bool {
+    let sets = replica_sets(primitive);
+    let own_sets = sets.iter().filter(|set| set.iter().any(|(node, _)| *node == name.as_str()));
+    let is_up_to_date = |(node, path): &NodeAndPath<'_>| {
+        let other = NodeName::from(*node);
+        let blames = |own_brick: &NodeAndPath<'_>| {
+            let directory = world.nodes[name].directory(own_brick.1);
+            own_brick.0 == name.as_str()
+                && directory.is_some_and(|brick| brick.blames.contains_key(&format!("{node}:{path}")))
+        };
+        other != *name && seems_to_answer(world, name, &other, path) && !sets.iter().flatten().any(blames)
+    };
+    own_sets.flatten().any(is_up_to_date)
+}
+
+/// Whether siblings blame the replicas of a node.
+fn reported_replica_state(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) -> ReplicaState {
+    let mut state = ReplicaState::UpToDate;
+    for sibling in siblings(primitive, name) {
+        match report_from(world, dc, &sibling, name, primitive) {
+            Some(true) if follows_rule(world, GateRule::Blame) => state = ReplicaState::Stale,
+            None if follows_rule(world, GateRule::Hearing) && state == ReplicaState::UpToDate => {
+                state = ReplicaState::Unknown;
             }
+            _ => {}
         }
-        Some(blames_any)
     }
+    state
+}
+
+/// Whether `from` blames `of`. `None` if `from` cannot read its bricks or has not reported recently. The first
+/// report to arrive does not count, because it may be old.
+pub(super) fn report_from(
+    world: &mut World,
+    dc: &NodeName,
+    from: &NodeName,
+    of: &NodeName,
+    agent: &CibPrimitive,
+) -> Option<bool> {
+    let attribute = gate_attribute(agent);
+    let note = report_file(&attribute, from);
+    let recorded = world.nodes[of].files.get(&note).map(|file| file.text.clone());
+    let report =
+        attribute_of(world, from, &report_attribute(&attribute, of)).and_then(|text| arrived_report(world, text));
+    let can_report =
+        pacemaker::pacemaker_peers(world, dc).contains(from) && world.nodes[from].held.contains_key(&agent.id);
+    let Some(report) = report.filter(|_| can_report) else {
+        world.node_mut(of).files.remove(&note);
+        return None;
+    };
+    let now = world.clock_ms;
+    let before = recorded.as_deref().and_then(|recorded| recorded.split_once(' '));
+    let (report, since) = match before {
+        Some((previous, since)) if previous == report || !can_exchange_reports(world, of, from) => {
+            (previous.to_owned(), since.parse().ok())
+        }
+        Some(_) => (report, Some(now)),
+        None => (report, None),
+    };
+    let since_text = since.map_or("-".to_owned(), |since: u64| since.to_string());
+    world.node_mut(of).put(&note, &format!("{report} {since_text}"), "0644");
+    let is_recent = since.is_some_and(|since| now <= since + 3 * ROUND_MS);
+    let (value, _) = report.split_once('@')?;
+    (is_recent && value != "-").then_some(value == "1")
+}
+
+/// The latest report that has arrived. If two agents report at the same moment, neither has the other's report yet.
+fn arrived_report(world: &World, reports: &str) -> Option<String> {
+    let (last, before) = reports.split_once(' ')?;
+    let is_new = last.ends_with(&format!("@{}", world.clock_ms));
+    Some(if is_new { before } else { last }.to_owned()).filter(|report| !report.is_empty())
+}
+
+/// Whether a brick of the node blames a brick of the sibling in the same replica set. `None` if a brick cannot be
+/// read.
+fn blames_sibling(world: &World, name: &NodeName, sibling: &NodeName, primitive: &CibPrimitive) -> Option<bool> {
+    let mut blames_any = false;
+    for set in replica_sets(primitive) {
+        for (_, path) in set.iter().filter(|(node, _)| *node == name.as_str()) {
+            let own = world.nodes[name].directory(path)?;
+            let is_of_sibling = |(node, _): &&NodeAndPath<'_>| *node == sibling.as_str();
+            let blamed = |(node, path): &NodeAndPath<'_>| own.blames.contains_key(&format!("{node}:{path}"));
+            blames_any |= set.iter().filter(is_of_sibling).any(blamed);
+        }
+    }
+    Some(blames_any)
 }

@@ -4,8 +4,9 @@
 //! A node that is cut off while it runs the service writes to its own replica alone after the ping-timeout. The gates
 //! of the other nodes therefore stay closed unless it was fenced before that.
 
-use super::cib_config::{Config, Primitive};
-use super::gate::{self, Rule};
+use super::cib_config::{CibPrimitive, Config};
+use super::gate::{self, GateRule};
+use super::pacemaker;
 use crate::NodeName;
 use crate::world::World;
 
@@ -27,140 +28,138 @@ fn lost_file(attribute: &str, sibling: &NodeName) -> String {
 
 /// How long the clients of a lost node still wait for the bricks of the others. If the node is fenced within this time,
 /// it has not written alone.
-fn fencing_deadline_ms(agent: &Primitive) -> Option<u64> {
+fn fencing_deadline_ms(agent: &CibPrimitive) -> Option<u64> {
     agent.parameters.get("patience")?.parse().ok()
 }
 
 /// The gate agents of volumes without client quorum. With one, no node can write alone.
-fn gate_agents(config: &Config) -> impl Iterator<Item = &Primitive> {
+fn gate_agents(config: &Config) -> impl Iterator<Item = &CibPrimitive> {
     config.primitives().filter(|primitive| primitive.kind == gate::AGENT && !gate::has_client_quorum(primitive))
 }
 
-impl World {
-    /// A node is about to be fenced. If it is lost and may run the service, its siblings close their gates until it is
-    /// off.
-    pub(super) fn notify_gates_before_fencing(&mut self, dc: &NodeName, config: &Config, lost: &NodeName) {
-        if self.peers(dc).contains(lost) {
-            return;
-        }
-        for agent in gate_agents(config) {
-            for name in self.siblings_with_agent(dc, agent, lost) {
-                self.close_gate_until_fenced(dc, &name, agent, lost);
-            }
+/// A node is about to be fenced. If it is lost and may run the service, its siblings close their gates until it is
+/// off.
+pub(super) fn notify_gates_before_fencing(world: &mut World, dc: &NodeName, config: &Config, lost: &NodeName) {
+    if pacemaker::pacemaker_peers(world, dc).contains(lost) {
+        return;
+    }
+    for agent in gate_agents(config) {
+        for name in siblings_with_agent(world, dc, agent, lost) {
+            close_gate_until_fenced(world, dc, &name, agent, lost);
         }
     }
+}
 
-    /// Closes the gate of a node because a sibling is lost that may run the service.
-    fn close_gate_until_fenced(&mut self, dc: &NodeName, name: &NodeName, agent: &Primitive, lost: &NodeName) {
-        let attribute = gate::gate_attribute(agent);
-        let note = lost_file(&attribute, lost);
-        let is_noted = self.nodes[name].files.contains_key(&note);
-        if !self.follows_rule(Rule::Patience) || fencing_deadline_ms(agent).is_none() || is_noted {
-            return;
-        }
-        if self.may_serve(dc, lost, agent) && !self.has_volume_mounted(name, agent) {
-            let was = self.attribute_of(name, &attribute).unwrap_or("0").to_owned();
-            let since_ms = self.lost_since_ms(name, &last_seen_file(&attribute, lost));
-            self.node_mut(name).put(&note, &format!("{since_ms} {was}"), "0644");
-            self.set_gate(name, &attribute, false);
-        }
+/// Closes the gate of a node because a sibling is lost that may run the service.
+fn close_gate_until_fenced(world: &mut World, dc: &NodeName, name: &NodeName, agent: &CibPrimitive, lost: &NodeName) {
+    let attribute = gate::gate_attribute(agent);
+    let note = lost_file(&attribute, lost);
+    let is_noted = world.nodes[name].files.contains_key(&note);
+    if !gate::follows_rule(world, GateRule::Patience) || fencing_deadline_ms(agent).is_none() || is_noted {
+        return;
     }
-
-    /// When Pacemaker should have begun to fence a lost node: a second after the membership changed, but not before the
-    /// node was last seen.
-    fn lost_since_ms(&self, name: &NodeName, last_seen_file: &str) -> u64 {
-        let time = |path: &str| self.nodes[name].files.get(path)?.text.split(' ').next()?.parse::<u64>().ok();
-        let changed_ms = time(RING_ID_FILE).map_or(0, |changed_ms| changed_ms + 1000);
-        time(last_seen_file).unwrap_or(0).max(changed_ms).min(self.clock_ms)
+    if gate::may_serve(world, dc, lost, agent) && !gate::has_volume_mounted(world, name, agent) {
+        let was = gate::attribute_of(world, name, &attribute).unwrap_or("0").to_owned();
+        let since_ms = lost_since_ms(world, name, &last_seen_file(&attribute, lost));
+        world.node_mut(name).put(&note, &format!("{since_ms} {was}"), "0644");
+        gate::set_gate(world, name, &attribute, false);
     }
+}
 
-    /// Writes Corosync's file if the membership of a node has changed.
-    pub(super) fn record_membership_change(&mut self, name: &NodeName) {
-        let members = self.peers(name).iter().map(NodeName::as_str).collect::<Vec<_>>().join(" ");
-        let recorded = self.nodes[name].files.get(RING_ID_FILE).and_then(|file| file.text.split_once(' '));
-        if recorded.is_none_or(|(_, recorded)| recorded != members) {
-            let text = format!("{} {members}", self.clock_ms);
-            self.node_mut(name).put(RING_ID_FILE, &text, "0644");
-        }
+/// When Pacemaker should have begun to fence a lost node: a second after the membership changed, but not before the
+/// node was last seen.
+fn lost_since_ms(world: &World, name: &NodeName, last_seen_file: &str) -> u64 {
+    let time = |path: &str| world.nodes[name].files.get(path)?.text.split(' ').next()?.parse::<u64>().ok();
+    let changed_ms = time(RING_ID_FILE).map_or(0, |changed_ms| changed_ms + 1000);
+    time(last_seen_file).unwrap_or(0).max(changed_ms).min(world.clock_ms)
+}
+
+/// Writes Corosync's file if the membership of a node has changed.
+pub(super) fn record_membership_change(world: &mut World, name: &NodeName) {
+    let members = pacemaker::pacemaker_peers(world, name).iter().map(NodeName::as_str).collect::<Vec<_>>().join(" ");
+    let recorded = world.nodes[name].files.get(RING_ID_FILE).and_then(|file| file.text.split_once(' '));
+    if recorded.is_none_or(|(_, recorded)| recorded != members) {
+        let text = format!("{} {members}", world.clock_ms);
+        world.node_mut(name).put(RING_ID_FILE, &text, "0644");
     }
+}
 
-    /// Closes and restores the gate without a notification, because a busy Pacemaker sends it too late.
-    pub(super) fn check_for_lost_siblings(&mut self, dc: &NodeName, name: &NodeName, agent: &Primitive) {
-        if !self.follows_rule(Rule::Following) {
-            return;
-        }
-        let attribute = gate::gate_attribute(agent);
-        for sibling in gate::siblings(agent, name) {
-            let seen = last_seen_file(&attribute, &sibling);
-            if self.peers(name).contains(&sibling) {
-                let now = self.clock_ms.to_string();
-                self.node_mut(name).put(&seen, &now, "0644");
-                continue;
-            }
-            if self.nodes[name].files.get(&seen).is_some_and(|file| file.text == FENCED) {
-                continue;
-            }
-            self.close_gate_until_fenced(dc, name, agent, &sibling);
-            let cib = self.nodes[dc].pacemaker.cib.as_ref();
-            let is_down = cib.and_then(|cib| cib.status.get(&sibling)).is_some_and(|state| !state.expected);
-            if is_down && !self.may_serve(dc, &sibling, agent) {
-                self.restore_gate(name, agent, &sibling);
-                self.node_mut(name).put(&seen, FENCED, "0644");
-            }
-        }
+/// Closes and restores the gate without a notification, because a busy Pacemaker sends it too late.
+pub(super) fn check_for_lost_siblings(world: &mut World, dc: &NodeName, name: &NodeName, agent: &CibPrimitive) {
+    if !gate::follows_rule(world, GateRule::Following) {
+        return;
     }
-
-    /// A node was fenced. If it cannot have written alone before that, the gates of its siblings are restored.
-    pub(super) fn notify_gates_after_fencing(&mut self, dc: &NodeName, config: &Config, lost: &NodeName) {
-        for agent in gate_agents(config) {
-            for name in self.siblings_with_agent(dc, agent, lost) {
-                self.restore_gate(&name, agent, lost);
-            }
+    let attribute = gate::gate_attribute(agent);
+    for sibling in gate::siblings(agent, name) {
+        let seen = last_seen_file(&attribute, &sibling);
+        if pacemaker::pacemaker_peers(world, name).contains(&sibling) {
+            let now = world.clock_ms.to_string();
+            world.node_mut(name).put(&seen, &now, "0644");
+            continue;
+        }
+        if world.nodes[name].files.get(&seen).is_some_and(|file| file.text == FENCED) {
+            continue;
+        }
+        close_gate_until_fenced(world, dc, name, agent, &sibling);
+        let cib = world.nodes[dc].pacemaker.cib.as_ref();
+        let is_down = cib.and_then(|cib| cib.status.get(&sibling)).is_some_and(|state| !state.expected);
+        if is_down && !gate::may_serve(world, dc, &sibling, agent) {
+            restore_gate(world, name, agent, &sibling);
+            world.node_mut(name).put(&seen, FENCED, "0644");
         }
     }
+}
 
-    fn restore_gate(&mut self, name: &NodeName, agent: &Primitive, lost: &NodeName) {
-        let attribute = gate::gate_attribute(agent);
-        let note = lost_file(&attribute, lost);
-        let Some((since_ms, was)) = self.read_note(name, &note) else { return };
-        if fencing_deadline_ms(agent).is_some_and(|deadline_ms| self.clock_ms - since_ms < deadline_ms) {
-            self.node_mut(name).files.remove(&note);
-            if self.follows_rule(Rule::Reopening) {
-                self.set_gate(name, &attribute, was);
-            }
-            if self.follows_rule(Rule::Return) {
-                self.set_up_to_date(name, &attribute, was);
-            }
+/// A node was fenced. If it cannot have written alone before that, the gates of its siblings are restored.
+pub(super) fn notify_gates_after_fencing(world: &mut World, dc: &NodeName, config: &Config, lost: &NodeName) {
+    for agent in gate_agents(config) {
+        for name in siblings_with_agent(world, dc, agent, lost) {
+            restore_gate(world, &name, agent, lost);
         }
     }
+}
 
-    /// Whether a sibling that may have written alone has not reported since.
-    pub(super) fn awaits_lost_sibling(&mut self, dc: &NodeName, name: &NodeName, agent: &Primitive) -> bool {
-        let attribute = gate::gate_attribute(agent);
-        let mut awaits = false;
-        for sibling in gate::siblings(agent, name) {
-            let note = lost_file(&attribute, &sibling);
-            if !self.nodes[name].files.contains_key(&note) {
-                continue;
-            }
-            if self.report_from(dc, &sibling, name, agent).is_some() {
-                self.node_mut(name).files.remove(&note);
-            } else {
-                awaits = true;
-            }
+fn restore_gate(world: &mut World, name: &NodeName, agent: &CibPrimitive, lost: &NodeName) {
+    let attribute = gate::gate_attribute(agent);
+    let note = lost_file(&attribute, lost);
+    let Some((since_ms, was)) = read_note(world, name, &note) else { return };
+    if fencing_deadline_ms(agent).is_some_and(|deadline_ms| world.clock_ms - since_ms < deadline_ms) {
+        world.node_mut(name).files.remove(&note);
+        if gate::follows_rule(world, GateRule::Reopening) {
+            gate::set_gate(world, name, &attribute, was);
         }
-        awaits
+        if gate::follows_rule(world, GateRule::Return) {
+            gate::set_up_to_date(world, name, &attribute, was);
+        }
     }
+}
 
-    fn read_note(&self, name: &NodeName, note: &str) -> Option<(u64, bool)> {
-        let (since_ms, was) = self.nodes[name].files.get(note)?.text.split_once(' ')?;
-        Some((since_ms.parse().ok()?, was == "1"))
+/// Whether a sibling that may have written alone has not reported since.
+pub(super) fn awaits_lost_sibling(world: &mut World, dc: &NodeName, name: &NodeName, agent: &CibPrimitive) -> bool {
+    let attribute = gate::gate_attribute(agent);
+    let mut awaits = false;
+    for sibling in gate::siblings(agent, name) {
+        let note = lost_file(&attribute, &sibling);
+        if !world.nodes[name].files.contains_key(&note) {
+            continue;
+        }
+        if gate::report_from(world, dc, &sibling, name, agent).is_some() {
+            world.node_mut(name).files.remove(&note);
+        } else {
+            awaits = true;
+        }
     }
+    awaits
+}
 
-    /// The siblings of a lost node on which the agent runs.
-    fn siblings_with_agent(&self, dc: &NodeName, agent: &Primitive, lost: &NodeName) -> Vec<NodeName> {
-        let siblings = gate::siblings(agent, lost);
-        let has_agent = |node: &NodeName| siblings.contains(node) && self.nodes[node].held.contains_key(&agent.id);
-        self.peers(dc).into_iter().filter(|node| node != lost && has_agent(node)).collect()
-    }
+fn read_note(world: &World, name: &NodeName, note: &str) -> Option<(u64, bool)> {
+    let (since_ms, was) = world.nodes[name].files.get(note)?.text.split_once(' ')?;
+    Some((since_ms.parse().ok()?, was == "1"))
+}
+
+/// The siblings of a lost node on which the agent runs.
+fn siblings_with_agent(world: &World, dc: &NodeName, agent: &CibPrimitive, lost: &NodeName) -> Vec<NodeName> {
+    let siblings = gate::siblings(agent, lost);
+    let has_agent = |node: &NodeName| siblings.contains(node) && world.nodes[node].held.contains_key(&agent.id);
+    pacemaker::pacemaker_peers(world, dc).into_iter().filter(|node| node != lost && has_agent(node)).collect()
 }

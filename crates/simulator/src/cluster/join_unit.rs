@@ -1,62 +1,59 @@
 //! Simulates `bricklayer-join`, bricklayer's unit that starts Pacemaker on a node only after its volumes are healed.
 
 use super::{corosync, pacemaker};
-use crate::NodeName;
 use crate::node::Active;
 use crate::world::World;
+use crate::{NodeName, mounts, systemd};
 
 pub const UNIT: &str = "bricklayer-join.service";
 const UNIT_FILE: &str = "/etc/systemd/system/bricklayer-join.service";
 
-impl World {
-    /// Starts the unit's script. It starts Corosync at once and Pacemaker later.
-    pub(in super::super) fn start_joining(&mut self, at: &NodeName) -> bool {
-        self.start_unit(at, corosync::UNIT).is_ok()
-    }
+/// Starts the unit's script. It starts Corosync at once and Pacemaker later.
+pub(in super::super) fn start_joining(world: &mut World, at: &NodeName) -> bool {
+    systemd::start_unit(world, at, corosync::UNIT).is_ok()
+}
 
-    /// Starts Pacemaker on the nodes whose join script has waited long enough.
-    pub(super) fn continue_joining(&mut self) {
-        let now = self.clock_ms;
-        let names: Vec<NodeName> = self.nodes.keys().cloned().collect();
-        for name in names {
-            let unit = self.nodes[&name].units.get(UNIT);
-            let Some(since_ms) = unit.filter(|unit| unit.active == Active::Active).map(|unit| unit.since_ms) else {
-                continue;
-            };
-            let Some((settle, patience, volumes)) = self.join_arguments(&name) else { continue };
-            let waited_ms = now.saturating_sub(since_ms);
-            let has_peer =
-                self.corosync(&name).is_some_and(|own| own.members.keys().any(|member| self.manages(member)));
-            let all_healed = || volumes.iter().all(|volume| self.is_volume_healed(&name, volume));
-            let is_due =
-                if has_peer { all_healed() || waited_ms >= patience * 1000 } else { waited_ms >= settle * 1000 };
-            if is_due {
-                // The script ends with this start, whether it succeeds or not.
-                let _ = self.start_unit(&name, pacemaker::UNIT);
-                if let Some(unit) = self.node_mut(&name).units.get_mut(UNIT) {
-                    unit.active = Active::Inactive;
-                }
+/// Starts Pacemaker on the nodes whose join script has waited long enough.
+pub(super) fn continue_joining(world: &mut World) {
+    let now = world.clock_ms;
+    let names: Vec<NodeName> = world.nodes.keys().cloned().collect();
+    for name in names {
+        let unit = world.nodes[&name].units.get(UNIT);
+        let Some(since_ms) = unit.filter(|unit| unit.active == Active::Active).map(|unit| unit.since_ms) else {
+            continue;
+        };
+        let Some((settle, patience, volumes)) = join_arguments(world, &name) else { continue };
+        let waited_ms = now.saturating_sub(since_ms);
+        let has_peer = corosync::running_daemon(world, &name)
+            .is_some_and(|own| own.members.keys().any(|member| pacemaker::runs_pacemaker(world, member)));
+        let all_healed = || volumes.iter().all(|volume| is_volume_healed(world, &name, volume));
+        let is_due = if has_peer { all_healed() || waited_ms >= patience * 1000 } else { waited_ms >= settle * 1000 };
+        if is_due {
+            // The script ends with this start, whether it succeeds or not.
+            let _ = systemd::start_unit(world, &name, pacemaker::UNIT);
+            if let Some(unit) = world.node_mut(&name).units.get_mut(UNIT) {
+                unit.active = Active::Inactive;
             }
         }
     }
+}
 
-    /// The arguments `SETTLE PATIENCE VOLUME...` in the unit file: how many seconds to wait if no other node runs
-    /// Pacemaker, how many to wait for healing, and for which volumes.
-    fn join_arguments(&self, at: &NodeName) -> Option<(u64, u64, Vec<String>)> {
-        let text = &self.nodes[at].files.get(UNIT_FILE)?.text;
-        let line = text.lines().find_map(|line| line.strip_prefix("ExecStart="))?;
-        let mut words = line.split_whitespace().skip(2);
-        let (settle, patience) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
-        Some((settle, patience, words.map(str::to_owned).collect()))
-    }
+/// The arguments `SETTLE PATIENCE VOLUME...` in the unit file: how many seconds to wait if no other node runs
+/// Pacemaker, how many to wait for healing, and for which volumes.
+fn join_arguments(world: &World, at: &NodeName) -> Option<(u64, u64, Vec<String>)> {
+    let text = &world.nodes[at].files.get(UNIT_FILE)?.text;
+    let line = text.lines().find_map(|line| line.strip_prefix("ExecStart="))?;
+    let mut words = line.split_whitespace().skip(2);
+    let (settle, patience) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
+    Some((settle, patience, words.map(str::to_owned).collect()))
+}
 
-    /// Whether all bricks of a volume answer and have nothing to heal.
-    fn is_volume_healed(&self, at: &NodeName, volume: &str) -> bool {
-        self.volume(volume).is_some_and(|volume| {
-            volume.bricks.iter().all(|brick| {
-                let pending = self.brick(&brick.uuid, &brick.path).map(|(_, directory)| directory.pending());
-                self.brick_answers(at, &brick.uuid, &brick.path) && pending == Some(0)
-            })
+/// Whether all bricks of a volume answer and have nothing to heal.
+fn is_volume_healed(world: &World, at: &NodeName, volume: &str) -> bool {
+    world.volume(volume).is_some_and(|volume| {
+        volume.bricks.iter().all(|brick| {
+            let pending = world.brick(&brick.uuid, &brick.path).map(|(_, directory)| directory.pending());
+            mounts::brick_answers(world, at, &brick.uuid, &brick.path) && pending == Some(0)
         })
-    }
+    })
 }

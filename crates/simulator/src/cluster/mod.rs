@@ -34,13 +34,20 @@ mod tests;
 mod times;
 mod xml_element;
 
-pub use corosync::UNIT as COROSYNC;
-pub use data::{Cib, Corosync, Database, FenceMode, Pacemaker, StartedResource as Held};
-pub use gate::Event as GateEvent;
-pub use gate::Rule as GateRule;
+pub use corosync::{UNIT as COROSYNC, has_votes, kill_corosync, would_lose_quorum};
+pub(crate) use corosync::{end_corosync, start_corosync};
+pub use data::{CibCopy, CorosyncDaemon, DataDirectory, FenceMode, NodePacemaker, StartedResource};
+pub use fencing::has_pending_fencing;
+pub use gate::{GateEvent, GateRule, run_gate_agent};
 pub use join_unit::UNIT as JOIN;
-pub use pacemaker::UNIT as PACEMAKER;
+pub(crate) use join_unit::start_joining;
+pub use operations::kill_resource;
+pub(crate) use operations::run_cluster;
+pub use pacemaker::{UNIT as PACEMAKER, dc_of, pacemaker_peers, runs_pacemaker};
+pub(crate) use pacemaker::{start_corosync_for, start_pacemaker, stop_pacemaker};
+pub use pacemaker_tools::would_disturb;
 pub use qdevice::UNIT as QDEVICE;
+pub(crate) use qdevice::{end_qdevice, start_qdevice};
 pub use xml_element::Element;
 
 use super::output::Fake;

@@ -4,328 +4,329 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::agents;
-use super::cib_config::{Config, INFINITY, Primitive, add_scores, parse_score};
+use super::cib_config::{CibPrimitive, Config, INFINITY, add_scores, parse_score};
 use super::cib_status::ClusterState;
-use super::data::{Cib, Daemon, History, Job, Op, Task, rc};
-use super::scheduler::{self, Step};
-use super::{crm_mon, gate, times};
+use super::data::{CibCopy, Job, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
+use super::scheduler::{self, ScheduledAction};
+use super::{corosync, crm_mon, fencing, gate, join_unit, pacemaker, times};
 use crate::NodeName;
 use crate::journal;
 use crate::world::World;
 
-impl World {
-    /// Updates Corosync and Pacemaker on all nodes to the current time.
-    pub(in super::super) fn run_cluster(&mut self) {
-        let idle = |node: &crate::node::Node| node.corosync.is_none() && node.pacemaker.daemon.is_none();
-        if self.nodes.values().all(idle) {
-            return;
-        }
-        self.continue_joining();
-        self.update_membership();
-        for dc in self.elect() {
-            self.update_members(&dc);
-            self.finish_fencing(&dc);
-            self.finish_jobs(&dc);
-            self.run_monitors(&dc);
-            self.probe_new_resources(&dc);
-            self.schedule(&dc);
-            self.replicate(&dc);
-        }
+/// Updates Corosync and Pacemaker on all nodes to the current time.
+pub(in super::super) fn run_cluster(world: &mut World) {
+    let idle = |node: &crate::node::Node| node.corosync.is_none() && node.pacemaker.daemon.is_none();
+    if world.nodes.values().all(idle) {
+        return;
     }
-
-    pub(super) fn config_of(&self, dc: &NodeName) -> Arc<Config> {
-        self.nodes[dc].pacemaker.cib.as_ref().map(|cib| cib.configuration.config()).unwrap_or_default()
+    join_unit::continue_joining(world);
+    corosync::update_membership(world);
+    for dc in pacemaker::elect(world) {
+        pacemaker::update_members(world, &dc);
+        fencing::finish_fencing(world, &dc);
+        finish_jobs(world, &dc);
+        run_monitors(world, &dc);
+        probe_new_resources(world, &dc);
+        schedule(world, &dc);
+        pacemaker::replicate(world, &dc);
     }
+}
 
-    #[must_use]
-    pub(crate) fn cluster_state(&self, dc: &NodeName, cib: &Cib, config: &Config) -> ClusterState {
-        ClusterState::from_cib(cib, config, self.has_votes(dc), self.clock_ms)
-    }
+pub(super) fn config_of(world: &World, dc: &NodeName) -> Arc<Config> {
+    world.nodes[dc].pacemaker.cib.as_ref().map(|cib| cib.configuration.config()).unwrap_or_default()
+}
 
-    /// Completes the operations whose time has come.
-    fn finish_jobs(&mut self, dc: &NodeName) {
-        let now = self.clock_ms;
-        let config = self.config_of(dc);
-        for name in self.peers(dc) {
-            let Some(daemon) = &mut self.node_mut(&name).pacemaker.daemon else { continue };
-            let due: Vec<String> =
-                daemon.jobs.iter().filter(|(_, job)| job.until_ms <= now).map(|(id, _)| id.clone()).collect();
-            let jobs: Vec<(String, Job)> =
-                due.into_iter().filter_map(|id| daemon.jobs.remove(&id).map(|job| (id, job))).collect();
-            for (id, job) in jobs {
-                self.finish_operation(dc, &config, &name, &id, &job);
-            }
+#[must_use]
+pub(crate) fn cluster_state(world: &World, dc: &NodeName, cib: &CibCopy, config: &Config) -> ClusterState {
+    ClusterState::from_cib(cib, config, corosync::has_votes(world, dc), world.clock_ms)
+}
+
+/// Completes the operations whose time has come.
+fn finish_jobs(world: &mut World, dc: &NodeName) {
+    let now = world.clock_ms;
+    let config = config_of(world, dc);
+    for name in pacemaker::pacemaker_peers(world, dc) {
+        let Some(daemon) = &mut world.node_mut(&name).pacemaker.daemon else { continue };
+        let due: Vec<String> =
+            daemon.jobs.iter().filter(|(_, job)| job.until_ms <= now).map(|(id, _)| id.clone()).collect();
+        let jobs: Vec<(String, Job)> =
+            due.into_iter().filter_map(|id| daemon.jobs.remove(&id).map(|job| (id, job))).collect();
+        for (id, job) in jobs {
+            finish_operation(world, dc, &config, &name, &id, &job);
         }
     }
+}
 
-    fn finish_operation(&mut self, dc: &NodeName, config: &Config, name: &NodeName, id: &str, job: &Job) {
-        let known = config.primitives().find(|primitive| primitive.id == id).cloned();
-        let primitive = known.unwrap_or_else(|| self.orphan_on(name, id));
-        let (rc, reason) = match job.task {
-            Task::Start => agents::start(self, name, &primitive),
-            Task::Stop => agents::stop(self, name, &primitive),
-            Task::Monitor | Task::Probe => (rc::OK, String::new()),
-        };
-        self.log_result(name, job.task, id, rc);
-        let took_ms = job.until_ms - job.since_ms;
-        let call = self.next_call_id(name);
-        let op = Op { call, task: job.task, interval_ms: 0, rc: Some(rc), reason, at_ms: job.since_ms, took_ms };
-        self.record_operation(dc, name, &primitive, op.clone());
-        self.update_link_attribute(dc, name, &primitive);
-        let interval_ms = primitive.operations.get("monitor").map_or(0, |monitor| monitor.interval_ms);
-        if job.task == Task::Start && rc == rc::OK && interval_ms > 0 {
-            let call = self.next_call_id(name);
-            let at_ms = self.clock_ms;
-            let monitor = Op { call, task: Task::Monitor, interval_ms, took_ms: 100, at_ms, ..op };
-            self.record_operation(dc, name, &primitive, monitor);
-        }
+fn finish_operation(world: &mut World, dc: &NodeName, config: &Config, name: &NodeName, id: &str, job: &Job) {
+    let known = config.primitives().find(|primitive| primitive.id == id).cloned();
+    let primitive = known.unwrap_or_else(|| orphan_on(world, name, id));
+    let (rc, reason) = match job.task {
+        OperationKind::Start => agents::start(world, name, &primitive),
+        OperationKind::Stop => agents::stop(world, name, &primitive),
+        OperationKind::Monitor | OperationKind::Probe => (rc::OK, String::new()),
+    };
+    log_result(world, name, job.task, id, rc);
+    let took_ms = job.until_ms - job.since_ms;
+    let call = next_call_id(world, name);
+    let op = Op { call, task: job.task, interval_ms: 0, rc: Some(rc), reason, at_ms: job.since_ms, took_ms };
+    record_operation(world, dc, name, &primitive, op.clone());
+    update_link_attribute(world, dc, name, &primitive);
+    let interval_ms = primitive.operations.get("monitor").map_or(0, |monitor| monitor.interval_ms);
+    if job.task == OperationKind::Start && rc == rc::OK && interval_ms > 0 {
+        let call = next_call_id(world, name);
+        let at_ms = world.clock_ms;
+        let monitor = Op { call, task: OperationKind::Monitor, interval_ms, took_ms: 100, at_ms, ..op };
+        record_operation(world, dc, name, &primitive, monitor);
     }
+}
 
-    fn log_result(&mut self, name: &NodeName, task: Task, id: &str, rc: u8) {
-        let text = format!("Result of {} operation for {id} on {name}: {}", task.name(), crm_mon::rc_text(rc));
-        self.log(name, journal::CONTROLLER, text);
+fn log_result(world: &mut World, name: &NodeName, task: OperationKind, id: &str, rc: u8) {
+    let text = format!("Result of {} operation for {id} on {name}: {}", task.name(), crm_mon::rc_text(rc));
+    journal::log(world, name, journal::CONTROLLER, text);
+}
+
+/// A resource that is not configured any more, reconstructed from what runs on its node.
+fn orphan_on(world: &World, name: &NodeName, id: &str) -> CibPrimitive {
+    let started = world.nodes[name].held.get(id);
+    let kind = started.map_or("", |started| started.agent.as_str());
+    CibPrimitive {
+        id: id.to_owned(),
+        class: if kind.starts_with("fence_") { "stonith" } else { "ocf" }.to_owned(),
+        provider: Some("heartbeat".to_owned()),
+        kind: kind.to_owned(),
+        parameters: started.map(|started| started.parameters.clone()).unwrap_or_default(),
+        meta: std::collections::BTreeMap::new(),
+        operations: std::collections::BTreeMap::new(),
+        digest: String::new(),
     }
+    .with_digest()
+}
 
-    /// A resource that is not configured any more, reconstructed from what runs on its node.
-    fn orphan_on(&self, name: &NodeName, id: &str) -> Primitive {
-        let started = self.nodes[name].held.get(id);
-        let kind = started.map_or("", |started| started.agent.as_str());
-        Primitive {
-            id: id.to_owned(),
-            class: if kind.starts_with("fence_") { "stonith" } else { "ocf" }.to_owned(),
-            provider: Some("heartbeat".to_owned()),
-            kind: kind.to_owned(),
-            parameters: started.map(|started| started.parameters.clone()).unwrap_or_default(),
-            meta: std::collections::BTreeMap::new(),
-            operations: std::collections::BTreeMap::new(),
-            digest: String::new(),
-        }
-        .with_digest()
+fn next_call_id(world: &mut World, name: &NodeName) -> u32 {
+    world.node_mut(name).pacemaker.daemon.as_mut().map_or(0, |daemon| {
+        daemon.calls += 1;
+        daemon.calls
+    })
+}
+
+/// Writes an operation into the CIB's status, and counts it if it has failed.
+fn record_operation(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive, op: Op) {
+    let seconds = times::seconds(world, name, op.at_ms + op.took_ms);
+    let Some(cib) = &mut world.node_mut(dc).pacemaker.cib else { return };
+    let state = cib.status.entry(name.clone()).or_default();
+    let history = state.history.entry(primitive.id.clone()).or_insert_with(OperationHistory::default);
+    history.agent = primitive.agent();
+    if op.rc.is_some_and(|rc| rc != rc::OK) {
+        let key = format!("{}#{}_{}", primitive.id, op.task.name(), op.interval_ms);
+        let count = state.attributes.get(&format!("fail-count-{key}")).map_or(0, |count| parse_score(count));
+        let more = if op.task == OperationKind::Start { INFINITY } else { 1 };
+        let count = add_scores(count, more);
+        let shown = if count >= INFINITY { "INFINITY".to_owned() } else { count.to_string() };
+        state.attributes.insert(format!("fail-count-{key}"), shown);
+        state.attributes.insert(format!("last-failure-{key}"), seconds.to_string());
+        history.failure = Some(op.clone());
     }
-
-    fn next_call_id(&mut self, name: &NodeName) -> u32 {
-        self.node_mut(name).pacemaker.daemon.as_mut().map_or(0, |daemon| {
-            daemon.calls += 1;
-            daemon.calls
-        })
-    }
-
-    /// Writes an operation into the CIB's status, and counts it if it has failed.
-    fn record_operation(&mut self, dc: &NodeName, name: &NodeName, primitive: &Primitive, op: Op) {
-        let seconds = times::seconds(self, name, op.at_ms + op.took_ms);
-        let Some(cib) = &mut self.node_mut(dc).pacemaker.cib else { return };
-        let state = cib.status.entry(name.clone()).or_default();
-        let history = state.history.entry(primitive.id.clone()).or_insert_with(History::default);
-        history.agent = primitive.agent();
-        if op.rc.is_some_and(|rc| rc != rc::OK) {
-            let key = format!("{}#{}_{}", primitive.id, op.task.name(), op.interval_ms);
-            let count = state.attributes.get(&format!("fail-count-{key}")).map_or(0, |count| parse_score(count));
-            let more = if op.task == Task::Start { INFINITY } else { 1 };
-            let count = add_scores(count, more);
-            let shown = if count >= INFINITY { "INFINITY".to_owned() } else { count.to_string() };
-            state.attributes.insert(format!("fail-count-{key}"), shown);
-            state.attributes.insert(format!("last-failure-{key}"), seconds.to_string());
-            history.failure = Some(op.clone());
-        }
-        match op.task {
-            Task::Monitor => history.monitor = Some(op),
-            Task::Start => {
-                history.digest.clone_from(&primitive.digest);
-                history.monitor = None;
-                history.last = Some(op);
-            }
-            Task::Stop | Task::Probe => history.last = Some(op),
-        }
-        cib.record_status_change();
-    }
-
-    /// Probes new resources on every node, because they may already be running.
-    fn probe_new_resources(&mut self, dc: &NodeName) {
-        let config = self.config_of(dc);
-        for name in self.peers(dc) {
-            for primitive in config.primitives() {
-                let cib = self.nodes[dc].pacemaker.cib.as_ref();
-                let Some(state) = cib.and_then(|cib| cib.status.get(&name)).filter(|state| state.member) else {
-                    continue;
-                };
-                if state.history.contains_key(&primitive.id) {
-                    continue;
-                }
-                let history = self.probe(&name, primitive, None);
-                if let Some(cib) = &mut self.node_mut(dc).pacemaker.cib {
-                    cib.status.entry(name.clone()).or_default().history.insert(primitive.id.clone(), history);
-                    cib.record_status_change();
-                }
-            }
-        }
-    }
-
-    /// Runs the monitors that are due.
-    fn run_monitors(&mut self, dc: &NodeName) {
-        let config = self.config_of(dc);
-        if config.is_on("maintenance-mode", false) {
-            return;
-        }
-        let now = self.clock_ms;
-        for name in self.peers(dc) {
-            for primitive in config.primitives() {
-                let cib = self.nodes[dc].pacemaker.cib.as_ref();
-                let history = cib.and_then(|cib| cib.status.get(&name)?.history.get(&primitive.id));
-                let Some(history) = history.filter(|history| history.is_active()) else { continue };
-                let busy =
-                    self.nodes[&name].pacemaker.daemon.as_ref().is_some_and(|d| d.jobs.contains_key(&primitive.id));
-                let Some(monitor) = history.monitor.clone() else {
-                    let found = history.last.clone();
-                    self.monitor_found_resource(dc, &name, primitive, found);
-                    continue;
-                };
-                self.update_link_attribute(dc, &name, primitive);
-                self.run_gate_monitor(dc, &name, primitive);
-                let due = monitor.rc == Some(rc::OK) && now >= monitor.at_ms + monitor.interval_ms;
-                if !due || busy || agents::is_running(self, &name, primitive) {
-                    continue;
-                }
-                self.log_result(&name, Task::Monitor, &primitive.id, rc::STOPPED);
-                let op = Op { rc: Some(rc::STOPPED), at_ms: now, took_ms: 0, ..monitor };
-                self.record_operation(dc, &name, primitive, op);
-            }
-        }
-    }
-
-    /// A resource that a probe has found running is monitored as if the cluster had started it.
-    fn monitor_found_resource(&mut self, dc: &NodeName, name: &NodeName, primitive: &Primitive, last: Option<Op>) {
-        let found = last.filter(|last| last.task == Task::Probe && last.rc == Some(rc::OK));
-        let interval_ms = primitive.operations.get("monitor").map_or(0, |monitor| monitor.interval_ms);
-        if let Some(found) = found.filter(|_| interval_ms > 0 && primitive.is_managed()) {
-            let (call, at_ms) = (self.next_call_id(name), self.clock_ms);
-            let monitor = Op { call, task: Task::Monitor, interval_ms, at_ms, took_ms: 100, ..found };
-            self.record_operation(dc, name, primitive, monitor);
-        }
-    }
-
-    /// An `ethmonitor` reports the link of its interface in a node attribute.
-    fn update_link_attribute(&mut self, dc: &NodeName, name: &NodeName, primitive: &Primitive) {
-        let attribute = primitive.parameters.get("name").filter(|_| primitive.kind == "ethmonitor");
-        let (Some(attribute), Some(interface)) = (attribute, primitive.parameters.get("interface")) else { return };
-        let node = &self.nodes[name];
-        let link = u8::from(!node.unplugged.contains(interface)).to_string();
-        let value = node.held.contains_key(&primitive.id).then_some(link);
-        let Some(cib) = &mut self.node_mut(dc).pacemaker.cib else { return };
-        let attributes = &mut cib.status.entry(name.clone()).or_default().attributes;
-        if attributes.get(attribute) == value.as_ref() {
-            return;
-        }
-        match value {
-            Some(value) => attributes.insert(attribute.clone(), value),
-            None => attributes.remove(attribute),
-        };
-        cib.record_status_change();
-    }
-
-    /// Starts the operations that are possible now.
-    fn schedule(&mut self, dc: &NodeName) {
-        let config = self.config_of(dc);
-        let Some(cib) = &self.nodes[dc].pacemaker.cib else { return };
-        let cluster = self.cluster_state(dc, cib, &config);
-        for (target, _) in scheduler::to_fence(&config, &cluster) {
-            self.fence(dc, &config, &cluster, &target);
-        }
-        let placements = scheduler::place_resources(&config, &cluster);
-        let steps = scheduler::next_steps(&config, &cluster, &placements);
-        let gates = self.starting_gates(&config, &steps);
-        for step in steps {
-            let (task, id, node) = match step {
-                // Gate agents report before the resources that depend on them start (`rsc_order`, kind Optional).
-                Step::Start(id, node) if gates.contains(&node) && waits_for_gates(&config, &id) => continue,
-                Step::Start(id, node) => (Task::Start, id, node),
-                Step::Stop(id, node) => (Task::Stop, id, node),
-            };
-            self.start_operation(dc, &config, task, &id, &node);
-        }
-    }
-
-    /// The nodes on which a gate agent is starting.
-    fn starting_gates(&self, config: &Config, steps: &[Step]) -> BTreeSet<NodeName> {
-        let is_gate =
-            |id: &str| config.primitives().any(|primitive| primitive.id == id && primitive.kind == gate::AGENT);
-        let about_to_start = steps.iter().filter_map(|step| match step {
-            Step::Start(id, node) if is_gate(id) => Some(node.clone()),
-            _ => None,
-        });
-        let is_starting_gate =
-            |daemon: &Daemon| daemon.jobs.iter().any(|(id, job)| job.task == Task::Start && is_gate(id));
-        let starting =
-            self.nodes.iter().filter(|(_, node)| node.pacemaker.daemon.as_ref().is_some_and(is_starting_gate));
-        about_to_start.chain(starting.map(|(name, _)| name.clone())).collect()
-    }
-
-    fn start_operation(&mut self, dc: &NodeName, config: &Config, task: Task, id: &str, node: &NodeName) {
-        let since_ms = self.clock_ms;
-        let known = config.primitives().find(|primitive| primitive.id == id).cloned();
-        let primitive = known.unwrap_or_else(|| self.orphan_on(node, id));
-        let until_ms = since_ms + agents::operation_ms(&primitive.kind, task);
-        let Some(daemon) = &mut self.node_mut(node).pacemaker.daemon else { return };
-        daemon.jobs.insert(id.to_owned(), Job { task, since_ms, until_ms });
-        let Some(cib) = &mut self.node_mut(dc).pacemaker.cib else { return };
-        let history = cib.status.entry(node.clone()).or_default().history.entry(id.to_owned()).or_default();
-        let (rc, reason) = (None, String::new());
-        history.agent = primitive.agent();
-        history.last = Some(Op { call: 0, task, interval_ms: 0, rc, reason, at_ms: since_ms, took_ms: 0 });
-        if task == Task::Start {
+    match op.task {
+        OperationKind::Monitor => history.monitor = Some(op),
+        OperationKind::Start => {
             history.digest.clone_from(&primitive.digest);
+            history.monitor = None;
+            history.last = Some(op);
         }
-        cib.record_status_change();
+        OperationKind::Stop | OperationKind::Probe => history.last = Some(op),
     }
+    cib.record_status_change();
+}
 
-    /// Deletes the failures of resources on all nodes and probes these resources again. Returns the number of failures.
-    pub(super) fn clean_up(&mut self, at: &NodeName, primitives: &[Primitive]) -> usize {
-        let mut count = 0;
-        let Some(dc) = self.dc_of(at) else { return count };
-        for name in self.peers(&dc) {
-            for primitive in primitives {
-                let Some(cib) = &mut self.node_mut(&dc).pacemaker.cib else { return count };
-                let state = cib.status.entry(name.clone()).or_default();
-                let is_of_resource = |key: &String| {
-                    let rest = key.strip_prefix("fail-count-").or_else(|| key.strip_prefix("last-failure-"));
-                    rest.and_then(|rest| rest.strip_prefix(&primitive.id)).is_some_and(|rest| rest.starts_with('#'))
-                };
-                state.attributes.retain(|key, _| !is_of_resource(key));
-                let failed = state.history.get(&primitive.id).is_some_and(|history| history.failed().is_some());
-                if failed {
-                    state.history.remove(&primitive.id);
-                }
+/// Probes new resources on every node, because they may already be running.
+fn probe_new_resources(world: &mut World, dc: &NodeName) {
+    let config = config_of(world, dc);
+    for name in pacemaker::pacemaker_peers(world, dc) {
+        for primitive in config.primitives() {
+            let cib = world.nodes[dc].pacemaker.cib.as_ref();
+            let Some(state) = cib.and_then(|cib| cib.status.get(&name)).filter(|state| state.member) else {
+                continue;
+            };
+            if state.history.contains_key(&primitive.id) {
+                continue;
+            }
+            let history = pacemaker::probe(world, &name, primitive, None);
+            if let Some(cib) = &mut world.node_mut(dc).pacemaker.cib {
+                cib.status.entry(name.clone()).or_default().history.insert(primitive.id.clone(), history);
                 cib.record_status_change();
-                if failed {
-                    count += 1;
-                    self.record_refresh(&dc, &name);
-                    let history = self.probe(&name, primitive, None);
-                    if let Some(cib) = &mut self.node_mut(&dc).pacemaker.cib {
-                        cib.status.entry(name.clone()).or_default().history.insert(primitive.id.clone(), history);
-                    }
+            }
+        }
+    }
+}
+
+/// Runs the monitors that are due.
+fn run_monitors(world: &mut World, dc: &NodeName) {
+    let config = config_of(world, dc);
+    if config.is_on("maintenance-mode", false) {
+        return;
+    }
+    let now = world.clock_ms;
+    for name in pacemaker::pacemaker_peers(world, dc) {
+        for primitive in config.primitives() {
+            let cib = world.nodes[dc].pacemaker.cib.as_ref();
+            let history = cib.and_then(|cib| cib.status.get(&name)?.history.get(&primitive.id));
+            let Some(history) = history.filter(|history| history.is_active()) else { continue };
+            let busy = world.nodes[&name].pacemaker.daemon.as_ref().is_some_and(|d| d.jobs.contains_key(&primitive.id));
+            let Some(monitor) = history.monitor.clone() else {
+                let found = history.last.clone();
+                monitor_found_resource(world, dc, &name, primitive, found);
+                continue;
+            };
+            update_link_attribute(world, dc, &name, primitive);
+            gate::run_gate_monitor(world, dc, &name, primitive);
+            let due = monitor.rc == Some(rc::OK) && now >= monitor.at_ms + monitor.interval_ms;
+            if !due || busy || agents::is_running(world, &name, primitive) {
+                continue;
+            }
+            log_result(world, &name, OperationKind::Monitor, &primitive.id, rc::STOPPED);
+            let op = Op { rc: Some(rc::STOPPED), at_ms: now, took_ms: 0, ..monitor };
+            record_operation(world, dc, &name, primitive, op);
+        }
+    }
+}
+
+/// A resource that a probe has found running is monitored as if the cluster had started it.
+fn monitor_found_resource(
+    world: &mut World,
+    dc: &NodeName,
+    name: &NodeName,
+    primitive: &CibPrimitive,
+    last: Option<Op>,
+) {
+    let found = last.filter(|last| last.task == OperationKind::Probe && last.rc == Some(rc::OK));
+    let interval_ms = primitive.operations.get("monitor").map_or(0, |monitor| monitor.interval_ms);
+    if let Some(found) = found.filter(|_| interval_ms > 0 && primitive.is_managed()) {
+        let (call, at_ms) = (next_call_id(world, name), world.clock_ms);
+        let monitor = Op { call, task: OperationKind::Monitor, interval_ms, at_ms, took_ms: 100, ..found };
+        record_operation(world, dc, name, primitive, monitor);
+    }
+}
+
+/// An `ethmonitor` reports the link of its interface in a node attribute.
+fn update_link_attribute(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) {
+    let attribute = primitive.parameters.get("name").filter(|_| primitive.kind == "ethmonitor");
+    let (Some(attribute), Some(interface)) = (attribute, primitive.parameters.get("interface")) else { return };
+    let node = &world.nodes[name];
+    let link = u8::from(!node.unplugged.contains(interface)).to_string();
+    let value = node.held.contains_key(&primitive.id).then_some(link);
+    let Some(cib) = &mut world.node_mut(dc).pacemaker.cib else { return };
+    let attributes = &mut cib.status.entry(name.clone()).or_default().attributes;
+    if attributes.get(attribute) == value.as_ref() {
+        return;
+    }
+    match value {
+        Some(value) => attributes.insert(attribute.clone(), value),
+        None => attributes.remove(attribute),
+    };
+    cib.record_status_change();
+}
+
+/// Starts the operations that are possible now.
+fn schedule(world: &mut World, dc: &NodeName) {
+    let config = config_of(world, dc);
+    let Some(cib) = &world.nodes[dc].pacemaker.cib else { return };
+    let cluster = cluster_state(world, dc, cib, &config);
+    for (target, _) in scheduler::to_fence(&config, &cluster) {
+        fencing::fence(world, dc, &config, &cluster, &target);
+    }
+    let placements = scheduler::place_resources(&config, &cluster);
+    let steps = scheduler::next_steps(&config, &cluster, &placements);
+    let gates = starting_gates(world, &config, &steps);
+    for step in steps {
+        let (task, id, node) = match step {
+            // Gate agents report before the resources that depend on them start (`rsc_order`, kind Optional).
+            ScheduledAction::Start(id, node) if gates.contains(&node) && waits_for_gates(&config, &id) => continue,
+            ScheduledAction::Start(id, node) => (OperationKind::Start, id, node),
+            ScheduledAction::Stop(id, node) => (OperationKind::Stop, id, node),
+        };
+        start_operation(world, dc, &config, task, &id, &node);
+    }
+}
+
+/// The nodes on which a gate agent is starting.
+fn starting_gates(world: &World, config: &Config, steps: &[ScheduledAction]) -> BTreeSet<NodeName> {
+    let is_gate = |id: &str| config.primitives().any(|primitive| primitive.id == id && primitive.kind == gate::AGENT);
+    let about_to_start = steps.iter().filter_map(|step| match step {
+        ScheduledAction::Start(id, node) if is_gate(id) => Some(node.clone()),
+        _ => None,
+    });
+    let is_starting_gate =
+        |daemon: &PacemakerDaemon| daemon.jobs.iter().any(|(id, job)| job.task == OperationKind::Start && is_gate(id));
+    let starting = world.nodes.iter().filter(|(_, node)| node.pacemaker.daemon.as_ref().is_some_and(is_starting_gate));
+    about_to_start.chain(starting.map(|(name, _)| name.clone())).collect()
+}
+
+fn start_operation(world: &mut World, dc: &NodeName, config: &Config, task: OperationKind, id: &str, node: &NodeName) {
+    let since_ms = world.clock_ms;
+    let known = config.primitives().find(|primitive| primitive.id == id).cloned();
+    let primitive = known.unwrap_or_else(|| orphan_on(world, node, id));
+    let until_ms = since_ms + agents::operation_ms(&primitive.kind, task);
+    let Some(daemon) = &mut world.node_mut(node).pacemaker.daemon else { return };
+    daemon.jobs.insert(id.to_owned(), Job { task, since_ms, until_ms });
+    let Some(cib) = &mut world.node_mut(dc).pacemaker.cib else { return };
+    let history = cib.status.entry(node.clone()).or_default().history.entry(id.to_owned()).or_default();
+    let (rc, reason) = (None, String::new());
+    history.agent = primitive.agent();
+    history.last = Some(Op { call: 0, task, interval_ms: 0, rc, reason, at_ms: since_ms, took_ms: 0 });
+    if task == OperationKind::Start {
+        history.digest.clone_from(&primitive.digest);
+    }
+    cib.record_status_change();
+}
+
+/// Deletes the failures of resources on all nodes and probes these resources again. Returns the number of failures.
+pub(super) fn clean_up(world: &mut World, at: &NodeName, primitives: &[CibPrimitive]) -> usize {
+    let mut count = 0;
+    let Some(dc) = pacemaker::dc_of(world, at) else { return count };
+    for name in pacemaker::pacemaker_peers(world, &dc) {
+        for primitive in primitives {
+            let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib else { return count };
+            let state = cib.status.entry(name.clone()).or_default();
+            let is_of_resource = |key: &String| {
+                let rest = key.strip_prefix("fail-count-").or_else(|| key.strip_prefix("last-failure-"));
+                rest.and_then(|rest| rest.strip_prefix(&primitive.id)).is_some_and(|rest| rest.starts_with('#'))
+            };
+            state.attributes.retain(|key, _| !is_of_resource(key));
+            let failed = state.history.get(&primitive.id).is_some_and(|history| history.failed().is_some());
+            if failed {
+                state.history.remove(&primitive.id);
+            }
+            cib.record_status_change();
+            if failed {
+                count += 1;
+                record_refresh(world, &dc, &name);
+                let history = pacemaker::probe(world, &name, primitive, None);
+                if let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib {
+                    cib.status.entry(name.clone()).or_default().history.insert(primitive.id.clone(), history);
                 }
             }
         }
-        self.replicate(&dc);
-        count
     }
+    pacemaker::replicate(world, &dc);
+    count
+}
 
-    /// A node's controller records when it last deleted operations from the history.
-    fn record_refresh(&mut self, dc: &NodeName, name: &NodeName) {
-        let (now_ms, seconds) = (self.clock_ms, times::seconds(self, name, self.clock_ms));
-        if let Some(cib) = &mut self.node_mut(dc).pacemaker.cib {
-            super::pacemaker::set_option(cib, "last-lrm-refresh", &seconds.to_string());
-            cib.record_config_change(now_ms, name, "crmd", "hacluster");
-        }
+/// A node's controller records when it last deleted operations from the history.
+fn record_refresh(world: &mut World, dc: &NodeName, name: &NodeName) {
+    let (now_ms, seconds) = (world.clock_ms, times::seconds(world, name, world.clock_ms));
+    if let Some(cib) = &mut world.node_mut(dc).pacemaker.cib {
+        super::pacemaker::set_option(cib, "last-lrm-refresh", &seconds.to_string());
+        cib.record_config_change(now_ms, name, "crmd", "hacluster");
     }
+}
 
-    /// Simulates the failure of a resource, as if its process had been killed.
-    pub fn kill_resource(&mut self, at: &NodeName, id: &str) {
-        let node = self.node_mut(at);
-        if let Some(resource) = node.held.remove(id)
-            && let Some(directory) = resource.parameters.get("directory").filter(|_| resource.agent == "Filesystem")
-        {
-            node.mounts.remove(directory);
-        }
+/// Simulates the failure of a resource, as if its process had been killed.
+pub fn kill_resource(world: &mut World, at: &NodeName, id: &str) {
+    let node = world.node_mut(at);
+    if let Some(resource) = node.held.remove(id)
+        && let Some(directory) = resource.parameters.get("directory").filter(|_| resource.agent == "Filesystem")
+    {
+        node.mounts.remove(directory);
     }
 }
 

@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 
 use super::cib_config::Config;
-use super::data::{Cib, Daemon, History, NodeState, Op, Task, rc};
+use super::data::{CibCopy, CibNodeState, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
 use super::xml_element::Element;
-use super::{agents, corosync};
-use crate::NodeName;
+use super::{agents, corosync, gate};
 use crate::journal;
 use crate::world::World;
+use crate::{NodeName, systemd};
 
 pub const UNIT: &str = "pacemaker.service";
 /// The version that a DC writes into the cluster options.
@@ -23,324 +23,328 @@ const FIRST_ELECTION_MS: u64 = 5900;
 /// How long a node takes to join a DC.
 const JOIN_MS: u64 = 1000;
 
-impl World {
-    /// Starts Pacemaker's daemons. Returns false if Corosync does not run.
-    pub(in super::super) fn start_pacemaker(&mut self, at: &NodeName) -> bool {
-        let Some(corosync) = self.corosync(at) else { return false };
-        let entries = corosync.conf.nodes().to_vec();
-        let now = self.clock_ms;
-        let node = self.node_mut(at);
-        node.pacemaker.daemon = Some(Daemon { started_ms: now, lonely_ms: now, ..Daemon::default() });
-        let cib = node.pacemaker.cib.get_or_insert_with(Cib::default);
-        for entry in entries {
-            let nodes = cib.configuration.child_mut("nodes");
-            if !nodes.children_named("node").any(|node| node.get("uname") == Some(&entry.name)) {
-                nodes.children.push(Element::new("node").with("id", entry.id).with("uname", &entry.name));
-                cib.record_config_change(now, at, "crmd", "hacluster");
-            }
-        }
-        true
-    }
-
-    /// Ends Pacemaker's daemons without stopping any resource. Returns whether they ran.
-    pub(in super::super) fn end_pacemaker(&mut self, at: &NodeName) -> bool {
-        let pacemaker = &mut self.node_mut(at).pacemaker;
-        if let Some(cib) = &mut pacemaker.cib {
-            cib.close();
-        }
-        pacemaker.daemon.take().is_some()
-    }
-
-    /// Stops Pacemaker as systemd does: the node's resources stop first, and the other nodes are informed.
-    pub(in super::super) fn stop_pacemaker(&mut self, at: &NodeName) {
-        let Some(daemon) = &self.nodes[at].pacemaker.daemon else { return };
-        let dc = daemon.dc.clone();
-        self.log(at, journal::CONTROLLER, "Initiating controller shutdown sequence".to_owned());
-        if let Some(cib) = self.nodes[at].pacemaker.cib.clone().filter(|_| dc.is_some()) {
-            let config = cib.configuration.config();
-            self.stop_resources(at, &config);
-        }
-        if let Some(dc) = dc.filter(|dc| self.nodes[dc].pacemaker.daemon.is_some()) {
-            if let Some(cib) = &mut self.node_mut(&dc).pacemaker.cib {
-                cib.status.insert(at.clone(), NodeState { in_ccm: true, ..NodeState::default() });
-                cib.record_status_change();
-            }
-            self.replicate(&dc);
-        }
-        self.end_pacemaker(at);
-    }
-
-    /// Stops the managed resources of a node, the last member of each group first.
-    fn stop_resources(&mut self, at: &NodeName, config: &Config) {
-        let all_managed = !config.is_on("maintenance-mode", false);
-        for primitive in config.resources.iter().rev().flat_map(|resource| resource.members.iter().rev()) {
-            if self.nodes[at].held.contains_key(&primitive.id) && primitive.is_managed() && all_managed {
-                let took_ms = agents::operation_ms(&primitive.kind, Task::Stop);
-                self.hang_ms += took_ms;
-                agents::stop(self, at, primitive);
-            }
+/// Starts Pacemaker's daemons. Returns false if Corosync does not run.
+pub(in super::super) fn start_pacemaker(world: &mut World, at: &NodeName) -> bool {
+    let Some(corosync) = corosync::running_daemon(world, at) else { return false };
+    let entries = corosync.conf.nodes().to_vec();
+    let now = world.clock_ms;
+    let node = world.node_mut(at);
+    node.pacemaker.daemon = Some(PacemakerDaemon { started_ms: now, lonely_ms: now, ..PacemakerDaemon::default() });
+    let cib = node.pacemaker.cib.get_or_insert_with(CibCopy::default);
+    for entry in entries {
+        let nodes = cib.configuration.child_mut("nodes");
+        if !nodes.children_named("node").any(|node| node.get("uname") == Some(&entry.name)) {
+            nodes.children.push(Element::new("node").with("id", entry.id).with("uname", &entry.name));
+            cib.record_config_change(now, at, "crmd", "hacluster");
         }
     }
+    true
+}
 
-    /// Whether Pacemaker runs on a node.
-    #[must_use]
-    pub fn manages(&self, at: &NodeName) -> bool {
-        let node = &self.nodes[at];
-        node.is_on() && node.pacemaker.daemon.is_some() && node.corosync.is_some()
+/// Ends Pacemaker's daemons without stopping any resource. Returns whether they ran.
+pub(in super::super) fn end_pacemaker(world: &mut World, at: &NodeName) -> bool {
+    let pacemaker = &mut world.node_mut(at).pacemaker;
+    if let Some(cib) = &mut pacemaker.cib {
+        cib.close();
     }
+    pacemaker.daemon.take().is_some()
+}
 
-    /// The members of a node's partition that run Pacemaker.
-    #[must_use]
-    pub fn peers(&self, at: &NodeName) -> Vec<NodeName> {
-        let members = self.corosync(at).map(|corosync| corosync.members.keys().cloned().collect::<Vec<_>>());
-        members.unwrap_or_default().into_iter().filter(|member| self.manages(member)).collect()
+/// Stops Pacemaker as systemd does: the node's resources stop first, and the other nodes are informed.
+pub(in super::super) fn stop_pacemaker(world: &mut World, at: &NodeName) {
+    let Some(daemon) = &world.nodes[at].pacemaker.daemon else { return };
+    let dc = daemon.dc.clone();
+    journal::log(world, at, journal::CONTROLLER, "Initiating controller shutdown sequence".to_owned());
+    if let Some(cib) = world.nodes[at].pacemaker.cib.clone().filter(|_| dc.is_some()) {
+        let config = cib.configuration.config();
+        stop_resources(world, at, &config);
     }
-
-    /// The DC of a node's partition, if it is still there.
-    #[must_use]
-    pub fn dc_of(&self, at: &NodeName) -> Option<NodeName> {
-        let dc = self.nodes[at].pacemaker.daemon.as_ref()?.dc.clone()?;
-        let is_dc = self.nodes[&dc].pacemaker.daemon.as_ref().is_some_and(|daemon| daemon.dc.as_ref() == Some(&dc));
-        (is_dc && self.peers(at).contains(&dc)).then_some(dc)
-    }
-
-    /// A node's ID in the node list of `at`, or 0 if it has none.
-    #[must_use]
-    pub(crate) fn id_of(&self, at: &NodeName, node: &NodeName) -> u32 {
-        self.corosync(at).and_then(|own| self.entry_of(at, node, &own.conf)).map_or(0, |entry| entry.id)
-    }
-
-    /// Elects a DC in each partition without one. Where partitions with a DC each have merged, one DC remains. Returns
-    /// all DCs.
-    pub(super) fn elect(&mut self) -> Vec<NodeName> {
-        let mut left: Vec<NodeName> = self.nodes.keys().filter(|name| self.manages(name)).cloned().collect();
-        let mut dcs = Vec::new();
-        while let Some(first) = left.first().cloned() {
-            let group = self.peers(&first);
-            left.retain(|name| !group.contains(name));
-            left.retain(|name| *name != first);
-            dcs.extend(self.elect_among(&group));
-        }
-        dcs
-    }
-
-    fn elect_among(&mut self, group: &[NodeName]) -> Option<NodeName> {
-        let now = self.clock_ms;
-        let rank = |world: &Self, name: &NodeName| {
-            let started_ms = world.nodes[name].pacemaker.daemon.as_ref().map_or(0, |daemon| daemon.started_ms);
-            (started_ms / 5000, world.id_of(name, name))
-        };
-        let is_dc = |world: &Self, name: &NodeName| world.dc_of(name).as_ref() == Some(name);
-        let current = group.iter().filter(|name| is_dc(self, name)).min_by_key(|name| rank(self, name)).cloned();
-        if let Some(dc) = current {
-            for name in group {
-                if let Some(daemon) = &mut self.node_mut(name).pacemaker.daemon
-                    && daemon.dc.as_ref() != Some(&dc)
-                {
-                    daemon.dc = Some(dc.clone());
-                    daemon.joined_ms = None;
-                    daemon.lonely_ms = now;
-                }
-            }
-            return Some(dc);
-        }
-        for name in group {
-            if let Some(daemon) = &mut self.node_mut(name).pacemaker.daemon
-                && daemon.dc.take().is_some()
-            {
-                daemon.lonely_ms = now;
-            }
-        }
-        let election_ms = group.iter().filter_map(|name| self.election_ms(name)).min()?;
-        let dc = group.iter().min_by_key(|name| rank(self, name)).cloned().filter(|_| election_ms <= now)?;
-        self.become_dc(&dc, group);
-        Some(dc)
-    }
-
-    /// When a node without a DC starts an election.
-    fn election_ms(&self, name: &NodeName) -> Option<u64> {
-        let pacemaker = &self.nodes[name].pacemaker;
-        let (daemon, cib) = (pacemaker.daemon.as_ref()?, pacemaker.cib.as_ref()?);
-        if daemon.joined_ms.is_some() {
-            return Some(daemon.lonely_ms + ELECTION_MS);
-        }
-        let deadtime_ms = cib.configuration.config().duration_ms("dc-deadtime", DC_DEADTIME_MS);
-        Some(daemon.lonely_ms + (deadtime_ms + ELECTION_MS).max(FIRST_ELECTION_MS))
-    }
-
-    fn become_dc(&mut self, dc: &NodeName, group: &[NodeName]) {
-        let now = self.clock_ms;
-        // The node with the newest configuration provides it to all others.
-        let cibs = group.iter().filter_map(|name| self.nodes[name].pacemaker.cib.as_ref());
-        let newest = cibs.max_by_key(|cib| cib.version).cloned().unwrap_or_default();
-        let cluster = self.corosync(dc).map(|corosync| corosync.conf.cluster().to_owned()).unwrap_or_default();
-        for name in group {
-            if let Some(daemon) = &mut self.node_mut(name).pacemaker.daemon {
-                daemon.dc = Some(dc.clone());
-                if name == dc {
-                    daemon.joined_ms.get_or_insert(now);
-                }
-            }
-        }
-        let pacemaker = &mut self.node_mut(dc).pacemaker;
-        let own = pacemaker.cib.get_or_insert_with(Cib::default);
-        if own.version < newest.version {
-            let (status, fencing) = (std::mem::take(&mut own.status), std::mem::take(&mut own.fencing));
-            *own = newest;
-            own.status.extend(status);
-            own.fencing.extend(fencing);
-        }
-        write_own_options(own, &cluster, now, dc);
-    }
-
-    /// Lets nodes join, records those that are lost, and replicates the CIB.
-    pub(super) fn update_members(&mut self, dc: &NodeName) {
-        let now = self.clock_ms;
-        let ring: Vec<NodeName> =
-            self.corosync(dc).map(|corosync| corosync.members.keys().cloned().collect()).unwrap_or_default();
-        let peers = self.peers(dc);
-        let names: Vec<NodeName> = self.nodes.keys().cloned().collect();
-        for name in names {
-            let daemon = self.nodes[&name].pacemaker.daemon.as_ref().filter(|_| peers.contains(&name));
-            let joined = daemon.is_some_and(|daemon| daemon.joined_ms.is_some());
-            let may_join = daemon.is_some_and(|daemon| now >= daemon.lonely_ms + JOIN_MS);
-            let known = self.nodes[dc].pacemaker.cib.as_ref().and_then(|cib| cib.status.get(&name));
-            let in_ccm = ring.contains(&name);
-            // An unreachable node remains a member until Corosync drops it.
-            let silent = self.corosync(dc).is_some_and(|corosync| corosync.unreachable.contains_key(&name));
-            if silent || (known.is_none() && !in_ccm) {
-                continue;
-            }
-            let member = known.is_some_and(|state| state.member);
-            let expected = known.is_some_and(|state| state.expected);
-            let was_lost = expected && member && !joined && !self.has_joined_before(&name, dc);
-            let online = daemon.is_some() && !was_lost;
-            let joins = online && (!joined && may_join || (name == *dc && !member));
-            if !joins && known.is_some_and(|state| (state.in_ccm, state.online) == (in_ccm, online)) {
-                continue;
-            }
-            let was_outside = known.is_some_and(|state| !state.in_ccm);
-            let mut state = NodeState { in_ccm, online, ..known.cloned().unwrap_or_default() };
-            if joins {
-                self.join(dc, &name, &mut state);
-            }
-            // The attributes of a lost node are removed, and restored when it returns.
-            if !in_ccm {
-                state.attributes.clear();
-            } else if joins || was_outside {
-                state.attributes.extend(self.gates_of_returning_node(dc, &name));
-            }
-            self.set_node_state(dc, name, state);
-        }
-        self.replicate(dc);
-    }
-
-    /// Whether a node has already joined under another DC, so that the CIB already has its operations and resources.
-    fn has_joined_before(&self, name: &NodeName, dc: &NodeName) -> bool {
-        // Such a daemon has already numbered operations.
-        name == dc || self.nodes[name].pacemaker.daemon.as_ref().is_some_and(|daemon| daemon.calls > 0)
-    }
-
-    fn set_node_state(&mut self, dc: &NodeName, name: NodeName, state: NodeState) {
-        if let Some(cib) = &mut self.node_mut(dc).pacemaker.cib {
-            cib.status.insert(name, state);
+    if let Some(dc) = dc.filter(|dc| world.nodes[dc].pacemaker.daemon.is_some()) {
+        if let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib {
+            cib.status.insert(at.clone(), CibNodeState { in_ccm: true, ..CibNodeState::default() });
             cib.record_status_change();
         }
+        replicate(world, &dc);
     }
+    end_pacemaker(world, at);
+}
 
-    /// Joins a node to the DC's cluster. If the node's CIB is newer, its configuration replaces that of the cluster.
-    /// Its resources are probed.
-    fn join(&mut self, dc: &NodeName, name: &NodeName, state: &mut NodeState) {
-        let now = self.clock_ms;
-        let joining_cib = self.nodes[name].pacemaker.cib.clone();
-        if let (Some(joining_cib), Some(own)) = (joining_cib, &mut self.node_mut(dc).pacemaker.cib)
-            && joining_cib.version > (own.version.0, own.version.1, u64::MAX)
-        {
-            own.configuration = joining_cib.configuration;
-            own.version = (joining_cib.version.0, joining_cib.version.1, 0);
+/// Stops the managed resources of a node, the last member of each group first.
+fn stop_resources(world: &mut World, at: &NodeName, config: &Config) {
+    let all_managed = !config.is_on("maintenance-mode", false);
+    for primitive in config.resources.iter().rev().flat_map(|resource| resource.members.iter().rev()) {
+        if world.nodes[at].held.contains_key(&primitive.id) && primitive.is_managed() && all_managed {
+            let took_ms = agents::operation_ms(&primitive.kind, OperationKind::Stop);
+            world.hang_ms += took_ms;
+            agents::stop(world, at, primitive);
         }
-        state.member = true;
-        state.expected = true;
-        state.attributes.insert("#feature-set".to_owned(), "3.16.1".to_owned());
-        if let Some(daemon) = &mut self.node_mut(name).pacemaker.daemon {
-            daemon.joined_ms = Some(now);
-            daemon.calls += 1;
-        }
-        let config = self.nodes[dc].pacemaker.cib.as_ref().map(|cib| cib.configuration.config()).unwrap_or_default();
-        state.history = self.probe_all(name, &config, &state.history);
-    }
-
-    /// Probes all resources on a node.
-    pub(super) fn probe_all(
-        &mut self,
-        name: &NodeName,
-        config: &Config,
-        known: &BTreeMap<String, History>,
-    ) -> BTreeMap<String, History> {
-        let mut history = BTreeMap::new();
-        for primitive in config.primitives() {
-            history.insert(primitive.id.clone(), self.probe(name, primitive, known.get(&primitive.id)));
-        }
-        history
-    }
-
-    /// Probes a resource on a node. If `known` is still correct, it is returned unchanged.
-    pub(super) fn probe(
-        &mut self,
-        name: &NodeName,
-        primitive: &super::cib_config::Primitive,
-        known: Option<&History>,
-    ) -> History {
-        let at_ms = self.clock_ms;
-        let runs = agents::is_running(self, name, primitive);
-        let has_job = |daemon: &Daemon| daemon.jobs.contains_key(&primitive.id);
-        let busy = self.nodes[name].pacemaker.daemon.as_ref().is_some_and(has_job);
-        // If an operation ended under another DC, its result was never recorded, so the CIB still shows it as running.
-        let is_finished = |known: &History| known.last.as_ref().is_none_or(|last| last.rc.is_some());
-        if let Some(known) = known.filter(|known| busy || (known.is_active() == runs && is_finished(known))) {
-            return known.clone();
-        }
-        let Some(daemon) = &mut self.node_mut(name).pacemaker.daemon else { return History::default() };
-        daemon.calls += 4;
-        let rc = Some(if runs { rc::OK } else { rc::STOPPED });
-        let (call, reason) = (daemon.calls, String::new());
-        let last = Op { call, task: Task::Probe, interval_ms: 0, rc, reason, at_ms, took_ms: 140 };
-        // Pacemaker records an unexpectedly running resource as if it were a failure.
-        let failure = runs.then(|| last.clone());
-        let (agent, digest) = (primitive.agent(), primitive.digest.clone());
-        History { agent, last: Some(last), failure, digest, ..History::default() }
-    }
-
-    /// Copies the DC's CIB to all nodes that have joined it.
-    pub(super) fn replicate(&mut self, dc: &NodeName) {
-        let Some(version) = self.nodes[dc].pacemaker.cib.as_ref().map(|cib| cib.version) else { return };
-        for name in self.peers(dc) {
-            let pacemaker = &self.nodes[&name].pacemaker;
-            let joined = pacemaker.daemon.as_ref().is_some_and(|daemon| daemon.joined_ms.is_some());
-            if joined && pacemaker.cib.as_ref().is_none_or(|own| own.version != version) {
-                let cib = self.nodes[dc].pacemaker.cib.clone();
-                self.node_mut(&name).pacemaker.cib = cib;
-            }
-        }
-    }
-
-    /// The CIB that a node uses: the DC's, or its own while it has not joined a DC.
-    #[must_use]
-    pub(crate) fn cib(&self, at: &NodeName) -> Option<&Cib> {
-        let holder = self.dc_of(at).unwrap_or_else(|| at.clone());
-        let joined = self.nodes[at].pacemaker.daemon.as_ref().is_some_and(|daemon| daemon.joined_ms.is_some());
-        let holder = if joined { &holder } else { at };
-        self.nodes[holder].pacemaker.cib.as_ref().filter(|_| self.manages(at))
-    }
-
-    /// Pacemaker's unit requires that of Corosync, so starting it starts Corosync first.
-    pub(in super::super) fn start_corosync_for(&mut self, at: &NodeName) -> bool {
-        self.corosync(at).is_some() || self.start_unit(at, corosync::UNIT).is_ok()
     }
 }
 
+/// Whether Pacemaker runs on a node.
+#[must_use]
+pub fn runs_pacemaker(world: &World, at: &NodeName) -> bool {
+    let node = &world.nodes[at];
+    node.is_on() && node.pacemaker.daemon.is_some() && node.corosync.is_some()
+}
+
+/// The members of a node's partition that run Pacemaker.
+#[must_use]
+pub fn pacemaker_peers(world: &World, at: &NodeName) -> Vec<NodeName> {
+    let members =
+        corosync::running_daemon(world, at).map(|corosync| corosync.members.keys().cloned().collect::<Vec<_>>());
+    members.unwrap_or_default().into_iter().filter(|member| runs_pacemaker(world, member)).collect()
+}
+
+/// The DC of a node's partition, if it is still there.
+#[must_use]
+pub fn dc_of(world: &World, at: &NodeName) -> Option<NodeName> {
+    let dc = world.nodes[at].pacemaker.daemon.as_ref()?.dc.clone()?;
+    let is_dc = world.nodes[&dc].pacemaker.daemon.as_ref().is_some_and(|daemon| daemon.dc.as_ref() == Some(&dc));
+    (is_dc && pacemaker_peers(world, at).contains(&dc)).then_some(dc)
+}
+
+/// A node's ID in the node list of `at`, or 0 if it has none.
+#[must_use]
+pub(crate) fn id_of(world: &World, at: &NodeName, node: &NodeName) -> u32 {
+    corosync::running_daemon(world, at)
+        .and_then(|own| corosync::entry_of(world, at, node, &own.conf))
+        .map_or(0, |entry| entry.id)
+}
+
+/// Elects a DC in each partition without one. Where partitions with a DC each have merged, one DC remains. Returns
+/// all DCs.
+pub(super) fn elect(world: &mut World) -> Vec<NodeName> {
+    let mut left: Vec<NodeName> = world.nodes.keys().filter(|name| runs_pacemaker(world, name)).cloned().collect();
+    let mut dcs = Vec::new();
+    while let Some(first) = left.first().cloned() {
+        let group = pacemaker_peers(world, &first);
+        left.retain(|name| !group.contains(name));
+        left.retain(|name| *name != first);
+        dcs.extend(elect_among(world, &group));
+    }
+    dcs
+}
+
+fn elect_among(world: &mut World, group: &[NodeName]) -> Option<NodeName> {
+    let now = world.clock_ms;
+    let rank = |world: &World, name: &NodeName| {
+        let started_ms = world.nodes[name].pacemaker.daemon.as_ref().map_or(0, |daemon| daemon.started_ms);
+        (started_ms / 5000, id_of(world, name, name))
+    };
+    let is_dc = |world: &World, name: &NodeName| dc_of(world, name).as_ref() == Some(name);
+    let current = group.iter().filter(|name| is_dc(world, name)).min_by_key(|name| rank(world, name)).cloned();
+    if let Some(dc) = current {
+        for name in group {
+            if let Some(daemon) = &mut world.node_mut(name).pacemaker.daemon
+                && daemon.dc.as_ref() != Some(&dc)
+            {
+                daemon.dc = Some(dc.clone());
+                daemon.joined_ms = None;
+                daemon.lonely_ms = now;
+            }
+        }
+        return Some(dc);
+    }
+    for name in group {
+        if let Some(daemon) = &mut world.node_mut(name).pacemaker.daemon
+            && daemon.dc.take().is_some()
+        {
+            daemon.lonely_ms = now;
+        }
+    }
+    let election_ms = group.iter().filter_map(|name| election_ms(world, name)).min()?;
+    let dc = group.iter().min_by_key(|name| rank(world, name)).cloned().filter(|_| election_ms <= now)?;
+    become_dc(world, &dc, group);
+    Some(dc)
+}
+
+/// When a node without a DC starts an election.
+fn election_ms(world: &World, name: &NodeName) -> Option<u64> {
+    let pacemaker = &world.nodes[name].pacemaker;
+    let (daemon, cib) = (pacemaker.daemon.as_ref()?, pacemaker.cib.as_ref()?);
+    if daemon.joined_ms.is_some() {
+        return Some(daemon.lonely_ms + ELECTION_MS);
+    }
+    let deadtime_ms = cib.configuration.config().duration_ms("dc-deadtime", DC_DEADTIME_MS);
+    Some(daemon.lonely_ms + (deadtime_ms + ELECTION_MS).max(FIRST_ELECTION_MS))
+}
+
+fn become_dc(world: &mut World, dc: &NodeName, group: &[NodeName]) {
+    let now = world.clock_ms;
+    // The node with the newest configuration provides it to all others.
+    let cibs = group.iter().filter_map(|name| world.nodes[name].pacemaker.cib.as_ref());
+    let newest = cibs.max_by_key(|cib| cib.version).cloned().unwrap_or_default();
+    let cluster =
+        corosync::running_daemon(world, dc).map(|corosync| corosync.conf.cluster().to_owned()).unwrap_or_default();
+    for name in group {
+        if let Some(daemon) = &mut world.node_mut(name).pacemaker.daemon {
+            daemon.dc = Some(dc.clone());
+            if name == dc {
+                daemon.joined_ms.get_or_insert(now);
+            }
+        }
+    }
+    let pacemaker = &mut world.node_mut(dc).pacemaker;
+    let own = pacemaker.cib.get_or_insert_with(CibCopy::default);
+    if own.version < newest.version {
+        let (status, fencing) = (std::mem::take(&mut own.status), std::mem::take(&mut own.fencing));
+        *own = newest;
+        own.status.extend(status);
+        own.fencing.extend(fencing);
+    }
+    write_own_options(own, &cluster, now, dc);
+}
+
+/// Lets nodes join, records those that are lost, and replicates the CIB.
+pub(super) fn update_members(world: &mut World, dc: &NodeName) {
+    let now = world.clock_ms;
+    let ring: Vec<NodeName> = corosync::running_daemon(world, dc)
+        .map(|corosync| corosync.members.keys().cloned().collect())
+        .unwrap_or_default();
+    let peers = pacemaker_peers(world, dc);
+    let names: Vec<NodeName> = world.nodes.keys().cloned().collect();
+    for name in names {
+        let daemon = world.nodes[&name].pacemaker.daemon.as_ref().filter(|_| peers.contains(&name));
+        let joined = daemon.is_some_and(|daemon| daemon.joined_ms.is_some());
+        let may_join = daemon.is_some_and(|daemon| now >= daemon.lonely_ms + JOIN_MS);
+        let known = world.nodes[dc].pacemaker.cib.as_ref().and_then(|cib| cib.status.get(&name));
+        let in_ccm = ring.contains(&name);
+        // An unreachable node remains a member until Corosync drops it.
+        let silent =
+            corosync::running_daemon(world, dc).is_some_and(|corosync| corosync.unreachable.contains_key(&name));
+        if silent || (known.is_none() && !in_ccm) {
+            continue;
+        }
+        let member = known.is_some_and(|state| state.member);
+        let expected = known.is_some_and(|state| state.expected);
+        let was_lost = expected && member && !joined && !has_joined_before(world, &name, dc);
+        let online = daemon.is_some() && !was_lost;
+        let joins = online && (!joined && may_join || (name == *dc && !member));
+        if !joins && known.is_some_and(|state| (state.in_ccm, state.online) == (in_ccm, online)) {
+            continue;
+        }
+        let was_outside = known.is_some_and(|state| !state.in_ccm);
+        let mut state = CibNodeState { in_ccm, online, ..known.cloned().unwrap_or_default() };
+        if joins {
+            join(world, dc, &name, &mut state);
+        }
+        // The attributes of a lost node are removed, and restored when it returns.
+        if !in_ccm {
+            state.attributes.clear();
+        } else if joins || was_outside {
+            state.attributes.extend(gate::gates_of_returning_node(world, dc, &name));
+        }
+        set_node_state(world, dc, name, state);
+    }
+    replicate(world, dc);
+}
+
+/// Whether a node has already joined under another DC, so that the CIB already has its operations and resources.
+fn has_joined_before(world: &World, name: &NodeName, dc: &NodeName) -> bool {
+    // Such a daemon has already numbered operations.
+    name == dc || world.nodes[name].pacemaker.daemon.as_ref().is_some_and(|daemon| daemon.calls > 0)
+}
+
+fn set_node_state(world: &mut World, dc: &NodeName, name: NodeName, state: CibNodeState) {
+    if let Some(cib) = &mut world.node_mut(dc).pacemaker.cib {
+        cib.status.insert(name, state);
+        cib.record_status_change();
+    }
+}
+
+/// Joins a node to the DC's cluster. If the node's CIB is newer, its configuration replaces that of the cluster.
+/// Its resources are probed.
+fn join(world: &mut World, dc: &NodeName, name: &NodeName, state: &mut CibNodeState) {
+    let now = world.clock_ms;
+    let joining_cib = world.nodes[name].pacemaker.cib.clone();
+    if let (Some(joining_cib), Some(own)) = (joining_cib, &mut world.node_mut(dc).pacemaker.cib)
+        && joining_cib.version > (own.version.0, own.version.1, u64::MAX)
+    {
+        own.configuration = joining_cib.configuration;
+        own.version = (joining_cib.version.0, joining_cib.version.1, 0);
+    }
+    state.member = true;
+    state.expected = true;
+    state.attributes.insert("#feature-set".to_owned(), "3.16.1".to_owned());
+    if let Some(daemon) = &mut world.node_mut(name).pacemaker.daemon {
+        daemon.joined_ms = Some(now);
+        daemon.calls += 1;
+    }
+    let config = world.nodes[dc].pacemaker.cib.as_ref().map(|cib| cib.configuration.config()).unwrap_or_default();
+    state.history = probe_all(world, name, &config, &state.history);
+}
+
+/// Probes all resources on a node.
+pub(super) fn probe_all(
+    world: &mut World,
+    name: &NodeName,
+    config: &Config,
+    known: &BTreeMap<String, OperationHistory>,
+) -> BTreeMap<String, OperationHistory> {
+    let mut history = BTreeMap::new();
+    for primitive in config.primitives() {
+        history.insert(primitive.id.clone(), probe(world, name, primitive, known.get(&primitive.id)));
+    }
+    history
+}
+
+/// Probes a resource on a node. If `known` is still correct, it is returned unchanged.
+pub(super) fn probe(
+    world: &mut World,
+    name: &NodeName,
+    primitive: &super::cib_config::CibPrimitive,
+    known: Option<&OperationHistory>,
+) -> OperationHistory {
+    let at_ms = world.clock_ms;
+    let runs = agents::is_running(world, name, primitive);
+    let has_job = |daemon: &PacemakerDaemon| daemon.jobs.contains_key(&primitive.id);
+    let busy = world.nodes[name].pacemaker.daemon.as_ref().is_some_and(has_job);
+    // If an operation ended under another DC, its result was never recorded, so the CIB still shows it as running.
+    let is_finished = |known: &OperationHistory| known.last.as_ref().is_none_or(|last| last.rc.is_some());
+    if let Some(known) = known.filter(|known| busy || (known.is_active() == runs && is_finished(known))) {
+        return known.clone();
+    }
+    let Some(daemon) = &mut world.node_mut(name).pacemaker.daemon else { return OperationHistory::default() };
+    daemon.calls += 4;
+    let rc = Some(if runs { rc::OK } else { rc::STOPPED });
+    let (call, reason) = (daemon.calls, String::new());
+    let last = Op { call, task: OperationKind::Probe, interval_ms: 0, rc, reason, at_ms, took_ms: 140 };
+    // Pacemaker records an unexpectedly running resource as if it were a failure.
+    let failure = runs.then(|| last.clone());
+    let (agent, digest) = (primitive.agent(), primitive.digest.clone());
+    OperationHistory { agent, last: Some(last), failure, digest, ..OperationHistory::default() }
+}
+
+/// Copies the DC's CIB to all nodes that have joined it.
+pub(super) fn replicate(world: &mut World, dc: &NodeName) {
+    let Some(version) = world.nodes[dc].pacemaker.cib.as_ref().map(|cib| cib.version) else { return };
+    for name in pacemaker_peers(world, dc) {
+        let pacemaker = &world.nodes[&name].pacemaker;
+        let joined = pacemaker.daemon.as_ref().is_some_and(|daemon| daemon.joined_ms.is_some());
+        if joined && pacemaker.cib.as_ref().is_none_or(|own| own.version != version) {
+            let cib = world.nodes[dc].pacemaker.cib.clone();
+            world.node_mut(&name).pacemaker.cib = cib;
+        }
+    }
+}
+
+/// The CIB that a node uses: the DC's, or its own while it has not joined a DC.
+#[must_use]
+pub(crate) fn cib<'w>(world: &'w World, at: &NodeName) -> Option<&'w CibCopy> {
+    let holder = dc_of(world, at).unwrap_or_else(|| at.clone());
+    let joined = world.nodes[at].pacemaker.daemon.as_ref().is_some_and(|daemon| daemon.joined_ms.is_some());
+    let holder = if joined { &holder } else { at };
+    world.nodes[holder].pacemaker.cib.as_ref().filter(|_| runs_pacemaker(world, at))
+}
+
+/// Pacemaker's unit requires that of Corosync, so starting it starts Corosync first.
+pub(in super::super) fn start_corosync_for(world: &mut World, at: &NodeName) -> bool {
+    corosync::running_daemon(world, at).is_some() || systemd::start_unit(world, at, corosync::UNIT).is_ok()
+}
+
 /// Sets the options that a new DC writes about itself. Each missing option is a separate change.
-fn write_own_options(cib: &mut Cib, cluster: &str, now: u64, dc: &NodeName) {
+fn write_own_options(cib: &mut CibCopy, cluster: &str, now: u64, dc: &NodeName) {
     let own = [
         ("have-watchdog", "false"),
         ("dc-version", VERSION),
@@ -358,7 +362,7 @@ fn write_own_options(cib: &mut Cib, cluster: &str, now: u64, dc: &NodeName) {
 }
 
 /// Sets a cluster option in the first `cluster_property_set`.
-pub(super) fn set_option(cib: &mut Cib, name: &str, value: &str) {
+pub(super) fn set_option(cib: &mut CibCopy, name: &str, value: &str) {
     let sets = cib.configuration.child_mut("crm_config");
     if sets.child("cluster_property_set").is_none() {
         sets.children.push(Element::new("cluster_property_set").with("id", "cib-bootstrap-options"));
@@ -369,7 +373,7 @@ pub(super) fn set_option(cib: &mut Cib, name: &str, value: &str) {
     set.children.push(Element::new("nvpair").with("id", id).with("name", name).with("value", value));
 }
 
-impl History {
+impl OperationHistory {
     /// The last failure that was not cleaned up.
     #[must_use]
     pub fn failed(&self) -> Option<&Op> {
@@ -380,8 +384,8 @@ impl History {
     #[must_use]
     pub fn is_active(&self) -> bool {
         self.last.as_ref().is_some_and(|last| match (last.task, last.rc) {
-            (Task::Start, _) | (_, Some(rc::OK)) if last.task != Task::Stop => true,
-            (Task::Stop, rc) => rc != Some(rc::OK),
+            (OperationKind::Start, _) | (_, Some(rc::OK)) if last.task != OperationKind::Stop => true,
+            (OperationKind::Stop, rc) => rc != Some(rc::OK),
             _ => false,
         })
     }

@@ -1,11 +1,11 @@
 //! Simulates `cibadmin`, `crm_resource`, `stonith_admin`, and bricklayer's scripts that test and apply a configuration.
 
-use super::cib_config::{Primitive, Resource};
+use super::cib_config::{CibPrimitive, CibResource};
 use super::cib_status::ClusterState;
 use super::cib_text;
-use super::fencing::FenceError;
+use super::fencing::{self, FenceError};
 use super::xml_element::Element;
-use super::{crm_mon, crm_simulate, crm_verify};
+use super::{corosync, crm_mon, crm_simulate, crm_verify, operations, pacemaker};
 use crate::output::{Call, failed, printed, silent};
 use crate::world::World;
 use crate::{NodeName, Output};
@@ -25,7 +25,7 @@ pub fn cibadmin(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     if !matches!(call.args, ["-Q" | "--query"]) {
         return failed(64, "cibadmin: the simulator supports only queries\n");
     }
-    match world.cib(at) {
+    match pacemaker::cib(world, at) {
         Some(cib) => printed(cib_text::document(world, at, cib).print()),
         None => failed(DISCONNECTED, NOT_CONNECTED),
     }
@@ -33,7 +33,7 @@ pub fn cibadmin(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 
 /// `check-cib`, with a configuration on standard input.
 pub fn check_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let Some(cib) = world.cib(at) else { return failed(DISCONNECTED, NOT_CONNECTED) };
+    let Some(cib) = pacemaker::cib(world, at) else { return failed(DISCONNECTED, NOT_CONNECTED) };
     let head = |verify: i32, simulate: i32| format!("{}\t{}\t{verify}\t{simulate}\n", cib.version.0, cib.version.1);
     let lines = |messages: &[String]| messages.iter().fold(String::new(), |text, line| text + "! " + line + "\n");
     let configuration = match Element::parse(call.stdin) {
@@ -46,7 +46,7 @@ pub fn check_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
             return printed(head(crm_verify::INVALID, 0) + &lines(&messages) + "--\n");
         }
     };
-    let candidate = super::data::Cib { configuration: configuration.into(), ..cib.clone() };
+    let candidate = super::data::CibCopy { configuration: configuration.into(), ..cib.clone() };
     let config = candidate.configuration.config();
     let orphans = !ClusterState::from_cib(&candidate, &config, true, world.clock_ms).orphans.is_empty();
     let (mut status, messages) = crm_verify::verify(&candidate.configuration, call.stdin, orphans);
@@ -55,8 +55,9 @@ pub fn check_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
     let mut text = head(status, 0) + &lines(&messages) + "--\n";
     if status == 0 {
-        let dc = world.dc_of(at);
-        text += &crm_simulate::simulate(&candidate, world.has_votes(at), dc.as_ref(), world.clock_ms).print();
+        let dc = pacemaker::dc_of(world, at);
+        text +=
+            &crm_simulate::simulate(&candidate, corosync::has_votes(world, at), dc.as_ref(), world.clock_ms).print();
     }
     printed(text)
 }
@@ -64,7 +65,7 @@ pub fn check_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 /// `push-cib ADMIN_EPOCH EPOCH`, with a configuration on standard input.
 pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [admin_epoch, epoch] = call.args else { return failed(2, "push-cib: ADMIN_EPOCH EPOCH\n") };
-    let Some(cib) = world.cib(at) else { return failed(DISCONNECTED, NOT_CONNECTED) };
+    let Some(cib) = pacemaker::cib(world, at) else { return failed(DISCONNECTED, NOT_CONNECTED) };
     let now = format!("{}.{}", cib.version.0, cib.version.1);
     let planned = format!("{admin_epoch}.{epoch}");
     if now != planned {
@@ -72,7 +73,7 @@ pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
     let Ok(configuration) = Element::parse(call.stdin) else { return failed(65, "Could not parse the XML\n") };
     if !crm_verify::schema(call.stdin).is_empty() {
-        let mut refused = super::data::Cib { configuration: configuration.into(), ..cib.clone() };
+        let mut refused = super::data::CibCopy { configuration: configuration.into(), ..cib.clone() };
         refused.record_patch(world.clock_ms, at);
         return Output {
             status: crm_verify::INVALID,
@@ -80,7 +81,7 @@ pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
             stderr: "Call cib_apply_diff failed: Update does not conform to the configured schema\n".to_owned(),
         };
     }
-    let Some(dc) = world.dc_of(at) else {
+    let Some(dc) = pacemaker::dc_of(world, at) else {
         world.hang_ms = world.hang_ms.max(WAIT_MS);
         return failed(TIMED_OUT, "Call cib_apply_diff failed: Timer expired\n");
     };
@@ -94,7 +95,7 @@ pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
             cib.record_patch(now_ms, at);
         }
     }
-    world.replicate(&dc);
+    pacemaker::replicate(world, &dc);
     silent()
 }
 
@@ -102,14 +103,15 @@ pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 pub fn crm_resource(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let value = |name: &str| call.args.iter().skip_while(|arg| **arg != name).nth(1).copied();
     let Some(id) = value("--resource") else { return failed(64, "crm_resource: no resource\n") };
-    let Some(cib) = world.cib(at) else {
+    let Some(cib) = pacemaker::cib(world, at) else {
         let error = "crm_resource: Could not connect to the CIB: Transport endpoint is not connected\n\
                     Error performing operation: Not connected\n";
         return failed(DISCONNECTED, error);
     };
     let config = cib.configuration.config();
     // The ID of a member selects its whole group.
-    let is_selected = |resource: &&Resource| resource.id == id || resource.members.iter().any(|member| member.id == id);
+    let is_selected =
+        |resource: &&CibResource| resource.id == id || resource.members.iter().any(|member| member.id == id);
     let Some(members) = config.resources.iter().find(is_selected).map(|resource| resource.members.clone()) else {
         return failed(
             NO_SUCH,
@@ -118,7 +120,7 @@ pub fn crm_resource(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     };
     if call.args.contains(&"--cleanup") {
         let nodes: Vec<NodeName> = config.nodes.keys().rev().cloned().collect();
-        let replies = world.clean_up(at, &members);
+        let replies = operations::clean_up(world, at, &members);
         let pairs = members.iter().flat_map(|member| nodes.iter().map(move |node| (&member.id, node)));
         let cleaned_up =
             pairs.fold(String::new(), |text, (id, node)| text + "Cleaned up " + id + " on " + node.as_str() + "\n");
@@ -142,8 +144,10 @@ pub fn crm_resource(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
 
 /// Simulates `crm_resource --restart`: changes the recorded digest of each running member, so that the scheduler
 /// restarts it.
-fn restart(world: &mut World, at: &NodeName, id: &str, members: &[Primitive]) -> Output {
-    let Some(dc) = world.dc_of(at) else { return failed(TIMED_OUT, "Error performing operation: Timeout occurred\n") };
+fn restart(world: &mut World, at: &NodeName, id: &str, members: &[CibPrimitive]) -> Output {
+    let Some(dc) = pacemaker::dc_of(world, at) else {
+        return failed(TIMED_OUT, "Error performing operation: Timeout occurred\n");
+    };
     let now_ms = world.clock_ms;
     let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib else { return silent() };
     let mut takes_ms = 0;
@@ -151,8 +155,8 @@ fn restart(world: &mut World, at: &NodeName, id: &str, members: &[Primitive]) ->
         for member in members {
             if let Some(history) = state.history.get_mut(&member.id).filter(|history| history.is_active()) {
                 "restart".clone_into(&mut history.digest);
-                takes_ms += super::agents::operation_ms(&member.kind, super::data::Task::Stop);
-                takes_ms += super::agents::operation_ms(&member.kind, super::data::Task::Start);
+                takes_ms += super::agents::operation_ms(&member.kind, super::data::OperationKind::Stop);
+                takes_ms += super::agents::operation_ms(&member.kind, super::data::OperationKind::Start);
             }
         }
     }
@@ -165,7 +169,7 @@ fn restart(world: &mut World, at: &NodeName, id: &str, members: &[Primitive]) ->
     for _ in 0..2 {
         cib.record_config_change(now_ms, at, "crm_resource", "root");
     }
-    world.replicate(&dc);
+    pacemaker::replicate(world, &dc);
     world.hang_ms += takes_ms + 2000;
     let list = members.iter().fold(String::new(), |text, member| text + " * " + &member.id + "\n");
     let count = members.len();
@@ -196,7 +200,7 @@ pub fn stonith_admin(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     let request = ["stonith_admin"].iter().chain(call.args).copied().collect::<Vec<_>>().join(" ");
     let root = Element::new("pacemaker-result").with("api-version", "2.25").with("request", request);
     let xml = |root: Element, status: i32| Output { status, stdout: root.print(), stderr: String::new() };
-    let Some(cib) = world.cib(at) else {
+    let Some(cib) = pacemaker::cib(world, at) else {
         if let Some(target) = value("--reboot") {
             return not_fenced(DISCONNECTED, target, "Transport endpoint is not connected");
         }
@@ -210,13 +214,13 @@ pub fn stonith_admin(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
         return xml(root.with_children([history, crm_mon::status(0, "OK", &[])]), 0);
     }
     if let Some(target) = value("--confirm").map(NodeName::from) {
-        world.confirm_off(at, &target);
+        fencing::confirm_off(world, at, &target);
         return silent();
     }
     let Some(target) = value("--reboot").map(NodeName::from) else {
         return failed(64, "stonith_admin: the simulator supports only --reboot, --confirm and --history\n");
     };
-    match world.fence_on_request(at, &target) {
+    match fencing::fence_on_request(world, at, &target) {
         Ok(takes_ms) => {
             world.hang_ms += takes_ms;
             silent()
@@ -246,14 +250,14 @@ pub fn query_agent(_: &mut World, _: &NodeName, call: &Call<'_>) -> Output {
     }
 }
 
-impl World {
-    /// Whether a configuration would stop, move or restart a running resource.
-    #[must_use]
-    pub fn would_disturb(&self, at: &NodeName, configuration: &str) -> bool {
-        let (Some(cib), Ok(configuration)) = (self.cib(at), Element::parse(configuration)) else { return false };
-        let candidate = super::data::Cib { configuration: configuration.into(), ..cib.clone() };
-        let document = crm_simulate::simulate(&candidate, self.has_votes(at), None, self.clock_ms);
-        let actions = document.child("actions").map(|actions| actions.children.as_slice()).unwrap_or_default();
-        actions.iter().any(|action| action.get("action") != Some("start"))
-    }
+/// Whether a configuration would stop, move or restart a running resource.
+#[must_use]
+pub fn would_disturb(world: &World, at: &NodeName, configuration: &str) -> bool {
+    let (Some(cib), Ok(configuration)) = (pacemaker::cib(world, at), Element::parse(configuration)) else {
+        return false;
+    };
+    let candidate = super::data::CibCopy { configuration: configuration.into(), ..cib.clone() };
+    let document = crm_simulate::simulate(&candidate, corosync::has_votes(world, at), None, world.clock_ms);
+    let actions = document.child("actions").map(|actions| actions.children.as_slice()).unwrap_or_default();
+    actions.iter().any(|action| action.get("action") != Some("start"))
 }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::data::{Database, StartedResource};
+use super::data::{DataDirectory, StartedResource};
+use super::database;
 use crate::output::{Call, failed, printed, silent};
 use crate::world::World;
 use crate::{NodeName, Output};
@@ -28,7 +29,7 @@ pub fn query_catalog(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
         format!("setting\t{name}\t{in_force}\t{waiting}\n")
     };
     let settings = SETTINGS.lines().filter_map(|line| line.split_once('\t')).map(line);
-    let database = server.parameters.get("pgdata").and_then(|data| world.database_at(at, data));
+    let database = server.parameters.get("pgdata").and_then(|data| database::database_at(world, at, data));
     let role = |(name, verifier): (&String, &String)| {
         let salt = verifier.split('$').nth(1).unwrap_or("-");
         format!("role\t{name}\t{salt}\n")
@@ -56,7 +57,7 @@ pub fn check_settings(_: &mut World, _: &NodeName, call: &Call<'_>) -> Output {
 pub fn check_password(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [_user, _bin, port, role] = call.args else { return failed(2, "check-password: USER BIN PORT ROLE\n") };
     let Some(server) = server(world, at, port) else { return refused(port) };
-    let database = server.parameters.get("pgdata").and_then(|data| world.database_at(at, data));
+    let database = server.parameters.get("pgdata").and_then(|data| database::database_at(world, at, data));
     let stored = database.and_then(|database| database.roles.get(*role));
     printed(if stored.map(String::as_str) == Some(call.stdin.trim_end()) { "same\n" } else { "differs\n" })
 }
@@ -77,7 +78,7 @@ pub fn set_database_owner(world: &mut World, at: &NodeName, call: &Call<'_>) -> 
         return failed(2, "set-database-owner: USER BIN PORT DATABASE OWNER\n");
     };
     let data = server(world, at, port).and_then(|server| server.parameters.get("pgdata"));
-    let database = data.and_then(|data| world.database_at(at, data));
+    let database = data.and_then(|data| database::database_at(world, at, data));
     if database.is_some_and(|database| !database.roles.contains_key(*owner)) {
         return failed(3, format!("ERROR:  role \"{owner}\" does not exist\n"));
     }
@@ -85,9 +86,11 @@ pub fn set_database_owner(world: &mut World, at: &NodeName, call: &Call<'_>) -> 
 }
 
 /// Changes the database that is served on `port`. Writes to the volume only if `change` has changed something.
-fn change(world: &mut World, at: &NodeName, port: &str, change: impl FnOnce(&mut Database)) -> Output {
+fn change(world: &mut World, at: &NodeName, port: &str, change: impl FnOnce(&mut DataDirectory)) -> Output {
     let data = server(world, at, port).and_then(|server| server.parameters.get("pgdata"));
-    let location = data.and_then(|data| Some((world.volume_at(at, data)?, world.database_at(at, data)?.clone())));
+    let location = data.and_then(|data| {
+        Some((database::volume_at(world, at, data)?, database::database_at(world, at, data)?.clone()))
+    });
     let Some(((name, below), before)) = location else { return refused(port) };
     let mut after = before.clone();
     change(&mut after);
@@ -96,7 +99,7 @@ fn change(world: &mut World, at: &NodeName, port: &str, change: impl FnOnce(&mut
         if world.write_files(&name, 1).is_err() {
             return failed(3, "ERROR:  could not write to file: Read-only file system\n");
         }
-        world.store_database(at, &volume, &below, &after);
+        database::store_database(world, at, &volume, &below, &after);
     }
     silent()
 }
@@ -107,7 +110,7 @@ fn server<'a>(world: &'a World, at: &NodeName, port: &str) -> Option<&'a Started
         resource.agent == "pgsql" && resource.parameters.get("pgport").map_or("5432", String::as_str) == port
     };
     let server = world.nodes[at].held.values().find(listens)?;
-    world.volume_at(at, server.parameters.get("pgdata")?)?;
+    database::volume_at(world, at, server.parameters.get("pgdata")?)?;
     Some(server)
 }
 

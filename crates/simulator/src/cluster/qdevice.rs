@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::{corosync, pacemaker};
 use crate::node::Active;
 use crate::output::{Call, failed, printed};
 use crate::world::World;
@@ -26,63 +27,60 @@ pub struct Qdevice {
     pub tls: String,
 }
 
-impl World {
-    /// Starts the daemon. Returns false if Corosync has no quorum device or if TLS lacks certificates.
-    pub(in super::super) fn start_qdevice(&mut self, at: &NodeName) -> bool {
-        if !self.start_corosync_for(at) {
-            return false;
-        }
-        let has_certificates = self.nodes[at].files.contains_key(CERTIFICATES);
-        let Some(corosync) = &mut self.node_mut(at).corosync else { return false };
-        let conf = &corosync.conf;
-        let setting =
-            |key: &str, default: &str| conf.get(&format!("quorum.device.net.{key}")).unwrap_or(default).to_owned();
-        let daemon = Qdevice {
-            host: setting("host", ""),
-            algorithm: setting("algorithm", "ffsplit"),
-            tls: setting("tls", "on"),
-        };
-        let starts = conf.has_device() && (has_certificates || daemon.tls == "off");
-        corosync.qdevice = starts.then_some(daemon);
-        starts
+/// Starts the daemon. Returns false if Corosync has no quorum device or if TLS lacks certificates.
+pub(in super::super) fn start_qdevice(world: &mut World, at: &NodeName) -> bool {
+    if !pacemaker::start_corosync_for(world, at) {
+        return false;
     }
+    let has_certificates = world.nodes[at].files.contains_key(CERTIFICATES);
+    let Some(corosync) = &mut world.node_mut(at).corosync else { return false };
+    let conf = &corosync.conf;
+    let setting =
+        |key: &str, default: &str| conf.get(&format!("quorum.device.net.{key}")).unwrap_or(default).to_owned();
+    let daemon =
+        Qdevice { host: setting("host", ""), algorithm: setting("algorithm", "ffsplit"), tls: setting("tls", "on") };
+    let starts = conf.has_device() && (has_certificates || daemon.tls == "off");
+    corosync.qdevice = starts.then_some(daemon);
+    starts
+}
 
-    /// Stops the daemon and leaves its unit in `state`.
-    pub(in super::super) fn end_qdevice(&mut self, at: &NodeName, state: Active) {
-        let node = self.node_mut(at);
-        let ran = node.corosync.as_mut().is_some_and(|corosync| corosync.qdevice.take().is_some());
-        if ran && let Some(unit) = node.units.get_mut(UNIT) {
-            unit.active = state;
-        }
+/// Stops the daemon and leaves its unit in `state`.
+pub(in super::super) fn end_qdevice(world: &mut World, at: &NodeName, state: Active) {
+    let node = world.node_mut(at);
+    let ran = node.corosync.as_mut().is_some_and(|corosync| corosync.qdevice.take().is_some());
+    if ran && let Some(unit) = node.units.get_mut(UNIT) {
+        unit.active = state;
     }
+}
 
-    /// How many votes of the device the partition of `at` has: all or none.
-    #[must_use]
-    pub(crate) fn device_votes(&self, at: &NodeName) -> usize {
-        let Some(corosync) = self.corosync(at).filter(|corosync| corosync.qdevice.is_some()) else { return 0 };
-        let partitions: BTreeSet<Vec<&NodeName>> =
-            self.nodes.keys().filter_map(|name| self.qdevice_partition(name)).collect();
-        // The largest partition wins. Of equally large partitions, the one with the first node name wins.
-        let winner = partitions.iter().min_by_key(|partition| (usize::MAX - partition.len(), partition.first()));
-        let wins_votes = !self.qnetd_off && winner.is_some() && winner == self.qdevice_partition(at).as_ref();
-        if wins_votes { corosync.conf.device_votes() } else { 0 }
-    }
+/// How many votes of the device the partition of `at` has: all or none.
+#[must_use]
+pub(crate) fn device_votes(world: &World, at: &NodeName) -> usize {
+    let Some(corosync) = corosync::running_daemon(world, at).filter(|corosync| corosync.qdevice.is_some()) else {
+        return 0;
+    };
+    let partitions: BTreeSet<Vec<&NodeName>> =
+        world.nodes.keys().filter_map(|name| qdevice_partition(world, name)).collect();
+    // The largest partition wins. Of equally large partitions, the one with the first node name wins.
+    let winner = partitions.iter().min_by_key(|partition| (usize::MAX - partition.len(), partition.first()));
+    let wins_votes = !world.qnetd_off && winner.is_some() && winner == qdevice_partition(world, at).as_ref();
+    if wins_votes { corosync.conf.device_votes() } else { 0 }
+}
 
-    /// The members of a node's partition, if the node has a running daemon.
-    fn qdevice_partition(&self, at: &NodeName) -> Option<Vec<&NodeName>> {
-        let corosync = self.corosync(at).filter(|corosync| corosync.qdevice.is_some())?;
-        Some(self.nodes.keys().filter(|name| corosync.members.contains_key(*name)).collect())
-    }
+/// The members of a node's partition, if the node has a running daemon.
+fn qdevice_partition<'w>(world: &'w World, at: &NodeName) -> Option<Vec<&'w NodeName>> {
+    let corosync = corosync::running_daemon(world, at).filter(|corosync| corosync.qdevice.is_some())?;
+    Some(world.nodes.keys().filter(|name| corosync.members.contains_key(*name)).collect())
 }
 
 /// `corosync-qdevice-tool -sv`.
 pub fn tool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
-    let daemon = world.corosync(at).and_then(|corosync| Some((corosync, corosync.qdevice.as_ref()?)));
+    let daemon = corosync::running_daemon(world, at).and_then(|corosync| Some((corosync, corosync.qdevice.as_ref()?)));
     let Some((corosync, Qdevice { host, algorithm, tls })) = daemon else {
         let error = "Can't connect to QDevice socket (is QDevice running?): No such file or directory";
         return failed(3, format!("corosync-qdevice-tool: {error}\n"));
     };
-    let id_of = |name: &NodeName| world.entry_of(at, name, &corosync.conf).map_or(0, |entry| entry.id);
+    let id_of = |name: &NodeName| corosync::entry_of(world, at, name, &corosync.conf).map_or(0, |entry| entry.id);
     let members: Vec<u32> = corosync.members.keys().map(id_of).collect();
     let all: Vec<u32> = corosync.conf.nodes().iter().map(|entry| entry.id).collect();
     let (own, lowest) = (id_of(at), members.iter().min().copied().unwrap_or_default());
@@ -93,7 +91,7 @@ pub fn tool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let quorum = all.iter().map(state).enumerate().fold(String::new(), lines);
     let ids = members.iter().map(u32::to_string).collect::<Vec<_>>().join(", ");
     let connected = !world.qnetd_off;
-    let votes = world.device_votes(at) > 0;
+    let votes = device_votes(world, at) > 0;
     let polls = if votes { "Yes (cast vote)" } else { "Yes" };
     printed(format!(
         "Qdevice information\n-------------------\nModel:\t\t\tNet\nNode ID:\t\t{own}\nHB interval:\t\t10000ms\n\
@@ -102,7 +100,7 @@ pub fn tool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
          {}\n\nQdevice-net information\n----------------------\nCluster name:\t\t{}\nQNetd host:\t\t{host}:5403\n\
          Connect timeout:\t8000ms\nHB interval:\t\t8000ms\nVQ vote timer interval:\t5000ms\nTLS:\t\t\t{}\nAlgorithm:\t\t\
          {}\nTie-breaker:\t\tNode with lowest node ID\nPoll timer running:\t{polls}\nState:\t\t\t{}\n",
-        if world.has_votes(at) { "Yes" } else { "No" },
+        if corosync::has_votes(world, at) { "Yes" } else { "No" },
         all.len() + corosync.conf.device_votes(),
         corosync.conf.cluster(),
         match tls.as_str() {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::cib_config::{Config, INFINITY, Primitive, Resource, add_scores, is_true};
+use super::cib_config::{CibPrimitive, CibResource, Config, INFINITY, add_scores, is_true};
 use super::cib_status::ClusterState;
 use crate::NodeName;
 
@@ -31,7 +31,7 @@ pub struct MemberPlacement {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum ScheduledAction {
     Start(String, NodeName),
     Stop(String, NodeName),
 }
@@ -64,7 +64,7 @@ pub fn to_fence(config: &Config, cluster: &ClusterState) -> Vec<(NodeName, &'sta
     list
 }
 
-fn can_manage(config: &Config, primitive: &Primitive) -> bool {
+fn can_manage(config: &Config, primitive: &CibPrimitive) -> bool {
     primitive.is_managed() && !config.is_on("maintenance-mode", false)
 }
 
@@ -119,9 +119,9 @@ fn lacks_quorum(config: &Config, cluster: &ClusterState) -> bool {
 fn clone_nodes<'a>(
     config: &'a Config,
     cluster: &'a ClusterState,
-    resource: &'a Resource,
+    resource: &'a CibResource,
 ) -> impl Iterator<Item = NodeName> + 'a {
-    let runs_nowhere = lacks_quorum(config, cluster) || resource.members.iter().any(Primitive::is_stopped);
+    let runs_nowhere = lacks_quorum(config, cluster) || resource.members.iter().any(CibPrimitive::is_stopped);
     let nodes =
         cluster.nodes.iter().filter(move |(_, node)| !runs_nowhere && node.can_run_resources() && !node.maintenance);
     let may_run = |name: &NodeName| node_score(config, cluster, resource, resource.members.len(), name).is_some();
@@ -136,13 +136,13 @@ fn in_maintenance(cluster: &ClusterState, resource: &str) -> bool {
 fn best_node(
     config: &Config,
     cluster: &ClusterState,
-    resource: &Resource,
+    resource: &CibResource,
     load: &BTreeMap<NodeName, usize>,
 ) -> Option<(NodeName, usize)> {
     if lacks_quorum(config, cluster) {
         return None;
     }
-    let most = resource.members.iter().position(Primitive::is_stopped).unwrap_or(resource.members.len());
+    let most = resource.members.iter().position(CibPrimitive::is_stopped).unwrap_or(resource.members.len());
     for count in (1..=most).rev() {
         let usable = cluster.nodes.iter().filter(|(_, node)| node.can_run_resources() && !node.maintenance);
         let scored = usable.filter_map(|(name, _)| Some((name, node_score(config, cluster, resource, count, name)?)));
@@ -163,7 +163,7 @@ fn best_node(
 fn node_score(
     config: &Config,
     cluster: &ClusterState,
-    resource: &Resource,
+    resource: &CibResource,
     count: usize,
     node: &NodeName,
 ) -> Option<i64> {
@@ -198,7 +198,7 @@ impl<I: Iterator> FirstMax for I {}
 
 /// The operations that can begin now: stops from the end of a group, then starts from its beginning.
 #[must_use]
-pub fn next_steps(config: &Config, cluster: &ClusterState, placements: &[Placement]) -> Vec<Step> {
+pub fn next_steps(config: &Config, cluster: &ClusterState, placements: &[Placement]) -> Vec<ScheduledAction> {
     let mut steps = Vec::new();
     let nothing_to_fence = to_fence(config, cluster).is_empty();
     let startable =
@@ -216,7 +216,7 @@ pub fn next_steps(config: &Config, cluster: &ClusterState, placements: &[Placeme
         };
         let can_stop = cluster.nodes.get(node).is_some_and(|node| node.online && !node.unclean);
         if can_stop {
-            steps.push(Step::Stop(resource.clone(), node.clone()));
+            steps.push(ScheduledAction::Stop(resource.clone(), node.clone()));
         }
     }
     steps
@@ -252,7 +252,7 @@ pub fn required_stops(cluster: &ClusterState, placement: &Placement) -> Vec<(Str
 }
 
 /// The next member that can start.
-fn next_start(cluster: &ClusterState, placement: &Placement) -> Option<Step> {
+fn next_start(cluster: &ClusterState, placement: &Placement) -> Option<ScheduledAction> {
     for member in &placement.members {
         if cluster.running(&member.id).any(|instance| instance.stuck) {
             return None;
@@ -263,7 +263,7 @@ fn next_start(cluster: &ClusterState, placement: &Placement) -> Option<Step> {
         }
         let missing = member.nodes.iter().find(|node| member.managed && !running_on.contains(node));
         if let Some(node) = missing {
-            return Some(Step::Start(member.id.clone(), node.clone()));
+            return Some(ScheduledAction::Start(member.id.clone(), node.clone()));
         }
     }
     None

@@ -2,7 +2,7 @@
 //! output.
 
 use super::corosync::KEY;
-use super::data::Cib;
+use super::data::CibCopy;
 use super::xml_element::Element;
 use crate::files;
 use crate::node::Active;
@@ -27,7 +27,7 @@ pub fn make_authkey(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
                 "mktemp: failed to create file via template '/etc/corosync/.authkey.XXXXXXXXXX': No such file or directory\n",
             );
         }
-        let key = (0..32).fold(String::new(), |key, _| key + &format!("{:016x}", world.draw()));
+        let key = (0..32).fold(String::new(), |key, _| key + &format!("{:016x}", world.next_random()));
         world.node_mut(at).put(KEY, &key, "400");
     }
     silent()
@@ -57,7 +57,7 @@ pub fn seed_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         .with("id", format!("{id}-dc-deadtime"))
         .with("name", "dc-deadtime")
         .with("value", format!("{seconds}s"));
-    let mut cib = Cib::default();
+    let mut cib = CibCopy::default();
     let set = Element::new("cluster_property_set").with("id", id).with_children([pair]);
     cib.configuration.child_mut("crm_config").children.push(set);
     node.pacemaker.cib = Some(cib);

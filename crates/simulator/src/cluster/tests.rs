@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::data::FenceMode;
 use super::xml_element::Element;
-use crate::tests::{Cluster, node, recorded};
+use crate::tests::{TestWorld, node, recorded};
 use crate::{Output, World};
 
 const NODES: [&str; 2] = ["node01", "node02"];
@@ -21,7 +21,7 @@ fn sample(name: &str) -> String {
 }
 
 /// Two nodes with a volume and a database on it, before Corosync starts.
-fn prepared() -> Cluster {
+fn prepared() -> TestWorld {
     let addresses = |name: &str| {
         let number = &name[name.len() - 1..];
         vec![name.to_owned(), format!("192.168.9.1{number}"), format!("192.168.10.1{number}")]
@@ -30,7 +30,7 @@ fn prepared() -> Cluster {
     for name in NODES {
         world.give_storage(&node(name), "/dev/vdb", "/glvol00");
     }
-    let sim = Cluster::new(world);
+    let sim = TestWorld::new(world);
     let packages = ["debian", "glusterfs-server", "corosync", "pacemaker", "fence-agents", "postgresql-15"];
     for name in NODES {
         run_ok(&sim, name, "install-packages", &packages);
@@ -54,7 +54,7 @@ fn prepared() -> Cluster {
 }
 
 /// Two nodes with a DC and an empty configuration.
-fn empty() -> Cluster {
+fn empty() -> TestWorld {
     let sim = prepared();
     for name in NODES {
         run_ok(&sim, name, "systemctl", &["start", "corosync", "pacemaker"]);
@@ -64,7 +64,7 @@ fn empty() -> Cluster {
 }
 
 /// Two nodes with the recorded configuration and its service started.
-fn started() -> Cluster {
+fn started() -> TestWorld {
     let sim = empty();
     push(
         &sim,
@@ -77,7 +77,7 @@ fn started() -> Cluster {
     sim
 }
 
-fn run_ok(sim: &Cluster, at: &str, program: &str, args: &[&str]) -> Output {
+fn run_ok(sim: &TestWorld, at: &str, program: &str, args: &[&str]) -> Output {
     let output = sim.by_hand(&node(at), program, args);
     assert!(output.success(), "{program} {args:?} on {at}: {output:?}");
     output
@@ -89,18 +89,18 @@ fn recorded_configuration(change: impl Fn(&str) -> String) -> String {
     cib.child("configuration").unwrap().print()
 }
 
-fn cib_epochs(sim: &Cluster, at: &str) -> (String, String) {
+fn cib_epochs(sim: &TestWorld, at: &str) -> (String, String) {
     let cib = Element::parse(&run_ok(sim, at, "cibadmin", &["-Q"]).stdout).unwrap();
     (cib.get("admin_epoch").unwrap().to_owned(), cib.get("epoch").unwrap().to_owned())
 }
 
-fn push(sim: &Cluster, at: &str, configuration: &str) {
+fn push(sim: &TestWorld, at: &str, configuration: &str) {
     let (admin_epoch, epoch) = cib_epochs(sim, at);
     let output = sim.by_hand_with(&node(at), "push-cib", &[&admin_epoch, &epoch], configuration);
     assert!(output.success(), "{output:?}");
 }
 
-fn change(sim: &Cluster, at: &str, from: &str, to: &str) {
+fn change(sim: &TestWorld, at: &str, from: &str, to: &str) {
     let cib = run_ok(sim, at, "cibadmin", &["-Q"]).stdout;
     assert!(cib.contains(from), "{from} is not in {cib}");
     let cib = Element::parse(&cib.replace(from, to)).unwrap();
@@ -108,7 +108,7 @@ fn change(sim: &Cluster, at: &str, from: &str, to: &str) {
 }
 
 /// Role and node of each member of the group, according to `crm_mon` on `at`.
-fn group_places(sim: &Cluster, at: &str) -> Vec<String> {
+fn group_places(sim: &TestWorld, at: &str) -> Vec<String> {
     let state = Element::parse(&run_ok(sim, at, "crm_mon", &["-1", "--output-as=xml"]).stdout).unwrap();
     let mut found = Vec::new();
     state.child("resources").unwrap_or(&Element::new("resources")).walk(&mut |element| {
@@ -125,7 +125,7 @@ fn on(name: &str) -> Vec<String> {
 }
 
 /// The members of the group that actually run on each node, whatever Pacemaker reports.
-fn started_members(sim: &Cluster) -> Vec<Vec<String>> {
+fn started_members(sim: &TestWorld) -> Vec<Vec<String>> {
     let is_member = |resource: &String| GROUP.contains(&resource.as_str());
     sim.world()
         .nodes
@@ -175,7 +175,7 @@ fn without_changing_values(text: &str) -> String {
     root.print()
 }
 
-fn assert_as_recorded(sim: &Cluster, at: &str, program: &str, args: &[&str], name: &str) {
+fn assert_as_recorded(sim: &TestWorld, at: &str, program: &str, args: &[&str], name: &str) {
     let fake = sim.by_hand(&node(at), program, args);
     assert_eq!(without_changing_values(&fake.stdout), without_changing_values(&sample(name)), "{name}");
 }
@@ -350,7 +350,7 @@ fn a_service_starts_moves_and_stops_as_recorded() {
 #[test]
 fn a_failed_resource_restarts_and_one_that_cannot_start_is_tried_on_each_node() {
     let sim = started();
-    sim.world().kill_resource(&node("node01"), "service01-postgresql");
+    crate::kill_resource(&mut sim.world(), &node("node01"), "service01-postgresql");
     sim.advance(Duration::from_secs(20));
     assert_eq!(group_places(&sim, "node01"), on("node01"));
     let seen = run_ok(&sim, "node01", "crm_mon", MON).stdout;

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::create::{BrickArguments, SAME_SERVER, parse};
-use super::transaction::begin_failed;
+use super::transaction::{self, begin_failed};
 use super::xml::{accepted_operation, refused_operation};
 use crate::disks::{Directory, is_below};
 use crate::node::{BrickRef, Volume};
 use crate::output::failed;
-use crate::world::{Connection, World};
-use crate::{NodeName, Output};
+use crate::world::{PeerConnection, World};
+use crate::{NodeName, Output, time};
 
 const USAGE: &str =
     "\nUsage:\nvolume add-brick <VOLNAME> [<replica> <COUNT> [arbiter <COUNT>]] <NEW-BRICK> ... [force]\n\n";
@@ -112,7 +112,7 @@ fn reachable_member(world: &World, at: &NodeName, host: &str) -> Result<NodeName
     let peer = world.members(at).into_iter().find(|(name, _, _)| *name == node);
     match peer {
         Some((_, peer, _)) if peer.rejected || peer.settles_ms > world.clock_ms => Err(not_in_pool()),
-        Some((_, _, Connection::Disconnected)) => Err(format!("Host {host} not connected")),
+        Some((_, _, PeerConnection::Disconnected)) => Err(format!("Host {host} not connected")),
         _ => Ok(node),
     }
 }
@@ -187,7 +187,7 @@ pub fn add_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
     if let Err(error) = check_brick_count(&volume, &arguments) {
         return refused(0, &error);
     }
-    let members = match world.begin(at, name) {
+    let members = match transaction::begin(world, at, name) {
         Ok(members) => members,
         Err(reason) => return begin_failed(reason, Some(name), Some(("volAddBrick", ""))),
     };
@@ -258,7 +258,7 @@ fn extend_volume(
     let bricks = combine_bricks(&volume.bricks, new, volume, arguments.replica);
     let replica = arguments.replica.unwrap_or(volume.replica);
     let arbiter = if arguments.arbiter > 0 { arguments.arbiter } else { volume.arbiter };
-    world.commit(members, &volume.name, |copy| {
+    transaction::commit(world, members, &volume.name, |copy| {
         copy.bricks.clone_from(&bricks);
         (copy.replica, copy.arbiter) = (replica, arbiter);
         copy.rebalance = None;
@@ -267,7 +267,7 @@ fn extend_volume(
         mark_stale(world, &Volume { replica, bricks, ..volume.clone() }, new);
     }
     for member in members {
-        world.serve(member);
+        time::start_bricks(world, member);
     }
 }
 
@@ -280,9 +280,9 @@ pub fn mark_stale(world: &mut World, volume: &Volume, new: &[BrickRef]) {
     for set in volume.bricks.chunks(volume.set_size()) {
         for new_brick in set.iter().filter(|brick| new.contains(brick)) {
             let Some(key) = world.brick_key(&new_brick.uuid, &new_brick.path) else { continue };
-            world.on_brick(new_brick, |directory| directory.crawl_ms = crawl_ms);
+            time::on_brick(world, new_brick, |directory| directory.crawl_ms = crawl_ms);
             for old in set.iter().filter(|brick| !new.contains(brick) && volume.disperse == 0) {
-                world.on_brick(old, |directory| {
+                time::on_brick(world, old, |directory| {
                     directory.blames.insert(key.clone(), 1);
                 });
             }

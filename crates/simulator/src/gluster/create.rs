@@ -1,7 +1,7 @@
 //! Simulates `gluster volume create`. Also parses the arguments that it has in common with `volume add-brick`.
 
 use super::add_brick::{Staging, shares_a_node, stage};
-use super::transaction::begin_failed;
+use super::transaction::{self, begin_failed};
 use super::xml::{accepted, answer, refused};
 use crate::node::{BrickRef, Volume};
 use crate::output::failed;
@@ -88,7 +88,7 @@ pub fn create(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
     if world.nodes[at].volume(name).is_some() {
         return answer(-1, 0, &format!("Volume {name} already exists"), |_| {});
     }
-    let members = match world.begin(at, name) {
+    let members = match transaction::begin(world, at, name) {
         Ok(members) => members,
         Err(reason) => return begin_failed(reason, None, None),
     };

@@ -4,12 +4,12 @@
 //! the command ignores `--xml` and prints text.
 
 use super::add_brick::shown_name;
-use super::transaction::no_such_volume;
+use super::transaction::{self, no_such_volume};
 use super::xml::Xml;
 use crate::node::{BrickRef, Volume};
 use crate::output::{failed, printed};
 use crate::world::World;
-use crate::{NodeName, Output};
+use crate::{NodeName, Output, mounts, time};
 
 /// How long `glfsheal` tries to connect to a brick.
 const CONNECT_TIMEOUT_MS: u64 = 3000;
@@ -28,7 +28,7 @@ pub fn launch(world: &mut World, at: &NodeName, name: &str, kind: &str) -> Outpu
     if !volume.heals() {
         return refused(&format!("Volume {name} is not of type replicate or disperse"));
     }
-    match world.begin(at, name) {
+    match transaction::begin(world, at, name) {
         Err(super::transaction::BeginError::TimedOut) => failed(1, "Error : Request timed out\n"),
         Err(super::transaction::BeginError::Busy) => {
             refused(&format!("Another transaction is in progress for {name}. Please try again after some time."))
@@ -64,7 +64,7 @@ pub fn info(world: &mut World, at: &NodeName, name: &str, summary: bool) -> Outp
         );
         return info_failed(234, 22, &error);
     }
-    if volume.bricks.iter().any(|brick| !world.brick_answers(at, &brick.uuid, &brick.path)) {
+    if volume.bricks.iter().any(|brick| !mounts::brick_answers(world, at, &brick.uuid, &brick.path)) {
         world.hang_ms = world.hang_ms.max(CONNECT_TIMEOUT_MS);
     }
     let stdout = Xml::document(|xml| {
@@ -89,7 +89,7 @@ fn info_failed(status: i32, errno: i32, error: &str) -> Output {
 }
 
 fn describe(world: &World, at: &NodeName, volume: &Volume, brick: &BrickRef, summary: bool, xml: &mut Xml) {
-    let up = world.brick_answers(at, &brick.uuid, &brick.path);
+    let up = mounts::brick_answers(world, at, &brick.uuid, &brick.path);
     let uuid = if up { brick.uuid.as_str() } else { "-" };
     xml.element_with("brick", &format!(" hostUuid=\"{uuid}\""), |xml| {
         xml.leaf("name", format!("{}:{}", brick.host, brick.path));
@@ -115,7 +115,7 @@ fn write_summary(world: &World, volume: &Volume, brick: &BrickRef, xml: &mut Xml
     let directory = world.brick(&brick.uuid, &brick.path).map(|(_, directory)| directory.clone()).unwrap_or_default();
     let total = directory.pending();
     let stale = total - directory.split_brain;
-    let healing = stale > 0 && volume.bricks.iter().any(|target| world.heals_now(brick, target).is_some());
+    let healing = stale > 0 && volume.bricks.iter().any(|target| time::heals_now(world, brick, target).is_some());
     xml.leaf("status", "Connected");
     xml.leaf("totalNumberOfEntries", total);
     xml.leaf("numberOfEntriesInHealPending", stale - u64::from(healing));

@@ -1,6 +1,6 @@
 //! Simulates `gluster volume set` and `volume reset` with the options of glusterfs 10.3, and checks their values.
 
-use super::transaction::{begin_failed, no_such_volume};
+use super::transaction::{self, begin_failed, no_such_volume};
 use super::xml::{accepted_operation, refused_operation};
 use crate::node::Volume;
 use crate::output::failed;
@@ -57,7 +57,7 @@ pub fn set_group(world: &mut World, at: &NodeName, name: &str, group: &str) -> O
 
 fn apply(world: &mut World, at: &NodeName, name: &str, pairs: &[(&str, &str)]) -> Output {
     let refused = |error: &str| refused_operation(30800, error, "volSet", UNSUCCESSFUL);
-    let members = match world.begin(at, name) {
+    let members = match transaction::begin(world, at, name) {
         Ok(members) => members,
         Err(reason) => return begin_failed(reason, Some(name), Some(("volSet", UNSUCCESSFUL))),
     };
@@ -72,7 +72,7 @@ fn apply(world: &mut World, at: &NodeName, name: &str, pairs: &[(&str, &str)]) -
         }
         settings.push((option, (*value).to_owned()));
     }
-    world.commit(&members, name, |copy| {
+    transaction::commit(world, &members, name, |copy| {
         for (option, value) in &settings {
             match copy.options.iter_mut().find(|(known, _)| known == option) {
                 Some((_, known)) => known.clone_from(value),
@@ -173,7 +173,7 @@ fn distance(a: &str, b: &str) -> usize {
 /// `volume reset VOLUME [OPTION]`.
 pub fn reset(world: &mut World, at: &NodeName, name: &str, option: Option<&str>) -> Output {
     let refused = |error: &str| refused_operation(30800, error, "volReset", error);
-    let members = match world.begin(at, name) {
+    let members = match transaction::begin(world, at, name) {
         Ok(members) => members,
         Err(reason) => return begin_failed(reason, Some(name), Some(("volReset", ""))),
     };
@@ -189,7 +189,7 @@ pub fn reset(world: &mut World, at: &NodeName, name: &str, option: Option<&str>)
                 Some(option) => option == name,
                 None => !KEPT_BY_RESET.contains(&name),
             };
-            world.commit(&members, name, |copy| copy.options.retain(|(name, _)| !is_reset(name)));
+            transaction::commit(world, &members, name, |copy| copy.options.retain(|(name, _)| !is_reset(name)));
             accepted_operation("volReset", "reset volume successful")
         }
     }

@@ -4,7 +4,7 @@ use super::xml::{Xml, accepted, answer};
 use crate::node::Peer;
 use crate::output::{Call, failed};
 use crate::systemd::run_job;
-use crate::world::{Connection, World};
+use crate::world::{PeerConnection, World};
 use crate::{NodeName, Output};
 
 /// How long the peer's state shows the handshake after `peer probe`.
@@ -34,7 +34,7 @@ fn write_peers(world: &World, at: &NodeName, xml: &mut Xml) {
     for peer in &world.nodes[at].glusterd.peers {
         // If a machine was replaced, no node has the UUID of the old peer any more, but the peer is still configured.
         let node = world.node_with(&peer.uuid);
-        let connection = node.map_or(Connection::Disconnected, |node| world.connection(at, node));
+        let connection = node.map_or(PeerConnection::Disconnected, |node| world.connection(at, node));
         let (state, state_name) = match peer {
             Peer { rejected: true, .. } => (6, "Peer Rejected"),
             Peer { settles_ms, .. } if *settles_ms > world.clock_ms => (4, "Accepted peer request"),
@@ -44,7 +44,7 @@ fn write_peers(world: &World, at: &NodeName, xml: &mut Xml) {
             xml.leaf("uuid", &peer.uuid);
             xml.leaf("hostname", &peer.names[0]);
             xml.element("hostnames", |xml| peer.names.iter().for_each(|name| xml.leaf("hostname", name)));
-            xml.leaf("connected", i32::from(connection != Connection::Disconnected));
+            xml.leaf("connected", i32::from(connection != PeerConnection::Disconnected));
             xml.leaf("state", state);
             xml.leaf("stateStr", state_name);
         });
@@ -116,7 +116,7 @@ fn add_to_pool(world: &mut World, at: &NodeName, new: &NodeName, host: &str) {
 /// Adds a host name of a peer to the configuration of all connected members.
 fn add_peer_name(world: &mut World, at: &NodeName, uuid: &str, host: &str) {
     let members = world.members(at).into_iter();
-    let connected = members.filter(|(_, _, connection)| *connection == Connection::Connected);
+    let connected = members.filter(|(_, _, connection)| *connection == PeerConnection::Connected);
     let informed: Vec<NodeName> = connected.map(|(name, _, _)| name).chain([at.clone()]).collect();
     for name in informed {
         let peers = &mut world.node_mut(&name).glusterd.peers;

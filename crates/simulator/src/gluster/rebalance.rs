@@ -1,6 +1,6 @@
 //! Simulates `gluster volume rebalance VOLUME fix-layout start` and `status`. The task finishes at once.
 
-use super::transaction::{begin_failed, no_such_volume};
+use super::transaction::{self, begin_failed, no_such_volume};
 use super::xml::{Xml, accepted, answer, refused};
 use crate::world::World;
 use crate::{NodeName, Output, Volume};
@@ -10,7 +10,7 @@ const OPERATION: &str = "volRebalance";
 /// Begins a transaction on a distributed volume. Returns the members that take part and the volume, or the output of
 /// `gluster` if it refuses.
 fn begin(world: &mut World, at: &NodeName, name: &str) -> Result<(Vec<NodeName>, Volume), Output> {
-    let members = world.begin(at, name).map_err(|reason| begin_failed(reason, Some(name), None))?;
+    let members = transaction::begin(world, at, name).map_err(|reason| begin_failed(reason, Some(name), None))?;
     let volume = world.nodes[at].volume(name).cloned().ok_or_else(|| refused(&no_such_volume(name)))?;
     if volume.bricks.len() == volume.set_size() { Err(not_distributed(name)) } else { Ok((members, volume)) }
 }
@@ -25,7 +25,7 @@ pub fn fix_layout(world: &mut World, at: &NodeName, name: &str) -> Output {
         return refused_rebalance(&format!("Rebalance on volume {name} failed. Volume is not started."));
     }
     let task = world.uuid();
-    world.commit(&members, name, |copy| copy.rebalance = Some(task.clone()));
+    transaction::commit(world, &members, name, |copy| copy.rebalance = Some(task.clone()));
     accepted(|xml| {
         xml.element(OPERATION, |xml| {
             xml.leaf("task-id", &task);

@@ -2,12 +2,12 @@
 //!
 //! The simulation does not support the variants of `remove-brick` that move files to other bricks first.
 
-use super::transaction::begin_failed;
+use super::transaction::{self, begin_failed};
 use super::xml::{Xml, answer};
 use crate::node::{BrickRef, Volume};
 use crate::output::failed;
 use crate::world::World;
-use crate::{NodeName, Output};
+use crate::{NodeName, Output, time};
 
 const USAGE: &str =
     "\nUsage:\nvolume remove-brick <VOLNAME> [replica <COUNT>] <BRICK> ... <start|stop|status|commit|force>\n\n";
@@ -18,7 +18,7 @@ pub fn remove_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output 
     let [name, "replica", count, bricks @ .., "force"] = words else { return failed(1, USAGE) };
     let Ok(count) = count.parse::<usize>() else { return failed(1, USAGE) };
     let finish = |ret, error: &str| answer(ret, 0, error, |xml: &mut Xml| xml.element("volRemoveBrick", |_| {}));
-    let members = match world.begin(at, name) {
+    let members = match transaction::begin(world, at, name) {
         Ok(members) => members,
         Err(reason) => return begin_failed(reason, Some(name), Some(("volRemoveBrick", ""))),
     };
@@ -54,7 +54,7 @@ fn remaining_bricks(volume: &Volume, count: usize, removed: &[&str]) -> Result<V
 }
 
 fn shrink(world: &mut World, members: &[NodeName], volume: &Volume, count: usize, remaining: &[BrickRef]) {
-    world.commit(members, &volume.name, |copy| {
+    transaction::commit(world, members, &volume.name, |copy| {
         copy.bricks = remaining.to_vec();
         (copy.replica, copy.arbiter) = (count, if count > 1 { copy.arbiter } else { 0 });
         if count == 1 {
@@ -65,11 +65,11 @@ fn shrink(world: &mut World, members: &[NodeName], volume: &Volume, count: usize
     let removed: Vec<&BrickRef> = volume.bricks.iter().filter(|brick| !remaining.contains(brick)).collect();
     for brick in &removed {
         if world.node_with(&brick.uuid).is_some_and(|node| members.contains(node)) {
-            world.on_brick(brick, |directory| directory.process = None);
+            time::on_brick(world, brick, |directory| directory.process = None);
         }
     }
     let keys: Vec<String> = removed.iter().filter_map(|brick| world.brick_key(&brick.uuid, &brick.path)).collect();
     for brick in remaining {
-        world.on_brick(brick, |directory| directory.blames.retain(|stale_brick, _| !keys.contains(stale_brick)));
+        time::on_brick(world, brick, |directory| directory.blames.retain(|stale_brick, _| !keys.contains(stale_brick)));
     }
 }

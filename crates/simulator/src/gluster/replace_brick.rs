@@ -5,10 +5,11 @@
 
 use super::add_brick::{Staging, check_overlap, mark_stale, member, shown_name, stage};
 use super::reset_brick::{BrickChange, begin_brick_change, finish};
+use super::transaction;
 use crate::node::{BrickRef, Volume};
 use crate::output::failed;
 use crate::world::World;
-use crate::{NodeName, Output};
+use crate::{NodeName, Output, time};
 
 const USAGE: &str = "\nUsage:\nvolume replace-brick <VOLNAME> <SOURCE-BRICK> <NEW-BRICK> {commit force}\n\n";
 const NOT_REPLICATED: &str = "replace-brick is not permitted on distribute only volumes. Please use add-brick and \
@@ -45,22 +46,24 @@ pub fn replace_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output
         Err(error) => return finish(-1, &error),
     };
     let is_old = |brick: &&mut BrickRef| **brick == old;
-    world.commit(&members, name, |copy| copy.bricks.iter_mut().filter(is_old).for_each(|brick| *brick = new.clone()));
+    transaction::commit(world, &members, name, |copy| {
+        copy.bricks.iter_mut().filter(is_old).for_each(|brick| *brick = new.clone())
+    });
     let bricks = volume.bricks.iter().map(|brick| if *brick == old { &new } else { brick }).cloned().collect();
     let volume = Volume { bricks, ..volume };
     retire_brick(world, &old, &volume.bricks);
     mark_stale(world, &volume, std::slice::from_ref(&new));
     for member in &members {
-        world.serve(member);
+        time::start_bricks(world, member);
     }
     finish(0, "replace-brick commit force operation successful")
 }
 
 /// Ends the process of the old brick, and removes its pending heals from the `remaining` bricks.
 fn retire_brick(world: &mut World, old: &BrickRef, remaining: &[BrickRef]) {
-    world.on_brick(old, |directory| directory.process = None);
+    time::on_brick(world, old, |directory| directory.process = None);
     let Some(key) = world.brick_key(&old.uuid, &old.path) else { return };
     for brick in remaining {
-        world.on_brick(brick, |directory| directory.blames.retain(|stale_brick, _| *stale_brick != key));
+        time::on_brick(world, brick, |directory| directory.blames.retain(|stale_brick, _| *stale_brick != key));
     }
 }

@@ -3,12 +3,12 @@
 //! The command puts the brick's empty directory back into service. Self-heal then copies all files to it.
 
 use super::add_brick::{mark_stale, shown_name};
-use super::transaction::{begin_failed, no_such_volume};
+use super::transaction::{self, begin_failed, no_such_volume};
 use super::xml::answer;
 use crate::node::{BrickRef, Volume};
 use crate::output::failed;
 use crate::world::World;
-use crate::{NodeName, Output};
+use crate::{NodeName, Output, time};
 
 const USAGE: &str = "\nUsage:\nvolume reset-brick <VOLNAME> <SOURCE-BRICK> {{start} | {<NEW-BRICK> commit}}\n\n";
 const NEW_BRICK: &str = "When destination brick is new, please use gluster volume replace-brick <volname> <src-brick> \
@@ -40,9 +40,9 @@ pub fn reset_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
         Some(_) if !node.glusterd.bricks_from_peers.contains(&brick.path) => {}
         _ => return finish(-1, &(remote_error + NEW_BRICK)),
     }
-    world.on_brick(&brick, |directory| directory.volume_id = Some(volume.id.clone()));
+    time::on_brick(world, &brick, |directory| directory.volume_id = Some(volume.id.clone()));
     mark_stale(world, &volume, std::slice::from_ref(&brick));
-    world.serve(&brick_node);
+    time::start_bricks(world, &brick_node);
     finish(0, "reset-brick commit force operation successful")
 }
 
@@ -59,7 +59,7 @@ pub struct BrickChange {
 /// # Errors
 /// Returns the output of `gluster` if the transaction does not begin or the brick does not exist.
 pub fn begin_brick_change(world: &mut World, at: &NodeName, volume: &str, brick: &str) -> Result<BrickChange, Output> {
-    let members = world.begin(at, volume).map_err(|reason| begin_failed(reason, Some(volume), None))?;
+    let members = transaction::begin(world, at, volume).map_err(|reason| begin_failed(reason, Some(volume), None))?;
     let found = world.nodes[at].volume(volume).cloned().ok_or_else(|| finish(-1, &no_such_volume(volume)))?;
     let has_name = |candidate: &&BrickRef| format!("{}:{}", candidate.host, candidate.path) == brick;
     match found.bricks.iter().find(has_name).cloned() {

@@ -2,17 +2,17 @@
 
 use super::add_brick::shown_name;
 use super::create::accepted_volume;
-use super::transaction::{begin_failed, no_such_volume};
+use super::transaction::{self, begin_failed, no_such_volume};
 use super::xml::refused;
 use crate::node::{STARTED, Volume};
 use crate::world::World;
-use crate::{NodeName, Output};
+use crate::{NodeName, Output, time};
 
 const STOPPED: u8 = 2;
 
 /// `volume start VOLUME [force]`.
 pub fn start(world: &mut World, at: &NodeName, name: &str, force: bool) -> Output {
-    let members = match world.begin(at, name) {
+    let members = match transaction::begin(world, at, name) {
         Ok(members) => members,
         Err(reason) => return begin_failed(reason, None, None),
     };
@@ -25,9 +25,9 @@ pub fn start(world: &mut World, at: &NodeName, name: &str, force: bool) -> Outpu
             return refused(&error);
         }
     }
-    world.commit(&members, name, |copy| copy.status = STARTED);
+    transaction::commit(world, &members, name, |copy| copy.status = STARTED);
     for member in &members {
-        world.serve(member);
+        time::start_bricks(world, member);
     }
     accepted_volume("volStart", &volume)
 }
@@ -59,7 +59,7 @@ fn find_brick_error(world: &World, at: &NodeName, volume: &Volume, members: &[No
 
 /// `volume stop VOLUME [force]`.
 pub fn stop(world: &mut World, at: &NodeName, name: &str, force: bool) -> Output {
-    let members = match world.begin(at, name) {
+    let members = match transaction::begin(world, at, name) {
         Ok(members) => members,
         Err(reason) => return begin_failed(reason, None, None),
     };
@@ -67,10 +67,10 @@ pub fn stop(world: &mut World, at: &NodeName, name: &str, force: bool) -> Output
     if !force && !volume.started() {
         return refused(&format!("Volume {name} is not in the started state"));
     }
-    world.commit(&members, name, |copy| copy.status = STOPPED);
+    transaction::commit(world, &members, name, |copy| copy.status = STOPPED);
     for brick in &volume.bricks {
         if world.node_with(&brick.uuid).is_some_and(|node| members.contains(node)) {
-            world.on_brick(brick, |directory| directory.process = None);
+            time::on_brick(world, brick, |directory| directory.process = None);
         }
     }
     accepted_volume("volStop", &volume)
@@ -78,7 +78,7 @@ pub fn stop(world: &mut World, at: &NodeName, name: &str, force: bool) -> Output
 
 /// `volume delete VOLUME`. The bricks keep their files and the volume ID.
 pub fn delete(world: &mut World, at: &NodeName, name: &str) -> Output {
-    let members = match world.begin(at, name) {
+    let members = match transaction::begin(world, at, name) {
         Ok(members) => members,
         Err(reason) => return begin_failed(reason, Some(name), None),
     };

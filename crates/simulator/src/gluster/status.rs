@@ -1,6 +1,6 @@
 //! Simulates `gluster volume status`, which lists the processes of a volume on all connected members.
 
-use super::transaction::{begin_failed, no_such_volume};
+use super::transaction::{self, begin_failed, no_such_volume};
 use super::xml::{Xml, accepted, refused_operation};
 use crate::node::Volume;
 use crate::world::World;
@@ -18,7 +18,7 @@ pub fn status(world: &mut World, at: &NodeName, wanted: Option<&str>) -> Output 
     };
     let mut members = vec![at.clone()];
     for volume in &volumes {
-        match world.begin(at, &volume.name) {
+        match transaction::begin(world, at, &volume.name) {
             Ok(participants) => members = participants,
             Err(reason) => return begin_failed(reason, Some(&volume.name), Some(("volStatus", ""))),
         }

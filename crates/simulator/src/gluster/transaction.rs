@@ -2,7 +2,7 @@
 
 use super::xml::{Xml, answer, refused_operation};
 use crate::node::Volume;
-use crate::world::{Connection, World};
+use crate::world::{PeerConnection, World};
 use crate::{NodeName, Output};
 
 /// How long the command `gluster` waits for glusterd.
@@ -21,35 +21,33 @@ pub enum BeginError {
     TimedOut,
 }
 
-impl World {
-    /// Begins a transaction on a volume. Returns the members that take part, first of them the node itself.
-    pub(crate) fn begin(&mut self, at: &NodeName, volume: &str) -> Result<Vec<NodeName>, BeginError> {
-        if std::mem::take(&mut self.busy) || self.locks.contains_key(volume) {
-            return Err(BeginError::Busy);
-        }
-        let members = self.members(at);
-        let silent = members.iter().filter(|(_, _, connection)| *connection == Connection::Silent);
-        let unanswered: Vec<_> = silent.map(|(name, _, _)| (at.clone(), name.clone())).collect();
-        if !unanswered.is_empty() {
-            self.asked.extend(unanswered);
-            self.hang_ms = self.hang_ms.max(CLI_TIMEOUT_MS);
-            self.locks.insert(volume.to_owned(), self.clock_ms + LOCK_TIMEOUT_MS);
-            return Err(BeginError::TimedOut);
-        }
-        let connected = members.into_iter().filter(|(_, peer, connection)| {
-            *connection == Connection::Connected && !peer.rejected && peer.settles_ms <= self.clock_ms
-        });
-        Ok(std::iter::once(at.clone()).chain(connected.map(|(name, _, _)| name)).collect())
+/// Begins a transaction on a volume. Returns the members that take part, first of them the node itself.
+pub(crate) fn begin(world: &mut World, at: &NodeName, volume: &str) -> Result<Vec<NodeName>, BeginError> {
+    if std::mem::take(&mut world.busy) || world.locks.contains_key(volume) {
+        return Err(BeginError::Busy);
     }
+    let members = world.members(at);
+    let silent = members.iter().filter(|(_, _, connection)| *connection == PeerConnection::Silent);
+    let unanswered: Vec<_> = silent.map(|(name, _, _)| (at.clone(), name.clone())).collect();
+    if !unanswered.is_empty() {
+        world.asked.extend(unanswered);
+        world.hang_ms = world.hang_ms.max(CLI_TIMEOUT_MS);
+        world.locks.insert(volume.to_owned(), world.clock_ms + LOCK_TIMEOUT_MS);
+        return Err(BeginError::TimedOut);
+    }
+    let connected = members.into_iter().filter(|(_, peer, connection)| {
+        *connection == PeerConnection::Connected && !peer.rejected && peer.settles_ms <= world.clock_ms
+    });
+    Ok(std::iter::once(at.clone()).chain(connected.map(|(name, _, _)| name)).collect())
+}
 
-    /// Changes a volume in the configuration of each member that takes part in the transaction.
-    pub(crate) fn commit(&mut self, members: &[NodeName], volume: &str, mut change: impl FnMut(&mut Volume)) {
-        for member in members {
-            let volumes = self.nodes.get_mut(member).map(|node| &mut node.glusterd.volumes);
-            if let Some(copy) = volumes.and_then(|volumes| volumes.iter_mut().find(|copy| copy.name == volume)) {
-                change(copy);
-                copy.version += 1;
-            }
+/// Changes a volume in the configuration of each member that takes part in the transaction.
+pub(crate) fn commit(world: &mut World, members: &[NodeName], volume: &str, mut change: impl FnMut(&mut Volume)) {
+    for member in members {
+        let volumes = world.nodes.get_mut(member).map(|node| &mut node.glusterd.volumes);
+        if let Some(copy) = volumes.and_then(|volumes| volumes.iter_mut().find(|copy| copy.name == volume)) {
+            change(copy);
+            copy.version += 1;
         }
     }
 }

@@ -28,7 +28,7 @@ fn alone(cluster: TestCluster) -> TestCluster {
 
 #[test]
 fn a_running_cluster_gets_a_device_by_one_reload_and_then_its_daemons() {
-    let cluster = TestCluster::running(FILE).under(&with_device("off"));
+    let cluster = TestCluster::running(FILE).with_spec(&with_device("off"));
     // It takes two votes where it took one, for a node that boots with the file as well.
     for id in [CONF_1, CONF_2, RELOAD] {
         assert_eq!(cluster.plan().blocked(id).0, Cause::NotAllowed, "{id}");
@@ -49,15 +49,15 @@ fn a_running_cluster_gets_a_device_by_one_reload_and_then_its_daemons() {
 
 #[test]
 fn a_device_stays_until_it_is_absent_and_its_daemons_stop_before_the_reload() {
-    let plan = running("off").under(FILE).plan_with(&allowed());
+    let plan = running("off").with_spec(FILE).plan_with(&allowed());
     assert_eq!((plan.runs(), plan.blocked(CONF_1).1), (Vec::new(), "the quorum device is no longer in the spec"));
     let absent = format!("{FILE}quorumDevice: {{state: absent}}\n");
-    let plan = running("off").under(&absent).plan();
+    let plan = running("off").with_spec(&absent).plan();
     assert_eq!(plan.runs(), [CONF_1, CONF_2, &format!("{RETIRE_1}*"), &format!("{RETIRE_2}*"), &format!("{RELOAD}*")]);
     assert_eq!(plan.command(RETIRE_1), "systemctl disable --now corosync-qdevice.service");
     let StepState::After(after) = &plan.step(RELOAD).state else { panic!() };
     assert!([RETIRE_1, RETIRE_2].iter().all(|id| after.iter().any(|on| on.0 == *id)), "{after:?}");
-    let plan = alone(running("off")).under(&absent).plan_with(&allowed());
+    let plan = alone(running("off")).with_spec(&absent).plan_with(&allowed());
     assert!(plan.blocked(CONF_1).1.contains("node02 is not a member"), "node01 lives by the device's vote");
     assert!(plan.runs().contains(&"member/c1/node02/start".to_owned()), "{:?}", plan.runs());
 }
@@ -67,14 +67,14 @@ fn without_certificates_no_file_has_a_device_that_needs_them() {
     let plan = TestCluster::empty(&with_device("required")).with("node01", |node| node.certificate = Some("c1")).plan();
     let (cause, because) = plan.blocked("quorum-device/c1/node02/certify");
     assert_eq!((cause, because), (Cause::Refused, "node02 has no certificate signed by qd1"));
-    let Work::Blocked(blocked) = &plan.step("quorum-device/c1/node02/certify").item.work else { panic!() };
+    let Work::Blocked(blocked) = &plan.step("quorum-device/c1/node02/certify").work else { panic!() };
     let certify = "`corosync-qdevice-net-certutil -Q -n c1 qd1 node01 node02`";
     assert!(blocked.hint.as_ref().unwrap().starts_with(certify), "{blocked:?}");
     for id in [CONF_1, CONF_2, "member/c1/node01/start", START_1] {
         assert!(plan.blocked_on(id).contains(&"quorum-device/c1/node02/certify"), "{id}");
     }
     let foreign =
-        TestCluster::running(FILE).under(&with_device("on")).with_all(|node| node.certificate = Some("other"));
+        TestCluster::running(FILE).with_spec(&with_device("on")).with_all(|node| node.certificate = Some("other"));
     assert!(foreign.plan().blocked("quorum-device/c1/node01/certify").1.contains("for cluster other"));
     assert!(!foreign.plan().runs().contains(&CONF_1.to_owned()), "what runs is left as it is");
     let certified = foreign.with_all(|node| node.certificate = Some("c1"));
@@ -98,7 +98,7 @@ fn a_device_that_does_not_vote_is_waited_for_and_then_reported() {
     let vote = "quorum-device/c1/node02/vote";
     assert!(silent.plan().blocked(vote).1.contains("qd1 does not vote for node02: connected"));
     let plan = silent.with("node02", |node| node.uptime = 3).plan();
-    assert!(matches!(plan.step(vote).item.work, Work::Wait(_)));
+    assert!(matches!(plan.step(vote).work, Work::Wait(_)));
     let disabled = running("off").with("node01", |node| node.at_boot.retain(|unit| !unit.contains("qdevice")));
     assert_eq!(disabled.plan().runs(), ["quorum-device/c1/node01/enable"]);
 }
@@ -110,7 +110,7 @@ fn a_single_node_is_a_member_only_with_the_vote_of_the_device() {
     let silent =
         |cluster: TestCluster| cluster.with_all(|node| node.device = node.device.map(|(state, _)| (state, false)));
     let plan = silent(alone(running("off"))).plan();
-    assert!(plan.step(join).item.summary.contains("no quorum without node02 and qd1"), "{:?}", plan.ids());
+    assert!(plan.step(join).summary.contains("no quorum without node02 and qd1"), "{:?}", plan.ids());
     let plan = silent(running("off")).with_all(|node| node.waits_for_all = true).plan();
-    assert!(plan.step(join).item.summary.contains("waits for qd1 to join first"));
+    assert!(plan.step(join).summary.contains("waits for qd1 to join first"));
 }

@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn a_node_without_corosync_is_fenced_and_its_service_moves() {
     let sim = started();
-    sim.world().kill_corosync(&node("node01"));
+    crate::kill_corosync(&mut sim.world(), &node("node01"));
     sim.advance(Duration::from_secs(1));
     assert_as_recorded(&sim, "node01", "crm_mon", MON, "85-node-lost/crm_mon-at-once");
     assert_eq!(started_members(&sim)[0].len(), 3, "the service keeps running without Pacemaker");
@@ -71,7 +71,7 @@ fn a_service_moves_only_after_fencing_has_succeeded() {
     for mode in [FenceMode::Fails, FenceMode::Hangs] {
         let sim = started();
         sim.world().fence_modes.insert("kvmhost01".to_owned(), mode);
-        sim.world().kill_corosync(&node("node01"));
+        crate::kill_corosync(&mut sim.world(), &node("node01"));
         sim.advance(Duration::from_secs(90));
         assert_eq!((started_members(&sim)[0].len(), started_members(&sim)[1].len()), (3, 0));
         sim.world().fence_modes.clear();

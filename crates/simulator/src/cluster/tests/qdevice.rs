@@ -11,14 +11,14 @@ fn conf_with_device() -> String {
     sample("71-configured-off/corosync.conf").replace("two_node: 1", &format!("wait_for_all: 1\n\t{device}"))
 }
 
-fn write_conf(sim: &Cluster, text: &str) {
+fn write_conf(sim: &TestWorld, text: &str) {
     for name in NODES {
         sim.world().node_mut(&node(name)).put(CONF, text, "644");
     }
 }
 
 /// Two members with a quorum device.
-fn with_device() -> Cluster {
+fn with_device() -> TestWorld {
     let sim = prepared();
     write_conf(&sim, &conf_with_device());
     for name in NODES {
@@ -29,7 +29,7 @@ fn with_device() -> Cluster {
     sim
 }
 
-fn quorum(sim: &Cluster, at: &str) -> (i32, String) {
+fn quorum(sim: &TestWorld, at: &str) -> (i32, String) {
     let output = sim.by_hand(&node(at), "corosync-quorumtool", &["-s", "-p"]);
     (output.status, comparable_lines(&output.stdout))
 }
@@ -45,7 +45,7 @@ fn comparable_lines(printed: &str) -> String {
     lines.fold(String::new(), |text, line| text + line.trim_end() + "\n")
 }
 
-fn has_device_votes(sim: &Cluster, at: &str) -> bool {
+fn has_device_votes(sim: &TestWorld, at: &str) -> bool {
     run_ok(sim, at, "corosync-qdevice-tool", &["-sv"]).stdout.contains("Yes (cast vote)")
 }
 

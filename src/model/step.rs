@@ -1,6 +1,6 @@
-//! Items: the differences between the spec and the observed state, and how each one is resolved.
+//! Steps: the differences between the spec and the observed state, and how each one is resolved.
 //!
-//! An item lists the conditions that it requires and those that it provides. The order of the steps follows from these
+//! An step lists the conditions that it requires and those that it provides. The order of the steps follows from these
 //! conditions, so a planner does not have to know the steps of other planners.
 
 use std::fmt;
@@ -9,7 +9,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Command, Condition, ItemId, NodeName, Subject, Verb, VolumeName};
+use super::{Command, Condition, NodeName, StepId, Subject, Verb, VolumeName};
 
 /// A field whose observed value differs from the desired one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -201,9 +201,9 @@ pub enum Work {
 /// One difference between the spec and the observed state, and how it is resolved.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Item {
+pub struct Step {
     /// The id of the step. It is the same in every plan that has this difference.
-    pub id: ItemId,
+    pub id: StepId,
     /// The object that the step is about.
     pub subject: Subject,
     /// What the step does to the object.
@@ -227,7 +227,7 @@ pub struct Item {
     pub adopts: Vec<String>,
     /// The wait that this step speeds up.
     #[serde(skip)]
-    pub speeds_up: Option<ItemId>,
+    pub speeds_up: Option<StepId>,
     /// The text on the node that the standard input of the command replaces, for a comparison.
     #[serde(skip)]
     pub replaces: Option<String>,
@@ -235,7 +235,7 @@ pub struct Item {
     pub work: Work,
 }
 
-impl Item {
+impl Step {
     /// A step that does `verb` to `subject` by running `command`. By default it is safe and runs in [`Lane::Free`].
     pub fn run(subject: &Subject, verb: Verb, summary: impl Into<String>, place: Place, command: Command) -> Self {
         let run = Run { place, command, risk: Risk::Safe, impact: Vec::new(), lane: Lane::Free };
@@ -265,7 +265,7 @@ impl Item {
 
     fn new(subject: &Subject, verb: Verb, summary: String, work: Work) -> Self {
         Self {
-            id: subject.item(verb),
+            id: subject.step_id(verb),
             subject: subject.clone(),
             verb,
             summary,
@@ -284,7 +284,7 @@ impl Item {
     /// Tells steps apart that do the same to different parts of one object: `volume/data00/reset-auth.allow`.
     #[must_use]
     pub fn part(mut self, part: impl fmt::Display) -> Self {
-        self.id = ItemId(format!("{}-{part}", self.subject.item(self.verb)));
+        self.id = StepId(format!("{}-{part}", self.subject.step_id(self.verb)));
         self
     }
 
