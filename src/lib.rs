@@ -1,21 +1,21 @@
 //! bricklayer: a declarative operator for highly available services on `GlusterFS`.
 //!
 //! The library is private to the program `bricklayer`. `ARCHITECTURE.md` has the map of these modules, and which of
-//! them may use which.
+//! them may use which. A module is public only if the integration tests or the benchmarks use it.
 
 pub mod cli;
 pub mod desired;
-pub mod import;
+mod import;
 pub mod model;
 pub mod observed;
 pub mod plan;
-pub mod render;
+mod render;
 pub mod report;
-pub mod run;
+mod run;
 #[cfg(test)]
 mod simulation;
 pub mod spec;
 pub mod tools;
 pub mod transport;
-pub mod view;
-pub mod watch;
+mod view;
+mod watch;

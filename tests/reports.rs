@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::cli::{run, stdout_on_one_line};
+use crate::cli::{QUICKSTART, run, stdout_on_one_line};
 
 /// Writes the quickstart's spec to `folder`, with `from` replaced by `to`, and returns its path.
 fn quickstart_with(folder: &Path, from: &str, to: &str) -> PathBuf {
@@ -96,3 +96,33 @@ fenceDevices:
 services:
   web: {resources: [{ip: {address: 192.168.7.99/24}}, {mount: www}]}
 ";
+
+#[test]
+fn the_progress_of_the_quickstart_repeats_no_step_and_no_node_name() {
+    let state = tempfile::tempdir().unwrap();
+    for args in [&["apply", "--yes"][..], &["service", "relocate", "db", "--to", "node02"]] {
+        let output = run(QUICKSTART.as_ref(), state.path(), args);
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        let steps: Vec<&str> = text.lines().filter(|line| line.starts_with('✓')).collect();
+        assert!(steps.len() > 1, "{text}");
+        for (index, step) in steps.iter().enumerate() {
+            assert!(!steps[..index].contains(step), "{text}");
+            for node in ["node01", "node02"] {
+                assert!(step.split_whitespace().filter(|word| *word == node).count() <= 1, "{step}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_plan_shows_settings_and_lines_that_are_new_in_a_file() {
+    let state = tempfile::tempdir().unwrap();
+    stdout_on_one_line(&run(QUICKSTART.as_ref(), state.path(), &["apply", "--yes"]), 0);
+    let added = "dataDir: /data/pgsql, settings: {work_mem: 16MB}, access: [host all all 10.0.0.0/8 scram-sha-256]";
+    let spec = quickstart_with(state.path(), "dataDir: /data/pgsql", added);
+    let plan = stdout_on_one_line(&run(&spec, state.path(), &["plan"]), 2);
+    for (file, change) in [("postgresql.conf", "work_mem: 16MB"), ("pg_hba.conf", "line: host all all 10.0.0.0/8")] {
+        let line = format!("~ write /etc/bricklayer/postgresql/db/{file} on node01, node02 {change}");
+        assert!(plan.contains(&line), "{plan}");
+    }
+}

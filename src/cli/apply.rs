@@ -21,7 +21,7 @@ use crate::view::json::Document;
 use crate::view::saved_plan::{SavedPlan, compare};
 use crate::view::{RunView, StepStream, Ui, count, history, plan_text, report};
 
-/// A run that has waited also prints the outages that ended this long before it started.
+/// If `apply` had to wait for a node, it also prints the outages that ended at most this long before the run.
 const RECENT: Duration = Duration::from_secs(120);
 
 /// Change the cluster until it matches the spec
@@ -104,7 +104,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
 /// Who has approved the steps of a run.
 #[derive(Clone, Debug, Default)]
 struct Consent {
-    /// Whether to run without a question.
+    /// Whether to run without asking the user for approval.
     without_question: bool,
     /// The only steps that may run. Without it, they are those of the plan that the user confirms or, if there is no
     /// question, all steps.
@@ -185,7 +185,7 @@ async fn apply_with(
         }
         // `--yes` without `--plan` also approves steps that the plan does not show yet.
         let approval = approved.clone().or_else(|| (!without_question).then(|| Approval::of(&plan)));
-        let steps_to = if args.output == OutputFormat::Human { StepStream::Data } else { StepStream::Talk };
+        let steps_to = if args.output == OutputFormat::Human { StepStream::Data } else { StepStream::Messages };
         let progress = RunView::on(ui, steps_to);
         let report = apply_with_progress(args.timeout, (ui, progress), cluster, (&allow, approval), interrupt).await?;
         print_report(args.output, ui, &report, label)?;
@@ -360,7 +360,7 @@ mod tests {
     use super::super::specs::testing::FakeCluster;
     use super::*;
     use crate::model::StepState;
-    use crate::view::plan_text::tests::every_sort;
+    use crate::view::plan_text::tests::plan_with_every_step_type;
     use crate::view::testing;
 
     pub(super) fn args() -> ApplyArgs {
@@ -395,19 +395,19 @@ mod tests {
 
     #[tokio::test]
     async fn nothing_runs_without_approval() {
-        let (exit, runs, _) = apply_plan(&args(), None, every_sort()).await;
+        let (exit, runs, _) = apply_plan(&args(), None, plan_with_every_step_type()).await;
         assert!(exit.is_err() && runs == 0);
-        let (exit, runs, _) = apply_plan(&args(), Some("n\n"), every_sort()).await;
+        let (exit, runs, _) = apply_plan(&args(), Some("n\n"), plan_with_every_step_type()).await;
         assert_eq!((exit, runs), (Ok(Exit::Differs), 0));
-        let (exit, runs, _) = apply_plan(&args(), Some("y\n"), every_sort()).await;
+        let (exit, runs, _) = apply_plan(&args(), Some("y\n"), plan_with_every_step_type()).await;
         assert_eq!((exit, runs), (Ok(Exit::Success), 1));
-        let (exit, runs, _) = apply_plan(&ApplyArgs { yes: true, ..args() }, None, every_sort()).await;
+        let (exit, runs, _) = apply_plan(&ApplyArgs { yes: true, ..args() }, None, plan_with_every_step_type()).await;
         assert_eq!((exit, runs), (Ok(Exit::Success), 1));
     }
 
     #[tokio::test]
     async fn if_all_changes_are_blocked_apply_does_not_ask_and_runs_nothing() {
-        let mut plan = every_sort();
+        let mut plan = plan_with_every_step_type();
         plan.steps.retain(|step| matches!(step.state, StepState::Blocked | StepState::BlockedBy(_)));
         let (exit, runs, output) = apply_plan(&args(), None, plan.clone()).await;
         assert_eq!((exit, runs), (Ok(Exit::Blocked), 0));
@@ -422,11 +422,11 @@ mod tests {
     async fn a_saved_plan_runs_only_if_the_current_plan_is_the_same() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("a.plan");
-        std::fs::write(&file, Document::new(every_sort(), None).text()).unwrap();
+        std::fs::write(&file, Document::new(plan_with_every_step_type(), None).text()).unwrap();
         let args = ApplyArgs { yes: true, plan: Some(file), ..args() };
-        let (exit, runs, _) = apply_plan(&args, None, every_sort()).await;
+        let (exit, runs, _) = apply_plan(&args, None, plan_with_every_step_type()).await;
         assert_eq!((exit, runs), (Ok(Exit::Success), 1));
-        let mut other = every_sort();
+        let mut other = plan_with_every_step_type();
         other.steps.remove(0);
         let (exit, runs, _) = apply_plan(&args, None, other).await;
         assert!(exit.is_err() && runs == 0);
@@ -437,7 +437,7 @@ mod tests {
         // Each run finds another step. Returns the number of runs and standard error.
         let apply_repeatedly = async |args: &ApplyArgs, typed| {
             let (mut ui, _, err) = testing::ui(typed);
-            let mut cluster = FakeCluster { verdict: Verdict::Unfinished, ..fake_cluster(every_sort()) };
+            let mut cluster = FakeCluster { verdict: Verdict::Unfinished, ..fake_cluster(plan_with_every_step_type()) };
             let exit = apply(args, &mut ui, &mut cluster, &Interrupt::without_signals()).await;
             assert_eq!(exit, Ok(Exit::Differs));
             (cluster.runs, err.text())
@@ -447,7 +447,7 @@ mod tests {
 
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("a.plan");
-        std::fs::write(&file, Document::new(every_sort(), None).text()).unwrap();
+        std::fs::write(&file, Document::new(plan_with_every_step_type(), None).text()).unwrap();
         let saved = ApplyArgs { yes: true, plan: Some(file), path: "db.yaml".into(), ..args() };
         let (runs, err) = apply_repeatedly(&saved, None).await;
         assert!(runs == 1 && err.contains("hint: run `bricklayer apply db.yaml` to review"), "{err}");

@@ -39,7 +39,7 @@ pub struct OpenCluster {
     arguments: SpecArguments,
     transport: Box<dyn Transport>,
     state_folder: PathBuf,
-    /// The observed state behind the last plan, also of a run. The next run starts with it.
+    /// The answers of the nodes from which the last plan was made. The next run starts with them.
     observed: Facts,
     request: Option<Request>,
 }

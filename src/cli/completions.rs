@@ -1,4 +1,4 @@
-//! `completions`: prints shell completion scripts, and answers them.
+//! `completions`: prints shell completion scripts, and supplies the candidates when such a script calls bricklayer.
 //!
 //! The scripts call bricklayer for every completion, so that they know the names in the spec.
 

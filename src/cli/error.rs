@@ -32,14 +32,14 @@ impl CliError {
     }
 }
 
-/// Without the hints.
+/// Prints only the message, without the hints.
 impl fmt::Display for CliError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)
     }
 }
 
-/// For standard output. All other I/O errors need a message that says what failed.
+/// Converts a failure to write to standard output. All other I/O errors need a message that says what failed.
 impl From<io::Error> for CliError {
     fn from(error: io::Error) -> Self {
         Self::new(format!("cannot write to standard output: {error}"))

@@ -12,7 +12,7 @@ use super::{CliError, Exit};
 #[derive(Clone)]
 pub struct Interrupt {
     stop: Arc<watch::Sender<bool>>,
-    /// How many runs have to end normally.
+    /// The number of runs that are changing nodes. While there is one, a signal does not end the process.
     deferred: Arc<AtomicUsize>,
 }
 

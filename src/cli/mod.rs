@@ -176,7 +176,7 @@ fn block_on(command: impl Future<Output = Result<Exit, CliError>>) -> Result<Exi
     runtime.map_err(|error| CliError::new(format!("cannot start threads: {error}")))?.block_on(command)
 }
 
-/// For an unknown option, clap suggests how to pass it as a value. No value starts with a dash here.
+/// Removes clap's tip to pass an unknown option as a value. The tip is wrong, because no value starts with a dash here.
 fn without_wrong_tip(mut error: clap::Error) -> clap::Error {
     if let Some(ContextValue::StyledStrs(mut tips)) = error.remove(ContextKind::Suggested) {
         tips.retain(|tip| !tip.to_string().contains("as a value"));

@@ -92,7 +92,7 @@ async fn plan(args: &PlanArgs, ui: &mut Ui, cluster: &mut dyn Cluster) -> Result
     Ok(exit_for(&plan))
 }
 
-/// What the output of a plan needs besides the plan, for a plan that is followed by a question.
+/// The label and the service names to print with a plan. No command is suggested, because a prompt follows.
 pub(super) fn caption(cluster: &dyn Cluster) -> Caption<'_> {
     let services = cluster.spec().services.keys().map(ServiceName::as_str).collect();
     Caption { label: cluster.label(), services, command: None }
@@ -123,12 +123,12 @@ mod tests {
     use super::super::specs::testing::FakeCluster;
     use super::*;
     use crate::model::{StepState, Verdict};
-    use crate::view::plan_text::tests::every_sort;
+    use crate::view::plan_text::tests::plan_with_every_step_type;
     use crate::view::testing;
 
     #[test]
     fn the_exit_code_depends_on_whether_any_step_can_run() {
-        let mut plan = every_sort();
+        let mut plan = plan_with_every_step_type();
         assert_eq!(exit_for(&plan), Exit::Differs);
         plan.steps.retain(|step| matches!(step.state, StepState::Blocked | StepState::BlockedBy(_)));
         assert_eq!(exit_for(&plan), Exit::Blocked);
@@ -142,7 +142,7 @@ mod tests {
         let out = folder.path().join("a.plan");
         let args = PlanArgs { output: PlanOutputFormat::Json, out: Some(out.clone()), path: "".into() };
         let (mut ui, printed, _) = testing::ui(None);
-        let mut cluster = FakeCluster { plan: every_sort(), verdict: Verdict::UpToDate, runs: 0 };
+        let mut cluster = FakeCluster { plan: plan_with_every_step_type(), verdict: Verdict::UpToDate, runs: 0 };
         assert_eq!(plan(&args, &mut ui, &mut cluster).await, Ok(Exit::Differs));
         assert_eq!(std::fs::read_to_string(out).unwrap(), printed.text());
     }

@@ -80,7 +80,7 @@ pub fn run(args: &RenderArgs, ui: &mut Ui) -> Result<Exit, CliError> {
     Ok(if findings.0.is_empty() { Exit::Success } else { Exit::Differs })
 }
 
-/// cman accepts a changed configuration only with a higher version.
+/// The `config_version` for a new `cluster.conf`. cman accepts a changed configuration only with a higher version.
 fn next_version(previous: &Path) -> Result<u64, CliError> {
     let name = previous.display().to_string();
     let text = fs::read_to_string(previous).map_err(|error| CliError::new(format!("cannot read {name}: {error}")))?;

@@ -55,7 +55,7 @@ pub async fn run_request(
         _ => [Risk::Disruptive].into(),
     };
     cluster.request(request);
-    let progress = RunView::on(ui, StepStream::Talk);
+    let progress = RunView::on(ui, StepStream::Messages);
     apply_with_progress(timeout, (ui, progress), cluster, (&Allow(risks), None), interrupt).await
 }
 

@@ -39,7 +39,7 @@ pub trait Cluster {
     /// Observes the nodes and returns their state.
     fn status(&mut self) -> LocalBoxFuture<'_, Status>;
 
-    /// The state of the nodes when the last plan was made, also by a run. Sends no query, and forgets the observations.
+    /// Builds the status from the answers of the last plan, and then discards these answers. Sends no query.
     fn take_status(&mut self) -> Status;
 
     /// Reads past outages from the logs of the nodes.
@@ -283,7 +283,10 @@ mod tests {
     }
 
     fn fake_cluster(name: &str) -> super::testing::FakeCluster {
-        let plan = Plan { cluster: ClusterName::new(name).unwrap(), ..crate::view::plan_text::tests::every_sort() };
+        let plan = Plan {
+            cluster: ClusterName::new(name).unwrap(),
+            ..crate::view::plan_text::tests::plan_with_every_step_type()
+        };
         super::testing::FakeCluster { plan, verdict: crate::model::Verdict::UpToDate, runs: 0 }
     }
 

@@ -153,13 +153,13 @@ mod tests {
     use super::super::specs::testing::FakeCluster;
     use super::*;
     use crate::model::Verdict;
-    use crate::view::plan_text::tests::every_sort;
+    use crate::view::plan_text::tests::plan_with_every_step_type;
     use crate::view::testing;
 
     #[tokio::test]
     async fn a_degraded_cluster_and_an_incomplete_history_exit_with_2() {
         let (mut ui, out, _) = testing::ui(None);
-        let mut cluster = FakeCluster { plan: every_sort(), verdict: Verdict::UpToDate, runs: 0 };
+        let mut cluster = FakeCluster { plan: plan_with_every_step_type(), verdict: Verdict::UpToDate, runs: 0 };
         let args = StatusArgs { output: StatusOutput::Json, history: false, watch: false, path: "".into() };
         assert_eq!(show(&args, OutputFormat::Json, &mut ui, &mut cluster).await, Ok(Exit::Differs));
         assert!(out.text().contains(r#""health": "degraded""#));

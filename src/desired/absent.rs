@@ -39,14 +39,15 @@ impl Absent {
         }
     }
 
-    /// Whether Corosync or Pacemaker configures any of the objects. A node can also be one of GlusterFS alone.
+    /// Whether any of the objects to remove belongs to Corosync or Pacemaker. Nodes do not count: they may run only
+    /// GlusterFS.
     pub(super) fn has_manager(&self) -> bool {
         let Self { nodes: _, mounts: _, quorum_device, fence_devices, fence_levels, failover_domains } = self;
         *quorum_device || !(fence_devices.is_empty() && fence_levels.is_empty() && failover_domains.is_empty())
     }
 }
 
-/// How the spec writes an object that it removes.
+/// The YAML for an object to remove: `{state: absent}`.
 pub(super) fn removed() -> OutputMap {
     OutputMap::default().with("state", "absent")
 }

@@ -112,18 +112,18 @@ impl TransportSpec {
     pub(super) const HINT: &str = "write how to connect to the nodes: `transport: {ssh: {user: root}}`, \
                                    `transport: local`, or `transport: simulated` to try things out";
 
-    pub(super) fn written(&self) -> OutputValue {
+    pub(super) fn to_yaml(&self) -> OutputValue {
         match self {
             Self::Simulated => "simulated".into(),
             Self::Local => "local".into(),
             Self::Ssh(ssh) if *ssh == SshSpec::default() => "ssh".into(),
-            Self::Ssh(ssh) => OutputMap::default().with("ssh", ssh.written()).into(),
+            Self::Ssh(ssh) => OutputMap::default().with("ssh", ssh.to_yaml()).into(),
         }
     }
 }
 
 impl SshSpec {
-    fn written(&self) -> OutputMap {
+    fn to_yaml(&self) -> OutputMap {
         let Self { user, port, identity_file, known_hosts, sudo } = self;
         let path = |path: &Option<PathBuf>| path.as_ref().map(|path| OutputValue::from(&*path.to_string_lossy()));
         OutputMap::default()

@@ -64,7 +64,7 @@ pub(crate) fn volume_healed(volume: &VolumeName) -> Condition {
 
 /// The file at `path` has the text that bricklayer writes there.
 pub(crate) fn file_written(path: &str, node: &NodeName) -> Condition {
-    subjects::file(path, node).is(SubjectState::AsWritten)
+    subjects::file(path, node).is(SubjectState::Configured)
 }
 
 /// Corosync and Pacemaker run on `node`, and it is in one cluster with all other nodes that run them.
@@ -79,12 +79,12 @@ pub(crate) fn pacemaker_answers(spec: &Spec) -> Condition {
 
 /// The members have elected a DC and have quorum.
 pub(crate) fn has_dc(spec: &Spec) -> Condition {
-    subjects::cluster(spec).is(SubjectState::Coordinated)
+    subjects::cluster(spec).is(SubjectState::LedByDc)
 }
 
 /// Pacemaker's configuration is that of the spec.
 pub(crate) fn pacemaker_configured(spec: &Spec) -> Condition {
-    subjects::cib(spec).is(SubjectState::AsWritten)
+    subjects::cib(spec).is(SubjectState::Configured)
 }
 
 /// The database of `service` exists.

@@ -90,7 +90,7 @@ pub enum Tls {
 }
 
 impl Corosync {
-    pub(super) fn written(&self) -> OutputMap {
+    pub(super) fn to_yaml(&self) -> OutputMap {
         let Self { token, start } = self;
         OutputMap::default()
             .with_some("token", token.map(|token| OutputValue::from(token.to_string().as_str())))
@@ -99,7 +99,7 @@ impl Corosync {
 }
 
 impl QuorumDevice {
-    pub(super) fn written(&self) -> OutputMap {
+    pub(super) fn to_yaml(&self) -> OutputMap {
         let Self { host, algorithm, tls } = self;
         OutputMap::default()
             .with("host", host.as_str())

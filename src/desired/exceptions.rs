@@ -47,7 +47,7 @@ impl Exception {
     }
 }
 
-/// The code of the errors that it turns into warnings.
+/// Prints the code of the errors that this exception turns into warnings.
 impl fmt::Display for Exception {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.serialize(f)

@@ -35,7 +35,7 @@ pub struct FailoverDomain {
 }
 
 impl FailoverDomain {
-    pub(super) fn written(&self) -> OutputMap {
+    pub(super) fn to_yaml(&self) -> OutputMap {
         let Self { ordered, restricted, failback, nodes } = self;
         let flag = |flag: &bool| flag.then_some(true);
         OutputMap::default()

@@ -54,7 +54,7 @@ pub(crate) fn brick_parameter(brick: &Brick) -> (&str, &str) {
     (brick.node.as_str(), brick.path.as_str())
 }
 
-/// The gate's agent is where Pacemaker looks for it, on every node.
+/// The conditions that the resource agent of the heal gate is installed on every node.
 pub(crate) fn agent_installed(spec: &Spec) -> Vec<Condition> {
     if volumes(spec).is_empty() {
         return Vec::new();

@@ -18,8 +18,8 @@ pub(crate) mod ids;
 pub(crate) mod mount_unit;
 mod mounts;
 mod nodes;
+mod options_schema;
 pub(crate) mod packages;
-mod parameters;
 mod references;
 mod rules;
 pub(crate) mod saved_spec;
@@ -182,7 +182,7 @@ impl Spec {
     }
 
     /// The sections as `bricklayer import` writes them.
-    pub(crate) fn written(&self) -> OutputMap {
+    pub(crate) fn to_yaml(&self) -> OutputMap {
         let Self {
             api_version: ApiVersion::V1,
             cluster,
@@ -201,26 +201,26 @@ impl Spec {
             exceptions,
             absent,
         } = self;
-        let quorum_device = quorum_device.as_ref().map(QuorumDevice::written);
+        let quorum_device = quorum_device.as_ref().map(QuorumDevice::to_yaml);
         let levels = |levels: &Vec<_>| levels.iter().map(names).collect::<OutputValue>();
         OutputMap::section()
             .with("apiVersion", "bricklayer/v1")
             .with("cluster", cluster.as_str())
-            .with("transport", transport.written())
+            .with("transport", transport.to_yaml())
             .with_some("hosts", choice(hosts))
-            .with("nodes", with_absent(nodes, Node::written, &absent.nodes))
-            .with_some("corosync", corosync.as_ref().map(Corosync::written))
+            .with("nodes", with_absent(nodes, Node::to_yaml, &absent.nodes))
+            .with_some("corosync", corosync.as_ref().map(Corosync::to_yaml))
             .with_some("quorumDevice", quorum_device.or_else(|| absent.quorum_device.then(removed)))
-            .with_any("volumes", objects(volumes, Volume::written))
-            .with_any("mounts", with_absent(mounts, Mount::written, &absent.mounts))
-            .with_any("fenceDevices", with_absent(fence_devices, FenceDevice::written, &absent.fence_devices))
+            .with_any("volumes", objects(volumes, Volume::to_yaml))
+            .with_any("mounts", with_absent(mounts, Mount::to_yaml, &absent.mounts))
+            .with_any("fenceDevices", with_absent(fence_devices, FenceDevice::to_yaml, &absent.fence_devices))
             .with_any("fenceLevels", with_absent(fence_levels, levels, &absent.fence_levels))
-            .with_some("fencing", fencing.as_ref().map(Fencing::written))
+            .with_some("fencing", fencing.as_ref().map(Fencing::to_yaml))
             .with_any(
                 "failoverDomains",
-                with_absent(failover_domains, FailoverDomain::written, &absent.failover_domains),
+                with_absent(failover_domains, FailoverDomain::to_yaml, &absent.failover_domains),
             )
-            .with_any("services", objects(services, Service::written))
+            .with_any("services", objects(services, Service::to_yaml))
             .with_any("exceptions", objects(exceptions, |reason| OutputValue::from(reason.as_str())))
     }
 }

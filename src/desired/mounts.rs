@@ -49,7 +49,7 @@ pub enum MountState {
 }
 
 impl Mount {
-    pub(super) fn written(&self) -> OutputMap {
+    pub(super) fn to_yaml(&self) -> OutputMap {
         let Self { volume, path, options, nodes, state } = self;
         OutputMap::default()
             .with("volume", volume.as_str())

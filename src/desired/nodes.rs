@@ -78,8 +78,8 @@ struct NetworkAddressMap {
 
 impl<'de> Deserialize<'de> for NetworkAddress {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct AsMap;
-        impl<'de> MapReader<'de, NetworkAddress> for AsMap {
+        struct AddressReader;
+        impl<'de> MapReader<'de, NetworkAddress> for AddressReader {
             fn read<A: MapAccess<'de>>(self, entries: A) -> Result<NetworkAddress, A::Error> {
                 let NetworkAddressMap { name, ip } =
                     NetworkAddressMap::deserialize(MapAccessDeserializer::new(entries))?;
@@ -87,7 +87,7 @@ impl<'de> Deserialize<'de> for NetworkAddress {
             }
         }
         let from_word = |word: &str| Address::new(word).map(|name| Self { name, ip: None }).map_err(|e| e.to_string());
-        word_or_map(deserializer, "a host name, an IP address, or `{name: …, ip: …}`", from_word, AsMap)
+        word_or_map(deserializer, "a host name, an IP address, or `{name: …, ip: …}`", from_word, AddressReader)
     }
 }
 
@@ -110,7 +110,7 @@ impl JsonSchema for NetworkAddress {
 }
 
 impl NetworkAddress {
-    fn written(&self) -> OutputValue {
+    fn to_yaml(&self) -> OutputValue {
         let name = self.name.as_str();
         match self.ip {
             None => name.into(),
@@ -120,12 +120,12 @@ impl NetworkAddress {
 }
 
 impl Node {
-    pub(super) fn written(&self) -> OutputMap {
+    pub(super) fn to_yaml(&self) -> OutputMap {
         let Self { id, addresses: Addresses { management, cluster, storage } } = self;
         let addresses = OutputMap::default()
             .with_some("management", management.as_ref().map(Address::as_str))
-            .with_some("cluster", cluster.as_ref().map(NetworkAddress::written))
-            .with_some("storage", storage.as_ref().map(NetworkAddress::written));
+            .with_some("cluster", cluster.as_ref().map(NetworkAddress::to_yaml))
+            .with_some("storage", storage.as_ref().map(NetworkAddress::to_yaml));
         OutputMap::default().with_some("id", *id).with_any("addresses", addresses)
     }
 

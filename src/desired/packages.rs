@@ -78,7 +78,7 @@ fn pacemaker_needed(spec: &Spec, node: &NodeFacts) -> Vec<&'static str> {
         .collect()
 }
 
-/// The same over all distributions and their releases.
+/// All packages that Corosync, Pacemaker and the fence agents may need, in any distribution and release.
 pub(crate) fn pacemaker_candidates(spec: &Spec) -> Vec<&'static str> {
     let debian = spec.has_manager().then_some("pacemaker-cli-utils");
     let agents = spec.fence_devices.values().flat_map(|device| fence_agents::packages(device.agent.as_str()));
@@ -91,7 +91,7 @@ fn pacemaker_common(spec: &Spec) -> impl Iterator<Item = &'static str> {
 }
 
 /// The packages of the database servers, as far as the version is known.
-pub(crate) fn postgresql_needed(spec: &Spec, name: &NodeName, node: &NodeFacts) -> Vec<&'static str> {
+fn postgresql_needed(spec: &Spec, name: &NodeName, node: &NodeFacts) -> Vec<&'static str> {
     let here = databases::all(spec).filter(|(_, service, _)| spec.eligible_nodes(service).contains(&name));
     here.filter_map(|(.., database)| Some(ServerPrograms::of(node, database.version)?.package)).collect()
 }

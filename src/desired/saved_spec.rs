@@ -101,8 +101,9 @@ impl SavedSpec {
     }
 }
 
-/// A device whose secrets are in files on the nodes. A reference to a secret is never read back from the CIB: it names
-/// a file on the operator's machine, and every node can change the CIB.
+/// The fence device as it is saved in the CIB: its options point to the secret files on the nodes. References to
+/// secrets are never read back from the CIB, because they name files on the operator's machine, and every node can
+/// change the CIB.
 fn without_secrets(name: &FenceDeviceName, device: &FenceDevice) -> FenceDevice {
     let mut device = device.clone();
     let secrets = std::mem::take(&mut device.secrets);
@@ -110,7 +111,8 @@ fn without_secrets(name: &FenceDeviceName, device: &FenceDevice) -> FenceDevice 
     device
 }
 
-/// A service keeps running without its roles and databases. Their passwords may be gone with the lines of the spec.
+/// Removes database roles and databases from a service before it is saved. The service runs without them, and their
+/// password files may be deleted together with the lines of the spec.
 fn without_roles(mut service: Service) -> Service {
     for resource in &mut service.resources {
         if let Resource::Postgresql(server) = resource {

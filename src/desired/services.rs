@@ -70,7 +70,7 @@ pub struct Service {
 }
 
 impl Service {
-    pub(super) fn written(&self) -> OutputMap {
+    pub(super) fn to_yaml(&self) -> OutputMap {
         let Self {
             failover_domain,
             autostart,
@@ -91,7 +91,7 @@ impl Service {
             .with_some("restartWindow", restart_window.map(|window| OutputValue::from(window.to_string().as_str())))
             .with_some("healGate", choice(heal_gate))
             .with_some("acceptDataLoss", accept_data_loss.as_deref())
-            .with_any("resources", OutputValue::rows(resources.iter().map(Resource::written)))
+            .with_any("resources", OutputValue::rows(resources.iter().map(Resource::to_yaml)))
     }
 
     /// The mounts in `all` that the service uses.

@@ -1,4 +1,5 @@
-//! What steps and conditions are about. The same thing has the same subject in every planner, and so the same step id.
+//! Names the objects that steps and conditions refer to, such as nodes and volumes. All planners use these functions,
+//! so that one object always has the same step ids.
 
 use super::{Brick, Spec};
 use crate::model::{NodeName, ServiceName, Subject, SubjectKind, VolumeName};

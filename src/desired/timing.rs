@@ -220,7 +220,7 @@ pub fn needs_remount(spec: &Spec, volume: &Volume, times: &FenceTimes, mounted: 
 #[must_use]
 pub fn brick_timeout(spec: &Spec, volume: &Volume, times: &FenceTimes) -> (&'static str, Duration) {
     let ping_timeout = ping_timeout(spec, volume, times);
-    let tcp_timeout = volume.written_options().get(TCP_TIMEOUT).map(String::as_str).and_then(duration);
+    let tcp_timeout = volume.configured_options().get(TCP_TIMEOUT).map(String::as_str).and_then(duration);
     match tcp_timeout.filter(|timeout| !timeout.is_zero() && *timeout < ping_timeout) {
         Some(tcp_timeout) => (TCP_TIMEOUT, tcp_timeout),
         None => (PING_TIMEOUT, ping_timeout),
@@ -237,7 +237,7 @@ pub(crate) fn duration(value: &str) -> Option<Duration> {
 #[must_use]
 pub fn ping_timeout(spec: &Spec, volume: &Volume, times: &FenceTimes) -> Duration {
     let configured = volume.options.get(PING_TIMEOUT).map(String::as_str).and_then(duration);
-    let from_profile = || volume.written_options().get(PING_TIMEOUT).map(String::as_str).and_then(duration);
+    let from_profile = || volume.configured_options().get(PING_TIMEOUT).map(String::as_str).and_then(duration);
     configured
         .or_else(|| derived_ping_timeout(spec, volume, times))
         .or_else(from_profile)

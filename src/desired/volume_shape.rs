@@ -4,7 +4,7 @@ use super::Volume;
 use crate::tools::gluster::{self, VolumeShape};
 
 impl Volume {
-    /// The counts that the spec asks for.
+    /// The replica, arbiter, disperse and redundancy counts of a volume in the spec.
     pub(crate) fn shape(&self) -> VolumeShape {
         let disperse = self.disperse.unwrap_or(0);
         VolumeShape {
@@ -25,13 +25,13 @@ impl Volume {
         if self.may_diverge() {
             return None;
         }
-        let fixed = self.written_options().get("cluster.quorum-count").and_then(|count| count.parse().ok());
+        let fixed = self.configured_options().get("cluster.quorum-count").and_then(|count| count.parse().ok());
         let shape = self.shape();
         Some(fixed.filter(|_| shape.disperse == 0).unwrap_or_else(|| bricks_needed(shape, set_size(shape))))
     }
 }
 
-/// The counts of a volume that exists.
+/// The replica, arbiter, disperse and redundancy counts of an existing volume.
 pub(crate) fn of_existing(volume: &gluster::VolumeInfo) -> VolumeShape {
     let gluster::VolumeInfo { replica, arbiter, disperse, redundancy, .. } = *volume;
     VolumeShape { replica, arbiter, disperse, redundancy }

@@ -8,7 +8,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::parameters;
+use super::options_schema;
 use super::word_or_map::{MapReader, word_or_map};
 use super::yaml_output::{self, OutputMap, OutputValue, choice, word};
 use crate::model::{AbsPath, NodeName};
@@ -61,7 +61,7 @@ pub struct Volume {
     /// If the spec configures Pacemaker, bricklayer sets `network.ping-timeout` on redundant volumes, unless you do.
     /// The value leaves enough time to fence a lost node.
     #[serde(default)]
-    #[schemars(schema_with = "parameters::schema")]
+    #[schemars(schema_with = "options_schema::schema")]
     pub options: BTreeMap<String, String>,
     /// Whether bricks may be on the root file system of a node. Only for trying things out: full bricks then fill up
     /// the root file system. The default is `false`.
@@ -73,7 +73,7 @@ pub struct Volume {
 }
 
 impl Volume {
-    pub(super) fn written(&self) -> OutputMap {
+    pub(super) fn to_yaml(&self) -> OutputMap {
         let Self { replica, arbiter, disperse, redundancy, bricks, profile, options, allow_root_partition, state } =
             self;
         OutputMap::default()
@@ -81,7 +81,7 @@ impl Volume {
             .with_some("arbiter", *arbiter)
             .with_some("disperse", *disperse)
             .with_some("redundancy", *redundancy)
-            .with_any("bricks", bricks.iter().map(Brick::written).collect::<OutputValue>())
+            .with_any("bricks", bricks.iter().map(Brick::to_yaml).collect::<OutputValue>())
             .with_some("profile", profile.as_ref().map(word))
             .with_any("options", yaml_output::options(options))
             .with_some("allowRootPartition", allow_root_partition.then_some(true))
@@ -99,7 +99,7 @@ impl Volume {
     /// set rejects writes if too few bricks are available.
     pub(crate) fn may_diverge(&self) -> bool {
         let (Some(replica @ 2..), None) = (self.replica, self.disperse) else { return false };
-        let options = self.written_options();
+        let options = self.configured_options();
         let kind = options.get("cluster.quorum-type").map(|kind| kind.to_ascii_lowercase());
         match kind.as_deref() {
             None => replica == 2,
@@ -113,7 +113,7 @@ impl Volume {
     }
 
     /// The configured options: those of the profile, overridden by `options`.
-    pub(crate) fn written_options(&self) -> BTreeMap<String, String> {
+    pub(crate) fn configured_options(&self) -> BTreeMap<String, String> {
         let profile = match self.profile {
             None => &[],
             Some(Profile::DbWorkload) => gluster_options::DB_WORKLOAD,
@@ -167,7 +167,7 @@ pub struct Brick {
 }
 
 impl Brick {
-    fn written(&self) -> OutputValue {
+    fn to_yaml(&self) -> OutputValue {
         let Self { node, path, device, filesystem } = self;
         let Some(device) = device else { return format!("{node}:{path}").as_str().into() };
         OutputMap::default()
@@ -227,8 +227,8 @@ struct BrickMap {
 
 impl<'de> Deserialize<'de> for Brick {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct AsMap;
-        impl<'de> MapReader<'de, Brick> for AsMap {
+        struct BrickReader;
+        impl<'de> MapReader<'de, Brick> for BrickReader {
             fn read<A: MapAccess<'de>>(self, entries: A) -> Result<Brick, A::Error> {
                 let BrickMap { node, path, device, filesystem } =
                     BrickMap::deserialize(MapAccessDeserializer::new(entries))?;
@@ -241,7 +241,7 @@ impl<'de> Deserialize<'de> for Brick {
                 Ok(Brick { node, path, device, filesystem })
             }
         }
-        word_or_map(deserializer, "`node:/path` or a map with `node` and `path`", parse_brick, AsMap)
+        word_or_map(deserializer, "`node:/path` or a map with `node` and `path`", parse_brick, BrickReader)
     }
 }
 

@@ -325,7 +325,6 @@ pub(crate) fn objects<Name: Display, T, V: Into<OutputValue>>(
     objects.iter().fold(OutputMap::section(), |map, (name, object)| map.with(name, written(object)))
 }
 
-/// A list of names.
 pub(crate) fn names<'a>(names: impl IntoIterator<Item = &'a (impl Display + 'a)>) -> OutputValue {
     names.into_iter().map(|name| OutputValue::from(name.to_string().as_str())).collect()
 }
@@ -335,7 +334,6 @@ pub(crate) fn options(options: &BTreeMap<impl Display, String>) -> OutputMap {
     options.iter().fold(OutputMap::default(), |map, (name, value)| map.with(name, option_value(value)))
 }
 
-/// A reference to a secret.
 pub(crate) fn secret(secret: &SecretRef) -> OutputMap {
     match secret {
         SecretRef::File(path) => OutputMap::default().with("file", path.to_string_lossy().as_ref()),

@@ -83,7 +83,7 @@ impl Facts {
         self.answers.entry(node.clone()).or_default().insert(command, answer);
     }
 
-    /// From now on, only the answers that `is_valid` accepts count.
+    /// Marks all answers as outdated that `is_valid` rejects.
     pub fn expire(&mut self, is_valid: impl Fn(&Answer) -> bool) {
         self.outdated.clear();
         for (node, answers) in &mut self.answers {

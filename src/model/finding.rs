@@ -92,7 +92,6 @@ pub struct Located {
     pub finding: Finding,
 }
 
-/// A collection of findings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Findings(pub Vec<Finding>);
 

@@ -11,7 +11,6 @@ use super::{NodeName, ServiceName};
 /// The desired configuration of Pacemaker for one cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PacemakerConfig {
-    /// The cluster properties, by name.
     pub properties: BTreeMap<&'static str, String>,
     pub fencers: Vec<Fencer>,
     /// The fencing levels of each node, in the order in which Pacemaker tries them. All fencers of a level must

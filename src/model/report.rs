@@ -12,7 +12,7 @@ use super::{NodeName, Plan, StepId};
 #[serde(rename_all = "camelCase", tag = "event")]
 pub enum RunEvent {
     /// The nodes are being queried.
-    Looking,
+    Observing,
     Planned(Plan),
     Started {
         id: StepId,

@@ -36,7 +36,6 @@ impl Difference {
         Self { field: field.into(), from: Some(from.into()), to: Some(to.into()) }
     }
 
-    /// A field that is removed.
     pub fn removed(field: impl Into<String>, from: impl Into<String>) -> Self {
         Self { field: field.into(), from: Some(from.into()), to: None }
     }
@@ -281,7 +280,7 @@ impl Step {
         }
     }
 
-    /// Tells steps apart that do the same to different parts of one object: `volume/data00/reset-auth.allow`.
+    /// Adds a suffix to the id, to distinguish steps with the same verb and subject: `volume/data00/reset-auth.allow`.
     #[must_use]
     pub fn part(mut self, part: impl fmt::Display) -> Self {
         self.id = StepId(format!("{}-{part}", self.subject.step_id(self.verb)));
@@ -294,14 +293,12 @@ impl Step {
         matches!(self.work, Work::Run(_)) && self.why.is_empty() && !self.adopts.is_empty()
     }
 
-    /// Adds a field that differs.
     #[must_use]
     pub fn because(mut self, difference: Difference) -> Self {
         self.why.push(difference);
         self
     }
 
-    /// Adds a condition that the step requires.
     #[must_use]
     pub fn requires(mut self, condition: Condition) -> Self {
         self.requires.push(condition);

@@ -59,16 +59,18 @@ pub enum SubjectKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum SubjectState {
-    Alone,
+    #[serde(rename = "alone")]
+    WithoutLostReplicas,
     Answering,
     #[serde(rename = "as written")]
-    AsWritten,
+    Configured,
     #[serde(rename = "aware of its brick directories")]
     AwareOfItsBrickDirectories,
     Begun,
     Certified,
     Complete,
-    Coordinated,
+    #[serde(rename = "coordinated")]
+    LedByDc,
     Created,
     Filled,
     Formatted,
@@ -101,7 +103,8 @@ pub enum SubjectState {
     OutOfStandby,
     #[serde(rename = "out of the cluster")]
     OutOfTheCluster,
-    Over,
+    #[serde(rename = "over")]
+    Finished,
     Placed,
     ReadOnly,
     Ready,
@@ -123,14 +126,17 @@ pub enum SubjectState {
     Written,
 }
 
-/// What a step does to its object. It is the last part of the step's id.
+/// What a step does to its object. It is the last part of the step's id. Saved plans and journals contain these
+/// ids, so a variant keeps its word there when it is renamed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verb {
     Adopt,
-    Alone,
+    #[serde(rename = "alone")]
+    ServeAlone,
     Answer,
-    Away,
+    #[serde(rename = "away")]
+    Disconnect,
     Begin,
     Certify,
     Change,
@@ -140,7 +146,8 @@ pub enum Verb {
     FirstConfigure,
     Confirm,
     Connect,
-    Coordinator,
+    #[serde(rename = "coordinator")]
+    ElectDc,
     Copy,
     Create,
     Delete,
@@ -156,7 +163,8 @@ pub enum Verb {
     Forget,
     Format,
     Gate,
-    GiveUp,
+    #[serde(rename = "give-up")]
+    Discard,
     Glusterd,
     Grow,
     Heal,
@@ -167,15 +175,18 @@ pub enum Verb {
     InstallManager,
     Join,
     Keep,
-    Learn,
+    #[serde(rename = "learn")]
+    SyncVolumes,
     Leave,
-    Look,
+    #[serde(rename = "look")]
+    Observe,
     Make,
     Mark,
     Mount,
     Move,
     Name,
-    Note,
+    #[serde(rename = "note")]
+    MarkLayout,
     Open,
     Place,
     Rejected,
@@ -189,17 +200,20 @@ pub enum Verb {
     Retire,
     Return,
     Seal,
-    See,
+    #[serde(rename = "see")]
+    Verify,
     Seed,
     Serve,
     Set,
     Settle,
     Shape,
-    Spread,
+    #[serde(rename = "spread")]
+    FixLayout,
     Standby,
     Start,
     Stop,
-    TakeIn,
+    #[serde(rename = "take-in")]
+    Admit,
     Unblock,
     Unmark,
     Unmount,
@@ -216,7 +230,12 @@ impl fmt::Display for SubjectKind {
 
 impl fmt::Display for SubjectState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.serialize(f)
+        match self {
+            Self::Configured => f.write_str("up to date"),
+            Self::LedByDc => f.write_str("led by a DC"),
+            Self::WithoutLostReplicas => f.write_str("without its lost replicas"),
+            _ => self.serialize(f),
+        }
     }
 }
 

@@ -273,12 +273,12 @@ fn absent(cmap: &Cmap) -> impl Iterator<Item = u32> {
     nodes.filter(|id| !cmap.members.contains(id))
 }
 
-/// See [`CorosyncState::missing`].
+/// A message about a node that is configured in a running Corosync, but is not a member.
 pub(crate) fn missing_member(cx: &PlanContext<'_>) -> Option<String> {
     CorosyncState::observed(cx)?.missing()
 }
 
-/// See [`CorosyncState::quorate_without`].
+/// Whether the other members keep quorum when `node` leaves. `None` if that is unknown.
 pub(crate) fn quorate_without(cx: &PlanContext<'_>, node: &NodeName) -> Option<bool> {
     CorosyncState::observed(cx)?.quorate_without(node)
 }

@@ -70,7 +70,7 @@ pub(crate) struct OmissionConflict {
 }
 
 impl OmissionConflict {
-    /// The warning in `status`.
+    /// Reports the conflict as a warning, for `status`.
     pub(crate) fn warn(self, findings: &mut Findings) {
         let message = format!("{}: {}", self.subject, self.because);
         findings.warn(SpecPath::default(), "omitted", message, self.hint);
@@ -188,7 +188,8 @@ impl CompletedSpec<'_> {
         })
     }
 
-    /// Mounts by systemd stay by themselves. One that is to be removed is added with its path.
+    /// Handles systemd mounts that the spec omits, which stay mounted. A mount with `state: absent` is added with its
+    /// path, so that it can be removed.
     fn mounts(&mut self, cx: &PlanContext<'_>) {
         let mut there: BTreeMap<OwnMount, BTreeSet<NodeName>> = BTreeMap::new();
         for node in cx.spec.nodes.keys() {
@@ -217,7 +218,7 @@ impl CompletedSpec<'_> {
         }
     }
 
-    /// Volumes stay by themselves.
+    /// Warns about volumes that the spec omits. They keep running, so they need not be added.
     fn volumes(&mut self, cx: &PlanContext<'_>) {
         let query = gluster::volumes();
         let answer = cx.spec.nodes.keys().map(|node| cx.query(node, &query)).find(|answer| !answer.is_absent());
@@ -237,8 +238,7 @@ impl CompletedSpec<'_> {
         }
     }
 
-    /// Peers stay by themselves. They can only be distinguished from the nodes of the spec once all of these report
-    /// their UUID.
+    /// Warns about peers that the spec omits. They can only be identified once all nodes of the spec report their UUID.
     fn peers(&mut self, cx: &PlanContext<'_>) {
         if cx.spec.volumes.is_empty() {
             return;

@@ -19,9 +19,9 @@ pub(crate) struct PacemakerState {
 }
 
 impl PacemakerState {
-    /// The answer of the DC wins if there is one. A member that has just joined may still answer from a CIB that
-    /// differs from that of the others. A change based on it takes effect there, and all others reject it. With
-    /// Pacemaker 2.1.5 one cluster had two configurations for minutes.
+    /// Returns the state that the DC reports, if there is a DC. A member that has just joined may still answer from an
+    /// outdated CIB. A change based on that CIB takes effect only there: with Pacemaker 2.1.5, one cluster had two
+    /// configurations for minutes.
     pub(crate) fn observed(cx: &PlanContext<'_>) -> Observed<Self> {
         Observed::clone(&cx.cached(Self::assemble))
     }

@@ -38,7 +38,7 @@ impl TrustedPool {
         self.answers.get(node)?.known()
     }
 
-    /// The entry of `viewer` about `node`.
+    /// The entry for `node` in the peer list of the node `viewer`.
     pub(crate) fn peer<'a>(&'a self, spec: &Spec, viewer: &NodeName, node: &NodeName) -> Option<&'a Peer> {
         let peers = &self.pool(viewer)?.peers;
         match self.pool(node) {

@@ -1,4 +1,4 @@
-//! What planners are, and what they return: steps, and conditions that are met or unknown.
+//! The trait that all planners implement, and their result: steps, and conditions that are met or unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::model::{Condition, Findings, Step, UnknownReason};
 use crate::observed::PlanContext;
 
-/// When to observe again what takes a moment, such as the start of a daemon.
+/// How often to check on a short wait, such as the start of a daemon.
 pub(super) const POLL: Duration = Duration::from_millis(300);
 
 /// Plans one topic. `Sync`, because planners are stateless entries of a static list.

@@ -166,7 +166,7 @@ impl BrickPlanner<'_> {
         }
     }
 
-    /// The volume exists, and its brick is missing.
+    /// The blocked step for a brick whose directory is missing although its volume exists.
     fn block_missing_brick(&self, because: String) -> Step {
         let hint = format!(
             "mount its file system, or, if its data is lost, run `bricklayer node replace {}`; until then, nothing is \
@@ -204,8 +204,8 @@ impl BrickPlanner<'_> {
         self.gluster.volumes.known().is_some_and(|volumes| volumes.values().all(|volume| volume.id != id))
     }
 
-    /// glusterd sets the volume id before it knows whether the volume can be created or can have the brick. If not, the
-    /// id stays, and would keep every volume from having the brick.
+    /// Removes a leftover volume id from a brick directory. glusterd sets the id even if creating or extending the
+    /// volume fails, and no volume can use the directory while it has the id.
     fn release_unused_volume_id(&self, id: &str) -> Step {
         let (path, node) = (&self.brick.path, &self.brick.node);
         let summary = format!("remove the leftover volume ID from {path} on {node}");

@@ -65,7 +65,7 @@ fn no_answer(cx: &PlanContext<'_>, name: &NodeName, why: &UnknownReason, found: 
     };
     found.add_step(Step::blocked(
         &subjects::node(name),
-        Verb::Look,
+        Verb::Observe,
         format!("query {name}"),
         Cause::Unknown,
         because,
@@ -92,8 +92,8 @@ fn release_hold(name: &NodeName, facts: &NodeFacts, found: &mut Assessment) {
 }
 
 fn install(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut Assessment) {
-    let wanted = packages::needed(cx.spec, name, facts);
-    let (there, missing): (Vec<&str>, Vec<&str>) = wanted.iter().partition(|p| facts.packages.contains_key(**p));
+    let desired = packages::needed(cx.spec, name, facts);
+    let (there, missing): (Vec<&str>, Vec<&str>) = desired.iter().partition(|p| facts.packages.contains_key(**p));
     for package in there {
         found.met(conditions::package_installed(name, package));
     }

@@ -95,7 +95,7 @@ fn block_unprovided(
         let why = unknown.get(condition);
         let look = why
             .and_then(UnknownReason::missing_node)
-            .map(|node| Subject::new(SubjectKind::Node, node).step_id(Verb::Look));
+            .map(|node| Subject::new(SubjectKind::Node, node).step_id(Verb::Observe));
         match look.filter(|look| ids.contains(look)) {
             Some(look) => {
                 silent.insert(look);

@@ -5,6 +5,7 @@
 //! second transaction (see `stages`).
 
 mod adopted;
+mod await_resources;
 mod cluster;
 mod confirm_off;
 mod desired_config;
@@ -13,7 +14,6 @@ mod fence_agents;
 mod fence_devices;
 mod heal_gates;
 mod impact;
-mod outcome;
 mod recover;
 mod requests;
 mod services;
@@ -61,7 +61,7 @@ impl Planner for PacemakerPlanner {
                 let hint = "run `bricklayer apply` to start it";
                 found.add_step(Step::blocked(
                     &subjects::cib(cx.spec),
-                    Verb::Look,
+                    Verb::Observe,
                     "query Pacemaker",
                     Cause::Unsafe,
                     because,
@@ -77,7 +77,7 @@ impl Planner for PacemakerPlanner {
                     let because = why.to_string();
                     found.add_step(Step::blocked(
                         &subjects::cib(cx.spec),
-                        Verb::Look,
+                        Verb::Observe,
                         summary,
                         Cause::Unknown,
                         because,
@@ -89,7 +89,7 @@ impl Planner for PacemakerPlanner {
     }
 }
 
-/// Pacemaker does not run yet. These steps configure it once it does.
+/// Plans the first configuration while Pacemaker does not run yet. The steps run once it has started.
 fn configure_new(cx: &PlanContext<'_>, found: &mut Assessment) {
     let config = desired_config(cx, None, found);
     let wait = wait_for_election(cx.spec).provisional_if(true);
@@ -173,14 +173,14 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     }
     cluster.apply(&stages, found);
     if stages.iter().all(|stage| stage.is_second) {
-        outcome::retry_failed_devices(cluster, &config.fencers, found);
+        await_resources::retry_failed_devices(cluster, &config.fencers, found);
     }
     // In maintenance mode Pacemaker runs no monitors, so no gate changes until that ends.
     if stages.is_empty() && !pacemaker.state.maintenance {
         heal_gates::wait_for_opening(cluster, found);
     }
     for group in &config.services {
-        outcome::assess_service(cluster, group, stages.is_empty(), found);
+        await_resources::assess_service(cluster, group, stages.is_empty(), found);
     }
 }
 
@@ -202,7 +202,7 @@ fn wait_for_new_members(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let pending = |node: &&NodeName| state.member(node.as_str()).is_some_and(|member| member.pending);
     for node in spec.nodes.keys().filter(pending) {
         let subject = subjects::member(spec, node);
-        found.add_step(Step::wait(&subject, Verb::TakeIn, format!("Pacemaker to accept {node} as a member"), POLL));
+        found.add_step(Step::wait(&subject, Verb::Admit, format!("Pacemaker to accept {node} as a member"), POLL));
     }
 }
 

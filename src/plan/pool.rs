@@ -63,7 +63,8 @@ fn membership(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node: &
     }
 }
 
-/// A node that the seed knows: a member, about to be one, or rejected.
+/// Plans a node that is already in the peer list of the seed, the node that probes the others. It is a member, is
+/// joining, or was rejected.
 fn known_peer(
     cx: &PlanContext<'_>,
     pool: &TrustedPool,
@@ -122,8 +123,8 @@ fn unconnected<'a>(cx: &'a PlanContext<'_>, pool: &TrustedPool, node: &NodeName)
     cx.spec.nodes.keys().find(|other| is_member(other) && !(settled(other, node) && settled(node, other)))
 }
 
-/// A new machine replaces one that the pool knows under another UUID. A probe would change nothing: it compares host
-/// names only, and everything else in glusterd uses the UUID.
+/// Gives a new machine the UUID of the lost peer that it replaces. A probe would change nothing: it compares host names
+/// only, and everything else in glusterd uses the UUID.
 fn take_former_uuid(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, uuid: &str, found: &mut Assessment) {
     let what = subjects::peer(node);
     let summary = format!("restore the peer UUID on {node}");
@@ -147,7 +148,7 @@ fn take_former_uuid(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, u
     found.add_step(step);
 }
 
-/// A node that the seed does not know.
+/// Plans a node that is not yet in the peer list of the seed, the node that probes the others.
 fn unknown_peer(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node: &NodeName, found: &mut Assessment) {
     let what = subjects::peer(node);
     let address = cx.spec.storage_of(node);

@@ -34,7 +34,7 @@ pub(super) fn remove_unrelated_steps(spec: &Spec, request: &Request, found: &mut
         None => format!("it is not known whether {goal}"),
     };
     let hint = "run `bricklayer status` to see what does not answer";
-    found.add_step(Step::blocked(&goal.subject, Verb::See, "complete the request", Cause::Unknown, because, hint));
+    found.add_step(Step::blocked(&goal.subject, Verb::Verify, "complete the request", Cause::Unknown, because, hint));
 }
 
 /// Whether a step belongs to the request. Other differences are left for `apply`.
@@ -90,7 +90,7 @@ fn fences(node: &NodeName, step: &Step) -> bool {
 
 /// Whether a step lets a node continue that waits for a replica which is off for good.
 fn continues_alone(step: &Step) -> bool {
-    step.subject.kind == SubjectKind::Guard && step.verb == Verb::Alone
+    step.subject.kind == SubjectKind::Guard && step.verb == Verb::ServeAlone
 }
 
 /// Whether a step updates the paths of bricks in the split-brain guard of a node. They can differ after a replacement.

@@ -12,7 +12,7 @@ use crate::tools::rgmanager::{self, Member, RgmanagerService, RgmanagerServiceSt
 /// How long until a service that starts or stops is observed again.
 const POLL: Duration = Duration::from_secs(2);
 
-/// Replaces all steps. Those of the planners assume that Pacemaker may run.
+/// Discards the steps of all planners, which assume Pacemaker, and plans for rgmanager instead.
 pub(super) fn assess(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, found: &mut Assessment) {
     found.steps.clear();
     let spec = cx.spec;

@@ -106,9 +106,9 @@ fn runnable(found: &mut Assessment, applies_to: fn(&Step) -> bool) -> impl Itera
     found.steps.iter_mut().filter(move |step| matches!(step.work, Work::Run(_)) && applies_to(step))
 }
 
-/// glusterd notices an unreachable peer after about 25 s if no command disturbs it. A command before that blocks for
-/// 120 s, keeps the volume locked afterwards, and delays the notice to a quarter of an hour (measured with glusterfs
-/// 10.3).
+/// Delays changes of the pool until glusterd has noticed that a peer is unreachable. glusterd notices an unreachable
+/// peer after about 25 s if no command disturbs it. A command before that blocks for 120 s, keeps the volume locked
+/// afterwards, and delays the notice to a quarter of an hour (measured with glusterfs 10.3).
 fn unreachable_peers(cx: &PlanContext<'_>, found: &mut Assessment) {
     for node in unreachable_but_connected(cx) {
         let subject = Subject::new(SubjectKind::Peer, &node);
@@ -117,7 +117,7 @@ fn unreachable_peers(cx: &PlanContext<'_>, found: &mut Assessment) {
             step.requires.push(noticed.clone());
         }
         let summary = format!("glusterd to notice that {node} is disconnected");
-        found.add_step(Step::wait(&subject, Verb::Away, summary, NOTICE_POLL).provides(noticed));
+        found.add_step(Step::wait(&subject, Verb::Disconnect, summary, NOTICE_POLL).provides(noticed));
     }
 }
 
@@ -148,15 +148,16 @@ fn access(hazard: &Hazard) -> Option<&VolumeName> {
     }
 }
 
-/// glusterd itself does not prevent a change of replicas that are stale (gluster/glusterfs#895).
+/// Makes changes of replicas wait until the volume is healed. glusterd itself does not prevent a change of replicas
+/// that are stale (gluster/glusterfs#895).
 fn healed(_: &PlanContext<'_>, found: &mut Assessment) {
     for (volume, step) in dangerous_steps(found, replicas) {
         step.requires.push(conditions::volume_healed(&volume));
     }
 }
 
-/// In a split-brain, it is unknown which replica is right, and a new brick would copy an arbitrary one. If no node
-/// reports the heal state, the volume may be in split-brain.
+/// Blocks changes of replicas during a split-brain. In a split-brain, it is unknown which replica is right, and a new
+/// brick would copy an arbitrary one. If no node reports the heal state, the volume may be in split-brain.
 fn no_split_brain(cx: &PlanContext<'_>, found: &mut Assessment) {
     for (volume, step) in dangerous_steps(found, replicas) {
         let query = gluster::heal(volume.as_str());
@@ -177,7 +178,7 @@ fn no_split_brain(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
 }
 
-/// In maintenance mode, Pacemaker starts and stops nothing.
+/// Blocks changes of the cluster during maintenance mode, in which Pacemaker starts and stops nothing.
 fn maintenance(cx: &PlanContext<'_>, found: &mut Assessment) {
     if !PacemakerState::observed(cx).known().is_some_and(|pacemaker| pacemaker.state.maintenance) {
         return;
@@ -188,13 +189,13 @@ fn maintenance(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
 }
 
-/// While a node is to be fenced, Pacemaker does not know yet what is lost and what runs. It would act on, and simulate,
-/// a state that is wrong. Only fence devices can change: a wrong one may be the reason why the node is not fenced.
+/// Delays changes of Pacemaker until a pending fencing has ended. Until then, Pacemaker would act on, and simulate, a
+/// wrong state. Only fence devices can change: a wrong one may be the reason why the node is not fenced.
 fn fencing(cx: &PlanContext<'_>, found: &mut Assessment) {
     let Observed::Known(pacemaker) = PacemakerState::observed(cx) else { return };
     for member in pacemaker.state.members.iter().filter(|member| member.unclean && pacemaker.has_dc_with_quorum()) {
         let subject = Subject::new(SubjectKind::Fencing, &member.name);
-        let over = subject.is(SubjectState::Over);
+        let over = subject.is(SubjectState::Finished);
         for step in found.steps.iter_mut().filter(|step| changes_cluster(step)) {
             step.requires.push(over.clone());
         }
@@ -243,7 +244,8 @@ fn mounts_of<'a>(
     })
 }
 
-/// While a member is missing, the cluster may lose quorum if it gets one vote less or needs one more.
+/// Blocks steps that endanger quorum while a member is missing. The cluster may lose quorum if it gets one vote less or
+/// needs one more.
 fn quorum(cx: &PlanContext<'_>, found: &mut Assessment) {
     for step in runnable(found, changes_quorum) {
         if let Some(because) = missing_member(cx) {

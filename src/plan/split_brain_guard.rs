@@ -191,5 +191,11 @@ pub(super) fn nodes_waiting_for<'a>(cx: &'a PlanContext<'_>, lost: &NodeName) ->
 /// Starts glusterd on a node although the replica on `lost` cannot be checked.
 pub(super) fn serve_without(name: &NodeName, lost: &NodeName) -> Step {
     let summary = format!("start glusterd without waiting for {lost} on {name}");
-    Step::run(&subject(name), Verb::Alone, summary, Place::On(name.clone()), split_brain_guard::start_without_peers())
+    Step::run(
+        &subject(name),
+        Verb::ServeAlone,
+        summary,
+        Place::On(name.clone()),
+        split_brain_guard::start_without_peers(),
+    )
 }

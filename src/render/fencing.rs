@@ -1,4 +1,4 @@
-//! The fence devices, and the methods that fence each node.
+//! Renders the fence devices of `cluster.conf`, and the methods that fence each node.
 
 use std::collections::BTreeMap;
 
@@ -49,7 +49,8 @@ pub(super) fn methods(spec: &Spec, node: &NodeName, findings: &mut Findings) -> 
     (!methods.is_empty()).then(|| Element::new("fence").with_children(methods))
 }
 
-/// If a method has several devices, all of them must be off at the same time.
+/// The `device` elements of one fence method. If a method has several devices, all of them must be off at the same
+/// time.
 fn method_devices(spec: &Spec, node: &NodeName, level: &[FenceDeviceName], findings: &mut Findings) -> Vec<Element> {
     let mut device = |name: &FenceDeviceName, action: Option<&str>| {
         let element = Element::new("device").with("name", name.as_str());

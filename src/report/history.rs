@@ -60,15 +60,7 @@ pub fn history(cx: &PlanContext<'_>) -> History {
             }
         }
     }
-    for heal in heals(&logs) {
-        let has_brick = |absence: &&mut Absence| {
-            let volume = cx.spec.volumes.get(&heal.volume);
-            volume.is_some_and(|volume| volume.bricks.iter().any(|brick| brick.node == absence.node))
-        };
-        if let Some(absence) = absences.iter_mut().rev().filter(|a| a.began_at <= heal.from).find(has_brick) {
-            absence.heals.push(heal);
-        }
-    }
+    assign_heals(cx, &logs, &mut absences);
     if let Some(earliest) = asked_at.map(|now| now - COVERED) {
         let last_loss: BTreeMap<NodeName, Timestamp> =
             absences.iter().map(|absence| (absence.node.clone(), absence.began_at)).collect();
@@ -80,7 +72,19 @@ pub fn history(cx: &PlanContext<'_>) -> History {
     History { cluster: cx.spec.cluster.clone(), asked_at, unreachable_nodes, absences, interruptions }
 }
 
-/// The logs of all nodes.
+/// Adds each heal to the last outage before it of a node that has a brick of the volume.
+fn assign_heals(cx: &PlanContext<'_>, logs: &ClusterLogs, absences: &mut [Absence]) {
+    for heal in heals(logs) {
+        let has_brick = |absence: &&mut Absence| {
+            let volume = cx.spec.volumes.get(&heal.volume);
+            volume.is_some_and(|volume| volume.bricks.iter().any(|brick| brick.node == absence.node))
+        };
+        if let Some(absence) = absences.iter_mut().rev().filter(|a| a.began_at <= heal.from).find(has_brick) {
+            absence.heals.push(heal);
+        }
+    }
+}
+
 #[derive(Default)]
 struct ClusterLogs {
     boots: BTreeMap<NodeName, Vec<(Timestamp, Timestamp)>>,
@@ -363,8 +367,8 @@ fn up_again(interruption: &mut Interruption, until: Timestamp, to: &NodeName) {
     interruption.to = Some(to.clone());
 }
 
-/// The list that an interruption belongs to: that of the loss that caused it, that of a node that was stopped
-/// afterwards, or that of a node that had come back and took the service back.
+/// Finds the node outage that explains an interruption of a service, and returns its list of interruptions. The node
+/// was lost, was stopped afterwards, or came back and took the service back.
 fn cause<'a>(absences: &'a mut [Absence], interruption: &Interruption) -> Option<&'a mut Vec<Interruption>> {
     let is_service = |other: &Interruption| other.service == interruption.service;
     match interruption.cause {

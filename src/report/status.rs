@@ -418,7 +418,7 @@ mod tests {
     fn heal_is_blocked_by(plan: &Plan, cause: &str) {
         let heal = plan.blocked().find(|step| step.id.0 == "volume/data00/heal");
         let heal = heal.unwrap_or_else(|| panic!("the heal is not blocked: {:#?}", plan.steps));
-        assert!(matches!(&heal.work, Work::Blocked(held) if held.because == cause), "{heal:?}");
+        assert!(matches!(&heal.work, Work::Blocked(blocked) if blocked.because == cause), "{heal:?}");
         assert!(!plan.can_proceed(), "{:#?}", plan.steps);
     }
 

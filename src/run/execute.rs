@@ -26,7 +26,6 @@ pub struct Task {
     lane: Lane,
 }
 
-/// A task whose command has returned.
 #[derive(Clone, Debug)]
 pub struct FinishedTask {
     pub task: Task,

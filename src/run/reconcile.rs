@@ -70,21 +70,20 @@ struct StepAttempts {
 }
 
 impl Reconciler<'_> {
-    /// Runs the loop until the cluster is up to date, no step can run, or the run is ended early. Reports the progress
-    /// to `events`.
-    ///
-    /// # Guarantees
-    /// Every step comes from a plan that is based on observations made after the last change. If the cluster is up to
-    /// date, the run only reads and takes no lease.
+    #[cfg(test)]
     pub async fn run(self, intent: Intent, events: &mut dyn FnMut(RunEvent)) -> Report {
         self.run_after(&mut Facts::default(), intent, events).await
     }
 
-    /// Like [`run`](Self::run), after a plan that the user has just reviewed. `observed` has the observations of that
-    /// plan, and at the end those of the last plan of the run.
+    /// Runs the loop until the cluster is up to date, no step can run, or the run is ended early. Reports the progress
+    /// to `events`.
     ///
-    /// They only show whether leases are needed. No step runs because of them. Taking the leases right away saves one
-    /// observation.
+    /// `observed` has the observations of a plan that the user has just reviewed, and at the end those of the last plan
+    /// of the run. They only show whether leases are needed, which saves one observation. No step runs because of them.
+    ///
+    /// # Guarantees
+    /// Every step comes from a plan that is based on observations made after the last change. If the cluster is up to
+    /// date, the run only reads and takes no lease.
     pub async fn run_after(self, observed: &mut Facts, intent: Intent, events: &mut dyn FnMut(RunEvent)) -> Report {
         let start = self.transport.now();
         let mut session = Session {
@@ -171,7 +170,7 @@ impl Session<'_> {
     async fn run_to_end(&mut self, events: &mut EventHandler<'_>) -> (Plan, RunEnd) {
         let mut last = None;
         loop {
-            events(RunEvent::Looking);
+            events(RunEvent::Observing);
             let Some(plan) = self.observe().await else {
                 let partial = || crate::plan::plan(self.reconciler.spec, &self.facts, &self.intent);
                 return (last.unwrap_or_else(partial), RunEnd::DuringObservation);

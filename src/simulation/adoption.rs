@@ -110,7 +110,7 @@ fn adopting_a_cluster_changes_nothing_but_the_record_of_what_bricklayer_manages(
     let resources = |sim: &Simulated| {
         let world = sim.world();
         let cib = world.nodes[&node("node01")].pacemaker.cib.clone().unwrap();
-        let running: Vec<_> = world.nodes.values().map(|machine| machine.held.clone()).collect();
+        let running: Vec<_> = world.nodes.values().map(|machine| machine.resources.clone()).collect();
         let sections = ["resources", "constraints"].map(|section| cib.configuration.child(section).cloned());
         (running, sections, world.nodes[&node("node01")].files.clone())
     };
@@ -147,7 +147,7 @@ fn an_edit_of_an_adopted_cluster_changes_only_that_setting() {
 /// The node that has the floating address.
 fn owner(sim: &Simulated) -> String {
     let world = sim.world();
-    let on = world.nodes.iter().find(|(_, machine)| machine.held.contains_key("vip"));
+    let on = world.nodes.iter().find(|(_, machine)| machine.resources.contains_key("vip"));
     on.map(|(name, _)| name.to_string()).unwrap()
 }
 

@@ -359,7 +359,7 @@ impl ManualSetup<'_> {
         }
     }
 
-    /// Leaves what interrupted runs and deleted volumes leave.
+    /// Creates the leftovers of interrupted runs and deleted volumes.
     fn leave_remains(&mut self) {
         for (volume, brick) in all_bricks(self.spec) {
             let is_present = volume.state != VolumeState::Absent;

@@ -105,7 +105,7 @@ fn delete_part(rng: &mut Rng, value: &mut Value, is_top: bool) {
                 None => _ = map.remove(key),
             }
         }
-        Value::Array(steps) if !steps.is_empty() => _ = steps.remove(rng.below(steps.len())),
+        Value::Array(items) if !items.is_empty() => _ = items.remove(rng.below(items.len())),
         _ => {}
     }
 }
@@ -118,10 +118,10 @@ fn delete_references(value: &mut Value, name: &str) {
             map.retain(|key, child| key != name && !is_name(child));
             map.values_mut().for_each(|child| delete_references(child, name));
         }
-        Value::Array(steps) => {
-            let refers = |step: &Value| step.as_object().is_some_and(|map| map.values().any(is_name));
-            steps.retain(|step| !is_name(step) && !refers(step));
-            for child in steps {
+        Value::Array(items) => {
+            let refers = |item: &Value| item.as_object().is_some_and(|map| map.values().any(is_name));
+            items.retain(|item| !is_name(item) && !refers(item));
+            for child in items {
                 delete_references(child, name);
             }
         }
@@ -132,7 +132,7 @@ fn delete_references(value: &mut Value, name: &str) {
 /// The running resources of the services, with their nodes.
 fn running(world: &World) -> BTreeMap<String, Machine> {
     let on = world.nodes.iter().filter(|(_, node)| node.is_on());
-    let resources = on.flat_map(|(name, node)| node.held.keys().map(move |id| (id.clone(), name.clone())));
+    let resources = on.flat_map(|(name, node)| node.resources.keys().map(move |id| (id.clone(), name.clone())));
     resources.filter(|(id, _)| SERVICES.iter().any(|service| belongs_to(service, id))).collect()
 }
 

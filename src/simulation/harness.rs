@@ -244,7 +244,6 @@ pub struct ApplyOptions<'a> {
     pub allow: &'a Allow,
     /// The name under which the operator takes leases.
     pub owner: &'a str,
-    /// The time limit.
     pub limit: Duration,
     /// A request beyond the spec, such as draining a node.
     pub request: Option<Request>,

@@ -139,7 +139,7 @@ fn running_on(sim: &Simulated, name: &str) -> BTreeMap<&'static str, bool> {
         ("bricks", node.processes().next().is_some()),
         ("glusterd", node.serves()),
         ("corosync", node.corosync.is_some()),
-        ("resources", !node.held.is_empty()),
+        ("resources", !node.resources.is_empty()),
     ])
 }
 
@@ -172,7 +172,7 @@ fn an_interrupted_drain_can_be_repeated_and_apply_does_not_undo_it() {
             assert!(running.values().all(|runs| !runs), "after command {command}: {running:?}");
             run(&sim, None);
         }
-        assert!(!sim.world().nodes[&node("node02")].held.is_empty(), "the service runs on the other node");
+        assert!(!sim.world().nodes[&node("node02")].resources.is_empty(), "the service runs on the other node");
     }
 }
 
@@ -351,7 +351,7 @@ fn a_relocation_to_a_node_that_has_just_booted_succeeds_only_if_the_service_runs
         let sim = Simulated::new(lost.world().clone());
         let to_node01 = Request::Relocate(ServiceName::new("db").expect("a valid name"), node("node01"));
         let succeeded = run(&sim, Some(to_node01)) == Some(Verdict::UpToDate);
-        let runs_there = sim.world().nodes[&node("node01")].held.contains_key("db-ip");
+        let runs_there = sim.world().nodes[&node("node01")].resources.contains_key("db-ip");
         assert_eq!(succeeded, runs_there);
         relocated += usize::from(succeeded);
     }
@@ -361,7 +361,7 @@ fn a_relocation_to_a_node_that_has_just_booted_succeeds_only_if_the_service_runs
 #[test]
 fn a_wrong_fence_device_can_be_corrected_while_a_node_waits_to_be_fenced() {
     let sim = Simulated::new(new_cluster());
-    let is_running = || sim.world().nodes.values().any(|node| node.is_on() && node.held.contains_key("db-ip"));
+    let is_running = || sim.world().nodes.values().any(|node| node.is_on() && node.resources.contains_key("db-ip"));
     assert!(SPEC.contains("fence_virsh"));
     _ = run_with(&parse(&SPEC.replace("fence_virsh", "fence_virhs")), &sim, None);
     sim.world().cut_power(&node("node01"), None);

@@ -18,7 +18,7 @@ pub type NormalizedState = BTreeSet<String>;
 /// The lasting state of a cluster.
 pub fn normalize(world: &World, spec: &Spec) -> NormalizedState {
     let normalizer = StateNormalizer { world, spec };
-    let resources = world.nodes.values().filter(|node| node.is_on()).flat_map(|node| node.held.keys());
+    let resources = world.nodes.values().filter(|node| node.is_on()).flat_map(|node| node.resources.keys());
     let resources = resources.map(|id| format!("the cluster runs {id}"));
     world.nodes.iter().flat_map(|(name, node)| normalizer.node(name, node)).chain(resources).collect()
 }
@@ -45,8 +45,10 @@ fn transient_state(world: &World) -> NormalizedState {
             lines.extend(failed.map(|(id, _)| format!("{name} has recorded that {id} failed on {member}")));
         }
         for (path, file) in &node.files {
-            let servers =
-                node.held.iter().filter(|(_, blocked)| blocked.agent == "pgsql" && file.written_ms > blocked.read_ms);
+            let servers = node
+                .resources
+                .iter()
+                .filter(|(_, resource)| resource.agent == "pgsql" && file.written_ms > resource.read_ms);
             lines.extend(servers.map(|(id, _)| format!("{name} {id} has not read {path}")));
             let unit = path.strip_prefix("/etc/systemd/system/");
             let drop_in = unit.and_then(|unit| unit.strip_suffix(".d/bricklayer.conf"));
@@ -146,7 +148,7 @@ impl StateNormalizer<'_> {
         }
         node.sealed.iter().for_each(|path| line(format!("sealed {path}")));
         // Pacemaker chooses the node of a service, so its mounts may be on any node.
-        let service_mounts = node.held.values().filter_map(|blocked| blocked.parameters.get("directory"));
+        let service_mounts = node.resources.values().filter_map(|resource| resource.parameters.get("directory"));
         let service_mounts: Vec<&String> = service_mounts.collect();
         for (path, file) in node.files.iter().filter(|(path, _)| !path.starts_with("/run/")) {
             if path == "/etc/corosync/authkey" {

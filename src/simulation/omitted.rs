@@ -44,7 +44,7 @@ fn parse(parts: &[&str]) -> Spec {
 fn nodes_running(sim: &Simulated, service: &str) -> Vec<String> {
     let world = sim.world();
     let belongs = |id: &String| id.strip_prefix(service).is_some_and(|rest| rest.starts_with('-'));
-    let on = world.nodes.iter().filter(|(_, node)| node.is_on() && node.held.keys().any(belongs));
+    let on = world.nodes.iter().filter(|(_, node)| node.is_on() && node.resources.keys().any(belongs));
     on.map(|(name, _)| name.to_string()).collect()
 }
 
@@ -106,7 +106,7 @@ fn an_omitted_resource_blocks_the_cib_change_if_its_definition_was_never_saved()
         let spec = parse(&[&[cluster], &rest[..]].concat());
         let steps = plan(&sim, &spec).steps;
         let step = steps.iter().find(|step| step.id.0 == "cib/test/configure").unwrap();
-        assert!(matches!(&step.work, Work::Blocked(held) if held.because.starts_with(resource)), "{step:#?}");
+        assert!(matches!(&step.work, Work::Blocked(blocked) if blocked.because.starts_with(resource)), "{step:#?}");
         assert_eq!(apply(&sim, &spec), Some(Verdict::Blocked));
     }
 }
@@ -117,7 +117,7 @@ fn a_renamed_service_does_not_take_the_address_of_the_running_one() {
     let renamed = parse(&[CLUSTER, DATA, SERVICES, &DB.replace("db:", "database:")]);
     let plan = plan(&sim, &renamed);
     let [step] = &plan.steps[..] else { panic!("{:#?}", plan.steps) };
-    assert!(matches!(&step.work, Work::Blocked(held) if held.cause == Cause::Unsafe), "{step:#?}");
+    assert!(matches!(&step.work, Work::Blocked(blocked) if blocked.cause == Cause::Unsafe), "{step:#?}");
     assert_eq!(apply(&sim, &renamed), Some(Verdict::Blocked));
     assert_eq!(nodes_running(&sim, "db"), ["node01"]);
     // With two services omitted, the message names the one that conflicts.

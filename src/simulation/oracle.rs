@@ -75,14 +75,14 @@ fn is_active(world: &World, node: &Machine, unit: &str) -> bool {
 pub fn unsafe_state(world: &World) -> Option<String> {
     let mut running_on: BTreeMap<&str, &Machine> = BTreeMap::new();
     for (name, node) in world.nodes.iter().filter(|(_, node)| node.is_on()) {
-        for (id, blocked) in &node.held {
-            if !["IPaddr2", "Filesystem", "pgsql"].contains(&blocked.agent.as_str()) {
+        for (id, resource) in &node.resources {
+            if !["IPaddr2", "Filesystem", "pgsql"].contains(&resource.agent.as_str()) {
                 continue;
             }
             if let Some(other) = running_on.insert(id, name) {
                 return Some(format!("{id} runs on both {other} and {name}"));
             }
-            let data_directory = blocked.parameters.get("pgdata");
+            let data_directory = resource.parameters.get("pgdata");
             if let Some(path) = data_directory.filter(|path| node.is_on_root(path)) {
                 return Some(format!("{id} on {name} uses {path}, which is not on a volume"));
             }

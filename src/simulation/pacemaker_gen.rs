@@ -345,7 +345,8 @@ impl DamageInjector<'_> {
         }
     }
 
-    /// The cause is always fixed, because each run of the operator would try a broken fence device again.
+    /// Makes the fence device fail. The cause is always fixed, because each run of the operator would try a broken
+    /// fence device again.
     fn fail_fence_device(&mut self) {
         self.break_on_all_nodes(FENCE_DEVICE);
         self.restart(FENCE_DEVICE);

@@ -54,7 +54,7 @@ struct SpecKey<'a> {
     schema: &'a Value,
     description: &'a str,
     is_required: bool,
-    /// The closest description above it that has examples.
+    /// The description of the nearest parent key that has examples.
     examples_above: &'a str,
 }
 

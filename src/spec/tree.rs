@@ -19,7 +19,7 @@ pub(super) struct YamlNode {
 pub(super) enum YamlValue {
     /// An empty value, `~` or `null`.
     Nothing,
-    /// A text. It is `plain` if it has no quotes.
+    /// A scalar value. It is `plain` if it has no quotes.
     Scalar {
         text: String,
         plain: bool,

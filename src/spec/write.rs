@@ -10,7 +10,7 @@ pub type Comments = Vec<(SpecPath, String)>;
 /// Writes `spec` as YAML. Reading the text gives the same spec.
 #[must_use]
 pub fn write(spec: &Spec, comments: &Comments) -> String {
-    let mut root = OutputValue::Map(spec.written());
+    let mut root = OutputValue::Map(spec.to_yaml());
     let placed = comments.iter().enumerate();
     root.comment(placed.map(|(number, (path, text))| PlacedComment { path: &path.0, text, number }).collect());
     match root {

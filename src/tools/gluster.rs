@@ -36,9 +36,9 @@ fn args<'a>(words: impl IntoIterator<Item = &'a str>) -> Vec<String> {
 }
 
 pub const UNIT: &str = "glusterd.service";
-/// With this, queries fail at once if glusterd is stopped. Otherwise, one in six takes 3 s, because the command line
-/// misses that the connection was refused and retries after a timer. The socket is that of the Linux distributions
-/// (`DEFAULT_GLUSTERD_SOCKFILE` in glusterfs.h).
+/// The socket and unit of glusterd. With this, queries fail at once if glusterd is stopped. Otherwise, one in six takes
+/// 3 s, because the command line misses that the connection was refused and retries after a timer. The socket is that
+/// of the Linux distributions (`DEFAULT_GLUSTERD_SOCKFILE` in glusterfs.h).
 const GLUSTERD: Daemon = Daemon { socket: "/run/glusterd.socket", unit: UNIT, off: OFF };
 /// The output of the command line if glusterd is stopped.
 const OFF: &str = "Connection failed. Please check if gluster daemon is operational.";
@@ -65,7 +65,6 @@ pub struct Pool {
 pub struct Peer {
     /// The host names and addresses under which this node knows the peer.
     pub hostnames: Vec<String>,
-    /// Whether glusterd is connected to the peer's glusterd.
     pub connected: bool,
     pub state: PeerState,
 }
@@ -77,7 +76,6 @@ impl Peer {
     }
 }
 
-/// The state of a peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PeerState {
     /// "Peer in Cluster".

@@ -13,7 +13,6 @@ use crate::model::nearest;
 /// An option of a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KnownOption {
-    /// The full name.
     pub name: &'static str,
     pub kind: ValueKind,
     /// The default value, or an empty string if there is none.

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use super::scripts;
 
-/// The directory in this path makes the agent available as `ocf:bricklayer:healgate` (Pacemaker Explained, "Resource
-/// Classes").
+/// Where the resource agent is installed. The directory in this path makes the agent available as
+/// `ocf:bricklayer:healgate` (Pacemaker Explained, "Resource Classes").
 pub const AGENT_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/healgate";
 /// The provider and the type of the resource agent.
 pub const AGENT: (&str, &str) = ("bricklayer", "healgate");

@@ -19,7 +19,7 @@ pub const USER: &str = "postgres";
 pub const SOCKETS: &str = "/var/run/postgresql";
 /// The file that configures whether Debian's packages create and start a database by themselves.
 pub const CREATECLUSTER: &str = "/etc/postgresql-common/createcluster.conf";
-/// The setting in [`CREATECLUSTER`].
+/// The setting in `createcluster.conf` that makes the packages create a database when they are installed.
 const MAIN_CLUSTER: &str = "create_main_cluster";
 /// The server package of the Red Hat family.
 pub const SERVER_PACKAGE: &str = "postgresql-server";
@@ -265,7 +265,6 @@ pub fn prevent_package_database() -> Command {
 pub struct ServerSettings<'a> {
     /// The owner in the first line of the file, such as `service service01 of cluster cluster01`.
     pub owner: &'a str,
-    /// The data directory.
     pub data: &'a AbsPath,
     /// The addresses to listen on.
     pub listen: &'a str,

@@ -91,7 +91,6 @@ impl Element {
         self
     }
 
-    /// Adds children.
     #[must_use]
     pub fn with_children(mut self, children: impl IntoIterator<Item = Element>) -> Self {
         self.children.extend(children);

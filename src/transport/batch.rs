@@ -22,7 +22,7 @@ use std::time::Duration;
 use super::quote::quoted;
 use crate::model::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Program, Script, Stdin};
 
-/// The part that is the same in every program.
+/// The shell functions that every batch starts with.
 const COMMON: &str = include_str!("batch.sh");
 /// The script that takes the lease. It is the only change that runs without a lease.
 const LEASE_SCRIPT: &str = "lease";

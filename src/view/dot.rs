@@ -81,12 +81,12 @@ fn quoted(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::plan_text::tests::every_sort;
+    use super::super::plan_text::tests::plan_with_every_step_type;
     use super::*;
 
     #[test]
     fn the_graph_has_a_node_for_each_step_and_an_edge_for_each_requirement() {
-        insta::assert_snapshot!(plan(&every_sort()), @r##"
+        insta::assert_snapshot!(plan(&plan_with_every_step_type()), @r##"
         digraph "cluster01" {
           rankdir=LR;
           node [shape=box, style="rounded,filled", fontname="sans-serif"];

@@ -178,7 +178,7 @@ fn write_interruption(page: &mut WrappedText, outage: &Interruption, unreachable
     page.paragraph(0, 2, &[(Paint::Strong, &begin), (Paint::Plain, &format!("{when}: {why}, {end}"))]);
 }
 
-/// Only the node on which a service starts logs that.
+/// The text for a service whose start is in no log. Only the node on which a service starts logs that.
 fn not_started(unreachable_nodes: &[NodeName]) -> String {
     let names: Vec<&str> = unreachable_nodes.iter().map(NodeName::as_str).collect();
     match names.len() {

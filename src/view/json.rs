@@ -121,7 +121,7 @@ mod tests {
 
     #[test]
     fn the_plan_schema_is_up_to_date() {
-        let document = Document::new(plan_text::tests::every_sort(), Some("simulated"));
+        let document = Document::new(plan_text::tests::plan_with_every_step_type(), Some("simulated"));
         assert_schema("plan", &plan_schema(), &document.text());
     }
 

@@ -80,7 +80,7 @@ pub struct Reconciles {
     pub last_end: Option<Timestamp>,
 }
 
-/// The number of commands that were to change a node.
+/// How many commands that change a node were run, by result.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Changes {
     pub succeeded: u64,
@@ -313,11 +313,11 @@ fn seconds(at: Timestamp) -> Option<u64> {
 mod tests {
     use super::*;
     use crate::model::{NodeName, ServiceName, ServiceStatus};
-    use crate::view::plan_text::tests::every_sort;
+    use crate::view::plan_text::tests::plan_with_every_step_type;
     use crate::view::status::tests::degraded;
 
     fn text_of(status: Status) -> String {
-        let snapshot = Snapshot::new(status, &every_sort());
+        let snapshot = Snapshot::new(status, &plan_with_every_step_type());
         let cluster = &snapshot.status.cluster;
         let cluster = ClusterMetrics { cluster, observed: Some(&snapshot), reconciles: None };
         text(&Metrics { clusters: vec![cluster], ..Metrics::default() })

@@ -27,7 +27,7 @@ use output_block::Target;
 
 pub use output_block::OutputBlock;
 pub use progress::{RunView, StepStream};
-pub use style::{Paint, Piece, TextStyle, WrappedText, clean, count, format_elapsed};
+pub use style::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
 
 /// When to use colours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -97,6 +97,7 @@ impl Ui {
 
     /// Uses `out` and `err`, which are not terminals. Questions are answered from `answers`.
     #[must_use]
+    #[cfg(test)]
     pub fn over(
         out: Box<dyn Write + Send>,
         err: Box<dyn Write + Send>,

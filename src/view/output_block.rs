@@ -36,7 +36,7 @@ struct BlockWriter {
 }
 
 impl Write for BlockWriter {
-    /// `Ui` writes whole texts.
+    /// Appends one text. `Ui` always writes whole texts, so no character is split.
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(bytes).into_owned();
         self.block.0.lock().unwrap_or_else(PoisonError::into_inner).push((self.target, text));

@@ -14,7 +14,7 @@ use crate::model::{
 /// The column at which the details of a step start.
 const BODY: usize = 6;
 
-/// What the output of a plan needs besides the plan.
+/// The context that is printed with a plan: the label of the cluster, its services, and the command to run next.
 #[derive(Clone, Debug, Default)]
 pub struct Caption<'a> {
     /// The text after the name of the cluster: `simulated`.
@@ -215,9 +215,9 @@ fn write_blocked_steps(page: &mut WrappedText, plan: &Plan) {
 pub(super) fn write_blocked_step(page: &mut WrappedText, indent: usize, step: &PlannedStep) {
     page.blank_line();
     page.paragraph(indent, indent + 2, &[(Paint::Bad, "!"), (Paint::Strong, &step.summary)]);
-    if let Work::Blocked(held) = &step.work {
-        page.paragraph(indent + 2, indent + 4, &[(Paint::Bad, "blocked:"), (Paint::Plain, &held.because)]);
-        if let Some(hint) = &held.hint {
+    if let Work::Blocked(blocked) = &step.work {
+        page.paragraph(indent + 2, indent + 4, &[(Paint::Bad, "blocked:"), (Paint::Plain, &blocked.because)]);
+        if let Some(hint) = &blocked.hint {
             page.paragraph(indent + 2, indent + 4, &[(Paint::Help, "hint:"), (Paint::Plain, hint)]);
         }
     }
@@ -345,7 +345,7 @@ pub(crate) mod tests {
     }
 
     /// A plan with a step of every type.
-    pub(crate) fn every_sort() -> Plan {
+    pub(crate) fn plan_with_every_step_type() -> Plan {
         let (one, two) = (node("node01"), node("node02"));
         let unit = Step::run(
             &Subject::on(SubjectKind::Unit, "glusterd", &one),
@@ -440,7 +440,7 @@ pub(crate) mod tests {
 
     #[test]
     fn the_overview_has_no_commands_and_ends_with_what_to_type() {
-        insta::assert_snapshot!(plan(&every_sort(), &caption(), TextStyle::plain()), @r"
+        insta::assert_snapshot!(plan(&plan_with_every_step_type(), &caption(), TextStyle::plain()), @r"
         warning: nodes.node02: its clock is 7 s ahead of the others [clock]
           hint: synchronize its clock with chrony or systemd-timesyncd
 
@@ -474,7 +474,7 @@ pub(crate) mod tests {
 
     #[test]
     fn with_details_each_step_has_its_reason_its_command_and_its_input() {
-        insta::assert_snapshot!(plan(&every_sort(), &caption(), DETAILED), @r"
+        insta::assert_snapshot!(plan(&plan_with_every_step_type(), &caption(), DETAILED), @r"
         warning: nodes.node02: its clock is 7 s ahead of the others [clock]
           hint: synchronize its clock with chrony or systemd-timesyncd
 
@@ -516,13 +516,13 @@ pub(crate) mod tests {
 
     #[test]
     fn a_plan_without_steps_is_one_line() {
-        let empty = Plan { steps: vec![], findings: vec![], ..every_sort() };
+        let empty = Plan { steps: vec![], findings: vec![], ..plan_with_every_step_type() };
         assert_eq!(plan(&empty, &Caption::default(), TextStyle::plain()), "cluster01: up to date, no changes\n");
     }
 
     #[test]
     fn a_plan_that_only_waits_says_for_what() {
-        let mut waits = Plan { findings: vec![], ..every_sort() };
+        let mut waits = Plan { findings: vec![], ..plan_with_every_step_type() };
         waits.steps.retain(|step| matches!(step.work, Work::Wait(_)));
         waits.steps[0].state = StepState::Ready;
         insta::assert_snapshot!(plan(&waits, &caption(), TextStyle::plain()), @r"
@@ -536,7 +536,7 @@ pub(crate) mod tests {
     #[test]
     fn no_line_is_wider_than_the_terminal_unless_a_word_is() {
         for detail in [false, true] {
-            let text = plan(&every_sort(), &caption(), TextStyle { width: 50, colour: false, detail });
+            let text = plan(&plan_with_every_step_type(), &caption(), TextStyle { width: 50, colour: false, detail });
             let is_command = |line: &str| line.starts_with("  bricklayer ");
             let too_wide: Vec<&str> =
                 text.lines().filter(|line| line.chars().count() > 50 && !is_command(line)).collect();

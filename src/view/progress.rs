@@ -23,7 +23,7 @@ pub enum StepStream {
     /// Standard output, because the steps are part of the result.
     Data,
     /// Standard error, because standard output has another format.
-    Talk,
+    Messages,
 }
 
 /// Prints the progress of one run.
@@ -107,7 +107,7 @@ impl RunView {
                 self.running.insert(id.clone(), node.clone());
                 self.waits.due = None;
             }
-            RunEvent::Looking
+            RunEvent::Observing
             | RunEvent::Ran { .. }
             | RunEvent::Retrying { .. }
             | RunEvent::Failed { .. }
@@ -119,7 +119,7 @@ impl RunView {
     fn line(&mut self, style: TextStyle, event: &RunEvent) -> Option<String> {
         let mut page = WrappedText::new(style);
         match event {
-            RunEvent::Looking | RunEvent::Planned(_) | RunEvent::Started { .. } | RunEvent::Failed { .. } => {
+            RunEvent::Observing | RunEvent::Planned(_) | RunEvent::Started { .. } | RunEvent::Failed { .. } => {
                 return None;
             }
             RunEvent::Ran { id: _, summary, node, took } => {
@@ -198,12 +198,16 @@ fn pad(text: &str, width: usize) -> String {
     format!("{text:width$}")
 }
 
-/// Removes `on NODE` from a summary that is printed next to the name of the node, and the address of a node if it is
-/// its name: `add node02 to the pool as node02`.
+/// Removes `on NODE`, or the destination of a copy, from a summary that is printed next to the name of the node. Also
+/// removes the address of a node if it is its name: `add node02 to the pool as node02`.
 fn without_node(summary: &str, node: &str) -> String {
     let summary = match summary.split_once(&format!(" on {node}")) {
         Some((before, after)) if after.is_empty() || after.starts_with(' ') => format!("{before}{after}"),
         _ => summary.to_owned(),
+    };
+    let summary = match summary.strip_suffix(&format!(" to {node}")) {
+        Some(rest) if rest.contains(" from ") => rest.to_owned(),
+        _ => summary,
     };
     match summary.split_once(" as ") {
         Some((before, address)) if before.split(' ').any(|word| word == address) => before.to_owned(),
@@ -213,12 +217,12 @@ fn without_node(summary: &str, node: &str) -> String {
 
 /// Shortens a list in `text` so that it fits: `install corosync, pacemaker and 7 more`.
 fn shorten(text: &str, width: usize) -> String {
-    let steps: Vec<&str> = text.split(", ").collect();
-    if text.chars().count() <= width || steps.len() < 3 {
+    let entries: Vec<&str> = text.split(", ").collect();
+    if text.chars().count() <= width || entries.len() < 3 {
         return text.to_owned();
     }
-    let start = |kept: usize| format!("{} and {} more", steps[..kept].join(", "), steps.len() - kept);
-    (1..steps.len() - 1).rev().map(start).find(|text| text.chars().count() <= width).unwrap_or_else(|| start(1))
+    let start = |kept: usize| format!("{} and {} more", entries[..kept].join(", "), entries.len() - kept);
+    (1..entries.len() - 1).rev().map(start).find(|text| text.chars().count() <= width).unwrap_or_else(|| start(1))
 }
 
 fn waiting(on: &[(StepId, String)], summaries: &BTreeMap<StepId, String>) -> String {
@@ -239,7 +243,7 @@ impl LiveProgress {
 
     fn update(&mut self, event: &RunEvent, summaries: &BTreeMap<StepId, String>, node_width: usize) {
         match event {
-            RunEvent::Looking => self.overall.set_message("querying the nodes"),
+            RunEvent::Observing => self.overall.set_message("querying the nodes"),
             RunEvent::Planned(plan) => {
                 self.remaining = plan.changes().count();
                 self.overall.set_message(self.summary());
@@ -284,14 +288,14 @@ fn style(template: &'static str) -> ProgressStyle {
 
 #[cfg(test)]
 mod tests {
-    use super::super::plan_text::tests::every_sort;
+    use super::super::plan_text::tests::plan_with_every_step_type;
     use super::super::testing;
     use super::*;
 
     #[test]
     fn without_a_terminal_each_completed_step_is_one_line() {
         let (mut ui, out, err) = testing::ui(None);
-        let plan = every_sort();
+        let plan = plan_with_every_step_type();
         let [start, create, heal] = [0, 1, 2].map(|i| plan.steps[i].step.clone());
         let node = NodeName::new("node01").unwrap();
         let ran = |summary: &str, ms| RunEvent::Ran {
@@ -301,7 +305,7 @@ mod tests {
             took: Duration::from_millis(ms),
         };
         let events = [
-            RunEvent::Looking,
+            RunEvent::Observing,
             RunEvent::Planned(plan.clone()),
             ran("start glusterd on node01", 812),
             ran("add node02 to the pool as node02", 20),

@@ -106,7 +106,7 @@ fn advice(verdict: Verdict, left: &Plan) -> Option<&'static str> {
 pub(crate) mod tests {
     use std::time::Duration;
 
-    use super::super::plan_text::tests::every_sort;
+    use super::super::plan_text::tests::plan_with_every_step_type;
     use super::*;
     use crate::model::{Done, NodeName, StepId};
 
@@ -126,7 +126,7 @@ pub(crate) mod tests {
                 summary: "create volume data00 (replica 2)".into(),
                 why: "gluster said:\n\x1b[31mvolume create: data00: failed: Host node02m is not in 'Peer in Cluster' state".into(),
             }],
-            left: every_sort(),
+            left: plan_with_every_step_type(),
             took: Duration::from_secs(75),
         }
     }
@@ -152,7 +152,7 @@ pub(crate) mod tests {
 
     #[test]
     fn the_last_sentence_depends_on_the_verdict() {
-        let empty = Plan { steps: vec![], findings: vec![], ..every_sort() };
+        let empty = Plan { steps: vec![], findings: vec![], ..plan_with_every_step_type() };
         let last_sentence = |verdict, left: Plan| {
             let text = report(
                 &Report { verdict, done: vec![], failed: vec![], left, took: Duration::ZERO },
@@ -162,9 +162,9 @@ pub(crate) mod tests {
             text.lines().find(|line| line.starts_with("cluster01")).unwrap().to_owned()
         };
         assert_eq!(last_sentence(Verdict::UpToDate, empty), "cluster01: up to date, no changes");
-        let blocked = last_sentence(Verdict::Blocked, every_sort());
+        let blocked = last_sentence(Verdict::Blocked, plan_with_every_step_type());
         assert_eq!(blocked, "cluster01: 2 changes blocked; no steps done in 0.0s");
-        let unfinished = last_sentence(Verdict::Unfinished, every_sort());
+        let unfinished = last_sentence(Verdict::Unfinished, plan_with_every_step_type());
         assert_eq!(unfinished, "cluster01: not finished yet; no steps done in 0.0s");
     }
 }

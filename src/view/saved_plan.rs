@@ -9,7 +9,7 @@ use std::fmt;
 use serde::Deserialize;
 use serde_json::Value;
 
-/// The part of a plan that must not change.
+/// The parts of a saved plan that must equal the current plan for `apply --plan` to run.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SavedPlan {
@@ -141,7 +141,7 @@ fn changed_parts(before: &SavedWork, after: &SavedWork) -> Vec<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::super::json::Document;
-    use super::super::plan_text::tests::every_sort;
+    use super::super::plan_text::tests::plan_with_every_step_type;
     use super::*;
     use crate::model::{ClusterName, Plan, Progress, Risk, Work};
 
@@ -150,7 +150,7 @@ mod tests {
     }
 
     fn changes(alter: impl FnOnce(&mut Plan)) -> Vec<String> {
-        let before = every_sort();
+        let before = plan_with_every_step_type();
         let mut now = before.clone();
         alter(&mut now);
         compare(&saved(&before), &saved(&now)).iter().map(ToString::to_string).collect()
@@ -197,7 +197,8 @@ mod tests {
     #[test]
     fn a_file_that_is_not_a_plan_of_this_version_is_rejected() {
         assert!(matches!(SavedPlan::read("{}"), Err(SavedPlanError::NotAPlan(_))));
-        let text = Document::new(every_sort(), None).text().replacen("bricklayer/v1", "bricklayer/v9", 1);
+        let text =
+            Document::new(plan_with_every_step_type(), None).text().replacen("bricklayer/v1", "bricklayer/v9", 1);
         assert!(matches!(SavedPlan::read(&text), Err(SavedPlanError::OtherForm(_))));
     }
 }

@@ -7,7 +7,6 @@ use crate::model::{
     NodeName, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ServiceStatus, Status, VolumeStatus, human_size,
 };
 
-/// A table cell with its text.
 type Cell = (Paint, String);
 
 /// Formats the status for users. `?` stands for an unknown value.

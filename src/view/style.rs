@@ -62,7 +62,7 @@ impl Paint {
 /// A piece of a paragraph or of a line.
 pub type Piece<'a> = (Paint, &'a str);
 
-/// Text under construction, wrapped at words.
+/// Builds terminal output, and wraps its paragraphs at word boundaries.
 #[derive(Debug)]
 pub struct WrappedText {
     text: String,

@@ -48,7 +48,7 @@ impl ChangeLog {
             RunEvent::Retrying { id, why, pause: _ } => self.failed(id, why, false),
             RunEvent::Failed { id, why } => self.failed(id, why, true),
             RunEvent::Waiting { on } => self.waits_for_lease(on),
-            RunEvent::Looking | RunEvent::Started { .. } => Vec::new(),
+            RunEvent::Observing | RunEvent::Started { .. } => Vec::new(),
         }
     }
 
@@ -198,7 +198,7 @@ mod tests {
     }
 
     fn unreachable(because: &str) -> Step {
-        Step::blocked(&Subject::new(SubjectKind::Node, "n2"), Verb::Look, "query n2", Cause::Unknown, because, "")
+        Step::blocked(&Subject::new(SubjectKind::Node, "n2"), Verb::Observe, "query n2", Cause::Unknown, because, "")
     }
 
     fn plan(steps: impl IntoIterator<Item = Step>) -> Plan {

@@ -136,7 +136,7 @@ async fn apply(
         match event {
             RunEvent::Ran { .. } => changes.succeeded += 1,
             RunEvent::Retrying { .. } | RunEvent::Failed { .. } => changes.failed += 1,
-            RunEvent::Looking | RunEvent::Planned(_) | RunEvent::Started { .. } | RunEvent::Waiting { .. } => {}
+            RunEvent::Observing | RunEvent::Planned(_) | RunEvent::Started { .. } | RunEvent::Waiting { .. } => {}
         }
         // After an interruption, the plan may be incomplete. Steps missing from it would be logged as resolved.
         if !(matches!(event, RunEvent::Planned(_)) && *interrupted.borrow()) {

@@ -1,6 +1,6 @@
 //! The messages that `watch` logs about a cluster.
 //!
-//! Programs can read the fields of a log event, of which `what` is its type. The message tells users the same.
+//! Programs can read the fields of a log event, of which `what` is its type. The message is for people.
 
 use std::time::Duration;
 

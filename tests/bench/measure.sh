@@ -42,8 +42,8 @@ ansible_service() {
   "$ANSIBLE_PLAYBOOK" -i "$HERE/ansible/inventory" --skip-tags mounts "$HERE/ansible/service.yml"
 }
 ansible_again() {
-  local said
-  said=$(ansible "$@") && printf '%s\n' "$said" && [[ $said != *changed=[1-9]* ]]
+  local output
+  output=$(ansible "$@") && printf '%s\n' "$output" && [[ $output != *changed=[1-9]* ]]
 }
 bricklayer() { "$BRICKLAYER" --state-dir "$WORK/state" "$@"; }
 

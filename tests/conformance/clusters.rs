@@ -163,6 +163,6 @@ impl ComparedCluster for LabCluster {
 }
 
 /// Runs the lab's script and asserts that it succeeds.
-pub fn run_lab(args: &[&str]) {
+fn run_lab(args: &[&str]) {
     assert!(Process::new(LAB).args(args).status().unwrap().success(), "lab {}", args.join(" "));
 }

@@ -15,10 +15,10 @@ use std::process::{Command, Stdio};
 
 use super::{pages, renews, root};
 
-/// What the shell runs before the page. `cargo build` does nothing, because the tests have built the program, and
+/// What the shell runs before the page. `cargo` compiles nothing, because the tests have built the program, and
 /// questions are answered with yes.
 const PREPARE: &str = r#"
-cargo() { [ "$*" = build ]; }
+cargo() { [ "$*" = build ] || { [ "$1 $2" = "run --" ] && shift 2 && command bricklayer "$@"; }; }
 bricklayer() {
     case "$* " in
         *" --yes "*) command bricklayer "$@" ;;
@@ -81,7 +81,8 @@ fn blocks(page: &Path, text: &str) -> Vec<Block> {
                     let simulated = "s/^transport: .*/transport: simulated/";
                     blocks.push(silent(end, format!("sed '{simulated}' > {name} <<'END'\n{text}\nEND")));
                 }
-                ("sh", _) => blocks.push(silent(end, text)),
+                // Only the exit code of the last command counts, and that of `export` would hide a failure before it.
+                ("sh", _) => blocks.push(silent(end, text.replace("\nexport ", " && export "))),
                 ("console", _) => blocks.extend(session(&lines, at, end)),
                 _ => {}
             }

@@ -257,7 +257,7 @@ impl Lab {
     /// Waits until the client of a mount is connected to all bricks. It retries every three seconds, and files that are
     /// written earlier reach fewer replicas.
     #[track_caller]
-    pub fn wait_for_all_bricks(&self, node: &str, path: &str) {
+    fn wait_for_all_bricks(&self, node: &str, path: &str) {
         let clients = format!("{path}/.meta/graphs/active/*-client-*/private");
         self.wait_until(node, &format!("grep -q '^connected = 1' {clients} && ! grep -q '^connected = 0' {clients}"));
     }

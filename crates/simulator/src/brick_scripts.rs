@@ -5,16 +5,19 @@ use super::output::{Call, failed, silent};
 use super::world::World;
 use crate::{NodeName, Output};
 
-/// `make-brick PATH MOUNT`.
+/// Simulates `make-brick PATH MOUNT`.
 pub fn make_brick(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path, mount] = call.args else { return failed(2, "make-brick: PATH MOUNT\n") };
     let node = world.node_mut(at);
     if *mount != "-" {
         if !is_below(mount, path) {
-            return failed(1, format!("{path} does not lie below {mount}\n"));
+            return failed(1, format!("{path} is not below {mount}\n"));
         }
         if !node.mounts.contains_key(*mount) {
-            return failed(1, format!("{mount} is not a mount point; nothing is made on the file system below it\n"));
+            return failed(
+                1,
+                format!("{mount} is not a mount point; nothing was created on the file system below it\n"),
+            );
         }
     }
     if node.files.contains_key(*path) {
@@ -24,7 +27,7 @@ pub fn make_brick(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     silent()
 }
 
-/// `release-brick PATH`.
+/// Simulates `release-brick PATH`.
 pub fn release_brick(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path] = call.args else { return failed(2, "release-brick: PATH\n") };
     let Some(directory) = world.node_mut(at).directory_mut(path) else {
@@ -37,7 +40,7 @@ pub fn release_brick(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     silent()
 }
 
-/// `format-device DEVICE FILESYSTEM`.
+/// Simulates `format-device DEVICE FILESYSTEM`.
 pub fn format_device(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [device, kind] = call.args else { return failed(2, "format-device: DEVICE FILESYSTEM\n") };
     let node = world.node_mut(at);
@@ -51,7 +54,7 @@ pub fn format_device(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
         other => return failed(1, format!("{other} is not a file system for bricks\n")),
     }
     if let Some(filesystem) = state {
-        return failed(3, format!("{device} is not blank, it holds: {}; it is left alone\n", filesystem.kind));
+        return failed(3, format!("{device} is not blank, it holds: {}; it was not changed\n", filesystem.kind));
     }
     *state = Some(LocalFilesystem::new(kind));
     silent()

@@ -8,7 +8,7 @@ use super::cluster::DataDirectory;
 use super::node::Node;
 
 /// The mount point of the root file system.
-pub const ROOT: &str = "/";
+const ROOT: &str = "/";
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -23,7 +23,7 @@ pub fn cat(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     output
 }
 
-/// `grep -rhs --include=*SUFFIX -e ^PREFIX... FOLDER`.
+/// Simulates `grep -rhs --include=*SUFFIX -e ^PREFIX... FOLDER`.
 pub fn grep(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let ["-rhs", include, patterns @ .., folder] = call.args else { return failed(2, "Usage: grep [OPTION]...\n") };
     let suffix = include.trim_start_matches("--include=*");
@@ -35,7 +35,7 @@ pub fn grep(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     Output { status: i32::from(stdout.is_empty()), stdout, stderr: String::new() }
 }
 
-/// `base64 --wrap=0 FILE`.
+/// Simulates `base64 --wrap=0 FILE`.
 pub fn base64(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let Some(path) = call.args.iter().rev().find(|arg| !arg.starts_with('-') && **arg != "0") else {
         return failed(1, "base64: the simulation requires a file\n");
@@ -59,12 +59,12 @@ fn encode_base64(bytes: &[u8]) -> String {
     text
 }
 
-/// `write-file PATH MODE`.
+/// Simulates `write-file PATH MODE`.
 pub fn write_file(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path, mode] = call.args else { return failed(2, "write-file: PATH MODE\n") };
     let node = world.node_mut(at);
     if node.is_directory(path) {
-        return failed(1, format!("{path} is not a regular file; it is left alone\n"));
+        return failed(1, format!("{path} is not a regular file; it was not changed\n"));
     }
     let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
     if !folder.is_empty() {
@@ -85,7 +85,7 @@ pub fn write_file(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     silent()
 }
 
-/// `write-config PATH MODE GROUP`.
+/// Simulates `write-config PATH MODE GROUP`.
 pub fn write_config(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path, mode, group] = call.args else { return failed(2, "write-config: PATH MODE GROUP\n") };
     if let Some((folder, _)) = path.rsplit_once('/') {
@@ -101,12 +101,12 @@ pub fn write_config(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     output
 }
 
-/// `set-key PATH KEY VALUE`.
+/// Simulates `set-key PATH KEY VALUE`.
 pub fn set_key(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path, key, value] = call.args else { return failed(2, "set-key: PATH KEY VALUE\n") };
     if world.nodes[at].is_directory(path) {
         let warning = format!("awk: cmd. line:2: warning: command line argument `{path}' is a directory: skipped\n");
-        return failed(1, warning + path + " is not a regular file; it is left alone\n");
+        return failed(1, warning + path + " is not a regular file; it was not changed\n");
     }
     let old = world.nodes[at].files.get(*path).map_or("", |file| &file.text).to_owned();
     let sets_key = |line: &&str| line.split('=').next().is_some_and(|name| name.trim() == *key) && line.contains('=');
@@ -120,7 +120,7 @@ pub fn set_key(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     write_file(world, at, &Call { args: &[path, "0644"], stdin: &text })
 }
 
-/// `query-mount-points PATH...`.
+/// Simulates `query-mount-points PATH...`.
 pub fn query_mount_points(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let state = |path: &str| {
@@ -143,14 +143,14 @@ pub fn query_mount_points(world: &mut World, at: &NodeName, call: &Call<'_>) -> 
     printed(call.args.iter().fold(String::new(), |text, path| text + path + "\t" + state(path) + "\n"))
 }
 
-/// `make-mount-point PATH`.
+/// Simulates `make-mount-point PATH`.
 pub fn make_mount_point(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path] = call.args else { return failed(2, "make-mount-point: PATH\n") };
     let state = query_mount_points(world, at, &Call { args: &[path], stdin: "" }).stdout;
     match state.trim_end().rsplit('\t').next() {
         Some("mounted") => return failed(75, format!("{path} has been mounted in the meantime\n")),
         Some("other") => return failed(1, format!("mkdir: cannot create directory '{path}': File exists\n")),
-        Some("used") => return failed(3, format!("{path} is not an empty directory; it is left alone\n")),
+        Some("used") => return failed(3, format!("{path} is not an empty directory; it was not changed\n")),
         _ => {}
     }
     let node = world.node_mut(at);
@@ -159,18 +159,18 @@ pub fn make_mount_point(world: &mut World, at: &NodeName, call: &Call<'_>) -> Ou
     silent()
 }
 
-/// `remove-file PATH`.
+/// Simulates `remove-file PATH`.
 pub fn remove_file(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path] = call.args else { return failed(2, "remove-file: PATH\n") };
     let node = world.node_mut(at);
     if node.is_directory(path) {
-        return failed(1, format!("{path} is not a regular file; it is left alone\n"));
+        return failed(1, format!("{path} is not a regular file; it was not changed\n"));
     }
     node.files.remove(*path);
     silent()
 }
 
-/// `write-hosts CLUSTER`.
+/// Simulates `write-hosts CLUSTER`.
 pub fn write_hosts(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [cluster] = call.args else { return failed(2, "write-hosts: CLUSTER\n") };
     let (begin, end) = (format!("# bricklayer {cluster}: begin"), format!("# bricklayer {cluster}: end"));
@@ -189,10 +189,7 @@ pub fn write_hosts(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
         }
     }
     if in_block {
-        return failed(
-            3,
-            format!("the marks of the block \"{begin}\" in /etc/hosts do not match; mend them by hand\n"),
-        );
+        return failed(3, format!("the marks of the block \"{begin}\" in /etc/hosts do not match; fix them by hand\n"));
     }
     let block = call.stdin.trim_end_matches('\n');
     if !block.is_empty() {
@@ -204,7 +201,7 @@ pub fn write_hosts(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
     silent()
 }
 
-/// `replace-mount UNIT PATH MODE`.
+/// Simulates `replace-mount UNIT PATH MODE`.
 pub fn replace_mount(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [unit, path, mode] = call.args else { return failed(2, "replace-mount: UNIT PATH MODE\n") };
     let systemctl = |world: &mut World, args: &[&str]| super::systemd::systemctl(world, at, &Call { args, stdin: "" });

@@ -66,7 +66,7 @@ fn keep_last<T>(entries: &mut Vec<T>) {
     entries.drain(..entries.len().saturating_sub(MAX_ENTRIES));
 }
 
-/// `query-history`.
+/// Simulates `query-history`.
 pub fn query_history(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let node_clock = |ms: u64| World::since_1970(ms).saturating_add_signed(node.clock_offset_ms);

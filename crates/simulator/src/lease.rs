@@ -6,7 +6,7 @@ use crate::{NodeName, Output};
 
 const FILE: &str = "/run/bricklayer/lease";
 
-/// `lease take OWNER TTL` and `lease release OWNER`.
+/// Simulates `lease take OWNER TTL` and `lease release OWNER`.
 pub fn lease(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let holder = lease_holder(world, at);
     let now = uptime_seconds(world, at);

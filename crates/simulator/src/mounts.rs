@@ -26,7 +26,7 @@ pub fn findmnt(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let entries: Vec<String> = world.nodes[at]
         .mounts
         .iter()
-        .filter(|(_, mount)| fstype.is_none_or(|wanted| *wanted == mount.fstype))
+        .filter(|(_, mount)| fstype.is_none_or(|requested| *requested == mount.fstype))
         .map(|(target, mount)| {
             let options = if mount.fstype == "fuse.glusterfs" { FUSE_OPTIONS } else { DISK_OPTIONS };
             let fields = [
@@ -46,7 +46,7 @@ pub fn findmnt(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(format!("{{\n   \"filesystems\": [\n{list}\n   ]\n}}\n"))
 }
 
-/// `query-clients [VOLUME PATH]...`.
+/// Simulates `query-clients [VOLUME PATH]...`.
 pub fn query_clients(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let line = |pair: &[&str]| {
         let [volume, path] = pair else { return String::new() };

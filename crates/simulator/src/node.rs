@@ -77,10 +77,12 @@ pub struct Node {
     pub pacemaker: NodePacemaker,
     /// What resource agents have started on this node, by resource ID.
     #[serde(default)]
-    pub held: BTreeMap<String, StartedResource>,
+    #[serde(alias = "held")]
+    pub resources: BTreeMap<String, StartedResource>,
     /// When the `guard` script checks replicas again that could not be reached.
     #[serde(default)]
-    pub asks_again_ms: Option<u64>,
+    #[serde(alias = "asksAgainMs")]
+    pub guard_retry_ms: Option<u64>,
     /// Network interfaces without a link, such as `eth3`.
     #[serde(default)]
     pub unplugged: BTreeSet<String>,
@@ -338,8 +340,8 @@ impl Node {
             glusterd: Glusterd::default(),
             corosync: None,
             pacemaker: NodePacemaker::default(),
-            held: BTreeMap::new(),
-            asks_again_ms: None,
+            resources: BTreeMap::new(),
+            guard_retry_ms: None,
             unplugged: BTreeSet::new(),
             sealed: BTreeSet::new(),
             broken: BTreeMap::new(),

@@ -59,7 +59,7 @@ const CREATECLUSTER: &str = "/etc/postgresql-common/createcluster.conf";
 const GROUPS: [(&str, &str); 2] =
     [("db-workload", include_str!("gluster/db-workload.group")), ("virt", include_str!("gluster/virt.group"))];
 
-/// `install-packages FAMILY PACKAGE...`.
+/// Simulates `install-packages FAMILY PACKAGE...`.
 pub fn install(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let Some((family, packages)) = call.args.split_first() else { return failed(2, "install-packages: FAMILY\n") };
     let offered = world.packages.clone();
@@ -79,8 +79,8 @@ pub fn install(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         return not_found(manager);
     }
     let is_known =
-        |wanted: &&&str| repository.iter().any(|(name, ..)| name == *wanted) || offered.contains_key(**wanted);
-    if let Some(missing) = packages.iter().find(|wanted| !is_known(wanted)) {
+        |requested: &&&str| repository.iter().any(|(name, ..)| name == *requested) || offered.contains_key(**requested);
+    if let Some(missing) = packages.iter().find(|requested| !is_known(requested)) {
         return match *family {
             "debian" => failed(100, format!("E: Unable to locate package {missing}\n")),
             _ => failed(1, format!("Error: Unable to find a match: {missing}\n")),
@@ -101,7 +101,7 @@ pub fn install(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(format!("{} newly installed\n", packages.len()))
 }
 
-/// `release-hold`.
+/// Simulates `release-hold`.
 pub fn release_hold(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let node = world.node_mut(at);
     if is_held(node) {

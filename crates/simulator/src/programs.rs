@@ -3,7 +3,8 @@
 use super::output::{self, Call, Fake};
 use super::world::World;
 use super::{
-    brick_scripts, cluster, files, gluster, guard, journal, lease, mounts, packages, queries, rgmanager, systemd,
+    brick_scripts, cluster, files, gluster, journal, lease, mounts, packages, query_scripts, rgmanager,
+    split_brain_guard, systemd,
 };
 use crate::{NodeName, Output};
 
@@ -36,13 +37,13 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "findmnt" => mounts::findmnt,
         "cat" => files::cat,
         "grep" => files::grep,
-        "query-node" => queries::query_node,
-        "query-bricks" => queries::query_bricks,
-        "ss" => queries::ss,
-        "getfattr" if has("attr") => queries::getfattr,
-        "query-devices" => queries::query_devices,
-        "query-names" => queries::query_names,
-        "query-ports" => queries::query_ports,
+        "query-node" => query_scripts::query_node,
+        "query-bricks" => query_scripts::query_bricks,
+        "ss" => query_scripts::ss,
+        "getfattr" if has("attr") => query_scripts::getfattr,
+        "query-devices" => query_scripts::query_devices,
+        "query-names" => query_scripts::query_names,
+        "query-ports" => query_scripts::query_ports,
         "query-history" => journal::query_history,
         "write-file" => files::write_file,
         "remove-file" => files::remove_file,
@@ -61,7 +62,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "query-mount-points" => files::query_mount_points,
         "query-clients" => mounts::query_clients,
         "make-mount-point" => files::make_mount_point,
-        "go-on-alone" => |world, node, _| guard::go_on_alone(world, node),
+        "go-on-alone" => |world, node, _| split_brain_guard::go_on_alone(world, node),
         "lease" => lease::lease,
         _ => {
             let (fake, package) = cluster::program(name)?;

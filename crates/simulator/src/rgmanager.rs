@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::output::{Call, Fake, failed, printed, silent};
 use super::world::World;
-use super::{files, lease, queries};
+use super::{files, lease, query_scripts};
 use crate::{NodeName, Output};
 
 /// The package that turns a simulated machine into a node of RHEL 6.
@@ -34,8 +34,8 @@ pub struct ClusterConfService {
 pub fn fake(name: &str) -> Option<Fake> {
     Some(match name {
         "cat" => files::cat,
-        "query-node" => queries::query_node,
-        "query-names" => queries::query_names,
+        "query-node" => query_scripts::query_node,
+        "query-names" => query_scripts::query_names,
         "lease" => lease::lease,
         "clustat" => clustat,
         "clusvcadm" => clusvcadm,

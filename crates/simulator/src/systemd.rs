@@ -5,7 +5,7 @@ use super::disks::ActiveMount;
 use super::node::{Active, Unit};
 use super::output::{Call, failed, printed, silent};
 use super::world::World;
-use super::{guard, mounts, time};
+use super::{mounts, split_brain_guard, time};
 use crate::{NodeName, Output, cluster};
 
 const UNIT_FOLDER: &str = "/etc/systemd/system/";
@@ -41,7 +41,7 @@ pub enum UnitError {
     ProcessFailed,
 }
 
-/// `systemctl`.
+/// Simulates `systemctl`.
 pub fn systemctl(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let mut words = Vec::new();
     let mut properties = Vec::new();
@@ -86,7 +86,7 @@ pub fn systemctl(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
 }
 
-/// `stop-gluster`. Stopping glusterd also ends its bricks. If glusterd was killed, the script ends them.
+/// Simulates `stop-gluster`. Stopping glusterd also ends its bricks. If glusterd was killed, the script ends them.
 pub fn stop_gluster(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let output = run_job(world, at, "stop", "glusterd.service");
     if output.success() {
@@ -153,8 +153,8 @@ fn unit_file<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w str>
 
 /// The text of a unit file in `/etc`, or for glusterd the text of bricklayer's drop-in.
 fn text_on_disk<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w str> {
-    let drop_in = || world.nodes[at].files.get(guard::UNIT_FILE).map(|file| file.text.as_str());
-    if unit == guard::UNIT { drop_in() } else { unit_file(world, at, unit) }
+    let drop_in = || world.nodes[at].files.get(split_brain_guard::UNIT_FILE).map(|file| file.text.as_str());
+    if unit == split_brain_guard::UNIT { drop_in() } else { unit_file(world, at, unit) }
 }
 
 /// The unit file as systemd uses it. While the unit is in use, this is the text that systemd last read.
@@ -177,7 +177,8 @@ fn is_in_fstab(world: &World, at: &NodeName, unit: &str) -> bool {
 fn is_stale(world: &World, at: &NodeName, unit: &str) -> bool {
     let in_use = unit_state(world, at, unit).filter(|unit| unit.active != Active::Inactive);
     // glusterd can run without having read any file in `/etc`, if it was started before the drop-in existed.
-    let read = in_use.map(|in_use| in_use.read.as_deref()).filter(|read| unit == guard::UNIT || read.is_some());
+    let read =
+        in_use.map(|in_use| in_use.read.as_deref()).filter(|read| unit == split_brain_guard::UNIT || read.is_some());
     read.is_some_and(|read| text_on_disk(world, at, unit).is_some_and(|text| Some(text) != read))
 }
 
@@ -205,7 +206,7 @@ pub(crate) fn start_unit(world: &mut World, at: &NodeName, unit: &str) -> Result
         "bad-setting" => return Err(UnitError::BadSetting),
         _ if active(world, at, unit) == Active::Active => return Ok(()),
         // systemd skips a unit if its `ExecCondition` fails, and reports no error.
-        _ if unit == guard::UNIT && !guard::may_serve_bricks(world, at) => return Ok(()),
+        _ if unit == split_brain_guard::UNIT && !split_brain_guard::may_serve_bricks(world, at) => return Ok(()),
         _ => {}
     }
     let text = unit_text(world, at, unit);

@@ -2,7 +2,7 @@
 
 use super::node::{Active, BrickRef, Power, STARTED, Volume};
 use super::world::{PeerConnection, World};
-use super::{guard, journal, systemd};
+use super::{journal, split_brain_guard, systemd};
 use crate::{NodeName, cluster};
 
 /// How many entries a self-heal daemon heals in a second. Measured with small files: 40 to 80.
@@ -36,7 +36,7 @@ fn step(world: &mut World, ms: u64) {
     let mut asked = std::mem::take(&mut world.asked);
     asked.retain(|(from, to)| !world.reaches(from, to));
     world.asked = asked;
-    guard::retry_guards(world);
+    split_brain_guard::retry_guards(world);
     sync_glusterds(world);
     cluster::run_cluster(world);
     start_full_crawls(world);
@@ -64,7 +64,7 @@ fn boot_and_restart(world: &mut World) {
         .map(|(name, unit, _)| (name.clone(), unit.clone()))
         .collect();
     for (node, unit) in restarting {
-        if unit == super::guard::UNIT && guard::guard_delays_restart(world, &node) {
+        if unit == super::split_brain_guard::UNIT && split_brain_guard::guard_delays_restart(world, &node) {
             continue;
         }
         // If it fails, the state of the unit shows that.

@@ -83,7 +83,7 @@ async fn apply_all(
     Ok(worst.max(change(args, ui, approved, interrupt).await?))
 }
 
-/// What follows from the plan of a cluster.
+/// The result of planning one cluster of the folder.
 enum Planned {
     /// No step can run.
     Done(Exit),
@@ -161,13 +161,13 @@ mod tests {
     use super::super::tests::{args, fake_cluster};
     use super::*;
     use crate::model::{ClusterName, Verdict};
-    use crate::view::plan_text::tests::every_sort;
+    use crate::view::plan_text::tests::plan_with_every_step_type;
     use crate::view::testing;
 
     /// Applies four clusters, of which the second one fails. Returns the exit code, standard output and standard error.
     async fn apply_four(args: ApplyArgs, typed: Option<&'static str>) -> (Result<Exit, CliError>, String, String) {
         let cluster = |name: &str| {
-            let mut cluster = fake_cluster(every_sort());
+            let mut cluster = fake_cluster(plan_with_every_step_type());
             cluster.plan.cluster = ClusterName::new(name).unwrap();
             if name == "c2" {
                 cluster.verdict = Verdict::Failed;

@@ -58,7 +58,7 @@ fn is_host(address: Ipv4Addr, prefix: u8) -> bool {
     prefix >= 31 || (host != 0 && host != host_bits && address != Ipv4Addr::BROADCAST)
 }
 
-/// Two machines would respond to an address that is already in use.
+/// Checks that a floating address is not in use elsewhere in the spec, because two machines would respond to it.
 fn check_unused(spec: &Spec, address: IpAddr, path: SpecPath, findings: &mut Findings) {
     let text = address.to_string();
     let owner = if let Some(node) = nodes::at_address(spec, &text) {

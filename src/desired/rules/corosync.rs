@@ -103,7 +103,8 @@ fn check_votes(spec: &Spec, findings: &mut Findings) {
     }
 }
 
-/// A machine that impersonates the host decides which half of a split cluster continues.
+/// Checks that the quorum device uses TLS. A machine that impersonates the host decides which half of a split cluster
+/// continues.
 fn check_tls(device: &QuorumDevice, path: &SpecPath, findings: &mut Findings) {
     let host = &device.host;
     match device.tls {

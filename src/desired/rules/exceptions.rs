@@ -3,7 +3,7 @@
 use crate::desired::Spec;
 use crate::model::{Findings, Severity, SpecPath};
 
-/// Runs after all other rules.
+/// Downgrades the errors that `exceptions` lists to warnings. Runs after all other rules.
 pub(in crate::desired) fn apply(spec: &Spec, findings: &mut Findings) {
     for (exception, reason) in &spec.exceptions {
         let code = exception.to_string();

@@ -192,7 +192,7 @@ fn report_same_outlet(other: &NodeName, node: &NodeName, path: SpecPath, finding
     findings.error(path, "duplicate-plug", message, "write the outlet, virtual machine or address of each node");
 }
 
-/// A device that runs on a node is lost with that node.
+/// Checks where the fence device runs. A device that runs on a node is lost with that node.
 fn check_location(spec: &Spec, device: &FenceDevice, path: &SpecPath, findings: &mut Findings) {
     let shared = device.options.iter().map(|(name, value)| (name, value, path.at("options").at(name), None));
     let per_node = device.per_node.iter().flat_map(|(node, options)| {

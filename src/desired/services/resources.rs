@@ -34,8 +34,7 @@ pub use systemd::Systemd;
 /// Defines `Resource` and how it is read. For each type: its key in the spec, its variant with its settings, and how
 /// these are written. All settings have an `id` and `timeouts`.
 macro_rules! resource_types {
-    ($($key:literal => $variant:ident($settings:ty) written $written:ty,)+) => {
-        /// A resource of a service.
+    ($($key:literal => $variant:ident($settings:ty) read as $written:ty,)+) => {
         #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
         pub enum Resource {
             $(#[serde(rename = $key)] $variant($settings),)+
@@ -94,23 +93,23 @@ macro_rules! resource_types {
 }
 
 resource_types! {
-    "ip" => Ip(Ip) written Ip,
-    "mount" => Mount(MountResource) written WordOr<MountResource>,
-    "postgresql" => Postgresql(Postgresql) written Postgresql,
-    "systemd" => Systemd(Systemd) written WordOr<Systemd>,
-    "lsb" => Lsb(Lsb) written WordOr<Lsb>,
-    "ocf" => Ocf(Ocf) written Ocf,
+    "ip" => Ip(Ip) read as Ip,
+    "mount" => Mount(MountResource) read as WordOr<MountResource>,
+    "postgresql" => Postgresql(Postgresql) read as Postgresql,
+    "systemd" => Systemd(Systemd) read as WordOr<Systemd>,
+    "lsb" => Lsb(Lsb) read as WordOr<Lsb>,
+    "ocf" => Ocf(Ocf) read as Ocf,
 }
 
 impl Resource {
     /// The resource as an item of the list `resources`.
-    pub(crate) fn written(&self) -> OutputMap {
+    pub(crate) fn to_yaml(&self) -> OutputMap {
         let settings = self.settings();
         let all = settings
-            .written()
+            .to_yaml()
             .with_some("id", self.id().map(ResourceId::as_str))
             .with_any("packages", yaml_output::names(settings.packages()))
-            .with_any("timeouts", self.timeouts().written());
+            .with_any("timeouts", self.timeouts().to_yaml());
         OutputMap::default().with(self.key(), self.write(all))
     }
 }

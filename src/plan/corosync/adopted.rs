@@ -1,4 +1,4 @@
-//! A cluster whose `corosync.conf` bricklayer did not write. The file, the key and the units stay as they are.
+//! Checks a cluster whose `corosync.conf` bricklayer did not write. The file, the key and the units stay as they are.
 
 use super::conditions::{conf_written, has_first_cib, has_key, reloaded};
 use super::members;

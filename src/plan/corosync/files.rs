@@ -102,7 +102,8 @@ fn key_differences(now: &Keys, desired: &Keys) -> Vec<Difference> {
         .collect()
 }
 
-/// All nodes share one key. It is created once, on one node, and only if no node has one.
+/// Plans the authentication key of Corosync. All nodes share one key. It is created once, on one node, and only if no
+/// node has one.
 fn keys(state: &CorosyncState<'_>, found: &mut Assessment) {
     let mut holders: BTreeMap<&NodeName, &AuthKey> = BTreeMap::new();
     let mut is_unknown = false;
@@ -155,7 +156,7 @@ fn make_key(node: &NodeName) -> Step {
         .provides(has_key(node))
 }
 
-/// Also sets mode and owner. If `from` and `to` are the same node, it does only that.
+/// The step that copies the Corosync key and sets its mode and owner. If `from` is `to`, it only sets these.
 fn copy_key(from: &NodeName, to: &NodeName) -> Step {
     let summary = if from == to {
         format!("restrict access to the Corosync key on {to}")

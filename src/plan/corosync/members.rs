@@ -138,6 +138,6 @@ pub(super) fn report_unknown(
         return found.unknown(condition, why);
     }
     let step =
-        Step::blocked(subject, Verb::Look, format!("check {what} on {node}"), Cause::Unknown, why.to_string(), "");
+        Step::blocked(subject, Verb::Observe, format!("check {what} on {node}"), Cause::Unknown, why.to_string(), "");
     found.add_step(step.provides(condition));
 }

@@ -43,8 +43,9 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
     }
 }
 
-/// Certificates are signed on the device's host, where bricklayer does not log in. Without them, the daemon does not
-/// start, and the cluster would lack a vote that it needs.
+/// Checks that the node has a TLS certificate for the quorum device. Certificates are signed on the device's host,
+/// where bricklayer does not log in. Without them, the daemon does not start, and the cluster would lack a vote that it
+/// needs.
 fn certificate(state: &CorosyncState<'_>, device: &QuorumDevice, node: &NodeName, found: &mut Assessment) {
     let condition = has_certificate(state.spec(), node);
     let cluster = state.spec().cluster.as_str();
@@ -67,8 +68,8 @@ fn certificate(state: &CorosyncState<'_>, device: &QuorumDevice, node: &NodeName
     found.add_step(step.provides(condition));
 }
 
-/// The daemon's unit requires Corosync's. With `start: afterHeal` the daemon starts at once, too: a member votes before
-/// it runs services.
+/// Starts corosync-qdevice. The daemon's unit requires Corosync's. With `start: afterHeal` the daemon starts at once,
+/// too: a member votes before it runs services.
 fn start(state: &CorosyncState<'_>, device: &QuorumDevice, node: &NodeName, seen: &str) -> Step {
     let summary = format!("start corosync-qdevice on {node}");
     let command = systemd::enable_now(QDEVICE);
@@ -126,7 +127,8 @@ fn differences(device: &QuorumDevice, daemon: &QuorumDeviceState) -> Vec<Differe
     differ.map(|((field, desired), now)| Difference::changed(field, now.as_str(), desired)).collect()
 }
 
-/// No other step waits for the vote. Steps that depend on quorum check quorum.
+/// Waits until the quorum device votes for the node. No other step waits for the vote. Steps that depend on quorum
+/// check quorum.
 fn wait_for_vote(
     state: &CorosyncState<'_>,
     device: &QuorumDevice,
@@ -148,8 +150,8 @@ fn wait_for_vote(
     found.add_step(Step::blocked(&own::device(state.spec(), node), Verb::Vote, summary, Cause::Unknown, because, hint));
 }
 
-/// The spec has no device. The daemon stops before Corosync is reloaded: a daemon whose device is removed while it runs
-/// fails, and leaves a device without a vote in Corosync.
+/// Stops and disables corosync-qdevice. The spec has no device. The daemon stops before Corosync is reloaded: a daemon
+/// whose device is removed while it runs fails, and leaves a device without a vote in Corosync.
 fn remove(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership, found: &mut Assessment) {
     if membership.units.known().is_none() {
         return;

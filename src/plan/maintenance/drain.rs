@@ -57,7 +57,7 @@ impl Drain<'_> {
         Step::run(&self.subject, verb, summary, Place::On(self.node.clone()), command)
     }
 
-    /// From now on, nothing that was stopped on the node is started again.
+    /// Marks the node as drained, so that later runs do not start its daemons again.
     fn mark(&self, found: &mut Assessment) {
         if self.state.marked == Some(true) {
             return found.met(self.is(SubjectState::Marked));

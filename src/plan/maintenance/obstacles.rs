@@ -16,7 +16,7 @@ use crate::tools::gluster;
 const MEMBERS_FIRST: &str =
     "bring the missing members back first; `bricklayer node resume NODE` does so for a drained node";
 
-/// A reason not to begin, and what to do about it.
+/// A reason why a node cannot be drained, with a hint.
 pub(super) struct Obstacle {
     pub(super) cause: Cause,
     pub(super) because: String,
@@ -32,7 +32,7 @@ pub(super) fn unknown(because: impl Into<String>) -> Obstacle {
     obstacle(Cause::Unknown, because, "run `bricklayer status` to see what does not answer, then try again")
 }
 
-/// The state of the node, and of the others that are to continue without it.
+/// The observed state of a node to drain, and of the nodes that have to continue without it.
 pub(super) struct DrainCandidate<'a> {
     pub(super) cx: &'a PlanContext<'a>,
     node: &'a NodeName,
@@ -181,7 +181,7 @@ impl<'a> DrainCandidate<'a> {
         Some(obstacle(Cause::Unsafe, because, format!("run `bricklayer volume heal {name}`, then try again")))
     }
 
-    /// See [`Self::entries_to_heal`]. An error if a volume cannot do without this node.
+    /// Counts the entries to heal in each volume. Fails if a volume needs this node.
     fn check_volumes(&self) -> Result<BTreeMap<String, u64>, Obstacle> {
         let node = self.node;
         let mut pending = BTreeMap::new();
@@ -238,7 +238,7 @@ impl<'a> DrainCandidate<'a> {
         Ok(listed.into_iter().max().unwrap_or(0))
     }
 
-    /// Checks a brick that is to continue without this node.
+    /// Checks that a brick on another node is online, because it has to serve the data after the drain.
     fn check_served(&self, volume: &str, brick: &gluster::BrickInfo) -> Result<(), Obstacle> {
         let called = format!("{}:{}", brick.host, brick.path);
         let Some(holder) = self.gluster.node_of(brick) else {

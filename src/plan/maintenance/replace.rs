@@ -189,7 +189,7 @@ impl Replace<'_> {
         }
     }
 
-    /// A set without bricks on the node must be healed before.
+    /// Blocks the replacement while a replica set without bricks on the new node still has to heal.
     fn other_set_obstacle(&self, name: &VolumeName, set: &[&Brick]) -> Option<Obstacle> {
         let lists = |brick: &&Brick| self.gluster.brick_dir(&brick.node, brick.path.as_str())?.pending;
         let left = set.iter().filter_map(lists).max().filter(|left| *left > 0)?;
@@ -208,7 +208,7 @@ impl Replace<'_> {
         }
         let wait = Step::wait(
             &subject(self.node),
-            Verb::Learn,
+            Verb::SyncVolumes,
             format!("{} to receive the volume configuration", self.node),
             POLL,
         );

@@ -76,7 +76,7 @@ fn end_standby(cx: &PlanContext<'_>, node: &NodeName, ready: &[Condition], found
     };
     let summary = format!("take {node} out of standby");
     let command = pacemaker::standby(node.as_str(), false);
-    let step = Step::run(&subject(node), Verb::TakeIn, summary, Place::On(place), command)
+    let step = Step::run(&subject(node), Verb::Admit, summary, Place::On(place), command)
         .because(Difference::changed("standby", "on", "off"))
         .in_lane(Lane::Cib)
         .endangers(Hazard::Cluster)

@@ -24,8 +24,8 @@ pub(super) fn lines(spec: &Spec) -> String {
     block
 }
 
-/// Writes bricklayer's lines in `/etc/hosts` on node `name`, unless they are the `wanted` ones.
-pub(super) fn assess(cx: &PlanContext<'_>, name: &NodeName, wanted: &str, found: &mut Assessment) {
+/// Writes bricklayer's lines in `/etc/hosts` on node `name`, unless they are the `desired` ones.
+pub(super) fn assess(cx: &PlanContext<'_>, name: &NodeName, desired: &str, found: &mut Assessment) {
     let condition = conditions::names_known(name);
     if cx.spec.hosts == Hosts::Unmanaged {
         // The names are in DNS, or a user maintains the file. Whether they resolve is checked before each probe.
@@ -35,9 +35,10 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &NodeName, wanted: &str, found:
     match cx.query(name, &node::hosts_file()) {
         Observed::Known(text) => {
             let seen = node::hosts_block(&text, cluster);
-            let wanted = wanted.to_owned() + &still_used(cx, seen.as_deref().unwrap_or_default(), wanted);
+            let desired = desired.to_owned() + &still_used(cx, seen.as_deref().unwrap_or_default(), desired);
             let all = |text: &str| text.lines().map(str::to_owned).collect::<BTreeSet<_>>();
-            if seen.as_deref().is_some_and(|seen| all(seen) == all(&wanted)) || (seen.is_none() && wanted.is_empty()) {
+            if seen.as_deref().is_some_and(|seen| all(seen) == all(&desired)) || (seen.is_none() && desired.is_empty())
+            {
                 return found.met(condition);
             }
             let step = Step::run(
@@ -45,13 +46,13 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &NodeName, wanted: &str, found:
                 Verb::Hosts,
                 format!("update the nodes' names in /etc/hosts on {name}"),
                 Place::On(name.clone()),
-                node::write_hosts(cluster, &wanted),
+                node::write_hosts(cluster, &desired),
             );
             let lines = |text: &str| format!("{} lines", text.lines().count());
             let why = Difference {
                 field: format!("/etc/hosts, block {cluster}"),
                 from: seen.as_deref().map(lines),
-                to: Some(lines(&wanted)),
+                to: Some(lines(&desired)),
             };
             found.add_step(step.because(why).provides(condition));
         }
@@ -61,9 +62,9 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &NodeName, wanted: &str, found:
 }
 
 /// The lines of a block that the spec no longer has, but whose names are in use.
-fn still_used(cx: &PlanContext<'_>, seen: &str, wanted: &str) -> String {
+fn still_used(cx: &PlanContext<'_>, seen: &str, desired: &str) -> String {
     let name = |line: &str| line.split_once('\t').map(|(_, name)| name.to_owned()).unwrap_or_default();
-    let again: BTreeSet<String> = wanted.lines().map(name).collect();
+    let again: BTreeSet<String> = desired.lines().map(name).collect();
     let old: Vec<&str> = seen.lines().filter(|line| !again.contains(&name(line))).collect();
     if old.is_empty() {
         return String::new();

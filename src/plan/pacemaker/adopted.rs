@@ -1,4 +1,4 @@
-//! Services and fence devices that existed before bricklayer managed them.
+//! Limits the changes to adopted services and fence devices, which existed before bricklayer managed them.
 //!
 //! bricklayer derives many settings for the objects that it creates. An adopted object keeps its own: only settings
 //! that the spec can express are compared with the spec, and only they can change.
@@ -71,7 +71,7 @@ fn reduce_group(spec: &Spec, cib: &Cib, group: &mut DesiredGroup) {
     }
 }
 
-/// A mount may use any server of its volume, and options in any order.
+/// Ignores harmless differences of an adopted mount: another server of its volume, or another order of its options.
 fn reduce_mount(spec: &Spec, cib: &Cib, resource: &MountResource, member: &mut Primitive) {
     let Some(mount) = spec.mounts.get(&resource.name) else { return };
     let now = |name: &str| cib.parameter(&member.id, name).unwrap_or_default();
@@ -183,7 +183,7 @@ pub(super) fn conflict(cluster: &RunningCluster<'_>) -> Option<Step> {
     Some(Step::blocked(&subjects::cib(spec), Verb::Configure, "configure Pacemaker", Cause::Unsafe, because, hint))
 }
 
-/// What an existing resource with the name of the service would lose.
+/// Describes what adoption would remove from the existing Pacemaker resource with the name of the service.
 fn lost_by_service(live: &Element, members: &[String]) -> Option<String> {
     if live.name != "group" {
         return Some(format!("it is a {}, not a group", live.name));

@@ -1,4 +1,4 @@
-//! A cluster whose Pacemaker answers, for planning.
+//! The context for all planning that needs a running Pacemaker.
 
 use std::time::Duration;
 
@@ -30,8 +30,8 @@ impl RunningCluster<'_> {
     }
 }
 
-/// The members elect a DC by themselves.
+/// The step that waits until the members have elected a DC.
 pub(super) fn wait_for_election(spec: &Spec) -> Step {
     let summary = "the members to elect a DC";
-    Step::wait(&subjects::cluster(spec), Verb::Coordinator, summary, POLL).provides(conditions::has_dc(spec))
+    Step::wait(&subjects::cluster(spec), Verb::ElectDc, summary, POLL).provides(conditions::has_dc(spec))
 }

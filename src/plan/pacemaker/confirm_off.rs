@@ -19,7 +19,7 @@ fn subject(node: &NodeName) -> Subject {
     Subject::new(SubjectKind::Fencing, node)
 }
 
-/// The cluster continues without `node`.
+/// The condition that `node` is confirmed to be off, so that the cluster continues without it.
 pub(super) fn off(node: &NodeName) -> Condition {
     subject(node).is(SubjectState::Off)
 }

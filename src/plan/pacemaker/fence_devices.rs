@@ -23,11 +23,11 @@ const REBOOT_TIMEOUT: Duration = Duration::from_secs(150);
 /// the rest of the service waits for that second.
 const STICKINESS: u32 = 1;
 
-/// The fencing library itself has no timeouts unless they are enabled (`check_input` in fencing.py of fence-agents
-/// 4.12). Without them an agent waits forever for a node that does not come on again, and a hypervisor that can no
-/// longer start a domain keeps the service down. With them, the node counts as fenced after 20 s. The timeouts for a
-/// busy machine are longer than the defaults of 5 s and 3 s. This was observed with `fence_virsh`, so only that agent
-/// gets these options.
+/// Options that enable the timeouts of `fence_virsh`. The fencing library itself has no timeouts unless they are
+/// enabled (`check_input` in fencing.py of fence-agents 4.12). Without them an agent waits forever for a node that does
+/// not come on again, and a hypervisor that can no longer start a domain keeps the service down. With them, the node
+/// counts as fenced after 20 s. The timeouts for a busy machine are longer than the defaults of 5 s and 3 s. This was
+/// observed with `fence_virsh`, so only that agent gets these options.
 const VIRSH: [(&str, &str); 3] = [("disable_timeout", "false"), ("login_timeout", "30"), ("shell_timeout", "30")];
 
 /// Adds fence devices, levels and the properties of fencing.

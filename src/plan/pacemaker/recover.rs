@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::cluster::{POLL, RunningCluster};
 use super::stages::Stage;
-use super::{confirm_off, outcome, services};
+use super::{await_resources, confirm_off, services};
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::model::{
     Cause, Condition, DesiredGroup, Difference, Lane, NodeName, Place, Risk, Role, ServiceName, Step, Subject,
@@ -38,9 +38,9 @@ impl LostReplicas<'_> {
         Subject::new(SubjectKind::Recovery, self.name)
     }
 
-    /// The volume has only the replicas that are kept.
+    /// The condition that the lost replicas are removed from the volume.
     fn removed(&self) -> Condition {
-        self.subject().is(SubjectState::Alone)
+        self.subject().is(SubjectState::WithoutLostReplicas)
     }
 }
 
@@ -107,7 +107,7 @@ fn obstacle(
     let LostReplicas { name, volume, .. } = lost;
     let blocked = |cause, because, hint: &str| {
         let summary = format!("start service {service} from the replica on {from}");
-        Some(Step::blocked(&lost.subject(), Verb::GiveUp, summary, cause, because, hint))
+        Some(Step::blocked(&lost.subject(), Verb::Discard, summary, cause, because, hint))
     };
     let have_all_diverged = lost.bricks.iter().all(|lost| lost.has_diverged);
     if let Some(owner) = cluster.pacemaker.state.owner(service.as_str())
@@ -153,7 +153,7 @@ fn remove_bricks(
     let names: Vec<String> = bricks.iter().map(|lost| lost.brick.gluster_name(spec)).collect();
     let summary = format!("remove all replicas of volume {name} except the one on {from}");
     let command = gluster::remove_bricks(name.as_str(), 1, &names);
-    let mut step = Step::run(&lost.subject(), Verb::GiveUp, summary, Place::On(from.clone()), command)
+    let mut step = Step::run(&lost.subject(), Verb::Discard, summary, Place::On(from.clone()), command)
         .in_lane(Lane::Gluster)
         .at_risk(Risk::Destructive, format!("changes that {from} does not have are lost"))
         .provides(lost.removed());
@@ -182,11 +182,11 @@ fn start(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, wait
     let watching = pacemaker::with_monitors(configuration, &heal_gate_agent::agents(cluster.cx, &times));
     let stages = Stage::single(configuration, pacemaker::with_request(&watching, &group));
     cluster.apply(&stages, found);
-    outcome::clear_failures(cluster, name, found);
+    await_resources::clear_failures(cluster, name, found);
     let is_stopped = pacemaker.state.is_group_stopped(name.as_str());
     if is_stopped && gates::volume_with_closed_gate(pacemaker, spec, service, from.as_str()).is_some() {
         let wait = if stages.is_empty() { wait } else { wait.requires(conditions::pacemaker_configured(spec)) };
         return found.add_step(wait);
     }
-    outcome::assess_service(cluster, &group, stages.is_empty(), found);
+    await_resources::assess_service(cluster, &group, stages.is_empty(), found);
 }

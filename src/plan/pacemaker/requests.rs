@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::cluster::{POLL, RunningCluster};
 use super::stages::Stage;
-use super::{confirm_off, heal_gates, outcome, recover, services};
+use super::{await_resources, confirm_off, heal_gates, recover, services};
 use crate::desired::heal_gates::strict_volumes;
 use crate::desired::saved_spec::SavedSpec;
 use crate::desired::{Spec, conditions, subjects, timing};
@@ -34,7 +34,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
             update_heal_gates(cluster, found);
             return heal_gates::wait_for_opening(cluster, found);
         }
-        Request::Enable(name) | Request::Relocate(name, _) => outcome::clear_failures(cluster, name, found),
+        Request::Enable(name) | Request::Relocate(name, _) => await_resources::clear_failures(cluster, name, found),
         _ => {}
     }
     let Some(group) = services::requested(cluster.cx, cluster.pacemaker, request) else { return };
@@ -78,7 +78,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
             cluster.add_once(step, found);
         }
         Request::Freeze(_) | Request::Unfreeze(_) => {}
-        _ => outcome::assess_service(cluster, &group, stages.is_empty(), found),
+        _ => await_resources::assess_service(cluster, &group, stages.is_empty(), found),
     }
 }
 
@@ -199,8 +199,8 @@ fn forget(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessme
     }
 }
 
-/// Another service with a heal gate. The agents of the gates and the split-brain guard know only services that
-/// bricklayer manages.
+/// Finds another service with a heal gate, which prevents `service forget`. The agents of the gates and the split-brain
+/// guard cover only services that bricklayer manages.
 fn shares_protection<'a>(spec: &'a Spec, name: &ServiceName) -> Option<&'a ServiceName> {
     let is_gated = |service| strict_volumes(spec, service).next().is_some();
     spec.services.get(name).filter(|service| is_gated(service))?;

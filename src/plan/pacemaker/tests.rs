@@ -111,7 +111,7 @@ fn objects_without_a_database_do_not_wait_for_one() {
         assert_eq!(ids(&transactions), [FIRST, LAST]);
         let [first, then] = &transactions[..] else { unreachable!() };
         assert!(!waits_for_database(first) && waits_for_database(then));
-        assert!(first.provides.is_empty() && then.provides.iter().any(|given| given.state == SubjectState::AsWritten));
+        assert!(first.provides.is_empty() && then.provides.iter().any(|given| given.state == SubjectState::Configured));
         let (before, after) = (pushed(first).0, pushed(then).0);
         for early in ["id=\"kvmhost01\"", "id=\"healgate-data00-all\"", "stonith-enabled"] {
             assert!(before.contains(early) && after.contains(early), "{early}: {before}");
@@ -155,7 +155,7 @@ fn a_database_that_cannot_be_made_blocks_only_its_service() {
     assert_eq!(ids(&transactions), [LAST]);
     assert!(waits_for_database(&transactions[0]));
     let (found, _) = prepared.assess();
-    assert!(!found.met.iter().any(|met| met.state == SubjectState::AsWritten));
+    assert!(!found.met.iter().any(|met| met.state == SubjectState::Configured));
     let waits = found.steps.iter().find(|step| step.subject.kind == SubjectKind::Service).unwrap();
-    assert!(waits.requires.iter().any(|need| need.state == SubjectState::AsWritten));
+    assert!(waits.requires.iter().any(|need| need.state == SubjectState::Configured));
 }

@@ -17,6 +17,8 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
     let summary = match objects[..] {
         [] if !adopts.is_empty() => format!("adopt {} in Pacemaker", adopts.join(", ")),
         [] => "save the spec in Pacemaker".to_owned(),
+        [one] if one.presence == (false, true) => format!("add {} to Pacemaker", one.object),
+        [one] if one.presence == (true, false) => format!("remove {} from Pacemaker", one.object),
         [one] => format!("configure {} in Pacemaker", one.object),
         _ => format!("configure {} objects in Pacemaker", objects.len()),
     };

@@ -47,7 +47,7 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
 
 fn blocked(database: &Database<'_>, because: &str, hint: &str) -> Step {
     let summary = format!("check the database of service {}", database.name);
-    let step = Step::blocked(&subjects::database(database.name), Verb::Look, summary, Cause::Refused, because, hint);
+    let step = Step::blocked(&subjects::database(database.name), Verb::Observe, summary, Cause::Refused, because, hint);
     step.provides(conditions::database_made(database.name))
 }
 

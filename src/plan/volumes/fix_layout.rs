@@ -15,7 +15,7 @@ use crate::tools::gluster::{self, FixLayoutStatus, LAYOUT};
 /// The value of the option while a rebalance is due.
 const PENDING: &str = "owed";
 
-/// The value afterwards: an option of this kind cannot be reset alone.
+/// The value of the option after the rebalance. glusterd cannot reset a single `user.*` option.
 const DONE: &str = "done";
 
 fn set_mark(volume: &VolumePlanner<'_>, value: &str) -> Command {
@@ -34,7 +34,7 @@ pub(super) fn mark(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo, foun
     } else {
         let summary = format!("mark the layout of volume {} as outdated", volume.name);
         let step =
-            volume.step(Verb::Note, summary, set_mark(volume, PENDING)).because(Difference::new(LAYOUT, PENDING));
+            volume.step(Verb::MarkLayout, summary, set_mark(volume, PENDING)).because(Difference::new(LAYOUT, PENDING));
         found.add_step(step.provides(marked.clone()));
     }
     marked
@@ -51,24 +51,24 @@ pub(super) fn rebalance(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo,
         Observed::Known(status) => match *status {
             FixLayoutStatus::NotBegun => {
                 let summary = format!("rebalance the layout of volume {} (fix-layout)", volume.name);
-                let step = volume.step(Verb::Spread, summary, gluster::fix_layout(volume.name.as_str()));
+                let step = volume.step(Verb::FixLayout, summary, gluster::fix_layout(volume.name.as_str()));
                 let why = Difference::changed("layout", "without the new bricks", "all bricks");
                 found.add_step(step.because(why));
             }
             FixLayoutStatus::Underway => {
                 let summary = format!("the layout rebalance of volume {} to end", volume.name);
-                found.add_step(Step::wait(&subject, Verb::Spread, summary, POLL));
+                found.add_step(Step::wait(&subject, Verb::FixLayout, summary, POLL));
             }
             FixLayoutStatus::Done => {
                 let summary = format!("mark the layout of volume {} as up to date", volume.name);
-                let step = volume.step(Verb::Note, summary, set_mark(volume, DONE));
+                let step = volume.step(Verb::MarkLayout, summary, set_mark(volume, DONE));
                 found.add_step(step.because(Difference::changed(LAYOUT, PENDING, DONE)));
             }
         },
         Observed::Pending(_) => {}
         Observed::Unknown(why) => {
             let summary = format!("rebalance the layout of volume {} (fix-layout)", volume.name);
-            found.add_step(Step::blocked(&subject, Verb::Spread, summary, Cause::Unknown, why.to_string(), ""));
+            found.add_step(Step::blocked(&subject, Verb::FixLayout, summary, Cause::Unknown, why.to_string(), ""));
         }
     }
 }

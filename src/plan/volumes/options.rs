@@ -10,9 +10,9 @@ use crate::tools::gluster_options;
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct OptionChanges {
-    /// To set, all in one command, with the list of managed options.
+    /// The options to set in one command. They include the option that lists the managed ones.
     pub(super) set: BTreeMap<String, String>,
-    /// To reset to the default, each with its current value.
+    /// The options to reset to their defaults, each with its current value.
     pub(super) reset: BTreeMap<String, String>,
     /// Sharding options that stay, although the spec asks for another value or for none.
     pub(super) sharding: Vec<Difference>,
@@ -35,22 +35,22 @@ pub(super) fn desired(
     times: Option<&FenceTimes>,
     set: &BTreeMap<String, String>,
 ) -> BTreeMap<String, String> {
-    let mut wanted = volume.written_options();
+    let mut desired_options = volume.configured_options();
     let unmeasured = FenceTimes::new();
     let Some(derived) = timing::derived_ping_timeout(spec, volume, times.unwrap_or(&unmeasured)) else {
-        return wanted;
+        return desired_options;
     };
     if !volume.options.contains_key(PING_TIMEOUT) {
         let longer = |now: &&String| gluster_options::seconds(now).is_some_and(|now| now > derived.as_secs_f64());
         let kept = set.get(PING_TIMEOUT).filter(|_| times.is_none()).filter(longer).cloned();
-        wanted.insert(PING_TIMEOUT.to_owned(), kept.unwrap_or_else(|| derived.as_secs().to_string()));
+        desired_options.insert(PING_TIMEOUT.to_owned(), kept.unwrap_or_else(|| derived.as_secs().to_string()));
     }
-    if let Some(ping) = wanted.get(PING_TIMEOUT).and_then(|ping| gluster_options::seconds(ping))
+    if let Some(ping) = desired_options.get(PING_TIMEOUT).and_then(|ping| gluster_options::seconds(ping))
         && !volume.options.contains_key(TCP_TIMEOUT)
     {
-        wanted.insert(TCP_TIMEOUT.to_owned(), format!("{:.0}", ping.ceil()));
+        desired_options.insert(TCP_TIMEOUT.to_owned(), format!("{:.0}", ping.ceil()));
     }
-    wanted
+    desired_options
 }
 
 /// Whether the ping-timeout is set already and becomes shorter.
@@ -59,20 +59,20 @@ pub(super) fn lowers_ping_timeout(new: &BTreeMap<String, String>, set: &BTreeMap
     seconds(new).zip(seconds(set)).is_some_and(|(new, set)| new < set)
 }
 
-/// Compares the `wanted` options of `volume` with those that are set.
+/// Compares the `desired_options` options of `volume` with those that are set.
 pub(super) fn changes(
     volume: &Volume,
-    wanted: &BTreeMap<String, String>,
+    desired_options: &BTreeMap<String, String>,
     set: &BTreeMap<String, String>,
 ) -> OptionChanges {
     let mut changes = OptionChanges::default();
-    for (name, value) in wanted {
+    for (name, value) in desired_options {
         changes.change_to(name, value, set);
     }
-    for name in owned_options(set).into_iter().filter(|name| !wanted.contains_key(*name)) {
+    for name in owned_options(set).into_iter().filter(|name| !desired_options.contains_key(*name)) {
         changes.remove(name, volume, set);
     }
-    changes.update_owned_options(volume, wanted, set);
+    changes.update_owned_options(volume, desired_options, set);
     changes
 }
 
@@ -132,13 +132,13 @@ impl OptionChanges {
     fn update_owned_options(
         &mut self,
         volume: &Volume,
-        wanted: &BTreeMap<String, String>,
+        desired_options: &BTreeMap<String, String>,
         set: &BTreeMap<String, String>,
     ) {
         // An option stays on the list until it is reset. A reset that is not allowed now must not delay other options.
         let later = self.reset.keys().map(String::as_str).filter(|name| impact_of_reset(name, volume).is_some());
         let kept = self.sharding.iter().map(|option| option.field.as_str()).chain(later);
-        let list: BTreeSet<&str> = wanted.keys().map(String::as_str).chain(kept).collect();
+        let list: BTreeSet<&str> = desired_options.keys().map(String::as_str).chain(kept).collect();
         let list = list.into_iter().collect::<Vec<_>>().join(";");
         let list = if list.is_empty() { NOTHING_OWNED.to_owned() } else { list };
         let current = set.get(OWNED_OPTIONS).map_or(NOTHING_OWNED, String::as_str);
@@ -207,16 +207,16 @@ mod tests {
         let set = |pairs: &[(&str, &str)]| {
             pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect::<BTreeMap<_, _>>()
         };
-        let first = changes(&volume, &volume.written_options(), &set(&[("nfs.disable", "on")]));
+        let first = changes(&volume, &volume.configured_options(), &set(&[("nfs.disable", "on")]));
         assert_eq!(first.set, set(&[("network.ping-timeout", "20"), (OWNED_OPTIONS, "network.ping-timeout")]));
         volume.options.clear();
         let now =
             set(&[("nfs.disable", "on"), ("network.ping-timeout", "20"), (OWNED_OPTIONS, "network.ping-timeout")]);
-        let last = changes(&volume, &volume.written_options(), &now);
+        let last = changes(&volume, &volume.configured_options(), &now);
         assert_eq!(last.reset, set(&[("network.ping-timeout", "20")]));
         assert_eq!(last.set, set(&[(OWNED_OPTIONS, NOTHING_OWNED)]));
         assert_eq!(
-            changes(&volume, &volume.written_options(), &set(&[("nfs.disable", "on")])),
+            changes(&volume, &volume.configured_options(), &set(&[("nfs.disable", "on")])),
             OptionChanges::default()
         );
     }
@@ -226,9 +226,9 @@ mod tests {
         let pairs = |pairs: &[(&str, &str)]| {
             pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect::<BTreeMap<_, _>>()
         };
-        let wanted = pairs(&[(PING_TIMEOUT, "42"), (TCP_TIMEOUT, "0"), ("auth.allow", "10.0.0.*")]);
+        let desired_options = pairs(&[(PING_TIMEOUT, "42"), (TCP_TIMEOUT, "0"), ("auth.allow", "10.0.0.*")]);
         let adopted =
-            changes(&Volume::default(), &wanted, &pairs(&[("auth.allow", "10.0.0.*"), ("nfs.disable", "on")]));
+            changes(&Volume::default(), &desired_options, &pairs(&[("auth.allow", "10.0.0.*"), ("nfs.disable", "on")]));
         assert_eq!(adopted.why, []);
         assert_eq!(adopted.set.keys().collect::<Vec<_>>(), [OWNED_OPTIONS]);
         let edited = changes(&Volume::default(), &pairs(&[(PING_TIMEOUT, "30")]), &BTreeMap::new());
@@ -243,7 +243,7 @@ mod tests {
         let volume = |options: &[(&str, &str)]| Volume { options: set(options), ..Volume::default() };
         let changed = |options: &[(&str, &str)], now: &[(&str, &str)]| {
             let volume = volume(options);
-            changes(&volume, &volume.written_options(), &set(now))
+            changes(&volume, &volume.configured_options(), &set(now))
         };
         let sharded = [("features.shard", "on"), (OWNED_OPTIONS, "features.shard")];
         let omitted = changed(&[], &sharded);

@@ -41,11 +41,18 @@ impl VolumePlanner<'_> {
         if let UnknownReason::Unreadable(..) = why {
             let summary = format!("query volume {}", self.name);
             let hint = "run the same command on the node to see more";
-            found.add_step(Step::blocked(&self.subject(), Verb::Look, summary, Cause::Unknown, why.to_string(), hint));
+            found.add_step(Step::blocked(
+                &self.subject(),
+                Verb::Observe,
+                summary,
+                Cause::Unknown,
+                why.to_string(),
+                hint,
+            ));
         }
     }
 
-    /// The volume does not exist.
+    /// Plans a volume that does not exist yet.
     pub(super) fn plan_new_volume(&self, provisional: bool, found: &mut Assessment) {
         if self.volume.state == VolumeState::Absent {
             return;
@@ -60,7 +67,7 @@ impl VolumePlanner<'_> {
         }
     }
 
-    /// The volume exists.
+    /// Plans the changes of an existing volume.
     pub(super) fn plan_existing_volume(&self, there: &gluster::VolumeInfo, found: &mut Assessment) {
         found.met(exists(self.name));
         if there.started {

@@ -27,8 +27,8 @@ impl VolumePlanner<'_> {
         subjects::volume(self.name)
     }
 
-    /// A change by glusterd. It waits until all members are connected: two that change a volume while disconnected
-    /// reject each other.
+    /// Creates a step that runs a `gluster` command. It waits until all peers are connected, because two peers that
+    /// change a volume while disconnected reject each other.
     pub(super) fn step(&self, verb: Verb, summary: String, command: Command) -> Step {
         let step =
             Step::run(&self.subject(), verb, summary, self.gluster_nodes.clone(), command).in_lane(Lane::Gluster);
@@ -146,7 +146,7 @@ impl VolumePlanner<'_> {
     }
 }
 
-/// `volume` exists.
+/// The condition that the volume exists.
 pub(super) fn exists(volume: &VolumeName) -> Condition {
     subjects::volume(volume).is(SubjectState::Created)
 }

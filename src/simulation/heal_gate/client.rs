@@ -100,7 +100,7 @@ impl SimulatedClient {
 /// Whether the agent of the heal gate has closed the connections to a brick because its node was fenced.
 fn is_disconnected_by_gate(world: &World, client: &str, brick: &str, since: u64) -> bool {
     let client = &world.nodes[&node(client)];
-    let has_agent = client.held.values().any(|blocked| blocked.agent == "healgate");
+    let has_agent = client.resources.values().any(|resource| resource.agent == "healgate");
     let fencings = client.pacemaker.cib.iter().flat_map(|cib| &cib.fencing);
     let mut successful = fencings.filter(|fencing| fencing.success == Some(true));
     has_agent && successful.any(|fencing| fencing.target.as_str() == brick && fencing.until_ms >= since * 1000)

@@ -139,10 +139,10 @@ fn stall_heals(run: &mut FaultRun<'_>, rng: &mut Rng) -> String {
 }
 
 fn change_fencing(run: &mut FaultRun<'_>, rng: &mut Rng) -> String {
-    use FenceMode::{Fails, Hangs, Lies, OnlyOff, Works};
+    use FenceMode::{Fails, FalseSuccess, Hangs, OnlyOff, Works};
     let mode = match run.fencing {
         FencingMode::Reliable => *rng.pick(&[Works, Works, OnlyOff, Fails, Hangs]),
-        FencingMode::FalseSuccess => *rng.pick(&[Works, OnlyOff, Fails, Lies, Lies, Lies]),
+        FencingMode::FalseSuccess => *rng.pick(&[Works, OnlyOff, Fails, FalseSuccess, FalseSuccess, FalseSuccess]),
     };
     run.sim.world().fence_modes.insert(FENCE_DEVICE.to_owned(), mode);
     format!("the fence device changes to {mode:?}")

@@ -101,7 +101,6 @@ impl Fixture {
     }
 }
 
-/// The other node.
 pub fn other(name: &str) -> &'static str {
     if name == NODES[0] { NODES[1] } else { NODES[0] }
 }

@@ -10,10 +10,10 @@
 //! gate, and with heal gates that each lack one rule.
 
 mod client;
+mod compare_with_script;
 mod faults;
 mod fixture;
 mod run;
-mod script;
 mod takeover;
 
 use std::sync::Mutex;
@@ -65,13 +65,19 @@ fn with_false_success_of_fencing_no_service_starts_from_a_replica_that_is_known_
 #[test]
 fn the_simulated_agent_makes_the_same_decisions_as_the_script() {
     // Each seed has 25 events.
-    check_seeds_up_to(20, 500, "the_simulated_agent_makes_the_same_decisions_as_the_script", script::check_decisions);
+    check_seeds_up_to(
+        20,
+        500,
+        "the_simulated_agent_makes_the_same_decisions_as_the_script",
+        compare_with_script::check_decisions,
+    );
 }
 
 #[test]
 fn the_comparison_with_the_script_covers_every_rule_of_the_heal_gate() {
     for rule in GateRule::ALL {
-        let changes_decision = |seed| script::simulate(Some(rule), seed) != script::simulate(None, seed);
+        let changes_decision =
+            |seed| compare_with_script::simulate(Some(rule), seed) != compare_with_script::simulate(None, seed);
         assert!((0..2000).any(changes_decision), "{rule:?}");
     }
 }

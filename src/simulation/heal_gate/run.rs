@@ -247,7 +247,7 @@ impl<'a> FaultRun<'a> {
 fn active_nodes(world: &World) -> BTreeSet<&'static str> {
     let is_active = |name: &&&str| {
         let node = &world.nodes[&node(name)];
-        node.mounts.contains_key(MOUNT_POINT) && node.held.contains_key("db-postgresql")
+        node.mounts.contains_key(MOUNT_POINT) && node.resources.contains_key("db-postgresql")
     };
     NODES.iter().filter(is_active).copied().collect()
 }

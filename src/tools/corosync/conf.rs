@@ -16,14 +16,12 @@ pub type Keys = BTreeMap<String, String>;
 pub struct Conf<'a> {
     /// The owner in the first line of the file, such as `cluster cluster01`.
     pub owner: &'a str,
-    /// The name of the cluster.
     pub cluster: &'a str,
     /// The token timeout, in milliseconds.
     pub token: u64,
     /// The consensus timeout, in milliseconds. `None` for Corosync's default.
     pub consensus: Option<u64>,
     pub members: Vec<NodeListEntry<'a>>,
-    /// The quorum device.
     pub device: Option<QuorumDeviceSection<'a>>,
 }
 
@@ -35,7 +33,6 @@ pub struct NodeListEntry<'a> {
     pub links: Vec<&'a str>,
 }
 
-/// A quorum device.
 pub struct QuorumDeviceSection<'a> {
     /// The host of corosync-qnetd.
     pub host: &'a str,

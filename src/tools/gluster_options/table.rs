@@ -14,7 +14,7 @@ const fn known(name: &'static str, kind: ValueKind, default: &'static str) -> Kn
     KnownOption { name, kind, default }
 }
 
-/// Sorted by name for binary search.
+/// All known volume options, sorted by name for binary search.
 pub(super) static KNOWN: &[KnownOption] = &[
     known("auth.allow", Any, "*"),
     known("auth.reject", Any, ""),

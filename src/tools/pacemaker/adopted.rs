@@ -46,7 +46,8 @@ fn existing(live: &Element, id: &str) -> Option<Element> {
     live.child("resources")?.children.iter().find(|resource| resource.id() == id).cloned()
 }
 
-/// `was_disabling` says whether the service stays stopped after a failure now.
+/// Applies the spec to one resource of an adopted group. `was_disabling` says whether the service stays stopped after a
+/// failure now.
 fn member(live: &Element, mut new: Element, desired: &Primitive, was_disabling: bool) -> Element {
     let agent = match &desired.agent {
         Agent::Ocf(provider, name) => [("class", "ocf"), ("provider", provider), ("type", name)].to_vec(),

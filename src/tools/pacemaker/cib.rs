@@ -10,8 +10,8 @@ use crate::tools::xml::Element;
 
 /// The tag in the CIB that lists the IDs of all objects that bricklayer manages.
 pub const OWNED: &str = "bricklayer";
-/// The tag that lists those of them that existed before bricklayer managed them. bricklayer changes only settings in
-/// them that the spec can express.
+/// The tag in the CIB that lists the managed objects that existed before bricklayer. bricklayer changes only settings
+/// in them that the spec can express.
 pub const ADOPTED: &str = "bricklayer-adopted";
 /// The meta attribute of a service's group that stores the database system identifier.
 pub const DATABASE: &str = "bricklayer-database";
@@ -142,7 +142,6 @@ impl Cib {
         self.configuration.child("resources")?.children.iter().find(|resource| resource.id() == id)
     }
 
-    /// A cluster property.
     #[must_use]
     pub fn property(&self, name: &str) -> Option<&str> {
         self.configuration.child("crm_config")?.children.iter().find_map(|set| nvpair(set, name))
@@ -160,13 +159,11 @@ impl Cib {
         resource(self.configuration.child("resources")?, id)
     }
 
-    /// A parameter of a resource.
     #[must_use]
     pub fn parameter(&self, id: &str, name: &str) -> Option<&str> {
         self.resource(id)?.each("instance_attributes").find_map(|set| nvpair(set, name))
     }
 
-    /// All parameters of a resource.
     #[must_use]
     pub fn parameters(&self, id: &str) -> BTreeMap<String, String> {
         let sets = self.resource(id).into_iter().flat_map(|resource| resource.each("instance_attributes"));
@@ -174,7 +171,6 @@ impl Cib {
         pairs.filter_map(|pair| Some((pair.get("name")?.to_owned(), pair.get("value")?.to_owned()))).collect()
     }
 
-    /// A meta attribute of a resource.
     #[must_use]
     pub fn meta(&self, id: &str, name: &str) -> Option<&str> {
         meta(self.resource(id)?, name)
@@ -283,7 +279,6 @@ pub fn boolean(text: &str) -> Option<bool> {
     }
 }
 
-/// A meta attribute of a resource.
 #[must_use]
 pub fn meta<'a>(resource: &'a Element, name: &str) -> Option<&'a str> {
     resource.each("meta_attributes").find_map(|set| nvpair(set, name))

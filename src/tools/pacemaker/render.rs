@@ -35,29 +35,63 @@ pub fn candidate(live: &Element, config: &PacemakerConfig) -> Element {
     set_properties(new.child_mut("crm_config"), &config.properties);
     let saved_services = config.saved_services.iter().map(|saved| (PacemakerConfig::SAVED_SERVICES, saved.as_str()));
     set_own_properties(new.child_mut("crm_config"), saved_services);
+    replace_owned(new.child_mut("resources"), desired_resources(live, config), &owned_before, &mut owned);
+    replace_constraints(new.child_mut("constraints"), live, config, &owned_before, &mut owned);
+    replace_fence_levels(&mut new, config, &owned_before, &mut owned);
+    set_tag(&mut new, OWNED, &owned);
+    let devices = config.fencers.iter().filter(|device| device.adopted).map(|device| device.id.clone());
+    let adopted = config.services.iter().filter(|group| group.adopted).map(|group| group.id.to_string());
+    set_tag(&mut new, ADOPTED, &devices.chain(adopted).collect());
+    new.children
+        .retain(|child| !["fencing-topology", "tags"].contains(&child.name.as_str()) || !child.children.is_empty());
+    new
+}
+
+fn is_frozen(config: &PacemakerConfig, id: &str) -> bool {
+    config.frozen.iter().any(|name| name.as_str() == id)
+}
+
+fn unfrozen_services(config: &PacemakerConfig) -> impl Iterator<Item = &DesiredGroup> {
+    config.services.iter().filter(|group| !is_frozen(config, group.id.as_str()))
+}
+
+/// Copies of the objects in a section of the configuration, such as `resources`.
+fn objects_in(live: &Element, section: &str) -> impl Iterator<Item = Element> {
+    live.child(section).into_iter().flat_map(|section| &section.children).cloned()
+}
+
+/// The fence devices, monitors and services that bricklayer manages. Frozen services are copied from `live`.
+fn desired_resources(live: &Element, config: &PacemakerConfig) -> Vec<Element> {
     let user_controlled = |id: &str| {
         USER_CONTROLLED.map(|name| (name, find(live, id).and_then(|group| meta(group, name)).map(str::to_owned)))
     };
-    let is_frozen = |id: &str| config.frozen.iter().any(|name| name.as_str() == id);
-    let services = || config.services.iter().filter(|group| !is_frozen(group.id.as_str()));
-    let current = |section: &str| live.child(section).into_iter().flat_map(|section| &section.children).cloned();
-    let resources: Vec<Element> = config
+    config
         .fencers
         .iter()
         .map(|device| adopted::fencer(live, device).unwrap_or_else(|| fencer(device)))
         .chain(config.watchers.iter().map(watcher))
-        .chain(services().map(|group| {
+        .chain(unfrozen_services(config).map(|group| {
             adopted::group(live, group).unwrap_or_else(|| self::group(group, &user_controlled(group.id.as_str())))
         }))
-        .chain(current("resources").filter(|resource| is_frozen(resource.id())))
-        .collect();
-    replace_owned(new.child_mut("resources"), resources, &owned_before, &mut owned);
-    let refers_to_frozen =
-        |constraint: &Element| ["rsc", "then"].iter().any(|end| constraint.get(end).is_some_and(is_frozen));
-    let kept = current("constraints")
+        .chain(objects_in(live, "resources").filter(|resource| is_frozen(config, resource.id())))
+        .collect()
+}
+
+/// Replaces the constraints of all services that are not frozen, and adds the managed IDs to `owned`.
+fn replace_constraints(
+    section: &mut Element,
+    live: &Element,
+    config: &PacemakerConfig,
+    owned_before: &BTreeSet<String>,
+    owned: &mut BTreeSet<String>,
+) {
+    let refers_to_frozen = |constraint: &Element| {
+        ["rsc", "then"].iter().any(|end| constraint.get(end).is_some_and(|id| is_frozen(config, id)))
+    };
+    let kept = objects_in(live, "constraints")
         .filter(|constraint| owned_before.contains(constraint.id()) && refers_to_frozen(constraint));
     let (keeping, placing): (Vec<&DesiredGroup>, Vec<&DesiredGroup>) =
-        services().partition(|group| adopted::keeps_locations(live, group));
+        unfrozen_services(config).partition(|group| adopted::keeps_locations(live, group));
     let keeps_locations = |constraint: &Element| {
         let of = |group: &&DesiredGroup| constraint.get("rsc") == Some(group.id.as_str());
         adopted::is_preference(constraint) && keeping.iter().any(of)
@@ -68,7 +102,8 @@ pub fn candidate(live: &Element, config: &PacemakerConfig) -> Element {
         owned_before.contains(constraint.id())
             || location.is_some_and(|(service, node)| constraint.id() == format!("{service}-on-{node}"))
     };
-    let locations = current("constraints").filter(|constraint| is_own(constraint) && keeps_locations(constraint));
+    let locations =
+        objects_in(live, "constraints").filter(|constraint| is_own(constraint) && keeps_locations(constraint));
     let constraints = keeping
         .iter()
         .flat_map(|group| gates(group))
@@ -77,11 +112,20 @@ pub fn candidate(live: &Element, config: &PacemakerConfig) -> Element {
         .chain(kept)
         .collect();
     // The node scores of the spec replace other preferences of an adopted service.
-    new.child_mut("constraints").children.retain(|constraint| {
+    section.children.retain(|constraint| {
         let of = |group: &&DesiredGroup| group.adopted && constraint.get("rsc") == Some(group.id.as_str());
         !(adopted::is_preference(constraint) && placing.iter().any(of))
     });
-    replace_owned(new.child_mut("constraints"), constraints, &owned_before, &mut owned);
+    replace_owned(section, constraints, owned_before, owned);
+}
+
+/// Replaces the fence levels of the nodes that have levels in the spec, and adds their IDs to `owned`.
+fn replace_fence_levels(
+    new: &mut Element,
+    config: &PacemakerConfig,
+    owned_before: &BTreeSet<String>,
+    owned: &mut BTreeSet<String>,
+) {
     let levels: Vec<Element> = config.levels.iter().flat_map(|(node, levels)| self::levels(node, levels)).collect();
     if !levels.is_empty() || new.child("fencing-topology").is_some() {
         // Two levels of a node with the same number would conflict.
@@ -90,15 +134,8 @@ pub fn candidate(live: &Element, config: &PacemakerConfig) -> Element {
             !is_desired && levels.iter().any(|desired| desired.get("target") == level.get("target"))
         };
         new.child_mut("fencing-topology").children.retain(|level| !is_replaced(level));
-        replace_owned(new.child_mut("fencing-topology"), levels, &owned_before, &mut owned);
+        replace_owned(new.child_mut("fencing-topology"), levels, owned_before, owned);
     }
-    set_tag(&mut new, OWNED, &owned);
-    let devices = config.fencers.iter().filter(|device| device.adopted).map(|device| device.id.clone());
-    let adopted = config.services.iter().filter(|group| group.adopted).map(|group| group.id.to_string());
-    set_tag(&mut new, ADOPTED, &devices.chain(adopted).collect());
-    new.children
-        .retain(|child| !["fencing-topology", "tags"].contains(&child.name.as_str()) || !child.children.is_empty());
-    new
 }
 
 /// Applies a user's request for the service `group` to the configuration `live`, and changes nothing else.
@@ -168,6 +205,21 @@ pub(super) fn set_meta(resource: &mut Element, new_set_id: &str, meta: &[(&str, 
 /// service uses are no longer listed as managed.
 #[must_use]
 pub fn without_service(live: &Element, service: &str, saved_services: Option<&str>) -> Element {
+    let forgotten = used_only_by(live, service);
+    let mut new = live.clone();
+    let owned = cib::owned(live).into_iter().filter(|id| !forgotten.contains(*id));
+    set_tag(&mut new, OWNED, &owned.map(str::to_owned).collect());
+    let adopted = cib::tagged(live, ADOPTED).into_iter().filter(|id| !forgotten.contains(*id));
+    set_tag(&mut new, ADOPTED, &adopted.map(str::to_owned).collect());
+    set_own_properties(
+        new.child_mut("crm_config"),
+        saved_services.map(|saved| (PacemakerConfig::SAVED_SERVICES, saved)).into_iter(),
+    );
+    new
+}
+
+/// The IDs of a service, of its constraints, and of the monitors that no other service uses.
+fn used_only_by(live: &Element, service: &str) -> BTreeSet<String> {
     let constraints = || live.child("constraints").into_iter().flat_map(|constraints| &constraints.children);
     let is_own = |constraint: &&Element| ["rsc", "then"].iter().any(|end| constraint.get(end) == Some(service));
     // The node attributes that a constraint reads. They determine the IDs of the resources that set them.
@@ -183,16 +235,7 @@ pub fn without_service(live: &Element, service: &str, saved_services: Option<&st
     let mut forgotten: BTreeSet<String> =
         constraints().filter(is_own).map(|constraint| constraint.id().to_owned()).collect();
     forgotten.extend(watchers.chain([service.to_owned()]));
-    let mut new = live.clone();
-    let owned = cib::owned(live).into_iter().filter(|id| !forgotten.contains(*id));
-    set_tag(&mut new, OWNED, &owned.map(str::to_owned).collect());
-    let adopted = cib::tagged(live, ADOPTED).into_iter().filter(|id| !forgotten.contains(*id));
-    set_tag(&mut new, ADOPTED, &adopted.map(str::to_owned).collect());
-    set_own_properties(
-        new.child_mut("crm_config"),
-        saved_services.map(|saved| (PacemakerConfig::SAVED_SERVICES, saved)).into_iter(),
-    );
-    new
+    forgotten
 }
 
 /// The configuration `live` with measured times, which are stored as properties.
@@ -297,8 +340,8 @@ fn fencer(fencer: &Fencer) -> Element {
         .with_children(self::operations(id, operations))
 }
 
-/// `user_controlled` are the current values of the attributes in [`USER_CONTROLLED`]. A group that has none of them is
-/// new.
+/// Renders the `group` element of a service. `user_controlled` are the current values of the attributes in
+/// [`USER_CONTROLLED`]. A group that has none of them is new.
 fn group(group: &DesiredGroup, user_controlled: &[(&'static str, Option<String>); 3]) -> Element {
     let DesiredGroup { id, adopted: _, meta, initial_role, role, members, node_scores: _, gates: _, requested: _ } =
         group;

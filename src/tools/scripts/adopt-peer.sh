@@ -18,13 +18,13 @@ cd /var/lib/glusterd
 # This file is written last. If it has the UUID, an earlier run has already written all others.
 if grep -qxF "UUID=$uuid" glusterd.info; then exec systemctl start glusterd.service; fi
 if [ -n "$(ls -A vols 2>/dev/null)" ]; then
-  echo 'glusterd has volumes; it stays who it is' >&2
+  echo 'glusterd has volumes; its UUID was not changed' >&2
   exit 3
 fi
 for known in peers/*; do
   [ -e "$known" ] || continue
   case " $* " in *" ${known##*/}="*) ;; *)
-    echo "glusterd is in a pool with ${known##*/}; it stays who it is" >&2
+    echo "glusterd is in a pool with ${known##*/}; its UUID was not changed" >&2
     exit 3
     ;;
   esac

@@ -1,11 +1,11 @@
 # candidate FILE: writes the live CIB to FILE.live, and a copy with a new configuration to FILE.new. Standard input is
 # the new element `configuration`. cibadmin prints one element per line and indents `configuration` by two spaces.
 candidate() {
-  cat >"$1.wanted"
+  cat >"$1.desired"
   cibadmin -Q >"$1.live" || exit
   {
     sed -n '/^  <configuration/q; p' "$1.live"
-    cat "$1.wanted"
+    cat "$1.desired"
     sed '1,/^  <\/configuration>$/d' "$1.live"
   } >"$1.new"
 }

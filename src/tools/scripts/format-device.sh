@@ -18,7 +18,7 @@ if ! command -v "$maker" >/dev/null; then
 fi
 state=$(device_signature "$1")
 if [ "$state" != blank ]; then
-  echo "$1 is not blank, it holds: $state; it is left alone" >&2
+  echo "$1 is not blank, it holds: $state; it was not changed" >&2
   exit 3
 fi
 case $2 in

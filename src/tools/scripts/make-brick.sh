@@ -8,14 +8,14 @@ case $1 in
   "$2") below=. ;;
   "$2"/*) below=./${1#"$2"/} ;;
   *)
-    echo "$1 does not lie below $2" >&2
+    echo "$1 is not below $2" >&2
     exit 1
     ;;
 esac
 # Work from inside the mount. If it is unmounted after the check, mkdir must not write to the file system below it.
 cd -- "$2"
 if ! mountpoint -q .; then
-  echo "$2 is not a mount point; nothing is made on the file system below it" >&2
+  echo "$2 is not a mount point; nothing was created on the file system below it" >&2
   exit 1
 fi
 mkdir -p -- "$below"

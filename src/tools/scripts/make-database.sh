@@ -11,7 +11,7 @@ if [ "${bricklayer_inside:-}" != yes ]; then
   mkdir -p -- "$place"
   exec 9>"$place.lock"
   if ! flock -n 9; then
-    echo 'another one is still being made here' >&2
+    echo 'another database is still being created on this node' >&2
     exit 75
   fi
   # Run in separate mount and process namespaces, which the kernel cleans up however the script ends. No other process
@@ -53,7 +53,7 @@ done
 data=$place/volume/$path new=$place/volume/$path.new
 if [ -e "$data/PG_VERSION" ]; then exit 0; fi
 if [ -L "$data" ] || { [ -e "$data" ] && ! rmdir -- "$data"; }; then
-  echo "there is something else at $path of volume $volume; it is left alone" >&2
+  echo "there is something else at $path of volume $volume; it was not changed" >&2
   exit 3
 fi
 # An interrupted run may have left this. It was never in use, because there is no database at PATH.

@@ -8,7 +8,7 @@ fi
 mkdir -p -- "$1"
 first=$(find "$1" -mindepth 1 -print -quit)
 if [ -L "$1" ] || [ -n "$first" ]; then
-  echo "$1 is not an empty directory; it is left alone" >&2
+  echo "$1 is not an empty directory; it was not changed" >&2
   exit 3
 fi
 chattr +i -- "$1"

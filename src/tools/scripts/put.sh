@@ -2,7 +2,7 @@
 # loses power. The mode is set before the content is written, so that other users can never read a secret.
 put() {
   if [ -L "$1" ] || { [ -e "$1" ] && [ ! -f "$1" ]; }; then
-    echo "$1 is not a regular file; it is left alone" >&2
+    echo "$1 is not a regular file; it was not changed" >&2
     exit 1
   fi
   tmp=$(mktemp -- "${1%/*}/.${1##*/}.XXXXXXXXXX")

@@ -6,8 +6,8 @@ bin=$1
 shift
 iso() { [ -z "$1" ] || date -u -d "$1" +%Y-%m-%dT%H:%M:%SZ 2>/dev/null || :; }
 for path; do
-  said=$(TZ=UTC "$bin/pg_controldata" -D "$path" 2>/dev/null) || said=
-  value() { printf '%s\n' "$said" | sed -n "s|^$1: *||p"; }
+  output=$(TZ=UTC "$bin/pg_controldata" -D "$path" 2>/dev/null) || output=
+  value() { printf '%s\n' "$output" | sed -n "s|^$1: *||p"; }
   position=$(value 'Latest checkpoint location')
   checkpoint=$(iso "$(value 'Time of latest checkpoint')")
   # The control file changes only at checkpoints, so also check when the WAL was written.

@@ -11,8 +11,8 @@ query() {
   status=0
   # Only bash can open a connection on every distribution without an additional package.
   # shellcheck disable=SC2016 # bash expands it, from its arguments
-  said=$(timeout 2 bash -c 'exec 3<>"/dev/tcp/$1/$2"' bash "$host" "${2##*:}" 2>&1) || status=$?
-  case $status:$said in
+  output=$(timeout 2 bash -c 'exec 3<>"/dev/tcp/$1/$2"' bash "$host" "${2##*:}" 2>&1) || status=$?
+  case $status:$output in
     0:*) answer=open ;;
     *'Connection refused'*) answer=refused ;;
     *'ame or service not known'* | *'name resolution'* | *'No address associated'*) answer=unresolved ;;

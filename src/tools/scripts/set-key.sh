@@ -12,9 +12,9 @@ new=$(
       sub(/^[ \t]*/, "", name)
       sub(/[ \t]*=.*$/, "", name)
       if (name != key) print
-      else if (!said) { print line; said = 1 }
+      else if (!printed) { print line; printed = 1 }
     }
-    END { if (!said) print line }
+    END { if (!printed) print line }
   ' "$old"
 )
 printf '%s\n' "$new" | put "$1" "$mode"

@@ -4,14 +4,14 @@
 settings_error() {
   user=$1 bin=$2
   shift 2
-  if ! said=$(runuser -u "$user" -- "$bin/postgres" -C shared_preload_libraries "$@" 2>&1); then
-    reason=$(printf '%s\n' "$said" | sed -n 's/^.* LOG:  //p' | grep -v '^skipping missing configuration file' | head -n 1)
-    printf '%s\n' "${reason:-$(printf '%s\n' "$said" | tail -n 1)}"
+  if ! output=$(runuser -u "$user" -- "$bin/postgres" -C shared_preload_libraries "$@" 2>&1); then
+    reason=$(printf '%s\n' "$output" | sed -n 's/^.* LOG:  //p' | grep -v '^skipping missing configuration file' | head -n 1)
+    printf '%s\n' "${reason:-$(printf '%s\n' "$output" | tail -n 1)}"
     return
   fi
   # `postgres` loads libraries only when it really starts, so check here that they exist. Only `pg_config` knows their
   # directory, and not every node has it.
-  libraries=$(printf '%s\n' "$said" | sed '/ LOG:  /d' | tr , '\n' | tr -d ' "')
+  libraries=$(printf '%s\n' "$output" | sed '/ LOG:  /d' | tr , '\n' | tr -d ' "')
   if [ -z "$libraries" ] || ! folder=$("$bin/pg_config" --pkglibdir 2>/dev/null); then return; fi
   search=$(runuser -u "$user" -- "$bin/postgres" -C dynamic_library_path "$@" 2>/dev/null)
   if [ "$search" != "\$libdir" ]; then return; fi

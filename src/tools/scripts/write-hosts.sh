@@ -11,7 +11,7 @@ if [ -e "$hosts" ]; then
   text=${text%.}
 fi
 # If the end mark of the block is missing, replacing it would delete lines of other users. So check the marks first.
-wanted=$(
+desired=$(
   printf '%s' "$text" | begin=$begin end=$end block=$block awk '
     function put() { if (ENVIRON["block"] != "") print ENVIRON["begin"] "\n" ENVIRON["block"] "\n" ENVIRON["end"] }
     $0 == ENVIRON["begin"] { if (inside || seen++) bad = 1; inside = 1; put(); next }
@@ -21,14 +21,14 @@ wanted=$(
   ' && echo .
 ) || {
   status=$?
-  [ "$status" -ne 3 ] || echo "the marks of the block \"$begin\" in $hosts do not match; mend them by hand" >&2
+  [ "$status" -ne 3 ] || echo "the marks of the block \"$begin\" in $hosts do not match; fix them by hand" >&2
   exit "$status"
 }
-wanted=${wanted%.}
-if [ "$wanted" = "$text" ]; then exit 0; fi
+desired=${desired%.}
+if [ "$desired" = "$text" ]; then exit 0; fi
 mode=644
 if [ -e "$hosts" ]; then mode=$(stat -c %a -- "$hosts"); fi
-printf '%s' "$wanted" | {
+printf '%s' "$desired" | {
   put "$hosts" "$mode"
   # A new file has the SELinux label of its directory. Restore the right one, because all confined daemons read this
   # file.

@@ -13,7 +13,7 @@ case ${3:-} in
     printf %s "$secret" | base64 -d | put "$1" "$2" root:root
     ;;
   *)
-    echo "$3 is not a form in which secrets come" >&2
+    echo "$3 is not a known format of secrets" >&2
     exit 1
     ;;
 esac

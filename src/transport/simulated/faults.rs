@@ -82,7 +82,6 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// A schedule without faults.
     #[must_use]
     pub fn none() -> Self {
         Self::default()

@@ -5,12 +5,14 @@ use std::fmt;
 
 use super::super::symbols::{self, Symbol};
 use super::nodes;
-use crate::model::{Difference, NodeName, Place, Plan, PlannedStep, Risk, Run, Step, Subject, SubjectKind, Verb, Work};
+use crate::model::{
+    Difference, NodeName, Place, Plan, PlannedStep, Risk, Run, Stdin, Step, Subject, SubjectKind, Verb, Work,
+};
 
-/// Stands for the nodes in the text of a line.
+/// The placeholder for the node names in the text of a line.
 const NODES: &str = "\u{0}";
 
-/// What a line belongs to, in the order in which a cluster is built.
+/// A heading of the plan overview. The variants are in the order in which a cluster is built.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum OverviewSection {
     Nodes,
@@ -200,11 +202,39 @@ fn step_line(step: &Step, place: &Place, group: OverviewSection) -> OverviewLine
         text =
             text.split_once(" as ").filter(|(_, name)| !name.contains(' ')).map_or(text.clone(), |(to, _)| to.into());
     }
-    let mut line = OverviewLine::new(group, symbols::symbol(step), text);
+    let replaced = step.replaces.as_deref().filter(|_| step.subject.kind == SubjectKind::File);
+    let symbol = if replaced.is_some() { symbols::CHANGED } else { symbols::symbol(step) };
+    let mut line = OverviewLine::new(group, symbol, text);
     line.nodes.extend(node.map(str::to_owned));
-    line.changes = step.why.iter().filter(|change| is_changed_setting(change)).cloned().collect();
+    line.changes = match replaced {
+        Some(old) => file_changes(step, old),
+        None => step.why.iter().filter(|change| is_changed_setting(change)).cloned().collect(),
+    };
     line.is_file = step.subject.kind == SubjectKind::File && line.changes.is_empty();
     line
+}
+
+/// The settings that a step changes in a file with the text `old`. For a configuration file without named settings,
+/// such as `pg_hba.conf`, these are the removed and the added lines.
+fn file_changes(step: &Step, old: &str) -> Vec<Difference> {
+    let settings: Vec<Difference> = step.why.iter().filter(|change| !change.field.starts_with('/')).cloned().collect();
+    if settings.is_empty()
+        && step.subject.name.starts_with("/etc/bricklayer/")
+        && let Work::Run(run) = &step.work
+        && let Stdin::Text(new) = &run.command.stdin
+    {
+        let removed = lines_only_in(old, new).map(|line| Difference::removed("line", line));
+        return removed.chain(lines_only_in(new, old).map(|line| Difference::new("line", line))).collect();
+    }
+    settings
+}
+
+/// The lines of `text` that `other` lacks, without comments. Each ends before its first `=`, because a line that was
+/// added by hand can have a password as the value of an option.
+fn lines_only_in(text: &str, other: &str) -> impl Iterator<Item = String> {
+    let other: BTreeSet<&str> = other.lines().collect();
+    let lines = text.lines().filter(move |line| !line.is_empty() && !line.starts_with('#') && !other.contains(line));
+    lines.map(|line| line.split_once('=').map_or_else(|| line.to_owned(), |(start, _)| format!("{start}=…")))
 }
 
 fn template(text: &str, node: Option<&str>) -> String {
@@ -284,21 +314,13 @@ fn setting(group: &OverviewSection, change: &Difference) -> OverviewLine {
 
 /// The lines for a change of Pacemaker's configuration. One step can change the objects of several services.
 fn cib_lines(changes: &[Difference], services: &[&str]) -> Vec<OverviewLine> {
-    let group = |object: &str| {
-        let is_of = |service: &&&str| {
-            object.strip_prefix(**service).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
-        };
-        // `web-db-ip` is of the service `web-db`, not of `web`.
-        let service = services.iter().filter(is_of).max_by_key(|service| service.len());
-        service.map_or(OverviewSection::Cluster, |service| OverviewSection::Service((*service).to_owned()))
-    };
-    let object = |change: &Difference| change.field.split(' ').next().unwrap_or_default().to_owned();
-    let groups: BTreeSet<OverviewSection> = changes.iter().map(|change| group(&object(change))).collect();
+    let groups: BTreeSet<OverviewSection> =
+        changes.iter().map(|change| section_of_cib_change(change, services)).collect();
     let mut lines = Vec::new();
     for of in groups {
         let (whole, settings): (Vec<_>, Vec<_>) = changes
             .iter()
-            .filter(|change| group(&object(change)) == of)
+            .filter(|change| section_of_cib_change(change, services) == of)
             .partition(|change| !change.field.contains(' '));
         let (added, removed): (Vec<_>, Vec<_>) = whole.into_iter().partition(|change| change.to.is_some());
         if !added.is_empty() {
@@ -323,6 +345,16 @@ fn cib_lines(changes: &[Difference], services: &[&str]) -> Vec<OverviewLine> {
         lines.extend(cib_settings(&operations).iter().map(operation));
     }
     lines
+}
+
+/// The section of the service that the changed object belongs to, or else that of the cluster.
+fn section_of_cib_change(change: &Difference, services: &[&str]) -> OverviewSection {
+    let object = change.field.split(' ').next().unwrap_or_default();
+    let is_of =
+        |service: &&&str| object.strip_prefix(**service).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'));
+    // `web-db-ip` is of the service `web-db`, not of `web`.
+    let service = services.iter().filter(is_of).max_by_key(|service| service.len());
+    service.map_or(OverviewSection::Cluster, |service| OverviewSection::Service((*service).to_owned()))
 }
 
 /// Settings of Pacemaker's objects. One value often follows from another and changes for several objects and operations
@@ -377,6 +409,12 @@ mod tests {
 
     fn overview(plan: &Plan) -> String {
         print(plan, &Caption { services: vec!["db", "db-web"], ..Caption::default() }, TextStyle::plain())
+    }
+
+    #[test]
+    fn changed_lines_are_shown_without_the_values_of_their_options() {
+        let lines = super::lines_only_in("# note\nkept\nhost all all all ldap ldapbindpasswd=secret\n", "kept\n");
+        assert_eq!(lines.collect::<Vec<_>>(), ["host all all all ldap ldapbindpasswd=…"]);
     }
 
     #[test]

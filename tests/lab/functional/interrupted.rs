@@ -48,9 +48,9 @@ fn kill_and_reapply(random: u64) {
 
     // If the killed run had left nothing to change, its lease still exists. It must not delay the next run.
     lab.gluster("volume set data00 network.ping-timeout 30");
-    let mended = lab.apply(&spec);
-    mended.exits(0);
-    assert!(mended.seconds < LEASE_SECONDS / 2.0, "it waited for the lease to expire");
+    let repaired = lab.apply(&spec);
+    repaired.exits(0);
+    assert!(repaired.seconds < LEASE_SECONDS / 2.0, "it waited for the lease to expire");
     lab.assert_pair_is_up();
     lab.assert_no_lease();
 }

@@ -28,8 +28,8 @@ fn assert_three_votes(lab: &Lab) {
         // corosync-quorumtool shows the new votes shortly before the new quorum state.
         lab.wait_until(
             node,
-            "said=$(corosync-quorumtool -s); for line in 'Total votes: *3' 'Quorate: *Yes'; do \
-            echo \"$said\" | grep -q \"^$line\" || exit 1; done",
+            "output=$(corosync-quorumtool -s); for line in 'Total votes: *3' 'Quorate: *Yes'; do \
+            echo \"$output\" | grep -q \"^$line\" || exit 1; done",
         );
         let quorum = quorum_status(lab, node);
         assert!(has_line(&quorum, "Quorate:", "Yes") && has_line(&quorum, "Quorum:", "2"), "{quorum}");

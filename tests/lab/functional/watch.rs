@@ -41,10 +41,10 @@ const DRIFTS: [(&str, &str, &str); 3] = [
 
 /// Causes drift and returns how long the repair took.
 #[track_caller]
-fn repair_time(lab: &Lab, (node, drift, mended): (&str, &str, &str)) -> Duration {
+fn repair_time(lab: &Lab, (node, drift, repaired): (&str, &str, &str)) -> Duration {
     lab.sh(node, drift);
     let start = Instant::now();
-    lab.wait_until(node, mended);
+    lab.wait_until(node, repaired);
     start.elapsed()
 }
 

@@ -31,7 +31,6 @@ impl Shape {
         self.nodes + self.volumes * (2 + 2 * self.sets)
     }
 
-    /// The spec as YAML.
     pub fn yaml(self) -> String {
         let mut yaml =
             String::from("apiVersion: bricklayer/v1\ncluster: bench\ntransport: ssh\nhosts: managed\nnodes:\n");
@@ -55,7 +54,6 @@ impl Shape {
         yaml + &mounts
     }
 
-    /// The loaded spec.
     pub fn spec(self) -> Spec {
         let loaded = spec::from_bytes("bench.yaml", self.yaml().into_bytes());
         loaded.spec.unwrap_or_else(|| panic!("{:#?}", loaded.findings))

@@ -24,9 +24,9 @@ use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_m
 /// From a test cluster to a large site.
 const SIZES: [Shape; 3] =
     [Shape::many_volumes(10, 2), Shape::many_volumes(1_000, 20), Shape::many_volumes(10_000, 100)];
-/// The same number of objects on as many nodes as anybody has tried. Every node has its own view of all others.
+/// A benchmark cluster with very many nodes. It is expensive to plan, because every node reports all others as peers.
 const MANY_NODES: Shape = Shape::many_volumes(10_000, 500);
-/// The same number of objects, most of them bricks of one volume.
+/// A benchmark cluster in which most objects are bricks of one volume.
 const ONE_VOLUME: Shape = Shape::one_volume(10_000, 100);
 
 fn intent() -> Intent {

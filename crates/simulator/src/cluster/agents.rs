@@ -1,9 +1,9 @@
 //! Simulates what resource and fence agents do on a node: they start and stop addresses, mounts, databases and units.
 
 use super::cib_config::CibPrimitive;
-use super::data::{OperationKind, StartedResource, rc};
 use super::database;
 use super::fencing::missing_agent;
+use super::state::{OperationKind, StartedResource, rc};
 use crate::disks::{ActiveMount, is_below};
 use crate::node::Active;
 use crate::world::World;
@@ -57,7 +57,7 @@ pub fn start(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agen
             since_ms,
             read_ms: since_ms,
         };
-        world.node_mut(at).held.insert(primitive.id.clone(), resource);
+        world.node_mut(at).resources.insert(primitive.id.clone(), resource);
     }
     result
 }
@@ -66,7 +66,7 @@ pub fn stop(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agent
     if let Some(reason) = world.nodes[at].unstoppable.get(&primitive.id) {
         return (rc::ERROR, reason.clone());
     }
-    let started = world.node_mut(at).held.remove(&primitive.id);
+    let started = world.node_mut(at).resources.remove(&primitive.id);
     match (primitive.class.as_str(), primitive.kind.as_str()) {
         ("ocf", "Filesystem") => {
             // The configuration may have changed since the start: unmount the directory that was mounted.
@@ -78,7 +78,7 @@ pub fn stop(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agent
                 let uses_mount = |resource: &StartedResource| {
                     resource.parameters.get("pgdata").is_some_and(|data| is_below(directory, data))
                 };
-                node.held.retain(|_, resource| !uses_mount(resource));
+                node.resources.retain(|_, resource| !uses_mount(resource));
             }
         }
         ("systemd", unit) => {
@@ -101,14 +101,14 @@ pub fn is_running(world: &World, at: &NodeName, primitive: &CibPrimitive) -> boo
         }
         ("ocf", "pgsql") => {
             // Without its volume, the server process exists but does not answer.
-            node.held.get(&primitive.id).is_some_and(|resource| {
+            node.resources.get(&primitive.id).is_some_and(|resource| {
                 resource.parameters.get("pgdata").is_some_and(|data| database::volume_at(world, at, data).is_some())
             })
         }
         ("systemd", unit) => {
             node.units.get(&format!("{unit}.service")).is_some_and(|unit| unit.active == Active::Active)
         }
-        _ => node.held.contains_key(&primitive.id),
+        _ => node.resources.contains_key(&primitive.id),
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::cib_config::{Config, duration_ms};
-use super::data::{CibCopy, OperationHistory, OperationKind, rc};
+use super::state::{CibCopy, OperationHistory, OperationKind, rc};
 use crate::NodeName;
 
 #[derive(Clone, Debug, Default)]
@@ -22,17 +22,17 @@ pub struct ClusterState {
 #[allow(clippy::struct_excessive_bools, reason = "they are the attributes that crm_mon shows, one for one")]
 pub struct CrmMonNode {
     pub id: String,
-    /// Whether it is a member.
+    /// Whether the node is a member of the cluster.
     pub online: bool,
-    /// Whether it has not joined the DC yet.
+    /// Whether the node has not joined the DC yet.
     pub pending: bool,
-    /// Whether it must be fenced.
+    /// Whether the node must be fenced.
     pub unclean: bool,
-    /// Whether it must not run resources.
+    /// Whether the node must not run resources.
     pub standby: bool,
     /// Whether the cluster must neither start nor stop its resources.
     pub maintenance: bool,
-    /// Whether it should be a member.
+    /// Whether Pacemaker expects the node to be a member.
     pub expected: bool,
     /// Permanent and transient attributes.
     pub attributes: BTreeMap<String, String>,
@@ -49,17 +49,17 @@ impl CrmMonNode {
 #[derive(Clone, Debug)]
 pub struct Instance {
     pub node: NodeName,
-    /// Whether it runs there, according to its last operation.
+    /// Whether the resource runs on the node, according to its last operation.
     pub active: bool,
-    /// Whether it failed there and has not been recovered.
+    /// Whether the resource failed on the node and has not been recovered.
     pub failed: bool,
-    /// Whether it failed to stop.
+    /// Whether the resource failed to stop.
     pub stuck: bool,
     /// The running operation.
     pub pending: Option<OperationKind>,
     /// Digest of the parameters with which it was started.
     pub digest: String,
-    /// How often it failed there.
+    /// How often the resource failed on the node.
     pub failures: i64,
 }
 
@@ -120,7 +120,7 @@ impl ClusterState {
             self.orphans.insert(resource.to_owned(), history.agent.clone());
         }
         let last = history.last.as_ref();
-        let has_failed = |op: &&super::data::Op| op.rc.is_some_and(|rc| !matches!(rc, rc::OK | rc::STOPPED));
+        let has_failed = |op: &&super::state::Op| op.rc.is_some_and(|rc| !matches!(rc, rc::OK | rc::STOPPED));
         let failed_start = last.filter(has_failed).is_some_and(|op| op.task != OperationKind::Stop);
         let failed_monitor = history.monitor.as_ref().is_some_and(|op| op.rc.is_some_and(|rc| rc != rc::OK));
         let instance = Instance {

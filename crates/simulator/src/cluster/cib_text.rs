@@ -1,8 +1,8 @@
 //! Renders the CIB as `cibadmin -Q` prints it: header, configuration and status.
 
-use super::data::{CibCopy, CibNodeState, Op, OperationHistory, OperationKind, rc};
+use super::state::{CibCopy, CibNodeState, Op, OperationHistory, OperationKind, rc};
 use super::xml_element::Element;
-use super::{corosync, pacemaker, times};
+use super::{corosync, pacemaker, time_formats};
 use crate::NodeName;
 use crate::world::World;
 
@@ -18,7 +18,7 @@ pub fn document(world: &World, at: &NodeName, cib: &CibCopy) -> Element {
         .with("admin_epoch", admin_epoch);
     if let Some(written_ms) = cib.written_ms {
         root = root
-            .with("cib-last-written", times::long(world, at, written_ms))
+            .with("cib-last-written", time_formats::long(world, at, written_ms))
             .with("update-origin", &cib.origin)
             .with("update-client", &cib.client)
             .with("update-user", &cib.user);
@@ -104,7 +104,7 @@ fn lrm_op(
         .with("rc-code", rc)
         .with("op-status", status)
         .with("interval", op.interval_ms)
-        .with("last-rc-change", times::seconds(world, at, op.at_ms))
+        .with("last-rc-change", time_formats::seconds(world, at, op.at_ms))
         .with("exec-time", op.took_ms)
         .with("queue-time", 0)
         .with("op-digest", format!("{0}{0}", history.digest))

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::corosync_conf::{CorosyncConf, NodeEntry, PATH};
-use super::data::CorosyncDaemon;
+use super::state::CorosyncDaemon;
 use super::{pacemaker, qdevice};
 use crate::NodeName;
 use crate::journal;
@@ -46,8 +46,8 @@ pub(in super::super) fn end_corosync(world: &mut World, at: &NodeName, leaves: b
         return;
     }
     if leaves {
-        let hears = |other: &&NodeName| *other != at && world.cut_between(at, other).is_none();
-        let others: Vec<NodeName> = world.nodes.keys().filter(hears).cloned().collect();
+        let is_reachable = |other: &&NodeName| *other != at && world.cut_between(at, other).is_none();
+        let others: Vec<NodeName> = world.nodes.keys().filter(is_reachable).cloned().collect();
         for other in others {
             let Some(corosync) = &mut world.node_mut(&other).corosync else { continue };
             corosync.unreachable.remove(at);
@@ -145,19 +145,19 @@ pub(super) fn update_membership(world: &mut World) {
     let names: Vec<NodeName> =
         world.nodes.keys().filter(|name| running_daemon(world, name).is_some()).cloned().collect();
     let links: Vec<(&NodeName, Links<'_>)> = names.iter().map(|name| (name, links(world, name))).collect();
-    let mut heard = BTreeSet::new();
+    let mut connected = BTreeSet::new();
     for (a, links_of_a) in &links {
         for (b, links_of_b) in links.iter().filter(|(b, _)| a != b) {
             if receives_over(world, (a, links_of_a), (b, links_of_b)) {
-                heard.insert(((*a).clone(), (*b).clone()));
+                connected.insert(((*a).clone(), (*b).clone()));
             }
         }
     }
     for name in &names {
-        drop_lost_members(world, name, &heard);
+        drop_lost_members(world, name, &connected);
     }
     drop_one_sided_members(world, &names);
-    merge_partitions(world, &names, &heard);
+    merge_partitions(world, &names, &connected);
     for name in &names {
         update_wait_for_all(world, name);
     }
@@ -171,7 +171,7 @@ fn log_member(world: &mut World, at: &NodeName, member: &NodeName, state: &str) 
 }
 
 /// Removes members that were silent for too long or whose Corosync was restarted.
-fn drop_lost_members(world: &mut World, at: &NodeName, heard: &BTreeSet<(NodeName, NodeName)>) {
+fn drop_lost_members(world: &mut World, at: &NodeName, connected: &BTreeSet<(NodeName, NodeName)>) {
     let now = world.clock_ms;
     let started: BTreeMap<NodeName, u64> = world
         .nodes
@@ -182,7 +182,7 @@ fn drop_lost_members(world: &mut World, at: &NodeName, heard: &BTreeSet<(NodeNam
     let timeout_ms = corosync.conf.token_ms() + corosync.conf.consensus_ms();
     let mut lost = Vec::new();
     for (member, known_started_ms) in corosync.members.iter().filter(|(member, _)| *member != at) {
-        if heard.contains(&(at.clone(), member.clone())) {
+        if connected.contains(&(at.clone(), member.clone())) {
             corosync.unreachable.remove(member);
             if started.get(member) != Some(known_started_ms) {
                 lost.push(member.clone());
@@ -229,12 +229,12 @@ fn drop_one_sided_members(world: &mut World, names: &[NodeName]) {
 }
 
 /// Merges partitions whose members have all been able to reach each other for `MERGE_MS`.
-fn merge_partitions(world: &mut World, names: &[NodeName], heard: &BTreeSet<(NodeName, NodeName)>) {
+fn merge_partitions(world: &mut World, names: &[NodeName], connected: &BTreeSet<(NodeName, NodeName)>) {
     let now = world.clock_ms;
     for a in names {
         for b in names.iter().filter(|b| a < *b) {
             let Some((left, right)) = separate_partitions(world, a, b) else { continue };
-            let all_connected = left.keys().all(|l| right.keys().all(|r| heard.contains(&(l.clone(), r.clone()))));
+            let all_connected = left.keys().all(|l| right.keys().all(|r| connected.contains(&(l.clone(), r.clone()))));
             let Some(corosync) = &mut world.node_mut(a).corosync else { continue };
             if !all_connected {
                 corosync.found.remove(b);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use super::corosync_conf::CorosyncConf;
-use super::data::CorosyncDaemon;
+use super::state::CorosyncDaemon;
 use super::{corosync, qdevice};
 use crate::node::Active;
 use crate::output::{Call, failed, printed};
@@ -225,7 +225,7 @@ fn link_status(world: &World, at: &NodeName, corosync: &CorosyncDaemon) -> Outpu
     printed(text)
 }
 
-/// `corosync-quorumtool -s -p`.
+/// Simulates `corosync-quorumtool -s -p`.
 pub fn quorumtool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let Some(corosync) = corosync::running_daemon(world, at) else {
         return failed(1, "Cannot initialize CMAP service\n");
@@ -244,7 +244,7 @@ pub fn quorumtool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
         + &flag(quorate, "Quorate")
         + &flag(conf.wait_for_all(), "WaitForAll")
         + &flag(has_qdevice(at), "Qdevice");
-    let date = super::times::long(world, at, world.clock_ms);
+    let date = super::time_formats::long(world, at, world.clock_ms);
     let lowest = corosync
         .members
         .keys()

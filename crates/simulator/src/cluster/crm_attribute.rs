@@ -11,7 +11,7 @@ const DISCONNECTED: i32 = 102;
 const NO_SUCH: i32 = 105;
 const TIMED_OUT: i32 = 124;
 
-/// `crm_attribute --node NODE --name NAME` with `--update VALUE`, `--delete` or `--query`.
+/// Simulates `crm_attribute --node NODE --name NAME` with `--update VALUE`, `--delete` or `--query`.
 pub fn crm_attribute(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let value = |name: &str| call.args.iter().skip_while(|arg| **arg != name).nth(1).copied();
     let (Some(target), Some(name)) = (value("--node"), value("--name")) else {

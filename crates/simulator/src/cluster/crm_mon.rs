@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::cib_config::{CibPrimitive, CibResource, Config, INFINITY, is_true};
 use super::cib_status::ClusterState;
-use super::data::{CibCopy, FencingEntry, Op, OperationHistory, OperationKind, rc};
+use super::state::{CibCopy, FencingEntry, Op, OperationHistory, OperationKind, rc};
 use super::xml_element::Element;
-use super::{corosync, pacemaker, times};
+use super::{corosync, pacemaker, time_formats};
 use crate::node::Active;
 use crate::output::Call;
 use crate::world::World;
@@ -17,7 +17,7 @@ pub fn crm_mon(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let root = Element::new("pacemaker-result").with("api-version", "2.25").with("request", request);
     let result = |root: Element, status: i32| Output { status, stdout: root.print(), stderr: String::new() };
     let daemon = Element::new("pacemakerd").with("sys_from", "pacemakerd").with("state", "running");
-    let daemon = daemon.with("last_updated", times::short(world, at, world.clock_ms));
+    let daemon = daemon.with("last_updated", time_formats::short(world, at, world.clock_ms));
     let Some(cib) = pacemaker::cib(world, at) else {
         // Corosync was killed, but Pacemaker's unit is still active: its CIB manager does not answer.
         let unit = world.nodes[at].units.get(pacemaker::UNIT);
@@ -77,9 +77,9 @@ fn summary(
             .with("with_quorum", cluster.quorate)
             .with("mixed_version", cluster.nodes.values().any(|node| node.online && node.pending)),
     };
-    let update = Element::new("last_update").with("time", times::long(world, at, world.clock_ms));
+    let update = Element::new("last_update").with("time", time_formats::long(world, at, world.clock_ms));
     let change = Element::new("last_change")
-        .with("time", cib.written_ms.map_or(String::new(), |ms| times::long(world, at, ms)))
+        .with("time", cib.written_ms.map_or(String::new(), |ms| time_formats::long(world, at, ms)))
         .with("user", &cib.user)
         .with("client", &cib.client)
         .with("origin", &cib.origin);
@@ -300,7 +300,7 @@ fn resource_history(
     ops.sort_by_key(|op| (op.rc.is_none(), op.call));
     let threshold = primitive.and_then(|primitive| primitive.meta_score("migration-threshold")).unwrap_or(INFINITY);
     let last_failure =
-        history.failed().filter(|_| failures > 0).map(|op| times::long(world, at, op.at_ms + op.took_ms));
+        history.failed().filter(|_| failures > 0).map(|op| time_formats::long(world, at, op.at_ms + op.took_ms));
     let element = Element::new("resource_history")
         .with("id", id)
         .with("orphan", primitive.is_none())
@@ -319,7 +319,7 @@ fn operation(world: &World, at: &NodeName, op: &Op) -> Element {
         .with("rc", op.rc.unwrap_or(193))
         .with("rc_text", op.rc.map_or("unknown", rc_text))
         .with_optional("interval", (op.interval_ms > 0).then(|| format!("{}ms", op.interval_ms)))
-        .with("last-rc-change", times::long(world, at, op.at_ms))
+        .with("last-rc-change", time_formats::long(world, at, op.at_ms))
         .with("exec-time", format!("{}ms", op.took_ms))
         .with("queue-time", "0ms")
 }
@@ -350,7 +350,7 @@ fn failures(world: &World, at: &NodeName, cib: &CibCopy) -> Option<Element> {
                 .with("exitcode", op.rc.unwrap_or(193))
                 .with("call", op.call)
                 .with("status", op.execution().1)
-                .with("last-rc-change", times::short(world, at, op.at_ms))
+                .with("last-rc-change", time_formats::short(world, at, op.at_ms))
                 .with("queued", 0)
                 .with("exec", op.took_ms)
                 .with("interval", op.interval_ms)
@@ -380,7 +380,7 @@ pub fn fencings(world: &World, at: &NodeName, all: &[FencingEntry], only_success
                 .with("target", &fencing.target)
                 .with("client", &fencing.client)
                 .with("origin", &fencing.by);
-            let completed = || times::short(world, at, fencing.until_ms);
+            let completed = || time_formats::short(world, at, fencing.until_ms);
             match fencing.success {
                 None => event.with("status", "pending").with("extended-status", 1),
                 Some(true) => {

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::cib_status::{ClusterState, Instance};
 use super::crm_mon;
-use super::data::CibCopy;
 use super::scheduler::{self, MemberPlacement, Placement};
+use super::state::CibCopy;
 use super::xml_element::Element;
 use crate::NodeName;
 

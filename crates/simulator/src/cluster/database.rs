@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::data::{DataDirectory, StartedResource};
-use super::times;
+use super::state::{DataDirectory, StartedResource};
+use super::time_formats;
 use crate::disks::{Directory, is_below};
 use crate::node::{Active, BrickRef, Volume};
 use crate::output::{Call, failed, printed, silent};
@@ -73,7 +73,7 @@ pub(crate) fn postgresql(world: &World, at: &NodeName) -> Option<String> {
     })
 }
 
-/// `query-database DIR...`. It reads the bricks themselves, not a mount.
+/// Simulates `query-database DIR...`. It reads the bricks themselves, not a mount.
 pub fn query_database(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(call.args.iter().map(|path| database_line(world, at, path)).collect::<String>())
 }
@@ -101,18 +101,18 @@ fn database_line(world: &World, at: &NodeName, path: &str) -> String {
     }
 }
 
-/// `query-control BIN DIR...`. Each file written to the brick advances the WAL position.
+/// Simulates `query-control BIN DIR...`. Each file written to the brick advances the WAL position.
 pub fn query_control(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let line = |path: &str| {
         let found = brick_above(world, at, path).filter(|(brick, below)| brick.databases.contains_key(*below));
         let Some((brick, _)) = found else { return format!("{path}\t-\t-\t-\n") };
-        let written = times::short(world, at, brick.written_ms).replace(' ', "T");
+        let written = time_formats::short(world, at, brick.written_ms).replace(' ', "T");
         format!("{path}\t0/{:X}\t{written}\t{written}\n", 0x0100_0000 + brick.files * 0x1000)
     };
     printed(call.args.iter().skip(1).map(|path| line(path)).collect::<String>())
 }
 
-/// `make-database VOLUME PATH BIN USER`.
+/// Simulates `make-database VOLUME PATH BIN USER`.
 pub fn make_database(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [volume, path, bin, user] = call.args else { return failed(2, "make-database: VOLUME PATH BIN USER\n") };
     let Some(version) = postgresql(world, at) else {
@@ -135,7 +135,7 @@ pub fn make_database(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     Output { stderr: INITDB.replace("USER", user).replace("BIN", bin), ..silent() }
 }
 
-/// `query-server USER BIN PORT DATADIR FILE...`.
+/// Simulates `query-server USER BIN PORT DATADIR FILE...`.
 pub fn query_server(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [user, _bin, port, data, files @ ..] = call.args else {
         return failed(2, "query-server: USER BIN PORT DATADIR\n");
@@ -145,13 +145,13 @@ pub fn query_server(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
         resource.parameters.get(name).map_or(default, String::as_str).to_owned()
     };
     let ids = if *user == "postgres" && postgresql(world, at).is_some() { "104:112" } else { "-" };
-    let server = node.held.values().find(|resource| {
+    let server = node.resources.values().find(|resource| {
         resource.agent == "pgsql" && resource.parameters.get("pgdata").is_some_and(|pgdata| pgdata == data)
     });
     let packaged = node.units.get("postgresql.service").is_some_and(|unit| unit.active == Active::Active);
     let same_port =
         |resource: &StartedResource| resource.agent == "pgsql" && parameter(resource, "pgport", "5432") == *port;
-    let other = packaged || node.held.values().any(same_port);
+    let other = packaged || node.resources.values().any(same_port);
     let state = match server {
         Some(_) => "ours",
         None if other => "other",
@@ -166,13 +166,13 @@ pub fn query_server(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     printed(format!("user\t{ids}\nserver\t{state}\nreload\t{reload}\n"))
 }
 
-/// `runuser -u USER -- BIN/pg_ctl reload -D DATADIR`.
+/// Simulates `runuser -u USER -- BIN/pg_ctl reload -D DATADIR`.
 pub fn runuser(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let ["-u", _, "--", _, "reload", "-D", data] = call.args else {
         return failed(1, "runuser: the simulator supports only pg_ctl reload\n");
     };
     let (now, missing) = (world.clock_ms, database_at(world, at, data).is_none());
-    let mut servers = world.node_mut(at).held.values_mut().filter(|server| server.agent == "pgsql");
+    let mut servers = world.node_mut(at).resources.values_mut().filter(|server| server.agent == "pgsql");
     match servers.find(|server| server.parameters.get("pgdata").is_some_and(|own| own == data)) {
         Some(server) => {
             server.read_ms = now;

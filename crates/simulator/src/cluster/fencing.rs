@@ -2,7 +2,7 @@
 
 use super::cib_config::{CibPrimitive, Config, duration_ms};
 use super::cib_status::ClusterState;
-use super::data::{CibNodeState, FenceMode, FencingEntry, NO_SUCH_FILE};
+use super::state::{CibNodeState, FenceMode, FencingEntry, NO_SUCH_FILE};
 use super::{corosync, heal_gate_lost_replica, operations, pacemaker};
 use crate::NodeName;
 use crate::journal;

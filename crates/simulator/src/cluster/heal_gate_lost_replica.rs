@@ -5,7 +5,7 @@
 //! of the other nodes therefore stay closed unless it was fenced before that.
 
 use super::cib_config::{CibPrimitive, Config};
-use super::gate::{self, GateRule};
+use super::heal_gate::{self, GateRule};
 use super::pacemaker;
 use crate::NodeName;
 use crate::world::World;
@@ -34,7 +34,9 @@ fn fencing_deadline_ms(agent: &CibPrimitive) -> Option<u64> {
 
 /// The gate agents of volumes without client quorum. With one, no node can write alone.
 fn gate_agents(config: &Config) -> impl Iterator<Item = &CibPrimitive> {
-    config.primitives().filter(|primitive| primitive.kind == gate::AGENT && !gate::has_client_quorum(primitive))
+    config
+        .primitives()
+        .filter(|primitive| primitive.kind == heal_gate::AGENT && !heal_gate::has_client_quorum(primitive))
 }
 
 /// A node is about to be fenced. If it is lost and may run the service, its siblings close their gates until it is
@@ -52,17 +54,17 @@ pub(super) fn notify_gates_before_fencing(world: &mut World, dc: &NodeName, conf
 
 /// Closes the gate of a node because a sibling is lost that may run the service.
 fn close_gate_until_fenced(world: &mut World, dc: &NodeName, name: &NodeName, agent: &CibPrimitive, lost: &NodeName) {
-    let attribute = gate::gate_attribute(agent);
+    let attribute = heal_gate::gate_attribute(agent);
     let note = lost_file(&attribute, lost);
     let is_noted = world.nodes[name].files.contains_key(&note);
-    if !gate::follows_rule(world, GateRule::Patience) || fencing_deadline_ms(agent).is_none() || is_noted {
+    if !heal_gate::follows_rule(world, GateRule::FencingDeadline) || fencing_deadline_ms(agent).is_none() || is_noted {
         return;
     }
-    if gate::may_serve(world, dc, lost, agent) && !gate::has_volume_mounted(world, name, agent) {
-        let was = gate::attribute_of(world, name, &attribute).unwrap_or("0").to_owned();
+    if heal_gate::may_serve(world, dc, lost, agent) && !heal_gate::has_volume_mounted(world, name, agent) {
+        let was = heal_gate::attribute_of(world, name, &attribute).unwrap_or("0").to_owned();
         let since_ms = lost_since_ms(world, name, &last_seen_file(&attribute, lost));
         world.node_mut(name).put(&note, &format!("{since_ms} {was}"), "0644");
-        gate::set_gate(world, name, &attribute, false);
+        heal_gate::set_gate(world, name, &attribute, false);
     }
 }
 
@@ -86,11 +88,11 @@ pub(super) fn record_membership_change(world: &mut World, name: &NodeName) {
 
 /// Closes and restores the gate without a notification, because a busy Pacemaker sends it too late.
 pub(super) fn check_for_lost_siblings(world: &mut World, dc: &NodeName, name: &NodeName, agent: &CibPrimitive) {
-    if !gate::follows_rule(world, GateRule::Following) {
+    if !heal_gate::follows_rule(world, GateRule::MonitorDetectsLoss) {
         return;
     }
-    let attribute = gate::gate_attribute(agent);
-    for sibling in gate::siblings(agent, name) {
+    let attribute = heal_gate::gate_attribute(agent);
+    for sibling in heal_gate::siblings(agent, name) {
         let seen = last_seen_file(&attribute, &sibling);
         if pacemaker::pacemaker_peers(world, name).contains(&sibling) {
             let now = world.clock_ms.to_string();
@@ -103,7 +105,7 @@ pub(super) fn check_for_lost_siblings(world: &mut World, dc: &NodeName, name: &N
         close_gate_until_fenced(world, dc, name, agent, &sibling);
         let cib = world.nodes[dc].pacemaker.cib.as_ref();
         let is_down = cib.and_then(|cib| cib.status.get(&sibling)).is_some_and(|state| !state.expected);
-        if is_down && !gate::may_serve(world, dc, &sibling, agent) {
+        if is_down && !heal_gate::may_serve(world, dc, &sibling, agent) {
             restore_gate(world, name, agent, &sibling);
             world.node_mut(name).put(&seen, FENCED, "0644");
         }
@@ -120,30 +122,30 @@ pub(super) fn notify_gates_after_fencing(world: &mut World, dc: &NodeName, confi
 }
 
 fn restore_gate(world: &mut World, name: &NodeName, agent: &CibPrimitive, lost: &NodeName) {
-    let attribute = gate::gate_attribute(agent);
+    let attribute = heal_gate::gate_attribute(agent);
     let note = lost_file(&attribute, lost);
     let Some((since_ms, was)) = read_note(world, name, &note) else { return };
     if fencing_deadline_ms(agent).is_some_and(|deadline_ms| world.clock_ms - since_ms < deadline_ms) {
         world.node_mut(name).files.remove(&note);
-        if gate::follows_rule(world, GateRule::Reopening) {
-            gate::set_gate(world, name, &attribute, was);
+        if heal_gate::follows_rule(world, GateRule::Reopening) {
+            heal_gate::set_gate(world, name, &attribute, was);
         }
-        if gate::follows_rule(world, GateRule::Return) {
-            gate::set_up_to_date(world, name, &attribute, was);
+        if heal_gate::follows_rule(world, GateRule::Return) {
+            heal_gate::set_up_to_date(world, name, &attribute, was);
         }
     }
 }
 
 /// Whether a sibling that may have written alone has not reported since.
 pub(super) fn awaits_lost_sibling(world: &mut World, dc: &NodeName, name: &NodeName, agent: &CibPrimitive) -> bool {
-    let attribute = gate::gate_attribute(agent);
+    let attribute = heal_gate::gate_attribute(agent);
     let mut awaits = false;
-    for sibling in gate::siblings(agent, name) {
+    for sibling in heal_gate::siblings(agent, name) {
         let note = lost_file(&attribute, &sibling);
         if !world.nodes[name].files.contains_key(&note) {
             continue;
         }
-        if gate::report_from(world, dc, &sibling, name, agent).is_some() {
+        if heal_gate::report_from(world, dc, &sibling, name, agent).is_some() {
             world.node_mut(name).files.remove(&note);
         } else {
             awaits = true;
@@ -159,7 +161,7 @@ fn read_note(world: &World, name: &NodeName, note: &str) -> Option<(u64, bool)> 
 
 /// The siblings of a lost node on which the agent runs.
 fn siblings_with_agent(world: &World, dc: &NodeName, agent: &CibPrimitive, lost: &NodeName) -> Vec<NodeName> {
-    let siblings = gate::siblings(agent, lost);
-    let has_agent = |node: &NodeName| siblings.contains(node) && world.nodes[node].held.contains_key(&agent.id);
+    let siblings = heal_gate::siblings(agent, lost);
+    let has_agent = |node: &NodeName| siblings.contains(node) && world.nodes[node].resources.contains_key(&agent.id);
     pacemaker::pacemaker_peers(world, dc).into_iter().filter(|node| node != lost && has_agent(node)).collect()
 }

@@ -17,7 +17,7 @@ pub fn ip(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let permanent = node.aliases.iter().enumerate().map(|(number, alias)| (number, alias.ip.as_str(), ""));
     // A floating address is a secondary address of the interface in the same network.
-    let floating = node.held.values().filter(|resource| resource.agent == "IPaddr2").filter_map(|resource| {
+    let floating = node.resources.values().filter(|resource| resource.agent == "IPaddr2").filter_map(|resource| {
         let ip = resource.parameters.get("ip")?;
         let prefix = resource.parameters.get("cidr_netmask").map_or(PREFIX, String::as_str);
         let number = node.aliases.iter().position(|alias| is_within(&alias.ip, ip, prefix))?;

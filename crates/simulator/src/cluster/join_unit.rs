@@ -22,12 +22,13 @@ pub(super) fn continue_joining(world: &mut World) {
         let Some(since_ms) = unit.filter(|unit| unit.active == Active::Active).map(|unit| unit.since_ms) else {
             continue;
         };
-        let Some((settle, patience, volumes)) = join_arguments(world, &name) else { continue };
+        let Some((settle, heal_timeout, volumes)) = join_arguments(world, &name) else { continue };
         let waited_ms = now.saturating_sub(since_ms);
         let has_peer = corosync::running_daemon(world, &name)
             .is_some_and(|own| own.members.keys().any(|member| pacemaker::runs_pacemaker(world, member)));
         let all_healed = || volumes.iter().all(|volume| is_volume_healed(world, &name, volume));
-        let is_due = if has_peer { all_healed() || waited_ms >= patience * 1000 } else { waited_ms >= settle * 1000 };
+        let is_due =
+            if has_peer { all_healed() || waited_ms >= heal_timeout * 1000 } else { waited_ms >= settle * 1000 };
         if is_due {
             // The script ends with this start, whether it succeeds or not.
             let _ = systemd::start_unit(world, &name, pacemaker::UNIT);
@@ -44,8 +45,8 @@ fn join_arguments(world: &World, at: &NodeName) -> Option<(u64, u64, Vec<String>
     let text = &world.nodes[at].files.get(UNIT_FILE)?.text;
     let line = text.lines().find_map(|line| line.strip_prefix("ExecStart="))?;
     let mut words = line.split_whitespace().skip(2);
-    let (settle, patience) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
-    Some((settle, patience, words.map(str::to_owned).collect()))
+    let (settle, heal_timeout) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
+    Some((settle, heal_timeout, words.map(str::to_owned).collect()))
 }
 
 /// Whether all bricks of a volume answer and have nothing to heal.

@@ -5,7 +5,7 @@
 
 mod agents;
 mod cib_config;
-mod cib_configuration;
+mod cib_config_cache;
 mod cib_status;
 mod cib_text;
 mod corosync;
@@ -15,10 +15,9 @@ mod crm_attribute;
 mod crm_mon;
 mod crm_simulate;
 mod crm_verify;
-mod data;
 mod database;
 mod fencing;
-mod gate;
+mod heal_gate;
 mod heal_gate_lost_replica;
 mod ip_command;
 mod join_unit;
@@ -29,16 +28,16 @@ mod postgresql_catalog;
 mod qdevice;
 mod scheduler;
 mod scripts;
+mod state;
 #[cfg(test)]
 mod tests;
-mod times;
+mod time_formats;
 mod xml_element;
 
 pub use corosync::{UNIT as COROSYNC, has_votes, kill_corosync, would_lose_quorum};
 pub(crate) use corosync::{end_corosync, start_corosync};
-pub use data::{CibCopy, CorosyncDaemon, DataDirectory, FenceMode, NodePacemaker, StartedResource};
 pub use fencing::has_pending_fencing;
-pub use gate::{GateEvent, GateRule, run_gate_agent};
+pub use heal_gate::{GateEvent, GateRule, run_gate_agent};
 pub use join_unit::UNIT as JOIN;
 pub(crate) use join_unit::start_joining;
 pub use operations::kill_resource;
@@ -48,6 +47,7 @@ pub(crate) use pacemaker::{start_corosync_for, start_pacemaker, stop_pacemaker};
 pub use pacemaker_tools::would_disturb;
 pub use qdevice::UNIT as QDEVICE;
 pub(crate) use qdevice::{end_qdevice, start_qdevice};
+pub use state::{CibCopy, CorosyncDaemon, DataDirectory, FenceMode, NodePacemaker, StartedResource};
 pub use xml_element::Element;
 
 use super::output::Fake;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use super::agents;
 use super::cib_config::{CibPrimitive, Config, INFINITY, add_scores, parse_score};
 use super::cib_status::ClusterState;
-use super::data::{CibCopy, Job, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
 use super::scheduler::{self, ScheduledAction};
-use super::{corosync, crm_mon, fencing, gate, join_unit, pacemaker, times};
+use super::state::{CibCopy, Job, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
+use super::{corosync, crm_mon, fencing, heal_gate, join_unit, pacemaker, time_formats};
 use crate::NodeName;
 use crate::journal;
 use crate::world::World;
@@ -36,8 +36,7 @@ pub(super) fn config_of(world: &World, dc: &NodeName) -> Arc<Config> {
     world.nodes[dc].pacemaker.cib.as_ref().map(|cib| cib.configuration.config()).unwrap_or_default()
 }
 
-#[must_use]
-pub(crate) fn cluster_state(world: &World, dc: &NodeName, cib: &CibCopy, config: &Config) -> ClusterState {
+fn cluster_state(world: &World, dc: &NodeName, cib: &CibCopy, config: &Config) -> ClusterState {
     ClusterState::from_cib(cib, config, corosync::has_votes(world, dc), world.clock_ms)
 }
 
@@ -87,7 +86,7 @@ fn log_result(world: &mut World, name: &NodeName, task: OperationKind, id: &str,
 
 /// A resource that is not configured any more, reconstructed from what runs on its node.
 fn orphan_on(world: &World, name: &NodeName, id: &str) -> CibPrimitive {
-    let started = world.nodes[name].held.get(id);
+    let started = world.nodes[name].resources.get(id);
     let kind = started.map_or("", |started| started.agent.as_str());
     CibPrimitive {
         id: id.to_owned(),
@@ -111,7 +110,7 @@ fn next_call_id(world: &mut World, name: &NodeName) -> u32 {
 
 /// Writes an operation into the CIB's status, and counts it if it has failed.
 fn record_operation(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive, op: Op) {
-    let seconds = times::seconds(world, name, op.at_ms + op.took_ms);
+    let seconds = time_formats::seconds(world, name, op.at_ms + op.took_ms);
     let Some(cib) = &mut world.node_mut(dc).pacemaker.cib else { return };
     let state = cib.status.entry(name.clone()).or_default();
     let history = state.history.entry(primitive.id.clone()).or_insert_with(OperationHistory::default);
@@ -178,7 +177,7 @@ fn run_monitors(world: &mut World, dc: &NodeName) {
                 continue;
             };
             update_link_attribute(world, dc, &name, primitive);
-            gate::run_gate_monitor(world, dc, &name, primitive);
+            heal_gate::run_gate_monitor(world, dc, &name, primitive);
             let due = monitor.rc == Some(rc::OK) && now >= monitor.at_ms + monitor.interval_ms;
             if !due || busy || agents::is_running(world, &name, primitive) {
                 continue;
@@ -213,7 +212,7 @@ fn update_link_attribute(world: &mut World, dc: &NodeName, name: &NodeName, prim
     let (Some(attribute), Some(interface)) = (attribute, primitive.parameters.get("interface")) else { return };
     let node = &world.nodes[name];
     let link = u8::from(!node.unplugged.contains(interface)).to_string();
-    let value = node.held.contains_key(&primitive.id).then_some(link);
+    let value = node.resources.contains_key(&primitive.id).then_some(link);
     let Some(cib) = &mut world.node_mut(dc).pacemaker.cib else { return };
     let attributes = &mut cib.status.entry(name.clone()).or_default().attributes;
     if attributes.get(attribute) == value.as_ref() {
@@ -250,7 +249,8 @@ fn schedule(world: &mut World, dc: &NodeName) {
 
 /// The nodes on which a gate agent is starting.
 fn starting_gates(world: &World, config: &Config, steps: &[ScheduledAction]) -> BTreeSet<NodeName> {
-    let is_gate = |id: &str| config.primitives().any(|primitive| primitive.id == id && primitive.kind == gate::AGENT);
+    let is_gate =
+        |id: &str| config.primitives().any(|primitive| primitive.id == id && primitive.kind == heal_gate::AGENT);
     let about_to_start = steps.iter().filter_map(|step| match step {
         ScheduledAction::Start(id, node) if is_gate(id) => Some(node.clone()),
         _ => None,
@@ -313,7 +313,7 @@ pub(super) fn clean_up(world: &mut World, at: &NodeName, primitives: &[CibPrimit
 
 /// A node's controller records when it last deleted operations from the history.
 fn record_refresh(world: &mut World, dc: &NodeName, name: &NodeName) {
-    let (now_ms, seconds) = (world.clock_ms, times::seconds(world, name, world.clock_ms));
+    let (now_ms, seconds) = (world.clock_ms, time_formats::seconds(world, name, world.clock_ms));
     if let Some(cib) = &mut world.node_mut(dc).pacemaker.cib {
         super::pacemaker::set_option(cib, "last-lrm-refresh", &seconds.to_string());
         cib.record_config_change(now_ms, name, "crmd", "hacluster");
@@ -323,7 +323,7 @@ fn record_refresh(world: &mut World, dc: &NodeName, name: &NodeName) {
 /// Simulates the failure of a resource, as if its process had been killed.
 pub fn kill_resource(world: &mut World, at: &NodeName, id: &str) {
     let node = world.node_mut(at);
-    if let Some(resource) = node.held.remove(id)
+    if let Some(resource) = node.resources.remove(id)
         && let Some(directory) = resource.parameters.get("directory").filter(|_| resource.agent == "Filesystem")
     {
         node.mounts.remove(directory);
@@ -334,5 +334,5 @@ pub fn kill_resource(world: &mut World, at: &NodeName, id: &str) {
 fn waits_for_gates(config: &Config, id: &str) -> bool {
     config
         .primitives()
-        .any(|primitive| primitive.id == id && primitive.kind != gate::AGENT && primitive.class != "stonith")
+        .any(|primitive| primitive.id == id && primitive.kind != heal_gate::AGENT && primitive.class != "stonith")
 }

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use super::cib_config::Config;
-use super::data::{CibCopy, CibNodeState, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
+use super::state::{CibCopy, CibNodeState, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
 use super::xml_element::Element;
-use super::{agents, corosync, gate};
+use super::{agents, corosync, heal_gate};
 use crate::journal;
 use crate::world::World;
 use crate::{NodeName, systemd};
@@ -29,7 +29,8 @@ pub(in super::super) fn start_pacemaker(world: &mut World, at: &NodeName) -> boo
     let entries = corosync.conf.nodes().to_vec();
     let now = world.clock_ms;
     let node = world.node_mut(at);
-    node.pacemaker.daemon = Some(PacemakerDaemon { started_ms: now, lonely_ms: now, ..PacemakerDaemon::default() });
+    node.pacemaker.daemon =
+        Some(PacemakerDaemon { started_ms: now, without_dc_since_ms: now, ..PacemakerDaemon::default() });
     let cib = node.pacemaker.cib.get_or_insert_with(CibCopy::default);
     for entry in entries {
         let nodes = cib.configuration.child_mut("nodes");
@@ -73,7 +74,7 @@ pub(in super::super) fn stop_pacemaker(world: &mut World, at: &NodeName) {
 fn stop_resources(world: &mut World, at: &NodeName, config: &Config) {
     let all_managed = !config.is_on("maintenance-mode", false);
     for primitive in config.resources.iter().rev().flat_map(|resource| resource.members.iter().rev()) {
-        if world.nodes[at].held.contains_key(&primitive.id) && primitive.is_managed() && all_managed {
+        if world.nodes[at].resources.contains_key(&primitive.id) && primitive.is_managed() && all_managed {
             let took_ms = agents::operation_ms(&primitive.kind, OperationKind::Stop);
             world.hang_ms += took_ms;
             agents::stop(world, at, primitive);
@@ -141,7 +142,7 @@ fn elect_among(world: &mut World, group: &[NodeName]) -> Option<NodeName> {
             {
                 daemon.dc = Some(dc.clone());
                 daemon.joined_ms = None;
-                daemon.lonely_ms = now;
+                daemon.without_dc_since_ms = now;
             }
         }
         return Some(dc);
@@ -150,7 +151,7 @@ fn elect_among(world: &mut World, group: &[NodeName]) -> Option<NodeName> {
         if let Some(daemon) = &mut world.node_mut(name).pacemaker.daemon
             && daemon.dc.take().is_some()
         {
-            daemon.lonely_ms = now;
+            daemon.without_dc_since_ms = now;
         }
     }
     let election_ms = group.iter().filter_map(|name| election_ms(world, name)).min()?;
@@ -164,10 +165,10 @@ fn election_ms(world: &World, name: &NodeName) -> Option<u64> {
     let pacemaker = &world.nodes[name].pacemaker;
     let (daemon, cib) = (pacemaker.daemon.as_ref()?, pacemaker.cib.as_ref()?);
     if daemon.joined_ms.is_some() {
-        return Some(daemon.lonely_ms + ELECTION_MS);
+        return Some(daemon.without_dc_since_ms + ELECTION_MS);
     }
     let deadtime_ms = cib.configuration.config().duration_ms("dc-deadtime", DC_DEADTIME_MS);
-    Some(daemon.lonely_ms + (deadtime_ms + ELECTION_MS).max(FIRST_ELECTION_MS))
+    Some(daemon.without_dc_since_ms + (deadtime_ms + ELECTION_MS).max(FIRST_ELECTION_MS))
 }
 
 fn become_dc(world: &mut World, dc: &NodeName, group: &[NodeName]) {
@@ -207,7 +208,7 @@ pub(super) fn update_members(world: &mut World, dc: &NodeName) {
     for name in names {
         let daemon = world.nodes[&name].pacemaker.daemon.as_ref().filter(|_| peers.contains(&name));
         let joined = daemon.is_some_and(|daemon| daemon.joined_ms.is_some());
-        let may_join = daemon.is_some_and(|daemon| now >= daemon.lonely_ms + JOIN_MS);
+        let may_join = daemon.is_some_and(|daemon| now >= daemon.without_dc_since_ms + JOIN_MS);
         let known = world.nodes[dc].pacemaker.cib.as_ref().and_then(|cib| cib.status.get(&name));
         let in_ccm = ring.contains(&name);
         // An unreachable node remains a member until Corosync drops it.
@@ -233,7 +234,7 @@ pub(super) fn update_members(world: &mut World, dc: &NodeName) {
         if !in_ccm {
             state.attributes.clear();
         } else if joins || was_outside {
-            state.attributes.extend(gate::gates_of_returning_node(world, dc, &name));
+            state.attributes.extend(heal_gate::gates_of_returning_node(world, dc, &name));
         }
         set_node_state(world, dc, name, state);
     }
@@ -276,7 +277,7 @@ fn join(world: &mut World, dc: &NodeName, name: &NodeName, state: &mut CibNodeSt
 }
 
 /// Probes all resources on a node.
-pub(super) fn probe_all(
+fn probe_all(
     world: &mut World,
     name: &NodeName,
     config: &Config,

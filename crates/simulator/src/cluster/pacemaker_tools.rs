@@ -20,7 +20,7 @@ const TIMED_OUT: i32 = 124;
 const WAIT_MS: u64 = 30_000;
 const NOT_CONNECTED: &str = "Could not connect to the CIB: Transport endpoint is not connected\nInit failed, could not perform requested operations\n";
 
-/// `cibadmin --query`.
+/// Simulates `cibadmin --query`.
 pub fn cibadmin(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     if !matches!(call.args, ["-Q" | "--query"]) {
         return failed(64, "cibadmin: the simulator supports only queries\n");
@@ -31,7 +31,7 @@ pub fn cibadmin(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
 }
 
-/// `check-cib`, with a configuration on standard input.
+/// Simulates `check-cib`, with a configuration on standard input.
 pub fn check_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let Some(cib) = pacemaker::cib(world, at) else { return failed(DISCONNECTED, NOT_CONNECTED) };
     let head = |verify: i32, simulate: i32| format!("{}\t{}\t{verify}\t{simulate}\n", cib.version.0, cib.version.1);
@@ -46,7 +46,7 @@ pub fn check_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
             return printed(head(crm_verify::INVALID, 0) + &lines(&messages) + "--\n");
         }
     };
-    let candidate = super::data::CibCopy { configuration: configuration.into(), ..cib.clone() };
+    let candidate = super::state::CibCopy { configuration: configuration.into(), ..cib.clone() };
     let config = candidate.configuration.config();
     let orphans = !ClusterState::from_cib(&candidate, &config, true, world.clock_ms).orphans.is_empty();
     let (mut status, messages) = crm_verify::verify(&candidate.configuration, call.stdin, orphans);
@@ -62,7 +62,7 @@ pub fn check_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(text)
 }
 
-/// `push-cib ADMIN_EPOCH EPOCH`, with a configuration on standard input.
+/// Simulates `push-cib ADMIN_EPOCH EPOCH`, with a configuration on standard input.
 pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [admin_epoch, epoch] = call.args else { return failed(2, "push-cib: ADMIN_EPOCH EPOCH\n") };
     let Some(cib) = pacemaker::cib(world, at) else { return failed(DISCONNECTED, NOT_CONNECTED) };
@@ -73,7 +73,7 @@ pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
     let Ok(configuration) = Element::parse(call.stdin) else { return failed(65, "Could not parse the XML\n") };
     if !crm_verify::schema(call.stdin).is_empty() {
-        let mut refused = super::data::CibCopy { configuration: configuration.into(), ..cib.clone() };
+        let mut refused = super::state::CibCopy { configuration: configuration.into(), ..cib.clone() };
         refused.record_patch(world.clock_ms, at);
         return Output {
             status: crm_verify::INVALID,
@@ -99,7 +99,7 @@ pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     silent()
 }
 
-/// `crm_resource --cleanup --resource ID` and `crm_resource --restart --resource ID`.
+/// Simulates `crm_resource --cleanup --resource ID` and `crm_resource --restart --resource ID`.
 pub fn crm_resource(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let value = |name: &str| call.args.iter().skip_while(|arg| **arg != name).nth(1).copied();
     let Some(id) = value("--resource") else { return failed(64, "crm_resource: no resource\n") };
@@ -155,8 +155,8 @@ fn restart(world: &mut World, at: &NodeName, id: &str, members: &[CibPrimitive])
         for member in members {
             if let Some(history) = state.history.get_mut(&member.id).filter(|history| history.is_active()) {
                 "restart".clone_into(&mut history.digest);
-                takes_ms += super::agents::operation_ms(&member.kind, super::data::OperationKind::Stop);
-                takes_ms += super::agents::operation_ms(&member.kind, super::data::OperationKind::Start);
+                takes_ms += super::agents::operation_ms(&member.kind, super::state::OperationKind::Stop);
+                takes_ms += super::agents::operation_ms(&member.kind, super::state::OperationKind::Start);
             }
         }
     }
@@ -194,7 +194,7 @@ fn target_role(configuration: &Element, id: &str) -> String {
     found.unwrap_or_else(|| format!("{id}-meta_attributes-target-role"))
 }
 
-/// `stonith_admin --reboot NODE --timeout SECONDS`, `--confirm NODE` and `--history NODE --output-as=xml`.
+/// Simulates `stonith_admin --reboot NODE --timeout SECONDS`, `--confirm NODE` and `--history NODE --output-as=xml`.
 pub fn stonith_admin(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let value = |name: &str| call.args.iter().skip_while(|arg| **arg != name).nth(1).copied();
     let request = ["stonith_admin"].iter().chain(call.args).copied().collect::<Vec<_>>().join(" ");
@@ -237,7 +237,7 @@ fn not_fenced(status: i32, target: &str, reason: &str) -> Output {
     failed(status, format!("stonith_admin: Couldn't fence {target}: {reason}\n"))
 }
 
-/// `query-agent AGENT`. Only the metadata of `fence_virsh` is available.
+/// Simulates `query-agent AGENT`. Only the metadata of `fence_virsh` is available.
 pub fn query_agent(_: &mut World, _: &NodeName, call: &Call<'_>) -> Output {
     let is_name = |rest: &str| !rest.is_empty() && rest.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
     match call.args {
@@ -256,7 +256,7 @@ pub fn would_disturb(world: &World, at: &NodeName, configuration: &str) -> bool 
     let (Some(cib), Ok(configuration)) = (pacemaker::cib(world, at), Element::parse(configuration)) else {
         return false;
     };
-    let candidate = super::data::CibCopy { configuration: configuration.into(), ..cib.clone() };
+    let candidate = super::state::CibCopy { configuration: configuration.into(), ..cib.clone() };
     let document = crm_simulate::simulate(&candidate, corosync::has_votes(world, at), None, world.clock_ms);
     let actions = document.child("actions").map(|actions| actions.children.as_slice()).unwrap_or_default();
     actions.iter().any(|action| action.get("action") != Some("start"))

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::data::{DataDirectory, StartedResource};
 use super::database;
+use super::state::{DataDirectory, StartedResource};
 use crate::output::{Call, failed, printed, silent};
 use crate::world::World;
 use crate::{NodeName, Output};
@@ -11,7 +11,7 @@ use crate::{NodeName, Output};
 /// The settings of `PostgreSQL` 15 that need a restart to change, as its `initdb` leaves them.
 const SETTINGS: &str = include_str!("postgresql.settings.tsv");
 
-/// `query-catalog USER BIN PORT DATADIR FILE`.
+/// Simulates `query-catalog USER BIN PORT DATADIR FILE`.
 pub fn query_catalog(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [_user, _bin, port, _data, file] = call.args else {
         return failed(2, "query-catalog: USER BIN PORT DATADIR FILE\n");
@@ -40,7 +40,7 @@ pub fn query_catalog(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     printed(settings.chain(roles).chain(databases).collect::<String>())
 }
 
-/// `check-settings USER BIN`. It rejects only text for a setting in `SETTINGS` whose default is a number.
+/// Simulates `check-settings USER BIN`. It rejects only text for a setting in `SETTINGS` whose default is a number.
 pub fn check_settings(_: &mut World, _: &NodeName, call: &Call<'_>) -> Output {
     let begins_with_digit = |text: &str| text.trim_start_matches('-').starts_with(|c: char| c.is_ascii_digit());
     let defaults: BTreeMap<&str, &str> = SETTINGS.lines().filter_map(|line| line.split_once('\t')).collect();
@@ -53,7 +53,7 @@ pub fn check_settings(_: &mut World, _: &NodeName, call: &Call<'_>) -> Output {
     }
 }
 
-/// `check-password USER BIN PORT ROLE`.
+/// Simulates `check-password USER BIN PORT ROLE`.
 pub fn check_password(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [_user, _bin, port, role] = call.args else { return failed(2, "check-password: USER BIN PORT ROLE\n") };
     let Some(server) = server(world, at, port) else { return refused(port) };
@@ -62,7 +62,7 @@ pub fn check_password(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outp
     printed(if stored.map(String::as_str) == Some(call.stdin.trim_end()) { "same\n" } else { "differs\n" })
 }
 
-/// `set-role-password USER BIN PORT ROLE`.
+/// Simulates `set-role-password USER BIN PORT ROLE`.
 pub fn set_role_password(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [_user, _bin, port, role] = call.args else { return failed(2, "set-role-password: USER BIN PORT ROLE\n") };
     let verifier = call.stdin.trim_end().to_owned();
@@ -72,7 +72,7 @@ pub fn set_role_password(world: &mut World, at: &NodeName, call: &Call<'_>) -> O
     change(world, at, port, |database| _ = database.roles.insert((*role).to_owned(), verifier))
 }
 
-/// `set-database-owner USER BIN PORT DATABASE OWNER`.
+/// Simulates `set-database-owner USER BIN PORT DATABASE OWNER`.
 pub fn set_database_owner(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [_user, _bin, port, name, owner] = call.args else {
         return failed(2, "set-database-owner: USER BIN PORT DATABASE OWNER\n");
@@ -109,7 +109,7 @@ fn server<'a>(world: &'a World, at: &NodeName, port: &str) -> Option<&'a Started
     let listens = |resource: &&StartedResource| {
         resource.agent == "pgsql" && resource.parameters.get("pgport").map_or("5432", String::as_str) == port
     };
-    let server = world.nodes[at].held.values().find(listens)?;
+    let server = world.nodes[at].resources.values().find(listens)?;
     database::volume_at(world, at, server.parameters.get("pgdata")?)?;
     Some(server)
 }

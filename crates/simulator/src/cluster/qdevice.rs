@@ -73,7 +73,7 @@ fn qdevice_partition<'w>(world: &'w World, at: &NodeName) -> Option<Vec<&'w Node
     Some(world.nodes.keys().filter(|name| corosync.members.contains_key(*name)).collect())
 }
 
-/// `corosync-qdevice-tool -sv`.
+/// Simulates `corosync-qdevice-tool -sv`.
 pub fn tool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let daemon = corosync::running_daemon(world, at).and_then(|corosync| Some((corosync, corosync.qdevice.as_ref()?)));
     let Some((corosync, Qdevice { host, algorithm, tls })) = daemon else {
@@ -113,7 +113,7 @@ pub fn tool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     ))
 }
 
-/// `certutil -L -d FOLDER -n NICKNAME`.
+/// Simulates `certutil -L -d FOLDER -n NICKNAME`.
 pub fn certutil(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     match world.nodes[at].files.get(CERTIFICATES) {
         None => failed(255, "certutil: function failed: SEC_ERROR_BAD_DATABASE: security library: bad database.\n"),

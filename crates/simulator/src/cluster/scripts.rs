@@ -2,7 +2,7 @@
 //! output.
 
 use super::corosync::KEY;
-use super::data::CibCopy;
+use super::state::CibCopy;
 use super::xml_element::Element;
 use crate::files;
 use crate::node::Active;
@@ -10,7 +10,7 @@ use crate::output::{Call, failed, printed, silent};
 use crate::world::World;
 use crate::{NodeName, Output};
 
-/// `query-authkey`.
+/// Simulates `query-authkey`.
 pub fn query_authkey(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     printed(match world.nodes[at].files.get(KEY) {
         Some(file) => format!("{}\t{}\t{}\n", super::digest(&file.text), file.mode, file.owner),
@@ -18,7 +18,7 @@ pub fn query_authkey(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     })
 }
 
-/// `make-authkey`.
+/// Simulates `make-authkey`.
 pub fn make_authkey(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     if !world.nodes[at].files.contains_key(KEY) {
         if !world.nodes[at].is_directory("/etc/corosync") {
@@ -33,12 +33,12 @@ pub fn make_authkey(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     silent()
 }
 
-/// `query-cib-folder`.
+/// Simulates `query-cib-folder`.
 pub fn query_cib_folder(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     printed(if world.nodes[at].pacemaker.cib.is_some() { "used\n" } else { "empty\n" })
 }
 
-/// `seed-cib SECONDS`.
+/// Simulates `seed-cib SECONDS`.
 pub fn seed_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [seconds] = call.args else { return failed(2, "seed-cib: SECONDS\n") };
     let node = world.node_mut(at);
@@ -64,7 +64,7 @@ pub fn seed_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     silent()
 }
 
-/// `write-secret PATH MODE [base64]`.
+/// Simulates `write-secret PATH MODE [base64]`.
 pub fn write_secret(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path, mode, encoding @ ..] = call.args else { return failed(2, "write-secret: PATH MODE\n") };
     let text = match encoding {
@@ -73,7 +73,7 @@ pub fn write_secret(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
             Some(text) => text,
             None => return failed(1, "base64: invalid input\n"),
         },
-        [other, ..] => return failed(1, format!("{other} is not a form in which secrets come\n")),
+        [other, ..] => return failed(1, format!("{other} is not a known format of secrets\n")),
     };
     if let Some((folder, _)) = path.rsplit_once('/') {
         world.node_mut(at).make_directories(folder);
@@ -81,7 +81,7 @@ pub fn write_secret(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     files::write_file(world, at, &Call { args: &[path, mode], stdin: &text })
 }
 
-/// `check-secret PATH MODE`.
+/// Simulates `check-secret PATH MODE`.
 pub fn check_secret(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path, mode, encoding @ ..] = call.args else { return failed(2, "check-secret: PATH MODE\n") };
     let expected = if encoding.is_empty() { Some(call.stdin.to_owned()) } else { decoded(call.stdin) };

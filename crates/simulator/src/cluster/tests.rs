@@ -6,7 +6,7 @@ mod qdevice;
 
 use std::time::Duration;
 
-use super::data::FenceMode;
+use super::state::FenceMode;
 use super::xml_element::Element;
 use crate::tests::{TestWorld, node, recorded};
 use crate::{Output, World};
@@ -130,7 +130,7 @@ fn started_members(sim: &TestWorld) -> Vec<Vec<String>> {
     sim.world()
         .nodes
         .values()
-        .map(|node| node.held.keys().filter(|resource| is_member(resource)).cloned().collect())
+        .map(|node| node.resources.keys().filter(|resource| is_member(resource)).cloned().collect())
         .collect()
 }
 

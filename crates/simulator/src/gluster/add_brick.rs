@@ -173,7 +173,7 @@ fn create_brick(world: &mut World, at: &NodeName, brick: &BrickRef, staging: &St
     Ok(warning)
 }
 
-/// `volume add-brick VOLUME [replica N [arbiter M]] BRICK... [force]`.
+/// Simulates `volume add-brick VOLUME [replica N [arbiter M]] BRICK... [force]`.
 pub fn add_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
     let Some((name, rest)) = words.split_first() else { return failed(1, USAGE) };
     let arguments = match parse(rest) {

@@ -73,7 +73,7 @@ fn check(mut arguments: BrickArguments<'_>) -> Result<BrickArguments<'_>, String
     }
 }
 
-/// `volume create NAME ...`.
+/// Simulates `volume create NAME ...`.
 pub fn create(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
     let Some((name, words)) = words.split_first() else { return failed(1, USAGE) };
     let is_invalid = |c: &char| !(c.is_ascii_alphanumeric() || matches!(c, '-' | '_'));

@@ -15,7 +15,7 @@ use crate::{NodeName, Output, mounts, time};
 const CONNECT_TIMEOUT_MS: u64 = 3000;
 const NOT_CONNECTED: &str = "Transport endpoint is not connected";
 
-/// `volume heal VOLUME [full]`.
+/// Simulates `volume heal VOLUME [full]`.
 ///
 /// Self-heal also works without this command. Only the entries in [`World::left_behind`] need it.
 pub fn launch(world: &mut World, at: &NodeName, name: &str, kind: &str) -> Output {
@@ -51,7 +51,7 @@ fn brick_down_error(world: &World, at: &NodeName, down: &BrickRef) -> String {
     }
 }
 
-/// `volume heal VOLUME info [summary]`.
+/// Simulates `volume heal VOLUME info [summary]`.
 pub fn info(world: &mut World, at: &NodeName, name: &str, summary: bool) -> Output {
     let Some(volume) = world.nodes[at].volume(name).cloned() else { return info_failed(254, 2, &no_such_volume(name)) };
     if !volume.started() {

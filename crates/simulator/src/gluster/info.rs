@@ -7,12 +7,12 @@ use crate::node::Volume;
 use crate::world::World;
 use crate::{NodeName, Output};
 
-/// `volume info [VOLUME]`.
-pub fn info(world: &World, at: &NodeName, wanted: Option<&str>) -> Output {
+/// Simulates `volume info [VOLUME]`.
+pub fn info(world: &World, at: &NodeName, requested: Option<&str>) -> Output {
     let volumes = world.nodes[at].glusterd.volumes.iter();
-    let selected: Vec<&Volume> = volumes.filter(|volume| wanted.is_none_or(|name| name == volume.name)).collect();
+    let selected: Vec<&Volume> = volumes.filter(|volume| requested.is_none_or(|name| name == volume.name)).collect();
     let (ret, errno, error) =
-        if wanted.is_some() && selected.is_empty() { (-1, 30806, "Volume does not exist") } else { (0, 0, "") };
+        if requested.is_some() && selected.is_empty() { (-1, 30806, "Volume does not exist") } else { (0, 0, "") };
     answer(ret, errno, error, |xml| {
         xml.element("volInfo", |xml| {
             xml.element("volumes", |xml| {
@@ -73,7 +73,7 @@ fn volume_type(volume: &Volume, sets: usize) -> (u8, &'static str) {
     }
 }
 
-/// `volume get VOLUME OPTION` and `volume get VOLUME all`.
+/// Simulates `volume get VOLUME OPTION` and `volume get VOLUME all`.
 pub fn get(world: &World, at: &NodeName, volume: &str, option: &str) -> Output {
     let Some(volume) = world.nodes[at].volume(volume) else {
         let error = no_such_volume(volume);

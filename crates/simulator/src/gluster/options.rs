@@ -35,7 +35,7 @@ pub fn known_options() -> impl Iterator<Item = (&'static str, &'static str)> {
     TABLE.lines().filter_map(|line| line.split_once('\t'))
 }
 
-/// `volume set VOLUME OPTION VALUE...`.
+/// Simulates `volume set VOLUME OPTION VALUE...`.
 pub fn set(world: &mut World, at: &NodeName, name: &str, words: &[&str]) -> Output {
     if words.is_empty() || !words.len().is_multiple_of(2) || words.iter().any(|word| word.is_empty()) {
         return failed(1, USAGE);
@@ -44,7 +44,7 @@ pub fn set(world: &mut World, at: &NodeName, name: &str, words: &[&str]) -> Outp
     apply(world, at, name, &pairs)
 }
 
-/// `volume set VOLUME group GROUP`.
+/// Simulates `volume set VOLUME group GROUP`.
 pub fn set_group(world: &mut World, at: &NodeName, name: &str, group: &str) -> Output {
     let path = format!("/var/lib/glusterd/groups/{group}");
     let Some(file) = world.nodes[at].files.get(&path) else {
@@ -170,7 +170,7 @@ fn distance(a: &str, b: &str) -> usize {
     row[b.len()]
 }
 
-/// `volume reset VOLUME [OPTION]`.
+/// Simulates `volume reset VOLUME [OPTION]`.
 pub fn reset(world: &mut World, at: &NodeName, name: &str, option: Option<&str>) -> Output {
     let refused = |error: &str| refused_operation(30800, error, "volReset", error);
     let members = match transaction::begin(world, at, name) {

@@ -11,12 +11,12 @@ use crate::{NodeName, Output};
 const HANDSHAKE_MS: u64 = 60;
 const UNREACHABLE: &str = "Probe returned with Transport endpoint is not connected";
 
-/// `peer status`.
+/// Simulates `peer status`.
 pub fn status(world: &World, at: &NodeName) -> Output {
     accepted(|xml| xml.element("peerStatus", |xml| write_peers(world, at, xml)))
 }
 
-/// `pool list`. Unlike `peer status`, it ends with the node itself.
+/// Simulates `pool list`. Unlike `peer status`, it ends with the node itself.
 pub fn pool_list(world: &World, at: &NodeName) -> Output {
     accepted(|xml| {
         xml.element("peerStatus", |xml| {
@@ -51,7 +51,7 @@ fn write_peers(world: &World, at: &NodeName, xml: &mut Xml) {
     }
 }
 
-/// `peer probe HOST`.
+/// Simulates `peer probe HOST`.
 pub fn probe(world: &mut World, at: &NodeName, host: &str) -> Output {
     let succeeded = |errno, message: &str| answer(0, errno, "", |xml| xml.leaf("output", message));
     let Some(other) = world.node_called(at, host).cloned() else { return answer(-1, 107, UNREACHABLE, |_| {}) };
@@ -127,7 +127,7 @@ fn add_peer_name(world: &mut World, at: &NodeName, uuid: &str, host: &str) {
     }
 }
 
-/// `peer detach HOST`.
+/// Simulates `peer detach HOST`.
 pub fn detach(world: &mut World, at: &NodeName, host: &str) -> Output {
     let peers = &world.nodes[at].glusterd.peers;
     let Some(uuid) = peers.iter().find(|peer| peer.names.iter().any(|name| name == host)).map(|peer| peer.uuid.clone())
@@ -153,7 +153,7 @@ pub fn detach(world: &mut World, at: &NodeName, host: &str) -> Output {
     accepted(|xml| xml.leaf("output", "success"))
 }
 
-/// `adopt-peer UUID PEER=HOST...`.
+/// Simulates `adopt-peer UUID PEER=HOST...`.
 pub fn adopt_peer(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let Some((uuid, peers)) = call.args.split_first() else { return failed(1, "adopt-peer: UUID PEER=HOST...\n") };
     let pairs: Vec<(&str, &str)> = peers.iter().filter_map(|peer| peer.split_once('=')).collect();
@@ -163,7 +163,7 @@ pub fn adopt_peer(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
     let is_foreign = |peer: &Peer| pairs.iter().all(|(uuid, _)| *uuid != peer.uuid);
     if !glusterd.volumes.is_empty() || glusterd.peers.iter().any(is_foreign) {
-        return failed(3, "glusterd is in a pool already; it stays who it is\n");
+        return failed(3, "glusterd is in a pool already; its UUID was not changed\n");
     }
     let stopped = run_job(world, at, "stop", "glusterd.service");
     if !stopped.success() {

@@ -15,7 +15,7 @@ fn begin(world: &mut World, at: &NodeName, name: &str) -> Result<(Vec<NodeName>,
     if volume.bricks.len() == volume.set_size() { Err(not_distributed(name)) } else { Ok((members, volume)) }
 }
 
-/// `volume rebalance VOLUME fix-layout start`.
+/// Simulates `volume rebalance VOLUME fix-layout start`.
 pub fn fix_layout(world: &mut World, at: &NodeName, name: &str) -> Output {
     let (members, volume) = match begin(world, at, name) {
         Ok(begun) => begun,
@@ -34,7 +34,7 @@ pub fn fix_layout(world: &mut World, at: &NodeName, name: &str) -> Output {
     })
 }
 
-/// `volume rebalance VOLUME status`.
+/// Simulates `volume rebalance VOLUME status`.
 pub fn status(world: &mut World, at: &NodeName, name: &str) -> Output {
     let (members, volume) = match begin(world, at, name) {
         Ok(begun) => begun,

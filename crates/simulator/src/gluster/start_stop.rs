@@ -10,7 +10,7 @@ use crate::{NodeName, Output, time};
 
 const STOPPED: u8 = 2;
 
-/// `volume start VOLUME [force]`.
+/// Simulates `volume start VOLUME [force]`.
 pub fn start(world: &mut World, at: &NodeName, name: &str, force: bool) -> Output {
     let members = match transaction::begin(world, at, name) {
         Ok(members) => members,
@@ -57,7 +57,7 @@ fn find_brick_error(world: &World, at: &NodeName, volume: &Volume, members: &[No
     })
 }
 
-/// `volume stop VOLUME [force]`.
+/// Simulates `volume stop VOLUME [force]`.
 pub fn stop(world: &mut World, at: &NodeName, name: &str, force: bool) -> Output {
     let members = match transaction::begin(world, at, name) {
         Ok(members) => members,
@@ -76,7 +76,7 @@ pub fn stop(world: &mut World, at: &NodeName, name: &str, force: bool) -> Output
     accepted_volume("volStop", &volume)
 }
 
-/// `volume delete VOLUME`. The bricks keep their files and the volume ID.
+/// Simulates `volume delete VOLUME`. The bricks keep their files and the volume ID.
 pub fn delete(world: &mut World, at: &NodeName, name: &str) -> Output {
     let members = match transaction::begin(world, at, name) {
         Ok(members) => members,

@@ -6,10 +6,10 @@ use crate::node::Volume;
 use crate::world::World;
 use crate::{NodeName, Output};
 
-/// `volume status [VOLUME]`.
-pub fn status(world: &mut World, at: &NodeName, wanted: Option<&str>) -> Output {
+/// Simulates `volume status [VOLUME]`.
+pub fn status(world: &mut World, at: &NodeName, requested: Option<&str>) -> Output {
     let refused = |error: &str| refused_operation(30800, error, "volStatus", error);
-    let volumes: Vec<Volume> = match wanted {
+    let volumes: Vec<Volume> = match requested {
         None => world.nodes[at].glusterd.volumes.iter().filter(|volume| volume.started()).cloned().collect(),
         Some(name) => match world.nodes[at].volume(name) {
             None => return refused(&no_such_volume(name)),

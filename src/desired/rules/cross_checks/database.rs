@@ -34,7 +34,7 @@ pub(super) fn check(spec: &Spec, service: &Service, findings: &mut Findings) {
 
 fn check_volume(name: &VolumeName, volume: &Volume, findings: &mut Findings) {
     let path = SpecPath::of(["volumes"]).at(name);
-    let options = volume.written_options();
+    let options = volume.configured_options();
     if options.get(FAVORITE_CHILD).is_some_and(|policy| !policy.eq_ignore_ascii_case("none")) {
         let message = "this resolves a split-brain file by file, and mixes the files of two versions of the database";
         let hint = "remove it; after a split-brain, `bricklayer service recover` keeps one complete replica";

@@ -53,7 +53,7 @@ impl ResourceType for Ip {
         FileAccess::Never
     }
 
-    fn written(&self) -> OutputMap {
+    fn to_yaml(&self) -> OutputMap {
         OutputMap::default()
             .with("address", String::from(self.address).as_str())
             .with_some("interface", self.interface.as_ref().map(AgentName::as_str))

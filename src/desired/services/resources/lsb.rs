@@ -55,7 +55,7 @@ impl ResourceType for Lsb {
         FileAccess::Possible
     }
 
-    fn written(&self) -> OutputMap {
+    fn to_yaml(&self) -> OutputMap {
         OutputMap::default().with("script", self.script.as_str())
     }
 

@@ -55,7 +55,7 @@ impl ResourceType for MountResource {
         FileAccess::Always
     }
 
-    fn written(&self) -> OutputMap {
+    fn to_yaml(&self) -> OutputMap {
         OutputMap::default().with("name", self.name.as_str())
     }
 

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts};
-use crate::desired::parameters;
+use crate::desired::options_schema;
 use crate::desired::rules::agent_options;
 use crate::desired::yaml_output::{self, OutputMap};
 use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
@@ -28,7 +28,7 @@ pub struct Ocf {
     /// The parameters of the agent. `crm_resource --show-metadata ocf:heartbeat:apache` describes those of
     /// `heartbeat:apache`.
     #[serde(default)]
-    #[schemars(schema_with = "parameters::schema")]
+    #[schemars(schema_with = "options_schema::schema")]
     pub parameters: BTreeMap<String, String>,
     /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the agent:
     /// `service01-apache`.
@@ -79,7 +79,7 @@ impl ResourceType for Ocf {
         }
     }
 
-    fn written(&self) -> OutputMap {
+    fn to_yaml(&self) -> OutputMap {
         OutputMap::default()
             .with("agent", self.agent.as_str())
             .with_any("parameters", yaml_output::options(&self.parameters))

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
-use crate::desired::parameters;
+use crate::desired::options_schema;
 use crate::desired::yaml_output::{self, OutputMap};
 use crate::model::{AbsPath, Agent, ResourceId, SecretRef, ServiceName, SqlName};
 use crate::tools::postgresql::{CONTROL_FILE, SOCKETS, USER};
@@ -47,7 +47,7 @@ pub struct Postgresql {
     /// Settings as `postgresql.conf` accepts them: `{shared_buffers: 256MB}`. They override the `postgresql.conf` in
     /// the data directory.
     #[serde(default)]
-    #[schemars(schema_with = "parameters::schema")]
+    #[schemars(schema_with = "options_schema::schema")]
     pub settings: BTreeMap<String, String>,
     /// Who can log in from where, as lines of `pg_hba.conf`: `host all all 192.168.7.0/24 scram-sha-256`. A line that
     /// lets local users log in under their own name always comes first.
@@ -115,7 +115,7 @@ impl ResourceType for Postgresql {
         Some((Duration::from_secs(90), "the server has 90 s to write its data to disk"))
     }
 
-    fn written(&self) -> OutputMap {
+    fn to_yaml(&self) -> OutputMap {
         let roles = self.roles.iter().fold(OutputMap::default(), |map, (name, SqlRole { password })| {
             map.with(name, OutputMap::default().with("password", yaml_output::secret(password)))
         });

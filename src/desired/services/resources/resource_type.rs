@@ -1,4 +1,4 @@
-//! What bricklayer has to know of a type of resource. The file of each type implements this.
+//! The trait that every type of service resource implements, such as `ip`, `mount` and `postgresql`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::model::{
 };
 use crate::tools::xml::Element;
 
-/// A type of resource. Only what has a default here can be left out.
+/// A type of service resource, such as `ip` or `postgresql`.
 pub(crate) trait ResourceType {
     /// The part of the resource's id in Pacemaker that comes after the name of the service.
     fn label(&self) -> &str;
@@ -29,7 +29,8 @@ pub(crate) trait ResourceType {
     /// The timeouts that the resource needs by itself, even if it accesses no volume.
     fn default_operations(&self) -> Operations;
 
-    /// Files hang after the loss of a node until the ping-timeout of their volume has passed.
+    /// Whether the resource accesses files on a volume. Its timeouts must then exceed the ping-timeout, for which files
+    /// hang after the loss of a node.
     fn file_access(&self) -> FileAccess;
 
     /// The shortest reasonable timeout of a stop, with the reason. The default is that of all operations.
@@ -41,7 +42,7 @@ pub(crate) trait ResourceType {
     fn check(&self, _path: &SpecPath, _findings: &mut Findings) {}
 
     /// The settings as they are written in a spec, without `id`, `packages` and `timeouts`.
-    fn written(&self) -> OutputMap;
+    fn to_yaml(&self) -> OutputMap;
 
     /// The resource agent and its parameters.
     fn agent(&self, storage: StorageSections<'_>, service: &ServiceName) -> (Agent, BTreeMap<String, String>);
@@ -66,7 +67,7 @@ pub(crate) struct StorageSections<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FileAccess {
     Never,
-    /// It depends on the program.
+    /// The resource runs a program of the user, which may access the volumes.
     Possible,
     Always,
 }
@@ -108,7 +109,7 @@ pub struct Timeouts {
 }
 
 impl Timeouts {
-    pub(super) fn written(&self) -> OutputMap {
+    pub(super) fn to_yaml(&self) -> OutputMap {
         let Self { start, stop, monitor } = self;
         let times = [("start", start), ("stop", stop), ("monitor", monitor)];
         times.into_iter().fold(OutputMap::default(), |map, (key, time)| {
@@ -135,7 +136,7 @@ pub(super) trait SpecForm<T> {
     fn write(settings: OutputMap) -> OutputValue;
 }
 
-/// As a map.
+/// Every resource can be written as a map.
 impl<T> SpecForm<T> for T {
     fn read(self) -> T {
         self
@@ -146,7 +147,7 @@ impl<T> SpecForm<T> for T {
     }
 }
 
-/// As a map, or as a single word if no other key is needed.
+/// Resource settings that a spec can write as a map, or as a single word such as `systemd: nginx`.
 pub(super) struct WordOr<T>(T);
 
 impl<T> SpecForm<T> for WordOr<T> {
@@ -161,7 +162,6 @@ impl<T> SpecForm<T> for WordOr<T> {
 
 /// A resource that can be created from a single word.
 pub(super) trait FromWord: Sized {
-    /// The type of the word.
     type Word: JsonSchema;
     /// What a valid value is, for messages.
     const EXPECTED: &'static str;

@@ -85,7 +85,7 @@ impl ResourceType for Systemd {
         }
     }
 
-    fn written(&self) -> OutputMap {
+    fn to_yaml(&self) -> OutputMap {
         OutputMap::default().with("unit", self.unit.as_str())
     }
 

@@ -36,7 +36,7 @@ pub(super) fn may_serve_bricks(world: &mut World, at: &NodeName) -> bool {
     let decisions = replica_pairs(world, at).into_iter().map(|pair| decide(world, at, &pair));
     let decision = decisions.max().unwrap_or(Decision::Serve);
     let again_ms = (decision == Decision::Retry).then_some(world.clock_ms + RETRY_MS);
-    world.node_mut(at).asks_again_ms = again_ms;
+    world.node_mut(at).guard_retry_ms = again_ms;
     decision == Decision::Serve
 }
 
@@ -44,7 +44,7 @@ pub(super) fn may_serve_bricks(world: &mut World, at: &NodeName) -> bool {
 /// was down.
 pub(super) fn guard_delays_restart(world: &mut World, at: &NodeName) -> bool {
     let node = &world.nodes[at];
-    let has_heal_gate = |volume: &str| node.held.contains_key(&format!("healgate-{volume}"));
+    let has_heal_gate = |volume: &str| node.resources.contains_key(&format!("healgate-{volume}"));
     let is_down = |path: &str| node.directory(path).is_some_and(|brick| brick.process.is_none());
     let must_wait = replica_pairs(world, at).iter().any(|[volume, path, ..]| has_heal_gate(volume) && is_down(path));
     let at_ms = world.clock_ms + NOTICE_DELAY_MS;
@@ -65,7 +65,7 @@ pub(super) fn retry_guards(world: &mut World) {
     let now = world.clock_ms;
     let is_due = |name: &&NodeName| {
         let node = &world.nodes[*name];
-        node.is_on() && node.asks_again_ms.is_some_and(|again_ms| again_ms <= now)
+        node.is_on() && node.guard_retry_ms.is_some_and(|again_ms| again_ms <= now)
     };
     for name in world.nodes.keys().filter(is_due).cloned().collect::<Vec<_>>() {
         let _ = systemd::start_unit(world, &name, UNIT);
@@ -97,7 +97,7 @@ fn decide(world: &World, at: &NodeName, [volume, path, other_host, other_path]: 
     }
 }
 
-/// `go-on-alone`
+/// Simulates `go-on-alone`
 pub(super) fn go_on_alone(world: &mut World, at: &NodeName) -> Output {
     world.node_mut(at).put(ALONE, "", "0644");
     let _ = systemd::start_unit(world, at, UNIT);

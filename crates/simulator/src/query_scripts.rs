@@ -13,7 +13,7 @@ use crate::{NodeName, Output};
 /// How long `query-ports` waits for a connection.
 const CONNECT_TIMEOUT_MS: u64 = 2000;
 
-/// `query-node PACKAGE...`.
+/// Simulates `query-node PACKAGE...`.
 pub fn query_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let clock = world.clock_of(node);
@@ -38,7 +38,7 @@ pub fn query_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(text)
 }
 
-/// `query-bricks PATH...`.
+/// Simulates `query-bricks PATH...`.
 pub fn query_bricks(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let mut output = silent();
     for path in call.args {
@@ -87,7 +87,7 @@ fn is_empty(world: &World, at: &NodeName, path: &str) -> bool {
     !directories && !node.files.keys().any(below) && !node.mounts.keys().any(below)
 }
 
-/// `getfattr --absolute-names -e hex -n trusted.ec.version -- PATH`.
+/// Simulates `getfattr --absolute-names -e hex -n trusted.ec.version -- PATH`.
 ///
 /// The root directory of a dispersed brick gets this attribute with the first file. On a new brick, self-heal sets it
 /// after the full crawl has listed all files that the brick lacks.
@@ -111,7 +111,7 @@ pub fn getfattr(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
 }
 
-/// `ss -Htlnp`, with only the sockets of brick processes.
+/// Simulates `ss -Htlnp`, with only the sockets of brick processes.
 ///
 /// Clients reconnect to a brick that hangs. It does not accept the connection, so `Recv-Q` is 1.
 pub fn ss(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
@@ -124,7 +124,7 @@ pub fn ss(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(world.nodes[at].processes().map(line).collect::<String>())
 }
 
-/// `query-devices DEVICE...`.
+/// Simulates `query-devices DEVICE...`.
 pub fn query_devices(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let line = |device: &&str| {
@@ -138,7 +138,7 @@ pub fn query_devices(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     printed(call.args.iter().map(line).collect::<String>())
 }
 
-/// `query-names NAME...`.
+/// Simulates `query-names NAME...`.
 pub fn query_names(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let line = |name: &&str| {
         let addresses = world.resolve(at, name).join(" ");
@@ -147,7 +147,7 @@ pub fn query_names(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
     printed(call.args.iter().map(line).collect::<String>())
 }
 
-/// `query-ports HOST:PORT...`.
+/// Simulates `query-ports HOST:PORT...`.
 pub fn query_ports(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let mut text = String::new();
     for target in call.args {

@@ -21,7 +21,7 @@ impl World {
         }
         node.mounts.clear();
         node.corosync = None;
-        node.held.clear();
+        node.resources.clear();
         node.pacemaker.daemon = None;
         if let Some(cib) = &mut node.pacemaker.cib {
             cib.close();

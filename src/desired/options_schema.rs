@@ -1,4 +1,4 @@
-//! The schema of options by name, which several sections of a spec use.
+//! The JSON Schema for maps of free-form options, such as volume options and agent parameters.
 
 use schemars::{Schema, SchemaGenerator, json_schema};
 

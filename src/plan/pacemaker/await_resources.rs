@@ -11,7 +11,8 @@ use crate::observed::services::{describe_failure, final_failure};
 use crate::plan::assessment::Assessment;
 use crate::tools::pacemaker::{self, FailedOperation};
 
-/// `is_configured` says whether Pacemaker already has the configuration of `group`.
+/// Adds the step for a service that is not in its desired state yet. `is_configured` says whether Pacemaker already has
+/// the configuration of `group`.
 pub(super) fn assess_service(
     cluster: &RunningCluster<'_>,
     group: &DesiredGroup,

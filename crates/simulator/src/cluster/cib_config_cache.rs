@@ -9,7 +9,7 @@ use super::cib_config::Config;
 use super::xml_element::Element;
 use crate::memo::Memo;
 
-/// Copies of the CIB with the same configuration share it.
+/// The configuration section of a CIB. Copies of the CIB share it until one of them changes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct CibConfiguration {
@@ -19,7 +19,6 @@ pub struct CibConfiguration {
 }
 
 impl CibConfiguration {
-    /// The parsed configuration.
     #[must_use]
     pub fn config(&self) -> Arc<Config> {
         Arc::clone(self.config.get_or_derive(|| Config::from_xml(&self.element)))

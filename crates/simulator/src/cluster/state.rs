@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::cib_configuration::CibConfiguration;
+use super::cib_config_cache::CibConfiguration;
 use super::corosync_conf::CorosyncConf;
 use super::qdevice::Qdevice;
 use super::xml_element::Element;
@@ -56,7 +56,8 @@ pub struct PacemakerDaemon {
     /// The node's DC (designated controller).
     pub dc: Option<NodeName>,
     /// Since when the node has had no DC, or has been joining a new one.
-    pub lonely_ms: u64,
+    #[serde(alias = "lonelyMs")]
+    pub without_dc_since_ms: u64,
     /// When the node joined its DC.
     pub joined_ms: Option<u64>,
     /// Running operations by resource.
@@ -108,11 +109,11 @@ pub struct CibCopy {
     pub version: (u64, u64, u64),
     /// When the configuration was last changed.
     pub written_ms: Option<u64>,
-    /// The node on which it was changed.
+    /// The node on which the configuration was last changed.
     pub origin: String,
-    /// The program that changed it.
+    /// The program that last changed the configuration.
     pub client: String,
-    /// The user who changed it.
+    /// The user who last changed the configuration.
     pub user: String,
     pub configuration: CibConfiguration,
     /// The `node_state` of each node that has been seen.
@@ -170,11 +171,11 @@ impl CibCopy {
 #[serde(rename_all = "camelCase")]
 #[allow(clippy::struct_excessive_bools, reason = "they are the attributes of the CIB's node_state, one for one")]
 pub struct CibNodeState {
-    /// Whether it is a member of the Corosync partition.
+    /// Whether the node is a member of the Corosync partition.
     pub in_ccm: bool,
-    /// Whether its controller can be reached.
+    /// Whether Pacemaker's controller on the node can be reached.
     pub online: bool,
-    /// Whether it has joined the DC.
+    /// Whether the node has joined the DC.
     pub member: bool,
     /// Whether it should be a member. If it should be and is not, it must be fenced.
     pub expected: bool,
@@ -192,7 +193,7 @@ pub struct OperationHistory {
     pub agent: String,
     /// The last start, stop or probe.
     pub last: Option<Op>,
-    /// The recurring monitor since then.
+    /// The recurring monitor since the last start, stop or probe.
     pub monitor: Option<Op>,
     /// The last operation with an unexpected result, until it is cleaned up.
     pub failure: Option<Op>,
@@ -213,7 +214,7 @@ pub struct Op {
     pub rc: Option<u8>,
     /// The agent's reason for a failure.
     pub reason: String,
-    /// When it began.
+    /// When the operation began.
     pub at_ms: u64,
     pub took_ms: u64,
 }
@@ -252,16 +253,16 @@ pub mod rc {
 #[serde(rename_all = "camelCase")]
 pub struct FencingEntry {
     pub target: NodeName,
-    /// The node that executes it.
+    /// The node that runs the fence agent.
     pub by: NodeName,
     /// What requested it: `pacemaker-controld.NUMBER` or `stonith_admin.NUMBER`.
     pub client: String,
     pub since_ms: u64,
-    /// When it ends or ended.
+    /// When the fencing ends or ended.
     pub until_ms: u64,
-    /// `None` while it runs.
+    /// Whether the fencing succeeded. `None` while it runs.
     pub success: Option<bool>,
-    /// Why it failed.
+    /// Why the fencing failed.
     pub reason: String,
 }
 
@@ -277,7 +278,7 @@ pub enum FenceMode {
     /// Never answers.
     Hangs,
     /// Reports success but does nothing.
-    Lies,
+    FalseSuccess,
     /// Turns the node off and does not turn it on again.
     OnlyOff,
 }

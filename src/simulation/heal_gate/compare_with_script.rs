@@ -17,7 +17,7 @@ use crate::transport::simulated::{Cut, GateEvent, GateRule, World};
 
 /// The number of events per seed.
 const EVENTS: usize = 25;
-/// The node whose agent decides, and the other one.
+/// The node that runs the agent under test. `SIBLING` is the other node.
 const ME: &str = NODES[0];
 const SIBLING: &str = NODES[1];
 /// The folder with the notes of the simulated agent.

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use super::cib_config::CibPrimitive;
-use super::data::{OperationHistory, StartedResource};
+use super::state::{OperationHistory, StartedResource};
 use super::{corosync, heal_gate_lost_replica, operations, pacemaker};
 use crate::node::Power;
 use crate::world::World;
@@ -31,9 +31,9 @@ pub enum GateRule {
     /// The gate of a node is closed while a sibling blames it.
     Blame,
     /// A gate opens only after every sibling has reported.
-    Hearing,
+    AllReports,
     /// If a node that ran the service was fenced so late that it may have written alone, no other gate opens.
-    Patience,
+    FencingDeadline,
     /// If a brick does not answer the client of the node that runs the service, the gate of the brick's node is closed
     /// before that client continues without it.
     Silence,
@@ -43,12 +43,19 @@ pub enum GateRule {
     /// After a lost sibling was fenced in time, the gates that were closed because of it open again.
     Reopening,
     /// The monitor also checks for lost siblings, because a busy Pacemaker sends notifications too late.
-    Following,
+    MonitorDetectsLoss,
 }
 
 impl GateRule {
-    pub const ALL: [Self; 7] =
-        [Self::Blame, Self::Hearing, Self::Patience, Self::Silence, Self::Return, Self::Reopening, Self::Following];
+    pub const ALL: [Self; 7] = [
+        Self::Blame,
+        Self::AllReports,
+        Self::FencingDeadline,
+        Self::Silence,
+        Self::Return,
+        Self::Reopening,
+        Self::MonitorDetectsLoss,
+    ];
 }
 
 /// Why Pacemaker runs the agent.
@@ -74,7 +81,6 @@ enum ReplicaState {
 /// The node and the path of a brick.
 type NodeAndPath<'a> = (&'a str, &'a str);
 
-/// The volume's replica sets (parameter `sets`).
 fn replica_sets(primitive: &CibPrimitive) -> Vec<Vec<NodeAndPath<'_>>> {
     let sets = primitive.parameters.get("sets").map_or("", String::as_str);
     sets.split(' ').map(|set| set.split(',').filter_map(|brick| brick.split_once(':')).collect()).collect()
@@ -130,10 +136,11 @@ fn report_attribute(attribute: &str, sibling: &NodeName) -> String {
 pub(super) fn run_gate_monitor(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) {
     heal_gate_lost_replica::record_membership_change(world, name);
     let now = world.clock_ms;
-    let Some(held) = world.node_mut(name).held.get_mut(&primitive.id).filter(|_| primitive.kind == AGENT) else {
+    let Some(started) = world.node_mut(name).resources.get_mut(&primitive.id).filter(|_| primitive.kind == AGENT)
+    else {
         return;
     };
-    let StartedResource { since_ms, read_ms, .. } = held;
+    let StartedResource { since_ms, read_ms, .. } = started;
     let is_idle = now >= *since_ms + BURST_MS && now < *read_ms + ROUND_MS;
     if !is_idle {
         *read_ms = now;
@@ -400,7 +407,7 @@ fn reported_replica_state(world: &mut World, dc: &NodeName, name: &NodeName, pri
     for sibling in siblings(primitive, name) {
         match report_from(world, dc, &sibling, name, primitive) {
             Some(true) if follows_rule(world, GateRule::Blame) => state = ReplicaState::Stale,
-            None if follows_rule(world, GateRule::Hearing) && state == ReplicaState::UpToDate => {
+            None if follows_rule(world, GateRule::AllReports) && state == ReplicaState::UpToDate => {
                 state = ReplicaState::Unknown;
             }
             _ => {}
@@ -424,7 +431,7 @@ pub(super) fn report_from(
     let report =
         attribute_of(world, from, &report_attribute(&attribute, of)).and_then(|text| arrived_report(world, text));
     let can_report =
-        pacemaker::pacemaker_peers(world, dc).contains(from) && world.nodes[from].held.contains_key(&agent.id);
+        pacemaker::pacemaker_peers(world, dc).contains(from) && world.nodes[from].resources.contains_key(&agent.id);
     let Some(report) = report.filter(|_| can_report) else {
         world.node_mut(of).files.remove(&note);
         return None;
