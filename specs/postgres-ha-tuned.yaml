@@ -17,7 +17,7 @@ volumes:
   data00:
     replica: 2
     bricks: [node01:/glvol00/brick, node02:/glvol00/brick]
-    profile: db-workload
+    profile: postgresql
 
 mounts:
   gldata00:

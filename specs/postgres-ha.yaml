@@ -22,8 +22,8 @@ volumes:
   data00:
     replica: 2
     bricks: [node01:/glvol00/brick, node02:/glvol00/brick]
-    # The volume options that GlusterFS recommends for databases: no caching, direct I/O.
-    profile: db-workload
+    # The volume options with which PostgreSQL is safe and fast.
+    profile: postgresql
 
 # A service lists this mount, so Pacemaker mounts it only on the node on which the service runs.
 mounts:

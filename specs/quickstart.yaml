@@ -25,8 +25,8 @@ volumes:
     bricks:
       - node01:/bricks/data/brick
       - node02:/bricks/data/brick
-    # The volume options that GlusterFS recommends for databases.
-    profile: db-workload
+    # The volume options with which PostgreSQL is safe and fast.
+    profile: postgresql
 
 mounts:
   # The service below lists this mount, so it is mounted only on the node on which the service runs.

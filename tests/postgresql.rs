@@ -33,15 +33,15 @@ fn a_setting_that_needs_a_restart_is_reported_until_a_restart_is_allowed() {
 
     let output = bricklayer(folder, 2, &["plan"]);
     let restart = "restart the database on node01 [disruptive]";
-    assert!(output.contains(&format!("{restart} * shared_buffers: 128MB → 1GB")), "{output}");
+    assert!(output.contains(&format!("{restart} * shared_buffers: 2GB → 1GB")), "{output}");
     for _ in 0..2 {
         let output = bricklayer(folder, 3, &["apply", "--yes"]);
         assert!(output.contains("restart the database of service db"), "{output}");
         let output = bricklayer(folder, 2, &["plan"]);
-        assert!(output.contains(&format!("{restart} shared_buffers: 128MB → 1GB")), "{output}");
+        assert!(output.contains(&format!("{restart} shared_buffers: 2GB → 1GB")), "{output}");
         assert!(output.contains("1 change; 1 needs `--allow disruptive`") && !output.contains("work_mem"), "{output}");
         let output = bricklayer(folder, 2, &["status"]);
-        assert!(output.contains("shared_buffers of the database of service db is 128MB, not 1GB"), "{output}");
+        assert!(output.contains("shared_buffers of the database of service db is 2GB, not 1GB"), "{output}");
     }
 
     bricklayer(folder, 0, &["apply", "--yes", "--allow", "disruptive"]);
@@ -53,7 +53,7 @@ fn a_setting_that_needs_a_restart_is_reported_until_a_restart_is_allowed() {
     write_spec(folder, "");
     let output = bricklayer(folder, 3, &["apply", "--yes"]);
     assert!(output.contains("restart the database"), "{output}");
-    assert!(bricklayer(folder, 2, &["plan"]).contains("shared_buffers: 1GB → default"));
+    assert!(bricklayer(folder, 2, &["plan"]).contains("shared_buffers: 1GB → 2GB"));
 }
 
 #[test]
@@ -70,9 +70,29 @@ fn a_setting_that_postgresql_rejects_is_never_written() {
         assert!(output.contains(reason), "{output}");
     }
     let world = fs::read_to_string(folder.join("state/quickstart/world.json")).expect("the simulated cluster");
-    assert!(!world.contains("shared_buffers"));
+    assert!(!world.contains("'much'"));
     write_spec(folder, "");
     assert!(bricklayer(folder, 0, &["plan"]).contains("no changes"));
+}
+
+#[test]
+fn a_new_database_is_tuned_and_an_existing_one_only_gets_suggestions() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = folder.path();
+    write_spec(folder, "");
+    assert!(bricklayer(folder, 2, &["plan"]).contains("shared_buffers: 2GB (8GB of memory on node01 / 4)"));
+    bricklayer(folder, 0, &["apply", "--yes"]);
+    assert!(!bricklayer(folder, 0, &["status"]).contains("not tuned"));
+
+    // Turn the database into one that an earlier version has created.
+    let world = folder.join("state/quickstart/world.json");
+    let tuned = fs::read_to_string(&world).expect("the simulated cluster");
+    fs::write(&world, tuned.replace("shared_buffers = '2GB'", "")).expect("the test owns the file");
+    assert!(bricklayer(folder, 0, &["plan"]).contains("no changes"));
+    assert!(bricklayer(folder, 0, &["status"]).contains("add to its `settings`: {shared_buffers: 2GB}"));
+
+    write_spec(folder, ", settings: {shared_buffers: 128MB}");
+    assert!(!bricklayer(folder, 0, &["status"]).contains("not tuned"), "the user has chosen the size");
 }
 
 const ROLES: &str = ", roles: {app: {password: {file: app.password}}}, databases: {shop: {owner: app}}";

@@ -51,7 +51,7 @@ pub struct Volume {
     /// set. The bricks of a set must be on different nodes.
     #[serde(default)]
     pub bricks: Vec<Brick>,
-    /// A group of options that GlusterFS recommends for a workload. An option in `options` takes precedence.
+    /// A group of options for a workload. An option in `options` takes precedence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<Profile>,
     /// Volume options as `gluster volume set` accepts them. If you remove an option from the spec, bricklayer resets
@@ -114,13 +114,20 @@ impl Volume {
 
     /// The configured options: those of the profile, overridden by `options`.
     pub(crate) fn configured_options(&self) -> BTreeMap<String, String> {
-        let profile = match self.profile {
+        let groups: &[&[(&str, &str)]] = match self.profile {
             None => &[],
-            Some(Profile::DbWorkload) => gluster_options::DB_WORKLOAD,
-            Some(Profile::Virt) => gluster_options::VIRT,
+            Some(Profile::DbWorkload) => &[gluster_options::DB_WORKLOAD],
+            Some(Profile::Postgresql) => &[gluster_options::DB_WORKLOAD, gluster_options::POSTGRESQL],
+            Some(Profile::Virt) => &[gluster_options::VIRT],
         };
         let own = self.options.iter().map(|(name, value)| (name.clone(), value.clone()));
-        profile.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).chain(own).collect()
+        groups
+            .iter()
+            .copied()
+            .flatten()
+            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
+            .chain(own)
+            .collect()
     }
 }
 
@@ -137,12 +144,14 @@ pub enum VolumeState {
     Absent,
 }
 
-/// A group of options that GlusterFS recommends for a workload (`extras/group-*` in its sources).
+/// A group of options for a workload. `db-workload` and `virt` are from `extras/group-*` in the GlusterFS sources.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Profile {
     /// For the files of a database: turns off most caching in clients, and honors direct I/O.
     DbWorkload,
+    /// For PostgreSQL: `db-workload` without `features.ctime`, which makes commits faster.
+    Postgresql,
     /// For the disk images of virtual machines.
     Virt,
 }

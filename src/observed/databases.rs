@@ -8,7 +8,7 @@ use crate::desired::databases::{self, access_file, settings_file};
 use crate::desired::{Brick, Mount, Postgresql, Resource, Volume, ids};
 use crate::model::{Difference, NodeName, Observed, Query, ServiceName, UnknownReason, VolumeName};
 use crate::tools::pacemaker;
-use crate::tools::postgresql::{self, Catalog, PortOwner, ServerPrograms, ServerState};
+use crate::tools::postgresql::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
 use crate::tools::replica_age::{self, ReplicaAge};
 
 /// The database of a service.
@@ -67,6 +67,37 @@ impl<'a> Database<'a> {
     pub(crate) fn catalog(&self, node: &NodeName, programs: &ServerPrograms) -> Observed<Catalog> {
         let (desired, file) = (self.desired, settings_file(self.name));
         self.cx.query(node, &postgresql::catalog(programs, desired.port, &desired.data_dir, &file))
+    }
+
+    /// The facts for the derived settings. They are unknown until every node that may run the database has answered.
+    pub(crate) fn tuning(&self) -> Result<Tuning, UnknownReason> {
+        let has_prewarm = self.nodes.iter().all(|node| self.programs(node).is_some_and(|it| it.has_prewarm()));
+        let on_node = |node: &&NodeName| {
+            let memory_mb = match self.cx.node_facts(node) {
+                Observed::Known(facts) => facts.memory_kib / 1024,
+                Observed::Pending(condition) => return Err(UnknownReason::Unavailable(condition.to_string())),
+                Observed::Unknown(why) => return Err(why),
+            };
+            let databases = Self::all(self.cx).filter(|database| database.nodes.contains(node)).count() as u64;
+            Ok(Tuning { node: (*node).clone(), memory_mb, databases, has_prewarm })
+        };
+        let candidates: Vec<Tuning> = self.nodes.iter().map(on_node).collect::<Result<_, _>>()?;
+        let smallest = candidates.into_iter().min_by_key(Tuning::share_mb);
+        smallest.ok_or_else(|| UnknownReason::Unavailable(format!("no node may run service {}", self.name)))
+    }
+
+    /// A message with the derived settings from which the running server is far off. The spec always wins.
+    pub(crate) fn suggested_settings(&self) -> Option<String> {
+        let is_owner = |node: &&&NodeName| self.server(node).is_some_and(|server| server.runs == PortOwner::Ours);
+        let node = self.nodes.iter().find(is_owner)?;
+        let catalog = self.catalog(node, &self.programs(node)?);
+        let mut suggestions = self.tuning().ok()?.suggestions(catalog.known()?);
+        suggestions.retain(|setting| !self.desired.sets(setting.name));
+        let settings: Vec<String> = suggestions.iter().map(|it| format!("{}: {}", it.name, it.value)).collect();
+        (!settings.is_empty()).then(|| {
+            let (name, settings) = (self.name, settings.join(", "));
+            format!("the database of service {name} is not tuned for its nodes; add to its `settings`: {{{settings}}}")
+        })
     }
 
     /// The identifier of the database that Pacemaker's configuration keeps. None while Pacemaker is off.

@@ -250,6 +250,7 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
         let manager = pacemaker::status(cx, &mut degraded, &mut unknown);
         status.notices.extend(pacemaker::untested(&manager));
         status.manager = Some(manager);
+        status.notices.extend(databases::Database::all(cx).filter_map(|database| database.suggested_settings()));
         degraded.extend(databases::settings_not_in_force(cx));
     }
     status.health = match (degraded.is_empty(), unknown.is_empty()) {

@@ -35,7 +35,7 @@ volumes:
       - node03:/bricks/data/brick
       # With a device, bricklayer formats it if it is blank, and mounts it on /bricks/data:
       # - {node: node03, path: /bricks/data/brick, device: /dev/vdb, filesystem: xfs}
-    # profile: db-workload      # recommended options for databases, or `virt` for virtual machines
+    # profile: postgresql       # or `db-workload` for other databases, or `virt` for virtual machines
     options:
       network.ping-timeout: 20  # any option of `gluster volume set`
     # state: started            # or stopped, or absent to delete the volume

@@ -382,6 +382,13 @@ fn very_short_and_very_long_ping_timeouts_are_reported() {
 }
 
 #[test]
+fn the_writeback_cache_of_the_kernel_gets_a_warning() {
+    let with = |value| mounts(&format!("  m: {{volume: data, path: /m, options: [kernel-writeback-cache={value}]}}\n"));
+    assert_findings(&with("yes"), &["11:41 writeback-cache"]);
+    assert_findings(&with("no"), &[]);
+}
+
+#[test]
 fn every_mount_option_is_a_single_word() {
     for bad in ["'a,b'", "'a b'", "-o", "''", "'a%b'", "\"a\\nb\"", "'a\"b'"] {
         let text = mounts(&format!("  m: {{volume: data, path: /m, options: [log-level=WARNING, {bad}]}}\n"));

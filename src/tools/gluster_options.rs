@@ -108,6 +108,13 @@ pub const DB_WORKLOAD: &[(&str, &str)] = &[
     ("performance.read-after-open", "yes"),
 ];
 
+/// What the profile `postgresql` adds to [`DB_WORKLOAD`].
+///
+/// With `features.ctime`, a brick updates an extended attribute for each write, so each `fdatasync` also has to commit
+/// the journal of its file system. Without it, a commit takes 0.91 ms instead of 1.31 ms. The times of a file can then
+/// differ slightly between bricks, which does not matter to PostgreSQL.
+pub const POSTGRESQL: &[(&str, &str)] = &[("features.ctime", "off")];
+
 /// The option group for images of virtual machines, from `extras/group-virt.example` in glusterfs.
 pub const VIRT: &[(&str, &str)] = &[
     ("performance.quick-read", "off"),
@@ -357,7 +364,7 @@ mod tests {
 
     #[test]
     fn the_option_groups_have_known_options_and_valid_values() {
-        for (name, value) in DB_WORKLOAD.iter().chain(VIRT) {
+        for (name, value) in DB_WORKLOAD.iter().chain(POSTGRESQL).chain(VIRT) {
             match find(name) {
                 OptionLookup::Known(known) => assert!(known.accepts(value), "{name} {value}"),
                 other => assert_eq!(other, OptionLookup::OfUser, "{name}"),

@@ -41,6 +41,7 @@ pub struct NodeFacts {
     pub clock: f64,
     /// In seconds.
     pub uptime: f64,
+    pub memory_kib: u64,
     /// Whether an interrupted installation has left services blocked from starting, see [`release_hold`].
     pub hold: bool,
     /// Whether rgmanager is installed, the cluster manager before Pacemaker.
@@ -85,6 +86,7 @@ fn read_node(output: &Output) -> Result<NodeFacts, ReadError> {
         hostname: get("hostname")?.to_owned(),
         clock: number("clock")?,
         uptime: number("uptime")?,
+        memory_kib: get("memory")?.parse().map_err(|_| ReadError::Garbled("`memory` is not a number".to_owned()))?,
         hold: get("hold")? == "yes",
         rgmanager: facts.contains_key("rgmanager"),
         packages,

@@ -1,6 +1,7 @@
 //! Finds, creates and configures `PostgreSQL` databases whose data directory is on a volume.
 
 mod catalog;
+mod tuning;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -12,6 +13,7 @@ use crate::model::secret_masking::{MASK, is_secret};
 use crate::model::{AbsPath, Command, Difference, Output, Program, Query, ReadError, VolumeName};
 
 pub use catalog::{Catalog, StartSetting, catalog, password, set_database_owner, set_role_password};
+pub use tuning::{TunedSetting, Tuning};
 
 /// The system user that owns the data directories and runs the servers.
 pub const USER: &str = "postgres";
@@ -95,6 +97,13 @@ impl ServerPrograms {
             Family::Other => None,
         }
     }
+
+    /// Whether the server package contains `pg_prewarm` with its automatic mode. The Red Hat family has it in another
+    /// package, and a server does not start on a node that lacks one of its libraries.
+    #[must_use]
+    pub fn has_prewarm(&self) -> bool {
+        self.package != SERVER_PACKAGE && self.version.is_some_and(|version| version >= 11)
+    }
 }
 
 /// The server package of the Debian family.
@@ -161,10 +170,15 @@ fn read_databases(output: &Output) -> Result<BTreeMap<String, DataDir>, ReadErro
 }
 
 /// Creates a database in a volume. `below` is its directory, relative to the root of the volume.
+///
+/// `settings` go into the `postgresql.conf` of the data directory. There they stay as they are when nodes or other
+/// databases are added, so they never cause a restart.
 #[must_use]
-pub fn make(volume: &VolumeName, below: &str, programs: &ServerPrograms) -> Command {
+pub fn make(volume: &VolumeName, below: &str, programs: &ServerPrograms, settings: &[TunedSetting]) -> Command {
+    let lines: Vec<String> =
+        settings.iter().map(|setting| format!("{} = {}\n", setting.name, quoted(&setting.value))).collect();
     let args = [volume.as_str(), below, &programs.bin, USER];
-    Command::changes(Program::Script(scripts::MAKE_DATABASE), args).within(MAKE_DEADLINE)
+    Command::changes(Program::Script(scripts::MAKE_DATABASE), args).with_input(lines.concat()).within(MAKE_DEADLINE)
 }
 
 /// The state of the database server on a node.
@@ -351,6 +365,7 @@ mod tests {
             hostname: "node01".to_owned(),
             clock: 0.0,
             uptime: 0.0,
+            memory_kib: 0,
             hold: false,
             rgmanager: false,
             packages: packages.iter().map(|(name, version)| ((*name).to_owned(), (*version).to_owned())).collect(),

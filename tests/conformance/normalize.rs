@@ -63,6 +63,7 @@ fn by_line(text: &str, change: fn(&str) -> String) -> String {
 fn node_line(line: &str) -> String {
     match line.split('\t').collect::<Vec<_>>()[..] {
         [key @ ("clock" | "uptime"), _] => format!("{key}\tTIME"),
+        ["memory", _] => "memory\tSIZE".to_owned(),
         ["package", name, version] if version != "-" => format!("package\t{name}\tVERSION"),
         _ => line.to_owned(),
     }

@@ -177,7 +177,7 @@ fn lease_files_are_accessible_only_to_root() {
 fn query_node_reports_the_system_and_package_versions() {
     let output = Sandbox::new().stdout(scripts::QUERY_NODE, &["no-such-package", "coreutils"]);
     let keys: Vec<&str> = output.lines().map(|line| line.split('\t').next().unwrap()).collect();
-    assert_eq!(keys, ["os", "family", "hostname", "clock", "uptime", "hold", "package", "package"]);
+    assert_eq!(keys, ["os", "family", "hostname", "clock", "uptime", "memory", "hold", "package", "package"]);
     let has_line = |line: &'static str| output.lines().any(|it| it.starts_with(line));
     assert!(has_line("package\tno-such-package\t-") && !has_line("package\tcoreutils\t-"), "{output}");
     let sandbox = Sandbox::new();

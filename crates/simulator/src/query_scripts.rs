@@ -12,6 +12,8 @@ use crate::{NodeName, Output};
 
 /// How long `query-ports` waits for a connection.
 const CONNECT_TIMEOUT_MS: u64 = 2000;
+/// The memory of every simulated machine.
+const MEMORY_KIB: u64 = 8 * 1024 * 1024;
 
 /// Simulates `query-node PACKAGE...`.
 pub fn query_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
@@ -20,7 +22,8 @@ pub fn query_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let uptime = world.clock_ms - node.booted_ms;
     let hold = if is_held(node) { "yes" } else { "no" };
     let mut text = format!(
-        "os\t{}\nfamily\t{}\nhostname\t{at}\nclock\t{}.{:03}000000\nuptime\t{}.{:02}\nhold\t{hold}\n",
+        "os\t{}\nfamily\t{}\nhostname\t{at}\nclock\t{}.{:03}000000\nuptime\t{}.{:02}\n\
+         memory\t{MEMORY_KIB}\nhold\t{hold}\n",
         node.os,
         node.family,
         clock / 1000,

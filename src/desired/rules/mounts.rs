@@ -79,5 +79,13 @@ fn check_option(option: &str, path: SpecPath, findings: &mut Findings) {
         let message = format!("`{}` is not a single mount option", option.escape_debug());
         let hint = "write one option per list item, without `-o`, using letters, digits and `_ - . = : / @ +`";
         findings.error(path, "mount-option", message, hint);
+    } else if option.strip_prefix("kernel-writeback-cache=").is_some_and(is_on) {
+        // The kernel then writes whole pages, but the brick still appends each of them to a file with `O_APPEND`.
+        let message = "with this option, GlusterFS silently corrupts files that programs append to";
+        findings.warn(path, "writeback-cache", message, "remove the option");
     }
+}
+
+fn is_on(value: &str) -> bool {
+    ["1", "on", "yes", "true", "enable"].contains(&value.to_ascii_lowercase().as_str())
 }

@@ -132,8 +132,9 @@ impl FakeNode {
         Some(Ok(match (command.program.name(), &args[..]) {
             ("query-node", packages) => {
                 let up = self.uptime;
-                let head =
-                    format!("os\tdebian 12\nfamily\tdebian\nhostname\tn\nclock\t0.0\nuptime\t{up}.0\nhold\tno\n");
+                let head = format!(
+                    "os\tdebian 12\nfamily\tdebian\nhostname\tn\nclock\t0.0\nuptime\t{up}.0\nmemory\t1\nhold\tno\n"
+                );
                 let line = |package: &&str| format!("package\t{package}\t1\n");
                 says(head + &packages.iter().map(line).collect::<String>())
             }

@@ -24,7 +24,8 @@ impl FakeNodes {
         let args: Vec<&str> = command.args.iter().map(String::as_str).collect();
         match (command.program.name(), &self.configuration) {
             ("query-node", _) => {
-                let head = "os\tdebian 12\nfamily\tdebian\nhostname\tx\nclock\t1\nuptime\t1\nhold\tno\n".to_owned();
+                let head =
+                    "os\tdebian 12\nfamily\tdebian\nhostname\tx\nclock\t1\nuptime\t1\nmemory\t1\nhold\tno\n".to_owned();
                 let line = |package: &&str| format!("package\t{package}\t-\n");
                 say(0, args.iter().map(line).fold(head, |text, line| text + &line), "")
             }

@@ -9,7 +9,7 @@ use crate::observed::databases::{DataOnBricks, Database, data_on_bricks};
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::assessment::{Assessment, POLL};
-use crate::tools::postgresql::{self, DataDirContent, PortOwner, ServerPrograms};
+use crate::tools::postgresql::{self, DataDirContent, PortOwner, ServerPrograms, TunedSetting};
 use crate::tools::{gluster, pacemaker};
 
 pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
@@ -155,16 +155,22 @@ fn make(
         return found.add_step(wait.provides(conditions::database_made(database.name)));
     }
     let Some((node, programs)) = maker(database, volume) else { return };
+    let settings = match database.tuning() {
+        Ok(tuning) => tuning.settings(),
+        Err(why) => return found.unknown(conditions::database_made(database.name), &why),
+    };
     let gluster = GlusterState::observed(database.cx);
     let there = gluster.volumes.known().and_then(|volumes| volumes.get(mount.volume.as_str()));
     let started = there.is_some_and(|there| there.started);
-    let command = postgresql::make(&mount.volume, below, &programs);
+    let command = postgresql::make(&mount.volume, below, &programs, &settings);
     let version = programs.version.map_or_else(|| programs.package.to_owned(), |version| version.to_string());
     let mut step = Step::run(&subject, Verb::Make, summary, Place::On(node.clone()), command)
         .because(Difference::new("database", format!("PostgreSQL {version}")))
         .requires(conditions::package_installed(node, programs.package))
         .provides(conditions::database_made(database.name))
         .provisional_if(!started);
+    let in_force = settings.iter().filter(|setting| !database.desired.sets(setting.name));
+    step.why.extend(in_force.map(TunedSetting::difference));
     if started {
         step = step.endangers(Hazard::Once(mount.volume.clone()));
     }

@@ -80,7 +80,8 @@ impl FakeServers {
                     let version = if *package == "postgresql-15" { self.server.get(node).copied() } else { None };
                     format!("package\t{package}\t{}\n", version.unwrap_or("-"))
                 };
-                let head = "os\tdebian 12\nfamily\tdebian\nhostname\tx\nclock\t1\nuptime\t1\nhold\tno\n".to_owned();
+                let head =
+                    "os\tdebian 12\nfamily\tdebian\nhostname\tx\nclock\t1\nuptime\t1\nmemory\t1\nhold\tno\n".to_owned();
                 say(0, packages.iter().map(line).fold(head, |text, line| text + &line), "")
             }
             ("query-database", paths) => match self.bricks[node] {

@@ -10,6 +10,8 @@ use crate::tools::{field, scripts, succeeded};
 pub struct Catalog {
     /// The settings that only a restart can change, by name.
     pub settings: BTreeMap<String, StartSetting>,
+    /// The current values of the sizes that bricklayer can derive, except those that `ALTER SYSTEM` has set.
+    pub sizes_mb: BTreeMap<String, u64>,
     /// The settings in the server's `postgresql.conf` that `ALTER SYSTEM` overrides, with the overriding value.
     pub overridden: BTreeMap<String, String>,
     /// Why the server could not start again with its current settings. `None` if it could.
@@ -46,6 +48,7 @@ fn read(output: &Output) -> Result<Catalog, ReadError> {
                 let setting = StartSetting { in_force: in_force.to_owned(), waiting: field(waiting)? };
                 catalog.settings.insert(name.to_ascii_lowercase(), setting);
             }
+            ["size", name, mb] => catalog.sizes_mb.extend(field(mb)?.map(|mb| (name.to_owned(), mb))),
             ["overridden", name, value] => drop(catalog.overridden.insert(name.to_owned(), value.to_owned())),
             ["rejected", reason] => catalog.rejected = Some(reason.to_owned()),
             ["role", name, salt] => drop(catalog.roles.insert(name.to_owned(), field(salt)?)),

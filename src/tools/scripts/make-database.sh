@@ -1,5 +1,5 @@
 # make-database VOLUME PATH BIN USER: creates a database for USER with the programs in BIN, unless it exists. PATH is
-# its directory, relative to the root of the volume VOLUME.
+# its directory, relative to the root of the volume VOLUME. Standard input is appended to its postgresql.conf.
 #
 # initdb runs in memory on this node, which takes half a second. The files are then copied to PATH.new and synced in
 # parallel, and the directory is renamed. initdb on the volume would take twice as long, and an interruption would leave
@@ -23,6 +23,7 @@ fi
 trap 'exit 143' HUP INT TERM
 
 volume=$1 path=$2 bin=$3 user=$4
+settings=$(cat)
 mount -t proc proc /proc
 mount -t tmpfs -o mode=0755,size=1g tmpfs "$place"
 mkdir -- "$place/volume" "$place/new"
@@ -64,6 +65,7 @@ cd -- "$place/new"
 runuser -u "$user" -- "$bin/initdb" -D "$place/new/data" --no-sync --data-checksums \
   --encoding=UTF8 --locale=C.UTF-8 --auth-local=peer --auth-host=scram-sha-256 >&2
 cd -- "$place/new/data"
+printf '%s\n' "$settings" | runuser -u "$user" -- tee -a postgresql.conf >/dev/null
 
 mkdir -p -- "${new%/*}"
 mkdir -m 0700 -- "$new"

@@ -17,6 +17,11 @@ select 'setting', name, regexp_replace(current_setting(name), '\s', ' ', 'g'), c
 from pg_settings s left join configured c using (name)
 where s.context = 'postmaster' order by name;
 
+-- The sizes that bricklayer can derive, in MB, unless the user has chosen them with ALTER SYSTEM.
+select 'size', name, pg_size_bytes(current_setting(name)) / 1048576 from pg_settings
+where name in ('shared_buffers', 'effective_cache_size', 'maintenance_work_mem', 'max_wal_size', 'min_wal_size')
+  and coalesce(sourcefile, '') not like '%/postgresql.auto.conf' order by name;
+
 -- What ALTER SYSTEM has set counts more than FILE.
 select 'overridden', name, regexp_replace(setting, '\s', ' ', 'g') from (
   select distinct on (lower(name)) lower(name) as name, setting, sourcefile

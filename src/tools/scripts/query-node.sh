@@ -1,4 +1,4 @@
-# query-node PACKAGE...: prints the operating system, the clock and the installed packages of the node.
+# query-node PACKAGE...: prints the operating system, the clock, the memory and the installed packages of the node.
 set -eu
 ID=unknown VERSION_ID=- ID_LIKE=
 # shellcheck source=/dev/null
@@ -10,10 +10,11 @@ case " $ID $ID_LIKE " in
 esac
 read -r hostname </proc/sys/kernel/hostname
 read -r uptime _ </proc/uptime
+read -r _ memory _ </proc/meminfo
 hold=no
 if grep -qsx '# bricklayer: hold' /usr/sbin/policy-rc.d; then hold=yes; fi
 printf 'os\t%s %s\nfamily\t%s\nhostname\t%s\n' "$ID" "$VERSION_ID" "$family" "$hostname"
-printf 'clock\t%s\nuptime\t%s\nhold\t%s\n' "$(date +%s.%N)" "$uptime" "$hold"
+printf 'clock\t%s\nuptime\t%s\nmemory\t%s\nhold\t%s\n' "$(date +%s.%N)" "$uptime" "$memory" "$hold"
 if command -v clustat >/dev/null; then printf 'rgmanager\tyes\n'; fi
 [ $# -gt 0 ] || exit 0
 

@@ -208,7 +208,12 @@ fn step_line(step: &Step, place: &Place, group: OverviewSection) -> OverviewLine
     line.nodes.extend(node.map(str::to_owned));
     line.changes = match replaced {
         Some(old) => file_changes(step, old),
-        None => step.why.iter().filter(|change| is_changed_setting(change)).cloned().collect(),
+        None => step
+            .why
+            .iter()
+            .filter(|change| is_changed_setting(change) || is_cache_size(step, change))
+            .cloned()
+            .collect(),
     };
     line.is_file = step.subject.kind == SubjectKind::File && line.changes.is_empty();
     line
@@ -305,6 +310,11 @@ fn is_changed_setting(Difference { field, from, to: _ }: &Difference) -> bool {
     let is_file = field.starts_with('/');
     let is_unit = field.contains(".service") || field.contains(".mount") || field.ends_with("at boot");
     from.is_some() && !is_file && !is_unit && !["state", "started by", "standby", "files"].contains(&field.as_str())
+}
+
+/// Whether a difference is the memory that a new database will use. Its other defaults appear only with `-v`.
+fn is_cache_size(step: &Step, change: &Difference) -> bool {
+    step.verb == Verb::Make && change.field == "shared_buffers"
 }
 
 fn setting(group: &OverviewSection, change: &Difference) -> OverviewLine {

@@ -47,7 +47,7 @@ const RESTART_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// With this edit, clients wait longer than the fence agent does.
 const LONG_PING_TIMEOUT: (&str, &str) =
-    ("profile: db-workload", "profile: db-workload\n    options: {network.ping-timeout: 40}");
+    ("profile: postgresql", "profile: postgresql\n    options: {network.ping-timeout: 40}");
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]

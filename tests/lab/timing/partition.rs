@@ -12,7 +12,7 @@ use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP, apply_and_a
 const OBSERVATION_TIME: Duration = Duration::from_secs(8);
 /// A short ping-timeout: it leaves no reserve for slow fencing, and the tests need not wait as long.
 const SHORT_PING_TIMEOUT: (&str, &str) =
-    ("profile: db-workload", "profile: db-workload\n    options: {network.ping-timeout: 12}");
+    ("profile: postgresql", "profile: postgresql\n    options: {network.ping-timeout: 12}");
 /// Longer than that ping-timeout, so the active node continues without the other replica.
 const FENCING_HANG_TIME: Duration = Duration::from_secs(20);
 

@@ -50,7 +50,7 @@ fn failure(status: i32, stderr: &str) -> Output {
 
 fn query_node(command: &Command, version: &str) -> Output {
     let mut output =
-        String::from("os\tdebian 12\nfamily\tdebian\nhostname\tn\nclock\t0.0\nuptime\t86400.00\nhold\tno\n");
+        String::from("os\tdebian 12\nfamily\tdebian\nhostname\tn\nclock\t0.0\nuptime\t86400.00\nmemory\t1\nhold\tno\n");
     for package in &command.args {
         let _ = writeln!(output, "package\t{package}\t{version}");
     }

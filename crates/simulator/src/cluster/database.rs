@@ -129,7 +129,13 @@ pub fn make_database(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     if world.write_files(volume, FILES).is_err() {
         return failed(1, "install: cannot create directory: Read-only file system\n");
     }
-    let database = DataDirectory { version, identifier, roles: BTreeMap::new(), databases: BTreeMap::new() };
+    let database = DataDirectory {
+        version,
+        identifier,
+        config: call.stdin.to_owned(),
+        roles: BTreeMap::new(),
+        databases: BTreeMap::new(),
+    };
     store_database(world, at, &found, path, &database);
     world.hang_ms += MAKE_MS;
     Output { stderr: INITDB.replace("USER", user).replace("BIN", bin), ..silent() }

@@ -10,6 +10,14 @@ use crate::{NodeName, Output};
 
 /// The settings of `PostgreSQL` 15 that need a restart to change, as its `initdb` leaves them.
 const SETTINGS: &str = include_str!("postgresql.settings.tsv");
+/// The sizes that `query-catalog` reports, with their defaults.
+const SIZES: [(&str, &str); 5] = [
+    ("effective_cache_size", "4GB"),
+    ("maintenance_work_mem", "64MB"),
+    ("max_wal_size", "1GB"),
+    ("min_wal_size", "80MB"),
+    ("shared_buffers", "128MB"),
+];
 
 /// Simulates `query-catalog USER BIN PORT DATADIR FILE`.
 pub fn query_catalog(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
@@ -18,7 +26,9 @@ pub fn query_catalog(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     };
     let Some(server) = server(world, at, port) else { return refused(port) };
     let text = world.nodes[at].files.get(*file).map_or("", |file| file.text.as_str());
-    let (started, now) = (settings(&server.config), settings(text));
+    let database = server.parameters.get("pgdata").and_then(|data| database::database_at(world, at, data));
+    let included = database.map_or("", |database| &database.config);
+    let [started, now] = [&server.config, text].map(|text| settings(&[included, text].concat()));
     let line = |(name, default): (&str, &str)| {
         let in_force = started.get(name).map_or(default, String::as_str);
         let waiting = match now.get(name).map(String::as_str) {
@@ -29,7 +39,11 @@ pub fn query_catalog(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
         format!("setting\t{name}\t{in_force}\t{waiting}\n")
     };
     let settings = SETTINGS.lines().filter_map(|line| line.split_once('\t')).map(line);
-    let database = server.parameters.get("pgdata").and_then(|data| database::database_at(world, at, data));
+    let size = |(name, default): (&str, &str)| {
+        let in_force = if name == "shared_buffers" { &started } else { &now };
+        Some(format!("size\t{name}\t{}\n", megabytes(in_force.get(name).map_or(default, String::as_str))?))
+    };
+    let sizes = SIZES.into_iter().filter_map(size);
     let role = |(name, verifier): (&String, &String)| {
         let salt = verifier.split('$').nth(1).unwrap_or("-");
         format!("role\t{name}\t{salt}\n")
@@ -37,7 +51,14 @@ pub fn query_catalog(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     let roles = database.iter().flat_map(|database| &database.roles).map(role);
     let owner = |(name, owner): (&String, &String)| format!("database\t{name}\t{owner}\n");
     let databases = database.iter().flat_map(|database| &database.databases).map(owner);
-    printed(settings.chain(roles).chain(databases).collect::<String>())
+    printed(settings.chain(sizes).chain(roles).chain(databases).collect::<String>())
+}
+
+fn megabytes(size: &str) -> Option<u64> {
+    match size.strip_suffix("GB") {
+        Some(gigabytes) => gigabytes.parse::<u64>().ok()?.checked_mul(1024),
+        None => size.strip_suffix("MB")?.parse().ok(),
+    }
 }
 
 /// Simulates `check-settings USER BIN`. It rejects only text for a setting in `SETTINGS` whose default is a number.

@@ -307,6 +307,9 @@ pub struct DataDirectory {
     pub version: String,
     /// The system identifier, which is unique.
     pub identifier: String,
+    /// The lines that were appended to the `postgresql.conf` in the data directory.
+    #[serde(default)]
+    pub config: String,
     /// Roles that can log in, with their password verifiers.
     #[serde(default)]
     pub roles: BTreeMap<String, String>,

@@ -8,6 +8,9 @@ use crate::tools::gluster_options;
 
 /// The option that resolves a split-brain automatically, file by file.
 const FAVORITE_CHILD: &str = "cluster.favorite-child-policy";
+/// With the first option, a read can overtake a write that extends the file. The second one then caches the old size
+/// from the reply to the read.
+const STALE_SIZE_OPTIONS: [&str; 2] = ["performance.write-behind", "performance.stat-prefetch"];
 
 /// Checks the volumes of `service` that contain a data directory.
 pub(super) fn check(spec: &Spec, service: &Service, findings: &mut Findings) {
@@ -51,6 +54,10 @@ fn check_volume(name: &VolumeName, volume: &Volume, findings: &mut Findings) {
         all if all.len() == gluster_options::DB_WORKLOAD.len() => {
             "the volume contains a database, but its clients cache and reorder reads and writes".to_owned()
         }
+        some if STALE_SIZE_OPTIONS.iter().all(|option| some.contains(option)) => format!(
+            "with both `{}`, PostgreSQL reads old file sizes and fails with \"unexpected data beyond EOF\"",
+            STALE_SIZE_OPTIONS.join("` and `")
+        ),
         some => format!(
             "the volume contains a database, but these options differ from the recommended ones: `{}`",
             some.join("`, `")
@@ -60,6 +67,6 @@ fn check_volume(name: &VolumeName, volume: &Volume, findings: &mut Findings) {
         path,
         "database-profile",
         message,
-        "write `profile: db-workload`, and remove options that override it",
+        "write `profile: postgresql`, and remove options that override it",
     );
 }

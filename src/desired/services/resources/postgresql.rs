@@ -46,6 +46,12 @@ pub struct Postgresql {
     pub port: u16,
     /// Settings as `postgresql.conf` accepts them: `{shared_buffers: 256MB}`. They override the `postgresql.conf` in
     /// the data directory.
+    ///
+    /// A new database gets defaults from its share of memory: the memory of the smallest node that may run it, divided
+    /// by the number of databases that may run there. `shared_buffers` is share / 4, `effective_cache_size` share / 2,
+    /// `maintenance_work_mem` share / 32 (64MB to 1GB), `max_wal_size` share / 16 (1GB to 2GB), and `min_wal_size`
+    /// share / 64 (80MB to 512MB). In the Debian family, `pg_prewarm` fills the cache after a failover. bricklayer
+    /// never changes these defaults later; `bricklayer status` suggests new values if they no longer fit.
     #[serde(default)]
     #[schemars(schema_with = "options_schema::schema")]
     pub settings: BTreeMap<String, String>,
@@ -85,6 +91,13 @@ pub struct SqlRole {
 pub struct SqlDatabase {
     /// The owner of the database: a role from `roles`.
     pub owner: SqlName,
+}
+
+impl Postgresql {
+    /// Whether the spec has a value for `setting`. PostgreSQL ignores the case of names.
+    pub(crate) fn sets(&self, setting: &str) -> bool {
+        self.settings.keys().any(|name| name.eq_ignore_ascii_case(setting))
+    }
 }
 
 fn default_listen() -> String {

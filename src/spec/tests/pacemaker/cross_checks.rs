@@ -2,7 +2,7 @@
 
 use super::*;
 
-const PROFILE: &str = "profile: db-workload";
+const PROFILE: &str = "profile: postgresql";
 const MOUNT: &str = "- mount: gldata00";
 const DATA: &str = "dataDir: /gldata00/pgsql";
 
@@ -193,6 +193,8 @@ fn a_database_needs_a_volume_with_suitable_options() {
     assert_findings_after(PROFILE, &option("cluster.favorite-child-policy: none"), &[]);
     assert_findings_after(&format!("    {PROFILE}\n"), "", &["database-profile @ data00"]);
     assert_findings_after(PROFILE, &option("performance.write-behind: on"), &["database-profile @ data00"]);
+    let both = option("performance.write-behind: on, performance.stat-prefetch: on");
+    assert!(message(&[(PROFILE, &both)], "database-profile").contains("unexpected data beyond EOF"));
     let message = message(&[(PROFILE, &option("performance.write-behind: on"))], "database-profile");
     assert!(message.contains("`performance.write-behind`"), "{message}");
     assert!(!is_rejected(&format!("    {PROFILE}\n"), ""), "it is a warning");

@@ -85,7 +85,7 @@ fn a_service_needs_existing_mounts_of_its_own() {
         "path: /gldata00\n    state: absent\n",
         &["mount-is-absent @ mount: gldata00"],
     );
-    let stopped = ("profile: db-workload", "profile: db-workload\n    state: stopped");
+    let stopped = ("profile: postgresql", "profile: postgresql\n    state: stopped");
     let both = ["mount-of-stopped-volume @ volume: data00", "service-on-stopped-volume @ mount: gldata00"];
     assert_findings_after(stopped.0, stopped.1, &both);
     assert_eq!(findings_in(&postgres_ha_with(&[stopped, (RECOVERY, "state: stopped")])), both[..1]);
