@@ -3,6 +3,7 @@
 //! The library is private to the program `bricklayer`. `ARCHITECTURE.md` has the map of these modules, and which of
 //! them may use which. A module is public only if the integration tests or the benchmarks use it.
 
+mod bench;
 pub mod cli;
 pub mod desired;
 mod import;

@@ -95,6 +95,19 @@ fn a_new_database_is_tuned_and_an_existing_one_only_gets_suggestions() {
     assert!(!bricklayer(folder, 0, &["status"]).contains("not tuned"), "the user has chosen the size");
 }
 
+#[test]
+fn the_profile_postgresql_differs_from_db_workload_in_one_option() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = folder.path();
+    write_spec(folder, "");
+    bricklayer(folder, 0, &["apply", "--yes"]);
+    let spec = include_str!("../specs/quickstart.yaml").replace("profile: postgresql", "profile: db-workload");
+    fs::write(folder.join("cluster.yaml"), spec).expect("the spec is written");
+    let output = bricklayer(folder, 2, &["plan"]);
+    assert!(output.contains("volume data - features.ctime: off → (removed) ~ update the list of options"), "{output}");
+    assert!(bricklayer(folder, 1, &["bench", "db"]).contains("its speed cannot be measured"));
+}
+
 const ROLES: &str = ", roles: {app: {password: {file: app.password}}}, databases: {shop: {owner: app}}";
 
 fn write_password(folder: &Path, password: &str) {

@@ -7,9 +7,11 @@ use std::hash::{BuildHasher, Hasher};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use futures::future::LocalBoxFuture;
 use jiff::Timestamp;
+use tokio::sync::watch;
 
 use super::command_hints::SpecArguments;
 use super::specs::{ApplyRun, Cluster, for_each_spec, read, state_folder};
@@ -150,6 +152,43 @@ impl OpenCluster {
         None
     }
 
+    pub(super) fn journal(&self) -> Result<Journal, CliError> {
+        let path = self.state_folder.join("journal");
+        Journal::open(&path)
+            .map_err(|error| CliError::new(format!("cannot write the journal {}: {error}", path.display())))
+    }
+
+    /// The settings for a run that ends after `limit` at the latest.
+    pub(super) fn reconciler<'a>(
+        &'a self,
+        journal: &'a Journal,
+        limit: Duration,
+        stop: watch::Receiver<bool>,
+    ) -> Reconciler<'a> {
+        Reconciler {
+            spec: &self.spec,
+            transport: self.transport.as_ref(),
+            clock: &SystemClock,
+            journal,
+            owner: lease_owner::owner(random()),
+            is_gone: lease_owner::is_gone,
+            seed: random(),
+            limit,
+            max_wait: limit,
+            stop,
+        }
+    }
+
+    /// Queries the nodes until `read` has all the answers that it needs, and returns its result.
+    pub(super) async fn query<T>(&self, read: impl Fn(&PlanContext<'_>) -> T) -> T {
+        let intent = Intent::default();
+        let draft = |facts: &Facts| {
+            let cx = PlanContext::new(&self.spec, facts, &intent);
+            (read(&cx), cx.into_queries())
+        };
+        answered(self.transport.as_ref(), &SystemClock, &mut Facts::default(), draft).await
+    }
+
     async fn observe(&self, intent: &Intent) -> (Plan, Facts) {
         let mut facts = Facts::default();
         let plan = observe(&self.spec, intent, self.transport.as_ref(), &SystemClock, &mut facts).await;
@@ -194,21 +233,8 @@ impl Cluster for OpenCluster {
 
     fn apply<'a>(&'a mut self, run: ApplyRun<'a>) -> LocalBoxFuture<'a, Result<Report, CliError>> {
         Box::pin(async move {
-            let path = self.state_folder.join("journal");
-            let journal = Journal::open(&path)
-                .map_err(|error| CliError::new(format!("cannot write the journal {}: {error}", path.display())))?;
-            let reconciler = Reconciler {
-                spec: &self.spec,
-                transport: self.transport.as_ref(),
-                clock: &SystemClock,
-                journal: &journal,
-                owner: lease_owner::owner(random()),
-                is_gone: lease_owner::is_gone,
-                seed: random(),
-                limit: run.timeout,
-                max_wait: run.max_wait,
-                stop: run.stop,
-            };
+            let (journal, mut observed) = (self.journal()?, std::mem::take(&mut self.observed));
+            let reconciler = Reconciler { max_wait: run.max_wait, ..self.reconciler(&journal, run.timeout, run.stop) };
             let (allow, approval) = (run.allow.clone(), run.approval);
             let intent = Intent { allow, approval, request: self.request.clone(), ..Intent::default() };
             let mut events = |event| {
@@ -217,7 +243,8 @@ impl Cluster for OpenCluster {
                     event => event,
                 });
             };
-            let report = reconciler.run_after(&mut self.observed, intent, &mut events).await;
+            let report = reconciler.run_after(&mut observed, intent, &mut events).await;
+            self.observed = observed;
             Ok(Report { left: self.arguments.complete_plan(report.left), ..report })
         })
     }
@@ -239,14 +266,7 @@ impl Cluster for OpenCluster {
     }
 
     fn history(&mut self) -> LocalBoxFuture<'_, History> {
-        Box::pin(async {
-            let intent = Intent::default();
-            let draft = |facts: &Facts| {
-                let cx = PlanContext::new(&self.spec, facts, &intent);
-                (report::history(&cx), cx.into_queries())
-            };
-            answered(self.transport.as_ref(), &SystemClock, &mut Facts::default(), draft).await
-        })
+        Box::pin(self.query(report::history))
     }
 }
 

@@ -4,6 +4,7 @@
 //! `--help`.
 
 mod apply;
+mod bench;
 mod cluster;
 mod command_hints;
 mod completions;
@@ -94,6 +95,7 @@ enum CliCommand {
     Volume(volume::VolumeArgs),
     Node(node::NodeArgs),
     Fence(fence::FenceArgs),
+    Bench(bench::BenchArgs),
     Runbook(runbook::RunbookArgs),
     #[cfg(feature = "simulator")]
     Simulate(simulate::SimulateArgs),
@@ -148,6 +150,7 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
         CliCommand::Volume(args) => block_on(volume::run(&args, &mut ui, global)),
         CliCommand::Node(args) => block_on(node::run(&args, &mut ui, global)),
         CliCommand::Fence(args) => block_on(fence::run(&args, &mut ui, global)),
+        CliCommand::Bench(args) => block_on(bench::run(&args, &mut ui, global)),
         CliCommand::Runbook(args) => runbook::run(&args, &mut ui),
         #[cfg(feature = "simulator")]
         CliCommand::Simulate(args) => simulate::run(&args, &mut ui, global),

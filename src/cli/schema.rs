@@ -33,6 +33,8 @@ enum SchemaFormat {
     Services,
     /// The output of `import -o json`
     Import,
+    /// The output of `bench -o json`
+    Bench,
 }
 
 pub fn run(args: &SchemaArgs, ui: &mut Ui) -> Result<Exit, CliError> {
@@ -44,6 +46,7 @@ pub fn run(args: &SchemaArgs, ui: &mut Ui) -> Result<Exit, CliError> {
         SchemaFormat::History => json::history_schema(),
         SchemaFormat::Services => json::services_schema(),
         SchemaFormat::Import => json::import_schema(),
+        SchemaFormat::Bench => json::bench_schema(),
     })?;
     Ok(Exit::Success)
 }

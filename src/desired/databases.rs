@@ -11,7 +11,7 @@ pub(crate) fn all(spec: &Spec) -> impl Iterator<Item = (&ServiceName, &Service, 
     spec.present_services().filter_map(|(name, service)| Some((name, service, of_service(service)?)))
 }
 
-fn of_service(service: &Service) -> Option<&Postgresql> {
+pub(crate) fn of_service(service: &Service) -> Option<&Postgresql> {
     service.resources.iter().find_map(|resource| match resource {
         Resource::Postgresql(database) => Some(database),
         _ => None,

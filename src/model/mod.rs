@@ -4,6 +4,7 @@
 //! tests build every value by hand. It imports no other module of this crate.
 
 mod approval;
+mod benchmark;
 mod command;
 mod did_you_mean;
 mod explanation;
@@ -25,6 +26,7 @@ mod step;
 mod subject;
 
 pub use approval::Approval;
+pub use benchmark::{Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency};
 pub use command::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Program, Query, ReadError, Script, Stdin};
 pub use did_you_mean::{did_you_mean, nearest};
 pub use explanation::Explanation;

@@ -91,7 +91,9 @@ impl<'a> Database<'a> {
         let is_owner = |node: &&&NodeName| self.server(node).is_some_and(|server| server.runs == PortOwner::Ours);
         let node = self.nodes.iter().find(is_owner)?;
         let catalog = self.catalog(node, &self.programs(node)?);
-        let mut suggestions = self.tuning().ok()?.suggestions(catalog.known()?);
+        let Catalog { sizes_mb, settings, .. } = catalog.known()?;
+        let libraries = settings.get(postgresql::PRELOAD_LIBRARIES).map(|setting| setting.in_force.as_str());
+        let mut suggestions = self.tuning().ok()?.suggestions(sizes_mb, libraries);
         suggestions.retain(|setting| !self.desired.sets(setting.name));
         let settings: Vec<String> = suggestions.iter().map(|it| format!("{}: {}", it.name, it.value)).collect();
         (!settings.is_empty()).then(|| {

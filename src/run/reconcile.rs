@@ -41,6 +41,7 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_secs(2);
 const LEASE_RETRY_PAUSE: Duration = Duration::from_secs(2);
 
 /// The settings of one run of the reconcile loop.
+#[derive(Clone)]
 pub struct Reconciler<'a> {
     pub spec: &'a Spec,
     pub transport: &'a dyn Transport,

@@ -4,6 +4,7 @@
 //! retried, because that depends on the program.
 
 pub mod after_heal;
+pub mod bench;
 pub mod cluster_conf;
 pub mod corosync;
 pub mod fence_agents;
@@ -77,7 +78,7 @@ fn judge_installation(output: &Output) -> Judgement {
 }
 
 /// The last line that a failed program printed, preferably on standard error.
-fn error_message(output: &Output) -> String {
+pub(crate) fn error_message(output: &Output) -> String {
     let last_line = |text: &str| text.lines().rev().map(str::trim).find(|line| !line.is_empty()).map(str::to_owned);
     last_line(&output.stderr)
         .or_else(|| last_line(&output.stdout))

@@ -13,7 +13,7 @@ use crate::model::secret_masking::{MASK, is_secret};
 use crate::model::{AbsPath, Command, Difference, Output, Program, Query, ReadError, VolumeName};
 
 pub use catalog::{Catalog, StartSetting, catalog, password, set_database_owner, set_role_password};
-pub use tuning::{TunedSetting, Tuning};
+pub use tuning::{PRELOAD_LIBRARIES, TunedSetting, Tuning};
 
 /// The system user that owns the data directories and runs the servers.
 pub const USER: &str = "postgres";

@@ -70,11 +70,13 @@ scripts! {
     CHECK_SETTINGS = concat!(include_str!("scripts/settings-error.sh"), include_str!("scripts/check-settings.sh")), "check-settings";
     CHECK_PASSWORD = concat!(
         include_str!("scripts/sql.sh"),
+        include_str!("scripts/unlogged.sh"),
         include_str!("scripts/verifier.sh"),
         include_str!("scripts/check-password.sh")
     ), "check-password";
     SET_ROLE_PASSWORD = concat!(
         include_str!("scripts/sql.sh"),
+        include_str!("scripts/unlogged.sh"),
         include_str!("scripts/verifier.sh"),
         include_str!("scripts/set-role-password.sh")
     ), "set-role-password";
@@ -99,6 +101,15 @@ scripts! {
     GO_ON_ALONE = include_str!("scripts/go-on-alone.sh"), "go-on-alone";
     /// Reports failures and recoveries from the node's logs.
     QUERY_HISTORY = include_str!("scripts/query-history.sh"), "query-history";
+    /// Reports how much space and memory a benchmark may use.
+    QUERY_BENCH = concat!(include_str!("scripts/sql.sh"), include_str!("scripts/query-bench.sh")), "query-bench";
+    BENCH_FILES = concat!(include_str!("scripts/measure.sh"), include_str!("scripts/bench-files.sh")), "bench-files";
+    BENCH_DATABASE = concat!(
+        include_str!("scripts/sql.sh"),
+        include_str!("scripts/unlogged.sh"),
+        include_str!("scripts/measure.sh"),
+        include_str!("scripts/bench-database.sh")
+    ), "bench-database";
     /// Takes, renews and releases the right to change a node.
     LEASE = include_str!("scripts/lease.sh"), "lease";
 }

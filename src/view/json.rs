@@ -6,7 +6,7 @@ use schemars::{JsonSchema, generate::SchemaSettings};
 use serde::Serialize;
 
 use super::style::is_c1;
-use crate::model::{History, ImportReport, Plan, Report, ServiceList, Status};
+use crate::model::{Benchmark, History, ImportReport, Plan, Report, ServiceList, Status};
 
 /// A model value with the fields that every JSON document has.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -73,6 +73,12 @@ pub fn history_schema() -> String {
     schema::<Document<History>>("Output of `bricklayer status --history -o json`")
 }
 
+/// The schema of `bench -o json`.
+#[must_use]
+pub fn bench_schema() -> String {
+    schema::<Document<Benchmark>>("Output of `bricklayer bench -o json`")
+}
+
 fn schema<T: JsonSchema>(title: &str) -> String {
     let generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
     let mut schema = generator.into_root_schema_for::<T>();
@@ -98,7 +104,7 @@ fn text(value: &impl Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{history, import, plan_text, report, status};
+    use super::super::{benchmark, history, import, plan_text, report, status};
     use super::*;
 
     /// Checks that the schema in `schemas/` is up to date. `crates/checks` validates the snapshot of `document` against
@@ -135,6 +141,11 @@ mod tests {
     fn the_history_schema_is_up_to_date() {
         let document = Document::new(history::tests::eventful(), None);
         assert_schema("history", &history_schema(), &document.text());
+    }
+
+    #[test]
+    fn the_bench_schema_is_up_to_date() {
+        assert_schema("bench", &bench_schema(), &Document::new(benchmark::tests::sample_benchmark(), None).text());
     }
 
     #[test]

@@ -3,6 +3,7 @@
 //! Data goes to standard output. Progress, questions and errors go to standard error. The text view and the JSON view
 //! of a value are made from the same value, so they have the same content.
 
+pub mod benchmark;
 pub mod diagnostics;
 pub mod dot;
 pub mod explain;

@@ -215,7 +215,11 @@ fn write_services(page: &mut WrappedText, services: &[ServiceStatus]) {
 }
 
 /// Writes a table after an empty line, or nothing if there are no rows.
-fn write_table<const N: usize>(page: &mut WrappedText, head: [&str; N], rows: impl Iterator<Item = [Cell; N]>) {
+pub(super) fn write_table<const N: usize>(
+    page: &mut WrappedText,
+    head: [&str; N],
+    rows: impl Iterator<Item = [Cell; N]>,
+) {
     let rows: Vec<[Cell; N]> = rows.collect();
     if rows.is_empty() {
         return;

@@ -75,7 +75,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 }
 
 /// Scripts that no command list runs, each with the reason.
-const SCRIPTS_WITHOUT_STEPS: [&str; 13] = [
+const SCRIPTS_WITHOUT_STEPS: [&str; 16] = [
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
     // Only for a reinstalled machine. The lab's tests of `node replace` run it, and nothing parses its output.
@@ -99,6 +99,10 @@ const SCRIPTS_WITHOUT_STEPS: [&str; 13] = [
     // Its output differs in every run. `tests/samples` has a recording, and the lab's power cut test compares its
     // report with the outage that a client measured.
     "query-history",
+    // A simulated cluster has no speed. The lab's test of `bench` runs these.
+    "query-bench",
+    "bench-files",
+    "bench-database",
 ];
 
 #[test]

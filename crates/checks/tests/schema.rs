@@ -63,7 +63,7 @@ fn the_schema_and_the_loader_reject_the_same_malformed_specs() {
 
 #[test]
 fn the_output_schemas_accept_documents_with_every_variant() {
-    for name in ["plan", "report", "history", "services", "status", "import"] {
+    for name in ["plan", "report", "history", "services", "status", "import", "bench"] {
         let file = root().join(format!("src/view/snapshots/bricklayer__view__json__tests__{name}.snap"));
         let snapshot = fs::read_to_string(&file).unwrap();
         let document = snapshot.splitn(3, "---\n").nth(2).unwrap();

@@ -3,11 +3,12 @@
 //! The defaults of PostgreSQL rely on the page cache of a local disk. On a volume, each page that leaves
 //! `shared_buffers` costs a round trip to the bricks. `docs/performance.md` has the measurements.
 
-use super::catalog::Catalog;
+use std::collections::BTreeMap;
+
 use crate::model::{Difference, NodeName};
 
 /// The setting that loads `pg_prewarm`.
-const LIBRARIES: &str = "shared_preload_libraries";
+pub const PRELOAD_LIBRARIES: &str = "shared_preload_libraries";
 
 /// A size that is a fraction of a database's share of the memory. The limits are in MB.
 struct SizeRule {
@@ -72,14 +73,16 @@ impl Tuning {
 
     /// The settings from which a running server is far off. A size within a factor of two is not worth a restart.
     #[must_use]
-    pub fn suggestions(&self, catalog: &Catalog) -> Vec<TunedSetting> {
+    pub fn suggestions(&self, sizes_mb: &BTreeMap<String, u64>, libraries: Option<&str>) -> Vec<TunedSetting> {
         let is_far_off = |rule: &&SizeRule| {
             let derived = self.size_mb(rule);
-            catalog.sizes_mb.get(rule.name).is_some_and(|size| !(derived / 2..=derived * 2).contains(size))
+            sizes_mb.get(rule.name).is_some_and(|size| !(derived / 2..=derived * 2).contains(size))
         };
-        let has_no_libraries = catalog.settings.get(LIBRARIES).is_some_and(|setting| setting.in_force.is_empty());
+        let has_no_libraries = libraries.is_some_and(str::is_empty);
         let sizes = SIZE_RULES.iter().filter(is_far_off).map(|rule| self.size_setting(rule));
-        sizes.chain(self.prewarm_settings().filter(|setting| has_no_libraries && setting.name == LIBRARIES)).collect()
+        sizes
+            .chain(self.prewarm_settings().filter(|setting| has_no_libraries && setting.name == PRELOAD_LIBRARIES))
+            .collect()
     }
 
     fn size_mb(&self, rule: &SizeRule) -> u64 {
@@ -102,7 +105,7 @@ impl Tuning {
     /// `pg_prewarm` keeps its list of cached pages in the data directory, so the list follows the service.
     fn prewarm_settings(&self) -> impl Iterator<Item = TunedSetting> {
         let settings = [
-            (LIBRARIES, "pg_prewarm", "fills the cache after a failover"),
+            (PRELOAD_LIBRARIES, "pg_prewarm", "fills the cache after a failover"),
             ("pg_prewarm.autoprewarm_interval", "60s", "saves the list of cached pages"),
         ];
         let available = settings.into_iter().filter(|_| self.has_prewarm);
@@ -117,7 +120,6 @@ fn size_text(mb: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::StartSetting;
     use super::*;
 
     fn tuning(memory_mb: u64, databases: u64) -> Tuning {
@@ -140,12 +142,8 @@ mod tests {
     #[test]
     fn only_settings_that_are_far_off_are_suggested() {
         let suggested = |shared_buffers, libraries: &str| {
-            let catalog = Catalog {
-                sizes_mb: [("shared_buffers".to_owned(), shared_buffers)].into(),
-                settings: [(LIBRARIES.to_owned(), StartSetting { in_force: libraries.into(), waiting: None })].into(),
-                ..Catalog::default()
-            };
-            values(&Tuning { has_prewarm: true, ..tuning(8192, 1) }.suggestions(&catalog)).join(" ")
+            let sizes = [("shared_buffers".to_owned(), shared_buffers)].into();
+            values(&Tuning { has_prewarm: true, ..tuning(8192, 1) }.suggestions(&sizes, Some(libraries))).join(" ")
         };
         assert_eq!(suggested(128, ""), "2GB pg_prewarm");
         assert_eq!(suggested(1024, "pg_cron"), "", "the suggestion would unload pg_cron");

@@ -143,6 +143,10 @@ pub(super) fn of(plan: &Plan, services: &[&str]) -> Vec<OverviewLine> {
 fn lines_of(step: &Step, plan: &Plan, services: &[&str]) -> Vec<OverviewLine> {
     let Work::Run(run) = &step.work else { return Vec::new() };
     let mut lines = match step.subject.kind {
+        SubjectKind::Volume if is_tuning(step) && !step.why.is_empty() && step.why.iter().all(is_bookkeeping) => {
+            let group = OverviewSection::Volume(step.subject.name.clone());
+            vec![OverviewLine::new(group, symbols::CHANGED, "update the list of options that bricklayer manages")]
+        }
         SubjectKind::Cib if step.subject.node.is_none() && !step.why.is_empty() => cib_lines(&step.why, services),
         SubjectKind::Volume if is_tuning(step) => {
             let group = OverviewSection::Volume(step.subject.name.clone());

@@ -3,6 +3,7 @@
 mod absent;
 mod adopt;
 mod article;
+mod bench;
 mod bricks;
 pub mod cluster;
 mod concurrent_applies;

@@ -4,3 +4,4 @@ mod cuts;
 mod failover;
 mod partition;
 mod replace;
+mod speed;

@@ -1,0 +1,29 @@
+//! The reasons why a benchmark does not start or has no result.
+
+use crate::model::{NodeName, ReadError, ServiceName, UnknownReason};
+use crate::run::lease::LeaseError;
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum BenchError {
+    #[error("service {0} mounts no volume, so there is nothing to compare with a local disk")]
+    NoVolume(ServiceName),
+    #[error("service {0} is not running")]
+    NotRunning(ServiceName),
+    #[error("{0}")]
+    Unknown(UnknownReason),
+    /// `fits` is the largest size that is possible, if there is one.
+    #[error("a benchmark of {size} MiB needs {needed} MiB of {resource}, but only {available} MiB are available")]
+    TooLarge { size: u64, resource: &'static str, needed: u64, available: u64, fits: Option<u64> },
+    #[error(transparent)]
+    Lease(#[from] LeaseError),
+    #[error("the journal cannot be written: {0}")]
+    Journal(String),
+    #[error("a command of the benchmark failed on {node}: {reason}")]
+    Command { node: NodeName, reason: String },
+    #[error(transparent)]
+    Output(#[from] ReadError),
+    #[error("the restart of service {0} did not finish")]
+    Restart(ServiceName),
+    #[error("the benchmark was interrupted")]
+    Interrupted,
+}

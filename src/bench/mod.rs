@@ -1,0 +1,14 @@
+//! Measures the speed of a service on its volume, and of the same workloads on a local disk of its node.
+//!
+//! A benchmark has no desired state, so it is a fixed sequence of commands and not a plan. Like steps, these commands
+//! need the lease of the node and are written to the journal.
+
+mod diagnosis;
+mod error;
+mod runner;
+mod setup;
+mod size;
+
+pub(crate) use error::BenchError;
+pub(crate) use runner::{BenchEvent, BenchRunner};
+pub(crate) use setup::{BenchOptions, BenchSetup, testbed};

@@ -1,0 +1,188 @@
+//! Runs the commands of a benchmark on one node, and removes its data afterwards.
+
+use std::collections::BTreeMap;
+use std::pin::pin;
+
+use super::diagnosis;
+use super::error::BenchError;
+use super::setup::BenchSetup;
+use crate::model::{
+    Allow, Benchmark, Command, Failure, Intent, NodeName, Outcome, Request, Risk, Side, StepId, Verdict, Workload,
+};
+use crate::run::journal::JournalEntry;
+use crate::run::lease::Leases;
+use crate::run::reconcile::Reconciler;
+use crate::tools::bench::{self, Sample, Testbed};
+use crate::tools::error_message;
+
+/// A measurement that has just ended.
+pub(crate) struct BenchEvent {
+    pub(crate) run: u16,
+    pub(crate) side: Side,
+    pub(crate) workload: Workload,
+    pub(crate) rate: f64,
+}
+
+type Samples = BTreeMap<(Workload, Side), Vec<Sample>>;
+
+/// Has the lease of one node from its first command until [`Self::finish`].
+pub(crate) struct BenchRunner<'a> {
+    reconciler: &'a Reconciler<'a>,
+    node: &'a NodeName,
+    testbed: &'a Testbed,
+    leases: Leases,
+}
+
+impl<'a> BenchRunner<'a> {
+    pub(crate) async fn start(
+        reconciler: &'a Reconciler<'a>,
+        node: &'a NodeName,
+        testbed: &'a Testbed,
+    ) -> Result<Self, BenchError> {
+        let leases = Leases::new(reconciler.owner.clone(), reconciler.is_gone);
+        let mut runner = Self { reconciler, node, testbed, leases };
+        runner.take_lease().await?;
+        Ok(runner)
+    }
+
+    pub(crate) async fn run(
+        &mut self,
+        setup: &BenchSetup,
+        events: &mut dyn FnMut(BenchEvent),
+    ) -> Result<Benchmark, BenchError> {
+        let spec = self.reconciler.spec;
+        let volume = &spec.volumes[&setup.volume];
+        self.clean().await?;
+        self.execute(self.testbed.create_folders()).await?;
+        let hosts: Vec<&str> = volume.bricks.iter().map(|brick| spec.storage_of(&brick.node)).collect();
+        let write_latency = bench::read_latency(&self.execute(self.testbed.latency(&hosts)).await?)?;
+        let connection_note = self.create_databases().await?;
+        let samples = self.measure_all(setup, events).await?;
+        let compare = |&workload: &Workload| {
+            let [on_volume, on_disk] = [Side::Replicated, Side::Local].map(|side| &samples[&(workload, side)]);
+            diagnosis::compare(workload, on_volume, on_disk, write_latency)
+        };
+        let results: Vec<_> = setup.workloads.iter().map(compare).collect();
+        Ok(Benchmark {
+            cluster: spec.cluster.clone(),
+            service: setup.service.clone(),
+            node: self.node.clone(),
+            at: self.reconciler.clock.now(),
+            tool: self.testbed.tool(),
+            size_mib: setup.size_mib,
+            effort: setup.effort,
+            write_latency,
+            notes: setup.notes.iter().cloned().chain(connection_note).collect(),
+            advice: diagnosis::advice(setup, volume, &results),
+            results,
+        })
+    }
+
+    /// Removes the data of this and of earlier benchmarks from the node, and releases its lease.
+    pub(crate) async fn finish(mut self) -> Result<(), BenchError> {
+        let result = self.clean().await;
+        self.leases.release(self.reconciler.transport).await;
+        result
+    }
+
+    /// Returns a note if pgbench cannot connect as a client of the service would.
+    async fn create_databases(&mut self) -> Result<Option<String>, BenchError> {
+        let Some(command) = self.testbed.create_databases() else { return Ok(None) };
+        let note =
+            "pgbench used the local socket: the role bricklayer_bench cannot log in at an address of the service";
+        Ok(bench::uses_socket(&self.execute(command).await?).then(|| note.to_owned()))
+    }
+
+    async fn clean(&mut self) -> Result<(), BenchError> {
+        let mut result = Ok(());
+        for command in self.testbed.clean() {
+            result = result.and(self.execute(command).await.map(drop));
+        }
+        result
+    }
+
+    /// The sides take turns, so that other load on the node affects both.
+    async fn measure_all(
+        &mut self,
+        setup: &BenchSetup,
+        events: &mut dyn FnMut(BenchEvent),
+    ) -> Result<Samples, BenchError> {
+        let mut samples = Samples::new();
+        for run in 1..=setup.effort.runs {
+            for side in [Side::Replicated, Side::Local] {
+                for &workload in &setup.workloads {
+                    let sample = self.measure(setup, side, workload).await?;
+                    events(BenchEvent { run, side, workload, rate: sample.rate });
+                    samples.entry((workload, side)).or_default().push(sample);
+                }
+            }
+        }
+        Ok(samples)
+    }
+
+    /// Ctrl-C ends only the measurement itself at once, because the cleanup can stop that on the node.
+    async fn measure(&mut self, setup: &BenchSetup, side: Side, workload: Workload) -> Result<Sample, BenchError> {
+        if workload == Workload::ReadAfterRestart {
+            self.restart(setup, side).await?;
+        }
+        let mut stop = self.reconciler.stop.clone();
+        let command = self.testbed.measure(side, workload, setup.size_mib, setup.effort);
+        tokio::select! {
+            biased;
+            Ok(_) = stop.wait_for(|stop| *stop) => Err(BenchError::Interrupted),
+            stdout = self.execute(command) => Ok(bench::read_sample(&stdout?)?),
+        }
+    }
+
+    /// The service is restarted like `service restart` does it, with all safety rules.
+    async fn restart(&mut self, setup: &BenchSetup, side: Side) -> Result<(), BenchError> {
+        if let Some(command) = self.testbed.restart_local_server().filter(|_| side == Side::Local) {
+            return self.execute(command).await.map(drop);
+        }
+        let request = Some(Request::Restart(setup.service.clone()));
+        let intent = Intent { allow: Allow([Risk::Disruptive].into()), request, ..Intent::default() };
+        let report = self.reconciler.clone().run(intent, &mut |_| {}).await;
+        // That run has released the lease.
+        self.leases.lose(self.node);
+        if report.verdict == Verdict::UpToDate { Ok(()) } else { Err(BenchError::Restart(setup.service.clone())) }
+    }
+
+    async fn take_lease(&mut self) -> Result<(), BenchError> {
+        let transport = self.reconciler.transport;
+        if !self.leases.is_held(self.node, transport.now()) {
+            self.leases.take(transport, &[self.node.clone()].into()).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the standard output of the command.
+    async fn execute(&mut self, command: Command) -> Result<String, BenchError> {
+        self.take_lease().await?;
+        self.log(&command, None)?;
+        let result = match self.run_with_lease(&command).await {
+            Ok(output) if output.success() => Ok(output.stdout),
+            Ok(output) => Err(error_message(&output)),
+            Err(failure) => Err(failure.to_string()),
+        };
+        self.log(&command, Some(result.as_ref().map_or_else(Clone::clone, |_| "Done".to_owned())))?;
+        result.map_err(|reason| BenchError::Command { node: self.node.clone(), reason })
+    }
+
+    async fn run_with_lease(&mut self, command: &Command) -> Outcome {
+        let (transport, lease) = (self.reconciler.transport, self.leases.lease().clone());
+        let mut running = pin!(transport.run(self.node, std::slice::from_ref(command), Some(&lease)));
+        loop {
+            match tokio::time::timeout(self.leases.renewal_interval(), &mut running).await {
+                Ok(mut outcomes) => return outcomes.pop().unwrap_or_else(|| Err(Failure::Lost("no result".into()))),
+                Err(_) => self.leases.renew(transport).await,
+            }
+        }
+    }
+
+    fn log(&self, command: &Command, outcome: Option<String>) -> Result<(), BenchError> {
+        let Reconciler { clock, owner, journal, .. } = self.reconciler;
+        let id = StepId("bench".to_owned());
+        let entry = JournalEntry { outcome, ..JournalEntry::new(clock.now(), owner, &id, self.node, command) };
+        journal.write(&entry).map_err(|error| BenchError::Journal(error.to_string()))
+    }
+}

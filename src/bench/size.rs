@@ -1,0 +1,71 @@
+//! Chooses the size of a benchmark. It must never fill the volume or the memory of a running service.
+
+use super::error::BenchError;
+use crate::tools::bench::Capacity;
+
+/// The size of pgbench's smallest database. All sizes in this file are in MiB.
+const SMALLEST: u64 = 15;
+const LARGE_FILE: u64 = 1024;
+/// The space for a new data directory, or for the small files.
+const OVERHEAD: u64 = 64;
+/// The WAL of 20,000 transactions.
+const WAL_PER_SECOND: u64 = 10;
+
+/// Four times the cache of a database, so that the cache alone does not decide the result.
+pub(super) fn default(capacity: &Capacity) -> u64 {
+    if capacity.shared_buffers == 0 { LARGE_FILE } else { 4 * capacity.shared_buffers }
+}
+
+/// The requested size, or else the default size, halved until it fits. pgbench runs for `seconds` each time.
+pub(super) fn choose(requested: Option<u64>, capacity: &Capacity, seconds: u64) -> Result<u64, BenchError> {
+    let first = requested.unwrap_or_else(|| default(capacity));
+    let Some((resource, needed, available)) = shortage(first, capacity, seconds) else { return Ok(first) };
+    let mut smaller =
+        std::iter::successors(Some(first / 2), |size| Some(size / 2)).take_while(|size| *size >= SMALLEST);
+    match smaller.find(|size| shortage(*size, capacity, seconds).is_none()) {
+        Some(size) if requested.is_none() => Ok(size),
+        fits => Err(BenchError::TooLarge { size: first, resource, needed, available, fits }),
+    }
+}
+
+/// The first resource that is too small, with the needed and the available amount.
+fn shortage(size: u64, capacity: &Capacity, seconds: u64) -> Option<(&'static str, u64, u64)> {
+    // `max_wal_size` is a soft limit.
+    let wal = (2 * size + WAL_PER_SECOND * seconds).min(capacity.max_wal_size * 3 / 2);
+    let one_side = size + size / 4 + wal + OVERHEAD;
+    let local = if capacity.is_brick_disk { 2 * one_side } else { one_side };
+    // The service may not have touched all of its own cache yet.
+    let memory = 2 * size.min(capacity.shared_buffers);
+    [
+        ("space on the volume", one_side, capacity.volume.unwrap_or_default()),
+        ("space on the local disk", local, capacity.local),
+        ("memory", memory, capacity.memory),
+    ]
+    .into_iter()
+    .find(|(_, needed, available)| needed > available)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn database(space: u64) -> Capacity {
+        let (shared_buffers, max_wal_size, memory) = (1024, 1024, 4096);
+        Capacity { volume: Some(space), local: space, memory, shared_buffers, max_wal_size, ..Capacity::default() }
+    }
+
+    #[test]
+    fn the_default_size_shrinks_until_it_fits() {
+        assert_eq!(choose(None, &database(7000), 30), Ok(4096));
+        assert_eq!(choose(None, &Capacity { is_brick_disk: true, ..database(7000) }, 30), Ok(1024));
+        assert_eq!(choose(None, &Capacity { memory: 1100, ..database(7000) }, 30), Ok(512));
+        assert!(matches!(choose(None, &database(100), 30), Err(BenchError::TooLarge { fits: None, .. })));
+    }
+
+    #[test]
+    fn a_requested_size_is_never_changed() {
+        assert_eq!(choose(Some(100), &database(7000), 30), Ok(100));
+        let refused = choose(Some(8000), &database(7000), 30);
+        assert!(matches!(refused, Err(BenchError::TooLarge { fits: Some(4000), .. })), "{refused:?}");
+    }
+}

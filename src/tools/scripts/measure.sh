@@ -1,0 +1,46 @@
+# Measures the speed of a command, and how busy the node is meanwhile.
+
+# The running measurement locks this file and writes its process group to it, so that it can be stopped.
+running=/run/bricklayer/bench
+
+# counters: prints the uptime, the processor times, and the speed and the traffic of each network interface.
+counters() {
+  sed 's/^/uptime /' /proc/uptime
+  head -n 1 /proc/stat
+  for link in /sys/class/net/*; do
+    speed=$(cat "$link/speed" 2>/dev/null) || continue
+    for bytes in "$link"/statistics/?x_bytes; do printf '%s %s %s\n' "$bytes" "$(cat "$bytes")" "$speed"; done
+  done
+}
+
+# measure COMMAND...: runs a command that prints a rate, and prints RATE, PROCESSOR, IOWAIT and NETWORK.
+measure() {
+  (umask 077 && printf '%s\n' "$PPID" >"$running")
+  exec 7<"$running"
+  flock 7
+  before=$(counters)
+  rate=$("$@")
+  printf '%s\n' "$before" "$(counters)" | awk -v rate="$rate" '
+    !($1 in first) { first[$1] = $0; next }
+    { split(first[$1], old) }
+    $1 == "uptime" { seconds = $2 - old[2] + 0.01 }
+    $1 == "cpu" { for (i = 2; i <= 9; i++) all += $i - old[i]; idle = $5 - old[5]; waiting = $6 - old[6] }
+    $1 ~ /bytes$/ && $3 > 0 { used = ($2 - old[2]) * 8 / seconds / ($3 * 1e6); if (used > network) network = used }
+    END { all += !all; printf "%s\t%.2f\t%.2f\t%.2f\n", rate, 1 - (idle + waiting) / all, waiting / all, network }'
+}
+
+# per_second AMOUNT COMMAND...: runs a command, and prints AMOUNT divided by its duration.
+per_second() {
+  amount=$1 start=$(date +%s%N)
+  shift
+  "$@" >/dev/null || return
+  awk -v amount="$amount" -v ns="$(($(date +%s%N) - start))" 'BEGIN { printf "%f\n", amount / ns * 1e9 }'
+}
+
+# stop_measuring: ends the measurement of a run that was interrupted.
+stop_measuring() {
+  if [ -e "$running" ] && ! flock -n "$running" true; then
+    kill -TERM "-$(cat "$running")" || :
+    flock -w 60 "$running" true
+  fi
+}
