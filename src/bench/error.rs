@@ -9,6 +9,10 @@ pub(crate) enum BenchError {
     NoVolume(ServiceName),
     #[error("service {0} is not running")]
     NotRunning(ServiceName),
+    #[error("the cluster is not healthy, and more load could delay its recovery")]
+    NotHealthy,
+    #[error("the database has {0} free connections, and a benchmark may use only half of them")]
+    TooManyClients(u64),
     #[error("{0}")]
     Unknown(UnknownReason),
     /// `fits` is the largest size that is possible, if there is one.
@@ -22,8 +26,10 @@ pub(crate) enum BenchError {
     Command { node: NodeName, reason: String },
     #[error(transparent)]
     Output(#[from] ReadError),
-    #[error("the restart of service {0} did not finish")]
-    Restart(ServiceName),
+    #[error("the restart of service {0} did not finish: {1}")]
+    Restart(ServiceName, String),
+    #[error("the service no longer runs on {0}")]
+    Moved(NodeName),
     #[error("the benchmark was interrupted")]
     Interrupted,
 }

@@ -7,7 +7,8 @@ use super::diagnosis;
 use super::error::BenchError;
 use super::setup::BenchSetup;
 use crate::model::{
-    Allow, Benchmark, Command, Failure, Intent, NodeName, Outcome, Request, Risk, Side, StepId, Verdict, Workload,
+    Allow, Benchmark, Command, Facts, Failure, Intent, NodeName, Outcome, Report, Request, Risk, Side, StepId, Verdict,
+    Work, Workload,
 };
 use crate::run::journal::JournalEntry;
 use crate::run::lease::Leases;
@@ -96,7 +97,10 @@ impl<'a> BenchRunner<'a> {
     async fn clean(&mut self) -> Result<(), BenchError> {
         let mut result = Ok(());
         for command in self.testbed.clean() {
-            result = result.and(self.execute(command).await.map(drop));
+            let stdout = self.execute(command).await;
+            let has_moved =
+                self.testbed.capacity.volume.is_some() && stdout.as_deref().is_ok_and(bench::has_skipped_volume);
+            result = result.and(if has_moved { Err(BenchError::Moved(self.node.clone())) } else { stdout.map(drop) });
         }
         result
     }
@@ -136,15 +140,25 @@ impl<'a> BenchRunner<'a> {
 
     /// The service is restarted like `service restart` does it, with all safety rules.
     async fn restart(&mut self, setup: &BenchSetup, side: Side) -> Result<(), BenchError> {
-        if let Some(command) = self.testbed.restart_local_server().filter(|_| side == Side::Local) {
-            return self.execute(command).await.map(drop);
+        if let Some(command) = self.testbed.restart(side) {
+            self.execute(command).await?;
         }
+        if side == Side::Local || *self.reconciler.stop.borrow() {
+            return Ok(());
+        }
+        // An interrupted restart would leave the service stopped, or bound to its node.
+        let (_never_sent, stop) = tokio::sync::watch::channel(false);
         let request = Some(Request::Restart(setup.service.clone()));
         let intent = Intent { allow: Allow([Risk::Disruptive].into()), request, ..Intent::default() };
-        let report = self.reconciler.clone().run(intent, &mut |_| {}).await;
+        let report =
+            Reconciler { stop, ..self.reconciler.clone() }.run_after(&mut Facts::default(), intent, &mut |_| {}).await;
         // That run has released the lease.
         self.leases.lose(self.node);
-        if report.verdict == Verdict::UpToDate { Ok(()) } else { Err(BenchError::Restart(setup.service.clone())) }
+        if report.verdict == Verdict::UpToDate {
+            Ok(())
+        } else {
+            Err(BenchError::Restart(setup.service.clone(), obstacle(&report)))
+        }
     }
 
     async fn take_lease(&mut self) -> Result<(), BenchError> {
@@ -185,4 +199,14 @@ impl<'a> BenchRunner<'a> {
         let entry = JournalEntry { outcome, ..JournalEntry::new(clock.now(), owner, &id, self.node, command) };
         journal.write(&entry).map_err(|error| BenchError::Journal(error.to_string()))
     }
+}
+
+/// Why a run has not finished.
+fn obstacle(report: &Report) -> String {
+    let blocked = report.left.blocked().filter_map(|planned| match &planned.step.work {
+        Work::Blocked(blocked) => Some(blocked.because.as_str()),
+        _ => None,
+    });
+    let mut reasons = report.failed.iter().map(|failed| failed.why.as_str()).chain(blocked);
+    reasons.next().unwrap_or("the time limit was reached").to_owned()
 }

@@ -44,6 +44,10 @@ impl BenchSetup {
         if testbed.capacity.volume.is_none() {
             return Err(BenchError::NotRunning(service.clone()));
         }
+        let free = testbed.capacity.free_connections;
+        if testbed.server.is_some() && u64::from(options.effort.clients) > free / 2 {
+            return Err(BenchError::TooManyClients(free));
+        }
         let size_mib = size::choose(options.size_mib, &testbed.capacity, options.effort.seconds)?;
         Ok(Self {
             service: service.clone(),

@@ -34,8 +34,8 @@ fn shortage(size: u64, capacity: &Capacity, seconds: u64) -> Option<(&'static st
     let wal = (2 * size + WAL_PER_SECOND * seconds).min(capacity.max_wal_size * 3 / 2);
     let one_side = size + size / 4 + wal + OVERHEAD;
     let local = if capacity.is_brick_disk { 2 * one_side } else { one_side };
-    // The service may not have touched all of its own cache yet.
-    let memory = 2 * size.min(capacity.shared_buffers);
+    // The service may not have touched all of its own cache yet. The rest is for sorts and server processes.
+    let memory = size.min(capacity.shared_buffers) * 5 / 2 + OVERHEAD;
     [
         ("space on the volume", one_side, capacity.volume.unwrap_or_default()),
         ("space on the local disk", local, capacity.local),
@@ -58,7 +58,7 @@ mod tests {
     fn the_default_size_shrinks_until_it_fits() {
         assert_eq!(choose(None, &database(7000), 30), Ok(4096));
         assert_eq!(choose(None, &Capacity { is_brick_disk: true, ..database(7000) }, 30), Ok(1024));
-        assert_eq!(choose(None, &Capacity { memory: 1100, ..database(7000) }, 30), Ok(512));
+        assert_eq!(choose(None, &Capacity { memory: 1400, ..database(7000) }, 30), Ok(512));
         assert!(matches!(choose(None, &database(100), 30), Err(BenchError::TooLarge { fits: None, .. })));
     }
 

@@ -150,11 +150,10 @@ impl BenchCommand<'_> {
         let effort = Effort { runs, clients, seconds: time };
         let options = BenchOptions { size_mib: size, effort, may_restart: allow.contains(&AllowedRisk::Disruptive) };
         let node = self.owner()?;
-        let mut setup = self.cluster.query(|cx| BenchSetup::new(cx, self.service, node, options)).await?;
         if self.status.health != Health::Healthy {
-            setup.notes.push(format!("the cluster is not healthy: {}", self.status.because.join("; ")));
+            return Err(BenchError::NotHealthy);
         }
-        Ok(setup)
+        self.cluster.query(|cx| BenchSetup::new(cx, self.service, node, options)).await
     }
 
     fn owner(&self) -> Result<&NodeName, BenchError> {
@@ -186,12 +185,13 @@ impl BenchCommand<'_> {
             BenchError::TooLarge { fits: Some(size), .. } => format!("use `--size {size}MB`"),
             BenchError::TooLarge { resource, .. } => format!("free some {resource}"),
             BenchError::Lease(_) => "try again when that run has ended".to_owned(),
-            BenchError::Command { .. } | BenchError::Restart(_) => format!(
-                "check the service with `bricklayer status`; if it has moved or stopped, remove the remaining data \
-                 with `bricklayer bench --clean {}`",
-                self.service
-            ),
-            BenchError::NotRunning(_) | BenchError::Unknown(_) => "`bricklayer status` shows the reason".to_owned(),
+            BenchError::TooManyClients(free @ 2..) => format!("use `--clients {}`", free / 2),
+            BenchError::Restart(..) => {
+                "run `bricklayer apply` to bring the service back to its desired state".to_owned()
+            }
+            BenchError::NotHealthy | BenchError::NotRunning(_) | BenchError::Unknown(_) => {
+                "`bricklayer status` shows the reason".to_owned()
+            }
             _ => return CliError::new(error),
         };
         CliError::new(error).hint(self.cluster.arguments().complete(&hint))

@@ -39,9 +39,10 @@ pub struct Capacity {
     /// `None` if the volume is not mounted on this node.
     pub volume: Option<u64>,
     pub memory: u64,
-    /// 0 without a database, like `max_wal_size`.
+    /// 0 without a database, like the following fields.
     pub shared_buffers: u64,
     pub max_wal_size: u64,
+    pub free_connections: u64,
 }
 
 /// `brick` is the node's own brick of the volume at `mount`, if it has one.
@@ -66,6 +67,7 @@ fn read_capacity(output: &Output) -> Result<Capacity, ReadError> {
         memory: size("memory")?.ok_or_else(|| missing("memory"))?,
         shared_buffers: size("shared_buffers")?.unwrap_or_default(),
         max_wal_size: size("max_wal_size")?.unwrap_or_default(),
+        free_connections: size("connections")?.unwrap_or_default(),
     })
 }
 
@@ -119,9 +121,10 @@ impl Testbed {
         command.within(BASE_DEADLINE + Duration::from_secs(seconds + 2 * size_mib))
     }
 
+    /// Restarts the temporary server. The service gets only a checkpoint, which keeps its restart by Pacemaker short.
     #[must_use]
-    pub fn restart_local_server(&self) -> Option<Command> {
-        self.database(&["restart"])
+    pub fn restart(&self, side: Side) -> Option<Command> {
+        self.database(&[if side == Side::Local { "restart" } else { "checkpoint" }])
     }
 
     /// The commands that remove everything again, also after a benchmark that was killed.
@@ -136,7 +139,7 @@ impl Testbed {
 
     fn database(&self, action: &[&str]) -> Option<Command> {
         let [user, bin, port] = self.server.as_ref()?.args();
-        let args = [&[user.as_str(), &bin, &port, &self.capacity.parent], action].concat();
+        let args = [&[user.as_str(), &bin, &port, &self.mount, &self.capacity.parent], action].concat();
         Some(Command::changes(Program::Script(scripts::BENCH_DATABASE), args).within(BASE_DEADLINE))
     }
 }
@@ -145,6 +148,12 @@ impl Testbed {
 #[must_use]
 pub fn uses_socket(stdout: &str) -> bool {
     stdout.trim() == "socket"
+}
+
+/// Whether a command of [`Testbed::clean`] has skipped the volume, because the service does not run on the node.
+#[must_use]
+pub fn has_skipped_volume(stdout: &str) -> bool {
+    stdout.trim() == "elsewhere"
 }
 
 /// One run of a workload, with the load of the node as fractions of 1.

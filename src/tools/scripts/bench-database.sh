@@ -1,10 +1,11 @@
-# bench-database USER BIN PORT PARENT ACTION ARGUMENT...: runs pgbench in a database of its own, on the server at PORT
-# and on a temporary server below the local folder PARENT. `bench-files` creates and removes the folder.
+# bench-database USER BIN PORT MOUNT PARENT ACTION ARGUMENT...: runs pgbench in a database of its own, on the server at
+# PORT and on a temporary server below the local folder PARENT. `bench-files` creates and removes the folder.
 set -eu
-user=$1 bin=$2 service_port=$3 home=$4/bricklayer-bench/postgresql action=$5
-shift 5
+user=$1 bin=$2 service_port=$3 mount=$4 home=$5/bricklayer-bench/postgresql action=$6
+shift 6
 name=bricklayer_bench local_port=25432
-export PGSERVICEFILE="$home/services" PGCONNECT_TIMEOUT=10
+# The temporary server has no certificate, so TLS is used only if the service requires it.
+export PGSSLMODE=allow PGSERVICEFILE="$home/services" PGCONNECT_TIMEOUT=10
 
 as_user() { runuser -u "$user" -- "$@"; }
 
@@ -14,8 +15,9 @@ admin() {
   sql "$user" "$bin" "$1"
 }
 
-# control ACTION: starts or restarts the temporary server.
+# control ACTION: starts or restarts the temporary server. If memory runs out, the kernel kills it before the service.
 control() {
+  echo 1000 >/proc/self/oom_score_adj
   as_user "$bin/pg_ctl" -s -w -t 300 -D "$home/data" -l "$home/log" "$1" && return
   echo "the temporary server does not start: $(as_user grep -m 1 -E 'FATAL|could not' "$home/log")" >&2
   return 1
@@ -51,6 +53,8 @@ $(unlogged_sql)
 set password_encryption = 'scram-sha-256';
 create role $name login password '$password';
 create database $name owner $name template template0;
+alter database $name set log_statement = none;
+alter database $name set log_min_duration_statement = -1;
 SQL
 }
 
@@ -109,11 +113,13 @@ case $action in
     fi
     ;;
   measure)
+    supervise "$mount" "$home"
     # Pages that an earlier workload has changed would be written during this one.
     case $2 in load | read-only) for side in replicated local; do echo checkpoint | admin "$side"; done ;; esac
     if [ "$2" = read-only ]; then warm_up "$1" >/dev/null; fi
     measure workload "$@"
     ;;
+  checkpoint) echo checkpoint | admin replicated ;;
   restart) control restart ;;
   clean)
     stop_measuring
@@ -121,6 +127,6 @@ case $action in
     if [ "$(echo 'show data_directory' | admin local 2>/dev/null)" = "$home/data" ]; then
       as_user "$bin/pg_ctl" -s -w -D "$home/data" -m immediate stop
     fi
-    if [ -S "/var/run/postgresql/.s.PGSQL.$service_port" ]; then drop_database; fi
+    if [ -S "/var/run/postgresql/.s.PGSQL.$service_port" ]; then drop_database; else echo elsewhere; fi
     ;;
 esac

@@ -71,6 +71,7 @@ case $action in
     printf '%s\t%s\t%s\n' "$on_volume" "$on_disk" "$(round_trip "$@")"
     ;;
   measure)
+    supervise "$mount" "$local_folder"
     enter "$1"
     shift
     if [ "$1" = small-files ]; then rm -rf small large && mkdir small; fi
@@ -79,6 +80,6 @@ case $action in
   clean)
     stop_measuring
     rm -rf --one-file-system -- "$local_folder"
-    if is_mounted; then rm -rf --one-file-system -- "$volume_folder"; fi
+    if is_mounted; then rm -rf --one-file-system -- "$volume_folder"; else echo elsewhere; fi
     ;;
 esac

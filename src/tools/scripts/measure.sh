@@ -3,6 +3,29 @@
 # The running measurement locks this file and writes its process group to it, so that it can be stopped.
 running=/run/bricklayer/bench
 
+# reason_to_stop FOLDER...: prints why a measurement must not go on, or nothing. An estimate of the needed space is not
+# enough: a replication slot or a slow archive keeps all WAL, and the service writes too.
+reason_to_stop() {
+  df -Pm -- "$@" | awk 'NR > 1 && $4 < $2 / 10 { print "less than a tenth of " $6 " is free"; exit }'
+  awk -F'\t' 'NR == 1 { now = $1 + 0 } NR == 2 && $2 < now { print "the lease has expired" }' \
+    /proc/uptime /run/bricklayer/lease
+}
+
+# supervise FOLDER...: from now on, this script ends if a file system is almost full, or if bricklayer is gone. The
+# parent of the script is `timeout`, which leads the process group.
+supervise() {
+  (umask 077 && printf '%s\n' "$PPID" >"$running")
+  exec 7<"$running"
+  flock 7
+  {
+    until reason_to_stop "$@" | grep . >>"$running"; do sleep 1; done
+    kill -TERM "-$PPID"
+  } 7<&- &
+  watchdog=$!
+  trap 'kill "$watchdog" 2>/dev/null || :; sed 1d "$running" >&2' EXIT
+  trap 'exit 143' TERM
+}
+
 # counters: prints the uptime, the processor times, and the speed and the traffic of each network interface.
 counters() {
   sed 's/^/uptime /' /proc/uptime
@@ -15,9 +38,6 @@ counters() {
 
 # measure COMMAND...: runs a command that prints a rate, and prints RATE, PROCESSOR, IOWAIT and NETWORK.
 measure() {
-  (umask 077 && printf '%s\n' "$PPID" >"$running")
-  exec 7<"$running"
-  flock 7
   before=$(counters)
   rate=$("$@")
   printf '%s\n' "$before" "$(counters)" | awk -v rate="$rate" '
@@ -40,7 +60,7 @@ per_second() {
 # stop_measuring: ends the measurement of a run that was interrupted.
 stop_measuring() {
   if [ -e "$running" ] && ! flock -n "$running" true; then
-    kill -TERM "-$(cat "$running")" || :
+    kill -TERM "-$(head -n 1 "$running")" || :
     flock -w 60 "$running" true
   fi
 }

@@ -21,4 +21,7 @@ printf 'volume\t%s\n' "$(room "$mount")"
 sql "$@" <<'SQL'
 select name, pg_size_bytes(current_setting(name)) / 1048576
 from pg_settings where name in ('shared_buffers', 'max_wal_size');
+select 'connections', greatest(0, current_setting('max_connections')::int
+  - current_setting('superuser_reserved_connections')::int - count(*))
+from pg_stat_activity where backend_type = 'client backend';
 SQL

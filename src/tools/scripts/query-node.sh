@@ -11,6 +11,10 @@ esac
 read -r hostname </proc/sys/kernel/hostname
 read -r uptime _ </proc/uptime
 read -r _ memory _ </proc/meminfo
+# In a container, /proc/meminfo can show the memory of the host.
+limit=max
+if [ -r /sys/fs/cgroup/memory.max ]; then read -r limit </sys/fs/cgroup/memory.max; fi
+if [ "$limit" != max ] && [ "$((limit / 1024))" -lt "$memory" ]; then memory=$((limit / 1024)); fi
 hold=no
 if grep -qsx '# bricklayer: hold' /usr/sbin/policy-rc.d; then hold=yes; fi
 printf 'os\t%s %s\nfamily\t%s\nhostname\t%s\n' "$ID" "$VERSION_ID" "$family" "$hostname"

@@ -33,6 +33,7 @@ fn a_benchmark_of_a_database_leaves_nothing_behind_even_if_it_is_interrupted() {
     let databases = lab.databases(VIP);
     lab.bricklayer(&["bench", SERVICE, &spec]).exits(1).prints("cannot ask for confirmation");
     lab.bricklayer(&["bench", SERVICE, &spec, "--yes", "--size=100GB"]).exits(1).prints("space on the volume");
+    lab.bricklayer(&["bench", SERVICE, &spec, "--yes", "--clients=90"]).exits(1).prints("free connections");
 
     let started = || lab.psql(VIP, "select pg_postmaster_start_time()");
     let first_start = started();
@@ -60,6 +61,12 @@ fn a_benchmark_of_a_database_leaves_nothing_behind_even_if_it_is_interrupted() {
     let (result, workloads) = bench(&lab, &spec, &[]);
     assert_eq!(workloads, "small-files list-directory write-large-file read-large-file");
     assert!(result["advice"].to_string().contains("turns off caches"), "{result:#}");
+
+    let running = lab.start(&["bench", SERVICE, &spec, "--yes", "--size=15MB"]);
+    lab.wait_until("node01", "test -d /glvol00/bricklayer-bench");
+    lab.sh("node01", "fallocate -l $(($(df -m --output=avail /glvol00 | tail -n 1) - 150))M /glvol00/ballast");
+    running.end().exits(1).prints("less than a tenth");
+    assert_nothing_is_left(&lab);
 
     lab.sh("node02", "mkdir /glvol00/bricklayer-bench");
     lab.bricklayer(&["bench", "--clean", SERVICE, &spec]).exits(0);
