@@ -119,6 +119,20 @@ fn no_more_than_two_files_depend_on_each_other() {
 }
 
 #[test]
+fn no_type_name_is_defined_twice() {
+    let sources = Sources::read();
+    let mut files = BTreeMap::<_, Vec<_>>::new();
+    for module in sources.modules() {
+        for name in sources.types(module) {
+            files.entry(name).or_default().push(sources.file(module));
+        }
+    }
+    assert_eq!(files["Spec"], ["src/desired/mod.rs"]);
+    files.retain(|_, files| files.len() > 1);
+    assert!(files.is_empty(), "give these types names that say how they differ: {files:#?}");
+}
+
+#[test]
 fn code_that_only_tests_use_is_not_read() {
     let source = "\
 use crate::a;

@@ -237,6 +237,7 @@ macro_rules! for_each_section {
             fence_levels, fencing, failover_domains, services)
     };
     ($spec:expr, $function:path; $($section:ident),+) => {{
+        // If the compiler suggests `..` here, add the new section to the list above instead.
         let Spec { api_version: _, cluster: _, transport: _, exceptions: _, absent: _, $($section),+ } = $spec;
         $($function($section);)+
     }};

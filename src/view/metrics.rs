@@ -23,7 +23,7 @@ pub use prometheus_text::CONTENT_TYPE;
 type Gauge = prometheus_client::metrics::gauge::Gauge<u64, AtomicU64>;
 type Labels = Vec<(&'static str, String)>;
 /// A value with its labels, without the label `cluster`.
-type Sample = (Labels, u64);
+type MetricSample = (Labels, u64);
 
 /// Everything that the metrics show.
 #[derive(Debug, Default)]
@@ -227,7 +227,7 @@ impl<'a> Families<'a> {
         });
     }
 
-    fn of_manager<I: IntoIterator<Item = Sample>>(
+    fn of_manager<I: IntoIterator<Item = MetricSample>>(
         &mut self,
         name: &str,
         help: &str,
@@ -236,14 +236,19 @@ impl<'a> Families<'a> {
         self.of_status(name, help, |status| status.manager.iter().flat_map(&samples));
     }
 
-    fn of_status<I: IntoIterator<Item = Sample>>(&mut self, name: &str, help: &str, samples: impl Fn(&'a Status) -> I) {
+    fn of_status<I: IntoIterator<Item = MetricSample>>(
+        &mut self,
+        name: &str,
+        help: &str,
+        samples: impl Fn(&'a Status) -> I,
+    ) {
         self.of_clusters(name, help, |metrics| {
             metrics.observed.into_iter().flat_map(|observed| samples(&observed.status))
         });
     }
 
     /// Adds a gauge with the samples of each cluster.
-    fn of_clusters<I: IntoIterator<Item = Sample>>(
+    fn of_clusters<I: IntoIterator<Item = MetricSample>>(
         &mut self,
         name: &str,
         help: &str,
@@ -258,7 +263,7 @@ impl<'a> Families<'a> {
         );
     }
 
-    fn gauge(&mut self, name: &str, help: &str, samples: impl IntoIterator<Item = Sample>) {
+    fn gauge(&mut self, name: &str, help: &str, samples: impl IntoIterator<Item = MetricSample>) {
         let family = Family::<Labels, Gauge>::default();
         for (labels, value) in samples {
             family.get_or_create(&labels).set(value);
@@ -284,12 +289,12 @@ impl<'a> Families<'a> {
     }
 }
 
-fn sample<const N: usize>(labels: [(&'static str, &dyn Display); N], value: impl Into<u64>) -> Sample {
+fn sample<const N: usize>(labels: [(&'static str, &dyn Display); N], value: impl Into<u64>) -> MetricSample {
     (labels.iter().map(|(name, value)| (*name, value.to_string())).collect(), value.into())
 }
 
 /// Adds the label `cluster`.
-fn of_cluster(cluster: &ClusterName, (mut labels, value): Sample) -> Sample {
+fn of_cluster(cluster: &ClusterName, (mut labels, value): MetricSample) -> MetricSample {
     labels.insert(0, ("cluster", cluster.to_string()));
     (labels, value)
 }

@@ -53,7 +53,7 @@ use notifier::Notifier;
 use pace::{Pace, TickResult};
 use record::{Record, Tick};
 use scheduler::Scheduler;
-use server::{Page, Request};
+use server::{Page, PageRequest};
 use spec_files::SpecFiles;
 use systemd::SystemdNotifier;
 
@@ -293,7 +293,7 @@ impl Watch<'_> {
     }
 
     /// Answers an HTTP request with what is known. Runs no queries.
-    fn answer(&self, Request { page, reply }: Request) {
+    fn answer(&self, PageRequest { page, reply }: PageRequest) {
         let is_ready = || self.files.values().all(|file| file.last_result.is_some());
         let answer = match page {
             Page::Metrics => Ok(metrics::text(&self.metrics())),

@@ -49,7 +49,7 @@ pub enum Page {
 
 /// A request for a page.
 #[derive(Debug)]
-pub struct Request {
+pub struct PageRequest {
     pub page: Page,
     /// Receives the text of the page, or why `watch` is not ready.
     pub reply: oneshot::Sender<Result<String, String>>,
@@ -57,7 +57,7 @@ pub struct Request {
 
 /// The requests of HTTP clients.
 #[derive(Debug)]
-pub struct Requests(mpsc::Receiver<Request>);
+pub struct Requests(mpsc::Receiver<PageRequest>);
 
 impl Requests {
     /// No requests, for a `watch` that listens to no address.
@@ -80,7 +80,7 @@ impl Requests {
     }
 
     /// Waits for the next request. Never returns if none can come.
-    pub async fn next(&mut self) -> Request {
+    pub async fn next(&mut self) -> PageRequest {
         match self.0.recv().await {
             Some(request) => request,
             None => std::future::pending().await,
@@ -114,7 +114,7 @@ async fn accept(listener: TcpListener, handler: Arc<Handler>) {
 
 struct Handler {
     token: Option<Token>,
-    requests: mpsc::Sender<Request>,
+    requests: mpsc::Sender<PageRequest>,
 }
 
 impl Handler {
@@ -150,7 +150,7 @@ impl Handler {
     /// Asks the main loop for the page. Returns `None` if it has ended.
     async fn ask(&self, page: Page) -> Option<Result<String, String>> {
         let (reply, answer) = oneshot::channel();
-        self.requests.send(Request { page, reply }).await.ok()?;
+        self.requests.send(PageRequest { page, reply }).await.ok()?;
         answer.await.ok()
     }
 }

@@ -63,6 +63,15 @@ impl Sources {
         &self.0[module].file
     }
 
+    /// The names of the structs, enums, traits and type aliases that a module defines at its top level.
+    pub fn types(&self, module: &[String]) -> impl Iterator<Item = &str> {
+        self.0[module].body.lines().filter_map(|line| {
+            let line = line.strip_prefix("pub").and_then(|rest| rest.split_once(' ')).map_or(line, |(_, rest)| rest);
+            let rest = ["struct ", "enum ", "trait ", "type "].iter().find_map(|keyword| line.strip_prefix(keyword))?;
+            rest.split(|c: char| !c.is_alphanumeric()).next()
+        })
+    }
+
     /// The paths that a module names in this crate.
     pub fn paths(&self, module: &[String]) -> BTreeSet<Segments> {
         let Module { imports, body, .. } = &self.0[module];

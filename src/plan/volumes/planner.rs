@@ -91,7 +91,7 @@ impl VolumePlanner<'_> {
             }
             // Bricks can be added to a running volume only.
             (VolumeState::Stopped, true) => {
-                found.add_step(self.stop().requires(self.subject().is(SubjectState::Grown)))
+                found.add_step(self.stop().requires(self.subject().is(SubjectState::Grown)));
             }
             (VolumeState::Stopped | VolumeState::Absent, _) => {
                 let why = UnknownReason::Unavailable(format!(

@@ -47,7 +47,7 @@ pub fn replace_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output
     };
     let is_old = |brick: &&mut BrickRef| **brick == old;
     transaction::commit(world, &members, name, |copy| {
-        copy.bricks.iter_mut().filter(is_old).for_each(|brick| *brick = new.clone())
+        copy.bricks.iter_mut().filter(is_old).for_each(|brick| *brick = new.clone());
     });
     let bricks = volume.bricks.iter().map(|brick| if *brick == old { &new } else { brick }).cloned().collect();
     let volume = Volume { bricks, ..volume };
