@@ -11,7 +11,7 @@ use clap::Args;
 use super::command_hints::SpecArguments;
 use super::specs::show_errors;
 use super::{CliError, Exit, OutputFormat};
-use crate::desired::SshSpec;
+use crate::desired::{Spec, SshSpec};
 use crate::import::{self, Draft, ImportError, SecretFiles};
 use crate::model::{ImportReport, Source};
 use crate::spec;
@@ -86,12 +86,15 @@ fn finish(draft: Draft, args: &ImportArgs, ui: &mut Ui) -> Result<Exit, CliError
     let text = spec::write(&draft.spec, &draft.comments);
     check(&draft, &args.out, &text, ui)?;
     let secrets = files::create(&args.out, &text, &draft.secrets)?;
-    let Draft { elements, suggestions, .. } = draft;
+    let Draft { spec, is_adoption, elements, suggestions, .. } = draft;
     let report = ImportReport { spec: args.out.display().to_string(), secrets, elements, suggestions };
     let exit = if report.is_complete() { Exit::Success } else { Exit::Differs };
     match args.output {
         OutputFormat::Json => ui.data(&view::import::json(report))?,
         OutputFormat::Human => {
+            if is_adoption {
+                ui.data(&found(&spec))?;
+            }
             ui.data(&view::import::text(&report, ui.data_style()))?;
             ui.hint(
                 &SpecArguments::of(&args.out, None)
@@ -100,6 +103,18 @@ fn finish(draft: Draft, args: &ImportArgs, ui: &mut Ui) -> Result<Exit, CliError
         }
     }
     Ok(exit)
+}
+
+/// The first line of the report: how many objects the spec has.
+fn found(spec: &Spec) -> String {
+    let objects = [
+        view::count(spec.nodes.len(), "node"),
+        view::count(spec.volumes.len(), "volume"),
+        view::count(spec.mounts.len(), "mount"),
+        view::count(spec.fence_devices.len(), "fence device"),
+        view::count(spec.services.len(), "service"),
+    ];
+    format!("found {}\n", objects.join(", "))
 }
 
 /// Checks that the text is valid, and that it has everything of the draft.

@@ -129,7 +129,7 @@ pub fn fence_delay(spec: &Spec, times: &FenceTimes) -> Duration {
 }
 
 /// The longest delay in the options of the fence devices.
-pub(super) fn device_delay(spec: &Spec) -> Duration {
+pub(crate) fn device_delay(spec: &Spec) -> Duration {
     let delays = spec.fence_devices.values().flat_map(|device| {
         let per_node = device.per_node.values().map(|options| delay_of(options, device));
         per_node.chain([delay_of(&device.options, device)])

@@ -196,7 +196,7 @@ impl OutputValue {
                 for Commented { comment, value: (key, value) } in entries {
                     let part = value.on_one_line(left).filter(|_| comment.is_none())?;
                     left = left.checked_sub(key.len() + part.len())?;
-                    parts.push(format!("{key}: {part}"));
+                    parts.push(format!("{}: {part}", written_key(key)));
                 }
                 format!("{{{}}}", parts.join(", "))
             }
@@ -242,7 +242,7 @@ impl OutputMap {
     fn write(&self, text: &mut String, indent: usize) {
         for Commented { comment, value: (key, value) } in &self.entries {
             write_comment(text, indent, comment.as_deref());
-            let _ = write!(text, "{:indent$}{key}:", "");
+            let _ = write!(text, "{:indent$}{}:", "", written_key(key));
             value.write(text, indent, false);
         }
     }
@@ -265,10 +265,15 @@ impl OutputMap {
     }
 }
 
+/// Keys are valid names. Only one of these needs quotes, because it means "no value".
+fn written_key(key: &str) -> String {
+    if key.eq_ignore_ascii_case("null") { quoted(key) } else { key.to_owned() }
+}
+
 fn write_comment(text: &mut String, indent: usize, comment: Option<&str>) {
     for line in comment.into_iter().flat_map(str::lines) {
         let mut column = usize::MAX;
-        for word in line.split(' ') {
+        for word in line.split(|c: char| c.is_whitespace() || c.is_control()) {
             if column.saturating_add(1 + word.len()) > WIDTH {
                 if column != usize::MAX {
                     text.push('\n');

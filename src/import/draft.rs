@@ -9,6 +9,8 @@ use crate::spec::Comments;
 #[derive(Clone, Debug)]
 pub struct Draft {
     pub spec: Spec,
+    /// Whether the spec describes the cluster as it runs. Otherwise, it was converted from another cluster manager.
+    pub is_adoption: bool,
     /// Explains what differs from the imported configuration.
     pub comments: Comments,
     pub secrets: SecretFiles,

@@ -1,14 +1,13 @@
 //! Reads the configuration of a running cluster, for `import`. Every node answers the same queries in one round trip.
 
-use std::collections::BTreeMap;
-
-use super::existing::Observations;
+use super::existing::{MountTables, Observations};
 use super::{Draft, ImportError, SecretFiles, from_sources};
 use crate::desired::{Addresses, Algorithm, Corosync, NetworkAddress, Node, QuorumDevice, SshSpec, Tls};
-use crate::model::{Address, Command, Interval, NodeName, Outcome, Output, Program, Source};
+use crate::model::{Address, Command, Interval, NodeName, Outcome, Output, Program, Query, ReadError, Source};
 use crate::tools::corosync::{self, Cmap, Keys};
 use crate::tools::gluster::{self, Pool};
 use crate::tools::pacemaker::{self, Cib};
+use crate::tools::xml::Element;
 use crate::tools::{mounts, node};
 
 /// The queries for each node, in the order of the fields of [`Answers`]. All of them only read.
@@ -21,6 +20,7 @@ pub fn queries() -> Vec<Command> {
         gluster::pool().command,
         gluster::volumes().command,
         node::text_of(mounts::FSTAB).command,
+        mounts::gluster_mounts().command,
     ]
 }
 
@@ -35,77 +35,48 @@ pub struct Answers {
     cmap: Option<Cmap>,
     pool: Option<Pool>,
     volumes: Option<String>,
-    fstab: String,
+    mounts: MountTables,
 }
 
 impl Answers {
     /// Reads the outcomes of [`queries`].
     ///
     /// # Errors
-    /// If the node did not answer.
+    /// If the node did not answer, or if a program on it failed. A spec would then lack a part of the cluster.
     pub fn read(address: &str, outcomes: &[Outcome]) -> Result<Self, ImportError> {
         let outputs: Result<Vec<&Output>, _> = outcomes.iter().map(Outcome::as_ref).collect();
-        let failed = |message: String| ImportError {
-            file: address.to_owned(),
-            at: None,
-            message,
-            hint: "import needs every node of the cluster; check that `ssh` reaches it without a password".to_owned(),
-        };
-        let outputs = outputs.map_err(|failure| failed(failure.to_string()))?;
-        let [name, cib, cmap, pool, volumes, fstab] = outputs[..] else {
-            return Err(failed("it did not answer every query".to_owned()));
+        let outputs = outputs.map_err(|failure| error(address, failure.to_string(), REACH_EVERY_NODE))?;
+        let [name, cib, cmap, pool, volumes, fstab, mounted] = outputs[..] else {
+            return Err(error(address, "it did not answer every query", REACH_EVERY_NODE));
         };
         Ok(Self {
             address: address.to_owned(),
             name: name.stdout.trim().to_owned(),
-            cib: (pacemaker::cib().read)(cib).ok().map(|parsed| (cib.stdout.clone(), parsed)),
-            cmap: (corosync::cmap().read)(cmap).ok(),
-            pool: (gluster::pool().read)(pool).ok(),
-            volumes: (gluster::volumes().read)(volumes).ok().map(|_| volumes.stdout.clone()),
-            fstab: if fstab.status == 0 { fstab.stdout.clone() } else { String::new() },
+            cib: parse(address, &pacemaker::cib(), cib)?.map(|parsed| (cib.stdout.clone(), parsed)),
+            cmap: parse(address, &corosync::cmap(), cmap)?,
+            pool: parse(address, &gluster::pool(), pool)?,
+            volumes: parse(address, &gluster::volumes(), volumes)?.map(|_| volumes.stdout.clone()),
+            mounts: MountTables {
+                fstab: parse(address, &node::text_of(mounts::FSTAB), fstab)?.flatten().unwrap_or_default(),
+                mounted: parse(address, &mounts::gluster_mounts(), mounted)?.unwrap_or_default().into_keys().collect(),
+            },
         })
     }
 
-    /// The name of this node in the cluster.
-    fn own_name(&self) -> Option<NodeName> {
-        let names: Vec<NodeName> = self.members().into_keys().collect();
-        let short = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
-        let exact = names.iter().find(|name| name.as_str() == self.name);
-        let found = exact.or_else(|| names.iter().find(|name| short(name.as_str()) == short(&self.name)));
-        found.cloned().or_else(|| NodeName::new(short(&self.name)).ok())
-    }
-
-    /// The members of the Pacemaker cluster, each with the addresses that may reach it.
-    fn members(&self) -> BTreeMap<NodeName, Vec<String>> {
-        let nodes =
-            self.cib.iter().filter_map(|(_, cib)| cib.configuration.child("nodes")).flat_map(|nodes| &nodes.children);
-        let members = nodes.filter(|node| node.get("type").is_none_or(|kind| kind == "member"));
-        let names = members.filter_map(|node| NodeName::new(node.get("uname")?).ok());
-        names
-            .map(|name| (name.clone(), self.ring(&name).into_iter().chain([name.to_string()]).rev().collect()))
-            .collect()
-    }
-
-    /// The address of a node in Corosync.
-    fn ring(&self, node: &NodeName) -> Option<String> {
-        self.cmap.as_ref()?.keys.get(&format!("nodelist.node.{node}.ring0_addr")).cloned()
-    }
-
-    /// The other nodes of the cluster and of the trusted pool, each with the addresses that may reach it, best first.
-    #[must_use]
-    pub fn others(&self) -> BTreeMap<NodeName, Vec<String>> {
-        let mut others = self.members();
-        if others.is_empty() {
-            let peers = self.pool.iter().flat_map(|pool| pool.peers.values());
-            let names = peers.filter_map(|peer| {
-                Some((NodeName::new(peer.hostnames.first()?.as_str()).ok()?, peer.hostnames.clone()))
-            });
-            others.extend(names);
+    /// The name of this node in the spec. `None` if there is a Pacemaker cluster, and the node is not a member.
+    fn own_name(&self, all: &[Self]) -> Option<NodeName> {
+        let members = members(all);
+        if members.is_empty() {
+            let is_unique = all.iter().filter(|other| short(&other.name) == short(&self.name)).count() == 1;
+            let host_name = NodeName::new(short(&self.name)).ok().filter(|_| is_unique);
+            return host_name.or_else(|| NodeName::new(self.address.replace(':', "-")).ok());
         }
-        if let Some(own) = self.own_name() {
-            others.remove(&own);
-        }
-        others
+        // The name of a member is often that of its address in the cluster network, and not its host name.
+        let id = self.cmap.as_ref().and_then(|cmap| cmap.own_id);
+        let by_id = members.iter().find(|member| id.is_some() && member.id == id);
+        let by_address = || members.iter().find(|member| member.addresses.contains(&self.address));
+        let by_name = || members.iter().find(|member| short(member.name.as_str()) == short(&self.name));
+        by_id.or_else(by_address).or_else(by_name).map(|member| member.name.clone())
     }
 
     /// The name under which the other members of the trusted pool know this node.
@@ -120,10 +91,72 @@ impl Answers {
         let management = Address::new(self.address.as_str()).ok().filter(|address| address.as_str() != name.as_str());
         let default = management.as_ref().map_or(name.as_str(), Address::as_str).to_owned();
         let storage = self.storage_name(all).filter(|storage| *storage != default);
-        let cluster = self.ring(name).filter(|ring| ring != storage.as_ref().unwrap_or(&default));
+        let cluster = ring(all, name).filter(|ring| ring != storage.as_ref().unwrap_or(&default));
         let addresses = Addresses { management, cluster: network(cluster), storage: network(storage) };
         Node { id: None, addresses }
     }
+}
+
+const REACH_EVERY_NODE: &str = "import needs every node of the cluster; check that `ssh` reaches it without a password";
+
+fn error(node: &str, message: impl Into<String>, hint: &str) -> ImportError {
+    ImportError { file: node.to_owned(), at: None, message: message.into(), hint: hint.to_owned() }
+}
+
+/// Parses an answer. `None` if the program is not installed, or if its daemon is stopped.
+fn parse<T>(node: &str, query: &Query<T>, output: &Output) -> Result<Option<T>, ImportError> {
+    match (query.read)(output) {
+        Ok(answer) => Ok(Some(answer)),
+        Err(ReadError::NotInstalled(_) | ReadError::Off(_)) => Ok(None),
+        Err(failure) => {
+            let hint = "log in as root; for a `cluster.conf` or saved output, leave out `--live` and name the files";
+            Err(error(node, format!("`{}`: {failure}", query.command), hint))
+        }
+    }
+}
+
+/// A host name without its domain.
+fn short(name: &str) -> &str {
+    name.split('.').next().unwrap_or_default()
+}
+
+/// A member of the Pacemaker cluster.
+struct Member {
+    name: NodeName,
+    id: Option<u32>,
+    /// The addresses that may reach it, best first.
+    addresses: Vec<String>,
+}
+
+fn members(all: &[Answers]) -> Vec<Member> {
+    let nodes = all.iter().find_map(|node| node.cib.as_ref()?.1.configuration.child("nodes"));
+    let nodes = nodes.into_iter().flat_map(|nodes| &nodes.children);
+    let member = |node: &Element| {
+        let name = NodeName::new(node.get("uname")?).ok()?;
+        let addresses = [name.to_string()].into_iter().chain(ring(all, &name)).collect();
+        Some(Member { name, id: node.id().parse().ok(), addresses })
+    };
+    nodes.filter(|node| node.get("type").is_none_or(|kind| kind == "member")).filter_map(member).collect()
+}
+
+/// The address of a node in Corosync.
+fn ring(all: &[Answers], name: &NodeName) -> Option<String> {
+    let key = format!("nodelist.node.{name}.ring0_addr");
+    all.iter().find_map(|node| node.cmap.as_ref()?.keys.get(&key).cloned())
+}
+
+/// The nodes that have not answered yet, each as the addresses that may reach it, best first. These are the members of
+/// the Pacemaker cluster, or without one, those of the trusted pool.
+#[must_use]
+pub fn missing_nodes(all: &[Answers]) -> Vec<Vec<String>> {
+    let members = members(all);
+    if members.is_empty() {
+        let peers = all.first().and_then(|node| node.pool.as_ref()).into_iter().flat_map(|pool| pool.peers.values());
+        let missing = peers.filter(|peer| !all.iter().any(|node| peer.hostnames.contains(&node.address)));
+        return missing.map(|peer| peer.hostnames.clone()).collect();
+    }
+    let answered: Vec<NodeName> = all.iter().filter_map(|node| node.own_name(all)).collect();
+    members.into_iter().filter(|member| !answered.contains(&member.name)).map(|member| member.addresses).collect()
 }
 
 /// The quorum device in the settings of Corosync. `None` if there is none, or one that a spec cannot express.
@@ -145,7 +178,7 @@ fn quorum_device(keys: &Keys) -> Option<QuorumDevice> {
 /// Imports a running cluster from the answers of all its nodes. The configuration is that of the first node.
 ///
 /// # Errors
-/// If neither Pacemaker nor `GlusterFS` runs.
+/// If neither Pacemaker nor `GlusterFS` runs, or if a node is missing.
 pub fn from_nodes(all: &[Answers], transport: SshSpec, secrets: SecretFiles) -> Result<Draft, ImportError> {
     let source = |name: &str, text: &String| Source { name: name.to_owned(), text: text.clone() };
     let cib = all.iter().find_map(|node| node.cib.as_ref()).map(|(text, _)| source("cibadmin -Q", text));
@@ -153,14 +186,14 @@ pub fn from_nodes(all: &[Answers], transport: SshSpec, secrets: SecretFiles) -> 
         all.iter().find_map(|node| node.volumes.as_ref()).map(|text| source("gluster volume info --xml", text));
     let sources: Vec<Source> = cib.into_iter().chain(volumes).collect();
     if sources.is_empty() {
-        return Err(ImportError {
-            file: all.first().map(|node| node.address.clone()).unwrap_or_default(),
-            at: None,
-            message: "neither Pacemaker nor glusterd is running".to_owned(),
-            hint: "start them, or import saved output: `bricklayer import cib.xml volumes.xml`".to_owned(),
-        });
+        let first = all.first().map(|node| node.address.as_str()).unwrap_or_default();
+        let hint = "start them, or import saved output: `bricklayer import cib.xml volumes.xml`";
+        return Err(error(first, "neither Pacemaker nor glusterd is running", hint));
     }
-    let named = || all.iter().filter_map(|node| Some((node.own_name()?, node)));
+    if let Some(name) = missing_nodes(all).iter().flatten().next() {
+        return Err(error(name, "another node answers at this address", REACH_EVERY_NODE));
+    }
+    let named = || all.iter().filter_map(|node| Some((node.own_name(all)?, node)));
     let token = all.iter().find_map(|node| node.cmap.as_ref()?.keys.get("totem.token").cloned());
     let token = token.and_then(|token| Interval::try_from(format!("{token}ms")).ok());
     let observed = Observations {
@@ -168,7 +201,8 @@ pub fn from_nodes(all: &[Answers], transport: SshSpec, secrets: SecretFiles) -> 
         nodes: named().map(|(name, node)| (name.clone(), node.node(&name, all))).collect(),
         quorum_device: all.iter().find_map(|node| quorum_device(&node.cmap.as_ref()?.keys)),
         corosync: token.map(|token| Corosync { token: Some(token), ..Corosync::default() }),
-        fstab: named().map(|(name, node)| (name, node.fstab.clone())).collect(),
+        peers: named().filter_map(|(name, node)| Some((node.pool.as_ref()?.own.clone(), name))).collect(),
+        mounts: named().map(|(name, node)| (name, node.mounts.clone())).collect(),
     };
     from_sources(&sources, observed, secrets)
 }
@@ -177,6 +211,58 @@ pub fn from_nodes(all: &[Answers], transport: SshSpec, secrets: SecretFiles) -> 
 mod tests {
     use super::*;
     use crate::tools::recorded_output;
+
+    /// The recorded answers of a node. `prefix` starts the names of its recordings.
+    fn outputs(host_name: &str, prefix: &str, fstab: &str) -> Vec<Output> {
+        let text = |text: &str| Output { status: 0, stdout: text.to_owned(), stderr: String::new() };
+        let read = |state: &str, name: &str| recorded_output::read(&format!("{state}/{prefix}{name}.txt"));
+        vec![
+            text(host_name),
+            recorded_output::read("74-empty/cibadmin-Q.txt"),
+            read("76-service-started", "corosync-cmapctl"),
+            read("22-started", "pool-list"),
+            read("22-started", "volume-info"),
+            text(fstab),
+            text(r#"{"filesystems": [{"target": "/mnt/vol", "source": "node01:/vol"}]}"#),
+        ]
+    }
+
+    fn answers(address: &str, outputs: Vec<Output>) -> Result<Answers, ImportError> {
+        Answers::read(address, &outputs.into_iter().map(Ok).collect::<Vec<_>>())
+    }
+
+    fn import(first: Vec<Output>, second: Vec<Output>) -> Draft {
+        let first = answers("2001:db8::1", first).unwrap();
+        assert_eq!(missing_nodes(std::slice::from_ref(&first)), [["node02", "192.168.10.12"]]);
+        from_nodes(&[first, answers("node02", second).unwrap()], SshSpec::default(), SecretFiles::new("s")).unwrap()
+    }
+
+    #[test]
+    fn members_and_bricks_are_found_by_their_ids_whatever_their_host_names_are() {
+        let mut first = outputs("alpha", "", "");
+        first[4].stdout = first[4].stdout.replace("node02:", "192.168.8.12:");
+        let spec = import(first, outputs("beta", "node02.", "")).spec;
+        assert_eq!(spec.nodes.keys().map(NodeName::as_str).collect::<Vec<_>>(), ["node01", "node02"]);
+        assert_eq!(spec.volumes["vol"].bricks[1].node.as_str(), "node02");
+    }
+
+    #[test]
+    fn a_line_in_fstab_that_apply_would_have_to_mount_is_listed_as_unmanaged() {
+        let fstab = "node01:/vol /mnt/vol glusterfs defaults\nnode01:/vol /mnt/rarely glusterfs noauto\n\
+                     far:/other /mnt/other glusterfs defaults\n";
+        let draft = import(outputs("node01", "", fstab), outputs("node02", "node02.", ""));
+        assert_eq!(draft.spec.mounts.values().map(|mount| mount.path.as_str()).collect::<Vec<_>>(), ["/mnt/vol"]);
+        let lines = draft.elements.iter().filter(|element| element.file.as_deref() == Some("node01:/etc/fstab"));
+        let reasons: Vec<_> = lines.map(|element| (element.line.unwrap(), element.reason.as_deref())).collect();
+        assert_eq!(reasons, [(1, None), (2, Some("it is not mounted")), (3, Some("its volume is not in the spec"))]);
+    }
+
+    #[test]
+    fn a_query_that_is_refused_is_an_error_and_not_a_cluster_without_pacemaker() {
+        let mut refused = outputs("node01", "", "");
+        refused[1] = Output { status: 4, stdout: String::new(), stderr: "Permission denied".to_owned() };
+        assert_eq!(answers("db1", refused).unwrap_err().to_string(), "db1: `cibadmin -Q`: Permission denied");
+    }
 
     #[test]
     fn the_quorum_device_of_a_running_cluster_is_imported() {

@@ -31,6 +31,7 @@ pub fn from_files(files: &[Source], secrets: SecretFiles) -> Result<Draft, Impor
 /// Imports the configuration in `files`, with what else was observed on the nodes.
 fn from_sources(files: &[Source], observed: Observations, secrets: SecretFiles) -> Result<Draft, ImportError> {
     let parsed = files.iter().map(|file| SourceFile::parse(&file.name, &file.text)).collect::<Result<Vec<_>, _>>()?;
+    parsed.iter().try_for_each(check_size)?;
     match &parsed[..] {
         [file] if file.kind == SourceKind::ClusterConf => cluster_conf::import(file, secrets),
         files => {
@@ -44,6 +45,19 @@ fn from_sources(files: &[Source], observed: Observations, secrets: SecretFiles) 
     }
 }
 
+/// More resources than fit into a spec, whose size is limited.
+const MAX_RESOURCES: usize = 20_000;
+
+/// Rejects a file with too many resources in services at once. It would take seconds to convert them first.
+fn check_size(file: &SourceFile<'_>) -> Result<(), ImportError> {
+    let is_in_service = |node: &roxmltree::Node<'_, '_>| {
+        node.parent().is_some_and(|parent| ["service", "group"].contains(&parent.tag_name().name()))
+    };
+    let mut resources = file.document.descendants().filter(roxmltree::Node::is_element).filter(is_in_service);
+    let message = format!("services with more than {MAX_RESOURCES} resources are too large for one cluster");
+    resources.nth(MAX_RESOURCES).map_or(Ok(()), |resource| Err(file.error(resource, &message, "")))
+}
+
 /// The `config_version` of a `cluster.conf`.
 ///
 /// # Errors
@@ -51,8 +65,8 @@ fn from_sources(files: &[Source], observed: Observations, secrets: SecretFiles) 
 pub fn config_version(file: &Source) -> Result<u64, ImportError> {
     let parsed = SourceFile::parse(&file.name, &file.text)?;
     let root = parsed.document.root_element();
-    let version = root.attribute("config_version").and_then(|version| version.trim().parse().ok());
-    version.filter(|_| parsed.kind == SourceKind::ClusterConf).ok_or_else(|| {
+    let version = root.attribute("config_version").and_then(|version| version.trim().parse::<u32>().ok());
+    version.map(u64::from).filter(|_| parsed.kind == SourceKind::ClusterConf).ok_or_else(|| {
         parsed.error(
             root,
             "this is not a `cluster.conf` with a `config_version`",
@@ -131,6 +145,12 @@ mod tests {
             start.elapsed()
         };
         (0..3).map(|_| once()).min().unwrap()
+    }
+
+    #[test]
+    fn a_file_with_too_many_resources_is_rejected_before_it_is_converted() {
+        let files = [Source { name: "f".to_owned(), text: services(10_001) }];
+        assert!(from_files(&files, SecretFiles::new("s")).unwrap_err().message.contains("more than 20000 resources"));
     }
 
     #[test]

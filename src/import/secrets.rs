@@ -6,6 +6,23 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use crate::model::SecretRef;
+use crate::model::secret_masking::is_secret;
+
+/// Whether a parameter may have a secret: as its value, or within a command line, a list of options or a URL.
+pub(super) fn may_have_secret(name: &str, value: &str) -> bool {
+    let (name, value) = (name.to_lowercase(), value.to_lowercase());
+    let last_word = name.rsplit(['_', '-']).next().unwrap_or_default();
+    let is_named = is_secret(&name) || ["community", "pass", "pw", "pwd", "token"].contains(&last_word);
+    let is_path = value.starts_with('/') && !value.contains([' ', '=']);
+    let has_word = !is_path && ["passw", "pass=", "pwd=", "secret", "token"].iter().any(|word| value.contains(word));
+    let login = value.split_once("://").and_then(|(_, rest)| rest.split_once('@'));
+    is_named || has_word || login.is_some_and(|(login, _)| login.contains(':')) || prints_password(&name, &value)
+}
+
+/// Whether the password script of a fence agent has the password in its command line.
+pub(super) fn prints_password(name: &str, value: &str) -> bool {
+    name.ends_with("_script") && ["echo ", "printf "].iter().any(|program| value.contains(program))
+}
 
 /// The files for passwords, in a folder next to the spec.
 #[derive(Clone, PartialEq, Eq)]
@@ -56,6 +73,21 @@ impl SecretFiles {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn passwords_within_values_are_recognised_and_paths_are_not_secret() {
+        for (name, value) in [
+            ("options", "user=a,pass=b"),
+            ("db_pwd", "b"),
+            ("statusurl", "http://a:b@localhost/status"),
+            ("password_script", "/bin/echo b"),
+        ] {
+            assert!(may_have_secret(name, value), "{name}");
+        }
+        for (name, value) in [("directory", "/srv/tokens"), ("bypass", "1"), ("statusurl", "http://localhost:80/")] {
+            assert!(!may_have_secret(name, value), "{name}");
+        }
+    }
 
     #[test]
     fn different_passwords_get_different_files_and_are_never_printed() {

@@ -162,6 +162,14 @@ impl Plan {
         self.steps.iter().all(|step| !step.is_stuck() && step.only_adopts())
     }
 
+    /// How many objects a step adopts. Zero if it also changes or interrupts something.
+    #[must_use]
+    pub fn adopted_by(&self, id: &StepId) -> usize {
+        let is_safe = |step: &PlannedStep| matches!(&step.work, Work::Run(run) if run.risk == Risk::Safe);
+        let step = self.steps.iter().find(|step| step.id == *id);
+        step.filter(|step| step.only_adopts() && is_safe(step)).map_or(0, |step| step.adopts.len())
+    }
+
     /// The existing objects that a run adopts.
     pub fn adopts(&self) -> impl Iterator<Item = &str> {
         let steps = self.steps.iter().filter(|step| !step.is_stuck());

@@ -56,6 +56,9 @@ pub struct Done {
     pub node: NodeName,
     /// How long the command took.
     pub took: Duration,
+    /// How many objects the step adopted. Zero if it also changed something.
+    #[serde(skip)]
+    pub adopted: usize,
 }
 
 /// A step that failed and was not tried again.

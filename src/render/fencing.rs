@@ -20,12 +20,13 @@ pub(super) fn devices(
     let mut elements = Vec::new();
     for (name, device) in &spec.fence_devices {
         let element = Element::new("fencedevice").with("name", name.as_str()).with("agent", device.agent.as_str());
-        let path = SpecPath::of(["fenceDevices", name.as_str(), "options"]);
-        let mut element = with_options(element, &device.options, &path, findings);
+        let path = SpecPath::of(["fenceDevices", name.as_str()]);
+        let element = with_options(element, &device.options, &path.at("options"), findings);
+        let mut secrets = BTreeMap::new();
         for (option, secret) in &device.secrets {
-            element = element.with(old_option(option), read_secret(secret)?);
+            secrets.insert(option.clone(), read_secret(secret)?);
         }
-        elements.push(element);
+        elements.push(with_options(element, &secrets, &path.at("secrets"), findings));
     }
     Ok(elements)
 }
@@ -49,32 +50,34 @@ pub(super) fn methods(spec: &Spec, node: &NodeName, findings: &mut Findings) -> 
     (!methods.is_empty()).then(|| Element::new("fence").with_children(methods))
 }
 
-/// The `device` elements of one fence method. If a method has several devices, all of them must be off at the same
+/// The `device` elements of one fence method. If a method has several outlets, all of them must be off at the same
 /// time.
 fn method_devices(spec: &Spec, node: &NodeName, level: &[FenceDeviceName], findings: &mut Findings) -> Vec<Element> {
-    let mut device = |name: &FenceDeviceName, action: Option<&str>| {
-        let element = Element::new("device").with("name", name.as_str());
-        let element = match action {
-            Some(action) => element.with("action", action),
-            None => element,
-        };
-        let Some(configured) = spec.fence_devices.get(name) else { return element };
-        match (configured.plugs.get(node), configured.per_node.get(node)) {
-            (Some(plug), _) => element.with("port", plug.as_str()),
-            (None, Some(options)) => {
-                let path = SpecPath::of(["fenceDevices", name.as_str(), "perNode", node.as_str()]);
-                with_options(element, options, &path, findings)
-            }
-            (None, None) => element,
+    let (mut off, mut on) = (Vec::new(), Vec::new());
+    for (name, device) in level.iter().filter_map(|name| spec.fence_devices.get_key_value(name)) {
+        let outlets = outlets(name, device, node, findings);
+        let own_action = device.per_node.get(node).and_then(|options| options.get(REBOOT_ACTION));
+        if own_action.or_else(|| device.options.get(REBOOT_ACTION)).is_none_or(|action| action != "off") {
+            on.extend(outlets.iter().map(|outlet| outlet.clone().with("action", "on")));
         }
-    };
-    match level {
-        [one] => vec![device(one, None)],
-        several => {
-            let off: Vec<Element> = several.iter().map(|name| device(name, Some("off"))).collect();
-            let on: Vec<Element> = several.iter().map(|name| device(name, Some("on"))).collect();
-            [off, on].concat()
-        }
+        off.extend(outlets);
+    }
+    if off.len() == 1 {
+        return off;
+    }
+    off.into_iter().map(|outlet| outlet.with("action", "off")).chain(on).collect()
+}
+
+/// An element `device` for each outlet of a node. The agents of RHEL 6 do not accept a list such as `1,2`.
+fn outlets(name: &FenceDeviceName, device: &FenceDevice, node: &NodeName, findings: &mut Findings) -> Vec<Element> {
+    let mut element = Element::new("device").with("name", name.as_str());
+    if let Some(options) = device.per_node.get(node) {
+        let path = SpecPath::of(["fenceDevices", name.as_str(), "perNode", node.as_str()]);
+        element = with_options(element, options, &path, findings);
+    }
+    match device.plugs.get(node).map(String::as_str).or_else(|| element.get("port")) {
+        Some(plugs) => plugs.split(',').map(|plug| element.clone().with("port", plug)).collect(),
+        None => vec![element],
     }
 }
 
@@ -84,12 +87,12 @@ fn with_options(
     path: &SpecPath,
     findings: &mut Findings,
 ) -> Element {
-    options.iter().fold(element, |element, (name, value)| match name.as_str() {
-        REBOOT_ACTION => element.with("action", value.as_str()),
-        name if name.starts_with("pcmk_") => {
-            findings.warn(path.at(name), "not-in-rgmanager", format!("`{name}` is an option of Pacemaker"), "");
-            element
-        }
-        name => element.with(old_option(name), value.as_str()),
+    options.iter().fold(element, |element, (name, value)| {
+        let Some(attribute) = old_option(name).or((name == REBOOT_ACTION).then_some("action")) else {
+            let message = format!("the fence agents of RHEL 6 have no option `{name}`");
+            findings.warn(path.at(name), "not-in-rgmanager", message, "");
+            return element;
+        };
+        element.with(attribute, value.as_str())
     })
 }

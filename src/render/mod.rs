@@ -149,6 +149,7 @@ fn report_missing_sections(spec: &Spec, findings: &mut Findings) {
             findings.warn(SpecPath::of([key]), "not-in-rgmanager", message, "");
         }
     };
+    missing("cluster", spec.cluster.as_str().len() > 15, "cman accepts a name of at most 15 characters");
     missing("volumes", !spec.volumes.is_empty(), "cluster.conf has no volumes; create them with `gluster`");
     let in_services = spec.present_services().flat_map(|(_, service)| service.mounts(&spec.mounts)).count();
     missing("mounts", in_services < spec.mounts.len(), "mounts that no service uses belong in /etc/fstab");

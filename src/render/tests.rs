@@ -11,10 +11,24 @@ use crate::import::{SecretFiles, from_files};
 use crate::model::{SecretRef, Source};
 use crate::spec;
 
+/// Agents with a counterpart in rgmanager, and their parameters. `*` stands for a random name.
+const APPLICATIONS: [(&str, &str); 10] = [
+    ("apache", "configfile: /etc/*.conf, options: -DSSL"),
+    ("pgsql", "config: /srv/*/postgresql.conf, pgdata: /srv/*, pgdba: postgres"),
+    ("named", "named_config: /etc/*.conf"),
+    ("slapd", "config: /etc/*.conf"),
+    ("oracle", "sid: db*, home: /opt/oracle, user: oracle"),
+    ("exportfs", "clientspec: 10.0.0.0/8, directory: /srv/*, fsid: 7, options: rw"),
+    ("LVM-activate", "vgname: vg*, vg_access_mode: tagging"),
+    ("SAPInstance", "InstanceName: A01_*"),
+    ("SAPDatabase", "SID: A*, DBTYPE: ORA"),
+    ("Filesystem", "device: //nas/*, directory: /srv/*, fstype: cifs, options: guest"),
+];
+
 /// The YAML of a spec that `cluster.conf` can express.
 fn expressible() -> impl Strategy<Value = String> {
     (2_usize..5, any::<bool>()).prop_flat_map(|(count, has_second_link)| {
-        let fencing = prop_oneof![Just("plugs"), Just("perNode"), Just("levels")];
+        let fencing = prop_oneof![Just("plugs"), Just("perNode"), Just("levels"), Just("one level")];
         let domains = prop::collection::vec((any::<[bool; 3]>(), prop::collection::vec(1_u32..=100, count), 1..=count), 0..3);
         let resource = prop_oneof![
             (1_u8..250, any::<bool>()).prop_map(|(host, link)| format!("ip: {{address: 10.9.0.{host}, monitorLink: {link}}}")),
@@ -27,6 +41,9 @@ fn expressible() -> impl Strategy<Value = String> {
                 "ocf: {{agent: heartbeat:Filesystem, parameters: {{device: 'nas:/{name}', directory: /{name}, fstype: nfs}}}}"
             )),
             "[a-z]{3,9}".prop_map(|name| format!("ocf: {{agent: heartbeat:mysql, parameters: {{config: /etc/{name}}}}}")),
+            (prop::sample::select(&APPLICATIONS[..]), "[a-z]{3,4}").prop_map(|((agent, parameters), name)| {
+                format!("ocf: {{agent: heartbeat:{agent}, parameters: {{{}}}}}", parameters.replace('*', &name))
+            }),
         ];
         let recovery = prop_oneof![
             Just(""),
@@ -60,7 +77,7 @@ fn text(
         let addresses = format!(", addresses: {{cluster: n{node}, storage: n{node}-b}}");
         writeln!(text, "  n{node}: {{id: {}{}}}", node * 3, if second_link { &addresses } else { "" }).unwrap();
     }
-    let plugs = each(&|node| format!("n{node}: outlet{node}"));
+    let plugs = each(&|node| format!("n{node}: 'outlet{node}{}'", if node == 3 { ",spare" } else { "" }));
     let bmc = each(&|node| format!("n{node}: {{ip: 10.1.0.{node}}}"));
     text += "fenceDevices:\n";
     if fencing != "perNode" {
@@ -71,6 +88,9 @@ fn text(
     }
     if fencing == "levels" {
         writeln!(text, "fenceLevels: {{{}}}", each(&|node| format!("n{node}: [[bmc], [pdu]]"))).unwrap();
+    }
+    if fencing == "one level" {
+        writeln!(text, "fenceLevels: {{{}}}", each(&|node| format!("n{node}: [[bmc, pdu]]"))).unwrap();
     }
     if !domains.is_empty() {
         text += "failoverDomains:\n";
@@ -145,4 +165,20 @@ fn what_rgmanager_cannot_express_is_reported() {
     let findings: Vec<_> =
         rendered.findings.0.iter().map(|found| format!("{}: {}", found.path, found.message)).collect();
     insta::assert_snapshot!(format!("{}\n{}", rendered.text, findings.join("\n")));
+}
+
+#[test]
+fn attributes_that_the_schema_of_rhel_6_rejects_are_not_written() {
+    let resources = APPLICATIONS.map(|(agent, parameters)| {
+        format!("ocf: {{agent: heartbeat:{agent}, parameters: {{{}}}}}", parameters.replace('*', "x"))
+    });
+    let text = text(3, false, 10, "plugs", &[], &[(true, "", 0, resources.to_vec())]);
+    let text = text.replace("username: a", "username: a, ssh: 1, disable_timeout: 0").replace(", user: oracle", "");
+    let spec = spec::from_bytes("t", text.into()).spec.unwrap();
+    let rendered = cluster_conf(&spec, 1, &|_| Ok(String::new())).unwrap();
+    for expected in ["<SAPInstance InstanceName=\"A01_x\"/>", "<named config_file=", "secure=\"1\"", "port=\"spare\""] {
+        assert!(rendered.text.contains(expected), "{expected}: {}", rendered.text);
+    }
+    assert!(!rendered.text.contains("orainstance") && rendered.findings.0[1].message.contains("`user`"));
+    assert!(!rendered.text.contains("disable_timeout") && rendered.findings.0[0].message.contains("disable_timeout"));
 }

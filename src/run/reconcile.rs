@@ -319,7 +319,7 @@ impl Session<'_> {
             events(RunEvent::Started { id: id.clone(), summary: summary.clone(), node: node.clone() });
         }
         for finished in self.run_under_lease(tasks).await {
-            self.record_result(finished, events);
+            self.record_result(plan, finished, events);
         }
     }
 
@@ -339,7 +339,12 @@ impl Session<'_> {
     }
 
     /// Records the result of a task. After a failure, decides whether and when the step runs again.
-    fn record_result(&mut self, FinishedTask { task, result, took }: FinishedTask, events: &mut EventHandler<'_>) {
+    fn record_result(
+        &mut self,
+        plan: &Plan,
+        FinishedTask { task, result, took }: FinishedTask,
+        events: &mut EventHandler<'_>,
+    ) {
         let Task { id, summary, node, command, .. } = task;
         let now = self.now();
         let no_tries = || StepAttempts {
@@ -356,7 +361,8 @@ impl Session<'_> {
         let (why, is_last_try) = match result {
             TaskResult::Done => {
                 self.intent.ran.insert(id.clone());
-                let done = Done { id: id.clone(), summary: summary.clone(), node: node.clone(), took };
+                let adopted = plan.adopted_by(&id);
+                let done = Done { id: id.clone(), summary: summary.clone(), node: node.clone(), took, adopted };
                 self.unconfirmed.insert(id.clone(), done);
                 return events(RunEvent::Ran { id, summary, node, took });
             }

@@ -45,7 +45,11 @@ fn plan(sim: &Simulated, spec: &Spec) -> Plan {
 
 /// A cluster as people build it with `gluster`, `pcs` and an editor. Nothing in it is from bricklayer.
 fn built_by_hand() -> Simulated {
-    let spec = parse(EXISTING);
+    built_by_hand_like(EXISTING)
+}
+
+fn built_by_hand_like(spec: &str) -> Simulated {
+    let spec = parse(spec);
     let sim = Simulated::new(cluster_gen::blank([&spec]));
     assert_eq!(harness::run(&sim, &spec, None).map(|report| report.verdict), Some(Verdict::UpToDate));
     let fstab = "node01:/data /srv/shared glusterfs defaults,_netdev,log-level=WARNING 0 0\n";
@@ -115,7 +119,9 @@ fn adopting_a_cluster_changes_nothing_but_the_record_of_what_bricklayer_manages(
         (running, sections, world.nodes[&node("node01")].files.clone())
     };
     let before = resources(&sim);
-    assert_eq!(harness::run(&sim, &spec, None).map(|report| report.verdict), Some(Verdict::UpToDate));
+    let report = harness::run(&sim, &spec, None).unwrap();
+    assert_eq!(report.verdict, Verdict::UpToDate);
+    assert_eq!(report.done.iter().map(|step| step.adopted).sum::<usize>(), 3);
     let after = resources(&sim);
     assert_eq!((before.0, before.1), (after.0, after.1));
     assert_eq!(before.2.keys().collect::<Vec<_>>(), after.2.keys().collect::<Vec<_>>());
@@ -240,4 +246,33 @@ fn a_spec_that_lacks_a_resource_of_an_existing_group_removes_nothing() {
     let steps = plan(&built_by_hand(), &parse(&without_mount)).steps;
     let blocked = steps.iter().find(|step| step.id.0 == "cib/test/configure").unwrap();
     assert!(matches!(&blocked.work, Work::Blocked(why) if why.because.contains("fs.data")), "{blocked:#?}");
+}
+
+fn set_meta_of_service(sim: &Simulated, name: &str, value: &str) {
+    let group = "<group id=\"g_db\">";
+    let pair = format!("<nvpair id=\"own-1\" name=\"{name}\" value=\"{value}\"/>");
+    edit_cib(sim, |text| text.replace(group, &format!("{group}<meta_attributes id=\"own\">{pair}</meta_attributes>")));
+}
+
+#[test]
+fn without_failback_an_adopted_service_stays_on_a_node_that_gets_the_worst_of_three_priorities() {
+    let three = EXISTING.replace("{id: 2}", "{id: 2}, node03: {id: 3}").replace("vm2", "vm2, node03: vm3");
+    let sim = built_by_hand_like(&three);
+    // Enough against the next priority, but not against the one after that.
+    set_meta_of_service(&sim, "resource-stickiness", "600");
+    let before = owner(&sim);
+    let others: Vec<&str> = ["node01", "node02", "node03"].into_iter().filter(|name| *name != before).collect();
+    let domain = format!("{{ordered: true, nodes: {{{}: 1, {}: 2, {before}: 3}}}}", others[0], others[1]);
+    let text = three.replace("services:", &format!("failoverDomains: {{db: {domain}}}\nservices:"));
+    apply(&sim, &parse(&text.replace("healGate: off", "healGate: off\n    failoverDomain: db")));
+    sim.advance(Duration::from_secs(60));
+    assert_eq!(owner(&sim), before);
+}
+
+#[test]
+fn a_target_role_in_lower_case_is_no_change() {
+    let sim = built_by_hand();
+    set_meta_of_service(&sim, "target-role", "started");
+    let plan = plan(&sim, &parse(EXISTING));
+    assert!(plan.is_up_to_date(), "{:#?}", plan.steps);
 }

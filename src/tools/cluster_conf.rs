@@ -20,10 +20,29 @@ pub fn current_option(name: &str) -> &str {
     FENCE_OPTIONS.iter().find(|(old, _)| *old == name).map_or(name, |(_, current)| current)
 }
 
-/// The name of an option of a fence agent in RHEL 6.
+/// More options with another name in RHEL 6. An import keeps these old names, because current agents accept both.
+const ALIASES: [(&str, &str); 5] = [
+    ("port", "plug"),
+    ("secure", "ssh"),
+    ("cmd_prompt", "command_prompt"),
+    ("debug", "debug_file"),
+    ("ribcl", "ribcl_version"),
+];
+
+/// The options that the fence agents of RHEL 6 have. cman rejects a file with any other.
+const OLD_OPTIONS: &str = "aptpl auth channel_address cipher cmd_prompt community cserver debug delay devices domain \
+    drac_version exec family hash hidden_page host_id identity_file inet4_only inet6_only ip_family ipaddr ipport key \
+    key_file lanplus logfile login login_timeout lpan method missing_as_off module_name multicast_address passwd \
+    passwd_script path port power_timeout power_wait privlvl pserver retrans retry_on ribcl secure separator \
+    serial_device serial_params shell_timeout snmp_auth_prot snmp_priv_passwd snmp_priv_passwd_script snmp_priv_prot \
+    snmp_sec_level snmp_version ssl suborg switch telnet_port timeout udpport use_uuid user uuid verbose \
+    vmware_datacenter vmware_type";
+
+/// The name of an option of a fence agent in RHEL 6. `None` if no agent had the option then.
 #[must_use]
-pub fn old_option(name: &str) -> &str {
-    FENCE_OPTIONS.iter().find(|(_, current)| *current == name).map_or(name, |(old, _)| old)
+pub fn old_option(name: &str) -> Option<&'static str> {
+    let renamed = FENCE_OPTIONS.iter().chain(&ALIASES).find(|(_, current)| *current == name).map(|(old, _)| *old);
+    renamed.or_else(|| OLD_OPTIONS.split(' ').find(|old| *old == name))
 }
 
 /// An agent of rgmanager and its counterpart.
@@ -34,8 +53,8 @@ pub struct Counterpart {
     pub agent: &'static str,
     /// The attributes of the element, each with the parameter of the agent.
     pub parameters: &'static [(&'static str, &'static str)],
-    /// Parameters that follow from other attributes.
-    pub derived: &'static [&'static str],
+    /// The parameters without which cman rejects the element.
+    pub required: &'static [&'static str],
     /// Attributes that need no counterpart.
     pub ignored: &'static [&'static str],
 }
@@ -45,56 +64,63 @@ const COUNTERPARTS: &[Counterpart] = &[
         element: "apache",
         agent: "apache",
         parameters: &[("config_file", "configfile"), ("httpd_options", "options")],
-        derived: &[],
+        required: &[],
         ignored: &["server_root", "shutdown_wait"],
     },
     Counterpart {
         element: "mysql",
         agent: "mysql",
         parameters: &[("config_file", "config"), ("mysqld_options", "additional_parameters")],
-        derived: &[],
+        required: &[],
         ignored: &["listen_address", "startup_wait", "shutdown_wait"],
     },
     Counterpart {
         element: "postgres-8",
         agent: "pgsql",
         parameters: &[("config_file", "config"), ("postmaster_user", "pgdba"), ("postmaster_options", "start_opt")],
-        derived: &["pgdata"],
+        required: &[],
         ignored: &["startup_wait", "shutdown_wait"],
     },
     Counterpart {
         element: "named",
         agent: "named",
-        parameters: &[("named_config", "named_config"), ("named_options", "named_options")],
-        derived: &[],
+        parameters: &[("config_file", "named_config"), ("named_options", "named_options")],
+        required: &[],
         ignored: &["shutdown_wait"],
     },
     Counterpart {
         element: "openldap",
         agent: "slapd",
         parameters: &[("config_file", "config"), ("url_list", "services"), ("slapd_options", "options")],
-        derived: &[],
+        required: &[],
         ignored: &["shutdown_wait"],
     },
     Counterpart {
         element: "orainstance",
         agent: "oracle",
         parameters: &[("name", "sid"), ("home", "home"), ("user", "user")],
-        derived: &[],
+        required: &["home", "user"],
         ignored: &[],
     },
     Counterpart {
         element: "oracledb",
         agent: "oracle",
         parameters: &[("name", "sid"), ("home", "home"), ("user", "user")],
-        derived: &[],
+        required: &["home", "user"],
         ignored: &["type"],
+    },
+    Counterpart {
+        element: "nfsclient",
+        agent: "exportfs",
+        parameters: &[("target", "clientspec"), ("path", "directory"), ("options", "options"), ("fsid", "fsid")],
+        required: &["clientspec"],
+        ignored: &[],
     },
     Counterpart {
         element: "lvm",
         agent: "LVM-activate",
         parameters: &[("vg_name", "vgname"), ("lv_name", "lvname")],
-        derived: &["vg_access_mode"],
+        required: &["vgname"],
         ignored: &["self_fence"],
     },
     Counterpart {
@@ -108,14 +134,14 @@ const COUNTERPARTS: &[Counterpart] = &[
             ("START_WAITTIME", "START_WAITTIME"),
             ("AUTOMATIC_RECOVER", "AUTOMATIC_RECOVER"),
         ],
-        derived: &[],
+        required: &["InstanceName"],
         ignored: &[],
     },
     Counterpart {
         element: "SAPDatabase",
         agent: "SAPDatabase",
         parameters: &[("SID", "SID"), ("DBTYPE", "DBTYPE"), ("DIR_EXECUTABLE", "DIR_EXECUTABLE")],
-        derived: &[],
+        required: &["SID", "DBTYPE"],
         ignored: &[],
     },
 ];

@@ -94,6 +94,8 @@ pub fn copy_key(from: &NodeName) -> Command {
 pub struct Cmap {
     /// The active settings, with the same keys as in `corosync.conf`.
     pub keys: Keys,
+    /// The ID of this node.
+    pub own_id: Option<u32>,
     /// The IDs of the nodes that are online in the cluster, including this one.
     pub members: BTreeSet<u32>,
     /// Whether the node has not seen all others since it started. Until then, it has no quorum (`wait_for_all`).
@@ -178,6 +180,8 @@ fn read_cmap(output: &Output) -> Result<Cmap, ReadError> {
                 Some((id, "status")) if value == "joined" => cmap.members.extend(id.parse::<u32>().ok()),
                 _ => {}
             }
+        } else if key == "runtime.votequorum.this_node_id" {
+            cmap.own_id = value.parse().ok();
         } else if key == "runtime.votequorum.wait_for_all_status" {
             cmap.waits_for_all = value == "1";
         } else if ["totem.", "nodelist.", "quorum.", "logging."].iter().any(|section| key.starts_with(section)) {

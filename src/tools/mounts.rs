@@ -55,7 +55,7 @@ pub const FSTAB: &str = "/etc/fstab";
 pub const BACKUP_SERVERS: &str = "backup-volfile-servers=";
 
 /// A `GlusterFS` mount in `/etc/fstab`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FstabMount {
     pub volume: String,
     pub path: String,

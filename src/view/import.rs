@@ -20,7 +20,11 @@ pub fn text(report: &ImportReport, style: TextStyle) -> String {
         entry(&mut page, &place(file.as_ref(), *line), (Paint::Warn, label), &text);
     }
     for Suggestion { file, line, text } in &report.suggestions {
-        entry(&mut page, &place(file.as_ref(), *line), (Paint::Help, "suggested:"), text);
+        if file.is_some() {
+            entry(&mut page, &place(file.as_ref(), *line), (Paint::Help, "suggested:"), text);
+        } else {
+            page.paragraph(0, 2, &[(Paint::Help, "recommended:"), (Paint::Plain, text)]);
+        }
     }
     page.line(0, &[(Paint::Plain, &summary(report))]);
     page.finish()

@@ -28,6 +28,9 @@ pub fn report(report: &Report, label: Option<&str>, style: TextStyle) -> String 
     let work = format!("{steps} done in {}", format_elapsed(*took));
     let sentence = match verdict {
         Verdict::UpToDate if done.is_empty() => "up to date, no changes".to_owned(),
+        Verdict::UpToDate if done.iter().all(|step| step.adopted > 0) => {
+            format!("adopted {}, restarted 0 services", count(done.iter().map(|step| step.adopted).sum(), "object"))
+        }
         // A plan can have more steps than were necessary in the end, so their number would only confuse.
         Verdict::UpToDate => format!("up to date after {}", format_elapsed(*took)),
         Verdict::Failed => format!("{} failed; {work}", count(failed.len(), "step")),
@@ -117,6 +120,7 @@ pub(crate) mod tests {
             summary: summary.into(),
             node: NodeName::new(node).unwrap(),
             took: Duration::from_millis(ms),
+            adopted: 0,
         };
         Report {
             verdict: Verdict::Failed,

@@ -8,8 +8,8 @@ use futures::future::join_all;
 use crate::cli::CliError;
 use crate::cli::cluster::login;
 use crate::desired::SshSpec;
-use crate::import::live::{Answers, queries};
-use crate::model::NodeName;
+use crate::import::live::{Answers, missing_nodes, queries};
+use crate::model::{Address, NodeName};
 use crate::transport::{Ssh, Transport};
 
 /// Queries the first of `hosts` that answers, and then all other nodes of its cluster.
@@ -24,11 +24,20 @@ pub(super) async fn observe(hosts: &[String], ssh: &SshSpec) -> Result<Vec<Answe
                 continue;
             }
         };
-        let others = first.others().into_values().map(|addresses| ask_any(addresses, ssh));
-        let others: Result<Vec<Answers>, CliError> = join_all(others).await.into_iter().collect();
-        return Ok([vec![first], others?].concat());
+        let mut all = vec![first];
+        // If Pacemaker is stopped on the first node, only its peers in the trusted pool know the members.
+        ask_missing(&mut all, ssh).await?;
+        ask_missing(&mut all, ssh).await?;
+        return Ok(all);
     }
     Err(unreachable.unwrap_or_else(|| CliError::new("no host was given")))
+}
+
+async fn ask_missing(all: &mut Vec<Answers>, ssh: &SshSpec) -> Result<(), CliError> {
+    for answers in join_all(missing_nodes(all).into_iter().map(|addresses| ask_any(addresses, ssh))).await {
+        all.push(answers?);
+    }
+    Ok(())
 }
 
 /// Queries a node by the first of its addresses that answers.
@@ -44,7 +53,9 @@ async fn ask_any(addresses: Vec<String>, ssh: &SshSpec) -> Result<Answers, CliEr
 }
 
 async fn ask(address: &str, ssh: &SshSpec) -> Result<Answers, CliError> {
-    let name = NodeName::new(address).map_err(|error| CliError::new(error.to_string()))?;
+    Address::new(address).map_err(CliError::new)?;
+    // The name is only for the log. An IPv6 address is not a valid one.
+    let name = NodeName::new(address).or_else(|_| NodeName::new("host")).map_err(CliError::new)?;
     let transport = login(ssh, Path::new(""))
         .and_then(|login| Ssh::new(login, BTreeMap::from([(name.clone(), address.to_owned())])))
         .map_err(|error| CliError::new(format!("cannot prepare the connection to {address}: {error}")))?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use roxmltree::Node;
 
+use crate::import::secrets::prints_password;
 use crate::model::secret_masking::is_secret;
 
 /// The value of an attribute without spaces around it. An empty value is the same as none.
@@ -21,7 +22,8 @@ pub(super) fn flag(node: Node<'_, '_>, name: &str) -> Option<bool> {
 
 /// Removes the options with secret values from `options`, and returns them.
 pub(super) fn take_secrets(options: &mut BTreeMap<String, String>) -> BTreeMap<String, String> {
-    let (secret, public) = std::mem::take(options).into_iter().partition(|(name, _)| is_secret(name));
+    let (secret, public) =
+        std::mem::take(options).into_iter().partition(|(name, value)| is_secret(name) || prints_password(name, value));
     *options = public;
     secret
 }

@@ -10,6 +10,7 @@ use crate::desired::{FenceDevice, FenceLevels};
 use crate::import::element_log::ElementLog;
 use crate::import::names::free_name;
 use crate::import::secrets::SecretFiles;
+use crate::model::secret_masking::is_secret;
 use crate::model::{AgentName, FenceDeviceName, NodeName, SpecPath};
 use crate::tools::cluster_conf::current_option;
 
@@ -261,10 +262,11 @@ fn finish(device: ImportedDevice<'_>, secrets: &mut SecretFiles, log: &mut Eleme
 
 /// Moves the options that are the same for all nodes to the device itself.
 fn share_common(options: &mut NodeOptions, nodes: &mut BTreeMap<NodeName, NodeOptions>) {
-    let Some(first) = nodes.values().next().filter(|_| nodes.len() > 1).cloned() else { return };
+    let Some(first) = nodes.values().next().cloned() else { return };
     for (name, value) in first {
         let is_common = nodes.values().all(|own| own.get(&name) == Some(&value));
-        if is_common && name != "port" && name != "plug" {
+        // A spec has passwords only for a whole device, even if the device has a single node.
+        if is_common && (nodes.len() > 1 || is_secret(&name)) && name != "port" && name != "plug" {
             for own in nodes.values_mut() {
                 own.remove(&name);
             }

@@ -64,7 +64,7 @@ pub(super) fn import(file: &SourceFile<'_>, mut secrets: SecretFiles) -> Result<
     let elements = repair::RemovableElements { devices: fencing.elements, services: services.elements };
     repair::repair(&mut spec, elements, &mut log);
     let Notes { elements, suggestions, comments } = log.finish();
-    Ok(Draft { spec, comments, secrets, elements, suggestions })
+    Ok(Draft { spec, is_adoption: false, comments, secrets, elements, suggestions })
 }
 
 fn cluster_name(root: Xml<'_, '_>, log: &mut ElementLog<'_>) -> ClusterName {

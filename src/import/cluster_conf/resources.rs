@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use roxmltree::Node as Xml;
 
 use super::agents;
-use super::attributes::{flag, take_secrets, text};
+use super::attributes::{flag, text};
 use crate::desired::{Cidr, Ip, Lsb, Ocf, Resource, Timeouts};
 use crate::import::element_log::ElementLog;
+use crate::import::secrets::may_have_secret;
 use crate::model::{AgentName, SpecPath};
 
 /// A resource of a service.
@@ -56,17 +57,15 @@ pub(super) fn check_attributes(
 /// A resource with an OCF agent. Drops values that everyone in the cluster could read although they are secret.
 pub(super) fn ocf(
     agent: &str,
-    mut parameters: Parameters,
+    parameters: Parameters,
     member: &ResourceElement<'_>,
     path: &SpecPath,
     log: &mut ElementLog<'_>,
 ) -> Option<Resource> {
-    for name in take_secrets(&mut parameters).into_keys() {
-        log.changed(
-            member.definition,
-            path,
-            format!("`{name}` was left out, because everyone in the cluster could read it"),
-        );
+    let (secret, parameters): (Parameters, Parameters) =
+        parameters.into_iter().partition(|(name, value)| may_have_secret(name, value));
+    for name in secret.keys() {
+        log.changed(member.definition, path, format!("`{name}` was left out, because it may contain a password"));
     }
     let agent = AgentName::new(format!("heartbeat:{agent}")).ok()?;
     Some(Resource::Ocf(Ocf { agent, parameters, id: None, packages: Vec::new(), timeouts: Timeouts::default() }))
@@ -82,7 +81,8 @@ fn ip(member: &ResourceElement<'_>, path: &SpecPath, log: &mut ElementLog<'_>) -
     // `sleeptime` gives NFS clients time after a stop, and `family` follows from the address.
     let known = ["address", "monitor_link", "prefer_interface", "family", "sleeptime", "disable_rdisc"];
     check_attributes(member, path, &known, log);
-    let monitor_link = flag(definition, "monitor_link").unwrap_or_default();
+    // rgmanager monitors the link by default (metadata of `ip.sh`).
+    let monitor_link = flag(definition, "monitor_link").unwrap_or(true);
     Some(Resource::Ip(Ip { address, interface, monitor_link, id: None, timeouts: Timeouts::default() }))
 }
 

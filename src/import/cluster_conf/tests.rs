@@ -88,3 +88,25 @@ fn the_report_has_every_element_once() {
         assert_eq!(reported, expected);
     }
 }
+
+#[test]
+fn passwords_in_unusual_places_stay_out_of_the_spec() {
+    let (draft, written) = import(
+        r#"<cluster name="c"><clusternodes><clusternode name="a" nodeid="1">
+          <fence><method name="1"><device name="bmc" passwd="hunter2"/></method></fence>
+        </clusternode></clusternodes>
+        <fencedevices><fencedevice name="bmc" agent="fence_ipmilan" passwd_script="echo hunter3"/></fencedevices>
+        <rm><service name="s">
+          <netfs host="nas" export="x" fstype="cifs" mountpoint="/x" options="user=a,password=hunter4"/>
+        </service></rm></cluster>"#,
+    );
+    assert!(!written.contains("hunter") && !report(&draft).contains("hunter"), "{written}");
+    assert_eq!(draft.secrets.values()["bmc.password"], "hunter2");
+    assert!(report(&draft).contains("`options` was left out"));
+}
+
+#[test]
+fn names_with_a_meaning_in_yaml_give_a_valid_spec() {
+    let (draft, _) = import(&INIT_SCRIPTS.replace("service01", "null").replace("node02h", "a&#13;b: c"));
+    assert!(draft.spec.services.contains_key("null") && draft.spec.nodes.contains_key("a-b--c"));
+}

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::SpecBuilder;
-use super::resources::{may_have_secret, parameters};
+use super::resources::parameters;
 use crate::desired::{FenceDevice, Fencing};
+use crate::import::secrets::may_have_secret;
 use crate::model::secret_masking::is_secret;
 use crate::model::{AgentName, FenceDeviceName, NodeName};
 use crate::tools::pacemaker::{boolean, is_fence_device, plugs};

@@ -4,6 +4,7 @@
 //! left out of it, and stays as it is. The report is made last, from the sources and the finished spec.
 
 mod fencing;
+mod fstab;
 mod placement;
 mod report;
 mod resources;
@@ -11,10 +12,11 @@ mod rules;
 mod suggestions;
 mod volumes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use roxmltree::Node as XmlNode;
 
+use super::names::free_name;
 use super::source::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
 use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
@@ -30,8 +32,18 @@ pub struct Observations {
     pub nodes: BTreeMap<NodeName, Node>,
     pub corosync: Option<Corosync>,
     pub quorum_device: Option<QuorumDevice>,
-    /// The text of `/etc/fstab` on each node.
-    pub fstab: BTreeMap<NodeName, String>,
+    /// The nodes by their UUID in the trusted pool.
+    pub peers: BTreeMap<String, NodeName>,
+    pub mounts: BTreeMap<NodeName, MountTables>,
+}
+
+/// The volumes that a node should mount, and those that it has mounted.
+#[derive(Clone, Debug)]
+pub struct MountTables {
+    /// The text of `/etc/fstab`.
+    pub fstab: String,
+    /// The paths at which a volume is mounted.
+    pub mounted: BTreeSet<String>,
 }
 
 /// A spec while it is made.
@@ -40,8 +52,10 @@ struct SpecBuilder<'a> {
     secrets: SecretFiles,
     /// Why an element is not in the spec, by its id.
     unmanaged: BTreeMap<String, String>,
+    /// See [`Observations::peers`]. Empty for saved output.
+    peers: BTreeMap<String, NodeName>,
     /// The element `configuration` of the CIB. Empty without a CIB.
-    configuration: Element,
+    configuration: &'a Element,
     cib: Option<&'a SourceFile<'a>>,
     volumes: Option<&'a SourceFile<'a>>,
 }
@@ -66,22 +80,24 @@ pub(super) fn import(
         spec: empty_spec(observed.transport),
         secrets,
         unmanaged: BTreeMap::new(),
-        configuration,
+        peers: observed.peers,
+        configuration: &configuration,
         cib,
         volumes,
     };
     import.cluster(observed.nodes);
     import.volumes()?;
-    import.fstab(&observed.fstab);
     import.spec.corosync = observed.corosync.filter(|_| cib.is_some());
     import.spec.quorum_device = observed.quorum_device.filter(|_| cib.is_some());
     import.fencing();
     import.services();
+    import.fstab(&observed.mounts);
     import.keep_valid()?;
     let suggestions = import.suggestions();
-    let elements = import.report();
+    let mut elements = import.report();
+    elements.extend(import.report_fstab(&observed.mounts));
     let SpecBuilder { spec, secrets, .. } = import;
-    Ok(Draft { spec, comments: Vec::new(), secrets, elements, suggestions })
+    Ok(Draft { spec, is_adoption: true, comments: Vec::new(), secrets, elements, suggestions })
 }
 
 fn configuration(cib: &SourceFile<'_>) -> Result<Element, ImportError> {
@@ -96,15 +112,15 @@ fn empty_spec(transport: SshSpec) -> Spec {
     Spec::new(cluster, TransportSpec::Ssh(transport))
 }
 
-impl SpecBuilder<'_> {
+impl<'a> SpecBuilder<'a> {
     /// Notes why the element with this id is not in the spec.
     fn leave(&mut self, id: &str, reason: impl Into<String>) {
         self.unmanaged.entry(id.to_owned()).or_insert_with(|| reason.into());
     }
 
     /// The elements in a section of the CIB.
-    fn section(&self, name: &str) -> Vec<Element> {
-        self.configuration.child(name).map(|section| section.children.clone()).unwrap_or_default()
+    fn section(&self, name: &str) -> &'a [Element] {
+        self.configuration.child(name).map(|section| section.children.as_slice()).unwrap_or_default()
     }
 
     fn property(&self, name: &str) -> Option<String> {
@@ -115,23 +131,24 @@ impl SpecBuilder<'_> {
 
     /// The name of the cluster and its nodes. Pacemaker knows a node by the ID that it has in Corosync.
     fn cluster(&mut self, observed: BTreeMap<NodeName, Node>) {
-        if let Some(name) = self.property("cluster-name").and_then(|name| ClusterName::new(name).ok()) {
-            self.spec.cluster = name;
+        if let Some(name) = self.property("cluster-name") {
+            self.spec.cluster = free_name(&name, "cluster", |_| false);
         }
         self.spec.nodes = observed;
+        let mut taken = BTreeSet::new();
         for node in self.section("nodes") {
             let name = node.get("uname").map(NodeName::new);
             match name {
                 Some(Ok(name)) if node.get("type").is_none_or(|kind| ["member", "normal"].contains(&kind)) => {
-                    let id = node.id().parse().ok();
+                    let id = node.id().parse::<u32>().ok().filter(|id| *id > 0 && taken.insert(*id));
                     let entry = self.spec.nodes.entry(name).or_default();
                     entry.id = entry.id.or(id);
                 }
+                Some(Err(error)) => self.leave(node.id(), error.to_string()),
                 _ => self.leave(node.id(), "the spec has no remote nodes"),
             }
         }
         // The cluster managers before Corosync 2 had other IDs.
-        let taken: Vec<u32> = self.spec.nodes.values().filter_map(|node| node.id).collect();
         let mut free = (1..).filter(|id| !taken.contains(id));
         if self.cib.is_some() {
             for node in self.spec.nodes.values_mut().filter(|node| node.id.is_none()) {

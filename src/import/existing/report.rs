@@ -21,15 +21,17 @@ impl SpecBuilder<'_> {
         let mut elements = Vec::new();
         if let Some(cib) = self.cib {
             let reasons = &self.unmanaged;
-            let all = cib
-                .document
-                .descendants()
-                .filter(|node| node.ancestors().any(|above| above.has_tag_name("configuration")));
+            let parts = cib.document.root_element().children();
+            let all = parts.filter(|part| part.has_tag_name("configuration")).flat_map(|part| part.descendants());
             for node in all.filter(XmlNode::is_element) {
                 let id = node.attribute("id").unwrap_or_default();
                 let of_part = || reasons.get(id).cloned().filter(|_| node.has_tag_name("nvpair")).map(Some);
                 if let Some(reason) = self.reason(node).or_else(of_part) {
-                    elements.push(element(cib, node, format!("{} {}", node.tag_name().name(), label(node)), reason));
+                    let mut element = element(cib, node, format!("{} {}", node.tag_name().name(), label(node)), reason);
+                    if let Some(change) = self.change(node) {
+                        (element.result, element.reason) = (ImportResult::Changed, Some(change));
+                    }
+                    elements.push(element);
                 }
             }
         }
@@ -37,6 +39,19 @@ impl SpecBuilder<'_> {
             self.report_volumes(volumes, &mut elements);
         }
         elements
+    }
+
+    /// The new value, if the spec cannot have the id of this node or this name of the cluster.
+    fn change(&self, node: XmlNode<'_, '_>) -> Option<String> {
+        if node.attribute("name") == Some("cluster-name") {
+            let name = self.spec.cluster.as_str();
+            let is_new = node.attribute("value") != Some(name);
+            return is_new.then(|| format!("the name of the cluster is invalid in a spec; there it is {name}"));
+        }
+        let name = node.attribute("uname")?;
+        let id = self.spec.nodes.get(name)?.id?.to_string();
+        let is_new = node.attribute("id") != Some(id.as_str());
+        is_new.then(|| format!("the id of {name} is invalid or used twice; it is now {id}"))
     }
 
     /// `None` for an element that is only a part of another one in the report.

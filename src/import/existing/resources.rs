@@ -6,7 +6,7 @@ use super::SpecBuilder;
 use crate::desired::{
     Cidr, HealGate, Ip, Lsb, Mount, MountResource, MountState, Ocf, Recovery, Resource, Service, Systemd, Timeouts,
 };
-use crate::model::secret_masking::is_secret;
+use crate::import::secrets::may_have_secret;
 use crate::model::{AbsPath, AgentName, Interval, ResourceId, ServiceName, VolumeName};
 use crate::tools::mounts::{BACKUP_SERVERS, client_options};
 use crate::tools::pacemaker::{is_fence_device, meta, pacemaker_duration, stops_after_failures, timeout};
@@ -17,13 +17,13 @@ impl SpecBuilder<'_> {
         let mut constraints: BTreeMap<String, Vec<Element>> = BTreeMap::new();
         for constraint in self.section("constraints") {
             if let Some(resource) = constraint.get("rsc").map(str::to_owned) {
-                constraints.entry(resource).or_default().push(constraint);
+                constraints.entry(resource).or_default().push(constraint.clone());
             }
         }
         for resource in self.section("resources") {
             match resource.name.as_str() {
-                "group" => self.service(&resource, constraints.remove(resource.id()).unwrap_or_default()),
-                "primitive" if is_fence_device(&resource) => {}
+                "group" => self.service(resource, constraints.remove(resource.id()).unwrap_or_default()),
+                "primitive" if is_fence_device(resource) => {}
                 "primitive" => self.leave(resource.id(), "it is not in a group"),
                 "clone" | "master" => self.leave(resource.id(), "the spec has no clones"),
                 other => self.leave(resource.id(), format!("the spec has no {other}s")),
@@ -122,7 +122,7 @@ impl SpecBuilder<'_> {
 
     fn timeouts(&self, member: &Element) -> Timeouts {
         let of = |operation: &str| {
-            let timeout = timeout(&self.configuration, member, operation)?;
+            let timeout = timeout(self.configuration, member, operation)?;
             interval(&format!("{}ms", timeout.as_millis()))
         };
         Timeouts { start: of("start"), stop: of("stop"), monitor: of("monitor") }
@@ -166,12 +166,6 @@ fn ip(parameters: &BTreeMap<String, String>, id: Option<ResourceId>, timeouts: T
         None => None,
     };
     Some(Resource::Ip(Ip { address, interface, monitor_link: false, id, timeouts }))
-}
-
-/// Whether a parameter may have a secret, in its own value or within a command line.
-pub(super) fn may_have_secret(name: &str, value: &str) -> bool {
-    let value = value.to_lowercase();
-    is_secret(name) || name == "community" || ["passw", "secret", "token"].iter().any(|word| value.contains(word))
 }
 
 /// The parameters of a resource, without those that a rule limits to some nodes or times.

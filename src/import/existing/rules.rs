@@ -5,7 +5,7 @@
 
 use super::volumes::{option_id, volume_id};
 use super::{ImportError, SpecBuilder};
-use crate::desired::{Exception, check_all};
+use crate::desired::{Exception, Resource, check_all};
 use crate::model::{Finding, Severity};
 use crate::spec;
 
@@ -80,7 +80,15 @@ impl SpecBuilder<'_> {
             }
             ["services", name, ..] => {
                 self.leave(name, reason);
-                self.spec.services.remove(name).is_some()
+                let Some(service) = self.spec.services.remove(name) else { return false };
+                // Without its service, a mount would be mounted on all nodes.
+                for resource in &service.resources {
+                    if let Resource::Mount(mount) = resource {
+                        self.spec.mounts.remove(&mount.name);
+                    }
+                }
+                self.spec.failover_domains.remove(name);
+                true
             }
             ["quorumDevice", ..] => self.spec.quorum_device.take().is_some(),
             ["corosync", ..] => self.spec.corosync.take().is_some(),

@@ -5,6 +5,7 @@ use super::SpecBuilder;
 use crate::desired::timing::{self, FenceTimes, PING_TIMEOUT, Seconds};
 use crate::desired::{HealGate, Resource};
 use crate::model::Suggestion;
+use crate::tools::pacemaker::pacemaker_duration;
 
 impl SpecBuilder<'_> {
     pub(super) fn suggestions(&self) -> Vec<Suggestion> {
@@ -36,6 +37,9 @@ impl SpecBuilder<'_> {
                 found.push(format!("timeouts of at least {minimum} for the resources of service {name}"));
             }
         }
+        found.extend(self.fencing_delay());
+        let exceptions = self.spec.exceptions.keys();
+        found.extend(exceptions.map(|rule| format!("review the exception `{rule}` in the spec")));
         if !self.spec.fence_devices.values().all(|device| device.secrets.is_empty()) {
             found.push(
                 "passwords in files: `crm_resource --resource DEVICE --delete-parameter password` removes one from the \
@@ -44,5 +48,15 @@ impl SpecBuilder<'_> {
             );
         }
         found.into_iter().map(|text| Suggestion { file: None, line: None, text }).collect()
+    }
+
+    /// Without a delay, two nodes that lose contact can switch each other off at the same time.
+    fn fencing_delay(&self) -> Option<String> {
+        timing::priority_fencing_delay(&self.spec, &FenceTimes::new())?;
+        let by_priority = self.property("priority-fencing-delay").and_then(|delay| pacemaker_duration(&delay));
+        (by_priority.unwrap_or_default().is_zero() && timing::device_delay(&self.spec).is_zero()).then(|| {
+            "`pcmk_delay_max: 5s` in the options of each fence device, so that the nodes do not fence each other"
+                .to_owned()
+        })
     }
 }

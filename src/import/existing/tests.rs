@@ -143,3 +143,42 @@ fn the_report_has_every_resource_constraint_and_property_once() {
     ];
     assert_eq!(unmanaged, expected.into());
 }
+
+#[test]
+fn a_group_that_is_left_out_takes_its_mount_with_it() {
+    let draft = import(&[("cib.xml", &CIB.replace("10.0.0.5", "127.0.0.1")), ("volumes.xml", VOLUMES)]);
+    assert!(draft.spec.services.is_empty(), "a loopback address is not accepted");
+    assert!(draft.spec.mounts.is_empty() && draft.spec.failover_domains.is_empty());
+}
+
+#[test]
+fn a_new_cluster_name_and_a_new_node_id_are_reported() {
+    let cib = CIB.replace(r#"value="shop""#, r#"value="shop.example""#).replace(r#"id="2""#, r#"id="1""#);
+    let draft = import(&[("cib.xml", &cib)]);
+    let changed = draft.elements.iter().filter(|element| element.result == ImportResult::Changed);
+    assert_eq!(changed.map(|it| it.element.as_str()).collect::<Vec<_>>(), ["nvpair cluster-name", "node web2"]);
+    assert_eq!((draft.spec.cluster.as_str(), draft.spec.nodes["web2"].id), ("shop-example", Some(2)));
+}
+
+#[test]
+fn a_fencing_delay_is_recommended_unless_the_cluster_has_one() {
+    let is_recommended =
+        |cib: &str| import(&[("cib.xml", cib)]).suggestions.iter().any(|it| it.text.contains("pcmk_delay_max"));
+    assert!(is_recommended(CIB));
+    assert!(!is_recommended(&CIB.replace("no-quorum-policy", "priority-fencing-delay").replace("freeze", "15s")));
+}
+
+#[test]
+fn a_saved_brick_belongs_to_the_node_with_the_most_similar_name_or_to_a_new_node() {
+    let node = |files: &[(&str, &str)]| import(files).spec.volumes["data"].bricks[0].node.to_string();
+    let (cib, volumes) = (CIB.replace("web2", "web1b.example.com"), VOLUMES.replace("web1", "web1b"));
+    assert_eq!(node(&[("cib.xml", &cib), ("volumes.xml", &volumes)]), "web1b.example.com");
+    assert_eq!(node(&[("volumes.xml", &VOLUMES.replace("web1-storage", "2001:db8::1"))]), "2001-db8--1");
+}
+
+#[test]
+fn the_report_has_every_volume_and_option() {
+    let elements = import(&[("volumes.xml", VOLUMES)]).elements;
+    let starts = (1..).zip(VOLUMES.lines()).filter(|(_, text)| text.contains("<volume>") || text.contains("<option>"));
+    assert!(elements.iter().filter_map(|element| element.line).eq(starts.map(|(line, _)| line)), "{elements:?}");
+}

@@ -1,16 +1,17 @@
-//! Volumes from `gluster volume info --xml`, and mounts from `/etc/fstab`.
+//! Volumes from `gluster volume info --xml`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use roxmltree::Node as XmlNode;
 
 use super::{SpecBuilder, text};
 use crate::desired::timing::{PING_TIMEOUT, TCP_TIMEOUT};
-use crate::desired::{Brick, Mount, MountState, Node, Volume, VolumeState};
+use crate::desired::{Addresses, Brick, Mount, Node, Volume, VolumeState};
 use crate::import::ImportError;
 use crate::import::names::free_name;
-use crate::model::{AbsPath, MountName, NodeName, VolumeName};
-use crate::tools::{gluster_options, mounts};
+use crate::model::{AbsPath, Address, MountName, NodeName, VolumeName};
+use crate::tools::gluster_options;
 
 /// The id of a volume in the report.
 pub(super) fn volume_id(name: &str) -> String {
@@ -47,12 +48,14 @@ impl SpecBuilder<'_> {
 
     /// Without a CIB, the hosts of the bricks are the nodes.
     fn nodes_of_bricks(&mut self, volumes: &[XmlNode<'_, '_>]) {
-        let bricks = volumes.iter().flat_map(|volume| bricks(*volume));
-        let hosts: BTreeSet<NodeName> =
-            bricks.filter_map(|brick| NodeName::new(host_and_path(&brick)?.0).ok()).collect();
-        let is_new = |name: &NodeName| self.node_called(name.as_str()).is_none();
-        let new: Vec<NodeName> = hosts.into_iter().filter(is_new).collect();
-        self.spec.nodes.extend(new.into_iter().map(|name| (name, Node::default())));
+        let unknown = volumes.iter().flat_map(|volume| bricks(*volume)).filter(|brick| self.node_of(brick).is_none());
+        let hosts: BTreeSet<&str> = unknown.filter_map(|brick| Some(host_and_path(brick.name)?.0)).collect();
+        for host in hosts.into_iter().filter_map(|host| Address::new(host).ok()) {
+            let name: NodeName = free_name(host.as_str(), "node", |name| self.spec.nodes.contains_key(name));
+            let management = (host.as_str() != name.as_str()).then_some(host);
+            let addresses = Addresses { management, ..Addresses::default() };
+            self.spec.nodes.insert(name, Node { id: None, addresses });
+        }
     }
 
     fn volume(&self, volume: XmlNode<'_, '_>) -> Result<Volume, String> {
@@ -91,38 +94,31 @@ impl SpecBuilder<'_> {
         by_name.or_else(|| self.spec.nodes.keys().find(|node| self.spec.is_called(node, host)))
     }
 
-    fn brick(&self, brick: &str) -> Result<Brick, String> {
-        let (host, path) = host_and_path(brick).ok_or_else(|| format!("`{brick}` is not a brick"))?;
-        let path = AbsPath::new(path).map_err(|error| error.to_string())?;
-        let node = self.node_called(host);
-        // Saved output does not say which node has the address of a brick. Many have a suffix for each network.
-        let begins = |node: &&NodeName| {
-            host.strip_prefix(node.as_str()).is_some_and(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()))
-        };
-        let node = node.or_else(|| self.spec.nodes.keys().find(begins));
-        let node = node.ok_or_else(|| format!("its brick host {host} is not a node of the cluster"))?;
-        Ok(Brick { node: node.clone(), path, device: None, filesystem: None })
+    /// The node of a brick, if its UUID or its host is known.
+    fn node_of(&self, brick: &ListedBrick<'_>) -> Option<&NodeName> {
+        let by_uuid = brick.host_id.and_then(|id| self.peers.get(id));
+        by_uuid.or_else(|| self.node_called(host_and_path(brick.name)?.0))
     }
 
-    /// Imports the mounts in `/etc/fstab`, whose text `tables` has for each node.
-    pub(super) fn fstab(&mut self, tables: &BTreeMap<NodeName, String>) {
-        let mut found: Vec<(mounts::FstabMount, BTreeSet<NodeName>)> = Vec::new();
-        for (node, table) in tables {
-            for mount in mounts::fstab(table) {
-                match found.iter_mut().find(|(known, _)| *known == mount) {
-                    Some((_, nodes)) => _ = nodes.insert(node.clone()),
-                    None => found.push((mount, [node.clone()].into())),
-                }
-            }
-        }
-        for (mount, nodes) in found {
-            let (Ok(volume), Ok(path)) = (VolumeName::new(mount.volume), AbsPath::new(mount.path)) else { continue };
-            if self.spec.volumes.contains_key(&volume) {
-                let options = mount.options.into_iter().collect();
-                let nodes = (nodes.len() < self.spec.nodes.len()).then_some(nodes);
-                self.add_mount(Mount { volume, path, options, nodes, state: MountState::Mounted });
-            }
-        }
+    /// Saved output does not say which node has the address of a brick. Many have a suffix for each network.
+    fn node_similar_to(&self, host: &str) -> Option<&NodeName> {
+        let suffix = |node: &NodeName| {
+            let rest = host.strip_prefix(node.as_str().split('.').next()?)?;
+            (!rest.starts_with(|c: char| c.is_ascii_digit())).then_some(rest.len())
+        };
+        let is_guess_needed = self.peers.is_empty() && host.parse::<IpAddr>().is_err();
+        let shortest = self.spec.nodes.keys().filter_map(suffix).min().filter(|_| is_guess_needed)?;
+        let mut best = self.spec.nodes.keys().filter(|node| suffix(node) == Some(shortest));
+        let first = best.next();
+        first.filter(|_| best.next().is_none())
+    }
+
+    fn brick(&self, brick: &ListedBrick<'_>) -> Result<Brick, String> {
+        let (host, path) = host_and_path(brick.name).ok_or_else(|| format!("`{}` is not a brick", brick.name))?;
+        let path = AbsPath::new(path).map_err(|error| error.to_string())?;
+        let node = self.node_of(brick).or_else(|| self.node_similar_to(host));
+        let node = node.ok_or_else(|| format!("its brick host {host} is not a node of the cluster"))?;
+        Ok(Brick { node: node.clone(), path, device: None, filesystem: None })
     }
 
     /// Adds a mount, and returns its name.
@@ -148,12 +144,21 @@ fn options(volume: XmlNode<'_, '_>, replicated: bool) -> BTreeMap<String, String
     options
 }
 
-/// The bricks of a volume, each as `HOST:PATH`.
-fn bricks(volume: XmlNode<'_, '_>) -> Vec<String> {
+struct ListedBrick<'a> {
+    /// `HOST:PATH`.
+    name: &'a str,
+    /// The UUID of its node in the trusted pool. Old versions do not list it.
+    host_id: Option<&'a str>,
+}
+
+fn bricks<'a>(volume: XmlNode<'a, '_>) -> Vec<ListedBrick<'a>> {
     let bricks = volume.descendants().filter(|node| node.has_tag_name("brick"));
-    // Newer versions put the name into an element of its own, and repeat it as text.
-    let name = |brick: XmlNode<'_, '_>| text(brick, "name").or_else(|| brick.text()).map(|name| name.trim().to_owned());
-    bricks.filter_map(name).filter(|name| !name.is_empty()).collect()
+    let listed = bricks.filter_map(|brick| {
+        // Newer versions put the name into an element of its own, and repeat it as text.
+        let name = text(brick, "name").or_else(|| brick.text())?.trim();
+        (!name.is_empty()).then(|| ListedBrick { name, host_id: text(brick, "hostUuid") })
+    });
+    listed.collect()
 }
 
 fn host_and_path(brick: &str) -> Option<(&str, &str)> {

@@ -48,12 +48,9 @@ pub(super) fn reduce(spec: &Spec, pacemaker: &PacemakerState, config: &mut Pacem
 fn reduce_group(spec: &Spec, cib: &Cib, group: &mut DesiredGroup) {
     let service = &spec.services[&group.id];
     let domain = spec.domain_of(service).filter(|domain| domain.ordered);
-    let preferences = pacemaker::desired_preferences(&cib.configuration, group);
-    let fails_back = pacemaker::has_failback(&cib.configuration, group.id.as_str(), &preferences);
-    let stickiness = domain.filter(|domain| domain.failback != fails_back).map(|domain| {
+    let stickiness = domain.and_then(|domain| {
         let nodes = domain.nodes.keys().map(NodeName::as_str);
-        let lasting = pacemaker::lasting_stickiness(&preferences, nodes, group.members.len());
-        if domain.failback { "0".to_owned() } else { lasting.to_string() }
+        pacemaker::needed_stickiness(&cib.configuration, group, nodes, domain.failback)
     });
     // Without restarts, there is nothing to count.
     let threshold = group.meta.remove("migration-threshold").unwrap_or_default();
@@ -63,7 +60,7 @@ fn reduce_group(spec: &Spec, cib: &Cib, group: &mut DesiredGroup) {
     group.meta = threshold.map(|threshold| ("migration-threshold", threshold)).into_iter().collect();
     group.meta.extend(database.map(|identifier| (DATABASE, identifier)));
     group.meta.extend(window.map(|window| ("failure-timeout", window)));
-    group.meta.extend(stickiness.map(|stickiness| ("resource-stickiness", stickiness)));
+    group.meta.extend(stickiness.map(|stickiness| ("resource-stickiness", stickiness.to_string())));
     for (member, resource) in group.members.iter_mut().zip(&service.resources) {
         if let Resource::Mount(mount) = resource {
             reduce_mount(spec, cib, mount, member);

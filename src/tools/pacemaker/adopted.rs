@@ -218,8 +218,7 @@ pub(super) fn keeps_locations(live: &Element, group: &DesiredGroup) -> bool {
 }
 
 /// How much an adopted service prefers each node once the configuration has the places of the spec.
-#[must_use]
-pub fn desired_preferences<'a>(configuration: &'a Element, group: &'a DesiredGroup) -> BTreeMap<&'a str, Score> {
+fn desired_preferences<'a>(configuration: &'a Element, group: &'a DesiredGroup) -> BTreeMap<&'a str, Score> {
     if keeps_locations(configuration, group) {
         return preferences(configuration, group.id.as_str());
     }
@@ -237,17 +236,28 @@ pub fn has_failback(configuration: &Element, group: &str, preferences: &BTreeMap
     stickiness(configuration, group).is_some_and(|stickiness| best - next > stickiness)
 }
 
-/// The stickiness that each of the `members` of a service needs, so that the service stays on any of `nodes`.
+/// The stickiness that each member of an adopted service needs, so that the service fails back, or else stays on any of
+/// `nodes`. `None` if its own stickiness has that effect.
 #[must_use]
-pub fn lasting_stickiness<'a>(
-    preferences: &BTreeMap<&str, Score>,
+pub fn needed_stickiness<'a>(
+    configuration: &Element,
+    group: &DesiredGroup,
     nodes: impl Iterator<Item = &'a str>,
-    members: usize,
-) -> i64 {
+    failback: bool,
+) -> Option<i64> {
+    let preferences = desired_preferences(configuration, group);
+    let fails_back = has_failback(configuration, group.id.as_str(), &preferences);
     let score = |node| points(preferences.get(node).copied().unwrap_or(Score::Points(0)));
     let scores: Vec<i64> = nodes.filter_map(score).collect();
     let gap = scores.iter().max().unwrap_or(&0) - scores.iter().min().unwrap_or(&0);
-    gap / i64::try_from(members.max(1)).unwrap_or(i64::MAX) + 1
+    // New scores must not pull the service away from its worst node either.
+    let is_pulled = !keeps_locations(configuration, group)
+        && stickiness(configuration, group.id.as_str()).is_some_and(|stickiness| gap >= stickiness);
+    if failback {
+        (!fails_back).then_some(0)
+    } else {
+        (fails_back || is_pulled).then(|| gap / i64::try_from(group.members.len().max(1)).unwrap_or(i64::MAX) + 1)
+    }
 }
 
 /// The nodes to which a service moves from `node` as soon as they are available.

@@ -281,5 +281,9 @@ pub fn boolean(text: &str) -> Option<bool> {
 
 #[must_use]
 pub fn meta<'a>(resource: &'a Element, name: &str) -> Option<&'a str> {
-    resource.each("meta_attributes").find_map(|set| nvpair(set, name))
+    let value = resource.each("meta_attributes").find_map(|set| nvpair(set, name))?;
+    // Pacemaker ignores the case of a role, and some tools write `started`.
+    let role =
+        ["Started", "Stopped"].into_iter().find(|role| name == "target-role" && role.eq_ignore_ascii_case(value));
+    role.or(Some(value))
 }

@@ -16,8 +16,8 @@ mod state;
 mod tests;
 
 pub use adopted::{
-    desired_preferences, has_failback, is_preference, lasting_stickiness, pacemaker_duration, parse_plugs, plugs,
-    preferences, preferred_to, stops_after_failures, timeout,
+    has_failback, is_preference, needed_stickiness, pacemaker_duration, parse_plugs, plugs, preferences, preferred_to,
+    stops_after_failures, timeout,
 };
 pub use cib::{
     ADOPTED, Cib, DATABASE, MEASURED, OWNED, boolean, cib, excluded, has_created_resources, is_fence_device, meta,

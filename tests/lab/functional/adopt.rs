@@ -99,12 +99,13 @@ fn a_cluster_built_by_hand_is_adopted_without_a_restart() {
     let login = ["--identity-file", &key, "--known-hosts", &known_hosts];
     let import = lab.bricklayer(&[&["import", "--live", "root@node01", "--out", &spec], &login[..]].concat());
     assert!(import.exits(2).stdout.contains("ping-clone"), "the clone is listed as unmanaged");
+    import.prints("found 2 nodes, 1 volume, 2 mounts, 1 fence device, 1 service");
     let text = std::fs::read_to_string(&spec).unwrap();
     assert!(!text.contains("hunter2") && text.contains("id: vip.shop"), "{text}");
 
     let plan = lab.bricklayer(&["plan", &spec]);
     assert!(plan.exits(0).stdout.contains("no changes, 3 objects to adopt"), "{}", plan.stdout);
-    lab.apply(&spec).exits(0);
+    lab.apply(&spec).exits(0).prints("shop: adopted 3 objects, restarted 0 services");
     assert_eq!((lab.sh("node01", SESSION), starts()), (session, before), "the session survives, and nothing restarts");
     assert!(lab.bricklayer(&["plan", &spec]).exits(0).stdout.contains("up to date, no changes"));
 

@@ -95,6 +95,12 @@ impl ResourceType for Ocf {
     }
 
     fn rgmanager_element(&self, _: StorageSections<'_>, id: &str, warnings: &mut Vec<String>) -> Option<Element> {
+        let counterpart = self.agent.as_str().strip_prefix("heartbeat:").and_then(counterpart_of_agent);
+        let mut required = counterpart.into_iter().flat_map(|counterpart| counterpart.required);
+        if let Some(name) = required.find(|name| !self.parameters.contains_key(**name)) {
+            warnings.push(format!("rgmanager requires the parameter `{name}`, so the resource is missing"));
+            return None;
+        }
         let mut parameters = self.parameters.clone();
         let element = rgmanager_element(self.agent.as_str(), id, &mut parameters);
         if element.is_some() {
@@ -114,16 +120,29 @@ fn rgmanager_element(agent: &str, id: &str, parameters: &mut BTreeMap<String, St
         return filesystem_element(id, parameters);
     }
     let counterpart = counterpart_of_agent(agent)?;
-    let mut element = Element::new(counterpart.element).with("name", id);
+    remove_derived(agent, parameters);
+    let mut element = Element::new(counterpart.element);
+    // The agents for SAP identify a resource by its instance, and reject a name.
+    if !agent.starts_with("SAP") {
+        element = element.with("name", id);
+    }
     for (attribute, parameter) in counterpart.parameters {
         if let Some(value) = parameters.remove(*parameter) {
             element = element.with(attribute, value);
         }
     }
-    for derived in counterpart.derived {
-        parameters.remove(*derived);
-    }
     Some(element)
+}
+
+/// Removes the parameters for which rgmanager has no attribute, if it uses the same value anyway.
+fn remove_derived(agent: &str, parameters: &mut BTreeMap<String, String>) {
+    parameters.retain(|name, value| name != "vg_access_mode" || value != "tagging");
+    if let Some(data) = parameters.get("pgdata").filter(|_| agent == "pgsql").cloned() {
+        let config = parameters.entry("config".to_owned()).or_insert_with(|| format!("{data}/postgresql.conf"));
+        if config.rsplit_once('/').is_some_and(|(folder, _)| folder == data) {
+            parameters.remove("pgdata");
+        }
+    }
 }
 
 fn filesystem_element(id: &str, parameters: &mut BTreeMap<String, String>) -> Option<Element> {
@@ -141,7 +160,9 @@ fn filesystem_element(id: &str, parameters: &mut BTreeMap<String, String>) -> Op
         _ => {
             let by_label = device.strip_prefix("-L ").map(|label| format!("LABEL={label}"));
             let by_uuid = device.strip_prefix("-U ").map(|uuid| format!("UUID={uuid}"));
-            Element::new("fs").with("device", by_label.or(by_uuid).unwrap_or(device.clone()))
+            let is_shared = matches!(kind.as_deref(), Some("gfs" | "gfs2"));
+            Element::new(if is_shared { "clusterfs" } else { "fs" })
+                .with("device", by_label.or(by_uuid).unwrap_or(device.clone()))
         }
     };
     let mut element = element.with("name", id).with("mountpoint", directory).with("force_unmount", "1");
@@ -151,7 +172,8 @@ fn filesystem_element(id: &str, parameters: &mut BTreeMap<String, String>) -> Op
     if let Some(options) = parameters.remove("options") {
         element = element.with("options", options);
     }
-    if parameters.remove("run_fsck").is_some_and(|mode| mode == "force") {
+    if element.name == "fs" && parameters.get("run_fsck").is_some_and(|mode| mode == "force") {
+        parameters.remove("run_fsck");
         element = element.with("force_fsck", "1");
     }
     Some(element)

@@ -1,0 +1,60 @@
+//! Mounts from `/etc/fstab`. Only those that are mounted are imported, because `apply` would mount the others.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{MountTables, SpecBuilder};
+use crate::desired::{Mount, MountState};
+use crate::model::{AbsPath, ImportResult, ImportedElement, NodeName, VolumeName};
+use crate::tools::mounts::{self, FSTAB, FstabMount};
+
+impl SpecBuilder<'_> {
+    /// Call it after the services were imported: a path that one of them mounts must not be mounted on all nodes.
+    pub(super) fn fstab(&mut self, tables: &BTreeMap<NodeName, MountTables>) {
+        let mut found: BTreeMap<FstabMount, BTreeSet<NodeName>> = BTreeMap::new();
+        for (node, tables) in tables {
+            let all = mounts::fstab(&tables.fstab).into_iter();
+            for mount in all.filter(|mount| self.why_unmanaged(mount, tables).is_none()) {
+                found.entry(mount).or_default().insert(node.clone());
+            }
+        }
+        for (mount, nodes) in found {
+            let (Ok(volume), Ok(path)) = (VolumeName::new(mount.volume), AbsPath::new(mount.path)) else { continue };
+            let options = mount.options.into_iter().collect();
+            let nodes = (nodes.len() < self.spec.nodes.len()).then_some(nodes);
+            self.add_mount(Mount { volume, path, options, nodes, state: MountState::Mounted });
+        }
+    }
+
+    fn why_unmanaged(&self, mount: &FstabMount, tables: &MountTables) -> Option<&'static str> {
+        let mut of_services = self.spec.mounts.iter().filter(|(name, _)| self.spec.is_managed(name));
+        if !self.spec.volumes.contains_key(mount.volume.as_str()) {
+            Some("its volume is not in the spec")
+        } else if of_services.any(|(_, other)| other.path.as_str() == mount.path) {
+            Some("a service mounts this path")
+        } else {
+            (!tables.mounted.contains(&mount.path)).then_some("it is not mounted")
+        }
+    }
+
+    /// The result for each line with a volume.
+    pub(super) fn report_fstab(&self, tables: &BTreeMap<NodeName, MountTables>) -> Vec<ImportedElement> {
+        let mut elements = Vec::new();
+        for (node, tables) in tables {
+            for (line, text) in (1..).zip(tables.fstab.lines()) {
+                let Some(mount) = mounts::fstab(text).pop() else { continue };
+                let is_here = |other: &&Mount| other.nodes.as_ref().is_none_or(|nodes| nodes.contains(node));
+                let is_in_spec = self.spec.mounts.values().filter(is_here).any(|it| it.path.as_str() == mount.path);
+                let rejected = (!is_in_spec).then_some("bricklayer does not accept its path or its options");
+                let reason = self.why_unmanaged(&mount, tables).or(rejected);
+                elements.push(ImportedElement {
+                    file: Some(format!("{node}:{FSTAB}")),
+                    line: Some(line),
+                    element: format!("mount {}", mount.path),
+                    result: if reason.is_some() { ImportResult::Unmanaged } else { ImportResult::Imported },
+                    reason: reason.map(str::to_owned),
+                });
+            }
+        }
+        elements
+    }
+}
