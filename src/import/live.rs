@@ -121,20 +121,20 @@ fn short(name: &str) -> &str {
 }
 
 /// A member of the Pacemaker cluster.
-struct Member {
+struct PacemakerMember {
     name: NodeName,
     id: Option<u32>,
     /// The addresses that may reach it, best first.
     addresses: Vec<String>,
 }
 
-fn members(all: &[Answers]) -> Vec<Member> {
+fn members(all: &[Answers]) -> Vec<PacemakerMember> {
     let nodes = all.iter().find_map(|node| node.cib.as_ref()?.1.configuration.child("nodes"));
     let nodes = nodes.into_iter().flat_map(|nodes| &nodes.children);
     let member = |node: &Element| {
         let name = NodeName::new(node.get("uname")?).ok()?;
         let addresses = [name.to_string()].into_iter().chain(ring(all, &name)).collect();
-        Some(Member { name, id: node.id().parse().ok(), addresses })
+        Some(PacemakerMember { name, id: node.id().parse().ok(), addresses })
     };
     nodes.filter(|node| node.get("type").is_none_or(|kind| kind == "member")).filter_map(member).collect()
 }

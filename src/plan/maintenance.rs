@@ -6,6 +6,7 @@
 
 mod drain;
 mod obstacles;
+mod rejoin;
 mod replace;
 mod resume;
 
@@ -13,7 +14,7 @@ use super::assessment::{Assessment, Planner};
 use crate::model::Request;
 use crate::observed::PlanContext;
 
-pub(super) use resume::healed_before_return;
+pub(super) use rejoin::{drained_survivor, healed_before_return, volumes_without};
 
 pub(super) struct Maintenance;
 
@@ -21,7 +22,11 @@ impl Planner for Maintenance {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         match &cx.intent.request {
             Some(Request::Drain(node)) => drain::assess(cx, node, found),
-            Some(Request::Resume(node)) => resume::assess(cx, node, found),
+            Some(Request::Resume(node)) => {
+                rejoin::explain_stale_replicas(cx, node, found);
+                resume::assess(cx, node, found);
+            }
+            Some(Request::Recover(..)) => resume::after_recovery(cx, found),
             Some(Request::Replace(node)) => replace::assess(cx, node, found),
             _ => {}
         }

@@ -94,7 +94,7 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
     if let Some(rgmanager) = Rgmanager::observed(&cx) {
         rgmanager::assess(&cx, &rgmanager, &mut found);
     } else if let Some(request) = &intent.request {
-        request::remove_unrelated_steps(spec, request, &mut found);
+        request::remove_unrelated_steps(&cx, request, &mut found);
     }
     #[cfg(test)]
     mutant::remove_dependency(&cx, &mut found);

@@ -25,13 +25,16 @@ mod transaction;
 use std::collections::BTreeSet;
 
 use super::assessment::{Assessment, Planner};
+use super::maintenance;
 use super::sections::HasPlanner;
 use crate::desired::{
     FailoverDomain, FenceDevice, FenceLevels, Fencing, Service, check_measured, conditions, subjects,
 };
-use crate::model::{Cause, NodeName, Observed, Place, ServiceName, SpecPath, Step, Subject, UnknownReason, Verb};
+use crate::model::{
+    Cause, NodeName, Observed, Place, Request, ServiceName, SpecPath, Step, Subject, UnknownReason, Verb,
+};
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, omitted};
+use crate::observed::{PlanContext, drained, omitted};
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 use cluster::{POLL, RunningCluster, wait_for_election};
@@ -56,18 +59,7 @@ impl Planner for PacemakerPlanner {
         }
         match PacemakerState::observed(cx) {
             Observed::Known(pacemaker) => configure(&RunningCluster { cx, pacemaker: &pacemaker }, found),
-            Observed::Pending(_) if cx.intent.request.is_some() => {
-                let because = "Pacemaker is not running on any node that answers";
-                let hint = "run `bricklayer apply` to start it";
-                found.add_step(Step::blocked(
-                    &subjects::cib(cx.spec),
-                    Verb::Observe,
-                    "query Pacemaker",
-                    Cause::Unsafe,
-                    because,
-                    hint,
-                ));
-            }
+            Observed::Pending(_) if cx.intent.request.is_some() => found.add_step(request_without_pacemaker(cx)),
             Observed::Pending(_) => configure_new(cx, found),
             Observed::Unknown(why) => {
                 found.unknown(conditions::pacemaker_configured(cx.spec), &why);
@@ -87,6 +79,21 @@ impl Planner for PacemakerPlanner {
             }
         }
     }
+}
+
+/// A request is blocked while Pacemaker runs nowhere, unless it starts Pacemaker on a drained node.
+fn request_without_pacemaker(cx: &PlanContext<'_>) -> Step {
+    let starting = match &cx.intent.request {
+        Some(Request::Resume(node)) => Some(node),
+        _ => maintenance::drained_survivor(cx),
+    };
+    if let Some(node) = starting {
+        return wait_for_election(cx.spec).requires(conditions::daemon_running(node, pacemaker::DAEMON));
+    }
+    let because = "Pacemaker is not running on any node that answers";
+    let drained = cx.spec.nodes.keys().find(|node| cx.is_drained(node) == Some(true));
+    let hint = drained.map_or_else(|| "run `bricklayer apply` to start it".to_owned(), drained::message);
+    Step::blocked(&subjects::cib(cx.spec), Verb::Observe, "query Pacemaker", Cause::Unsafe, because, hint)
 }
 
 /// Plans the first configuration while Pacemaker does not run yet. The steps run once it has started.

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::assessment::Assessment;
+use super::maintenance;
 use crate::desired::{Spec, conditions};
 use crate::model::{Cause, Condition, NodeName, Request, ServiceName, Step, Subject, SubjectKind, Verb};
+use crate::observed::PlanContext;
 use crate::tools::split_brain_guard;
 
 /// The condition that must be met when no step is left for the request.
@@ -19,13 +21,13 @@ fn goal(spec: &Spec, request: &Request) -> Condition {
 
 /// Removes all steps that do not belong to the request. If none is left, the request is fulfilled only if its goal was
 /// observed to be met. That no step is left is no evidence by itself.
-pub(super) fn remove_unrelated_steps(spec: &Spec, request: &Request, found: &mut Assessment) {
+pub(super) fn remove_unrelated_steps(cx: &PlanContext<'_>, request: &Request, found: &mut Assessment) {
     // A heal gate opens after the heal, so the heal belongs to a relocation that waits for the gate.
     let waits = found.steps.iter().filter(|step| step.subject.kind == SubjectKind::Gate);
     let volumes: BTreeSet<String> = waits.map(|wait| wait.subject.name.clone()).collect();
     let opens_gate = |step: &Step| volumes.contains(&step.subject.name) && heals_volume(step);
-    found.steps.retain(|step| belongs_to(request, step) || opens_gate(step));
-    let goal = goal(spec, request);
+    found.steps.retain(|step| belongs_to(cx, request, step) || opens_gate(step));
+    let goal = goal(cx.spec, request);
     if !found.steps.is_empty() || found.met.contains(&goal) {
         return;
     }
@@ -38,7 +40,7 @@ pub(super) fn remove_unrelated_steps(spec: &Spec, request: &Request, found: &mut
 }
 
 /// Whether a step belongs to the request. Other differences are left for `apply`.
-fn belongs_to(request: &Request, step: &Step) -> bool {
+fn belongs_to(cx: &PlanContext<'_>, request: &Request, step: &Step) -> bool {
     let Subject { kind, ref name, .. } = step.subject;
     match request {
         Request::Heal(volume) => {
@@ -54,11 +56,13 @@ fn belongs_to(request: &Request, step: &Step) -> bool {
             matches!(kind, SubjectKind::Resume | SubjectKind::Replace)
                 || restores_node(node, step)
                 || updates_split_brain_guard(step)
+                || adds_replicas(cx, node, step)
         }
         Request::Fence(node, _) => fences(node, step) || configures_pacemaker(step),
         Request::ConfirmOff(node) => fences(node, step) || continues_alone(step) || configures_pacemaker(step),
         Request::Recover(service, _) => {
-            matches!(kind, SubjectKind::Recovery | SubjectKind::Fencing)
+            matches!(kind, SubjectKind::Recovery | SubjectKind::Fencing | SubjectKind::Resume)
+                || maintenance::drained_survivor(cx).is_some_and(|node| starts_daemons(node, step))
                 || continues_alone(step)
                 || controls(service, step)
         }
@@ -102,6 +106,19 @@ fn updates_split_brain_guard(step: &Step) -> bool {
 /// Whether a step starts the bricks of a volume or heals it.
 fn heals_volume(step: &Step) -> bool {
     step.subject.kind == SubjectKind::Volume && matches!(step.verb, Verb::Serve | Verb::Heal | Verb::HealNow)
+}
+
+/// Whether a step adds the bricks of `node` to a volume that has continued without them.
+fn adds_replicas(cx: &PlanContext<'_>, node: &NodeName, step: &Step) -> bool {
+    step.verb == Verb::Grow
+        && maintenance::volumes_without(cx, node).iter().any(|name| name.as_str() == step.subject.name)
+}
+
+/// Whether a step brings `node` back without using its replicas, and without waiting for the others.
+fn starts_daemons(node: &NodeName, step: &Step) -> bool {
+    restores_node(node, step)
+        && step.subject.kind != SubjectKind::Mount
+        && !matches!(step.verb, Verb::Heal | Verb::HealNow)
 }
 
 /// Whether a step brings `node` back: the steps on it and about it, and those for bricks and heals.

@@ -14,7 +14,7 @@ use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use steps::VolumePlanner;
 
-pub(super) use reshape::change;
+pub(super) use reshape::{BrickSetChange, change};
 pub(super) use steps::heal_now;
 
 pub(super) struct Volumes;
@@ -43,6 +43,5 @@ impl Planner for Volumes {
 pub(super) fn has_wrong_shape(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> bool {
     let gluster = GlusterState::observed(cx);
     let there = gluster.volumes.known().and_then(|volumes| volumes.get(name.as_str()));
-    there
-        .is_some_and(|there| matches!(reshape::change(volume, there, &gluster), reshape::BrickSetChange::Impossible(_)))
+    there.is_some_and(|there| matches!(reshape::change(volume, there, &gluster), BrickSetChange::Impossible(_)))
 }

@@ -371,3 +371,29 @@ fn a_wrong_fence_device_can_be_corrected_while_a_node_waits_to_be_fenced() {
     sim.advance(Duration::from_secs(60));
     assert!(is_running());
 }
+
+#[test]
+fn a_drain_does_not_begin_while_the_cluster_has_not_noticed_the_loss_of_corosync_on_another_node() {
+    for lost in ["node02", "node03"] {
+        let reason = why_drain_is_blocked("node01", |sim| simulator::kill_corosync(&mut sim.world(), &node(lost)));
+        assert!(
+            reason.as_ref().is_some_and(|it| it.contains(&format!("Corosync has stopped on {lost}"))),
+            "{reason:?}"
+        );
+    }
+}
+
+#[test]
+fn with_client_quorum_a_drained_node_is_resumed_although_another_node_is_lost() {
+    let third = format!("node02:{BRICK}, node03:{BRICK}");
+    let spec = parse(&SPEC.replace("replica: 2", "replica: 3").replace(&format!("node02:{BRICK}"), &third));
+    let sim = Simulated::new(cluster_gen::blank([&spec]));
+    for request in [None, Some(Request::Drain(node("node01")))] {
+        assert_eq!(run_with(&spec, &sim, request), Some(Verdict::UpToDate));
+    }
+    sim.world().cut_power(&node("node02"), None);
+    sim.advance(Duration::from_secs(60));
+    run_with(&spec, &sim, Some(Request::Resume(node("node01"))));
+    sim.advance(Duration::from_secs(60));
+    assert!(sim.world().nodes[&node("node01")].resources.contains_key("db-ip"), "{:?}", running_on(&sim, "node01"));
+}

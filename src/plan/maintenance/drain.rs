@@ -35,6 +35,10 @@ pub(super) fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessme
     let subject = Subject::new(SubjectKind::Drain, node);
     if let Some(Obstacle { cause, because, hint }) = state.obstacle() {
         let summary = format!("drain {node}");
+        let hint = match state.marked {
+            Some(true) => format!("{hint}; to cancel the drain, run `bricklayer node resume {node}`"),
+            _ => hint,
+        };
         return found.add_step(Step::blocked(&subject, Verb::Begin, summary, cause, because, hint));
     }
     let drain = Drain { state: &state, node, subject };

@@ -11,6 +11,7 @@ use crate::observed::units::{self, Units};
 use crate::observed::{PlanContext, corosync, drained};
 use crate::plan::assessment::Assessment;
 use crate::plan::pacemaker::{wait_for_services, why_only_on};
+use crate::tools::corosync::cmap;
 use crate::tools::gluster;
 
 const MEMBERS_FIRST: &str =
@@ -129,6 +130,9 @@ impl<'a> DrainCandidate<'a> {
         if !pacemaker.has_dc_with_quorum() {
             return Some(obstacle(Cause::Unsafe, "the cluster has no DC with quorum", MEMBERS_FIRST));
         }
+        if let Some(obstacle) = self.unnoticed_loss(pacemaker) {
+            return Some(obstacle);
+        }
         let stuck = |name| Some((name, why_only_on(self.cx, pacemaker, name, node)?));
         if let Some((name, because)) = self.services_here().find_map(stuck) {
             let because = format!("service {name} cannot run on another node: {because}");
@@ -150,6 +154,23 @@ impl<'a> DrainCandidate<'a> {
             }
             None => Some(unknown(format!("it is not known whether the others have quorum without {node}"))),
         }
+    }
+
+    /// A member that has just failed. Until the token times out, the others still count its vote and would move services
+    /// to it, so only its own answer shows the failure.
+    fn unnoticed_loss(&self, pacemaker: &PacemakerState) -> Option<Obstacle> {
+        let is_online = |other: &&NodeName| pacemaker.state.member(other.as_str()).is_some_and(|member| member.online);
+        let mut others = self.cx.spec.nodes.keys().filter(|other| *other != self.node).filter(is_online);
+        others.find_map(|other| match self.cx.query_even_if_drained(other, &cmap()) {
+            Observed::Known(_) => None,
+            Observed::Pending(_) => {
+                let because = format!("Corosync has stopped on {other}, and the cluster has not noticed that yet");
+                Some(obstacle(Cause::Unsafe, because, "try again once `bricklayer status` shows that it is back"))
+            }
+            Observed::Unknown(why) => {
+                Some(unknown(format!("it is not known whether {other} is still a member: {why}")))
+            }
+        })
     }
 
     /// A service that should run and cannot start. A drain waits for all services, and would never end.

@@ -2,12 +2,11 @@
 //!
 //! Most steps are those of every plan. Here are the two for a drained node only, and what they wait for.
 
-use std::collections::BTreeSet;
-
+use super::rejoin::{drained_survivor, healed_before_return};
 use crate::desired::{Brick, VolumeState, conditions};
 use crate::model::{
-    Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Request, Risk, Step, Subject, SubjectKind,
-    SubjectState, Verb, VolumeName,
+    Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState,
+    Verb, VolumeName,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -18,16 +17,6 @@ fn subject(node: &NodeName) -> Subject {
     Subject::new(SubjectKind::Resume, node)
 }
 
-/// If `node` is to be resumed or replaced: the conditions that all volumes with bricks on it are healed.
-pub(in crate::plan) fn healed_before_return(cx: &PlanContext<'_>, node: &NodeName) -> Vec<Condition> {
-    match &cx.intent.request {
-        Some(Request::Resume(back) | Request::Replace(back)) if back == node => {}
-        _ => return Vec::new(),
-    }
-    let here: BTreeSet<&VolumeName> = bricks(cx, node).map(|(name, _)| name).collect();
-    here.into_iter().map(conditions::volume_healed).collect()
-}
-
 /// The bricks that `node` is to serve, each with the name of its volume.
 pub(super) fn bricks<'a>(
     cx: &'a PlanContext<'_>,
@@ -36,6 +25,16 @@ pub(super) fn bricks<'a>(
     let started = cx.spec.volumes.iter().filter(|(_, volume)| volume.state == VolumeState::Started);
     let all = started.flat_map(|(name, volume)| volume.bricks.iter().map(move |brick| (name, brick)));
     all.filter(move |(_, brick)| brick.node == *node)
+}
+
+/// Resumes a drained node once `service recover` has removed the other replicas and has configured Pacemaker for that.
+/// Until then, the node stays in standby, so that no service starts on its stale replica.
+pub(super) fn after_recovery(cx: &PlanContext<'_>, found: &mut Assessment) {
+    if let Some(node) = drained_survivor(cx)
+        && found.met.contains(&conditions::pacemaker_configured(cx.spec))
+    {
+        assess(cx, node, found);
+    }
 }
 
 pub(super) fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {

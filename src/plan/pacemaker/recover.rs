@@ -151,7 +151,7 @@ fn remove_bricks(
     let spec = cluster.cx.spec;
     let LostReplicas { name, volume, bricks } = lost;
     let names: Vec<String> = bricks.iter().map(|lost| lost.brick.gluster_name(spec)).collect();
-    let summary = format!("remove all replicas of volume {name} except the one on {from}");
+    let summary = format!("remove the other replicas from volume {name}");
     let command = gluster::remove_bricks(name.as_str(), 1, &names);
     let mut step = Step::run(&lost.subject(), Verb::Discard, summary, Place::On(from.clone()), command)
         .in_lane(Lane::Gluster)
