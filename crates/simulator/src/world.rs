@@ -191,16 +191,18 @@ impl World {
     }
 
     /// Saves the cluster for the next run. The file is replaced atomically, so an interruption cannot damage it.
+    /// Returns its new content.
     ///
     /// # Errors
     /// [`WorldFileError`] if the file cannot be written.
-    pub(crate) fn save(&self, path: &Path) -> Result<(), WorldFileError> {
+    pub(crate) fn save(&self, path: &Path) -> Result<String, WorldFileError> {
         let io_error = |source| WorldFileError::Io { path: path.display().to_string(), source };
-        let text = serde_json::to_string(self)
-            .map_err(|source| WorldFileError::Form { path: path.display().to_string(), source })?;
+        let text =
+            serde_json::to_string(self).map_err(|source| WorldFileError::Form { path: path.display().to_string(), source })?;
         let temporary = path.with_extension("new");
-        std::fs::write(&temporary, text).map_err(io_error)?;
-        std::fs::rename(&temporary, path).map_err(io_error)
+        std::fs::write(&temporary, &text).map_err(io_error)?;
+        std::fs::rename(&temporary, path).map_err(io_error)?;
+        Ok(text)
     }
 
     /// Formats `device` with XFS for bricks, and mounts it at `path` with a systemd unit.

@@ -3,6 +3,7 @@
 //! Each change locks the cluster, reads its current state, and replaces the file. So `bricklayer watch` sees changes by
 //! a command in another terminal and does not undo them.
 
+use std::cell::Cell;
 use std::fs::{self, File};
 use std::path::PathBuf;
 
@@ -11,6 +12,12 @@ use super::world::{World, WorldFileError};
 /// The cluster advances by the real time since its last change, but by no more than this. By
 /// then, heals, restarts and failovers have finished.
 const MAX_ADVANCE_MS: u64 = 600_000;
+
+thread_local! {
+    /// The text that was saved last, and its cluster. Several changes of one cluster usually follow each other, and
+    /// comparing the file is much faster than parsing it. A copy in each `Store` would take too much memory for a fleet.
+    static LAST_SAVED: Cell<Option<(String, World)>> = const { Cell::new(None) };
+}
 
 /// The file that contains a simulated cluster.
 pub struct Store {
@@ -24,17 +31,24 @@ impl Store {
         Self { path }
     }
 
-    /// Applies `change` to the current state and saves the result. Also copies it to `world`.
+    /// Applies `change` to the current state and saves the result.
     ///
     /// # Errors
     /// [`WorldFileError`] if the file cannot be read or written. Then nothing has changed.
-    pub fn change<T>(&self, world: &mut World, change: impl FnOnce(&mut World) -> T) -> Result<T, WorldFileError> {
+    pub fn change<T>(&self, change: impl FnOnce(&mut World) -> T) -> Result<T, WorldFileError> {
         let _lock = self.lock()?;
-        *world = World::load(&self.path)?.unwrap_or_default();
+        let mut world = self.load()?;
         world.advance(self.since_last_change_ms().min(MAX_ADVANCE_MS));
-        let result = change(world);
-        world.save(&self.path)?;
+        let result = change(&mut world);
+        LAST_SAVED.set(Some((world.save(&self.path)?, world)));
         Ok(result)
+    }
+
+    fn load(&self) -> Result<World, WorldFileError> {
+        match LAST_SAVED.take() {
+            Some((text, world)) if fs::read(&self.path).is_ok_and(|content| content == text.as_bytes()) => Ok(world),
+            _ => Ok(World::load(&self.path)?.unwrap_or_default()),
+        }
     }
 
     /// Waits until no other process changes the cluster. Dropping the returned file releases the lock.

@@ -42,8 +42,7 @@ pub struct Simulated {
 /// The state that all operators of a cluster share.
 struct SharedWorld {
     world: Mutex<World>,
-    /// The file that contains the cluster. If there is one, `world` is only a copy from the last change by this
-    /// process.
+    /// The file that contains the cluster. If there is one, `world` stays empty.
     store: Option<Store>,
     /// The time on tokio's clock until which the cluster has advanced, if it follows this clock.
     synced_until: Mutex<Option<Instant>>,
@@ -139,7 +138,7 @@ impl Simulated {
         Self { shared: Arc::clone(&self.shared), operator: Mutex::new(operator), death: Notify::new() }
     }
 
-    /// The state of the cluster, which the caller can change. No command runs until the guard is dropped.
+    /// The state of a cluster in memory, which the caller can change. No command runs until the guard is dropped.
     pub fn world(&self) -> MutexGuard<'_, World> {
         lock(&self.shared.world)
     }
@@ -172,14 +171,13 @@ impl Simulated {
     /// # Errors
     /// If the file of the cluster cannot be read or written. Then nothing has changed.
     pub fn change<T>(&self, change: impl FnOnce(&mut World) -> T) -> Result<T, WorldFileError> {
-        let mut world = self.world();
         match &self.shared.store {
-            Some(store) => store.change(&mut world, change),
-            None => Ok(change(&mut world)),
+            Some(store) => store.change(change),
+            None => Ok(change(&mut self.world())),
         }
     }
 
-    /// All commands of this operator, in order.
+    /// All commands of this operator, in order. Empty for a cluster in a file.
     #[must_use]
     pub fn trace(&self) -> Vec<TraceEntry> {
         lock(&self.operator).trace.clone()
@@ -234,6 +232,10 @@ impl Simulated {
             };
             (outcomes, wait)
         });
+        if self.shared.store.is_some() {
+            // Under `watch`, the trace would grow without end.
+            operator.trace = Vec::new();
+        }
         if operator.crashed {
             self.death.notify_waiters();
         }

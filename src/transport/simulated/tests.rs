@@ -183,6 +183,7 @@ fn processes_share_a_cluster_in_a_file() {
     assert!(matches!(enable(&second, "node02"), Err(Failure::Unreachable(_))));
     assert_eq!(enable(&second, "node01"), Ok(()));
     assert!(!first.change(|world| world.nodes[&node("node02")].is_on()).unwrap());
+    assert!(second.trace().is_empty() && second.world().nodes.is_empty(), "the cluster uses memory between commands");
 
     std::fs::write(&path, "{").unwrap();
     let Err(Failure::Unreachable(why)) = enable(&second, "node01") else { panic!("an invalid file was accepted") };
