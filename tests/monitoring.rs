@@ -108,7 +108,8 @@ fn prometheus_fires_an_alert_for_a_lost_node_and_answers_the_queries_of_the_dash
     run_quickstart(folder.path(), 0, &["simulate", "cut", "node01"]);
     wait_for("quickstart", || query(&address, lost));
     for expression in dashboard_queries() {
-        let response = query(&address, &expression.replace("$cluster", ".*"));
-        assert!(response.contains(r#""status":"success""#), "{expression}: {response}");
+        // Each query has had a result at some time since the start: before the loss of the node, or after it.
+        let ever = format!("count_over_time(({})[10m:1s])", expression.replace("$cluster", ".*"));
+        wait_for(r#""value":"#, || format!("{ever}: {}", query(&address, &ever)));
     }
 }
