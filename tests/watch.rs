@@ -123,7 +123,7 @@ fn watch_serves_the_documented_metrics_and_they_show_a_lost_node() {
 }
 
 #[test]
-fn metrics_beyond_loopback_need_a_token() {
+fn metrics_and_pages_beyond_loopback_need_a_token() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let refused = run(QUICKSTART.as_ref(), folder.path(), &["watch", "--listen", "0.0.0.0:0"]);
     assert!(refused.status.code() == Some(1) && String::from_utf8_lossy(&refused.stderr).contains("--token-file"));
@@ -136,9 +136,30 @@ fn metrics_beyond_loopback_need_a_token() {
     let status = |headers: &str| get(&address, "/metrics", headers).split(' ').nth(1).unwrap().to_owned();
     assert_eq!(status(""), "401");
     assert_eq!(status("Authorization: Bearer other\r\n"), "401");
+    for page in ["/", "/?events", "/clusters/quickstart", "/clusters/quickstart?events", "/clusters/other"] {
+        assert!(get(&address, page, "").starts_with("HTTP/1.1 401"), "{page}");
+    }
     // While the first reconcile keeps the processor busy, the answer can take longer than a connection may.
     wait_for("200 OK", || get(&address, "/metrics", "Authorization: Bearer s3cret\r\n"));
     wait_for("200 OK", || get(&address, "/healthz", ""));
+}
+
+#[test]
+fn open_status_pages_leave_connections_for_metrics() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let (_watch, address) = start_listening(folder.path(), &["--dry-run", "--listen", "127.0.0.1:0"]);
+    let open = || {
+        let (mut connection, mut status) = (TcpStream::connect(&address).unwrap(), [0; 12]);
+        connection.write_all(b"GET /?events HTTP/1.1\r\n\r\n").unwrap();
+        connection.read_exact(&mut status).unwrap();
+        (&status == b"HTTP/1.1 200").then_some(connection)
+    };
+    let streams: Vec<TcpStream> = std::iter::from_fn(open).take(100).collect();
+    assert_eq!(streams.len(), 64);
+    wait_for("200 OK", || get(&address, "/metrics", ""));
+    wait_for("404 Not Found", || get(&address, "/clusters/other", ""));
+    drop(streams);
+    wait_for("Some", || format!("{:?}", open()));
 }
 
 #[test]

@@ -15,7 +15,7 @@ use super::spec_file::SpecFileArg;
 use super::specs::{ApplyRun, Cluster};
 use super::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::desired::Spec;
-use crate::model::{Allow, Plan, Report, SecretRef, Status};
+use crate::model::{Allow, History, Plan, Report, SecretRef, Status};
 use crate::spec::STANDARD_INPUT;
 use crate::transport::read_secret;
 use crate::view::plan_text;
@@ -46,21 +46,22 @@ pub struct WatchArgs {
     /// Only log what differs, and change nothing
     #[arg(long)]
     dry_run: bool,
-    /// How many clusters to check at the same time
+    /// How many clusters to check, and how many to change, at the same time
     ///
-    /// A cluster that does not answer takes one of these places for 10 s.
+    /// So that unreachable clusters delay no others, a check stops counting after one second. It does not count at all
+    /// if a node did not answer the last time. The limit for changes always applies.
     #[arg(long, value_name = "N", default_value = "8")]
     parallel: NonZeroUsize,
     /// Also run steps with these risks, separated by commas
     #[arg(long, value_name = "RISKS", value_delimiter = ',')]
     allow: Vec<AllowedRisk>,
-    /// Serve metrics and health checks over HTTP at this address
+    /// Serve a status page, metrics and health checks over HTTP at this address
     ///
-    /// `/metrics` shows the state of all clusters to Prometheus. `/healthz` succeeds while `watch` works, and `/readyz`
-    /// once it has checked every cluster. No request runs a command on a node.
+    /// `/` shows the state of all clusters in a browser, and `/metrics` to Prometheus. `/healthz` succeeds while
+    /// `watch` works, and `/readyz` once it has checked every cluster. No request runs a command on a node.
     #[arg(long, value_name = "ADDRESS:PORT")]
     listen: Option<SocketAddr>,
-    /// Serve metrics only to clients that send the token in this file
+    /// Serve the status page and metrics only to clients that send the token in this file
     ///
     /// They can send it as a bearer token or as a password. Required if other machines can reach the address of
     /// `--listen`. Only the owner may have access to the file.
@@ -102,6 +103,7 @@ pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliEr
         parallel: args.parallel,
         seed: random(),
         now: Timestamp::now,
+        reads_history: args.listen.is_some(),
         on_change: args.on_change.clone(),
     };
     let opener = ClusterWorkerFactory { state_dir: global.state_dir.clone() };
@@ -121,7 +123,10 @@ async fn listen(address: SocketAddr, token_file: Option<&Path>) -> Result<Reques
     let (requests, address) = Requests::listen(address, token.as_deref().map(str::trim))
         .await
         .map_err(|error| CliError::new(format!("cannot listen at {address}: {error}")))?;
-    tracing::info!(target: "bricklayer::watch", what = "listens", "metrics are at http://{address}/metrics");
+    tracing::info!(
+        target: "bricklayer::watch", what = "listens",
+        "the status page is at http://{address}/ and the metrics are at /metrics"
+    );
     Ok(requests)
 }
 
@@ -174,6 +179,10 @@ impl Worker for ClusterWorker {
 
     fn status(&mut self) -> Status {
         self.cluster.take_status()
+    }
+
+    fn history(&mut self) -> LocalBoxFuture<'_, History> {
+        self.cluster.history()
     }
 
     fn close(&mut self) -> LocalBoxFuture<'_, ()> {

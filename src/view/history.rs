@@ -89,15 +89,20 @@ fn write_absence(page: &mut WrappedText, absence: &Absence, unreachable_nodes: &
         Some(back) => format!("was offline for {}", length(back.duration_since(begin))),
         None => "is offline".to_owned(),
     };
-    let cause = match absence.cause {
-        AbsenceCause::Failure => "",
-        AbsenceCause::FencedOnRequest => ", fenced on request",
-        AbsenceCause::Stopped => ", stopped cleanly",
-    };
+    let cause = cause_suffix(absence.cause);
     let heading = format!("{} {state}{cause}", absence.node);
     page.paragraph(0, 2, &[(Paint::Strong, &heading), (Paint::Plain, &format!("({}, UTC)", day(begin)))]);
     for (at, text) in timeline(absence, unreachable_nodes) {
         page.paragraph(2, 13, &[(Paint::Dim, &moment(at, begin)), (Paint::Plain, &text)]);
+    }
+}
+
+/// The words after "was offline".
+pub(super) fn cause_suffix(cause: AbsenceCause) -> &'static str {
+    match cause {
+        AbsenceCause::Failure => "",
+        AbsenceCause::FencedOnRequest => ", fenced on request",
+        AbsenceCause::Stopped => ", stopped cleanly",
     }
 }
 
@@ -187,14 +192,14 @@ fn not_started(unreachable_nodes: &[NodeName]) -> String {
     }
 }
 
-fn downtime(outage: &Interruption) -> String {
+pub(super) fn downtime(outage: &Interruption) -> String {
     outage
         .down_ms
         .map_or_else(|| "?".to_owned(), |ms| length(SignedDuration::from_millis(ms.try_into().unwrap_or(i64::MAX))))
 }
 
 /// Formats a duration: with tenths of a second below two minutes, in whole minutes or hours above.
-fn length(time: SignedDuration) -> String {
+pub(super) fn length(time: SignedDuration) -> String {
     let tenths = u64::try_from(time.as_millis().max(0) / 100).unwrap_or(u64::MAX);
     match tenths / 10 {
         seconds @ 0..120 => format!("{seconds}.{} s", tenths % 10),

@@ -15,10 +15,13 @@ use prometheus_client::registry::{Registry, Unit};
 
 use super::plan_text::Tally;
 use crate::model::{
-    BrickStatus, ClusterName, FencedStatus, Health, ManagerStatus, MemberStatus, Plan, Status, VolumeStatus,
+    BrickStatus, ClusterName, FencedStatus, Health, ManagerStatus, MemberStatus, Plan, PlannedStep, Status, StepState,
+    VolumeStatus,
 };
 
 pub use prometheus_text::CONTENT_TYPE;
+
+const MAX_LISTED_STEPS: usize = 8;
 
 type Gauge = prometheus_client::metrics::gauge::Gauge<u64, AtomicU64>;
 type Labels = Vec<(&'static str, String)>;
@@ -50,13 +53,18 @@ pub struct ClusterMetrics<'a> {
 pub struct Snapshot {
     pub status: Status,
     pub pending: PendingChanges,
+    /// The pending steps that the status page lists. Blocked ones come first, because they need a user.
+    pub first_steps: Vec<PlannedStep>,
 }
 
 impl Snapshot {
     #[must_use]
     pub fn new(status: Status, plan: &Plan) -> Self {
         let Tally { runs: ready, waits: waiting, blocked, .. } = Tally::of(plan);
-        Self { status, pending: PendingChanges { ready, waiting, blocked } }
+        let mut steps: Vec<&PlannedStep> = plan.steps.iter().filter(|step| Tally::counts(step)).collect();
+        steps.sort_by_key(|step| step.state != StepState::Blocked);
+        let first_steps = steps.into_iter().take(MAX_LISTED_STEPS).cloned().collect();
+        Self { status, pending: PendingChanges { ready, waiting, blocked }, first_steps }
     }
 }
 
@@ -66,6 +74,13 @@ pub struct PendingChanges {
     ready: usize,
     waiting: usize,
     blocked: usize,
+}
+
+impl PendingChanges {
+    #[must_use]
+    pub fn total(self) -> usize {
+        self.ready + self.waiting + self.blocked
+    }
 }
 
 /// What `watch` has done with a cluster since it started.
@@ -171,7 +186,7 @@ impl<'a> Families<'a> {
         let help = "When the node was last fenced successfully";
         self.of_manager("node_last_fenced_timestamp_seconds", help, |manager| {
             let nodes = manager.members.iter().map(|member| &member.name);
-            nodes.filter_map(|node| Some(sample([("node", node)], last_fenced(manager, node.as_str())?)))
+            nodes.filter_map(|node| Some(sample([("node", node)], seconds(last_fenced(manager, node.as_str())?)?)))
         });
         let help = "Whether the node was ever fenced successfully, in a test or after a failure";
         self.of_manager("node_fencing_tested", help, |manager| {
@@ -299,14 +314,14 @@ fn of_cluster(cluster: &ClusterName, (mut labels, value): MetricSample) -> Metri
     (labels, value)
 }
 
-fn last_fenced(manager: &ManagerStatus, node: &str) -> Option<u64> {
+pub(super) fn last_fenced(manager: &ManagerStatus, node: &str) -> Option<Timestamp> {
     let events = manager.fenced.iter().filter(|event| event.node == node && event.outcome == "success");
     events.filter_map(|FencedStatus { at, .. }| fencing_time(at.as_ref()?)).max()
 }
 
 /// Reads a time as `crm_mon` prints it: `2026-11-24 22:07:57Z`, or with a space before the time zone.
-fn fencing_time(text: &str) -> Option<u64> {
-    text.replace(" +", "+").replace(" -", "-").parse().ok().and_then(seconds)
+fn fencing_time(text: &str) -> Option<Timestamp> {
+    text.replace(" +", "+").replace(" -", "-").parse().ok()
 }
 
 /// The seconds since 1970.
@@ -382,6 +397,6 @@ mod tests {
     #[test]
     fn a_fencing_time_is_read_in_any_time_zone() {
         let times = ["2026-11-24 22:07:57Z", "2026-11-24 23:07:57 +01:00", "2026-11-24 17:07:57 -05:00"];
-        assert_eq!(times.map(fencing_time), [Some(1_795_558_077); 3]);
+        assert_eq!(times.map(|time| fencing_time(time).and_then(seconds)), [Some(1_795_558_077); 3]);
     }
 }

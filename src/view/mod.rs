@@ -19,6 +19,7 @@ pub mod report;
 pub mod runbook;
 pub mod saved_plan;
 pub mod status;
+pub mod status_page;
 mod style;
 mod symbols;
 

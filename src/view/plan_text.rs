@@ -252,12 +252,10 @@ impl Tally {
     pub(super) fn of(plan: &Plan) -> Self {
         let adopts = plan.adopts().count();
         let mut tally = Self { runs: 0, waits: 0, blocked: 0, adopts, risks: BTreeMap::new() };
-        for step in &plan.steps {
+        for step in plan.steps.iter().filter(|step| Self::counts(step)) {
             match (&step.state, &step.work) {
-                (StepState::BlockedBy(_), Work::Wait(_)) => {}
                 (StepState::Blocked | StepState::BlockedBy(_), _) | (_, Work::Blocked(_)) => tally.blocked += 1,
                 (_, Work::Wait(_)) => tally.waits += 1,
-                (_, Work::Run(_)) if step.only_adopts() => {}
                 (_, Work::Run(run)) => {
                     tally.runs += 1;
                     if run.risk != Risk::Safe {
@@ -267,6 +265,15 @@ impl Tally {
             }
         }
         tally
+    }
+
+    /// Whether the step counts as a change or a wait.
+    pub(super) fn counts(step: &PlannedStep) -> bool {
+        match &step.work {
+            Work::Wait(_) => !matches!(step.state, StepState::BlockedBy(_)),
+            Work::Run(_) => step.is_stuck() || !step.only_adopts(),
+            Work::Blocked(_) => true,
+        }
     }
 
     fn heading(&self, plan: &Plan) -> String {

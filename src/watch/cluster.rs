@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 
 use super::change_log::ChangeLog;
 use super::log_event::LogEvent;
 use super::pace::{Pace, TickResult};
 use super::record::Tick;
+use super::recoveries::RecoveryDetector;
 use super::worker::{RunSettings, Worker, WorkerFactory};
 use super::{WatchSettings, stopped};
 use crate::desired::Spec;
@@ -20,6 +21,8 @@ const TIMEOUT: Duration = Duration::from_secs(600);
 /// How long a tick may wait in total while it has no step to run. This is long enough for a daemon to start, and short
 /// enough not to delay other clusters.
 const MAX_WAIT: Duration = Duration::from_secs(3);
+/// The result of a tick that may not change its cluster yet, because too many others are being changed.
+const POSTPONED: TickResult = TickResult::Waiting { poll: Duration::from_secs(1), has_progress: false };
 
 pub struct WatchedCluster {
     file: PathBuf,
@@ -28,13 +31,21 @@ pub struct WatchedCluster {
     new_spec: Option<Spec>,
     log: ChangeLog,
     pace: Pace,
+    recoveries: RecoveryDetector,
 }
 
 impl WatchedCluster {
     /// The cluster of the spec `file`, which has not been read yet.
     #[must_use]
     pub fn new(file: PathBuf, pace: Pace) -> Self {
-        Self { file, worker: None, new_spec: None, log: ChangeLog::default(), pace }
+        Self {
+            file,
+            worker: None,
+            new_spec: None,
+            log: ChangeLog::default(),
+            pace,
+            recoveries: RecoveryDetector::default(),
+        }
     }
 
     pub fn set_spec(&mut self, spec: Spec) {
@@ -48,24 +59,35 @@ impl WatchedCluster {
     }
 
     /// Observes the cluster once and applies changes as far as possible. Once `stop` becomes `true`, running steps end
-    /// normally and no more steps start.
+    /// normally and no more steps start. Changes need one of the `change_permits`.
     pub async fn tick(
         &mut self,
         settings: &WatchSettings,
         open: &dyn WorkerFactory,
-        stop: watch::Receiver<bool>,
+        change_permits: &Semaphore,
+        stop: watch::Sender<bool>,
     ) -> Tick {
         if let Err(why) = self.use_new_spec(open).await {
             return self.fail(why);
         }
         let Some(worker) = &mut self.worker else { return Tick::without_observation(TickResult::NoSpec) };
-        if settings.dry_run {
-            return dry_run(worker.as_mut(), &mut self.log, settings, stop).await;
+        let mut interrupted = stop.subscribe();
+        let mut tick = if settings.dry_run {
+            dry_run(worker.as_mut(), &mut self.log, settings, stop.subscribe()).await
+        } else {
+            match apply(worker.as_mut(), &mut self.log, settings, change_permits, &stop).await {
+                Ok(tick) => tick,
+                Err(why) => return self.fail(why),
+            }
+        };
+        let observed = tick.observed.as_ref().filter(|_| settings.reads_history && !*stop.borrow());
+        if observed.is_some_and(|observed| self.recoveries.has_recovered(&observed.status)) {
+            tokio::select! {
+                history = worker.history() => tick.history = Some(history),
+                () = stopped(&mut interrupted) => {}
+            }
         }
-        match apply(worker.as_mut(), &mut self.log, settings, stop).await {
-            Ok(tick) => tick,
-            Err(why) => self.fail(why),
-        }
+        tick
     }
 
     /// Passes a changed spec to the worker. If that fails, the next tick tries again.
@@ -119,7 +141,7 @@ async fn dry_run(
     };
     write(&log.planned(&plan), &cluster);
     let observed = Some(Snapshot::new(worker.status(), &plan));
-    Tick { result: TickResult::of_dry_run(&plan), observed, changes: Changes::default() }
+    Tick { result: TickResult::of_dry_run(&plan), observed, changes: Changes::default(), history: None }
 }
 
 /// Runs a tick that applies changes.
@@ -127,10 +149,11 @@ async fn apply(
     worker: &mut dyn Worker,
     log: &mut ChangeLog,
     settings: &WatchSettings,
-    stop: watch::Receiver<bool>,
+    change_permits: &Semaphore,
+    stop: &watch::Sender<bool>,
 ) -> Result<Tick, String> {
     let cluster = worker.heading();
-    let interrupted = stop.clone();
+    let (mut permit, mut is_postponed) = (None, false);
     let mut changes = Changes::default();
     let mut events = |event: RunEvent| {
         match event {
@@ -139,8 +162,15 @@ async fn apply(
             RunEvent::Observing | RunEvent::Planned(_) | RunEvent::Started { .. } | RunEvent::Waiting { .. } => {}
         }
         // After an interruption, the plan may be incomplete. Steps missing from it would be logged as resolved.
-        if !(matches!(event, RunEvent::Planned(_)) && *interrupted.borrow()) {
-            write(&log.happened(&event), &cluster);
+        if matches!(event, RunEvent::Planned(_)) && *stop.borrow() {
+            return;
+        }
+        write(&log.happened(&event), &cluster);
+        if permit.is_none() && matches!(&event, RunEvent::Planned(plan) if plan.ready().next().is_some()) {
+            // The plan would be outdated after a wait for the permit, so the run ends before its first step instead.
+            permit = change_permits.try_acquire().ok();
+            is_postponed = permit.is_none();
+            stop.send_replace(is_postponed);
         }
     };
     let settings = RunSettings {
@@ -148,14 +178,15 @@ async fn apply(
         timeout: TIMEOUT,
         max_wait: MAX_WAIT,
         events: &mut events,
-        stop: stop.clone(),
+        stop: stop.subscribe(),
     };
     let report = worker.apply(settings).await?;
-    if *stop.borrow() {
-        return Ok(Tick { result: TickResult::Interrupted, observed: None, changes });
+    if *stop.borrow() && !is_postponed {
+        return Ok(Tick { result: TickResult::Interrupted, observed: None, changes, history: None });
     }
     let observed = Some(Snapshot::new(worker.status(), &report.left));
-    Ok(Tick { result: TickResult::of(&report), observed, changes })
+    let result = if is_postponed { POSTPONED } else { TickResult::of(&report) };
+    Ok(Tick { result, observed, changes, history: None })
 }
 
 fn write(events: &[LogEvent], cluster: &str) {

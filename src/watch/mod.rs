@@ -20,6 +20,7 @@ mod log_event;
 mod notifier;
 mod pace;
 mod record;
+mod recoveries;
 mod scheduler;
 mod server;
 mod spec_files;
@@ -37,23 +38,25 @@ use futures::future::{LocalBoxFuture, join_all};
 use futures::stream::{FuturesUnordered, StreamExt};
 use jiff::Timestamp;
 use prometheus_client::metrics::histogram::Histogram;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep_until};
 
 pub use server::Requests;
 pub use triggers::{SystemTriggers, Trigger, Triggers};
 pub use worker::{RunSettings, Worker, WorkerFactory};
 
+use crate::desired::TransportSpec;
 use crate::model::Allow;
 use crate::spec::LoadError;
 use crate::view::count;
 use crate::view::metrics::{self, ClusterMetrics, Metrics};
+use crate::view::status_page::{self, ClusterView};
 use cluster::WatchedCluster;
 use notifier::Notifier;
 use pace::{Pace, TickResult};
 use record::{Record, Tick};
 use scheduler::Scheduler;
-use server::{Page, PageRequest};
+use server::{Content, Page, PageRequest};
 use spec_files::SpecFiles;
 use systemd::SystemdNotifier;
 
@@ -67,12 +70,14 @@ pub struct WatchSettings {
     pub allow: Allow,
     /// Only log the differences and change nothing.
     pub dry_run: bool,
-    /// How many clusters are checked at the same time.
+    /// How many clusters are checked, and how many are changed, at the same time.
     pub parallel: NonZeroUsize,
     /// The seed for the jitter of pauses.
     pub seed: u64,
     /// Returns the current time.
     pub now: fn() -> Timestamp,
+    /// Whether to read the history of a cluster after each recovery, for the status page.
+    pub reads_history: bool,
     /// The shell command to run when the state of a cluster changes.
     pub on_change: Option<String>,
 }
@@ -97,6 +102,7 @@ enum Completed {
 struct Watch<'a> {
     settings: &'a WatchSettings,
     open: &'a dyn WorkerFactory,
+    change_permits: &'a Semaphore,
     specs: SpecFiles,
     files: BTreeMap<PathBuf, WatchedFile>,
     scheduler: Scheduler<PathBuf>,
@@ -118,7 +124,9 @@ pub async fn run(
     requests: &mut Requests,
     mut stop: watch::Receiver<bool>,
 ) -> Result<(), LoadError> {
+    let change_permits = &Semaphore::new(settings.parallel.get().min(Semaphore::MAX_PERMITS));
     let mut watch = Watch {
+        change_permits,
         settings,
         open,
         specs: SpecFiles::at(path)?,
@@ -231,19 +239,25 @@ impl Watch<'_> {
 
     /// Starts a tick with the current version of the file.
     fn start_tick(&mut self, path: PathBuf) {
+        let former_name = self.specs.cluster(&path).cloned();
         let spec = self.specs.read(&path);
-        let cluster = self.files.get_mut(&path).and_then(|file| {
-            file.stop.send_replace(false);
-            Some((file.cluster.take()?, file.stop.subscribe()))
-        });
-        let Some((mut cluster, stop)) = cluster else { return self.scheduler.finish(&path) };
+        let idle = self.files.get_mut(&path).and_then(|file| Some((file.cluster.take()?, file)));
+        let Some((mut cluster, file)) = idle else { return self.scheduler.finish(&path) };
+        file.stop.send_replace(false);
         if let Some(spec) = spec {
+            if former_name.as_ref() != Some(&spec.cluster) {
+                file.record = Record::default();
+            }
+            file.record.is_simulated = spec.transport == TransportSpec::Simulated;
             cluster.set_spec(spec);
         }
-        let (settings, open) = (self.settings, self.open);
+        if file.record.has_unreachable_node() {
+            self.scheduler.expect_slow(&path, Instant::now());
+        }
+        let (settings, open, change_permits, stop) = (self.settings, self.open, self.change_permits, file.stop.clone());
         self.background.push(Box::pin(async move {
             let start = Instant::now();
-            let tick = Box::new(cluster.tick(settings, open, stop).await);
+            let tick = Box::new(cluster.tick(settings, open, change_permits, stop).await);
             Completed::Tick { file: path, cluster, tick, took: start.elapsed() }
         }));
     }
@@ -295,19 +309,46 @@ impl Watch<'_> {
     /// Answers an HTTP request with what is known. Runs no queries.
     fn answer(&self, PageRequest { page, reply }: PageRequest) {
         let is_ready = || self.files.values().all(|file| file.last_result.is_some());
+        let now = (self.settings.now)();
         let answer = match page {
-            Page::Metrics => Ok(metrics::text(&self.metrics())),
-            Page::Readiness if !is_ready() => Err("not every cluster has been reconciled yet\n".to_owned()),
-            Page::Health | Page::Readiness => Ok("ok\n".to_owned()),
+            Page::Metrics => Content::Text(metrics::text(&self.metrics())),
+            Page::Readiness if !is_ready() => Content::Unavailable("not every cluster has been reconciled yet\n"),
+            Page::Health | Page::Readiness => Content::Text("ok\n".to_owned()),
+            Page::Fleet => {
+                let invalid: Vec<&Path> =
+                    self.specs.validity().filter_map(|(path, is_valid)| (!is_valid).then_some(path)).collect();
+                Content::Status(status_page::fleet(self.views().collect(), &invalid, now))
+            }
+            Page::Cluster(name) => match self.views().find(|cluster| *cluster.name == name) {
+                Some(cluster) => Content::Status(status_page::cluster(&cluster, now)),
+                None => Content::NotWatched(status_page::not_watched(name.as_str(), now)),
+            },
         };
         // The client may have closed its connection.
         let _ = reply.send(answer);
     }
 
+    /// The clusters that have a spec in use.
+    fn views(&self) -> impl Iterator<Item = ClusterView<'_>> {
+        self.specs.validity().filter_map(|(path, is_valid)| {
+            let record = &self.files.get(path)?.record;
+            Some(ClusterView {
+                name: self.specs.cluster(path)?,
+                is_simulated: record.is_simulated,
+                invalid_spec: (!is_valid).then_some(path),
+                observed: record.observed.as_ref(),
+                reconciles: &record.reconciles,
+                heal_counts: &record.heal_counts,
+                history: record.history.as_ref(),
+            })
+        })
+    }
+
     fn metrics(&self) -> Metrics<'_> {
-        let clusters = self.files.iter().filter_map(|(path, WatchedFile { record, .. })| {
-            let cluster = self.specs.cluster(path)?;
-            Some(ClusterMetrics { cluster, observed: record.observed.as_ref(), reconciles: Some(&record.reconciles) })
+        let clusters = self.views().map(|ClusterView { name, observed, reconciles, .. }| ClusterMetrics {
+            cluster: name,
+            observed,
+            reconciles: Some(reconciles),
         });
         Metrics {
             specs: self.specs.validity().collect(),

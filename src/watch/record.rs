@@ -4,7 +4,9 @@ use jiff::Timestamp;
 
 use super::pace::TickResult;
 use super::state_changes::{KnownState, StateChange};
+use crate::model::History;
 use crate::view::metrics::{Changes, Reconciles, Snapshot};
+use crate::view::status_page::HealCounts;
 
 /// What a tick has found and done.
 pub struct Tick {
@@ -12,12 +14,14 @@ pub struct Tick {
     /// The state at the end. `None` if the nodes were not observed, or not completely.
     pub observed: Option<Snapshot>,
     pub changes: Changes,
+    /// The past outages, if the cluster has just recovered from one.
+    pub history: Option<History>,
 }
 
 impl Tick {
     #[must_use]
     pub fn without_observation(result: TickResult) -> Self {
-        Self { result, observed: None, changes: Changes::default() }
+        Self { result, observed: None, changes: Changes::default(), history: None }
     }
 }
 
@@ -26,13 +30,25 @@ pub struct Record {
     /// `None` until the nodes were observed.
     pub observed: Option<Snapshot>,
     pub reconciles: Reconciles,
+    pub heal_counts: HealCounts,
+    pub history: Option<History>,
+    pub is_simulated: bool,
     known: KnownState,
 }
 
 impl Record {
+    #[must_use]
+    pub fn has_unreachable_node(&self) -> bool {
+        self.observed.iter().flat_map(|observed| &observed.status.nodes).any(|node| !node.reachable)
+    }
+
     /// Adds a tick that ended at `now`. Returns what has changed since the last one.
     pub fn add(&mut self, tick: Tick, now: Timestamp) -> Vec<StateChange> {
-        let Tick { result, observed, changes } = tick;
+        let Tick { result, observed, changes, history } = tick;
+        self.history = history.or(self.history.take());
+        if let Some(observed) = &observed {
+            self.heal_counts.add(&observed.status.volumes, now);
+        }
         self.reconciles.changes.succeeded += changes.succeeded;
         self.reconciles.changes.failed += changes.failed;
         let changes = observed.as_ref().map(|seen| self.known.update(&seen.status, now)).unwrap_or_default();

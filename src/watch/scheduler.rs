@@ -2,22 +2,31 @@
 //!
 //! A wake-up has no content: whatever caused it, everything about the key is checked again. So several wake-ups before
 //! the key is due count as one, the earliest. A wake-up while the key runs is kept until it has finished.
+//!
+//! A run that waits for an unreachable node must not delay others. So a run counts towards the limit only at first.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 use tokio::time::Instant;
+
+/// How long a run counts towards the limit. Checking a cluster that answers takes less.
+const COUNTS_FOR: Duration = Duration::from_secs(1);
+/// How many slow runs there may be beyond the limit. Each one needs processes and open files.
+const MAX_SLOW: usize = 64;
 
 #[derive(Debug)]
 pub struct Scheduler<K> {
     due: BTreeMap<K, Instant>,
-    running: BTreeSet<K>,
+    /// The running keys, and until when each one counts towards the limit.
+    running: BTreeMap<K, Instant>,
     max_running: usize,
 }
 
 impl<K: Ord + Clone> Scheduler<K> {
     #[must_use]
     pub fn new(max_running: usize) -> Self {
-        Self { due: BTreeMap::new(), running: BTreeSet::new(), max_running }
+        Self { due: BTreeMap::new(), running: BTreeMap::new(), max_running }
     }
 
     /// Makes `key` due at `at`, unless it is due earlier.
@@ -34,8 +43,15 @@ impl<K: Ord + Clone> Scheduler<K> {
         }
         let key = key.clone();
         self.due.remove(&key);
-        self.running.insert(key.clone());
+        self.running.insert(key.clone(), now + COUNTS_FOR);
         Some(key)
+    }
+
+    /// Records that the run of `key` will probably be slow. From `now` on, it does not count towards the limit.
+    pub fn expect_slow(&mut self, key: &K, now: Instant) {
+        if let Some(counts_until) = self.running.get_mut(key) {
+            *counts_until = now;
+        }
     }
 
     /// Records that the run of `key` has ended, so that it can run again.
@@ -45,7 +61,7 @@ impl<K: Ord + Clone> Scheduler<K> {
 
     #[must_use]
     pub fn is_running(&self, key: &K) -> bool {
-        self.running.contains(key)
+        self.running.contains_key(key)
     }
 
     /// Cancels the wake-ups of `key`. If it is running, it keeps running until [`finish`](Self::finish).
@@ -60,18 +76,29 @@ impl<K: Ord + Clone> Scheduler<K> {
     }
 
     fn first(&self) -> Option<(Instant, &K)> {
-        if self.running.len() >= self.max_running {
+        if self.running.len() >= self.max_running.saturating_add(MAX_SLOW) {
             return None;
         }
-        let idle = self.due.iter().filter(|(key, _)| !self.running.contains(*key));
-        idle.map(|(key, at)| (*at, key)).min()
+        let mut first: Option<(Instant, &K)> = None;
+        for (key, at) in &self.due {
+            // Times are much faster to compare than keys.
+            if first.is_none_or(|(earliest, _)| *at < earliest) && !self.is_running(key) {
+                first = Some((*at, key));
+            }
+        }
+        first.map(|(at, key)| (self.full_until().map_or(at, |until| until.max(at)), key))
+    }
+
+    /// Until when the limit is reached, unless a run finishes before.
+    fn full_until(&self) -> Option<Instant> {
+        let mut ends: Vec<Instant> = self.running.values().copied().collect();
+        ends.sort_unstable();
+        ends.get(ends.len().checked_sub(self.max_running)?).copied()
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use tokio::time::advance;
 
     use super::*;
@@ -124,9 +151,21 @@ mod tests {
         }
         advance(SECOND).await;
         assert_eq!(start_all(&mut scheduler), ["d", "c"]);
-        assert_eq!(scheduler.next_start(), None);
+        assert_eq!(scheduler.next_start(), Some(Instant::now() + COUNTS_FOR));
         scheduler.finish(&"c");
         assert_eq!(start_all(&mut scheduler), ["b"]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_runs_do_not_count_but_have_a_limit_of_their_own() {
+        let mut scheduler = Scheduler::new(2);
+        (0..1000).for_each(|key| scheduler.wake(&key, Instant::now()));
+        let mut started = Vec::new();
+        for _ in 0..100 {
+            started.push(std::iter::from_fn(|| scheduler.start_next(Instant::now())).count());
+            advance(COUNTS_FOR).await;
+        }
+        assert_eq!((started.iter().max(), started.iter().sum()), (Some(&2), 2 + MAX_SLOW));
     }
 
     #[tokio::test(start_paused = true)]

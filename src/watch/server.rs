@@ -1,32 +1,42 @@
-//! Answers HTTP requests for metrics and probes while `watch` runs.
+//! Answers HTTP requests for the status page, metrics and probes while `watch` runs.
 //!
 //! The main loop of `watch` creates the answers, so a probe succeeds only while that loop is alive. Connections run on
 //! other threads: a slow client delays neither the loop nor a reconcile.
 //!
 //! # Guarantees
 //! - No request runs a command on a node.
-//! - Metrics need the token, if there is one. Probes do not, because they reveal nothing, and Kubernetes sends none.
+//! - Only probes need no token, because they reveal nothing, and Kubernetes sends none.
+//! - Open status pages cannot use up the connections for metrics and probes.
 
+use std::convert::Infallible;
 use std::hint::black_box;
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use hyper::body::Incoming;
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderValue, WWW_AUTHENTICATE};
+use futures::stream::{self, BoxStream, StreamExt};
+use http_body_util::{Either, StreamBody};
+use hyper::body::{Bytes, Frame, Incoming};
+use hyper::header::{
+    AUTHORIZATION, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderMap, HeaderValue, WWW_AUTHENTICATE,
+    X_CONTENT_TYPE_OPTIONS,
+};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
-use hyper::{Method, Response, StatusCode};
+use hyper::{Method, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use sha2::{Digest, Sha256};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 
+use crate::model::ClusterName;
 use crate::view::metrics;
+use crate::view::status_page::{ASSETS, StatusPage};
 
 /// How many connections may be open. Others wait, so that clients cannot use up the files that ssh needs.
 const MAX_CONNECTIONS: usize = 32;
@@ -36,10 +46,26 @@ const CONNECTION_LIMIT: Duration = Duration::from_secs(10);
 const REQUEST_LIMIT: Duration = Duration::from_secs(2);
 /// The pause after a connection could not be accepted, for example because too many files are open.
 const ACCEPT_PAUSE: Duration = Duration::from_secs(1);
+/// How many event streams may be open, in addition to the other connections.
+const MAX_STREAMS: usize = 64;
+/// How long an event stream stays open. Then a browser connects again, and a client that reads nothing is gone.
+const STREAM_LIMIT: Duration = Duration::from_secs(600);
+/// The pause between two events. An event without changes shows that the main loop is alive.
+const EVENT_PAUSE: Duration = Duration::from_secs(1);
+const HTML: &str = "text/html; charset=utf-8";
+/// Makes the browser refuse inline scripts, and everything from other hosts.
+const POLICY: &str = "default-src 'self'; base-uri 'none'; form-action 'none'";
+
+type Body = Either<String, StreamBody<BoxStream<'static, Result<Frame<Bytes>, Infallible>>>>;
+type Response = hyper::Response<Body>;
 
 /// A page that the main loop creates.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Page {
+    /// The list of all clusters.
+    Fleet,
+    /// The cluster with this name.
+    Cluster(ClusterName),
     Metrics,
     /// Whether the main loop is alive.
     Health,
@@ -47,12 +73,34 @@ pub enum Page {
     Readiness,
 }
 
+impl Page {
+    fn at(path: &str) -> Option<Self> {
+        Some(match path {
+            "/" => Self::Fleet,
+            "/metrics" => Self::Metrics,
+            "/healthz" => Self::Health,
+            "/readyz" => Self::Readiness,
+            _ => Self::Cluster(ClusterName::new(path.strip_prefix("/clusters/")?).ok()?),
+        })
+    }
+}
+
+/// The answer of the main loop to a request.
+#[derive(Debug)]
+pub enum Content {
+    Text(String),
+    Status(StatusPage),
+    /// The page for a cluster that no spec defines.
+    NotWatched(StatusPage),
+    /// `watch` is not ready, for this reason.
+    Unavailable(&'static str),
+}
+
 /// A request for a page.
 #[derive(Debug)]
 pub struct PageRequest {
     pub page: Page,
-    /// Receives the text of the page, or why `watch` is not ready.
-    pub reply: oneshot::Sender<Result<String, String>>,
+    pub reply: oneshot::Sender<Content>,
 }
 
 /// The requests of HTTP clients.
@@ -75,7 +123,8 @@ impl Requests {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;
         let (sender, requests) = mpsc::channel(MAX_CONNECTIONS);
-        tokio::spawn(accept(listener, Arc::new(Handler { token: token.map(Token::new), requests: sender })));
+        let streams = Arc::new(Semaphore::new(MAX_STREAMS));
+        tokio::spawn(accept(listener, Arc::new(Handler { token: token.map(Token::new), requests: sender, streams })));
         Ok((Self(requests), address))
     }
 
@@ -96,14 +145,7 @@ async fn accept(listener: TcpListener, handler: Arc<Handler>) {
             () = handler.requests.closed() => return,
         };
         match connection {
-            Ok((connection, _)) => {
-                let handler = Arc::clone(&handler);
-                tokio::spawn(async move {
-                    // If the connection fails, the client reports it.
-                    let _ = timeout(CONNECTION_LIMIT, handler.serve(connection)).await;
-                    drop(permit);
-                });
-            }
+            Ok((connection, _)) => _ = tokio::spawn(Arc::clone(&handler).serve(connection, permit)),
             Err(error) => {
                 tracing::warn!(target: "bricklayer::watch", %error, "cannot accept an HTTP connection");
                 sleep(ACCEPT_PAUSE).await;
@@ -115,51 +157,120 @@ async fn accept(listener: TcpListener, handler: Arc<Handler>) {
 struct Handler {
     token: Option<Token>,
     requests: mpsc::Sender<PageRequest>,
+    streams: Arc<Semaphore>,
 }
 
 impl Handler {
-    async fn serve(&self, connection: TcpStream) -> hyper::Result<()> {
-        let service = service_fn(async |request| Ok::<_, std::convert::Infallible>(self.respond(&request).await));
+    /// Answers the request on a connection. If the connection fails, the client reports it.
+    async fn serve(self: Arc<Self>, connection: TcpStream, permit: OwnedSemaphorePermit) {
+        let became_stream = Notify::new();
+        let service = service_fn(async |request| {
+            let response = self.respond(&request).await;
+            if matches!(response.body(), Either::Right(_)) {
+                became_stream.notify_one();
+            }
+            Ok::<_, Infallible>(response)
+        });
         let mut server = http1::Builder::new();
         server.timer(TokioTimer::new()).header_read_timeout(REQUEST_LIMIT).keep_alive(false);
-        server.serve_connection(TokioIo::new(connection), service).await
+        let mut serving = pin!(server.serve_connection(TokioIo::new(connection), service));
+        tokio::select! {
+            _ = timeout(CONNECTION_LIMIT, &mut serving) => return,
+            () = became_stream.notified() => drop(permit),
+        }
+        let _ = timeout(STREAM_LIMIT, serving).await;
     }
 
-    async fn respond(&self, request: &hyper::Request<Incoming>) -> Response<String> {
-        let page = match request.uri().path() {
-            "/metrics" => Page::Metrics,
-            "/healthz" => Page::Health,
-            "/readyz" => Page::Readiness,
-            _ => return text(StatusCode::NOT_FOUND, "there are only /metrics, /healthz and /readyz\n"),
-        };
+    async fn respond(&self, request: &hyper::Request<Incoming>) -> Response {
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
             return text(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are allowed\n");
         }
-        if page == Page::Metrics && !self.token.as_ref().is_none_or(|token| token.is_in(request.headers())) {
+        let page = Page::at(request.uri().path());
+        let is_probe = matches!(page, Some(Page::Health | Page::Readiness));
+        if !is_probe && !self.token.as_ref().is_none_or(|token| token.is_in(request.headers())) {
             let mut refusal = text(StatusCode::UNAUTHORIZED, "the token is missing or wrong\n");
             refusal.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Basic realm=\"bricklayer\""));
             return refusal;
         }
-        match self.ask(page).await {
-            Some(Ok(body)) => text(StatusCode::OK, body),
-            Some(Err(why)) => text(StatusCode::SERVICE_UNAVAILABLE, why),
+        let Some(page) = page else { return asset(request.uri().path()) };
+        if matches!(page, Page::Fleet | Page::Cluster(_)) && request.uri().query() == Some("events") {
+            return self.events(page);
+        }
+        match ask(&self.requests, page).await {
+            Some(Content::Text(body)) => text(StatusCode::OK, body),
+            Some(Content::Status(page)) => response(StatusCode::OK, HTML, Either::Left(page.document())),
+            Some(Content::NotWatched(page)) => response(StatusCode::NOT_FOUND, HTML, Either::Left(page.document())),
+            Some(Content::Unavailable(why)) => text(StatusCode::SERVICE_UNAVAILABLE, why),
             None => text(StatusCode::SERVICE_UNAVAILABLE, "bricklayer is stopping\n"),
         }
     }
 
-    /// Asks the main loop for the page. Returns `None` if it has ended.
-    async fn ask(&self, page: Page) -> Option<Result<String, String>> {
-        let (reply, answer) = oneshot::channel();
-        self.requests.send(PageRequest { page, reply }).await.ok()?;
-        answer.await.ok()
+    /// Streams server-sent events: first all parts of the page, then those that have changed.
+    fn events(&self, page: Page) -> Response {
+        let Ok(permit) = Arc::clone(&self.streams).try_acquire_owned() else {
+            return text(StatusCode::SERVICE_UNAVAILABLE, "too many status pages are open\n");
+        };
+        let events = EventStream { requests: self.requests.clone(), page, shown: None, _permit: permit };
+        let frames = stream::unfold(events, EventStream::next).map(|event| Ok(Frame::data(event.into())));
+        let mut response =
+            response(StatusCode::OK, "text/event-stream", Either::Right(StreamBody::new(frames.boxed())));
+        // Without this, nginx holds the events back.
+        response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
+        response
     }
 }
 
-fn text(status: StatusCode, body: impl Into<String>) -> Response<String> {
-    let mut response = Response::new(body.into());
+struct EventStream {
+    requests: mpsc::Sender<PageRequest>,
+    page: Page,
+    /// The page after the last event.
+    shown: Option<StatusPage>,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl EventStream {
+    async fn next(mut self) -> Option<(String, Self)> {
+        if self.shown.is_some() {
+            sleep(EVENT_PAUSE).await;
+        }
+        let (Content::Status(page) | Content::NotWatched(page)) = ask(&self.requests, self.page.clone()).await? else {
+            return None;
+        };
+        let event = page.event_since(&self.shown.unwrap_or_default());
+        self.shown = Some(page);
+        Some((event, self))
+    }
+}
+
+/// Asks the main loop for the page. Returns `None` if it has ended.
+async fn ask(requests: &mpsc::Sender<PageRequest>, page: Page) -> Option<Content> {
+    let (reply, answer) = oneshot::channel();
+    requests.send(PageRequest { page, reply }).await.ok()?;
+    answer.await.ok()
+}
+
+fn asset(path: &str) -> Response {
+    match ASSETS.into_iter().find(|(known, ..)| *known == path) {
+        Some((_, content_type, content)) => response(StatusCode::OK, content_type, Either::Left(content.to_owned())),
+        None => text(StatusCode::NOT_FOUND, "there are only /, /clusters/NAME, /metrics, /healthz and /readyz\n"),
+    }
+}
+
+fn text(status: StatusCode, body: impl Into<String>) -> Response {
+    // This is plain text with the version of the format, which Prometheus needs.
+    response(status, metrics::CONTENT_TYPE, Either::Left(body.into()))
+}
+
+fn response(status: StatusCode, content_type: &'static str, body: Body) -> Response {
+    let mut response = Response::new(body);
     *response.status_mut() = status;
-    // All pages are plain text, and Prometheus needs to know its version.
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(metrics::CONTENT_TYPE));
+    let headers = [
+        (CONTENT_TYPE, content_type),
+        (CACHE_CONTROL, "no-store"),
+        (CONTENT_SECURITY_POLICY, POLICY),
+        (X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    ];
+    response.headers_mut().extend(headers.map(|(name, value)| (name, HeaderValue::from_static(value))));
     response
 }
 

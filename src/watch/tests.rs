@@ -11,13 +11,14 @@ use tokio::time::{advance, sleep, timeout};
 use super::*;
 use crate::desired::Spec;
 use crate::model::{
-    ClusterName, NodeName, Place, Plan, PlannedStep, Report, Status, Step, StepState, Subject, SubjectKind, Verb,
-    Verdict, Work,
+    ClusterName, History, NodeName, Place, Plan, PlannedStep, Report, RunEvent, Status, Step, StepState, Subject,
+    SubjectKind, Verb, Verdict, Work,
 };
 use crate::spec;
 use crate::tools::gluster;
 
 const INTERVAL: Duration = Duration::from_secs(30);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const PARALLEL: NonZeroUsize = NonZeroUsize::new(8).unwrap();
 
 /// The behavior of the fake clusters, and what `watch` did with them.
@@ -26,6 +27,10 @@ struct FakeClusters {
     tick_duration: Duration,
     /// How the ticks of each cluster end. The default is [`Verdict::UpToDate`].
     verdicts: BTreeMap<String, Verdict>,
+    /// The clusters with a node that does not answer. Their ticks take [`CONNECT_TIMEOUT`].
+    unreachable: Vec<String>,
+    /// The clusters that need a change.
+    drifted: Vec<String>,
     /// The start of each tick, by cluster.
     ticks: BTreeMap<String, Vec<Instant>>,
     running: Vec<String>,
@@ -60,6 +65,17 @@ impl Worker for FakeWorker {
     }
     fn apply<'a>(&'a mut self, mut settings: RunSettings<'a>) -> LocalBoxFuture<'a, Result<Report, String>> {
         Box::pin(async move {
+            let left = plan(&self.name, self.clusters.borrow().drifted.contains(&self.name));
+            (settings.events)(RunEvent::Planned(left.clone()));
+            if *settings.stop.borrow() {
+                return Ok(Report {
+                    verdict: Verdict::Unfinished,
+                    done: vec![],
+                    failed: vec![],
+                    left,
+                    took: Duration::ZERO,
+                });
+            }
             let (duration, verdict) = {
                 let mut clusters = self.clusters.borrow_mut();
                 assert!(!clusters.running.contains(&self.name), "two ticks of {} run at the same time", self.name);
@@ -67,7 +83,11 @@ impl Worker for FakeWorker {
                 clusters.max_running = clusters.max_running.max(clusters.running.len());
                 clusters.ticks.entry(self.name.clone()).or_default().push(Instant::now());
                 let verdict = clusters.verdicts.get(&self.name).copied().unwrap_or(Verdict::UpToDate);
-                (clusters.tick_duration, verdict)
+                clusters.drifted.retain(|name| *name != self.name);
+                (
+                    if clusters.unreachable.contains(&self.name) { CONNECT_TIMEOUT } else { clusters.tick_duration },
+                    verdict,
+                )
             };
             tokio::select! {
                 () = sleep(duration) => {}
@@ -79,8 +99,12 @@ impl Worker for FakeWorker {
         })
     }
     fn status(&mut self) -> Status {
-        let status = crate::view::status::tests::degraded();
+        let mut status = crate::view::status::tests::degraded();
+        status.nodes[1].reachable = !self.clusters.borrow().unreachable.contains(&self.name);
         Status { cluster: ClusterName::new(&self.name).unwrap(), ..status }
+    }
+    fn history(&mut self) -> LocalBoxFuture<'_, History> {
+        panic!("only the status page needs the history")
     }
     fn close(&mut self) -> LocalBoxFuture<'_, ()> {
         self.clusters.borrow_mut().closed += 1;
@@ -161,6 +185,7 @@ async fn watch_during(
         parallel: PARALLEL,
         seed: 1,
         now: || Timestamp::UNIX_EPOCH,
+        reads_history: false,
         on_change: None,
     };
     let opener = FakeOpener(Rc::clone(&clusters));
@@ -239,6 +264,33 @@ async fn the_clusters_of_a_folder_run_in_parallel_up_to_a_limit() {
     let clusters = watch_during(&names, false, clusters, async |_| advance_by(tick_duration * 5).await).await;
     assert_eq!(clusters.max_running, PARALLEL.get());
     assert!(names.iter().all(|name| clusters.tick_count(name) == 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_limit_also_applies_to_changes_that_take_long() {
+    let drifted: Vec<String> = (0..20).map(|index| format!("c{index}")).collect();
+    let names: Vec<&str> = drifted.iter().map(String::as_str).collect();
+    let clusters = FakeClusters { tick_duration: INTERVAL * 2, drifted: drifted.clone(), ..FakeClusters::default() };
+    watch_during(&names, false, clusters, async |folder| {
+        advance_by(INTERVAL).await;
+        assert_eq!(folder.clusters.borrow().max_running, PARALLEL.get());
+        advance_by(INTERVAL * 7).await;
+        assert!(folder.clusters.borrow().drifted.is_empty());
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn fifty_unreachable_clusters_delay_no_other() {
+    let all: Vec<String> = (10..80).map(|index| format!("c{index}")).collect();
+    let names: Vec<&str> = all.iter().map(String::as_str).collect();
+    let clusters = FakeClusters { unreachable: all[..50].to_vec(), ..FakeClusters::default() };
+    let start = Instant::now();
+    let clusters = watch_during(&names, false, clusters, async |_| sleep(INTERVAL * 10).await).await;
+    for ticks in all[50..].iter().map(|name| &clusters.ticks[name]) {
+        assert!(ticks.len() >= 10 && ticks[0] - start < CONNECT_TIMEOUT, "{ticks:?}");
+        assert!(ticks.windows(2).all(|pair| pair[1] - pair[0] <= INTERVAL), "{ticks:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

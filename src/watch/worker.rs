@@ -7,7 +7,7 @@ use futures::future::LocalBoxFuture;
 use tokio::sync::watch;
 
 use crate::desired::Spec;
-use crate::model::{Allow, Plan, Report, RunEvent, Status};
+use crate::model::{Allow, History, Plan, Report, RunEvent, Status};
 
 /// A watched cluster: its spec and the connections to its nodes, which stay open between ticks.
 pub trait Worker {
@@ -31,6 +31,9 @@ pub trait Worker {
 
     /// The state of the cluster when the last plan was made. Runs no queries.
     fn status(&mut self) -> Status;
+
+    /// Reads the past outages from the logs of the nodes.
+    fn history(&mut self) -> LocalBoxFuture<'_, History>;
 
     /// Closes the connections.
     fn close(&mut self) -> LocalBoxFuture<'_, ()>;

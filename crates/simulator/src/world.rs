@@ -197,8 +197,8 @@ impl World {
     /// [`WorldFileError`] if the file cannot be written.
     pub(crate) fn save(&self, path: &Path) -> Result<String, WorldFileError> {
         let io_error = |source| WorldFileError::Io { path: path.display().to_string(), source };
-        let text =
-            serde_json::to_string(self).map_err(|source| WorldFileError::Form { path: path.display().to_string(), source })?;
+        let text = serde_json::to_string(self)
+            .map_err(|source| WorldFileError::Form { path: path.display().to_string(), source })?;
         let temporary = path.with_extension("new");
         std::fs::write(&temporary, &text).map_err(io_error)?;
         std::fs::rename(&temporary, path).map_err(io_error)?;

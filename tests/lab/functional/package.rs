@@ -62,11 +62,20 @@ fn the_unit_of_the_installed_package_applies_the_specs_in_etc_bricklayer() {
     lab.wait_until("node01", "journalctl -q -o cat -u bricklayer | grep 'up to date'");
     assert!(lab.gluster("volume info alone").contains("Status: Started"));
 
-    // An upgrade restarts the unit, and removing the package stops it. The cluster keeps running, with its spec.
-    let process = "systemctl show -P MainPID bricklayer";
-    let first = lab.sh("node01", process);
-    lab.sh("node01", "dpkg -i /root/bricklayer_*.deb && systemctl is-active bricklayer");
-    assert_ne!(lab.sh("node01", process), first);
+    // A shard watches its own folder. It may overlap with another one.
+    lab.sh("node01", "cd /etc/bricklayer && mkdir east && cp packaged.yaml east/");
+    lab.sh("node01", "systemctl enable --now bricklayer@east");
+    lab.wait_until("node01", "journalctl -q -o cat -u bricklayer@east | grep 'up to date'");
+    lab.sh("node01", "journalctl -q -o cat -u bricklayer@east | grep /etc/bricklayer/east/packaged.yaml");
+    lab.sh("node01", "test -d /var/lib/bricklayer/@east/packaged");
+
+    // An upgrade restarts the units, and removing the package stops them. The cluster keeps running, with its spec.
+    let process = |unit| lab.sh("node01", &format!("systemctl is-active {unit} && systemctl show -P MainPID {unit}"));
+    let before = ["bricklayer", "bricklayer@east"].map(|unit| (unit, process(unit)));
+    lab.sh("node01", "dpkg -i /root/bricklayer_*.deb");
+    for (unit, first) in before {
+        assert_ne!(process(unit), first, "{unit}");
+    }
     let purge = lab.try_sh("node01", "dpkg --purge bricklayer");
     purge.exits(0).prints("/etc/bricklayer is not empty and was kept");
     lab.sh("node01", "! pgrep -x bricklayer && ! systemctl cat bricklayer");

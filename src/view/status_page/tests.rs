@@ -1,0 +1,85 @@
+//! Tests the content of the status page. `crates/browser-tests` tests it in a browser.
+
+use serde_json::Value;
+
+use super::*;
+use crate::model::{Health, ManagerStatus, Status};
+use crate::view::plan_text::tests::plan_with_every_step_type;
+use crate::view::status::tests::{degraded, service};
+
+const NOW: Timestamp = Timestamp::UNIX_EPOCH;
+
+fn status(name: &str, health: Health) -> Status {
+    Status { cluster: ClusterName::new(name).unwrap(), health, ..degraded() }
+}
+
+fn render(statuses: &[Status], page: impl Fn(Vec<ClusterView<'_>>) -> StatusPage) -> StatusPage {
+    let snapshots: Vec<_> =
+        statuses.iter().map(|status| Snapshot::new(status.clone(), &plan_with_every_step_type())).collect();
+    let (reconciles, heal_counts) = (&Reconciles::default(), &HealCounts::default());
+    let views = snapshots.iter().map(|snapshot| ClusterView {
+        name: &snapshot.status.cluster,
+        is_simulated: false,
+        invalid_spec: None,
+        observed: Some(snapshot),
+        reconciles,
+        heal_counts,
+        history: None,
+    });
+    page(views.collect())
+}
+
+fn list(statuses: &[Status]) -> StatusPage {
+    render(statuses, |clusters| fleet(clusters, &[], NOW))
+}
+
+fn details(status: Status) -> String {
+    render(&[status], |clusters| cluster(&clusters[0], NOW)).document()
+}
+
+#[test]
+fn the_worst_cluster_is_listed_first() {
+    let manager = Some(ManagerStatus { services: vec![service(Some("failed"))], ..ManagerStatus::default() });
+    let outage = Status { manager, ..status("d", Health::Degraded) };
+    let mut silent = status("e", Health::Unknown);
+    silent.nodes[0].reachable = false;
+    let page = list(&[
+        status("a", Health::Healthy),
+        status("b", Health::Unknown),
+        status("c", Health::Degraded),
+        outage,
+        silent,
+    ]);
+    let names: Vec<&str> = page.ids().iter().filter_map(|id| id.strip_prefix("cluster-")).collect();
+    assert_eq!(names, ["e", "d", "c", "b", "a"]);
+    assert_eq!(page.title, "4 of 5 clusters need attention · bricklayer");
+}
+
+#[test]
+fn a_node_cannot_add_markup() {
+    let mut status = Status { because: vec!["<xmp> `<xmp>`".into()], ..degraded() };
+    status.nodes[0].os = Some("<xmp>".into());
+    for html in [details(status.clone()), list(&[status]).document(), not_watched("<xmp>", NOW).document()] {
+        assert!(html.contains("&lt;xmp&gt;") && !html.contains("<xmp"), "{html}");
+    }
+}
+
+#[test]
+fn unknown_values_are_shown_as_unknown() {
+    let mut status = degraded();
+    status.volumes[0].heal_pending = None;
+    let html = details(status);
+    assert!(html.contains(">unknown</strong>") && html.contains(r#"node02</b> <span class="state">unknown"#), "{html}");
+}
+
+#[test]
+fn an_event_contains_only_the_parts_that_have_changed() {
+    let before = list(&[status("a", Health::Degraded), status("b", Health::Degraded)]);
+    let event = |page: &StatusPage| -> Value {
+        serde_json::from_str(page.event_since(&before).strip_prefix("data: ").unwrap()).unwrap()
+    };
+    assert_eq!((&event(&before)["parts"], &event(&before)["order"]), (&json!({}), &Value::Null));
+    let event = event(&list(&[status("a", Health::Healthy), status("b", Health::Degraded)]));
+    assert!(event["parts"]["cluster-a"].is_string() && event["parts"]["cluster-b"].is_null(), "{event}");
+    assert_eq!(event["order"], json!(["summary", "group-Degraded", "cluster-b", "group-Healthy", "cluster-a"]));
+}

@@ -1,0 +1,97 @@
+//! Draws the nodes with their services, and each volume as a line that connects its bricks.
+
+use maud::{Markup, html};
+
+use super::widgets::{Tone, badge, membership, moment, node_label, sentence, service_label, services};
+use crate::model::{BrickStatus, NodeStatus, ServiceStatus, Status, VolumeStatus, human_size};
+use crate::view::metrics::last_fenced;
+
+pub fn nodes(status: &Status) -> Markup {
+    let has_no_node = |service: &&ServiceStatus| !status.nodes.iter().any(|node| runs_on(service, node));
+    html! {
+        @for without_node in services(status).filter(has_no_node) { (service(without_node)) }
+        div .nodes { @for each in &status.nodes { (node(status, each)) } }
+    }
+}
+
+fn runs_on(service: &ServiceStatus, node: &NodeStatus) -> bool {
+    service.owner.as_deref() == Some(node.name.as_str())
+}
+
+fn node(status: &Status, node: &NodeStatus) -> Markup {
+    let (tone, word) = node_label(status, node);
+    let manager = status.manager.as_ref();
+    let is_dc = manager.and_then(|manager| manager.coordinator.as_deref()) == Some(node.name.as_str());
+    html! {
+        article .card .node .(tone) id={ "node-" (node.name) } {
+            div .title {
+                (icon("M4 4h16v6H4zM4 14h16v6H4zM7.5 7h.01M7.5 17h.01"))
+                h3 { (node.name) }
+                (badge((tone, word)))
+            }
+            p .facts {
+                @if let Some(state) = membership(status, node).filter(|state| *state != word) { span { (state) } }
+                @if let Some(os) = &node.os { span { (os) } }
+                @if is_dc { abbr title="designated controller" { "DC" } }
+                @if let Some(at) = manager.and_then(|manager| last_fenced(manager, node.name.as_str())) {
+                    span { "fenced " (moment(at)) }
+                }
+            }
+            @for running in services(status).filter(|service| runs_on(service, node)) { (service(running)) }
+        }
+    }
+}
+
+fn service(service: &ServiceStatus) -> Markup {
+    let (tone, word) = service_label(service);
+    html! {
+        div .service .(tone) {
+            div .spread { span { span .kind { "service " } b { (service.name) } } " " span .state { (word) } }
+            @if let Some(reason) = &service.waits_for { p { (sentence(reason)) } }
+            @if let Some(failure) = &service.failure { p { "last failure: " (sentence(failure)) } }
+        }
+    }
+}
+
+pub fn volume(status: &Status, volume: &VolumeStatus, heal_chart: &Markup) -> Markup {
+    let (tone, word) = match volume.state.as_deref() {
+        Some(state @ "Started") => (Tone::Good, state),
+        Some(state) => (Tone::Warn, state),
+        None => (Tone::Unknown, "unknown"),
+    };
+    html! {
+        div .title {
+            h3 { span .kind { "volume " } (volume.name) span .kind { ", " (volume.shape) } }
+            @if let Some(entries @ 1..) = volume.split_brain { (badge((Tone::Bad, &format!("{entries} in split-brain")))) }
+            (badge((tone, &word.to_lowercase())))
+        }
+        div .bricks { @for each in status.bricks.iter().filter(|brick| brick.volume == volume.name) { (brick(each)) } }
+        (heal_chart)
+    }
+}
+
+fn brick(brick: &BrickStatus) -> Markup {
+    let (tone, word) = match brick.online {
+        Some(true) => (Tone::Good, "online"),
+        Some(false) => (Tone::Bad, "offline"),
+        None => (Tone::Unknown, "unknown"),
+    };
+    html! {
+        div .brick .(tone) {
+            div .link { (icon("M5 6a7 3 0 0 0 14 0A7 3 0 0 0 5 6v12a7 3 0 0 0 14 0V6M5 12a7 3 0 0 0 14 0")) }
+            p { b { (brick.node) } " " span .state { (word) } }
+            small { (brick.path) }
+            @if let (Some(free), Some(size @ 1..)) = (brick.free, brick.size) {
+                svg .usage aria-hidden="true" {
+                    rect width={ (u128::from(size.saturating_sub(free)) * 100 / u128::from(size)) "%" } height="100%" {}
+                }
+                small { (human_size(free)) " of " (human_size(size)) " free" }
+            }
+            @if let Some(entries @ 1..) = brick.pending { small .state .warn { (entries) " to heal from here" } }
+        }
+    }
+}
+
+fn icon(path: &str) -> Markup {
+    html! { svg .icon viewBox="0 0 24 24" aria-hidden="true" { path d=(path) {} } }
+}

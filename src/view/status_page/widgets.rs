@@ -1,0 +1,144 @@
+//! Small elements that several parts of the status page share.
+
+use std::path::Path;
+
+use jiff::Timestamp;
+use maud::{Markup, Render, html};
+
+use super::ClusterView;
+use crate::model::{Health, NodeStatus, ServiceStatus, Status};
+use crate::view::{clean, count};
+
+/// The CSS class that gives an element the colour of its state. The state is always written in words, too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Tone {
+    Good,
+    Warn,
+    Bad,
+    Unknown,
+}
+
+impl Render for Tone {
+    fn render_to(&self, buffer: &mut String) {
+        buffer.push_str(match self {
+            Self::Good => "good",
+            Self::Warn => "warn",
+            Self::Bad => "bad",
+            Self::Unknown => "unknown",
+        });
+    }
+}
+
+/// The state of a cluster in one word, worst first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum OverallState {
+    /// No node answers. The health is unknown, but everything may be down.
+    Unreachable,
+    Degraded,
+    Unknown,
+    NotChecked,
+    Healthy,
+}
+
+impl OverallState {
+    pub fn of(cluster: &ClusterView<'_>) -> Self {
+        if cluster.observed.is_some_and(|observed| observed.status.nodes.iter().all(|node| !node.reachable)) {
+            return Self::Unreachable;
+        }
+        match cluster.observed.map(|observed| observed.status.health) {
+            Some(Health::Healthy) => Self::Healthy,
+            Some(Health::Degraded) => Self::Degraded,
+            None if cluster.reconciles.failed == 0 => Self::NotChecked,
+            Some(Health::Unknown) | None => Self::Unknown,
+        }
+    }
+
+    pub fn needs_attention(self) -> bool {
+        self <= Self::Unknown
+    }
+
+    pub fn label(self) -> (Tone, &'static str) {
+        match self {
+            Self::Unreachable => (Tone::Bad, "unreachable"),
+            Self::Degraded => (Tone::Bad, "degraded"),
+            Self::Unknown => (Tone::Warn, "unknown"),
+            Self::NotChecked => (Tone::Unknown, "not checked yet"),
+            Self::Healthy => (Tone::Good, "healthy"),
+        }
+    }
+}
+
+/// Why the cluster is not healthy.
+pub fn reasons<'a>(cluster: &ClusterView<'a>) -> Vec<&'a str> {
+    match cluster.observed {
+        Some(observed) => observed.status.because.iter().map(String::as_str).collect(),
+        None if cluster.reconciles.failed > 0 => vec!["the last check failed; the log of `watch` has the reason"],
+        None => Vec::new(),
+    }
+}
+
+pub fn badge((tone, word): (Tone, &str)) -> Markup {
+    html! { span .badge .(tone) { (word) } }
+}
+
+/// A message that was written for a terminal. Its commands are between backticks.
+pub fn sentence(text: &str) -> Markup {
+    html! {
+        @for (index, piece) in clean(text).split('`').enumerate() {
+            @if index % 2 == 1 { code { (piece) } } @else { (piece) }
+        }
+    }
+}
+
+pub fn invalid_spec(file: &Path) -> Markup {
+    html! { code { (file.display()) } " cannot be used; the log of " code { "watch" } " has the reason" }
+}
+
+/// When the cluster was last checked. `page.js` shows the age instead, so that no part changes every second.
+pub fn checked(cluster: &ClusterView<'_>) -> Markup {
+    html! {
+        @if let Some(at) = cluster.reconciles.last_end {
+            span { "checked " time .age datetime=(at) { (at.strftime("at %H:%M:%S")) } }
+        }
+    }
+}
+
+pub fn moment(at: Timestamp) -> Markup {
+    html! { time datetime=(at) { (at.strftime("%b %-d, %H:%M")) } }
+}
+
+/// `2 changes pending`, if there are any.
+pub fn pending(cluster: &ClusterView<'_>) -> Option<String> {
+    let total = cluster.observed?.pending.total();
+    (total > 0).then(|| format!("{} pending", count(total, "change")))
+}
+
+pub fn services(status: &Status) -> impl Iterator<Item = &ServiceStatus> {
+    status.manager.iter().flat_map(|manager| &manager.services)
+}
+
+pub fn service_label(service: &ServiceStatus) -> (Tone, &str) {
+    match service.state.as_deref() {
+        Some(state @ "started") => (Tone::Good, state),
+        Some(state @ "failed") => (Tone::Bad, state),
+        Some(state) => (Tone::Warn, state),
+        None => (Tone::Unknown, "unknown"),
+    }
+}
+
+/// The state of the node according to the cluster manager.
+pub fn membership<'a>(status: &'a Status, node: &NodeStatus) -> Option<&'a str> {
+    status.manager.as_ref()?.members.iter().find(|member| member.name == node.name)?.state.as_deref()
+}
+
+pub fn node_label<'a>(status: &'a Status, node: &NodeStatus) -> (Tone, &'a str) {
+    match membership(status, node) {
+        _ if !node.reachable => (Tone::Bad, "no answer"),
+        _ if node.drained == Some(true) => (Tone::Warn, "drained"),
+        Some(state @ "online") => (Tone::Good, state),
+        Some(state @ ("offline" | "to be fenced")) => (Tone::Bad, state),
+        Some(state) => (Tone::Warn, state),
+        None if status.manager.is_some() => (Tone::Unknown, "reachable"),
+        None => (Tone::Good, "reachable"),
+    }
+}
