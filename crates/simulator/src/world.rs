@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::Path;
 
+use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde::{Deserialize, Serialize};
 
 use super::cluster::{FenceMode, GateRule};
@@ -123,6 +124,15 @@ pub enum WorldFileError {
     },
 }
 
+/// Replaces the file `old` atomically. A plain rename makes ext4 write each version to the disk, which adds up to
+/// gigabytes for a fleet. An exchange does not, but it needs an existing file and a file system that supports it.
+fn replace(new: &Path, old: &Path) -> std::io::Result<()> {
+    match renameat_with(CWD, new, CWD, old, RenameFlags::EXCHANGE) {
+        Ok(()) => std::fs::remove_file(new),
+        Err(_) => std::fs::rename(new, old),
+    }
+}
+
 /// Hashes a number with splitmix64.
 #[must_use]
 pub fn mix(value: u64) -> u64 {
@@ -201,7 +211,7 @@ impl World {
             .map_err(|source| WorldFileError::Form { path: path.display().to_string(), source })?;
         let temporary = path.with_extension("new");
         std::fs::write(&temporary, &text).map_err(io_error)?;
-        std::fs::rename(&temporary, path).map_err(io_error)?;
+        replace(&temporary, path).map_err(io_error)?;
         Ok(text)
     }
 
