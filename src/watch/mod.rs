@@ -198,7 +198,7 @@ impl Watch<'_> {
         for path in changed {
             let file = self.files.entry(path.clone()).or_insert_with(|| {
                 let seed = self.settings.seed ^ hash(&path);
-                let cluster = WatchedCluster::new(path.clone(), Pace::new(self.settings.interval, seed));
+                let cluster = WatchedCluster::new(path.clone(), Pace::new(self.settings.interval, seed).spread());
                 WatchedFile {
                     cluster: Some(Box::new(cluster)),
                     stop: watch::Sender::new(false),

@@ -70,13 +70,21 @@ pub struct Pace {
     jitter: Jitter,
     failures: u32,
     waits: u32,
+    spreads_next_pause: bool,
 }
 
 impl Pace {
     /// `seed` must be different for each cluster, so that their ticks do not coincide.
     #[must_use]
     pub fn new(interval: Duration, seed: u64) -> Self {
-        Self { interval, jitter: Jitter::new(seed), failures: 0, waits: 0 }
+        Self { interval, jitter: Jitter::new(seed), failures: 0, waits: 0, spreads_next_pause: false }
+    }
+
+    /// Gives the first regular pause much more jitter. All clusters have their first tick together, and would otherwise
+    /// wait for each other at every interval.
+    #[must_use]
+    pub fn spread(self) -> Self {
+        Self { spreads_next_pause: true, ..self }
     }
 
     /// The pause after a tick that ended with `result` after the time `took`.
@@ -85,11 +93,12 @@ impl Pace {
     /// The time from the start of one tick to the start of the next never exceeds the interval, except after a failure
     /// or a slow tick. Jitter only shortens it. While a cluster is stable, each pause is at least half of the interval.
     pub fn pause_after(&mut self, result: TickResult, took: Duration) -> Duration {
-        let Self { failures, waits, interval, jitter } = self;
+        let Self { failures, waits, interval, jitter, spreads_next_pause } = self;
         match result {
             TickResult::UpToDate | TickResult::OutOfDate | TickResult::NoSpec => {
                 (*failures, *waits) = (0, 0);
-                let every = interval.mul_f64(0.9) + jitter.randomize(interval.mul_f64(0.1));
+                let share = if std::mem::take(spreads_next_pause) { 1.0 } else { 0.1 };
+                let every = interval.mul_f64(1.0 - share) + jitter.randomize(interval.mul_f64(share));
                 every.saturating_sub(took).max(*interval / 2)
             }
             TickResult::Waiting { poll, has_progress } => {
@@ -135,6 +144,13 @@ mod tests {
         pauses.sort();
         pauses.dedup();
         assert!(pauses.len() > 15, "{pauses:?}");
+    }
+
+    #[test]
+    fn only_the_first_pause_spreads_the_clusters_over_half_of_the_interval() {
+        let mut paces: Vec<Pace> = (0..100).map(|seed| Pace::new(INTERVAL, seed).spread()).collect();
+        let mut shortest = || paces.iter_mut().map(|pace| pace.pause_after(TickResult::UpToDate, TOOK).as_secs()).min();
+        assert_eq!([shortest(), shortest()], [Some(15), Some(28)]);
     }
 
     #[test]
