@@ -1,4 +1,4 @@
-//! Detects that a cluster has recovered. Only then `watch` reads its history, because that searches the nodes' journals.
+//! Detects that a cluster has recovered. Only then `watch` reads its history, because that searches the journals.
 
 use crate::model::{FencedStatus, ManagerStatus, ServiceStatus, Status};
 

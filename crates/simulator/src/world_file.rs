@@ -15,7 +15,7 @@ const MAX_ADVANCE_MS: u64 = 600_000;
 
 thread_local! {
     /// The text that was saved last, and its cluster. Several changes of one cluster usually follow each other, and
-    /// comparing the file is much faster than parsing it. A copy in each `Store` would take too much memory for a fleet.
+    /// comparing the file is much faster than parsing it. A copy in each `Store` would be too large for a fleet.
     static LAST_SAVED: Cell<Option<(String, World)>> = const { Cell::new(None) };
 }
 

@@ -1,4 +1,4 @@
-//! The list of all clusters, worst first. A cluster with a problem has a row with the reasons. Others have a small tile.
+//! The list of all clusters, worst first. A cluster with a problem has a row with the reasons. Others have a tile.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -92,7 +92,9 @@ fn entry(cluster: &ClusterView<'_>, state: OverallState) -> Markup {
             @if !reasons.is_empty() {
                 ul {
                     @for reason in reasons.iter().take(MAX_REASONS) { li { (sentence(reason)) } }
-                    @if reasons.len() > MAX_REASONS { li .muted { (count(reasons.len() - MAX_REASONS, "more reason")) } }
+                    @if reasons.len() > MAX_REASONS {
+                        li .muted { (count(reasons.len() - MAX_REASONS, "more reason")) }
+                    }
                 }
             }
             div .badges {

@@ -38,7 +38,8 @@ impl HealCounts {
             div .heal {
                 p {
                     small { "Entries to heal" }
-                    @if let Some(entries) = volume.heal_pending { strong { (entries) } } @else { strong .muted { "unknown" } }
+                    @if let Some(entries) = volume.heal_pending { strong { (entries) } }
+                    @else { strong .muted { "unknown" } }
                 }
                 figure {
                     svg viewBox="0 0 598 40" preserveAspectRatio="none" aria-hidden="true" {

@@ -62,7 +62,9 @@ pub fn volume(status: &Status, volume: &VolumeStatus, heal_chart: &Markup) -> Ma
     html! {
         div .title {
             h3 { span .kind { "volume " } (volume.name) span .kind { ", " (volume.shape) } }
-            @if let Some(entries @ 1..) = volume.split_brain { (badge((Tone::Bad, &format!("{entries} in split-brain")))) }
+            @if let Some(entries @ 1..) = volume.split_brain {
+                (badge((Tone::Bad, &format!("{entries} in split-brain"))))
+            }
             (badge((tone, &word.to_lowercase())))
         }
         div .bricks { @for each in status.bricks.iter().filter(|brick| brick.volume == volume.name) { (brick(each)) } }
