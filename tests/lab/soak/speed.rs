@@ -7,7 +7,7 @@ use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy};
 
 #[track_caller]
 fn pgbench(lab: &Lab, node: &str, options: &str) -> String {
-    lab.sh(node, &format!("pgbench -h {VIP} -U postgres {options} 2>&1"))
+    lab.sh(node, &format!("pgbench -h {VIP} -U postgres {options} postgres 2>&1"))
 }
 
 #[test]
