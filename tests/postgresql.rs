@@ -108,6 +108,17 @@ fn the_profile_postgresql_differs_from_db_workload_in_one_option() {
     assert!(bricklayer(folder, 1, &["bench", "db"]).contains("its speed cannot be measured"));
 }
 
+#[test]
+fn a_saved_plan_comes_with_its_command_and_is_not_mistaken_for_a_spec() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = folder.path();
+    write_spec(folder, "");
+    let saved = folder.join("saved").to_string_lossy().into_owned();
+    assert!(bricklayer(folder, 2, &["plan", "--out", &saved]).contains(&format!("bricklayer apply --plan {saved}")));
+    fs::rename(saved, folder.join("cluster.yaml")).expect("the test owns the files");
+    assert!(bricklayer(folder, 1, &["apply"]).contains("is a saved plan, not a spec"));
+}
+
 const ROLES: &str = ", roles: {app: {password: {file: app.password}}}, databases: {shop: {owner: app}}";
 
 fn write_password(folder: &Path, password: &str) {

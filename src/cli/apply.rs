@@ -48,7 +48,7 @@ pub struct ApplyArgs {
     /// Do not ask for approval. Required without a terminal
     ///
     /// Without `--plan`, this also approves steps that turn out to be necessary later.
-    #[arg(short, long)]
+    #[arg(short, long, alias = "auto-approve")]
     yes: bool,
     /// Only show the plan, as `bricklayer plan` does
     #[arg(long, conflicts_with = "plan")]

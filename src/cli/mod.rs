@@ -12,6 +12,7 @@ mod error;
 mod exit_code;
 mod explain;
 mod fence;
+mod habits;
 mod import;
 mod init;
 mod interrupt;
@@ -41,11 +42,11 @@ mod watch;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, Parser, Subcommand};
 
 use error::CliError;
 use exit_code::Exit;
+use habits::{long_option, with_better_tips};
 use interrupt::Interrupt;
 use logging::TextLog;
 use options::{GlobalOptions, LogFormat, OutputFormat};
@@ -121,11 +122,11 @@ pub fn main() -> ExitCode {
 }
 
 fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
-    let args = args.into_iter().map(|arg| long_option(arg, "out"));
+    let args = args.into_iter().map(long_option);
     let cli = match Cli::try_parse_from(args) {
         Ok(cli) => cli,
         Err(error) => {
-            return print_help_or_usage_error(&mut Ui::of_process(Colour::Auto, false), &without_wrong_tip(error));
+            return print_help_or_usage_error(&mut Ui::of_process(Colour::Auto, false), &with_better_tips(error));
         }
     };
     let mut ui = Ui::of_process(cli.global.color, cli.global.verbose > 0);
@@ -162,32 +163,11 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
     result.unwrap_or_else(|error| error.print(&mut ui))
 }
 
-/// Accepts a long option with one dash, as terraform spells it: `-out=FILE`.
-fn long_option(arg: OsString, name: &str) -> OsString {
-    let is_end = |rest: &str| rest.is_empty() || rest.starts_with('=');
-    let is_option = |text: &str| text.strip_prefix('-').and_then(|text| text.strip_prefix(name)).is_some_and(is_end);
-    match arg.to_str() {
-        Some(text) if is_option(text) => format!("-{text}").into(),
-        _ => arg,
-    }
-}
-
 /// Runs a command that connects to nodes. The runtime has its own threads, because a prompt blocks the main thread, and
 /// signals must be handled meanwhile.
 fn block_on(command: impl Future<Output = Result<Exit, CliError>>) -> Result<Exit, CliError> {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     runtime.map_err(|error| CliError::new(format!("cannot start threads: {error}")))?.block_on(command)
-}
-
-/// Removes clap's tip to pass an unknown option as a value. The tip is wrong, because no value starts with a dash here.
-fn without_wrong_tip(mut error: clap::Error) -> clap::Error {
-    if let Some(ContextValue::StyledStrs(mut tips)) = error.remove(ContextKind::Suggested) {
-        tips.retain(|tip| !tip.to_string().contains("as a value"));
-        if !tips.is_empty() {
-            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
-        }
-    }
-    error
 }
 
 /// Prints help and version to standard output, and usage errors to standard error. A usage error exits with 1 like any
@@ -214,7 +194,7 @@ mod tests {
     /// Parses arguments that run no command. Returns the exit code, standard output and standard error.
     fn parse_and_print(args: &[&str]) -> (Exit, String, String) {
         let (mut ui, out, err) = testing::ui(None);
-        let error = without_wrong_tip(Cli::try_parse_from(args).unwrap_err());
+        let error = with_better_tips(Cli::try_parse_from(args).unwrap_err());
         (print_help_or_usage_error(&mut ui, &error), out.text(), err.text())
     }
 
@@ -242,6 +222,7 @@ mod tests {
             &["plan", "-out=db.plan", "db.yaml"],
             &["plan", "-out", "db.plan", "-"],
             &["apply", "--dry-run", "-f", "-"],
+            &["apply", "-auto-approve"],
             &["validate", "-f", "db.yaml"],
             &["status", "--watch"],
             &["service", "list", "-o", "json"],
@@ -250,10 +231,12 @@ mod tests {
             &["service", "move", "db", "--to", "node02"],
             &["service", "enable", "db", "-f", "db.yaml"],
         ] {
-            let args = ["bricklayer"].iter().chain(args).map(|arg| long_option(arg.into(), "out"));
+            let args = ["bricklayer"].iter().chain(args).map(|arg| long_option(arg.into()));
             assert!(Cli::try_parse_from(args.clone()).is_ok(), "{:?}", args.collect::<Vec<_>>());
         }
-        assert_eq!(long_option("-output".into(), "out"), "-output");
+        let (_, _, err) = parse_and_print(&["bricklayer", "describe", "service", "db"]);
+        assert!(err.contains("the command 'status'") && !err.contains("similar"), "{err}");
+        assert_eq!(long_option("-output".into()), "-output");
         assert!(Cli::try_parse_from(["bricklayer", "plan", "a.yaml", "-f", "b.yaml"]).is_err());
     }
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 
 use super::cluster::for_each_cluster;
+use super::command_hints::shell_word;
 use super::spec_file::SpecFileArg;
 use super::specs::{Cluster, read, single_spec};
 use super::{CliError, Exit, GlobalOptions, OutputFormat};
@@ -83,7 +84,8 @@ async fn plan(args: &PlanArgs, ui: &mut Ui, cluster: &mut dyn Cluster) -> Result
     }
     ui.data(&match args.output {
         PlanOutputFormat::Human => {
-            let command = Some(cluster.arguments().command("bricklayer apply"));
+            let saved = args.out.as_ref().map(|file| format!(" --plan {}", shell_word(file))).unwrap_or_default();
+            let command = Some(cluster.arguments().command(&format!("bricklayer apply{saved}")));
             plan_text::plan(&plan, &Caption { command, ..caption(cluster) }, ui.data_style())
         }
         PlanOutputFormat::Json => Document::new(&plan, label).text(),

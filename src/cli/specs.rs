@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::LocalBoxFuture;
 use tokio::sync::watch;
 
-use super::command_hints::SpecArguments;
+use super::command_hints::{SpecArguments, shell_word};
 use super::{CliError, Exit, secrets};
 use crate::desired::Spec;
 use crate::model::{
@@ -122,6 +122,10 @@ fn accept(ui: &mut Ui, file: &Path, loaded: LoadedSpec) -> Result<Spec, CliError
     let LoadedSpec { spec, source, findings } = loaded;
     let name = &source.name;
     let Some(spec) = spec else {
+        if serde_json::from_str::<serde_json::Value>(&source.text).is_ok_and(|json| json["steps"].is_array()) {
+            let hint = format!("to run its steps, give `apply` the spec and `--plan {}`", shell_word(file));
+            return Err(CliError::new(format!("{name} is a saved plan, not a spec")).hint(hint));
+        }
         show_errors(ui, &source, findings);
         return Err(CliError::new(format!("{name} is invalid, so nothing was run")));
     };

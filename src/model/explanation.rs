@@ -10,7 +10,7 @@ pub struct Explanation {
     pub is_required: bool,
     /// What applies if the key is left out.
     pub default: Option<String>,
-    /// Markdown, which can contain examples.
+    /// What this key of the spec means, in Markdown. It can contain examples.
     pub text: String,
     /// An example in YAML, unless `text` already has one.
     pub example: Option<String>,

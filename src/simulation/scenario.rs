@@ -386,7 +386,7 @@ impl Scenario {
         sim.trace()
     }
 
-    /// A failure message with everything that is needed to understand it. The initial state of the cluster is long, so
+    /// Adds the commands, the allowed risks and the spec to `message`. The initial state of the cluster is long, so
     /// it is included only if a single seed is replayed.
     fn failure(&self, message: &str, transcript: &str) -> String {
         let spec = serde_json::to_string(&self.spec).unwrap_or_default();

@@ -113,10 +113,10 @@ impl Testbed {
     #[must_use]
     pub fn measure(&self, side: Side, workload: Workload, size_mib: u64, effort: Effort) -> Command {
         let seconds = if workload == Workload::ReadAfterRestart { 2 * effort.seconds } else { effort.seconds };
-        let [side, workload, size] = [side.to_string(), workload.to_string(), size_mib.to_string()];
+        let [side, workload, mib] = [side.to_string(), workload.to_string(), size_mib.to_string()];
         let command = self
-            .database(&["measure", &side, &workload, &size, &effort.clients.to_string(), &seconds.to_string()])
-            .unwrap_or_else(|| self.files(&["measure", &side, &workload, &size, &self.tool().to_string()]));
+            .database(&["measure", &side, &workload, &mib, &effort.clients.to_string(), &seconds.to_string()])
+            .unwrap_or_else(|| self.files(&["measure", &side, &workload, &mib, &self.tool().to_string()]));
         // Even a slow network loads half a MiB per second.
         command.within(BASE_DEADLINE + Duration::from_secs(seconds + 2 * size_mib))
     }

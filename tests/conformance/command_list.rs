@@ -50,7 +50,7 @@ pub struct ListLine {
 }
 
 pub enum LineAction {
-    /// A heading that names the state that the cluster has reached.
+    /// A heading in the command list. It runs nothing, and names the state that the cluster has reached.
     Title,
     /// Runs a command and compares its outcome.
     Run {

@@ -56,7 +56,7 @@ fn cut_power(lab: &Lab, spec: &str, node: &'static str) -> PowerCut {
     PowerCut { node, from, to }
 }
 
-/// Formats outages, from the shortest to the longest.
+/// Formats the minimum, median and maximum of the outages, and then all of them in ascending order.
 fn distribution(mut times: Vec<Duration>) -> String {
     times.sort_unstable();
     let all: Vec<String> = times.iter().map(|time| format!("{:.1}", time.as_secs_f64())).collect();
