@@ -86,7 +86,9 @@ fn too_many(files: &[SourceFile<'_>]) -> ImportError {
 
 #[cfg(test)]
 mod tests {
-    use std::time::{Duration, Instant};
+    use std::time::Duration;
+
+    use rustix::time::{ClockId, clock_gettime};
 
     use super::*;
 
@@ -136,13 +138,13 @@ mod tests {
         )
     }
 
-    /// The shortest of several imports. The others may have been interrupted by other processes.
+    /// The least processor time of several imports. Unlike the elapsed time, it does not depend on other processes.
     fn time(text: String) -> Duration {
         let files = [Source { name: "f".to_owned(), text }];
         let once = || {
-            let start = Instant::now();
+            let start = clock_gettime(ClockId::ThreadCPUTime);
             from_files(&files, SecretFiles::new("s")).unwrap_or_else(|error| panic!("{error}"));
-            start.elapsed()
+            Duration::try_from(clock_gettime(ClockId::ThreadCPUTime) - start).unwrap()
         };
         (0..3).map(|_| once()).min().unwrap()
     }
