@@ -12,7 +12,7 @@ use super::spec_file::SpecFileArg;
 use super::specs::{Cluster, read};
 use super::{CliError, Exit, GlobalOptions, OutputFormat, completions};
 use crate::desired::Spec;
-use crate::model::{NodeName, Request, ServiceList, ServiceName, Status};
+use crate::model::{MemberPhase, NodeName, Request, ServiceList, ServiceName, ServicePhase, Status};
 use crate::view::json::Document;
 use crate::view::{Ui, status};
 
@@ -203,7 +203,7 @@ async fn run_command(command: &ServiceRequest, ui: &mut Ui, global: &GlobalOptio
 fn describe(status: &Status, name: &ServiceName) -> String {
     let services = status.manager.iter().flat_map(|manager| &manager.services);
     let service = services.into_iter().find(|service| service.name == *name);
-    match service.map(|service| (service.state.as_deref().unwrap_or("unknown"), &service.owner)) {
+    match service.map(|service| (service.state.map_or("unknown", ServicePhase::word), &service.owner)) {
         Some((state, Some(owner))) => format!("service {name}: {state} on {owner}"),
         Some((state, None)) => format!("service {name}: {state}"),
         None => format!("service {name}: unknown"),
@@ -215,7 +215,7 @@ async fn best_other_node(cluster: &mut dyn Cluster, name: &ServiceName) -> Resul
     let status = cluster.status().await;
     let manager = status.manager.unwrap_or_default();
     let owner = manager.services.iter().find(|service| service.name == *name).and_then(|service| service.owner.clone());
-    let online = manager.members.iter().filter(|member| member.state.as_deref() == Some("online"));
+    let online = manager.members.iter().filter(|member| member.state == Some(MemberPhase::Online));
     let others = online.filter(|member| Some(member.name.as_str()) != owner.as_deref()).map(|member| &member.name);
     let best = others.filter_map(|node| Some((priority(cluster.spec(), name, node)?, node))).min();
     best.map(|(_, node)| node.clone()).ok_or_else(|| {

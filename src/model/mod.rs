@@ -22,6 +22,7 @@ pub(crate) mod secret_masking;
 mod size;
 mod spec_duration;
 mod status;
+mod status_phases;
 mod step;
 mod subject;
 
@@ -51,5 +52,6 @@ pub use status::{
     BrickStatus, FencedStatus, FencingStatus, Health, Installed, ManagerStatus, MemberStatus, MountStatus, NodeStatus,
     PeerStatus, PoolView, QuorumDeviceStatus, ServiceList, ServiceStatus, Status, VolumeStatus,
 };
+pub use status_phases::{MemberPhase, ServicePhase, VolumePhase};
 pub use step::{Blocked, Cause, Difference, Hazard, Lane, Place, Progress, Risk, Run, Step, Wait, Work};
 pub use subject::{Condition, StepId, Subject, SubjectKind, SubjectState, Verb};

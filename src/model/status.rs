@@ -5,7 +5,9 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{AbsPath, ClusterName, Finding, MountName, NodeName, ServiceName, VolumeName};
+use super::{
+    AbsPath, ClusterName, Finding, MemberPhase, MountName, NodeName, ServiceName, ServicePhase, VolumeName, VolumePhase,
+};
 
 /// The observed state of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -87,9 +89,8 @@ pub struct MemberStatus {
     pub name: NodeName,
     /// The node id in Corosync. Null if the spec does not define it.
     pub id: Option<u32>,
-    /// One of `online`, `offline`, `joining`, `to be fenced`, `standby`, `maintenance` and `without rgmanager`. Null if
-    /// the other members still count the node as online, but it does not answer.
-    pub state: Option<String>,
+    /// Null if the other members still count the node as online, but it does not answer.
+    pub state: Option<MemberPhase>,
 }
 
 /// The services of a cluster.
@@ -110,8 +111,8 @@ pub struct ServiceStatus {
     pub name: ServiceName,
     /// The node on which the service runs. Null if it does not run, or if that is unknown.
     pub owner: Option<String>,
-    /// One of `started`, `starting`, `waiting`, `stopping`, `stopped`, `failed`, `frozen` and `not configured`.
-    pub state: Option<String>,
+    /// Null if the state is unknown.
+    pub state: Option<ServicePhase>,
     /// Why the service cannot start yet, in one sentence. Null if it does not wait for anything.
     pub waits_for: Option<String>,
     /// The last failure of a resource of the service. Null if there was none since the last cleanup.
@@ -214,8 +215,8 @@ pub struct VolumeStatus {
     pub name: VolumeName,
     /// The layout of its bricks: `replica 2`, `2 x (2 + 1)`.
     pub shape: String,
-    /// One of `Started`, `Stopped` and `Missing`.
-    pub state: Option<String>,
+    /// Null if the state is unknown.
+    pub state: Option<VolumePhase>,
     /// How many entries still have to be healed.
     pub heal_pending: Option<u64>,
     /// How many of these entries are in split-brain. Null also if there are too many entries to check them.

@@ -2,8 +2,8 @@
 
 use crate::desired::{ServiceState, Spec, fence_resource_names};
 use crate::model::{
-    FencedStatus, FencingStatus, ManagerStatus, MemberStatus, NodeName, Observed, QuorumDeviceStatus, Role,
-    ServiceName, ServiceStatus,
+    FencedStatus, FencingStatus, ManagerStatus, MemberPhase, MemberStatus, NodeName, Observed, QuorumDeviceStatus,
+    Role, ServiceName, ServicePhase, ServiceStatus,
 };
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::pacemaker::PacemakerState;
@@ -45,18 +45,18 @@ pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: 
 
 fn member(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, node: &NodeName) -> MemberStatus {
     let state = pacemaker.and_then(|pacemaker| match pacemaker.state.member(node.as_str()) {
-        None | Some(MemberState { online: false, unclean: false, pending: false, .. }) => Some("offline"),
+        None | Some(MemberState { online: false, unclean: false, pending: false, .. }) => Some(MemberPhase::Offline),
         // Without a DC, Pacemaker reports every node as unclean.
         Some(MemberState { unclean: true, .. }) if pacemaker.state.dc.is_none() => {
-            Some(if cx.answers(node) { "joining" } else { "offline" })
+            Some(if cx.answers(node) { MemberPhase::Joining } else { MemberPhase::Offline })
         }
-        Some(MemberState { unclean: true, .. }) => Some("to be fenced"),
-        Some(MemberState { pending: true, .. }) => Some("joining"),
-        Some(MemberState { standby: true, .. }) => Some("standby"),
-        Some(MemberState { maintenance: true, .. }) => Some("maintenance"),
-        Some(_) => (!is_unreachable(cx, node)).then_some("online"),
+        Some(MemberState { unclean: true, .. }) => Some(MemberPhase::ToBeFenced),
+        Some(MemberState { pending: true, .. }) => Some(MemberPhase::Joining),
+        Some(MemberState { standby: true, .. }) => Some(MemberPhase::Standby),
+        Some(MemberState { maintenance: true, .. }) => Some(MemberPhase::Maintenance),
+        Some(_) => (!is_unreachable(cx, node)).then_some(MemberPhase::Online),
     });
-    MemberStatus { name: node.clone(), id: cx.spec.nodes[node].id, state: state.map(str::to_owned) }
+    MemberStatus { name: node.clone(), id: cx.spec.nodes[node].id, state }
 }
 
 /// Whether only other nodes report the state of a node. For some seconds after a failure, Pacemaker still reports the
@@ -90,16 +90,16 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
         status.waits_for = gates::why_closed(pacemaker, spec, name).map(gates::ClosedGate::message);
     }
     let state = match owner {
-        _ if pacemaker.cib.resource(id).is_none() => "not configured",
-        _ if pacemaker.cib.is_frozen(id) => "frozen",
-        Some(_) if should_run => "started",
-        None if should_run && services::final_failure(pacemaker, spec, name).is_some() => "failed",
-        None if status.waits_for.is_some() => "waiting",
-        None if should_run => "starting",
-        None if is_stopped => "stopped",
-        _ => "stopping",
+        _ if pacemaker.cib.resource(id).is_none() => ServicePhase::NotConfigured,
+        _ if pacemaker.cib.is_frozen(id) => ServicePhase::Frozen,
+        Some(_) if should_run => ServicePhase::Started,
+        None if should_run && services::final_failure(pacemaker, spec, name).is_some() => ServicePhase::Failed,
+        None if status.waits_for.is_some() => ServicePhase::Waiting,
+        None if should_run => ServicePhase::Starting,
+        None if is_stopped => ServicePhase::Stopped,
+        _ => ServicePhase::Stopping,
     };
-    status.state = Some(state.to_owned());
+    status.state = Some(state);
     status
 }
 
@@ -116,7 +116,7 @@ fn fencing(spec: &Spec, pacemaker: Option<&PacemakerState>) -> Vec<FencingStatus
 
 /// A notice for each node whose fencing has never worked. A test needs all members, so there is none before that.
 pub(super) fn untested(status: &ManagerStatus) -> impl Iterator<Item = String> {
-    let is_complete = status.members.iter().all(|member| member.state.as_deref() == Some("online"));
+    let is_complete = status.members.iter().all(|member| member.state == Some(MemberPhase::Online));
     let untested = status.fencing.iter().filter(move |fencing| is_complete && !fencing.has_worked);
     untested.map(|FencingStatus { node, .. }| {
         format!("fencing of {node} was never tested: run `bricklayer fence test {node}`")
@@ -158,7 +158,8 @@ fn add_reasons(
 ) {
     if status.quorate == Some(false) {
         degraded.push("the cluster has no DC with quorum".to_owned());
-        let is_lost = |member: &&MemberStatus| matches!(member.state.as_deref(), Some("offline" | "to be fenced"));
+        let is_lost =
+            |member: &&MemberStatus| matches!(member.state, Some(MemberPhase::Offline | MemberPhase::ToBeFenced));
         for node in corosync::waiting_for_all(cx) {
             for MemberStatus { name: lost, .. } in status.members.iter().filter(is_lost) {
                 degraded.push(format!(
@@ -171,8 +172,8 @@ fn add_reasons(
         degraded.push("the cluster is in maintenance mode".to_owned());
     }
     for MemberStatus { name, state, .. } in &status.members {
-        match state.as_deref() {
-            Some("online") => {}
+        match state {
+            Some(MemberPhase::Online) => {}
             // The node is already reported as drained.
             Some(_) if cx.is_drained(name) == Some(true) => {}
             Some(state) => degraded.push(format!("member {name} is {state}")),
@@ -181,13 +182,15 @@ fn add_reasons(
     }
     for ServiceStatus { name, state, waits_for, failure, .. } in &status.services {
         let desired = cx.spec.services[name].state;
-        match (state.as_deref(), failure) {
-            (Some("started"), _) => {}
-            (Some("stopped"), _) if desired != Some(ServiceState::Started) => {}
-            (Some("not configured"), _) if desired == Some(ServiceState::Absent) => {}
-            (Some("failed"), Some(failure)) => degraded.push(format!("service {name} has failed: {failure}")),
+        match (state, failure) {
+            (Some(ServicePhase::Started), _) => {}
+            (Some(ServicePhase::Stopped), _) if desired != Some(ServiceState::Started) => {}
+            (Some(ServicePhase::NotConfigured), _) if desired == Some(ServiceState::Absent) => {}
+            (Some(ServicePhase::Failed), Some(failure)) => {
+                degraded.push(format!("service {name} has failed: {failure}"))
+            }
             // A secret that cannot be read blocks the whole configuration.
-            (Some("not configured"), _) => {
+            (Some(ServicePhase::NotConfigured), _) => {
                 let secret =
                     cx.spec.fence_devices.iter().find_map(|(name, it)| fence_secrets::unreadable(cx, name, it));
                 let why = secret.unwrap_or_else(|| "run `bricklayer apply`".to_owned());

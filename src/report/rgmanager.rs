@@ -1,7 +1,7 @@
 //! The part of `status` about a cluster that rgmanager runs: members and services, and why it is not healthy.
 
 use crate::desired::ServiceState as Desired;
-use crate::model::{ManagerStatus, MemberStatus, NodeName, ServiceName, ServiceStatus};
+use crate::model::{ManagerStatus, MemberPhase, MemberStatus, NodeName, ServiceName, ServicePhase, ServiceStatus};
 use crate::observed::PlanContext;
 use crate::observed::rgmanager::{Rgmanager, node_called};
 use crate::tools::rgmanager::{Member, RgmanagerService, RgmanagerServiceState, RgmanagerState};
@@ -25,14 +25,14 @@ pub(super) fn status(
         degraded.push("the cluster has no quorum".to_owned());
     }
     for MemberStatus { name, state, .. } in &status.members {
-        if let Some(state) = state.as_deref().filter(|state| *state != "online") {
+        if let Some(state) = state.filter(|state| *state != MemberPhase::Online) {
             degraded.push(format!("member {name} is {state}"));
         }
     }
     for ServiceStatus { name, state, .. } in &status.services {
-        match state.as_deref() {
-            None | Some("started") => {}
-            Some("stopped") if cx.spec.services[name].state != Some(Desired::Started) => {}
+        match state {
+            None | Some(ServicePhase::Started) => {}
+            Some(ServicePhase::Stopped) if cx.spec.services[name].state != Some(Desired::Started) => {}
             Some(state) => degraded.push(format!("service {name} is {state}")),
         }
     }
@@ -40,13 +40,14 @@ pub(super) fn status(
 }
 
 fn member(cx: &PlanContext<'_>, state: Option<&RgmanagerState>, node: &NodeName) -> MemberStatus {
-    let of_member = |state: &RgmanagerState| {
-        match state.members.iter().find(|member| node_called(cx, &member.name) == Some(node)) {
-            Some(Member { online: true, has_rgmanager: true, .. }) => "online",
-            Some(Member { online: true, .. }) => "without rgmanager",
-            _ => "offline",
-        }
-        .to_owned()
+    let of_member = |state: &RgmanagerState| match state
+        .members
+        .iter()
+        .find(|member| node_called(cx, &member.name) == Some(node))
+    {
+        Some(Member { online: true, has_rgmanager: true, .. }) => MemberPhase::Online,
+        Some(Member { online: true, .. }) => MemberPhase::WithoutRgmanager,
+        _ => MemberPhase::Offline,
     };
     MemberStatus { name: node.clone(), id: cx.spec.nodes[node].id, state: state.map(of_member) }
 }
@@ -54,23 +55,23 @@ fn member(cx: &PlanContext<'_>, state: Option<&RgmanagerState>, node: &NodeName)
 fn service(cx: &PlanContext<'_>, state: Option<&RgmanagerState>, name: &ServiceName) -> ServiceStatus {
     let services = state.and_then(|state| state.services.as_ref());
     let service = services.map(|all| all.iter().find(|service| service.name == name.as_str()));
-    let word = |service: Option<&RgmanagerService>| match service {
-        None => "not configured",
-        Some(RgmanagerService { frozen: true, .. }) => "frozen",
+    let phase = |service: Option<&RgmanagerService>| match service {
+        None => ServicePhase::NotConfigured,
+        Some(RgmanagerService { frozen: true, .. }) => ServicePhase::Frozen,
         Some(service) => match service.state {
-            RgmanagerServiceState::Started => "started",
-            RgmanagerServiceState::Starting => "starting",
-            RgmanagerServiceState::Stopping => "stopping",
+            RgmanagerServiceState::Started => ServicePhase::Started,
+            RgmanagerServiceState::Starting => ServicePhase::Starting,
+            RgmanagerServiceState::Stopping => ServicePhase::Stopping,
             // Only a disabled service was stopped on purpose.
-            RgmanagerServiceState::Disabled => "stopped",
-            RgmanagerServiceState::Stopped | RgmanagerServiceState::Failed => "failed",
+            RgmanagerServiceState::Disabled => ServicePhase::Stopped,
+            RgmanagerServiceState::Stopped | RgmanagerServiceState::Failed => ServicePhase::Failed,
         },
     };
     let owner = service.flatten().and_then(|service| service.owner.as_deref());
     ServiceStatus {
         name: name.clone(),
         owner: owner.map(|owner| node_called(cx, owner).map_or(owner, NodeName::as_str).to_owned()),
-        state: service.map(|service| word(service).to_owned()),
+        state: service.map(phase),
         waits_for: None,
         failure: None,
     }

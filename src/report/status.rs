@@ -6,7 +6,7 @@ use super::{pacemaker, rgmanager};
 use crate::desired::{Brick, MountState, Volume, VolumeState, volume_shape};
 use crate::model::{
     BrickStatus, Health, Installed, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView, Status,
-    VolumeName, VolumeStatus,
+    VolumeName, VolumePhase, VolumeStatus,
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::omitted::OmittedObjects;
@@ -136,9 +136,9 @@ fn volume_status(
         Observed::Pending(_) | Observed::Unknown(_) => None,
     };
     let state = there.map(|there| match there {
-        None => "Missing",
-        Some(volume) if volume.started => "Started",
-        Some(_) => "Stopped",
+        None => VolumePhase::Missing,
+        Some(volume) if volume.started => VolumePhase::Started,
+        Some(_) => VolumePhase::Stopped,
     });
     let counts: Vec<Option<u64>> = bricks.iter().map(|brick| brick.pending).collect();
     // If one count is missing, the sum is unknown: other bricks list what is stale on a brick.
@@ -153,7 +153,7 @@ fn volume_status(
             Some(there) => volume_shape::describe(volume_shape::of_existing(there), there.bricks.len()),
             None => volume_shape::describe(desired.shape(), desired.bricks.len()),
         },
-        state: state.map(str::to_owned),
+        state,
         heal_pending,
         split_brain: checked.and_then(|pending| bricks::split_brain_entries(cx, gluster, name, pending)),
     }
@@ -213,13 +213,13 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
     }
     for volume in &status.volumes {
         let desired_state = cx.spec.volumes[&volume.name].state;
-        match volume.state.as_deref() {
-            Some("Started") if desired_state == VolumeState::Started => {
+        match volume.state {
+            Some(VolumePhase::Started) if desired_state == VolumeState::Started => {
                 degraded.extend(unwritable(cx, gluster, &volume.name));
                 degraded.extend(missing_replicas(cx, gluster, &volume.name));
             }
-            Some("Stopped") if desired_state == VolumeState::Stopped => {}
-            Some(state) => degraded.push(format!("volume {} is {}", volume.name, state.to_lowercase())),
+            Some(VolumePhase::Stopped) if desired_state == VolumeState::Stopped => {}
+            Some(state) => degraded.push(format!("volume {} is {}", volume.name, state.word().to_lowercase())),
             None => unknown.push(format!("the state of volume {} is unknown", volume.name)),
         }
         if let Some(pending) = volume.heal_pending.filter(|pending| *pending > 0) {

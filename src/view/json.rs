@@ -106,6 +106,7 @@ fn text(value: &impl Serialize) -> String {
 mod tests {
     use super::super::{benchmark, history, import, plan_text, report, status};
     use super::*;
+    use crate::model::ServicePhase;
 
     /// Checks that the schema in `schemas/` is up to date. `crates/checks` validates the snapshot of `document` against
     /// it.
@@ -156,7 +157,7 @@ mod tests {
 
     #[test]
     fn the_services_schema_is_up_to_date() {
-        let services = vec![status::tests::service(Some("started")), status::tests::service(None)];
+        let services = vec![status::tests::service(Some(ServicePhase::Started)), status::tests::service(None)];
         let list = ServiceList { cluster: status::tests::degraded().cluster, services };
         assert_schema("services", &services_schema(), &Document::new(list, None).text());
     }

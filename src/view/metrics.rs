@@ -16,7 +16,7 @@ use prometheus_client::registry::{Registry, Unit};
 use super::plan_text::Tally;
 use crate::model::{
     BrickStatus, ClusterName, FencedStatus, Health, ManagerStatus, MemberStatus, Plan, PlannedStep, Status, StepState,
-    VolumeStatus,
+    VolumePhase, VolumeStatus,
 };
 
 pub use prometheus_text::CONTENT_TYPE;
@@ -216,7 +216,7 @@ impl<'a> Families<'a> {
 
     fn add_storage(&mut self) {
         self.of_volumes("volume_up", "Whether the volume is started", |volume| {
-            volume.state.as_ref().map(|state| u64::from(state == "Started"))
+            volume.state.map(|state| u64::from(state == VolumePhase::Started))
         });
         let help = "Entries that still have to be healed";
         self.of_volumes("volume_heal_pending_entries", help, |volume| volume.heal_pending);
@@ -332,7 +332,7 @@ fn seconds(at: Timestamp) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{NodeName, ServiceName, ServiceStatus};
+    use crate::model::{NodeName, ServiceName, ServicePhase, ServiceStatus};
     use crate::view::plan_text::tests::plan_with_every_step_type;
     use crate::view::status::tests::degraded;
 
@@ -365,16 +365,16 @@ mod tests {
     #[test]
     fn a_service_runs_on_its_owner_and_nowhere_if_it_is_stopped() {
         let member = |name| MemberStatus { name: NodeName::new(name).unwrap(), id: None, state: None };
-        let service = |name, owner: Option<&str>, state: Option<&str>| ServiceStatus {
+        let service = |name, owner: Option<&str>, state: Option<ServicePhase>| ServiceStatus {
             name: ServiceName::new(name).unwrap(),
             owner: owner.map(str::to_owned),
-            state: state.map(str::to_owned),
+            state,
             waits_for: None,
             failure: None,
         };
         let services = vec![
-            service("db", Some("n2"), Some("started")),
-            service("web", None, Some("stopped")),
+            service("db", Some("n2"), Some(ServicePhase::Started)),
+            service("web", None, Some(ServicePhase::Stopped)),
             service("x", None, None),
         ];
         let manager = ManagerStatus { members: vec![member("n1"), member("n2")], services, ..ManagerStatus::default() };

@@ -3,8 +3,9 @@
 use super::plan_text::heading;
 use super::style::{Paint, Piece, TextStyle, WrappedText, clean};
 use crate::model::{
-    BrickStatus, FencedStatus, FencingStatus, Finding, Health, Installed, ManagerStatus, MemberStatus, MountStatus,
-    NodeName, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ServiceStatus, Status, VolumeStatus, human_size,
+    BrickStatus, FencedStatus, FencingStatus, Finding, Health, Installed, ManagerStatus, MemberPhase, MemberStatus,
+    MountStatus, NodeName, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ServicePhase, ServiceStatus, Status,
+    VolumePhase, VolumeStatus, human_size,
 };
 
 type Cell = (Paint, String);
@@ -68,9 +69,9 @@ fn write_manager(page: &mut WrappedText, manager: &ManagerStatus) {
         [
             plain(name),
             id.map_or_else(|| plain("-"), plain),
-            state
-                .as_ref()
-                .map_or_else(unknown, |state| (if state == "online" { Paint::Good } else { Paint::Bad }, clean(state))),
+            state.map_or_else(unknown, |state| {
+                (if state == MemberPhase::Online { Paint::Good } else { Paint::Bad }, state.to_string())
+            }),
             match fencing_of(name) {
                 Some(FencingStatus { measured_ms: Some(ms), .. }) => {
                     plain(format!("{}.{} s", ms / 1000, ms % 1000 / 100))
@@ -131,9 +132,9 @@ fn peer_rows(pool: &PoolView) -> Vec<[Cell; 4]> {
 
 fn volume_row(volume: &VolumeStatus) -> [Cell; 4] {
     let VolumeStatus { name, shape, state, heal_pending, split_brain: _ } = volume;
-    let state = state
-        .as_ref()
-        .map_or_else(unknown, |state| (if state == "Started" { Paint::Good } else { Paint::Warn }, clean(state)));
+    let state = state.map_or_else(unknown, |state| {
+        (if state == VolumePhase::Started { Paint::Good } else { Paint::Warn }, state.to_string())
+    });
     [plain(name), plain(shape), state, pending(*heal_pending)]
 }
 
@@ -194,9 +195,9 @@ pub fn services(services: &[ServiceStatus], style: TextStyle) -> String {
 
 fn write_services(page: &mut WrappedText, services: &[ServiceStatus]) {
     let service = |ServiceStatus { name, owner, state, waits_for: _, failure }: &ServiceStatus| {
-        let paint = match state.as_deref() {
-            Some("started") => Paint::Good,
-            Some("failed") => Paint::Bad,
+        let paint = match state {
+            Some(ServicePhase::Started) => Paint::Good,
+            Some(ServicePhase::Failed) => Paint::Bad,
             _ => Paint::Warn,
         };
         [
@@ -207,7 +208,7 @@ fn write_services(page: &mut WrappedText, services: &[ServiceStatus]) {
                 (None, Some(_)) => plain("(none)"),
                 (None, None) => unknown(),
             },
-            state.as_ref().map_or_else(unknown, |state| (paint, clean(state))),
+            state.map_or_else(unknown, |state| (paint, state.to_string())),
             failure.as_ref().map_or_else(|| plain("-"), |failure| (Paint::Warn, clean(failure))),
         ]
     };
@@ -317,7 +318,7 @@ pub(crate) mod tests {
             volumes: vec![VolumeStatus {
                 name: data.clone(),
                 shape: "replica 2".into(),
-                state: Some("Started".into()),
+                state: Some(VolumePhase::Started),
                 heal_pending: Some(12),
                 split_brain: None,
             }],
@@ -357,11 +358,11 @@ pub(crate) mod tests {
         ");
     }
 
-    pub(crate) fn service(state: Option<&str>) -> ServiceStatus {
+    pub(crate) fn service(state: Option<ServicePhase>) -> ServiceStatus {
         ServiceStatus {
             name: crate::model::ServiceName::new("db").unwrap(),
             owner: None,
-            state: state.map(str::to_owned),
+            state,
             waits_for: None,
             failure: None,
         }
@@ -370,7 +371,7 @@ pub(crate) mod tests {
     #[test]
     fn a_long_failure_is_wrapped_in_its_column() {
         let failure = "start of db-postgresql failed on node01: Can't start PostgreSQL.".to_owned();
-        let failed = ServiceStatus { failure: Some(failure), ..service(Some("failed")) };
+        let failed = ServiceStatus { failure: Some(failure), ..service(Some(ServicePhase::Failed)) };
         insta::assert_snapshot!(services(&[failed], TextStyle::plain()), @r"
         SERVICE  OWNER   STATE   LAST FAILURE
         db       (none)  failed  start of db-postgresql failed on node01: Can't start
@@ -380,7 +381,7 @@ pub(crate) mod tests {
 
     #[test]
     fn the_owner_of_a_service_is_unknown_if_its_state_is() {
-        insta::assert_snapshot!(services(&[service(None), service(Some("stopped"))], TextStyle::plain()), @r"
+        insta::assert_snapshot!(services(&[service(None), service(Some(ServicePhase::Stopped))], TextStyle::plain()), @r"
         SERVICE  OWNER   STATE    LAST FAILURE
         db       ?       ?        -
         db       (none)  stopped  -

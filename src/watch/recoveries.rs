@@ -1,6 +1,6 @@
 //! Detects that a cluster has recovered. Only then `watch` reads its history, because that searches the journals.
 
-use crate::model::{FencedStatus, ManagerStatus, ServiceStatus, Status};
+use crate::model::{FencedStatus, ManagerStatus, MemberPhase, ServicePhase, ServiceStatus, Status};
 
 #[derive(Debug, Default)]
 pub struct RecoveryDetector {
@@ -23,8 +23,11 @@ impl RecoveryDetector {
 
 /// Whether all nodes are members, and no service is on its way to another state.
 fn is_settled(ManagerStatus { members, services, .. }: &ManagerStatus) -> bool {
-    members.iter().all(|member| matches!(member.state.as_deref(), Some("online" | "standby" | "maintenance")))
-        && !services.iter().any(|service| matches!(service.state.as_deref(), None | Some("starting" | "stopping")))
+    members.iter().all(|member| {
+        matches!(member.state, Some(MemberPhase::Online | MemberPhase::Standby | MemberPhase::Maintenance))
+    }) && !services
+        .iter()
+        .any(|service| matches!(service.state, None | Some(ServicePhase::Starting | ServicePhase::Stopping)))
 }
 
 #[cfg(test)]
@@ -36,7 +39,7 @@ mod tests {
     fn recoveries<const N: usize>(ticks: [(bool, &str); N]) -> [bool; N] {
         let mut detector = RecoveryDetector::default();
         ticks.map(|(reachable, owner)| {
-            let services = vec![ServiceStatus { owner: Some(owner.into()), ..service(Some("started")) }];
+            let services = vec![ServiceStatus { owner: Some(owner.into()), ..service(Some(ServicePhase::Started)) }];
             let mut status = Status { manager: Some(ManagerStatus { services, ..Default::default() }), ..degraded() };
             status.nodes[1].reachable = reachable;
             detector.has_recovered(&status)

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use jiff::{Timestamp, Unit};
 use serde::Serialize;
 
-use crate::model::{ClusterName, Health, NodeName, ServiceName, Status};
+use crate::model::{ClusterName, Health, NodeName, ServiceName, ServicePhase, Status};
 
 /// A change that a user may want to know about.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -29,7 +29,7 @@ pub struct StateChange {
 pub enum NewState {
     Cluster { health: Health, because: Vec<String> },
     Node { node: NodeName, reachable: bool },
-    Service { service: ServiceName, state: String, owner: Option<String> },
+    Service { service: ServiceName, state: ServicePhase, owner: Option<String> },
 }
 
 /// The last known state of a cluster.
@@ -38,7 +38,7 @@ pub struct KnownState {
     health: Option<Health>,
     reachable: BTreeMap<NodeName, bool>,
     /// The state and the owner of each service.
-    services: BTreeMap<ServiceName, (String, Option<String>)>,
+    services: BTreeMap<ServiceName, (ServicePhase, Option<String>)>,
 }
 
 impl KnownState {
@@ -55,7 +55,7 @@ impl KnownState {
             }
         }
         for service in status.manager.iter().flat_map(|manager| &manager.services) {
-            let Some(state) = service.state.clone() else { continue };
+            let Some(state) = service.state else { continue };
             let new = (state, service.owner.clone());
             let former = self.services.insert(service.name.clone(), new.clone());
             if former.is_some_and(|former| former != new) {
@@ -96,14 +96,14 @@ mod tests {
     use crate::view::status::tests::degraded;
 
     /// The changes when the service `db` has one after the other of these states and owners.
-    fn texts(sequence: &[(Option<&str>, Option<&str>)]) -> Vec<String> {
+    fn texts(sequence: &[(Option<ServicePhase>, Option<&str>)]) -> Vec<String> {
         let mut known = KnownState::default();
         let mut texts = Vec::new();
-        for (state, owner) in sequence {
+        for &(state, owner) in sequence {
             let service = ServiceStatus {
                 name: ServiceName::new("db").unwrap(),
                 owner: owner.map(str::to_owned),
-                state: state.map(str::to_owned),
+                state,
                 waits_for: None,
                 failure: None,
             };
@@ -116,10 +116,10 @@ mod tests {
 
     #[test]
     fn only_another_known_state_or_owner_of_a_service_is_a_change() {
-        let on = |node| (Some("started"), Some(node));
+        let on = |node| (Some(ServicePhase::Started), Some(node));
         assert!(texts(&[on("n1"), on("n1"), (None, None), on("n1")]).is_empty());
         assert_eq!(texts(&[on("n1"), (None, None), on("n2")]), ["service db of cluster01 is started on n2"]);
-        assert_eq!(texts(&[on("n1"), (Some("failed"), None)]), ["service db of cluster01 is failed"]);
+        assert_eq!(texts(&[on("n1"), (Some(ServicePhase::Failed), None)]), ["service db of cluster01 is failed"]);
     }
 
     #[test]

@@ -7,7 +7,7 @@ use super::super::CliError;
 use super::super::request::{confirm_discard, confirm_off};
 use super::super::specs::Cluster;
 use crate::desired::{Spec, Volume};
-use crate::model::{BrickStatus, NodeName, ServiceName, Status, VolumeName};
+use crate::model::{BrickStatus, MemberPhase, NodeName, ServiceName, Status, VolumeName};
 use crate::view::Ui;
 
 /// Returns whether the user has confirmed every node whose replica is discarded, at a prompt or on the command line
@@ -66,7 +66,7 @@ fn describe_replicas(status: &Status, spec: &Spec, service: &ServiceName, from: 
 
 fn describe_brick(status: &Status, brick: &BrickStatus) -> String {
     let member = status.manager.iter().flat_map(|manager| &manager.members).find(|member| member.name == brick.node);
-    let node = member.and_then(|member| member.state.as_deref()).unwrap_or("state unknown");
+    let node = member.and_then(|member| member.state).map_or("state unknown", MemberPhase::word);
     let state = match brick.online {
         Some(true) => "online",
         Some(false) => "offline",

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::widgets::{Tone, badge, membership, moment, node_label, sentence, service_label, services};
-use crate::model::{BrickStatus, NodeStatus, ServiceStatus, Status, VolumeStatus, human_size};
+use crate::model::{BrickStatus, NodeStatus, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size};
 use crate::view::metrics::last_fenced;
 
 pub fn nodes(status: &Status) -> Markup {
@@ -30,7 +30,7 @@ fn node(status: &Status, node: &NodeStatus) -> Markup {
                 (badge((tone, word)))
             }
             p .facts {
-                @if let Some(state) = membership(status, node).filter(|state| *state != word) { span { (state) } }
+                @if let Some(state) = membership(status, node).filter(|state| state.word() != word) { span { (state) } }
                 @if let Some(os) = &node.os { span { (os) } }
                 @if is_dc { abbr title="designated controller" { "DC" } }
                 @if let Some(at) = manager.and_then(|manager| last_fenced(manager, node.name.as_str())) {
@@ -54,9 +54,9 @@ fn service(service: &ServiceStatus) -> Markup {
 }
 
 pub fn volume(status: &Status, volume: &VolumeStatus, heal_chart: &Markup) -> Markup {
-    let (tone, word) = match volume.state.as_deref() {
-        Some(state @ "Started") => (Tone::Good, state),
-        Some(state) => (Tone::Warn, state),
+    let (tone, word) = match volume.state {
+        Some(state @ VolumePhase::Started) => (Tone::Good, state.word()),
+        Some(state) => (Tone::Warn, state.word()),
         None => (Tone::Unknown, "unknown"),
     };
     html! {

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use maud::{Markup, Render, html};
 
 use super::ClusterView;
-use crate::model::{Health, NodeStatus, ServiceStatus, Status};
+use crate::model::{Health, MemberPhase, NodeStatus, ServicePhase, ServiceStatus, Status};
 use crate::view::{clean, count};
 
 /// The CSS class that gives an element the colour of its state. The state is always written in words, too.
@@ -118,26 +118,26 @@ pub fn services(status: &Status) -> impl Iterator<Item = &ServiceStatus> {
 }
 
 pub fn service_label(service: &ServiceStatus) -> (Tone, &str) {
-    match service.state.as_deref() {
-        Some(state @ "started") => (Tone::Good, state),
-        Some(state @ "failed") => (Tone::Bad, state),
-        Some(state) => (Tone::Warn, state),
+    match service.state {
+        Some(state @ ServicePhase::Started) => (Tone::Good, state.word()),
+        Some(state @ ServicePhase::Failed) => (Tone::Bad, state.word()),
+        Some(state) => (Tone::Warn, state.word()),
         None => (Tone::Unknown, "unknown"),
     }
 }
 
 /// The state of the node according to the cluster manager.
-pub fn membership<'a>(status: &'a Status, node: &NodeStatus) -> Option<&'a str> {
-    status.manager.as_ref()?.members.iter().find(|member| member.name == node.name)?.state.as_deref()
+pub fn membership(status: &Status, node: &NodeStatus) -> Option<MemberPhase> {
+    status.manager.as_ref()?.members.iter().find(|member| member.name == node.name)?.state
 }
 
-pub fn node_label<'a>(status: &'a Status, node: &NodeStatus) -> (Tone, &'a str) {
+pub fn node_label(status: &Status, node: &NodeStatus) -> (Tone, &'static str) {
     match membership(status, node) {
         _ if !node.reachable => (Tone::Bad, "no answer"),
         _ if node.drained == Some(true) => (Tone::Warn, "drained"),
-        Some(state @ "online") => (Tone::Good, state),
-        Some(state @ ("offline" | "to be fenced")) => (Tone::Bad, state),
-        Some(state) => (Tone::Warn, state),
+        Some(state @ MemberPhase::Online) => (Tone::Good, state.word()),
+        Some(state @ (MemberPhase::Offline | MemberPhase::ToBeFenced)) => (Tone::Bad, state.word()),
+        Some(state) => (Tone::Warn, state.word()),
         None if status.manager.is_some() => (Tone::Unknown, "reachable"),
         None => (Tone::Good, "reachable"),
     }
