@@ -1,10 +1,12 @@
 //! All integration tests, compiled into one binary because each further binary would link the whole crate again.
 #![allow(clippy::disallowed_methods, clippy::print_stderr, clippy::unwrap_used, missing_docs)] // tests run programs
 
+mod apply_shipped_specs;
 mod cli;
 mod conformance;
 mod disaster_recovery;
 mod docs;
+mod failure_messages;
 mod history;
 mod import;
 mod lab;
@@ -12,10 +14,8 @@ mod layers;
 mod maintenance;
 mod monitoring;
 mod postgresql;
-mod reports;
 mod rgmanager;
 mod scripts;
 mod secrets;
-mod specs;
 mod ssh;
 mod watch;

@@ -2,8 +2,8 @@
 //! `tests/lab/timing/maintenance.rs` does the same with real daemons.
 
 mod failures;
+mod refused_volume_changes;
 mod replace;
-mod volumes;
 
 use crate::cli::{quickstart_arguments, run_quickstart};
 

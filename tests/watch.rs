@@ -55,7 +55,8 @@ fn logged(log: &Path) -> String {
     std::fs::read_to_string(log).expect("the log of the watch")
 }
 
-/// Sends a GET request, and returns the status line, the headers and the body. Returns an empty text if nothing listens.
+/// Sends a GET request, and returns the status line, the headers and the body. Returns an empty text if nothing
+/// listens.
 pub fn get(address: &str, path: &str, headers: &str) -> String {
     let Ok(mut connection) = TcpStream::connect(address) else { return String::new() };
     let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n{headers}\r\n");

@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, ValueEnum};
 
-use super::cluster::for_each_cluster;
 use super::command_hints::shell_word;
+use super::for_each_spec::{ApplyRun, Cluster, read_with_secrets, single_spec};
+use super::open_cluster::for_each_cluster;
 use super::plan::{self, PlanArgs, caption};
-use super::spec_file::SpecFileArg;
-use super::specs::{ApplyRun, Cluster, read_with_secrets, single_spec};
+use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::model::{Allow, Approval, Plan, Report, Risk, Subject, SubjectKind, Verb, Verdict, Work};
 use crate::spec;
@@ -357,7 +357,7 @@ pub(super) fn exit_for(verdict: Verdict) -> Exit {
 
 #[cfg(test)]
 mod tests {
-    use super::super::specs::testing::FakeCluster;
+    use super::super::for_each_spec::testing::FakeCluster;
     use super::*;
     use crate::model::StepState;
     use crate::view::plan_text::tests::plan_with_every_step_type;

@@ -6,10 +6,10 @@ use clap::{Args, value_parser};
 use clap_complete::engine::ArgValueCandidates;
 
 use super::apply::{AllowedRisk, ask, parse_duration};
-use super::cluster::{OpenCluster, open};
+use super::for_each_spec::{Cluster, single_spec};
+use super::open_cluster::{OpenCluster, open};
 use super::request::find_by_name;
-use super::spec_file::SpecFileArg;
-use super::specs::{Cluster, single_spec};
+use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat, completions};
 use crate::bench::{self, BenchError, BenchEvent, BenchOptions, BenchRunner, BenchSetup};
 use crate::desired::TransportSpec;

@@ -1,7 +1,7 @@
 //! `import`: creates a spec from the configuration of an existing cluster.
 
-mod files;
 mod live;
+mod write_files;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use super::command_hints::SpecArguments;
-use super::specs::show_errors;
+use super::for_each_spec::show_errors;
 use super::{CliError, Exit, OutputFormat};
 use crate::desired::{Spec, SshSpec};
 use crate::import::{self, Draft, ImportError, SecretFiles};
@@ -59,8 +59,8 @@ pub struct ImportArgs {
 }
 
 pub async fn run(args: &ImportArgs, ui: &mut Ui) -> Result<Exit, CliError> {
-    files::refuse_existing(&args.out)?;
-    let secrets = SecretFiles::new(files::secrets_folder(&args.out));
+    write_files::refuse_existing(&args.out)?;
+    let secrets = SecretFiles::new(write_files::secrets_folder(&args.out));
     let draft = if args.live.is_empty() {
         let sources = args.sources.iter().map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
         import::from_files(&sources, secrets)?
@@ -85,7 +85,7 @@ fn login(args: &ImportArgs) -> Result<SshSpec, CliError> {
 fn finish(draft: Draft, args: &ImportArgs, ui: &mut Ui) -> Result<Exit, CliError> {
     let text = spec::write(&draft.spec, &draft.comments);
     check(&draft, &args.out, &text, ui)?;
-    let secrets = files::create(&args.out, &text, &draft.secrets)?;
+    let secrets = write_files::create(&args.out, &text, &draft.secrets)?;
     let Draft { spec, is_adoption, elements, suggestions, .. } = draft;
     let report = ImportReport { spec: args.out.display().to_string(), secrets, elements, suggestions };
     let exit = if report.is_complete() { Exit::Success } else { Exit::Differs };

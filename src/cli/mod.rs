@@ -5,13 +5,13 @@
 
 mod apply;
 mod bench;
-mod cluster;
 mod command_hints;
 mod completions;
 mod error;
 mod exit_code;
 mod explain;
 mod fence;
+mod for_each_spec;
 mod habits;
 mod import;
 mod init;
@@ -19,21 +19,21 @@ mod interrupt;
 mod lease_owner;
 mod logging;
 mod man;
-#[cfg(feature = "simulator")]
-mod new_simulation;
 mod node;
+mod open_cluster;
 mod options;
 mod plan;
 mod render;
 mod request;
 mod runbook;
 mod schema;
-mod secrets;
+mod secret_checks;
 mod service;
 #[cfg(feature = "simulator")]
 mod simulate;
-mod spec_file;
-mod specs;
+#[cfg(feature = "simulator")]
+mod simulated_cluster;
+mod spec_argument;
 mod status;
 mod validate;
 mod volume;

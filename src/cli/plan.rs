@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 
-use super::cluster::for_each_cluster;
 use super::command_hints::shell_word;
-use super::spec_file::SpecFileArg;
-use super::specs::{Cluster, read, single_spec};
+use super::for_each_spec::{Cluster, read, single_spec};
+use super::open_cluster::for_each_cluster;
+use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::model::{Allow, Plan, ServiceName};
 use crate::view::json::Document;
@@ -122,7 +122,7 @@ fn exit_for(plan: &Plan) -> Exit {
 
 #[cfg(test)]
 mod tests {
-    use super::super::specs::testing::FakeCluster;
+    use super::super::for_each_spec::testing::FakeCluster;
     use super::*;
     use crate::model::{StepState, Verdict};
     use crate::view::plan_text::tests::plan_with_every_step_type;

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 
-use super::spec_file::SpecFileArg;
-use super::specs::{read, single_spec};
+use super::for_each_spec::{read, single_spec};
+use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit};
 use crate::import;
 use crate::model::secret_masking::MASK;

@@ -2,8 +2,8 @@
 
 use clap::Args;
 
-use super::spec_file::SpecFileArg;
-use super::specs::{read, single_spec};
+use super::for_each_spec::{read, single_spec};
+use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit};
 use crate::report;
 use crate::view::{Ui, runbook};

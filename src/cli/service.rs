@@ -6,10 +6,10 @@ mod recover_prompt;
 use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
-use super::cluster::for_each_cluster;
+use super::for_each_spec::{Cluster, read};
+use super::open_cluster::for_each_cluster;
 use super::request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
-use super::spec_file::SpecFileArg;
-use super::specs::{Cluster, read};
+use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, OutputFormat, completions};
 use crate::desired::Spec;
 use crate::model::{MemberPhase, NodeName, Request, ServiceList, ServiceName, ServicePhase, Status};

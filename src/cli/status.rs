@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 
-use super::cluster::for_each_cluster;
-use super::spec_file::SpecFileArg;
-use super::specs::{Cluster, read, single_spec};
+use super::for_each_spec::{Cluster, read, single_spec};
+use super::open_cluster::for_each_cluster;
+use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::model::{Allow, Health};
 use crate::view::json::Document;
@@ -150,7 +150,7 @@ async fn show_history(output: OutputFormat, ui: &mut Ui, cluster: &mut dyn Clust
 
 #[cfg(test)]
 mod tests {
-    use super::super::specs::testing::FakeCluster;
+    use super::super::for_each_spec::testing::FakeCluster;
     use super::*;
     use crate::model::Verdict;
     use crate::view::plan_text::tests::plan_with_every_step_type;

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::specs::refuse_duplicate;
-use super::{CliError, Exit, OutputFormat, secrets};
+use super::for_each_spec::refuse_duplicate;
+use super::{CliError, Exit, OutputFormat, secret_checks};
 use crate::model::Severity;
 use crate::spec::{self, LoadError, LoadedSpec};
 use crate::view::{Ui, diagnostics};
@@ -72,7 +72,7 @@ fn load_all(path: &Path) -> Result<Vec<LoadedSpec>, LoadError> {
     let load = |file: &PathBuf| {
         let mut loaded = spec::load(file)?;
         // A spec is often validated where its secrets are not available.
-        secrets::check(&mut loaded, file, Severity::Warning);
+        secret_checks::check(&mut loaded, file, Severity::Warning);
         Ok(loaded)
     };
     spec::files(path)?.iter().map(load).collect()

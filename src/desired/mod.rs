@@ -3,7 +3,6 @@
 //! The code here never queries a node, so that observation and planning can both use it.
 
 mod absent;
-mod cluster;
 pub(crate) mod conditions;
 mod corosync;
 pub(crate) mod corosync_conf;
@@ -28,6 +27,7 @@ mod services;
 pub(crate) mod subjects;
 mod target_role;
 pub mod timing;
+mod version_and_transport;
 pub(crate) mod volume_shape;
 mod volumes;
 mod word_or_map;
@@ -42,7 +42,6 @@ use serde::{Deserialize, Serialize};
 use yaml_output::{OutputMap, OutputValue, choice, names, objects};
 
 pub use absent::Absent;
-pub use cluster::{ApiVersion, Hosts, SshSpec, TransportSpec};
 pub use corosync::{Algorithm, Corosync, QuorumDevice, Start, Tls};
 pub use exceptions::{Exception, Exceptions};
 pub use failover_domains::FailoverDomain;
@@ -56,6 +55,7 @@ pub use services::{
     Cidr, HealGate, Ip, Lsb, MountResource, Ocf, Operations, Postgresql, Recovery, Resource, Service, ServiceState,
     SqlDatabase, SqlRole, Systemd, Timeouts,
 };
+pub use version_and_transport::{ApiVersion, Hosts, SshSpec, TransportSpec};
 pub use volumes::{Brick, Filesystem, Profile, Volume, VolumeState};
 
 use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName, NodeName, ServiceName, VolumeName};

@@ -1,4 +1,4 @@
-//! How the sections of a spec are read. `spec/read.rs` implements this for YAML and reports every mistake.
+//! How the sections of a spec are read. `spec/tree_to_spec.rs` implements this for YAML and reports every mistake.
 
 use std::collections::{BTreeMap, BTreeSet};
 

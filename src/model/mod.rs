@@ -7,15 +7,15 @@ mod approval;
 mod benchmark;
 mod command;
 mod did_you_mean;
-mod explanation;
 mod facts;
 mod finding;
 mod history;
-mod import;
+mod import_report;
+mod key_explanation;
 mod names;
 mod pacemaker_config;
 mod plan;
-mod report;
+mod run_report;
 mod runbook;
 mod secret;
 pub(crate) mod secret_masking;
@@ -30,11 +30,11 @@ pub use approval::Approval;
 pub use benchmark::{Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency};
 pub use command::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Program, Query, ReadError, Script, Stdin};
 pub use did_you_mean::{did_you_mean, nearest};
-pub use explanation::Explanation;
 pub use facts::{Answer, Facts, Observed, PendingQueries, UnknownReason};
 pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPath};
 pub use history::{Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, Reason};
-pub use import::{ImportReport, ImportResult, ImportedElement, Suggestion};
+pub use import_report::{ImportReport, ImportResult, ImportedElement, Suggestion};
+pub use key_explanation::Explanation;
 pub use names::{
     AbsPath, Address, AgentName, ClusterName, DomainName, FenceDeviceName, InvalidName, MountName, NodeName,
     PackageName, ResourceId, ServiceName, SqlName, VolumeName,
@@ -43,7 +43,7 @@ pub use pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
 };
 pub use plan::{Allow, Intent, Plan, PlannedStep, Request, StepState};
-pub use report::{Done, Failed, Report, RunEvent, Verdict};
+pub use run_report::{Done, Failed, Report, RunEvent, Verdict};
 pub use runbook::{Chapter, Instruction, Runbook};
 pub use secret::{SecretError, SecretRef};
 pub use size::human_size;

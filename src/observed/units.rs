@@ -8,7 +8,7 @@ use super::PlanContext;
 use crate::desired::{Spec, databases};
 use crate::model::{NodeName, Observed, Query};
 use crate::tools::systemd::{self, Unit};
-use crate::tools::{after_heal, gluster};
+use crate::tools::{gluster, join_after_heal};
 
 pub(crate) const COROSYNC: &str = "corosync.service";
 pub(crate) const PACEMAKER: &str = "pacemaker.service";
@@ -43,7 +43,7 @@ pub(crate) fn of_node(cx: &PlanContext<'_>, node: &NodeName) -> Units {
 }
 
 fn query(spec: &Spec, mounts: &BTreeSet<String>) -> Query<BTreeMap<String, Unit>> {
-    let cluster = if spec.has_manager() { &[COROSYNC, QDEVICE, PACEMAKER, after_heal::UNIT][..] } else { &[] };
+    let cluster = if spec.has_manager() { &[COROSYNC, QDEVICE, PACEMAKER, join_after_heal::UNIT][..] } else { &[] };
     let has_database = databases::all(spec).next().is_some();
     let databases = if has_database { &[POSTGRESQL, POSTGRESQL_INSTANCES][..] } else { &[] };
     let mounts = mounts.iter().map(String::as_str);
@@ -63,5 +63,5 @@ pub(crate) fn running_cluster_units(units: &Units) -> Vec<&'static str> {
         let unit = units.known().and_then(|units| units.get(*unit));
         unit.is_some_and(|unit| unit.active() || ["activating", "reloading"].contains(&unit.active_state.as_str()))
     };
-    [after_heal::UNIT, QDEVICE, PACEMAKER, COROSYNC].into_iter().filter(runs).collect()
+    [join_after_heal::UNIT, QDEVICE, PACEMAKER, COROSYNC].into_iter().filter(runs).collect()
 }

@@ -4,17 +4,17 @@
 //! alone.
 
 mod adopted;
-mod after_heal;
 mod conditions;
 mod files;
-mod members;
 mod quorum_device;
 mod reload;
+mod start_after_heal;
+mod start_members;
 #[cfg(test)]
 mod tests;
 
 use super::assessment::{Assessment, Planner};
-use super::sections::HasPlanner;
+use super::every_section_has_a_planner::HasPlanner;
 use crate::desired::{Corosync, QuorumDevice};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
@@ -32,9 +32,9 @@ impl Planner for ClusterMembership {
             }
             files::assess(&state, found);
             reload::assess(&state, found);
-            members::assess(&state, found);
+            start_members::assess(&state, found);
             quorum_device::assess(&state, found);
-            after_heal::assess(&state, found);
+            start_after_heal::assess(&state, found);
         }
     }
 }

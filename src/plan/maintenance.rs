@@ -2,10 +2,10 @@
 //!
 //! A drained node has a mark on itself, and is in standby in Pacemaker. The mark also works without Pacemaker, and the
 //! standby is visible while the node is off. Both survive a reboot. Except for these three requests, a marked node
-//! counts as unreachable (see `observed/context.rs`), so nothing that was stopped there is started.
+//! counts as unreachable (see `observed/plan_context.rs`), so nothing that was stopped there is started.
 
 mod drain;
-mod obstacles;
+mod drain_obstacles;
 mod rejoin;
 mod replace;
 mod resume;

@@ -7,6 +7,7 @@
 mod assessment;
 mod bricks;
 mod corosync;
+mod every_section_has_a_planner;
 mod files;
 mod heal_gate_agent;
 mod maintenance;
@@ -14,7 +15,7 @@ mod mounts;
 #[cfg(test)]
 pub(crate) mod mutant;
 mod nodes;
-mod omitted;
+mod omission_conflicts;
 mod order;
 mod pacemaker;
 mod pool;
@@ -23,7 +24,6 @@ mod request;
 mod rgmanager;
 mod safety;
 mod secrets;
-mod sections;
 mod split_brain_guard;
 mod volumes;
 
@@ -61,7 +61,9 @@ static PLANNERS: &[&dyn Planner] = &[
 pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueries) {
     let cx = PlanContext::new(spec, facts, intent);
     let mut found = Assessment::default();
-    if let Some(refused) = intent.request.as_ref().and_then(|request| omitted::refuse_to_forget(spec, request)) {
+    if let Some(refused) =
+        intent.request.as_ref().and_then(|request| omission_conflicts::refuse_to_forget(spec, request))
+    {
         found.add_step(refused);
         return (build_plan(spec, found, intent), PendingQueries::new());
     }
@@ -79,7 +81,7 @@ pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueri
         // A request changes only one thing, and it may be needed to rescue data. So a conflict does not block it.
         Err(_) if intent.request.is_some() => run_planners(cx, found),
         Err(conflict) => {
-            found.add_step(omitted::blocked(conflict));
+            found.add_step(omission_conflicts::blocked(conflict));
             (build_plan(spec, found, intent), cx.into_queries())
         }
     }

@@ -4,7 +4,7 @@ mod mount_point;
 mod unit;
 
 use super::assessment::{Assessment, Planner};
-use super::sections::HasPlanner;
+use super::every_section_has_a_planner::HasPlanner;
 use crate::desired::{Mount, MountState};
 use crate::observed::services::adopted_mounts;
 use crate::observed::{PlanContext, units};

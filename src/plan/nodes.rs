@@ -5,13 +5,13 @@ mod hosts;
 use std::collections::BTreeMap;
 
 use super::assessment::{Assessment, POLL, Planner};
-use super::sections::HasPlanner;
+use super::every_section_has_a_planner::HasPlanner;
 use super::{postgresql, split_brain_guard};
 use crate::desired::{Hosts, Node, conditions, packages, subjects};
 use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, SpecPath, Step, UnknownReason, Verb};
 use crate::observed::pacemaker::is_standby;
 use crate::observed::units::{self, Units};
-use crate::observed::{PlanContext, drained};
+use crate::observed::{PlanContext, drain_messages};
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::{corosync, gluster, node, systemd};
 
@@ -50,9 +50,9 @@ impl Planner for NodeBasics {
 fn no_answer(cx: &PlanContext<'_>, name: &NodeName, why: &UnknownReason, found: &mut Assessment) {
     let spec = cx.spec;
     let (because, hint) = match why {
-        UnknownReason::Drained(_) => (why.to_string(), drained::resume_hint(name)),
+        UnknownReason::Drained(_) => (why.to_string(), drain_messages::resume_hint(name)),
         UnknownReason::NoAnswer(_, failure) if is_standby(cx, name) => {
-            (failure.to_string(), format!("it is in standby; once it is on, {}", drained::resume_hint(name)))
+            (failure.to_string(), format!("it is in standby; once it is on, {}", drain_messages::resume_hint(name)))
         }
         other => {
             let hint = format!("make {name} reachable again; until then, nothing is changed on it");

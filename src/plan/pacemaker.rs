@@ -6,18 +6,18 @@
 
 mod adopted;
 mod await_resources;
-mod cluster;
+mod check_fence_options;
 mod confirm_off;
+mod defer_new_services;
 mod desired_config;
+mod desired_fencing;
+mod desired_services;
 mod evacuation;
-mod fence_agents;
-mod fence_devices;
 mod heal_gates;
 mod impact;
 mod recover;
 mod requests;
-mod services;
-mod stages;
+mod shared_context;
 #[cfg(test)]
 mod tests;
 mod transaction;
@@ -25,8 +25,8 @@ mod transaction;
 use std::collections::BTreeSet;
 
 use super::assessment::{Assessment, Planner};
+use super::every_section_has_a_planner::HasPlanner;
 use super::maintenance;
-use super::sections::HasPlanner;
 use crate::desired::{
     FailoverDomain, FenceDevice, FenceLevels, Fencing, Service, check_measured, conditions, subjects,
 };
@@ -34,12 +34,12 @@ use crate::model::{
     Cause, NodeName, Observed, Place, Request, ServiceName, SpecPath, Step, Subject, UnknownReason, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, drained, omitted};
+use crate::observed::{PlanContext, drain_messages, omitted};
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
-use cluster::{POLL, RunningCluster, wait_for_election};
+use defer_new_services::Stage;
 use desired_config::desired_config;
-use stages::Stage;
+use shared_context::{POLL, RunningCluster, wait_for_election};
 use transaction::push;
 
 pub(super) use evacuation::{wait_for_services, why_only_on};
@@ -92,7 +92,7 @@ fn request_without_pacemaker(cx: &PlanContext<'_>) -> Step {
     }
     let because = "Pacemaker is not running on any node that answers";
     let drained = cx.spec.nodes.keys().find(|node| cx.is_drained(node) == Some(true));
-    let hint = drained.map_or_else(|| "run `bricklayer apply` to start it".to_owned(), drained::message);
+    let hint = drained.map_or_else(|| "run `bricklayer apply` to start it".to_owned(), drain_messages::message);
     Step::blocked(&subjects::cib(cx.spec), Verb::Observe, "query Pacemaker", Cause::Unsafe, because, hint)
 }
 
@@ -110,11 +110,11 @@ fn configure_new(cx: &PlanContext<'_>, found: &mut Assessment) {
     let answering = cx.spec.nodes.keys().find(|node| cx.answers(node));
     for stage in &stages {
         if let Some(node) = answering {
-            fence_agents::check_options(cx, node, &stage.changes, found);
+            check_fence_options::check_options(cx, node, &stage.changes, found);
         }
         let place = Place::AnyOf(cx.spec.nodes.keys().cloned().collect());
         let step = push(cx, place, stage, (0, 0)).requires(conditions::has_dc(cx.spec));
-        found.add_step(services::add_requirements(cx, &stage.postponed, step).provisional_if(true));
+        found.add_step(desired_services::add_requirements(cx, &stage.postponed, step).provisional_if(true));
     }
     for (name, service) in &cx.spec.services {
         if service.should_run(None) {
@@ -176,7 +176,7 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     }
     let stages = Stage::split(cx, Some(pacemaker), current, &config);
     for stage in &stages {
-        fence_agents::check_options(cx, &pacemaker.node, &stage.changes, found);
+        check_fence_options::check_options(cx, &pacemaker.node, &stage.changes, found);
     }
     cluster.apply(&stages, found);
     if stages.iter().all(|stage| stage.is_second) {

@@ -5,10 +5,10 @@
 //! also keeps the identifier of each database, so that a lost one is never replaced by an empty one.
 
 mod config;
-mod data;
-mod packages;
+mod data_directory;
+mod disable_default_server;
+mod reload_or_restart;
 mod roles;
-mod running;
 mod same_version;
 #[cfg(test)]
 mod tests;
@@ -21,17 +21,17 @@ use crate::observed::PlanContext;
 use crate::observed::databases::Database;
 use crate::tools::postgresql;
 
-pub(super) use packages::before_install;
+pub(super) use disable_default_server::before_install;
 
 pub(super) struct Databases;
 
 impl Planner for Databases {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
-        packages::assess(cx, found);
+        disable_default_server::assess(cx, found);
         config::control_program(cx, found);
         for database in Database::all(cx) {
             config::assess(&database, found);
-            data::assess(&database, found);
+            data_directory::assess(&database, found);
             roles::assess(&database, found);
         }
     }
@@ -41,7 +41,7 @@ impl Planner for Databases {
 pub(super) fn database_exists(cx: &PlanContext<'_>, service: &ServiceName) -> bool {
     let Some(database) = Database::of_service(cx, service) else { return true };
     let mut found = Assessment::default();
-    data::assess(&database, &mut found);
+    data_directory::assess(&database, &mut found);
     found.met.contains(&conditions::database_made(service))
 }
 
@@ -55,7 +55,7 @@ pub(super) fn add_requirements(cx: &PlanContext<'_>, service: &ServiceName, step
             conditions::file_written(&settings_file(service), node),
             conditions::file_written(&access_file(service), node),
             conditions::file_written(postgresql::CONTROL_FILE, node),
-            packages::unit_disabled(node),
+            disable_default_server::unit_disabled(node),
         ]
     });
     std::iter::once(conditions::database_made(service)).chain(each).fold(step, Step::requires)

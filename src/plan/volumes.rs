@@ -7,7 +7,7 @@ mod reshape;
 mod steps;
 
 use super::assessment::{Assessment, Planner};
-use super::sections::HasPlanner;
+use super::every_section_has_a_planner::HasPlanner;
 use crate::desired::Volume;
 use crate::model::{Observed, Place, VolumeName};
 use crate::observed::PlanContext;

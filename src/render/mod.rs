@@ -2,8 +2,8 @@
 //!
 //! The structure follows `cluster.rng`, the schema that `ccs_config_validate` uses.
 
-mod fencing;
-mod resources;
+mod rgmanager_fencing;
+mod rgmanager_resources;
 #[cfg(test)]
 mod tests;
 
@@ -43,7 +43,7 @@ pub fn cluster_conf(
             if two_nodes { cman.with("two_node", "1") } else { cman },
             Element::new("totem").with("token", spec.token().milliseconds().to_string()),
             Element::new("clusternodes").with_children(cluster_nodes(spec, &names, &mut findings)),
-            Element::new("fencedevices").with_children(fencing::devices(spec, read_secret, &mut findings)?),
+            Element::new("fencedevices").with_children(rgmanager_fencing::devices(spec, read_secret, &mut findings)?),
             resource_manager(spec, &names, &mut findings),
         ]);
     report_missing_sections(spec, &mut findings);
@@ -74,7 +74,7 @@ fn cluster_nodes(spec: &Spec, names: &ConfNodeNames<'_>, findings: &mut Findings
             if has_second_link {
                 element.children.push(Element::new("altname").with("name", spec.storage_of(node)));
             }
-            element.children.extend(fencing::methods(spec, node, findings));
+            element.children.extend(rgmanager_fencing::methods(spec, node, findings));
             element
         })
         .collect()
@@ -87,7 +87,7 @@ fn resource_manager(spec: &Spec, names: &ConfNodeNames<'_>, findings: &mut Findi
     Element::new("rm")
         .with_children([
             Element::new("failoverdomains").with_children(domains),
-            Element::new("resources").with_children(resources::share_scripts(&mut services)),
+            Element::new("resources").with_children(rgmanager_resources::share_scripts(&mut services)),
         ])
         .with_children(services)
 }
@@ -139,7 +139,7 @@ fn cluster_service(spec: &Spec, name: &ServiceName, service: &Service, findings:
         let message = "rgmanager does not check whether a replica is up to date before it starts the service";
         findings.warn(path.at("healGate"), "not-in-rgmanager", message, "");
     }
-    element.with_children(resources::tree(spec, name, service, findings))
+    element.with_children(rgmanager_resources::tree(spec, name, service, findings))
 }
 
 /// Reports the sections of the spec that `cluster.conf` does not have.

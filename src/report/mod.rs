@@ -1,8 +1,8 @@
 //! The reports of `status`, `status --history` and `runbook`. They use the same answers as a plan.
 
 mod history;
-mod pacemaker;
-mod rgmanager;
+mod pacemaker_status;
+mod rgmanager_status;
 mod runbook;
 mod status;
 

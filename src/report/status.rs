@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{pacemaker, rgmanager};
+use super::{pacemaker_status, rgmanager_status};
 use crate::desired::{Brick, MountState, Volume, VolumeState, volume_shape};
 use crate::model::{
     BrickStatus, Health, Installed, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView, Status,
@@ -13,7 +13,7 @@ use crate::observed::omitted::OmittedObjects;
 use crate::observed::pacemaker::is_standby;
 use crate::observed::rgmanager::Rgmanager;
 use crate::observed::units::{self, Units};
-use crate::observed::{PlanContext, bricks, databases, drained};
+use crate::observed::{PlanContext, bricks, databases, drain_messages};
 use crate::tools::gluster::{self, PeerState, Pool};
 use crate::tools::mounts;
 
@@ -187,9 +187,9 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
     let mut unknown = Vec::new();
     for node in &status.nodes {
         if node.drained == Some(true) {
-            degraded.push(drained::message(&node.name));
+            degraded.push(drain_messages::message(&node.name));
         } else if !node.reachable && is_standby(cx, &node.name) {
-            let hint = drained::resume_hint(&node.name);
+            let hint = drain_messages::resume_hint(&node.name);
             degraded.push(format!("{} does not answer and is in standby: once it is on, {hint}", node.name));
         } else if !node.reachable {
             unknown.push(format!("{} does not answer", node.name));
@@ -241,14 +241,14 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
         degraded.push(format!("{} is not mounted on {}", mount.path, mount.node));
     }
     if let Some(seen) = Rgmanager::observed(cx) {
-        status.manager = Some(rgmanager::status(cx, &seen, &mut degraded, &mut unknown));
+        status.manager = Some(rgmanager_status::status(cx, &seen, &mut degraded, &mut unknown));
         status.notices.push(format!(
             "rgmanager is installed on {}, so `plan` and `apply` are blocked until the cluster is migrated",
             seen.node_names()
         ));
     } else if cx.spec.has_manager() {
-        let manager = pacemaker::status(cx, &mut degraded, &mut unknown);
-        status.notices.extend(pacemaker::untested(&manager));
+        let manager = pacemaker_status::status(cx, &mut degraded, &mut unknown);
+        status.notices.extend(pacemaker_status::untested(&manager));
         status.manager = Some(manager);
         status.notices.extend(databases::Database::all(cx).filter_map(|database| database.suggested_settings()));
         degraded.extend(databases::settings_not_in_force(cx));

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
+use super::compare_clusters::{self, NormalizedState, diff, normalize};
 use super::harness::{ApplyOptions, Interference, RecordingTransport, WorldClock, apply};
-use super::normalize::{self, NormalizedState, diff, normalize};
 use super::seeds::Rng;
-use super::{cluster_gen, oracle, spec_gen};
+use super::{cluster_gen, command_judge, spec_gen};
 use crate::desired::{Hosts, Spec, VolumeState};
 use crate::model::{Allow, Approval, Command, Effect, Facts, Intent, Plan, Report, Risk, Verdict};
 use crate::plan;
@@ -130,9 +130,9 @@ impl Scenario {
             queries: trace.into_iter().map(|t| t.command).filter(|c| c.effect == Effect::Reads).collect(),
             transcript: log.transcript(),
         };
-        let counts = oracle::file_counts(&transport.sim.world());
+        let counts = command_judge::file_counts(&transport.sim.world());
         let has_fewer = |(path, files): &(String, u64)| counts.get(path).copied().unwrap_or(0) < *files;
-        match oracle::file_counts(&self.world).into_iter().find(has_fewer) {
+        match command_judge::file_counts(&self.world).into_iter().find(has_fewer) {
             Some((path, files)) => {
                 Err(self.failure(&format!("{path} had {files} files and has fewer now"), &summary.transcript))
             }
@@ -431,7 +431,7 @@ pub async fn edits_lead_to_the_same_cluster(seed: u64) -> Result<(), String> {
     let last_only = scenario(&last, &world);
     let sim = last_only.simulate();
     _ = last_only.apply_until_stable(&RecordingTransport::new(&sim, &last), &Interference::None).await?;
-    let expected = normalize::normalize_configured(&sim.world(), &last);
+    let expected = compare_clusters::normalize_configured(&sim.world(), &last);
     let sim = last_only.simulate();
     for spec in &specs {
         let edit = scenario(spec, &world);
@@ -440,6 +440,6 @@ pub async fn edits_lead_to_the_same_cluster(seed: u64) -> Result<(), String> {
             return Err(edit.failure(&format!("an edit cannot be applied:\n{}", format_plan(&report.left)), ""));
         }
     }
-    let actual = normalize::normalize_configured(&sim.world(), &last);
+    let actual = compare_clusters::normalize_configured(&sim.world(), &last);
     if expected == actual { Ok(()) } else { Err(last_only.failure(&diff(&expected, &actual), "")) }
 }

@@ -11,9 +11,9 @@
 mod check;
 mod deserialize;
 mod explain;
-mod read;
 mod schema;
 mod tree;
+mod tree_to_spec;
 mod write;
 mod yaml;
 
@@ -171,7 +171,7 @@ fn from_text(text: &str) -> (Option<Spec>, Vec<Located>) {
     let (root, mut findings) = yaml::parse(text);
     let mut spec = None;
     if let Some(root) = root {
-        match read::read(&root) {
+        match tree_to_spec::read(&root) {
             Ok(mut parsed) => {
                 findings.append(&mut parsed.findings);
                 findings.extend(check::check(&parsed, &root));
@@ -204,6 +204,6 @@ pub fn starter(cluster: &str) -> String {
 }
 
 #[cfg(test)]
-mod examples;
+mod example_tests;
 #[cfg(test)]
 mod tests;

@@ -3,7 +3,6 @@
 //! This code is pure: it creates commands as data and parses text. It also decides whether a failed change can be
 //! retried, because that depends on the program.
 
-pub mod after_heal;
 pub mod bench;
 pub mod cluster_conf;
 pub mod corosync;
@@ -12,6 +11,7 @@ pub mod gluster;
 pub mod gluster_options;
 pub mod heal_gate;
 pub mod history;
+pub mod join_after_heal;
 pub mod mounts;
 pub mod network;
 pub mod node;

@@ -4,6 +4,7 @@
 //! of a value are made from the same value, so they have the same content.
 
 pub mod benchmark;
+mod buffered_output;
 pub mod diagnostics;
 pub mod dot;
 pub mod explain;
@@ -11,7 +12,6 @@ pub mod history;
 pub mod import;
 pub mod json;
 pub mod metrics;
-mod output_block;
 mod plan_overview;
 pub mod plan_text;
 mod progress;
@@ -25,9 +25,9 @@ mod symbols;
 
 use std::io::{self, BufRead, BufReader, ErrorKind, IsTerminal, Write};
 
-use output_block::Target;
+use buffered_output::Target;
 
-pub use output_block::OutputBlock;
+pub use buffered_output::OutputBlock;
 pub use progress::{RunView, StepStream};
 pub use style::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
 

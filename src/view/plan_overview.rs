@@ -2,7 +2,7 @@
 //! line. Commands, reasons and dependencies are in the detailed form (see `plan_text`).
 
 mod lines;
-mod nodes;
+mod node_lists;
 
 use super::style::{Paint, WrappedText};
 use super::symbols;

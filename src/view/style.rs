@@ -1,7 +1,7 @@
 //! Wrapping, colours and sanitizing for all text output.
 //!
-//! Everything that a view prints goes through [`WrappedText`], and so through [`clean`]. Output of a node can therefore never
-//! move the cursor, change the window title or hide a line.
+//! Everything that a view prints goes through [`WrappedText`], and so through [`clean`]. Output of a node can therefore
+//! never move the cursor, change the window title or hide a line.
 
 use std::time::Duration;
 

@@ -18,6 +18,7 @@ mod change_log;
 mod cluster;
 mod log_event;
 mod notifier;
+mod notify_systemd;
 mod pace;
 mod record;
 mod recoveries;
@@ -25,7 +26,6 @@ mod scheduler;
 mod server;
 mod spec_files;
 mod state_changes;
-mod systemd;
 mod triggers;
 mod worker;
 
@@ -53,12 +53,12 @@ use crate::view::metrics::{self, ClusterMetrics, Metrics};
 use crate::view::status_page::{self, ClusterView};
 use cluster::WatchedCluster;
 use notifier::Notifier;
+use notify_systemd::SystemdNotifier;
 use pace::{Pace, TickResult};
 use record::{Record, Tick};
 use scheduler::Scheduler;
 use server::{Content, Page, PageRequest};
 use spec_files::SpecFiles;
-use systemd::SystemdNotifier;
 
 /// The buckets of the histogram of reconcile durations, in seconds. Without changes, a reconcile takes less than one.
 const DURATIONS: [f64; 10] = [0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 120.0, 600.0];

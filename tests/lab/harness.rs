@@ -5,10 +5,10 @@
 
 mod client;
 mod cluster;
-mod owners;
-mod phases;
+mod failover_phases;
 mod run;
 mod seed;
+mod single_writer;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 pub use client::{Client, Log};
-pub use phases::Phases;
+pub use failover_phases::Phases;
 pub use run::{FinishedCommand, JsonPlan, Running, now, report};
 use run::{run_command, stdout_of};
 pub use seed::{random_number, seed};

@@ -11,6 +11,7 @@
 mod brick_scripts;
 mod cluster;
 mod disks;
+mod dispatch;
 mod fault_injection;
 mod files;
 mod gluster;
@@ -21,7 +22,6 @@ mod mounts;
 mod node;
 mod output;
 mod packages;
-mod programs;
 mod query_scripts;
 mod rgmanager;
 mod split_brain_guard;

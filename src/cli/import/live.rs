@@ -6,7 +6,7 @@ use std::path::Path;
 use futures::future::join_all;
 
 use crate::cli::CliError;
-use crate::cli::cluster::login;
+use crate::cli::open_cluster::login;
 use crate::desired::SshSpec;
 use crate::import::live::{Answers, missing_nodes, queries};
 use crate::model::{Address, NodeName};

@@ -2,9 +2,7 @@
 //!
 //! A rule never queries a node. Only [`check_measured`] needs more than the spec: how long it took to fence each node.
 
-mod addresses;
 pub(super) mod agent_options;
-mod cluster;
 mod corosync;
 mod cross_checks;
 mod domains;
@@ -12,20 +10,22 @@ mod exceptions;
 mod fence_device;
 mod fence_options;
 mod fencing;
+mod floating_addresses;
 mod heal_gates;
 mod ids;
+mod list_secrets;
 mod mounts;
 mod nodes;
-mod paths;
+mod path_conflicts;
 mod postgresql;
-mod secrets;
 mod services;
+mod transport;
 mod volume_options;
 mod volumes;
 
 pub(crate) use cross_checks::check_measured;
 pub(crate) use fence_options::check_fence_options;
-pub(crate) use secrets::secrets;
+pub(crate) use list_secrets::secrets;
 pub(crate) use volumes::is_mitigated;
 
 use super::Spec;
@@ -34,9 +34,9 @@ use crate::model::Findings;
 /// The rules for each section, and for what sections have in common.
 static RULES: &[fn(&Spec, &mut Findings)] = &[
     Spec::check_sections,
-    cluster::check,
+    transport::check,
     nodes::check,
-    paths::check,
+    path_conflicts::check,
     volumes::check,
     mounts::check,
     postgresql::check,

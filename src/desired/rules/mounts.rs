@@ -1,4 +1,4 @@
-//! Checks each mount on its own. `paths` compares mount points with each other and with bricks.
+//! Checks each mount on its own. `path_conflicts` compares mount points with each other and with bricks.
 
 use super::nodes;
 use crate::desired::{Mount, MountState, Spec, VolumeState};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::addresses;
+use super::floating_addresses;
 use crate::desired::{
     Lsb, MountResource, MountState, Recovery, Resource, Service, ServiceState, Spec, Systemd, VolumeState,
 };
@@ -38,7 +38,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     }
     check_mounts(spec, findings);
     check_units(spec, findings);
-    addresses::check(spec, findings);
+    floating_addresses::check(spec, findings);
 }
 
 fn check_service(spec: &Spec, service: &Service, path: &SpecPath, findings: &mut Findings) {

@@ -1,4 +1,5 @@
-//! Checks the layout of a volume and its bricks. `paths` compares the paths of bricks with each other and with mounts.
+//! Checks the layout of a volume and its bricks. `path_conflicts` compares the paths of bricks with each other and with
+//! mounts.
 
 use std::collections::BTreeMap;
 

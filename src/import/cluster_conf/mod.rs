@@ -1,11 +1,11 @@
 //! Converts the `cluster.conf` of rgmanager to a spec for Pacemaker.
 
-mod agents;
+mod applications;
 mod attributes;
 mod domains;
+mod drop_invalid;
 mod fencing;
 mod nodes;
-mod repair;
 mod resources;
 mod services;
 #[cfg(test)]
@@ -61,8 +61,8 @@ pub(super) fn import(file: &SourceFile<'_>, mut secrets: SecretFiles) -> Result<
     if spec::write(&spec, log.comments()).len() > spec::MAX_SIZE {
         return Err(file.error(root, "the spec would be larger than 1 MiB, which is too large for one cluster", ""));
     }
-    let elements = repair::RemovableElements { devices: fencing.elements, services: services.elements };
-    repair::repair(&mut spec, elements, &mut log);
+    let elements = drop_invalid::RemovableElements { devices: fencing.elements, services: services.elements };
+    drop_invalid::repair(&mut spec, elements, &mut log);
     let Notes { elements, suggestions, comments } = log.finish();
     Ok(Draft { spec, is_adoption: false, comments, secrets, elements, suggestions })
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use roxmltree::Node as Xml;
 
-use super::agents;
+use super::applications;
 use super::attributes::{flag, text};
 use crate::desired::{Cidr, Ip, Lsb, Ocf, Resource, Timeouts};
 use crate::import::element_log::ElementLog;
@@ -34,7 +34,7 @@ pub(super) fn convert(member: &ResourceElement<'_>, path: &SpecPath, log: &mut E
         "script" => script(member, path, log),
         "fs" | "clusterfs" | "netfs" | "bind-mount" => filesystem(member, path, log),
         "nfsclient" => nfs_client(member, path, log),
-        kind => agents::convert(kind, member, path, log),
+        kind => applications::convert(kind, member, path, log),
     };
     match &resource {
         Some(_) if member.element != member.definition => log.check_attributes(member.element, path, &COMMON),

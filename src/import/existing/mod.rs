@@ -5,10 +5,10 @@
 
 mod fencing;
 mod fstab;
+mod make_valid;
 mod placement;
 mod report;
 mod resources;
-mod rules;
 mod suggestions;
 mod volumes;
 

@@ -1,7 +1,7 @@
 //! Checks a cluster whose `corosync.conf` bricklayer did not write. The file, the key and the units stay as they are.
 
 use super::conditions::{conf_written, has_first_cib, has_key, reloaded};
-use super::members;
+use super::start_members;
 use crate::desired::subjects;
 use crate::model::{Cause, Step, Verb};
 use crate::observed::corosync::CorosyncState;
@@ -23,5 +23,5 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
         let subject = subjects::file(corosync::CONF, node);
         found.add_step(Step::blocked(&subject, Verb::Write, summary, Cause::Refused, because, hint));
     }
-    members::assess(state, found);
+    start_members::assess(state, found);
 }

@@ -2,8 +2,8 @@
 
 use crate::desired::{Spec, conditions};
 use crate::model::{Condition, NodeName, Subject, SubjectKind, SubjectState};
-use crate::tools::after_heal::{SCRIPT_FILE, UNIT_FILE};
 use crate::tools::corosync;
+use crate::tools::join_after_heal::{SCRIPT_FILE, UNIT_FILE};
 
 /// The configuration that all members run with.
 pub(super) fn running_conf(spec: &Spec) -> Subject {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::conditions::{self as own, conf_written, has_certificate, has_first_cib, has_key};
-use super::members::report_unknown;
+use super::start_members::report_unknown;
 use crate::desired::{Tls, conditions, subjects};
 use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Risk, Step, Subject, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};

@@ -12,7 +12,7 @@ use crate::model::{
     StepState, SubjectKind, Work,
 };
 use crate::observed::units::QDEVICE;
-use crate::tools::{after_heal, corosync};
+use crate::tools::{corosync, join_after_heal};
 
 const FILE: &str = "\
 apiVersion: bricklayer/v1
@@ -169,7 +169,7 @@ impl FakeNode {
     fn unit(&self, name: &str) -> String {
         let active = match name {
             "corosync.service" | "pacemaker.service" => self.runs.is_some(),
-            after_heal::UNIT => self.joins,
+            join_after_heal::UNIT => self.joins,
             QDEVICE => self.device.is_some(),
             _ => false,
         };
@@ -441,10 +441,10 @@ fn a_node_that_joins_after_its_heal_joins_by_itself() {
         assert!(plan.runs().contains(&format!("member/c1/node02/{verb}")), "{:?}", plan.runs());
     }
     let ready = |node: &mut FakeNode| {
-        let unit = super::after_heal::unit(&spec(&file), &NodeName::new("node01").unwrap());
-        node.files.insert(after_heal::UNIT_FILE.to_owned(), unit);
-        node.files.insert(after_heal::SCRIPT_FILE.to_owned(), after_heal::script().to_owned());
-        node.at_boot = vec![after_heal::UNIT];
+        let unit = super::start_after_heal::unit(&spec(&file), &NodeName::new("node01").unwrap());
+        node.files.insert(join_after_heal::UNIT_FILE.to_owned(), unit);
+        node.files.insert(join_after_heal::SCRIPT_FILE.to_owned(), join_after_heal::script().to_owned());
+        node.at_boot = vec![join_after_heal::UNIT];
     };
     let cluster = TestCluster::running(FILE).with_spec(&file).with_all(ready);
     assert_eq!(cluster.plan().runs(), [""; 0]);

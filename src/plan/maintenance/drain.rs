@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::obstacles::{DrainCandidate, Obstacle};
+use super::drain_obstacles::{DrainCandidate, Obstacle};
 use crate::desired::conditions;
 use crate::model::{
     Command, Condition, Difference, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,

@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use super::obstacles::{Obstacle, obstacle, unknown};
+use super::drain_obstacles::{Obstacle, obstacle, unknown};
 use super::resume;
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::model::{

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::cluster::RunningCluster;
+use super::shared_context::RunningCluster;
 use crate::desired::{FenceDevice, MountResource, Recovery, Resource, Spec, fence_resource_names, ids, subjects};
 use crate::model::{
     Cause, DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Request, Step, Subject,

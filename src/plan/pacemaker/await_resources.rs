@@ -1,7 +1,7 @@
 //! The steps for services and fence devices that do not run yet: wait for them, retry them, or report their failure.
 
-use super::cluster::{POLL, RunningCluster};
 use super::heal_gates;
+use super::shared_context::{POLL, RunningCluster};
 use crate::desired::{Resource, Service, Spec, conditions, ids, subjects};
 use crate::model::{
     Cause, DesiredGroup, Fencer, Hazard, Lane, Role, Score, ServiceName, Step, Subject, SubjectKind, Verb,

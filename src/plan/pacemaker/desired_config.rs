@@ -1,6 +1,6 @@
 //! The configuration that Pacemaker should have according to the spec.
 
-use super::{adopted, fence_devices, services};
+use super::{adopted, desired_fencing, desired_services};
 use crate::desired::saved_spec::SavedSpec;
 use crate::model::PacemakerConfig;
 use crate::observed::PlanContext;
@@ -14,8 +14,8 @@ pub(super) fn desired_config(
 ) -> PacemakerConfig {
     let mut config =
         PacemakerConfig { saved_services: Some(SavedSpec::new(cx.spec).text()), ..PacemakerConfig::default() };
-    fence_devices::add(cx, pacemaker, &mut config);
-    services::add(cx, pacemaker, &mut config, found);
+    desired_fencing::add(cx, pacemaker, &mut config);
+    desired_services::add(cx, pacemaker, &mut config, found);
     if let Some(pacemaker) = pacemaker {
         adopted::reduce(cx.spec, pacemaker, &mut config);
     }

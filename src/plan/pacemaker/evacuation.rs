@@ -1,7 +1,7 @@
 //! Checks whether the services of a node that is being drained can run on other nodes, and waits until they do.
 
-use super::cluster::RunningCluster;
-use super::{await_resources, services};
+use super::shared_context::RunningCluster;
+use super::{await_resources, desired_services};
 use crate::model::{NodeName, ServiceName};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::services::describe_failure;
@@ -41,7 +41,7 @@ pub(in crate::plan) fn wait_for_services(cx: &PlanContext<'_>, pacemaker: &Pacem
     let times = pacemaker.fence_times();
     for (name, service) in cx.spec.present_services() {
         if pacemaker.cib.resource(name.as_str()).is_some() {
-            await_resources::assess_service(&cluster, &services::group(cx, &times, name, service), true, found);
+            await_resources::assess_service(&cluster, &desired_services::group(cx, &times, name, service), true, found);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::cluster::{POLL, RunningCluster};
+use super::shared_context::{POLL, RunningCluster};
 use crate::desired::{Service, conditions, heal_gates, subjects};
 use crate::model::{
     Cause, Condition, Gate, GateStrength, NodeName, ServiceName, Step, Subject, SubjectKind, SubjectState, Verb,

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::cluster::RunningCluster;
+use super::shared_context::RunningCluster;
 use crate::desired::{ServiceState, ids};
 use crate::model::{NodeName, Request, Risk, ServiceName};
 use crate::tools::pacemaker::{self, ActionKind, PredictedAction};

@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use super::cluster::{POLL, RunningCluster};
-use super::stages::Stage;
-use super::{await_resources, confirm_off, services};
+use super::defer_new_services::Stage;
+use super::shared_context::{POLL, RunningCluster};
+use super::{await_resources, confirm_off, desired_services};
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::model::{
     Cause, Condition, DesiredGroup, Difference, Lane, NodeName, Place, Risk, Role, ServiceName, Step, Subject,
@@ -178,7 +178,8 @@ fn start(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, wait
     let service = &spec.services[name];
     let configuration = &pacemaker.cib.configuration;
     let times = pacemaker.fence_times();
-    let group = DesiredGroup { role: Some(Role::Started), ..services::group(cluster.cx, &times, name, service) };
+    let group =
+        DesiredGroup { role: Some(Role::Started), ..desired_services::group(cluster.cx, &times, name, service) };
     let watching = pacemaker::with_monitors(configuration, &heal_gate_agent::agents(cluster.cx, &times));
     let stages = Stage::single(configuration, pacemaker::with_request(&watching, &group));
     cluster.apply(&stages, found);

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::cluster::{POLL, RunningCluster};
-use super::stages::Stage;
-use super::{await_resources, confirm_off, heal_gates, recover, services};
+use super::defer_new_services::Stage;
+use super::shared_context::{POLL, RunningCluster};
+use super::{await_resources, confirm_off, desired_services, heal_gates, recover};
 use crate::desired::heal_gates::strict_volumes;
 use crate::desired::saved_spec::SavedSpec;
 use crate::desired::{Spec, conditions, subjects, timing};
@@ -37,7 +37,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
         Request::Enable(name) | Request::Relocate(name, _) => await_resources::clear_failures(cluster, name, found),
         _ => {}
     }
-    let Some(group) = services::requested(cluster.cx, cluster.pacemaker, request) else { return };
+    let Some(group) = desired_services::requested(cluster.cx, cluster.pacemaker, request) else { return };
     if cluster.pacemaker.cib.resource(group.id.as_str()).is_none() {
         let because = format!("service {} is not configured in Pacemaker yet", group.id);
         let blocked = Step::blocked(

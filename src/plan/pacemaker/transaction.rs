@@ -1,8 +1,8 @@
 //! The steps that change Pacemaker's configuration, each in one transaction after a dry run.
 
-use super::cluster::RunningCluster;
-use super::stages::Stage;
-use super::{impact, services};
+use super::defer_new_services::Stage;
+use super::shared_context::RunningCluster;
+use super::{desired_services, impact};
 use crate::desired::{conditions, subjects};
 use crate::model::{Cause, Difference, Hazard, Lane, Observed, PacemakerConfig, Place, Risk, Step, UnknownReason};
 use crate::observed::PlanContext;
@@ -95,9 +95,9 @@ impl RunningCluster<'_> {
         if self.cx.intent.request.is_some() {
             step
         } else if step.hazards.contains(&Hazard::Fencing) {
-            services::add_fencing_requirements(self.cx, step)
+            desired_services::add_fencing_requirements(self.cx, step)
         } else {
-            services::add_requirements(self.cx, &stage.postponed, step)
+            desired_services::add_requirements(self.cx, &stage.postponed, step)
         }
     }
 

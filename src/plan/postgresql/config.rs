@@ -1,7 +1,7 @@
 //! Writes the configuration files of a server, the same on every node that may run it. They are not in the data
 //! directory, so that they can be read while nothing is mounted, and a broken file can be fixed.
 
-use super::running::RunningServer;
+use super::reload_or_restart::RunningServer;
 use crate::desired::conditions;
 use crate::desired::databases::{self, access_file, settings_file};
 use crate::model::{Cause, NodeName, Step, Verb};

@@ -368,5 +368,5 @@ fn only_pacemaker_starts_a_server() {
     assert_eq!(blocked.cause, Cause::Refused);
     assert!(blocked.because.starts_with("postgresql@15-main.service on node01 is active"));
     let nothing = FakeServers::new().assess();
-    assert!(nothing.found.met.contains(&packages::unit_disabled(&NodeName::new("node01").unwrap())));
+    assert!(nothing.found.met.contains(&disable_default_server::unit_disabled(&NodeName::new("node01").unwrap())));
 }

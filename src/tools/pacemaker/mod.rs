@@ -7,11 +7,11 @@
 mod adopted;
 mod cib;
 mod compare;
+mod crm_mon;
 mod dry_run;
+mod fence_metadata;
 mod first_cib;
-mod metadata;
 mod render;
-mod state;
 #[cfg(test)]
 mod tests;
 
@@ -24,11 +24,11 @@ pub use cib::{
     owned_resources,
 };
 pub use compare::{ObjectChange, changes};
+pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};
 pub use dry_run::{ActionKind, DryRun, PredictedAction, dry_run, push};
+pub use fence_metadata::{Metadata, metadata};
 pub use first_cib::{has_run, seed};
-pub use metadata::{Metadata, metadata};
 pub use render::{candidate, gate_id, location_id, with_measured_times, with_monitors, with_request, without_service};
-pub use state::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};
 
 use std::time::Duration;
 

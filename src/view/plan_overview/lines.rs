@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use super::super::symbols::{self, Symbol};
-use super::nodes;
+use super::node_lists;
 use crate::model::{
     Difference, NodeName, Place, Plan, PlannedStep, Risk, Run, Stdin, Step, Subject, SubjectKind, Verb, Work,
 };
@@ -84,7 +84,7 @@ impl OverviewLine {
     }
 
     fn with_nodes(&self, template: &str) -> String {
-        template.replace(NODES, &nodes::list(self.nodes.iter().map(String::as_str)))
+        template.replace(NODES, &node_lists::list(self.nodes.iter().map(String::as_str)))
     }
 
     /// Adds the nodes of the same step.

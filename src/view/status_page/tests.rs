@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::*;
-use crate::model::{Health, ManagerStatus, Status};
+use crate::model::{Health, ManagerStatus, ServicePhase, Status};
 use crate::view::plan_text::tests::plan_with_every_step_type;
 use crate::view::status::tests::{degraded, service};
 
@@ -39,7 +39,8 @@ fn details(status: Status) -> String {
 
 #[test]
 fn the_worst_cluster_is_listed_first() {
-    let manager = Some(ManagerStatus { services: vec![service(Some("failed"))], ..ManagerStatus::default() });
+    let manager =
+        Some(ManagerStatus { services: vec![service(Some(ServicePhase::Failed))], ..ManagerStatus::default() });
     let outage = Status { manager, ..status("d", Health::Degraded) };
     let mut silent = status("e", Health::Unknown);
     silent.nodes[0].reachable = false;

@@ -2,6 +2,6 @@
 
 mod cuts;
 mod failover;
-mod partition;
 mod replace;
+mod short_ping_timeout;
 mod speed;

@@ -27,7 +27,7 @@ mod pacemaker_tools;
 mod postgresql_catalog;
 mod qdevice;
 mod scheduler;
-mod scripts;
+mod setup_scripts;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -72,12 +72,12 @@ pub fn program(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "check-cib" => (pacemaker_tools::check_cib, None),
         "push-cib" => (pacemaker_tools::push_cib, None),
         "query-agent" => (pacemaker_tools::query_agent, None),
-        "query-authkey" => (scripts::query_authkey, None),
-        "make-authkey" => (scripts::make_authkey, None),
-        "query-cib-folder" => (scripts::query_cib_folder, None),
-        "seed-cib" => (scripts::seed_cib, None),
-        "write-secret" => (scripts::write_secret, None),
-        "check-secret" => (scripts::check_secret, None),
+        "query-authkey" => (setup_scripts::query_authkey, None),
+        "make-authkey" => (setup_scripts::make_authkey, None),
+        "query-cib-folder" => (setup_scripts::query_cib_folder, None),
+        "seed-cib" => (setup_scripts::seed_cib, None),
+        "write-secret" => (setup_scripts::write_secret, None),
+        "check-secret" => (setup_scripts::check_secret, None),
         "query-database" => (database::query_database, None),
         "query-control" => (database::query_control, None),
         "make-database" => (database::make_database, None),

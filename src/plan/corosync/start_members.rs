@@ -7,7 +7,7 @@ use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::units::{self, COROSYNC, PACEMAKER};
 use crate::plan::assessment::{Assessment, POLL};
 use crate::plan::maintenance;
-use crate::tools::{after_heal, corosync, pacemaker, systemd};
+use crate::tools::{corosync, join_after_heal, pacemaker, systemd};
 
 pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
     for (name, membership) in &state.nodes {
@@ -50,7 +50,8 @@ fn membership_of(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMe
     let is_active = |unit: &str| membership.unit(unit).active();
     let is_changing =
         |unit: &str| ["activating", "deactivating", "reloading"].contains(&&*membership.unit(unit).active_state);
-    let joins_by_itself = is_active(after_heal::UNIT) || membership.unit(after_heal::UNIT).active_state == "activating";
+    let joins_by_itself =
+        is_active(join_after_heal::UNIT) || membership.unit(join_after_heal::UNIT).active_state == "activating";
     if joins_by_itself && corosync_conf::start(state.spec()) == Start::AfterHeal {
         return found.add_step(wait("its bricks are not healed yet").provides(joined));
     }
@@ -77,7 +78,7 @@ fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership
         Start::OnBoot => systemd::enable_all_now(&units::CLUSTER),
         Start::AfterHeal if first => systemd::start(&units::CLUSTER),
         // Another step enables it at boot.
-        Start::AfterHeal => systemd::start(&[after_heal::UNIT]),
+        Start::AfterHeal => systemd::start(&[join_after_heal::UNIT]),
     };
     let summary = format!("start Corosync and Pacemaker on {node}");
     let mut step =

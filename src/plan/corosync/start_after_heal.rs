@@ -8,7 +8,7 @@ use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::units;
 use crate::plan::assessment::Assessment;
 use crate::plan::{files, split_brain_guard};
-use crate::tools::after_heal::{self, JoinUnit, SCRIPT_FILE, UNIT, UNIT_FILE};
+use crate::tools::join_after_heal::{self, JoinUnit, SCRIPT_FILE, UNIT, UNIT_FILE};
 use crate::tools::{node, systemd};
 
 /// The number of seconds after which a node joins even if it is not healed.
@@ -22,7 +22,7 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
         match corosync_conf::start(state.spec()) {
             Start::OnBoot => remove(state, name, membership, found),
             Start::AfterHeal => {
-                files::ensure_text(state.cx, (SCRIPT_FILE, name), after_heal::script(), node::write, found);
+                files::ensure_text(state.cx, (SCRIPT_FILE, name), join_after_heal::script(), node::write, found);
                 files::ensure_text(state.cx, (UNIT_FILE, name), &unit(state.spec(), name), node::write, found);
                 enable(state, name, membership, found);
             }

@@ -7,7 +7,7 @@ use futures::future::LocalBoxFuture;
 use tokio::sync::watch;
 
 use super::command_hints::{SpecArguments, shell_word};
-use super::{CliError, Exit, secrets};
+use super::{CliError, Exit, secret_checks};
 use crate::desired::Spec;
 use crate::model::{
     Allow, Approval, ClusterName, History, Located, Plan, Report, Request, RunEvent, Severity, Source, Status,
@@ -113,7 +113,7 @@ pub fn read(ui: &mut Ui, file: &Path) -> Result<Spec, CliError> {
 /// Like [`read`], but refuses a spec with secrets that cannot be read here.
 pub fn read_with_secrets(ui: &mut Ui, file: &Path) -> Result<Spec, CliError> {
     let mut loaded = spec::load(file)?;
-    secrets::check(&mut loaded, file, Severity::Error);
+    secret_checks::check(&mut loaded, file, Severity::Error);
     accept(ui, file, loaded)
 }
 

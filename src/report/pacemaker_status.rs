@@ -187,7 +187,7 @@ fn add_reasons(
             (Some(ServicePhase::Stopped), _) if desired != Some(ServiceState::Started) => {}
             (Some(ServicePhase::NotConfigured), _) if desired == Some(ServiceState::Absent) => {}
             (Some(ServicePhase::Failed), Some(failure)) => {
-                degraded.push(format!("service {name} has failed: {failure}"))
+                degraded.push(format!("service {name} has failed: {failure}"));
             }
             // A secret that cannot be read blocks the whole configuration.
             (Some(ServicePhase::NotConfigured), _) => {

@@ -7,8 +7,8 @@ use crate::lab::harness::Lab;
 
 const CLUSTER_CONF: &str = include_str!("../../../src/import/cluster_conf/fixtures/init-scripts.conf");
 
-/// Init scripts as they were on RHEL 6: bash, one function for each verb, and a status of 1 for everything that does not
-/// run.
+/// Init scripts as they were on RHEL 6: bash, one function for each verb, and a status of 1 for everything that does
+/// not run.
 const INIT_SCRIPTS: [(&str, &str); 2] = [
     (
         "glmount",
