@@ -261,8 +261,9 @@ impl Cluster for OpenCluster {
     }
 
     fn take_status(&mut self) -> Status {
-        let observed = std::mem::take(&mut self.observed);
-        self.status_of(&observed)
+        let status = self.status_of(&self.observed);
+        self.observed.keep_only_queries();
+        status
     }
 
     fn history(&mut self) -> LocalBoxFuture<'_, History> {

@@ -64,6 +64,8 @@ pub struct Facts {
     answers: AnswersByNode,
     /// The outdated answers that a planner has used. They are never read again, but most outputs will be the same.
     outdated: AnswersByNode,
+    /// The queries of an earlier run, until the first new answer arrives.
+    earlier_queries: PendingQueries,
 }
 
 impl Facts {
@@ -76,6 +78,7 @@ impl Facts {
 
     /// Stores an answer and replaces the previous one to the same command.
     pub fn record(&mut self, node: &NodeName, command: Command, mut answer: Answer) {
+        self.earlier_queries.clear();
         let outdated = self.outdated.get_mut(node).and_then(|answers| answers.remove(&command));
         if let Some(same) = outdated.filter(|outdated| outdated.outcome == answer.outcome) {
             answer.parsed = same.parsed;
@@ -95,6 +98,13 @@ impl Facts {
         }
     }
 
+    /// Drops all answers, but keeps their queries for the next run. `watch` then needs one round trip to each node for a
+    /// stable cluster, and little memory in between.
+    pub fn keep_only_queries(&mut self) {
+        self.expire(|_| false);
+        *self = Self { earlier_queries: self.outdated_queries(), ..Self::default() };
+    }
+
     /// The queries whose answers were used and are outdated. The next plan most likely needs the same ones. Slow ones
     /// are left out: planners need them only while the nodes are healthy, and the others would wait for them.
     #[must_use]
@@ -102,7 +112,11 @@ impl Facts {
         let quick = |answers: &BTreeMap<Command, Answer>| {
             answers.keys().filter(|command| !command.is_slow_query()).cloned().collect()
         };
-        self.outdated.iter().map(|(node, answers)| (node.clone(), quick(answers))).collect()
+        self.outdated
+            .iter()
+            .map(|(node, answers)| (node.clone(), quick(answers)))
+            .chain(self.earlier_queries.clone())
+            .collect()
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (&NodeName, &Command, &Answer)> {
@@ -206,6 +220,13 @@ mod tests {
         facts.expire(|answer| answer.outcome.as_ref().is_ok_and(|output| output.stdout == "kept"));
         assert_eq!(facts.outdated_queries(), [(node.clone(), [query("used")].into())].into());
         assert_eq!(facts.iter().map(|(_, command, _)| command).collect::<Vec<_>>(), [&query("kept")]);
+
+        facts.keep_only_queries();
+        facts.expire(|_| false);
+        assert_eq!(facts.outdated_queries(), [(node.clone(), [query("kept")].into())].into());
+        assert_eq!(facts.iter().count(), 0);
+        facts.record(&node, query("new"), Answer::new(Ok(Output::default()), Timestamp::UNIX_EPOCH));
+        assert!(facts.outdated_queries().is_empty());
     }
 
     #[test]

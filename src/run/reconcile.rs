@@ -160,6 +160,9 @@ impl Session<'_> {
     /// Takes the leases if the observations from before the run show that there is a step to run. Then discards these
     /// observations.
     async fn take_leases_early(&mut self, events: &mut EventHandler<'_>) {
+        if self.facts.iter().next().is_none() {
+            return;
+        }
         let plan = crate::plan::plan(self.reconciler.spec, &self.facts, &self.intent);
         if plan.ready().next().is_some() {
             self.ensure_leases(&plan, events).await;
