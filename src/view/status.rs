@@ -62,7 +62,7 @@ fn write_manager(page: &mut WrappedText, manager: &ManagerStatus) {
         write_table(page, ["CLUSTER", "MANAGER"], std::iter::once([quorum, plain("rgmanager")]));
     } else {
         let dc = coordinator.as_ref().map_or_else(unknown, plain);
-        write_table(page, ["CLUSTER", "DC"], std::iter::once([quorum, dc]));
+        write_table(page, ["CLUSTER", "DESIGNATED CONTROLLER"], std::iter::once([quorum, dc]));
     }
     let fencing_of = |name: &NodeName| fencing.iter().find(|fencing| fencing.node == *name);
     let member = |MemberStatus { name, id, state }: &MemberStatus| {

@@ -4,7 +4,10 @@ use super::defer_new_services::Stage;
 use super::shared_context::RunningCluster;
 use super::{desired_services, impact};
 use crate::desired::{conditions, subjects};
-use crate::model::{Cause, Difference, Hazard, Lane, Observed, PacemakerConfig, Place, Risk, Step, UnknownReason};
+use crate::model::{
+    Cause, Difference, Hazard, Lane, NodeName, Observed, PacemakerConfig, Place, Request, Risk, ServiceName, Step,
+    UnknownReason,
+};
 use crate::observed::PlanContext;
 use crate::plan::assessment::Assessment;
 use crate::tools::pacemaker::{self, ObjectChange};
@@ -17,8 +20,14 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
     let summary = match objects[..] {
         [] if !adopts.is_empty() => format!("adopt {} in Pacemaker", adopts.join(", ")),
         [] => "save the spec in Pacemaker".to_owned(),
-        [one] if one.presence == (false, true) => format!("add {} to Pacemaker", one.object),
-        [one] if one.presence == (true, false) => format!("remove {} from Pacemaker", one.object),
+        [one] if one.presence == (false, true) => match relocation(cx, one) {
+            Some((service, node)) => format!("bind service {service} to {node} while it moves"),
+            None => format!("add {} to Pacemaker", one.object),
+        },
+        [one] if one.presence == (true, false) => match relocation(cx, one) {
+            Some((service, _)) => format!("let service {service} fail over as before"),
+            None => format!("remove {} from Pacemaker", one.object),
+        },
         [one] => format!("configure {} in Pacemaker", one.object),
         _ => format!("configure {} objects in Pacemaker", objects.len()),
     };
@@ -29,6 +38,12 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
         .endangers(if configures_only_fencing(stage) { Hazard::Fencing } else { Hazard::Cluster });
     let step = if stage.is_last() { step.provides(conditions::pacemaker_configured(cx.spec)) } else { step };
     Step { why: stage.changes.iter().flat_map(differences).collect(), adopts, ..step }
+}
+
+/// The service and its new node, if `change` is about the temporary constraint of `service relocate`.
+fn relocation<'a>(cx: &PlanContext<'a>, change: &ObjectChange) -> Option<(&'a ServiceName, &'a NodeName)> {
+    let Some(Request::Relocate(service, node)) = &cx.intent.request else { return None };
+    (change.object == pacemaker::location_id(service.as_str(), node)).then_some((service, node))
 }
 
 /// The existing objects that bricklayer manages after the transaction, and did not before.
