@@ -2,7 +2,6 @@
 #![allow(clippy::disallowed_methods, clippy::print_stderr, clippy::unwrap_used, missing_docs)] // tests run programs
 
 mod apply_shipped_specs;
-mod cli;
 mod conformance;
 mod disaster_recovery;
 mod docs;
@@ -15,6 +14,7 @@ mod maintenance;
 mod monitoring;
 mod postgresql;
 mod rgmanager;
+mod run_binary;
 mod scripts;
 mod secrets;
 mod ssh;

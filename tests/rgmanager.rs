@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::cli::{run, stdout_on_one_line};
+use crate::run_binary::{run, stdout_on_one_line};
 
 /// Turns the simulated machines into nodes of RHEL 6 with this state of the service `site`.
 fn install_rgmanager(world: &Path, site: &Value) {

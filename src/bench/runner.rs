@@ -163,7 +163,7 @@ impl<'a> BenchRunner<'a> {
 
     async fn take_lease(&mut self) -> Result<(), BenchError> {
         let transport = self.reconciler.transport;
-        if !self.leases.is_held(self.node, transport.now()) {
+        if !self.leases.is_fresh(self.node, transport.now()) {
             self.leases.take(transport, &[self.node.clone()].into()).await?;
         }
         Ok(())

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use roxmltree::{Node, NodeId};
 
-use super::source::SourceFile;
+use super::xml_file::SourceFile;
 use crate::model::{ImportResult, ImportedElement, SpecPath, Suggestion};
 use crate::spec::Comments;
 

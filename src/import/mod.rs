@@ -9,14 +9,14 @@ mod existing;
 pub mod live;
 mod names;
 mod secrets;
-mod source;
+mod xml_file;
 
 pub use draft::Draft;
 pub use secrets::SecretFiles;
-pub use source::ImportError;
+pub use xml_file::ImportError;
 
 use existing::Observations;
-use source::{SourceFile, SourceKind};
+use xml_file::{SourceFile, SourceKind};
 
 use crate::model::Source;
 

@@ -3,34 +3,33 @@
 //! This module has no I/O, async code, clock or randomness. That keeps planning a pure function of its inputs, and lets
 //! tests build every value by hand. It imports no other module of this crate.
 
-mod approval;
+mod approved_plan;
 mod benchmark;
 mod command;
 mod did_you_mean;
-mod facts;
 mod finding;
 mod history;
 mod import_report;
 mod key_explanation;
 mod names;
+mod node_answers;
 mod pacemaker_config;
 mod plan;
 mod run_report;
 mod runbook;
-mod secret;
 pub(crate) mod secret_masking;
+mod secret_ref;
 mod size;
 mod spec_duration;
 mod status;
 mod status_phases;
 mod step;
-mod subject;
+mod step_vocabulary;
 
-pub use approval::Approval;
+pub use approved_plan::Approval;
 pub use benchmark::{Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency};
 pub use command::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Program, Query, ReadError, Script, Stdin};
 pub use did_you_mean::{did_you_mean, nearest};
-pub use facts::{Answer, Facts, Observed, PendingQueries, UnknownReason};
 pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPath};
 pub use history::{Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, Reason};
 pub use import_report::{ImportReport, ImportResult, ImportedElement, Suggestion};
@@ -39,13 +38,14 @@ pub use names::{
     AbsPath, Address, AgentName, ClusterName, DomainName, FenceDeviceName, InvalidName, MountName, NodeName,
     PackageName, ResourceId, ServiceName, SqlName, VolumeName,
 };
+pub use node_answers::{Answer, Facts, Observed, PendingQueries, UnknownReason};
 pub use pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
 };
 pub use plan::{Allow, Intent, Plan, PlannedStep, Request, StepState};
 pub use run_report::{Done, Failed, Report, RunEvent, Verdict};
 pub use runbook::{Chapter, Instruction, Runbook};
-pub use secret::{SecretError, SecretRef};
+pub use secret_ref::{SecretError, SecretRef};
 pub use size::human_size;
 pub use spec_duration::{Interval, InvalidDuration};
 pub use status::{
@@ -54,4 +54,4 @@ pub use status::{
 };
 pub use status_phases::{MemberPhase, ServicePhase, VolumePhase};
 pub use step::{Blocked, Cause, Difference, Hazard, Lane, Place, Progress, Risk, Run, Step, Wait, Work};
-pub use subject::{Condition, StepId, Subject, SubjectKind, SubjectState, Verb};
+pub use step_vocabulary::{Condition, StepId, Subject, SubjectKind, SubjectState, Verb};

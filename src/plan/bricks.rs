@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::assessment::{Assessment, POLL, Planner};
+use super::planner_trait::{Assessment, POLL, Planner};
 use crate::desired::{Brick, Filesystem, Volume, conditions, subjects};
 use crate::model::{
     AbsPath, Cause, Difference, NodeName, Observed, Place, Risk, SpecPath, Step, SubjectState, Verb, VolumeName,

@@ -13,8 +13,8 @@ mod start_members;
 #[cfg(test)]
 mod tests;
 
-use super::assessment::{Assessment, Planner};
 use super::every_section_has_a_planner::HasPlanner;
+use super::planner_trait::{Assessment, Planner};
 use crate::desired::{Corosync, QuorumDevice};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;

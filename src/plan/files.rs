@@ -1,6 +1,6 @@
 //! Plans files that only bricklayer writes: a file is replaced as a whole if its text differs.
 
-use super::assessment::Assessment;
+use super::planner_trait::Assessment;
 use crate::desired::{conditions, subjects};
 use crate::model::{Command, Difference, NodeName, Observed, Place, Step, UnknownReason, Verb};
 use crate::observed::PlanContext;

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::assessment::{Assessment, Planner};
 use super::files;
+use super::planner_trait::{Assessment, Planner};
 use crate::desired::timing::{self, FenceTimes, Seconds};
 use crate::desired::{Brick, Volume, heal_gates, ids};
 use crate::model::{Agent, NodeName, Observed, Operation, Primitive, ServiceName, SpecPath, VolumeName};

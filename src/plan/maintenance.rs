@@ -10,7 +10,7 @@ mod rejoin;
 mod replace;
 mod resume;
 
-use super::assessment::{Assessment, Planner};
+use super::planner_trait::{Assessment, Planner};
 use crate::model::Request;
 use crate::observed::PlanContext;
 

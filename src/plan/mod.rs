@@ -4,10 +4,10 @@
 //! may run, and `order` sorts the steps. A required condition counts as met only if it was observed to be met. That no
 //! step provides it is no evidence.
 
-mod assessment;
 mod bricks;
 mod corosync;
 mod every_section_has_a_planner;
+mod fence_secret_files;
 mod files;
 mod heal_gate_agent;
 mod maintenance;
@@ -18,12 +18,12 @@ mod nodes;
 mod omission_conflicts;
 mod order;
 mod pacemaker;
+mod planner_trait;
 mod pool;
 mod postgresql;
-mod request;
+mod request_filter;
 mod rgmanager;
 mod safety;
-mod secrets;
 mod split_brain_guard;
 mod volumes;
 
@@ -34,7 +34,7 @@ use crate::model::{Blocked, Cause, Facts, Intent, PendingQueries, Plan, Risk, St
 use crate::observed::PlanContext;
 use crate::observed::omitted::OmittedObjects;
 use crate::observed::rgmanager::Rgmanager;
-use assessment::{Assessment, Planner};
+use planner_trait::{Assessment, Planner};
 
 /// All planners, in the order in which a plan lists their steps.
 static PLANNERS: &[&dyn Planner] = &[
@@ -44,7 +44,7 @@ static PLANNERS: &[&dyn Planner] = &[
     &volumes::Volumes,
     &split_brain_guard::SplitBrainGuard,
     &mounts::Mounts,
-    &secrets::Secrets,
+    &fence_secret_files::Secrets,
     &postgresql::Databases,
     &corosync::ClusterMembership,
     &heal_gate_agent::HealGates,
@@ -96,7 +96,7 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
     if let Some(rgmanager) = Rgmanager::observed(&cx) {
         rgmanager::assess(&cx, &rgmanager, &mut found);
     } else if let Some(request) = &intent.request {
-        request::remove_unrelated_steps(&cx, request, &mut found);
+        request_filter::remove_unrelated_steps(&cx, request, &mut found);
     }
     #[cfg(test)]
     mutant::remove_dependency(&cx, &mut found);

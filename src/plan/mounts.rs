@@ -3,8 +3,8 @@
 mod mount_point;
 mod unit;
 
-use super::assessment::{Assessment, Planner};
 use super::every_section_has_a_planner::HasPlanner;
+use super::planner_trait::{Assessment, Planner};
 use crate::desired::{Mount, MountState};
 use crate::observed::services::adopted_mounts;
 use crate::observed::{PlanContext, units};

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::future::Future;
 
-use super::assessment::Assessment;
+use super::planner_trait::Assessment;
 use super::safety::{RULES, SafetyRule};
 use crate::model::{Command, Condition, Step, SubjectKind, SubjectState, Verb, Work};
 use crate::observed::PlanContext;

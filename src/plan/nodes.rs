@@ -4,8 +4,8 @@ mod hosts;
 
 use std::collections::BTreeMap;
 
-use super::assessment::{Assessment, POLL, Planner};
 use super::every_section_has_a_planner::HasPlanner;
+use super::planner_trait::{Assessment, POLL, Planner};
 use super::{postgresql, split_brain_guard};
 use crate::desired::{Hosts, Node, conditions, packages, subjects};
 use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, SpecPath, Step, UnknownReason, Verb};

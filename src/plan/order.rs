@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
-use super::assessment::Assessment;
+use super::planner_trait::Assessment;
 use crate::model::{
     Approval, Blocked, Cause, Condition, PlannedStep, Step, StepId, StepState, Subject, SubjectKind, UnknownReason,
     Verb, Work,

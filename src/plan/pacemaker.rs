@@ -12,8 +12,8 @@ mod defer_new_services;
 mod desired_config;
 mod desired_fencing;
 mod desired_services;
-mod evacuation;
-mod heal_gates;
+mod drain_checks;
+mod heal_gate_steps;
 mod impact;
 mod recover;
 mod requests;
@@ -24,9 +24,9 @@ mod transaction;
 
 use std::collections::BTreeSet;
 
-use super::assessment::{Assessment, Planner};
 use super::every_section_has_a_planner::HasPlanner;
 use super::maintenance;
+use super::planner_trait::{Assessment, Planner};
 use crate::desired::{
     FailoverDomain, FenceDevice, FenceLevels, Fencing, Service, check_measured, conditions, subjects,
 };
@@ -42,7 +42,7 @@ use desired_config::desired_config;
 use shared_context::{POLL, RunningCluster, wait_for_election};
 use transaction::push;
 
-pub(super) use evacuation::{wait_for_services, why_only_on};
+pub(super) use drain_checks::{wait_for_services, why_only_on};
 
 pub(super) struct PacemakerPlanner;
 
@@ -184,7 +184,7 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     }
     // In maintenance mode Pacemaker runs no monitors, so no gate changes until that ends.
     if stages.is_empty() && !pacemaker.state.maintenance {
-        heal_gates::wait_for_opening(cluster, found);
+        heal_gate_steps::wait_for_opening(cluster, found);
     }
     for group in &config.services {
         await_resources::assess_service(cluster, group, stages.is_empty(), found);

@@ -2,7 +2,7 @@
 
 mod reachability;
 
-use super::assessment::{Assessment, POLL, Planner};
+use super::planner_trait::{Assessment, POLL, Planner};
 use crate::desired::{conditions, subjects};
 use crate::model::{Cause, Difference, Lane, NodeName, Observed, Place, SpecPath, Step, UnknownReason, Verb};
 use crate::observed::PlanContext;

@@ -13,7 +13,7 @@ mod same_version;
 #[cfg(test)]
 mod tests;
 
-use super::assessment::{Assessment, Planner};
+use super::planner_trait::{Assessment, Planner};
 use crate::desired::conditions;
 use crate::desired::databases::{access_file, settings_file};
 use crate::model::{NodeName, ServiceName, Step};

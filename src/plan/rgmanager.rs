@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::assessment::Assessment;
+use super::planner_trait::Assessment;
 use crate::desired::subjects;
 use crate::model::{Blocked, Cause, Lane, NodeName, Place, Request, ServiceName, Step, Verb, Work};
 use crate::observed::PlanContext;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::assessment::Assessment;
+use super::planner_trait::Assessment;
 use crate::desired::conditions;
 use crate::model::{
     Blocked, Cause, Hazard, Lane, NodeName, Observed, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use super::assessment::{Assessment, Planner};
 use super::files;
+use super::planner_trait::{Assessment, Planner};
 use crate::desired::{Brick, Spec, Volume, conditions, heal_gates, subjects};
 use crate::model::{Cause, Difference, NodeName, Observed, Place, Step, Subject, SubjectKind, Verb, VolumeName};
 use crate::observed::gluster::GlusterState;

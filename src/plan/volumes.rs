@@ -6,8 +6,8 @@ mod planner;
 mod reshape;
 mod steps;
 
-use super::assessment::{Assessment, Planner};
 use super::every_section_has_a_planner::HasPlanner;
+use super::planner_trait::{Assessment, Planner};
 use crate::desired::Volume;
 use crate::model::{Observed, Place, VolumeName};
 use crate::observed::PlanContext;

@@ -61,9 +61,9 @@ impl Leases {
         self.lease.ttl / 3
     }
 
-    /// Whether this run has the lease of `node`, and the lease does not expire before the next renewal.
+    /// Whether this run took or renewed the lease of `node` less than one renewal interval ago.
     #[must_use]
-    pub fn is_held(&self, node: &NodeName, now: Instant) -> bool {
+    pub fn is_fresh(&self, node: &NodeName, now: Instant) -> bool {
         let is_recent = |renewed: &Instant| now.saturating_duration_since(*renewed) < self.renewal_interval();
         self.renewed.get(node).is_some_and(is_recent)
     }

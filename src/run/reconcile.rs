@@ -295,7 +295,7 @@ impl Session<'_> {
         let answering: BTreeSet<NodeName> =
             self.facts.iter().filter(|(_, _, answer)| answer.outcome.is_ok()).map(|(node, ..)| node.clone()).collect();
         let now = self.now();
-        if answering.iter().all(|node| self.leases.is_held(node, now)) {
+        if answering.iter().all(|node| self.leases.is_fresh(node, now)) {
             return true;
         }
         if let Err(error) = self.leases.take(self.reconciler.transport, &answering).await {

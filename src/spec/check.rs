@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::tree::YamlNode;
 use super::tree_to_spec::ParsedSpec;
+use super::yaml_tree::YamlNode;
 use crate::desired;
 use crate::model::{Finding, Located, SpecPath};
 

@@ -9,13 +9,13 @@
 //! a path of keys.
 
 mod check;
-mod deserialize;
 mod explain;
 mod schema;
-mod tree;
 mod tree_to_spec;
 mod write;
 mod yaml;
+mod yaml_deserializer;
+mod yaml_tree;
 
 use std::fs::File;
 use std::io::{self, Read as _};

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::de::DeserializeOwned;
 
-use super::deserialize::{self, ValueError};
-use super::tree::{YamlEntry, YamlMap, YamlNode, YamlValue};
+use super::yaml_deserializer::{self, ValueError};
+use super::yaml_tree::{YamlEntry, YamlMap, YamlNode, YamlValue};
 use crate::desired::Spec;
 use crate::desired::section_reader::SectionReader;
 use crate::model::{Finding, InvalidName, Located, Position, Severity, SpecPath, did_you_mean};
@@ -92,7 +92,7 @@ impl<'a> Reader<'a> {
             YamlValue::Map(map) => map.entries(),
             YamlValue::Nothing => &[],
             YamlValue::Scalar { .. } | YamlValue::List(_) | YamlValue::Refused => {
-                if let Err(error) = deserialize::read::<BTreeMap<String, String>>(entry) {
+                if let Err(error) = yaml_deserializer::read::<BTreeMap<String, String>>(entry) {
                     self.report_invalid(SpecPath::of([key]), error);
                 }
                 &[]
@@ -135,7 +135,7 @@ impl SectionReader for Reader<'_> {
     fn optional<T: DeserializeOwned>(&mut self, key: &'static str) -> Option<T> {
         self.keys.push(key);
         let entry = self.map.get(key).filter(|entry| !is_absent(key, entry))?;
-        let read = deserialize::read(entry).map_err(|error| match key {
+        let read = yaml_deserializer::read(entry).map_err(|error| match key {
             "apiVersion" => ValueError { hint: VERSION_HINT.to_owned(), ..error },
             _ => error,
         });
@@ -153,7 +153,7 @@ impl SectionReader for Reader<'_> {
             let path = SpecPath::of([key, &entry.key]);
             let name =
                 N::try_from(entry.key.clone()).map_err(|error| self.report_invalid_name(path.clone(), entry, &error));
-            let value = deserialize::read(entry).map_err(|error| self.report_invalid(path, error)).ok();
+            let value = yaml_deserializer::read(entry).map_err(|error| self.report_invalid(path, error)).ok();
             if let (Ok(name), Some(value)) = (name, value.or_else(|| placeholder.map(|make| make()))) {
                 read.insert(name, value);
             }

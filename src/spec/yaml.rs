@@ -8,7 +8,7 @@
 
 use granit_parser::{Event, Parser, ScalarStyle, Span};
 
-use super::tree::{YamlEntry, YamlMap, YamlNode, YamlValue};
+use super::yaml_tree::{YamlEntry, YamlMap, YamlNode, YamlValue};
 use crate::model::{Finding, Located, Position, Severity, SpecPath};
 
 /// The maximum size of a spec in bytes.

@@ -87,7 +87,7 @@ pub fn client_options(list: &str) -> BTreeSet<String> {
     list.split(',').map(str::trim).filter(|option| !is_for_boot(option)).map(str::to_owned).collect()
 }
 
-/// The state of a mount point.
+/// Whether the directory of a mount point exists, is empty and is immutable, unless a mount hides it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MountPointState {
     /// Something is mounted, which hides the directory below it.

@@ -6,7 +6,7 @@ use std::ops::Range;
 use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
 use serde::Serialize;
 
-use super::style::is_c1;
+use super::wrap_and_colour::is_c1;
 use crate::model::{Located, Severity, Source, SpecPath};
 
 /// The width of the text. Terminals and mails show it without wrapping.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 
 use super::plan_text::heading;
-use super::style::{Paint, TextStyle, WrappedText};
+use super::wrap_and_colour::{Paint, TextStyle, WrappedText};
 use crate::model::{Absence, AbsenceCause, FenceAttempt, History, Interruption, NodeName, Reason, ServiceName};
 
 /// Formats the history for users. The newest entry is last, where a terminal shows it.

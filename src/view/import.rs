@@ -1,7 +1,7 @@
 //! The output of `import`: what differs from the imported configuration, as text or as JSON.
 
 use super::json::Document;
-use super::style::{Paint, TextStyle, WrappedText, count};
+use super::wrap_and_colour::{Paint, TextStyle, WrappedText, count};
 use crate::model::{ImportReport, ImportResult, ImportedElement, Suggestion};
 
 /// Lists every element that the spec does not have as it was, and the suggestions. The last line has the totals.

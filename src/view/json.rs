@@ -5,7 +5,7 @@
 use schemars::{JsonSchema, generate::SchemaSettings};
 use serde::Serialize;
 
-use super::style::is_c1;
+use super::wrap_and_colour::is_c1;
 use crate::model::{Benchmark, History, ImportReport, Plan, Report, ServiceList, Status};
 
 /// A model value with the fields that every JSON document has.

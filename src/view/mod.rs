@@ -20,8 +20,8 @@ pub mod runbook;
 pub mod saved_plan;
 pub mod status;
 pub mod status_page;
-mod style;
 mod symbols;
+mod wrap_and_colour;
 
 use std::io::{self, BufRead, BufReader, ErrorKind, IsTerminal, Write};
 
@@ -29,7 +29,7 @@ use buffered_output::Target;
 
 pub use buffered_output::OutputBlock;
 pub use progress::{RunView, StepStream};
-pub use style::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
+pub use wrap_and_colour::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
 
 /// When to use colours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]

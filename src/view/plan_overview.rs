@@ -4,8 +4,8 @@
 mod lines;
 mod node_lists;
 
-use super::style::{Paint, WrappedText};
 use super::symbols;
+use super::wrap_and_colour::{Paint, WrappedText};
 use crate::model::{Plan, Risk};
 use lines::OverviewLine;
 

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::plan_overview;
-use super::style::{Paint, TextStyle, WrappedText, count};
 use super::symbols::{difference, risk_paint, symbol};
+use super::wrap_and_colour::{Paint, TextStyle, WrappedText, count};
 use crate::model::secret_masking::masked;
 use crate::model::{
     Difference, Finding, Place, Plan, PlannedStep, Risk, Run, Severity, Stdin, Step, StepId, StepState, Wait, Work,

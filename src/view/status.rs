@@ -1,7 +1,7 @@
 //! The text output of `status`: the health of the cluster with its reasons, and a table for each type of object.
 
 use super::plan_text::heading;
-use super::style::{Paint, Piece, TextStyle, WrappedText, clean};
+use super::wrap_and_colour::{Paint, Piece, TextStyle, WrappedText, clean};
 use crate::model::{
     BrickStatus, FencedStatus, FencingStatus, Finding, Health, Installed, ManagerStatus, MemberPhase, MemberStatus,
     MountStatus, NodeName, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ServicePhase, ServiceStatus, Status,

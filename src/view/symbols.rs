@@ -1,6 +1,6 @@
 //! What both forms of a plan's text output share: the symbols and colours of changes.
 
-use super::style::{Paint, Piece};
+use super::wrap_and_colour::{Paint, Piece};
 use crate::model::{Difference, Risk, Step, Work};
 
 /// A symbol with its colour.

@@ -6,11 +6,11 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
 
 use super::change_log::ChangeLog;
+use super::cluster_record::Tick;
 use super::log_event::LogEvent;
-use super::pace::{Pace, TickResult};
-use super::record::Tick;
 use super::recoveries::RecoveryDetector;
-use super::worker::{RunSettings, Worker, WorkerFactory};
+use super::tick_pauses::{Pace, TickResult};
+use super::worker_trait::{RunSettings, Worker, WorkerFactory};
 use super::{WatchSettings, stopped};
 use crate::desired::Spec;
 use crate::model::RunEvent;

@@ -16,18 +16,18 @@
 
 mod change_log;
 mod cluster;
+mod cluster_record;
 mod log_event;
 mod notifier;
 mod notify_systemd;
-mod pace;
-mod record;
 mod recoveries;
 mod scheduler;
 mod server;
 mod spec_files;
 mod state_changes;
+mod tick_pauses;
 mod triggers;
-mod worker;
+mod worker_trait;
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -43,7 +43,7 @@ use tokio::time::{Instant, sleep_until};
 
 pub use server::Requests;
 pub use triggers::{SystemTriggers, Trigger, Triggers};
-pub use worker::{RunSettings, Worker, WorkerFactory};
+pub use worker_trait::{RunSettings, Worker, WorkerFactory};
 
 use crate::desired::TransportSpec;
 use crate::model::Allow;
@@ -52,13 +52,13 @@ use crate::view::count;
 use crate::view::metrics::{self, ClusterMetrics, Metrics};
 use crate::view::status_page::{self, ClusterView};
 use cluster::WatchedCluster;
+use cluster_record::{Record, Tick};
 use notifier::Notifier;
 use notify_systemd::SystemdNotifier;
-use pace::{Pace, TickResult};
-use record::{Record, Tick};
 use scheduler::Scheduler;
 use server::{Content, Page, PageRequest};
 use spec_files::SpecFiles;
+use tick_pauses::{Pace, TickResult};
 
 /// The buckets of the histogram of reconcile durations, in seconds. Without changes, a reconcile takes less than one.
 const DURATIONS: [f64; 10] = [0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 120.0, 600.0];

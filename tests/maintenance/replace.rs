@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use crate::cli::run;
+use crate::run_binary::run;
 
 /// A simulated cluster whose spec the test edits.
 pub(super) struct EditableCluster {

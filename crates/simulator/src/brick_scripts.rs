@@ -1,7 +1,7 @@
 //! Simulates bricklayer's scripts that prepare directories and file systems for bricks.
 
+use super::call_and_output::{Call, failed, silent};
 use super::disks::{LocalFilesystem, is_below};
-use super::output::{Call, failed, silent};
 use super::world::World;
 use crate::{NodeName, Output};
 

@@ -1,6 +1,6 @@
 //! Runs programs on simulated machines: maps the name of each program to its fake, and adds its run time.
 
-use super::output::{self, Call, Fake};
+use super::call_and_output::{self, Call, Fake};
 use super::world::World;
 use super::{
     brick_scripts, cluster, files, gluster, journal, lease, mounts, packages, query_scripts, rgmanager,
@@ -15,11 +15,11 @@ impl World {
     pub fn run(&mut self, node: &NodeName, program: &str, args: &[&str], stdin: &str) -> (Output, u64) {
         self.owed_ms += run_time_ms(program);
         if !self.nodes.contains_key(node) {
-            return (output::failed(255, format!("no such node: {node}\n")), 0);
+            return (call_and_output::failed(255, format!("no such node: {node}\n")), 0);
         }
         let output = match fake(self, node, program) {
             Some(fake) => fake(self, node, &Call { args, stdin }),
-            None => output::not_found(program),
+            None => call_and_output::not_found(program),
         };
         (output, std::mem::take(&mut self.hang_ms))
     }

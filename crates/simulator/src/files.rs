@@ -1,6 +1,6 @@
 //! Simulates programs and bricklayer's scripts that read and write files.
 
-use super::output::{Call, failed, printed, silent};
+use super::call_and_output::{Call, failed, printed, silent};
 use super::world::World;
 use crate::{NodeName, Output};
 

@@ -5,8 +5,8 @@ use std::fmt::Write;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::call_and_output::{Call, printed};
 use super::node::Node;
-use super::output::{Call, printed};
 use super::world::World;
 use crate::{NodeName, Output};
 

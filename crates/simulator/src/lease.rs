@@ -1,6 +1,6 @@
 //! Simulates the script `lease`, with which one bricklayer process reserves a node for its changes.
 
-use super::output::{Call, failed, silent};
+use super::call_and_output::{Call, failed, silent};
 use super::world::World;
 use crate::{NodeName, Output};
 

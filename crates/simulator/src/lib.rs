@@ -9,6 +9,7 @@
 //! which several processes can use at the same time.
 
 mod brick_scripts;
+mod call_and_output;
 mod cluster;
 mod disks;
 mod dispatch;
@@ -20,7 +21,6 @@ mod lease;
 mod memo;
 mod mounts;
 mod node;
-mod output;
 mod packages;
 mod query_scripts;
 mod rgmanager;
@@ -33,6 +33,7 @@ mod world_file;
 #[cfg(test)]
 mod tests;
 
+pub use call_and_output::Output;
 pub use cluster::{
     CibCopy, Element, FenceMode, GateEvent, GateRule, dc_of, has_pending_fencing, has_votes, kill_corosync,
     kill_resource, pacemaker_peers, run_gate_agent, runs_pacemaker, would_disturb, would_lose_quorum,
@@ -41,7 +42,6 @@ pub use disks::{ActiveMount, Directory, LocalFilesystem};
 pub use lease::lease_holder;
 pub use mounts::{brick_answers, can_mount};
 pub use node::{Active, Alias, BrickRef, File, Node, NodeName, Peer, Volume};
-pub use output::Output;
 pub use time::start_bricks;
 pub use world::{Cut, World, WorldFileError, mix};
 pub use world_file::Store;

@@ -1,7 +1,7 @@
 //! Simulates `findmnt`, and decides whether a client can mount and use a Gluster volume.
 
+use super::call_and_output::{Call, failed, printed};
 use super::node::Node;
-use super::output::{Call, failed, printed};
 use super::world::World;
 use crate::{NodeName, Output};
 

@@ -1,7 +1,7 @@
 //! Simulates the scripts that install packages, and the package repositories of two distributions.
 
+use super::call_and_output::{Call, failed, not_found, printed, silent};
 use super::node::{Active, Node, Unit};
-use super::output::{Call, failed, not_found, printed, silent};
 use super::world::World;
 use crate::{NodeName, Output};
 

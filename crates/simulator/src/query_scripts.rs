@@ -2,9 +2,9 @@
 //!
 //! `src/tools/scripts/README.md` describes the output of the scripts.
 
+use super::call_and_output::{Call, failed, printed, silent};
 use super::disks::{Process, is_below};
 use super::node::BrickRef;
-use super::output::{Call, failed, printed, silent};
 use super::packages::is_held;
 use super::rgmanager;
 use super::world::World;

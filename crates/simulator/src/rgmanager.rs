@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};
 
-use super::output::{Call, Fake, failed, printed, silent};
+use super::call_and_output::{Call, Fake, failed, printed, silent};
 use super::world::World;
 use super::{files, lease, query_scripts};
 use crate::{NodeName, Output};

@@ -2,8 +2,8 @@
 //!
 //! On real nodes, the unit `glusterd.service` runs it as an `ExecCondition`.
 
+use super::call_and_output::silent;
 use super::node::Active;
-use super::output::silent;
 use super::world::World;
 use super::{mounts, systemd};
 use crate::{NodeName, Output};

@@ -1,9 +1,9 @@
 //! Simulates `systemctl` of systemd 252, and the effects of starting and stopping units.
 
+use super::call_and_output::{Call, failed, printed, silent};
 use super::cluster::{COROSYNC, JOIN, PACEMAKER, QDEVICE};
 use super::disks::ActiveMount;
 use super::node::{Active, Unit};
-use super::output::{Call, failed, printed, silent};
 use super::world::World;
 use super::{mounts, split_brain_guard, time};
 use crate::{NodeName, Output, cluster};

@@ -25,7 +25,7 @@ use super::draft::Draft;
 use super::element_log::{ElementLog, Notes};
 use super::names::free_name;
 use super::secrets::SecretFiles;
-use super::source::{ImportError, SourceFile};
+use super::xml_file::{ImportError, SourceFile};
 use crate::desired::{Spec, SshSpec, TransportSpec};
 use crate::model::{ClusterName, SpecPath};
 use crate::spec;

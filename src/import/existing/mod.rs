@@ -3,10 +3,10 @@
 //! The spec has the settings that the cluster has, so that adopting it changes nothing. What the spec cannot express is
 //! left out of it, and stays as it is. The report is made last, from the sources and the finished spec.
 
+mod failover_domains;
 mod fencing;
 mod fstab;
 mod make_valid;
-mod placement;
 mod report;
 mod resources;
 mod suggestions;
@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use roxmltree::Node as XmlNode;
 
 use super::names::free_name;
-use super::source::SourceFile;
+use super::xml_file::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
 use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
 use crate::model::{ClusterName, NodeName};

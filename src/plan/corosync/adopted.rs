@@ -5,7 +5,7 @@ use super::start_members;
 use crate::desired::subjects;
 use crate::model::{Cause, Step, Verb};
 use crate::observed::corosync::CorosyncState;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::corosync;
 
 pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {

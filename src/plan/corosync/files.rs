@@ -8,7 +8,7 @@ use super::start_members::report_unknown;
 use crate::desired::{Tls, conditions, subjects};
 use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Risk, Step, Subject, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::corosync::{self, AuthKey, Keys};
 use crate::tools::{node as node_files, pacemaker};
 

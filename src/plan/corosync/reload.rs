@@ -11,7 +11,7 @@ use crate::desired::{conditions, subjects};
 use crate::model::{Condition, Difference, Hazard, NodeName, Place, Risk, Step, SubjectState, Verb};
 use crate::observed::corosync::CorosyncState;
 use crate::observed::units;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::corosync::{self, Activation, Keys};
 use crate::tools::systemd;
 

@@ -6,7 +6,7 @@ use crate::desired::{Spec, Start, VolumeState, corosync_conf, subjects};
 use crate::model::{Difference, NodeName, Place, Step, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::units;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::plan::{files, split_brain_guard};
 use crate::tools::join_after_heal::{self, JoinUnit, SCRIPT_FILE, UNIT, UNIT_FILE};
 use crate::tools::{node, systemd};

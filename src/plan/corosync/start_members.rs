@@ -5,8 +5,8 @@ use crate::desired::{Start, conditions, corosync_conf, subjects};
 use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, Step, Subject, UnknownReason, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::units::{self, COROSYNC, PACEMAKER};
-use crate::plan::assessment::{Assessment, POLL};
 use crate::plan::maintenance;
+use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::{corosync, join_after_heal, pacemaker, systemd};
 
 pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {

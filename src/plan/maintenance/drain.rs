@@ -12,8 +12,8 @@ use crate::model::{
 };
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, units};
-use crate::plan::assessment::Assessment;
 use crate::plan::pacemaker::wait_for_services;
+use crate::plan::planner_trait::Assessment;
 use crate::plan::volumes::heal_now;
 use crate::tools::pacemaker::{self, ResourceState};
 use crate::tools::{gluster, node as files, systemd};

@@ -9,8 +9,8 @@ use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::units::{self, Units};
 use crate::observed::{PlanContext, corosync, drain_messages};
-use crate::plan::assessment::Assessment;
 use crate::plan::pacemaker::{wait_for_services, why_only_on};
+use crate::plan::planner_trait::Assessment;
 use crate::tools::corosync::cmap;
 use crate::tools::gluster;
 

@@ -8,7 +8,7 @@ use crate::desired::{Spec, Volume, VolumeState, conditions, subjects};
 use crate::model::{Blocked, Cause, Condition, NodeName, Request, ServiceName, SubjectState, VolumeName, Work};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::plan::volumes::{self, BrickSetChange};
 
 /// If `node` is to be resumed or replaced: the conditions that its bricks are in their volumes, and healed.

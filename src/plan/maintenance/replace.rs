@@ -19,7 +19,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::bricks::{awaits_heal_list, needs_filling};
 use crate::observed::gluster::GlusterState;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::plan::volumes;
 use crate::tools::node::{self, PathKind};
 use crate::tools::{gluster, systemd};

@@ -10,7 +10,7 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::{node as files, pacemaker};
 
 fn subject(node: &NodeName) -> Subject {

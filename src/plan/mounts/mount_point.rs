@@ -11,7 +11,7 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::observed::services::adopted_mounts;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::mounts::{self, MountPointState};
 
 /// The directory below the mount at `path` on `node` is immutable.

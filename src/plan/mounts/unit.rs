@@ -8,7 +8,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::units::Units;
-use crate::plan::assessment::{Assessment, POLL};
+use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::mounts::MountPointState;
 use crate::tools::pacemaker::ResourceState;
 use crate::tools::systemd::{self, Unit};

@@ -9,7 +9,7 @@ use std::fmt::Write;
 use crate::desired::{Hosts, Spec, conditions, subjects};
 use crate::model::{Condition, Difference, NodeName, Observed, Place, Step, Verb};
 use crate::observed::PlanContext;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::{corosync, gluster, node};
 
 /// The lines of bricklayer's block: every address in the spec that has a name and an IP.

@@ -1,6 +1,6 @@
 //! The steps for services and fence devices that do not run yet: wait for them, retry them, or report their failure.
 
-use super::heal_gates;
+use super::heal_gate_steps;
 use super::shared_context::{POLL, RunningCluster};
 use crate::desired::{Resource, Service, Spec, conditions, ids, subjects};
 use crate::model::{
@@ -8,7 +8,7 @@ use crate::model::{
 };
 use crate::observed::gates;
 use crate::observed::services::{describe_failure, final_failure};
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::{self, FailedOperation};
 
 /// Adds the step for a service that is not in its desired state yet. `is_configured` says whether Pacemaker already has
@@ -113,7 +113,7 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     if state.is_group_stopped(name.as_str())
         && let Some(closed) = gates::why_closed(cluster.pacemaker, cluster.cx.spec, name)
     {
-        return heal_gates::wait_for_service(name, closed);
+        return heal_gate_steps::wait_for_service(name, closed);
     }
     let missing = state.group(name.as_str()).filter(|member| !(member.active && member.role == "Started")).count();
     let where_to = target.map(|node| format!(" on {node}")).unwrap_or_default();

@@ -4,7 +4,7 @@
 use crate::desired::{check_fence_options, fence_resource_names};
 use crate::model::{NodeName, Observed};
 use crate::observed::PlanContext;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::{self, ObjectChange};
 
 /// Checks the devices that `changes` add or change. The others were checked when they were configured.

@@ -10,7 +10,7 @@ use crate::model::{
     Cause, Condition, Difference, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::corosync::waiting_for_all;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::plan::split_brain_guard;
 use crate::tools::corosync::stop_waiting;
 use crate::tools::pacemaker;

@@ -5,7 +5,7 @@ use crate::desired::saved_spec::SavedSpec;
 use crate::model::PacemakerConfig;
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 
 pub(super) fn desired_config(
     cx: &PlanContext<'_>,

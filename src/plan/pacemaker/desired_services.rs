@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{adopted, heal_gates};
+use super::{adopted, heal_gate_steps};
 use crate::desired::heal_gates::agent_installed;
 use crate::desired::timing::{self, FenceTimes};
 use crate::desired::{
@@ -16,8 +16,8 @@ use crate::model::{
 };
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, databases};
-use crate::plan::assessment::Assessment;
-use crate::plan::{heal_gate_agent, mounts, postgresql, secrets, volumes};
+use crate::plan::planner_trait::Assessment;
+use crate::plan::{fence_secret_files, heal_gate_agent, mounts, postgresql, volumes};
 use crate::tools::network;
 use crate::tools::node::NodeFacts;
 use crate::tools::pacemaker::DATABASE;
@@ -48,7 +48,7 @@ pub(super) fn add(
             group.gates.insert(format!("ethmonitor-{link}"), gate);
             interfaces.insert(link);
         }
-        group.gates.extend(heal_gates::rules(cx, pacemaker, name, service, found));
+        group.gates.extend(heal_gate_steps::rules(cx, pacemaker, name, service, found));
         config.services.push(group);
     }
     config.watchers.extend(heal_gate_agent::agents(cx, &times));
@@ -275,7 +275,7 @@ pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<Servic
 /// Adds the requirements of fence devices. Only nodes that answer have any, because a device may have to fence the
 /// others.
 pub(super) fn add_fencing_requirements(cx: &PlanContext<'_>, step: Step) -> Step {
-    secrets::secrets_in_place(cx).into_iter().chain(packages_installed(cx)).fold(step, Step::requires)
+    fence_secret_files::secrets_in_place(cx).into_iter().chain(packages_installed(cx)).fold(step, Step::requires)
 }
 
 /// The conditions that the packages of all services are installed, on each node that answers. Pacemaker does not start

@@ -16,7 +16,7 @@ use crate::model::{
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::{databases, gates};
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::plan::{heal_gate_agent, split_brain_guard};
 use crate::tools::{gluster, pacemaker};
 

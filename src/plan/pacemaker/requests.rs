@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::defer_new_services::Stage;
 use super::shared_context::{POLL, RunningCluster};
-use super::{await_resources, confirm_off, desired_services, heal_gates, recover};
+use super::{await_resources, confirm_off, desired_services, heal_gate_steps, recover};
 use crate::desired::heal_gates::strict_volumes;
 use crate::desired::saved_spec::SavedSpec;
 use crate::desired::{Spec, conditions, subjects, timing};
@@ -13,8 +13,8 @@ use crate::model::{
     VolumeName,
 };
 use crate::observed::gates;
-use crate::plan::assessment::Assessment;
 use crate::plan::heal_gate_agent;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::{self, MemberState};
 
 pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mut Assessment) {
@@ -29,10 +29,10 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
         Request::Forget(name) => return forget(cluster, name, found),
         // `maintenance` plans these, with their steps for Pacemaker.
         Request::Drain(_) => return,
-        Request::Resume(_) => return heal_gates::wait_for_opening(cluster, found),
+        Request::Resume(_) => return heal_gate_steps::wait_for_opening(cluster, found),
         Request::Replace(_) => {
             update_heal_gates(cluster, found);
-            return heal_gates::wait_for_opening(cluster, found);
+            return heal_gate_steps::wait_for_opening(cluster, found);
         }
         Request::Enable(name) | Request::Relocate(name, _) => await_resources::clear_failures(cluster, name, found),
         _ => {}
@@ -52,7 +52,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
     }
     if let Request::Relocate(name, to) = request
         && let Some(volume) = volume_with_closed_gate(cluster, name, to)
-        && let Some(wait) = heal_gates::wait_for_gate(cluster, (name, volume), to, found)
+        && let Some(wait) = heal_gate_steps::wait_for_gate(cluster, (name, volume), to, found)
     {
         return found.add_step(wait);
     }

@@ -6,7 +6,7 @@ use crate::desired::{Spec, conditions, subjects};
 use crate::model::{Place, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 
 /// How long until Pacemaker is observed again while it works.
 pub(super) const POLL: Duration = Duration::from_secs(1);

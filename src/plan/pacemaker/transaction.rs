@@ -9,7 +9,7 @@ use crate::model::{
     UnknownReason,
 };
 use crate::observed::PlanContext;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 

@@ -7,8 +7,8 @@ use crate::desired::databases::{self, access_file, settings_file};
 use crate::model::{Cause, NodeName, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::databases::Database;
-use crate::plan::assessment::Assessment;
 use crate::plan::files;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::node;
 use crate::tools::postgresql::{self, PortOwner, ServerPrograms, ServerSettings};
 

@@ -8,7 +8,7 @@ use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Step, U
 use crate::observed::databases::{DataOnBricks, Database, data_on_bricks};
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::assessment::{Assessment, POLL};
+use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::postgresql::{self, DataDirContent, PortOwner, ServerPrograms, TunedSetting};
 use crate::tools::{gluster, pacemaker};
 

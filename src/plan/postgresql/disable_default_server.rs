@@ -8,7 +8,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::databases::Database;
 use crate::observed::units::{self, POSTGRESQL, Units};
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::node::{self, Family, NodeFacts};
 use crate::tools::postgresql::{self, CREATECLUSTER};
 use crate::tools::systemd;

@@ -9,7 +9,7 @@ use crate::model::{
 };
 use crate::observed::databases::{Database, settings_awaiting_restart};
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::assessment::{Assessment, POLL};
+use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::pacemaker;
 use crate::tools::postgresql::{self, ServerPrograms};
 

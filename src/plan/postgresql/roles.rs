@@ -8,8 +8,8 @@ use crate::model::{
 };
 use crate::observed::databases::Database;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::assessment::{Assessment, POLL};
-use crate::plan::secrets;
+use crate::plan::fence_secret_files;
+use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::postgresql::{self, Catalog, PortOwner, ServerPrograms};
 
 /// The server that gets roles and databases.
@@ -88,7 +88,9 @@ impl DatabaseServer<'_> {
         match self.database.cx.query(self.node, &postgresql::password(self.programs, port, name, password, salt)) {
             Observed::Known(same) if *same => return found.met(up_to_date(&subject)),
             Observed::Unknown(UnknownReason::NoAnswer(_, Failure::Secret(error))) => {
-                return found.add_step(secrets::unreadable(&subject, &summary, &error).provides(up_to_date(&subject)));
+                return found.add_step(
+                    fence_secret_files::unreadable(&subject, &summary, &error).provides(up_to_date(&subject)),
+                );
             }
             Observed::Unknown(why) if stored.is_some() && why != UnknownReason::NotAsked => {
                 let summary = format!("the database of service {service} to check the password of role {name}");

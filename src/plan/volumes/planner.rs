@@ -13,7 +13,7 @@ use crate::model::{
 use crate::observed::bricks;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::units;
-use crate::plan::assessment::{Assessment, POLL};
+use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::gluster;
 use crate::tools::node::BrickDir;
 

@@ -9,12 +9,12 @@
 //! for it until the ping-timeout. Other tests prove that these checks can fail: they repeat the faults without a heal
 //! gate, and with heal gates that each lack one rule.
 
-mod client;
 mod compare_with_script;
 mod faults;
 mod fixture;
 mod run;
 mod takeover;
+mod volume_clients;
 
 use std::sync::Mutex;
 

@@ -405,7 +405,7 @@ fn objects(changes: &[&Difference], group: &OverviewSection) -> String {
 #[cfg(test)]
 mod tests {
     use super::super::super::plan_text::{Caption, plan as print};
-    use super::super::super::style::TextStyle;
+    use super::super::super::wrap_and_colour::TextStyle;
     use crate::model::{
         ClusterName, Command, Difference, NodeName, Place, Plan, PlannedStep, Program, Risk, Step, StepState, Subject,
         SubjectKind, Verb,

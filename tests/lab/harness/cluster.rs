@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use super::run::run_command;
+use super::commands::run_command;
 use super::{Lab, POLL_INTERVAL, SCRIPT, report};
 
 /// How long a failover may take, including fencing.

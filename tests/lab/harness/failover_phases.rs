@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use super::client::Outage;
+use super::database_writer::Outage;
 use super::{Lab, report};
 
 /// The phases before the first resource starts, each with the words in the journal that end it.

@@ -6,8 +6,8 @@ use std::fmt::Write;
 use super::corosync_conf::CorosyncConf;
 use super::state::CorosyncDaemon;
 use super::{corosync, qdevice};
+use crate::call_and_output::{Call, failed, printed};
 use crate::node::Active;
-use crate::output::{Call, failed, printed};
 use crate::world::World;
 use crate::{NodeName, Output};
 

@@ -2,7 +2,7 @@
 
 use super::pacemaker;
 use super::xml_element::Element;
-use crate::output::{Call, failed, printed, silent};
+use crate::call_and_output::{Call, failed, printed, silent};
 use crate::world::World;
 use crate::{NodeName, Output};
 

@@ -7,8 +7,8 @@ use super::cib_status::ClusterState;
 use super::state::{CibCopy, FencingEntry, Op, OperationHistory, OperationKind, rc};
 use super::xml_element::Element;
 use super::{corosync, pacemaker, time_formats};
+use crate::call_and_output::Call;
 use crate::node::Active;
-use crate::output::Call;
 use crate::world::World;
 use crate::{NodeName, Output};
 

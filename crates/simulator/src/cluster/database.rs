@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::state::{DataDirectory, StartedResource};
 use super::time_formats;
+use crate::call_and_output::{Call, failed, printed, silent};
 use crate::disks::{Directory, is_below};
 use crate::node::{Active, BrickRef, Volume};
-use crate::output::{Call, failed, printed, silent};
 use crate::world::World;
 use crate::{NodeName, Output, mounts, time};
 

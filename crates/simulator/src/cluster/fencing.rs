@@ -3,7 +3,7 @@
 use super::cib_config::{CibPrimitive, Config, duration_ms};
 use super::cib_status::ClusterState;
 use super::state::{CibNodeState, FenceMode, FencingEntry, NO_SUCH_FILE};
-use super::{corosync, heal_gate_lost_replica, operations, pacemaker};
+use super::{corosync, heal_gate_lost_replica, pacemaker, resource_operations};
 use crate::NodeName;
 use crate::journal;
 use crate::node::{Active, Node};
@@ -145,7 +145,7 @@ fn log_fencing(world: &mut World, dc: &NodeName, fencing: &FencingEntry, action:
 /// Records the result of a fencing in the CIB and informs all members.
 fn record_fencing_result(world: &mut World, dc: &NodeName, target: &NodeName, success: bool) {
     if success && !world.overloaded {
-        let config = operations::config_of(world, dc);
+        let config = resource_operations::config_of(world, dc);
         heal_gate_lost_replica::notify_gates_after_fencing(world, dc, &config, target);
     }
     if let Some(cib) = &mut world.node_mut(dc).pacemaker.cib {

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use super::cib_config::CibPrimitive;
 use super::state::{OperationHistory, StartedResource};
-use super::{corosync, heal_gate_lost_replica, operations, pacemaker};
+use super::{corosync, heal_gate_lost_replica, pacemaker, resource_operations};
 use crate::node::Power;
 use crate::world::World;
 use crate::{NodeName, mounts};
@@ -153,7 +153,7 @@ pub(super) fn run_gate_monitor(world: &mut World, dc: &NodeName, name: &NodeName
 
 /// Runs the agent on a node for one event only. A test compares its decisions with those of the real script.
 pub fn run_gate_agent(world: &mut World, name: &NodeName, sibling: &NodeName, event: GateEvent) {
-    let config = operations::config_of(world, name);
+    let config = resource_operations::config_of(world, name);
     match event {
         GateEvent::Monitor => {
             let agents = config.primitives().filter(|primitive| primitive.kind == AGENT);
@@ -230,7 +230,7 @@ fn service_may_continue(world: &mut World, name: &NodeName, primitive: &CibPrimi
 
 /// The gates of a node that returns to a partition, before its agents have run again.
 pub(super) fn gates_of_returning_node(world: &World, dc: &NodeName, name: &NodeName) -> Vec<(String, String)> {
-    let config = operations::config_of(world, dc);
+    let config = resource_operations::config_of(world, dc);
     let kept_gate = |agent: &CibPrimitive| {
         let attribute = gate_attribute(agent);
         // A probe that does not find the volume mounted removes the permanent attribute.

@@ -1,7 +1,7 @@
 //! Simulates `ip address show to NETWORK`, which shows the interfaces that have an address in a network, and `ip route
 //! list match ADDRESS`, which shows the route to the network of an address.
 
-use crate::output::{Call, failed, printed};
+use crate::call_and_output::{Call, failed, printed};
 use crate::world::World;
 use crate::{NodeName, Output};
 

@@ -21,11 +21,11 @@ mod heal_gate;
 mod heal_gate_lost_replica;
 mod ip_command;
 mod join_unit;
-mod operations;
 mod pacemaker;
 mod pacemaker_tools;
 mod postgresql_catalog;
 mod qdevice;
+mod resource_operations;
 mod scheduler;
 mod setup_scripts;
 mod state;
@@ -40,17 +40,17 @@ pub use fencing::has_pending_fencing;
 pub use heal_gate::{GateEvent, GateRule, run_gate_agent};
 pub use join_unit::UNIT as JOIN;
 pub(crate) use join_unit::start_joining;
-pub use operations::kill_resource;
-pub(crate) use operations::run_cluster;
 pub use pacemaker::{UNIT as PACEMAKER, dc_of, pacemaker_peers, runs_pacemaker};
 pub(crate) use pacemaker::{start_corosync_for, start_pacemaker, stop_pacemaker};
 pub use pacemaker_tools::would_disturb;
 pub use qdevice::UNIT as QDEVICE;
 pub(crate) use qdevice::{end_qdevice, start_qdevice};
+pub use resource_operations::kill_resource;
+pub(crate) use resource_operations::run_cluster;
 pub use state::{CibCopy, CorosyncDaemon, DataDirectory, FenceMode, NodePacemaker, StartedResource};
 pub use xml_element::Element;
 
-use super::output::Fake;
+use super::call_and_output::Fake;
 
 const FENCE_VIRSH: &str = include_str!("fence_virsh.metadata.xml");
 

@@ -5,8 +5,8 @@ use super::cib_status::ClusterState;
 use super::cib_text;
 use super::fencing::{self, FenceError};
 use super::xml_element::Element;
-use super::{corosync, crm_mon, crm_simulate, crm_verify, operations, pacemaker};
-use crate::output::{Call, failed, printed, silent};
+use super::{corosync, crm_mon, crm_simulate, crm_verify, pacemaker, resource_operations};
+use crate::call_and_output::{Call, failed, printed, silent};
 use crate::world::World;
 use crate::{NodeName, Output};
 
@@ -120,7 +120,7 @@ pub fn crm_resource(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     };
     if call.args.contains(&"--cleanup") {
         let nodes: Vec<NodeName> = config.nodes.keys().rev().cloned().collect();
-        let replies = operations::clean_up(world, at, &members);
+        let replies = resource_operations::clean_up(world, at, &members);
         let pairs = members.iter().flat_map(|member| nodes.iter().map(move |node| (&member.id, node)));
         let cleaned_up =
             pairs.fold(String::new(), |text, (id, node)| text + "Cleaned up " + id + " on " + node.as_str() + "\n");

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::database;
 use super::state::{DataDirectory, StartedResource};
-use crate::output::{Call, failed, printed, silent};
+use crate::call_and_output::{Call, failed, printed, silent};
 use crate::world::World;
 use crate::{NodeName, Output};
 

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{corosync, pacemaker};
+use crate::call_and_output::{Call, failed, printed};
 use crate::node::Active;
-use crate::output::{Call, failed, printed};
 use crate::world::World;
 use crate::{NodeName, Output};
 

@@ -4,9 +4,9 @@
 use super::corosync::KEY;
 use super::state::CibCopy;
 use super::xml_element::Element;
+use crate::call_and_output::{Call, failed, printed, silent};
 use crate::files;
 use crate::node::Active;
-use crate::output::{Call, failed, printed, silent};
 use crate::world::World;
 use crate::{NodeName, Output};
 

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::create::{BrickArguments, SAME_SERVER, parse};
 use super::transaction::{self, begin_failed};
 use super::xml::{accepted_operation, refused_operation};
+use crate::call_and_output::failed;
 use crate::disks::{Directory, is_below};
 use crate::node::{BrickRef, Volume};
-use crate::output::failed;
 use crate::world::{PeerConnection, World};
 use crate::{NodeName, Output, time};
 

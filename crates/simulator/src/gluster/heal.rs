@@ -6,8 +6,8 @@
 use super::add_brick::shown_name;
 use super::transaction::{self, no_such_volume};
 use super::xml::Xml;
+use crate::call_and_output::{failed, printed};
 use crate::node::{BrickRef, Volume};
-use crate::output::{failed, printed};
 use crate::world::World;
 use crate::{NodeName, Output, mounts, time};
 

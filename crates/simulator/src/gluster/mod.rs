@@ -20,7 +20,7 @@ mod xml;
 
 pub use peers::adopt_peer;
 
-use super::output::{Call, failed};
+use super::call_and_output::{Call, failed};
 use super::world::World;
 use crate::{NodeName, Output};
 

@@ -1,8 +1,8 @@
 //! Simulates `gluster peer` and `gluster pool`, and the script `adopt-peer`, which replaces a lost peer.
 
 use super::xml::{Xml, accepted, answer};
+use crate::call_and_output::{Call, failed};
 use crate::node::Peer;
-use crate::output::{Call, failed};
 use crate::systemd::run_job;
 use crate::world::{PeerConnection, World};
 use crate::{NodeName, Output};

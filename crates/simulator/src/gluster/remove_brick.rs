@@ -4,8 +4,8 @@
 
 use super::transaction::{self, begin_failed};
 use super::xml::{Xml, answer};
+use crate::call_and_output::failed;
 use crate::node::{BrickRef, Volume};
-use crate::output::failed;
 use crate::world::World;
 use crate::{NodeName, Output, time};
 

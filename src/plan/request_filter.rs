@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::assessment::Assessment;
 use super::maintenance;
+use super::planner_trait::Assessment;
 use crate::desired::{Spec, conditions};
 use crate::model::{Cause, Condition, NodeName, Request, ServiceName, Step, Subject, SubjectKind, Verb};
 use crate::observed::PlanContext;

@@ -6,7 +6,7 @@ use crate::model::{NodeName, ServiceName};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::services::describe_failure;
 use crate::observed::{PlanContext, gates};
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::MemberState;
 
 /// Why only `node` could run a service. `None` if another node could.

@@ -2,8 +2,8 @@
 
 use jiff::Timestamp;
 
-use super::pace::TickResult;
 use super::state_changes::{KnownState, StateChange};
+use super::tick_pauses::TickResult;
 use crate::model::History;
 use crate::view::metrics::{Changes, Reconciles, Snapshot};
 use crate::view::status_page::HealCounts;

@@ -1,7 +1,7 @@
 //! Plans the secrets of fence devices. Every node gets a file with each of them, because any node may have to fence
 //! another.
 
-use super::assessment::{Assessment, Planner};
+use super::planner_trait::{Assessment, Planner};
 use crate::model::{
     Cause, Condition, Difference, Failure, NodeName, Observed, Place, SecretError, SecretRef, Step, Subject,
     SubjectKind, SubjectState, UnknownReason, Verb,

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::de::value::StrDeserializer;
 use serde::de::{self, DeserializeSeed, Deserializer, Error as _, IntoDeserializer, Unexpected, Visitor};
 
-use super::tree::{YamlEntry, YamlNode, YamlValue};
+use super::yaml_tree::{YamlEntry, YamlNode, YamlValue};
 use crate::model::{Position, did_you_mean};
 
 /// Why a value in a spec cannot be read, such as a wrong type or an unknown key.

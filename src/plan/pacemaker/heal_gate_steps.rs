@@ -12,7 +12,7 @@ use crate::observed::PlanContext;
 use crate::observed::gates::{ClosedGate, has_rule, missing_nodes, takes_services, volume_with_closed_gate};
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::assessment::Assessment;
+use crate::plan::planner_trait::Assessment;
 use crate::tools::heal_gate::attribute;
 
 /// The rules that the configuration should have. If the service runs where a gate has not opened yet, its rule would
