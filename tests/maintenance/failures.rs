@@ -55,3 +55,28 @@ fn apply_does_not_wait_for_a_service_whose_volume_is_blocked() {
     assert!(output.contains("format /dev/vdb") && !output.contains("remaining:"), "{output}");
     stdout_on_one_line(&run(&spec, folder.path(), &["apply", "--yes", "--allow", "destructive"]), 0);
 }
+
+#[test]
+fn recovering_one_service_does_not_start_another_one_on_its_stale_replica() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let bricks = "[node01:/bricks/files/brick, node02:/bricks/files/brick]";
+    let text = fs::read_to_string(QUICKSTART)
+        .expect("the quickstart exists")
+        .replace("\nvolumes:\n", &format!("\nvolumes:\n  files: {{replica: 2, bricks: {bricks}}}\n"))
+        .replace("\nmounts:\n", "\nmounts:\n  files: {volume: files, path: /files}\n")
+        .replace("\nservices:\n", "\nservices:\n  web: {healGate: off, resources: [{mount: files}]}\n");
+    let spec = folder.path().join("spec.yaml");
+    fs::write(&spec, text).expect("it is written");
+    let bricklayer = |code: i32, args: &[&str]| stdout_on_one_line(&run(&spec, folder.path(), args), code);
+    bricklayer(0, &["apply", "--yes"]);
+    bricklayer(0, &["node", "drain", "node01"]);
+    bricklayer(0, &["simulate", "cut", "node02"]);
+
+    let refused = bricklayer(3, &RECOVER);
+    assert!(refused.contains("bricklayer service recover web --from node01"), "{refused}");
+    assert!(bricklayer(2, &["status"]).contains("node01 is drained"));
+    bricklayer(0, &RECOVER.map(|word| if word == "db" { "web" } else { word }));
+    bricklayer(0, &["simulate", "pass", "60s"]);
+    let status = bricklayer(2, &["status"]);
+    assert!(status.contains("db node01 started") && status.contains("web node01 started"), "{status}");
+}

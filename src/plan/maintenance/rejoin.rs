@@ -4,7 +4,7 @@
 //! node joins anyway, because the others may need its vote. Without, its replica is stale, and only `service recover`
 //! starts a service from it.
 
-use crate::desired::{Spec, Volume, VolumeState, conditions, subjects};
+use crate::desired::{HealGate, Spec, Volume, VolumeState, conditions, subjects};
 use crate::model::{Blocked, Cause, Condition, NodeName, Request, ServiceName, SubjectState, VolumeName, Work};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
@@ -48,6 +48,19 @@ pub(in crate::plan) fn drained_survivor<'a>(cx: &PlanContext<'a>) -> Option<&'a 
     let nodes: Vec<&NodeName> = volumes.flat_map(|(_, volume)| &volume.bricks).map(|brick| &brick.node).collect();
     let is_alone = nodes.contains(&from) && nodes.iter().all(|node| *node == from || !cx.answers(node));
     (is_alone && cx.is_drained(from) == Some(true)).then_some(from)
+}
+
+/// A service that only the standby of `node` keeps from its stale replica: its volume still has a brick on a lost node.
+pub(super) fn unprotected_service<'a>(cx: &PlanContext<'a>, node: &NodeName) -> Option<&'a ServiceName> {
+    let gluster = GlusterState::observed(cx);
+    let has_lost_brick = |(name, volume): (&VolumeName, &Volume)| {
+        let is_in_volume = |brick| gluster.volumes.known().is_none() || gluster.has_brick(name, brick);
+        volume.may_diverge()
+            && volume.bricks.iter().any(|brick| brick.node == *node)
+            && volume.bricks.iter().any(|brick| !cx.answers(&brick.node) && is_in_volume(brick))
+    };
+    let mut ungated = cx.spec.present_services().filter(|(_, service)| service.heal_gate != HealGate::Strict);
+    ungated.find(|(_, service)| service.volumes(cx.spec).any(has_lost_brick)).map(|(name, _)| name)
 }
 
 /// Blocks each heal that `node` would wait for in vain, and names both ways to continue.

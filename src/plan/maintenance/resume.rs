@@ -2,11 +2,11 @@
 //!
 //! Most steps are those of every plan. Here are the two for a drained node only, and what they wait for.
 
-use super::rejoin::{drained_survivor, healed_before_return};
+use super::rejoin::{drained_survivor, healed_before_return, unprotected_service};
 use crate::desired::{Brick, VolumeState, conditions};
 use crate::model::{
-    Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState,
-    Verb, VolumeName,
+    Cause, Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind,
+    SubjectState, Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -33,7 +33,13 @@ pub(super) fn after_recovery(cx: &PlanContext<'_>, found: &mut Assessment) {
     if let Some(node) = drained_survivor(cx)
         && found.met.contains(&conditions::pacemaker_configured(cx.spec))
     {
-        assess(cx, node, found);
+        let Some(service) = unprotected_service(cx, node) else { return assess(cx, node, found) };
+        let because = format!("service {service} has no strict heal gate, and would also start on a stale replica");
+        let hint = format!("to accept that, run `bricklayer service recover {service} --from {node}`");
+        let summary = format!("take {node} out of standby");
+        // No service starts in standby, so there is nothing to wait for.
+        found.steps.retain(|step| !matches!(step.work, Work::Wait(_)));
+        found.add_step(Step::blocked(&subject(node), Verb::Admit, summary, Cause::Unsafe, because, hint));
     }
 }
 
