@@ -20,7 +20,7 @@ pub(super) fn may_have_secret(name: &str, value: &str) -> bool {
 }
 
 /// Whether the password script of a fence agent has the password in its command line.
-pub(super) fn prints_password(name: &str, value: &str) -> bool {
+fn prints_password(name: &str, value: &str) -> bool {
     name.ends_with("_script") && ["echo ", "printf "].iter().any(|program| value.contains(program))
 }
 

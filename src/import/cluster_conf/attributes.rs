@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use roxmltree::Node;
 
-use crate::import::secrets::prints_password;
+use crate::import::secrets::may_have_secret;
 use crate::model::secret_masking::is_secret;
 
 /// The value of an attribute without spaces around it. An empty value is the same as none.
@@ -22,8 +22,23 @@ pub(super) fn flag(node: Node<'_, '_>, name: &str) -> Option<bool> {
 
 /// Removes the options with secret values from `options`, and returns them.
 pub(super) fn take_secrets(options: &mut BTreeMap<String, String>) -> BTreeMap<String, String> {
-    let (secret, public) =
-        std::mem::take(options).into_iter().partition(|(name, value)| is_secret(name) || prints_password(name, value));
+    let (secret, public) = std::mem::take(options).into_iter().partition(|(name, value)| has_secret(name, value));
     *options = public;
     secret
+}
+
+/// An SNMP community is the password of a power switch. Values such as the name of a machine are never suspected.
+fn has_secret(name: &str, value: &str) -> bool {
+    is_secret(name) || name == "community" || name.ends_with("_script") && may_have_secret(name, value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn communities_and_tokens_in_scripts_are_secrets() {
+        assert!(has_secret("community", "s3cr3t") && has_secret("passwd_script", "/bin/get --token=abc"));
+        assert!(!has_secret("passwd_script", "/bin/get-password") && !has_secret("port", "token-server"));
+    }
 }
