@@ -4,8 +4,8 @@ use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue};
 
-/// Accepts long options with one dash, as terraform spells them: `-out=FILE`.
-pub(super) fn long_option(arg: OsString) -> OsString {
+/// Adds the second dash to `-out` and `-auto-approve`, which terraform spells with one.
+pub(super) fn terraform_option(arg: OsString) -> OsString {
     match arg.to_str() {
         Some(text) if matches!(text.split('=').next(), Some("-out" | "-auto-approve")) => format!("-{text}").into(),
         _ => arg,

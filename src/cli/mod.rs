@@ -46,7 +46,7 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use error::CliError;
 use exit_code::Exit;
-use habits::{long_option, with_better_tips};
+use habits::{terraform_option, with_better_tips};
 use interrupt::Interrupt;
 use logging::TextLog;
 use options::{GlobalOptions, LogFormat, OutputFormat};
@@ -122,7 +122,7 @@ pub fn main() -> ExitCode {
 }
 
 fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
-    let args = args.into_iter().map(long_option);
+    let args = args.into_iter().map(terraform_option);
     let cli = match Cli::try_parse_from(args) {
         Ok(cli) => cli,
         Err(error) => {
@@ -231,12 +231,12 @@ mod tests {
             &["service", "move", "db", "--to", "node02"],
             &["service", "enable", "db", "-f", "db.yaml"],
         ] {
-            let args = ["bricklayer"].iter().chain(args).map(|arg| long_option(arg.into()));
+            let args = ["bricklayer"].iter().chain(args).map(|arg| terraform_option(arg.into()));
             assert!(Cli::try_parse_from(args.clone()).is_ok(), "{:?}", args.collect::<Vec<_>>());
         }
         let (_, _, err) = parse_and_print(&["bricklayer", "describe", "service", "db"]);
         assert!(err.contains("the command 'status'") && !err.contains("similar"), "{err}");
-        assert_eq!(long_option("-output".into()), "-output");
+        assert_eq!(terraform_option("-output".into()), "-output");
         assert!(Cli::try_parse_from(["bricklayer", "plan", "a.yaml", "-f", "b.yaml"]).is_err());
     }
 }

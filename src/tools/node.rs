@@ -191,7 +191,7 @@ fn read_bricks(output: &Output) -> Result<BTreeMap<String, BrickDir>, ReadError>
     rows(&output.stdout)?.into_iter().map(parse_row).collect()
 }
 
-/// The state of a block device.
+/// What a block device contains, and where it is mounted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BlockDevice {
     pub content: DeviceContent,

@@ -116,7 +116,7 @@ fn read_service(node: Node<'_, '_>) -> Result<RgmanagerService, ReadError> {
 /// What `clusvcadm` can do to a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServiceAction<'a> {
-    /// Starts the service on the member that runs the command.
+    /// `clusvcadm -e`: starts the service of rgmanager on the member that runs the command.
     Enable,
     /// Stops the service. If it has failed, it is stopped only on the member that runs the command, and becomes
     /// disabled even if that does not work.

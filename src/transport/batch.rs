@@ -186,8 +186,11 @@ fn build_program(
     for (index, command) in commands.iter().enumerate() {
         let needs_lease =
             lease.is_some() && command.effect == Effect::Changes && command.program.name() != LEASE_SCRIPT;
-        let function =
-            if needs_lease { "guarded".to_owned() } else { asking(command).unwrap_or_else(|| "run".to_owned()) };
+        let function = if needs_lease {
+            "guarded".to_owned()
+        } else {
+            if_daemon_runs(command).unwrap_or_else(|| "run".to_owned())
+        };
         if reads_file(command) {
             let _ = writeln!(files, "{}", call(index, command, "read_file"));
             continue;
@@ -229,13 +232,13 @@ fn scripts(commands: &[Command]) -> BTreeSet<Script> {
     commands.iter().filter_map(script).collect()
 }
 
-/// The call of the shell function `asking` for a command that connects to a daemon.
-fn asking(command: &Command) -> Option<String> {
+/// The shell words that make a command fail at once if its daemon is stopped. `None` if it needs no daemon.
+fn if_daemon_runs(command: &Command) -> Option<String> {
     let Daemon { socket, unit, off } = command.asks?;
-    Some(format!("asking {} {} {}", quoted(socket)?, quoted(unit)?, quoted(off)?))
+    Some(format!("if_daemon_runs {} {} {}", quoted(socket)?, quoted(unit)?, quoted(off)?))
 }
 
-/// The shell code that runs one command with a function of `batch.sh`: `run`, `asking` or `guarded`.
+/// The shell code that runs one command with a function of `batch.sh`: `run`, `if_daemon_runs` or `guarded`.
 fn call(index: usize, command: &Command, function: &str) -> String {
     let words = command.args.iter().map(|arg| quoted(arg)).collect::<Option<Vec<_>>>();
     let input = match &command.stdin {

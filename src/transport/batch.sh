@@ -52,9 +52,9 @@ read_file() {
   answer "$index" "$?" "$now" "$now"
 }
 
-# asking SOCKET UNIT OFF INDEX SECONDS PROGRAM ARGUMENT...: like run, for a program that connects to a daemon. If the
-# daemon is stopped, the program would wait for it. So this prints OFF instead, and returns 1.
-asking() {
+# if_daemon_runs SOCKET UNIT OFF INDEX SECONDS PROGRAM ARGUMENT...: like run, for a program that connects to a daemon.
+# If the daemon is stopped, the program would wait for it. So this prints OFF instead, and returns 1.
+if_daemon_runs() {
   socket=$1 unit=$2 off=$3
   shift 3
   if [ -S "$socket" ] || ! command -v "$3" >/dev/null || systemctl --quiet is-active "$unit"; then

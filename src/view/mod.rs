@@ -4,7 +4,6 @@
 //! of a value are made from the same value, so they have the same content.
 
 pub mod benchmark;
-mod buffered_output;
 pub mod diagnostics;
 pub mod dot;
 pub mod explain;
@@ -12,7 +11,9 @@ pub mod history;
 pub mod import;
 pub mod json;
 pub mod metrics;
+mod per_cluster_output;
 mod plan_overview;
+mod plan_symbols;
 pub mod plan_text;
 mod progress;
 pub mod report;
@@ -20,14 +21,13 @@ pub mod runbook;
 pub mod saved_plan;
 pub mod status;
 pub mod status_page;
-mod symbols;
 mod wrap_and_colour;
 
 use std::io::{self, BufRead, BufReader, ErrorKind, IsTerminal, Write};
 
-use buffered_output::Target;
+use per_cluster_output::Target;
 
-pub use buffered_output::OutputBlock;
+pub use per_cluster_output::OutputBlock;
 pub use progress::{RunView, StepStream};
 pub use wrap_and_colour::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
 

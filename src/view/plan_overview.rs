@@ -4,7 +4,7 @@
 mod lines;
 mod node_lists;
 
-use super::symbols;
+use super::plan_symbols;
 use super::wrap_and_colour::{Paint, WrappedText};
 use crate::model::{Plan, Risk};
 use lines::OverviewLine;
@@ -37,12 +37,12 @@ fn write_line(page: &mut WrappedText, line: &OverviewLine) {
     let text = line.text();
     let field = line.setting.as_ref().map(|setting| format!("{}:", setting.field)).unwrap_or_default();
     let mut pieces = vec![(paint, symbol), (Paint::Plain, &*text)];
-    pieces.extend(line.setting.iter().flat_map(|setting| symbols::difference(&field, setting)));
-    pieces.push((symbols::risk_paint(line.risk), &risk));
+    pieces.extend(line.setting.iter().flat_map(|setting| plan_symbols::difference(&field, setting)));
+    pieces.push((plan_symbols::risk_paint(line.risk), &risk));
     pieces.extend(line.provisional.then_some((Paint::Dim, "*")));
     page.paragraph(2, 6, &pieces);
     for change in &line.changes {
-        page.paragraph(6, 8, &symbols::difference(&format!("{}:", change.field), change));
+        page.paragraph(6, 8, &plan_symbols::difference(&format!("{}:", change.field), change));
     }
     for impact in line.impact() {
         page.paragraph(6, 8, &[(Paint::Warn, "impact:"), (Paint::Plain, &impact)]);

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::plan_overview;
-use super::symbols::{difference, risk_paint, symbol};
+use super::plan_symbols::{difference, risk_paint, symbol};
 use super::wrap_and_colour::{Paint, TextStyle, WrappedText, count};
 use crate::model::secret_masking::masked;
 use crate::model::{

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
 
 use super::change_log::ChangeLog;
-use super::cluster_record::Tick;
+use super::last_state_and_counters::Tick;
 use super::log_event::LogEvent;
 use super::recoveries::RecoveryDetector;
 use super::tick_pauses::{Pace, TickResult};

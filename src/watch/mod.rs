@@ -16,7 +16,7 @@
 
 mod change_log;
 mod cluster;
-mod cluster_record;
+mod last_state_and_counters;
 mod log_event;
 mod notifier;
 mod notify_systemd;
@@ -52,7 +52,7 @@ use crate::view::count;
 use crate::view::metrics::{self, ClusterMetrics, Metrics};
 use crate::view::status_page::{self, ClusterView};
 use cluster::WatchedCluster;
-use cluster_record::{Record, Tick};
+use last_state_and_counters::{Record, Tick};
 use notifier::Notifier;
 use notify_systemd::SystemdNotifier;
 use scheduler::Scheduler;

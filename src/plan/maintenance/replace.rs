@@ -129,7 +129,7 @@ impl Replace<'_> {
                 let hint = "delete the volume, create it again, and restore its files from a backup";
                 return Some(obstacle(Cause::Refused, because, hint));
             }
-            others.into_iter().find_map(|brick| self.replica_obstacle(name, brick))
+            others.into_iter().find_map(|brick| self.surviving_replica_obstacle(name, brick))
         })
     }
 
@@ -175,7 +175,7 @@ impl Replace<'_> {
     }
 
     /// The other replicas must be served, because the new one is filled from them.
-    fn replica_obstacle(&self, name: &VolumeName, brick: &Brick) -> Option<Obstacle> {
+    fn surviving_replica_obstacle(&self, name: &VolumeName, brick: &Brick) -> Option<Obstacle> {
         let Brick { node, path, .. } = brick;
         match self.gluster.brick_dir(node, path.as_str()).map(|dir| dir.process) {
             Some(Some(_)) => None,

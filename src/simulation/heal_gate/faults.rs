@@ -15,7 +15,7 @@ use crate::transport::simulated::{Fault, FenceMode, Schedule, Simulated, World};
 /// itself, one monitor interval, and the intervals between checks.
 const DETECTION_MS: u64 = 9000;
 
-/// Injects a random fault, or repairs something.
+/// Injects a random fault, repairs something, or runs an `apply` that may crash. Fails if that `apply` is unsafe.
 pub fn inject(run: &mut FaultRun<'_>, rng: &mut Rng) -> Result<(), String> {
     let at = run.sim.clock().as_secs();
     let only_storage_is_cut = is_only_storage_cut(&run.sim.world());

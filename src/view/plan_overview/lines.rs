@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::super::symbols::{self, Symbol};
+use super::super::plan_symbols::{self, Symbol};
 use super::node_lists;
 use crate::model::{
     Difference, NodeName, Place, Plan, PlannedStep, Risk, Run, Stdin, Step, Subject, SubjectKind, Verb, Work,
@@ -92,7 +92,7 @@ impl OverviewLine {
         self.nodes.extend(other.nodes);
         self.provisional |= other.provisional;
         if self.symbol != other.symbol {
-            self.symbol = symbols::CHANGED;
+            self.symbol = plan_symbols::CHANGED;
         }
     }
 
@@ -145,7 +145,7 @@ fn lines_of(step: &Step, plan: &Plan, services: &[&str]) -> Vec<OverviewLine> {
     let mut lines = match step.subject.kind {
         SubjectKind::Volume if is_tuning(step) && !step.why.is_empty() && step.why.iter().all(is_bookkeeping) => {
             let group = OverviewSection::Volume(step.subject.name.clone());
-            vec![OverviewLine::new(group, symbols::CHANGED, "update the list of options that bricklayer manages")]
+            vec![OverviewLine::new(group, plan_symbols::CHANGED, "update the list of options that bricklayer manages")]
         }
         SubjectKind::Cib if step.subject.node.is_none() && !step.why.is_empty() => cib_lines(&step.why, services),
         SubjectKind::Volume if is_tuning(step) => {
@@ -207,7 +207,7 @@ fn step_line(step: &Step, place: &Place, group: OverviewSection) -> OverviewLine
             text.split_once(" as ").filter(|(_, name)| !name.contains(' ')).map_or(text.clone(), |(to, _)| to.into());
     }
     let replaced = step.replaces.as_deref().filter(|_| step.subject.kind == SubjectKind::File);
-    let symbol = if replaced.is_some() { symbols::CHANGED } else { symbols::symbol(step) };
+    let symbol = if replaced.is_some() { plan_symbols::CHANGED } else { plan_symbols::symbol(step) };
     let mut line = OverviewLine::new(group, symbol, text);
     line.nodes.extend(node.map(str::to_owned));
     line.changes = match replaced {
@@ -322,7 +322,7 @@ fn is_cache_size(step: &Step, change: &Difference) -> bool {
 }
 
 fn setting(group: &OverviewSection, change: &Difference) -> OverviewLine {
-    let line = OverviewLine::new(group.clone(), symbols::symbol_of([change]), "");
+    let line = OverviewLine::new(group.clone(), plan_symbols::symbol_of([change]), "");
     OverviewLine { setting: Some(change.clone()), ..line }
 }
 
@@ -340,14 +340,14 @@ fn cib_lines(changes: &[Difference], services: &[&str]) -> Vec<OverviewLine> {
         if !added.is_empty() {
             lines.push(OverviewLine::new(
                 of.clone(),
-                symbols::ADDED,
+                plan_symbols::ADDED,
                 format!("add {} to Pacemaker", objects(&added, &of)),
             ));
         }
         if !removed.is_empty() {
             lines.push(OverviewLine::new(
                 of.clone(),
-                symbols::REMOVED,
+                plan_symbols::REMOVED,
                 format!("remove {} from Pacemaker", objects(&removed, &of)),
             ));
         }

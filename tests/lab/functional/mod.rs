@@ -21,4 +21,4 @@ mod package;
 mod quorum_device;
 mod ssh;
 mod volume_types;
-mod watch;
+mod watch_repairs_drift;
