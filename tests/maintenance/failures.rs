@@ -62,13 +62,17 @@ fn recovering_one_service_does_not_start_another_one_on_its_stale_replica() {
     let bricks = "[node01:/bricks/files/brick, node02:/bricks/files/brick]";
     let text = fs::read_to_string(QUICKSTART)
         .expect("the quickstart exists")
-        .replace("\nvolumes:\n", &format!("\nvolumes:\n  files: {{replica: 2, bricks: {bricks}}}\n"))
+        .replace("\nvolumes:\n", &format!("\nvolumes:\n  files: {{replica: 2, bricks: {bricks}}}\n"));
+    let with_web = text
         .replace("\nmounts:\n", "\nmounts:\n  files: {volume: files, path: /files}\n")
         .replace("\nservices:\n", "\nservices:\n  web: {healGate: off, resources: [{mount: files}]}\n");
     let spec = folder.path().join("spec.yaml");
-    fs::write(&spec, text).expect("it is written");
     let bricklayer = |code: i32, args: &[&str]| stdout_on_one_line(&run(&spec, folder.path(), args), code);
-    bricklayer(0, &["apply", "--yes"]);
+    // Without a heal gate, a service does not wait for a new volume, so the volume comes first.
+    for text in [text, with_web] {
+        fs::write(&spec, text).expect("it is written");
+        bricklayer(0, &["apply", "--yes"]);
+    }
     bricklayer(0, &["node", "drain", "node01"]);
     bricklayer(0, &["simulate", "cut", "node02"]);
 
