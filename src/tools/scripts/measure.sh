@@ -17,13 +17,14 @@ supervise() {
   (umask 077 && printf '%s\n' "$PPID" >"$running")
   exec 7<"$running"
   flock 7
+  trap 'kill "${watchdog-}" 2>/dev/null || :; sed 1d "$running" >&2' EXIT
+  # `timeout` repeats the signal, which must not suppress the reason.
+  trap 'trap "" TERM; exit 143' TERM
   {
     until reason_to_stop "$@" | grep . >>"$running"; do sleep 1; done
     kill -TERM "-$PPID"
   } 7<&- &
   watchdog=$!
-  trap 'kill "$watchdog" 2>/dev/null || :; sed 1d "$running" >&2' EXIT
-  trap 'exit 143' TERM
 }
 
 # counters: prints the uptime, the processor times, and the speed and the traffic of each network interface.
