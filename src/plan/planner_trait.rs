@@ -39,11 +39,6 @@ impl Assessment {
         self.unknown.insert(condition, why.clone());
     }
 
-    /// Whether the condition is not met, and a step provides it.
-    pub(super) fn is_planned(&self, condition: &Condition) -> bool {
-        !self.met.contains(condition) && self.steps.iter().any(|step| step.provides.contains(condition))
-    }
-
     pub(super) fn add_step(&mut self, step: Step) {
         self.steps.push(step);
     }

@@ -21,24 +21,8 @@ pub(super) fn assess_service(
 ) {
     if let Some(step) = next_step(cluster, group) {
         let configured = conditions::pacemaker_configured(cluster.cx.spec);
-        let step = after_volumes(cluster, &group.id, step, found);
         found.add_step(if is_configured { step } else { step.requires(configured) });
     }
-}
-
-/// Makes the start of a service depend on the steps for its volumes, so that `apply` does not wait if they are blocked.
-/// A request does not have these steps.
-fn after_volumes(cluster: &RunningCluster<'_>, name: &ServiceName, step: Step, found: &Assessment) -> Step {
-    let spec = cluster.cx.spec;
-    if step.verb != Verb::Start || cluster.cx.intent.request.is_some() {
-        return step;
-    }
-    let is_closed = gates::why_closed(cluster.pacemaker, spec, name).is_some();
-    let needed = spec.services[name].volumes(spec).flat_map(|(name, volume)| {
-        let healed = (is_closed && volume.may_diverge()).then(|| conditions::volume_healed(name));
-        healed.into_iter().chain([conditions::volume_usable(name)])
-    });
-    needed.filter(|condition| found.is_planned(condition)).fold(step, Step::requires)
 }
 
 /// A device that failed on all nodes is retried once in each run. Its cause may have been fixed since, and Pacemaker

@@ -5,12 +5,10 @@ use std::collections::BTreeMap;
 use super::shared_context::{POLL, RunningCluster};
 use crate::desired::{Service, conditions, heal_gates, subjects};
 use crate::model::{
-    Cause, Condition, Gate, GateStrength, NodeName, ServiceName, Step, Subject, SubjectKind, SubjectState, Verb,
-    VolumeName,
+    Cause, Gate, GateStrength, NodeName, ServiceName, Step, Subject, SubjectKind, Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::gates::{ClosedGate, has_rule, missing_nodes, takes_services, volume_with_closed_gate};
-use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::heal_gate::attribute;
@@ -66,17 +64,11 @@ pub(super) fn wait_for_gate(
         && missing_nodes(pacemaker, cluster.cx.spec, volume).is_empty();
     let summary = format!("the replica of volume {volume} on {node} to be up to date");
     let wait = Step::wait(&Subject::on(SubjectKind::Gate, volume, node), Verb::Open, summary, POLL);
-    // The gate does not open while a step for the replica is blocked, directly or by another step.
-    let planned = replica_ready(cluster.cx, volume, node).into_iter().filter(|condition| found.is_planned(condition));
-    opens.then(|| planned.fold(wait, Step::requires))
-}
-
-/// The conditions that `node` has a usable replica of a volume.
-fn replica_ready(cx: &PlanContext<'_>, name: &VolumeName, node: &NodeName) -> Vec<Condition> {
-    let (gluster, volume) = (GlusterState::observed(cx), &cx.spec.volumes[name]);
-    let is_missing = volume.bricks.iter().any(|brick| brick.node == *node && !gluster.has_brick(name, brick));
-    let grown = is_missing.then(|| subjects::volume(name).is(SubjectState::Grown));
-    [conditions::volume_usable(name), conditions::volume_healed(name)].into_iter().chain(grown).collect()
+    // While the heal is blocked, the gate does not open.
+    let healed = conditions::volume_healed(volume);
+    let heals = |step: &Step| step.provides.contains(&healed) && matches!(step.work, Work::Blocked(_));
+    let is_blocked = found.steps.iter().any(heals);
+    opens.then(|| if is_blocked { wait.requires(healed) } else { wait })
 }
 
 /// The step for a service whose gate is closed. It is blocked if the user has to bring back a node with a replica.
