@@ -78,7 +78,8 @@ fn the_first_apply_suggests_commands_that_work_when_pasted() {
     assert!(!shell(&apply).contains("Try next"));
 }
 
-/// With an arbiter, clients keep quorum. A heal gate that was not configured yet was once reported as "too few bricks".
+/// A spec with an arbiter volume and a fence device whose secret file is missing. Its unconfigured heal gate must not
+/// be reported as "too few bricks".
 const WEB_CLUSTER: &str = "\
 apiVersion: bricklayer/v1
 cluster: www

@@ -17,7 +17,7 @@ fn map() -> String {
     fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("ARCHITECTURE.md")).unwrap()
 }
 
-/// The lines `LAYER → LAYER, LAYER` of the drawing.
+/// Parses the lines `LAYER → LAYER, LAYER` of the layer diagram in `ARCHITECTURE.md`.
 fn drawn(map: &str) -> Layers {
     let (_, below) = map.split_once("\n## Layers\n").expect("ARCHITECTURE.md has a heading `Layers`");
     let drawing = below.split("```").nth(1).expect("a drawing follows it");

@@ -90,7 +90,7 @@ fn start_prometheus(folder: &Path, target: &str) -> Option<(BackgroundProcess, S
     Some((BackgroundProcess(prometheus), address))
 }
 
-/// Runs a query, and returns the response.
+/// Runs a Prometheus query, and returns the HTTP response.
 fn query(address: &str, query: &str) -> String {
     let encoded: Vec<String> = query.bytes().map(|byte| format!("%{byte:02x}")).collect();
     get(address, &format!("/api/v1/query?query={}", encoded.concat()), "")

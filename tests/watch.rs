@@ -37,7 +37,7 @@ pub fn start_listening(folder: &Path, args: &[&str]) -> (BackgroundProcess, Stri
     (watch, address.replace("0.0.0.0", "127.0.0.1"))
 }
 
-/// Reads a text until it contains `part`, and returns it.
+/// Calls `read` until its text contains `part`, and returns that text. Panics after a minute.
 #[track_caller]
 pub fn wait_for(part: &str, read: impl Fn() -> String) -> String {
     let deadline = Instant::now() + Duration::from_secs(60);

@@ -1,4 +1,4 @@
-//! Finds the resource that limits each workload, and the changes of the spec that would help.
+//! Finds the bottleneck of each benchmark workload, and suggests changes to the spec that would help.
 
 use super::setup::BenchSetup;
 use crate::desired::Volume;
@@ -6,11 +6,11 @@ use crate::model::{Bottleneck, Comparison, Spread, Workload, WriteLatency};
 use crate::tools::bench::Sample;
 use crate::tools::gluster_options;
 
-/// From this ratio on, the volume is not the reason for the speed of a workload.
+/// The ratio of volume speed to local disk speed at or above which the volume is not the bottleneck.
 const AS_FAST_AS_LOCAL: f64 = 0.8;
-/// From this load on, a processor or a network interface is saturated.
+/// The utilization (0 to 1) at or above which a processor or a network interface counts as saturated.
 const SATURATED: f64 = 0.85;
-/// From this fraction of processor time in iowait on, a workload waits for the disk.
+/// The fraction of processor time in iowait at or above which a workload counts as disk-bound.
 const WAITS_FOR_DISK: f64 = 0.1;
 
 pub(super) fn compare(
@@ -36,7 +36,7 @@ pub(super) fn compare(
     Comparison { workload, unit: workload.unit(), replicated, local, ratio, limit }
 }
 
-/// If nothing is saturated, the workload waits for one request after another.
+/// The bottleneck of a latency-bound workload: whichever of disk, network and FUSE adds most to the write latency.
 fn slowest_part(workload: Workload, latency: WriteLatency) -> Bottleneck {
     let network_ms = latency.network_ms.unwrap_or_default();
     if syncs_often(workload) && latency.disk_ms > latency.fuse_ms().max(network_ms) {

@@ -15,7 +15,7 @@ pub(crate) enum BenchError {
     TooManyClients(u64),
     #[error("{0}")]
     Unknown(UnknownReason),
-    /// `fits` is the largest size that is possible, if there is one.
+    /// The benchmark needs more space or memory than is free. `fits` is a smaller size that would work, if any.
     #[error("a benchmark of {size} MiB needs {needed} MiB of {resource}, but only {available} MiB are available")]
     TooLarge { size: u64, resource: &'static str, needed: u64, available: u64, fits: Option<u64> },
     #[error(transparent)]

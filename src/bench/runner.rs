@@ -16,7 +16,7 @@ use crate::run::reconcile::Reconciler;
 use crate::tools::bench::{self, Sample, Testbed};
 use crate::tools::error_message;
 
-/// A measurement that has just ended.
+/// A progress event of a benchmark: the result of one measurement that has just finished.
 pub(crate) struct BenchEvent {
     pub(crate) run: u16,
     pub(crate) side: Side,
@@ -26,7 +26,7 @@ pub(crate) struct BenchEvent {
 
 type Samples = BTreeMap<(Workload, Side), Vec<Sample>>;
 
-/// Has the lease of one node from its first command until [`Self::finish`].
+/// Runs a benchmark on one node. Holds the node's lease (lock) from [`Self::start`] until [`Self::finish`].
 pub(crate) struct BenchRunner<'a> {
     reconciler: &'a Reconciler<'a>,
     node: &'a NodeName,
@@ -86,7 +86,7 @@ impl<'a> BenchRunner<'a> {
         result
     }
 
-    /// Returns a note if pgbench cannot connect as a client of the service would.
+    /// Creates the benchmark databases. Returns a note for the report if pgbench has to use the local socket.
     async fn create_databases(&mut self) -> Result<Option<String>, BenchError> {
         let Some(command) = self.testbed.create_databases() else { return Ok(None) };
         let note =
@@ -105,7 +105,7 @@ impl<'a> BenchRunner<'a> {
         result
     }
 
-    /// The sides take turns, so that other load on the node affects both.
+    /// Measures every workload in every run. Alternates between volume and local disk, so other load affects both.
     async fn measure_all(
         &mut self,
         setup: &BenchSetup,
@@ -124,7 +124,7 @@ impl<'a> BenchRunner<'a> {
         Ok(samples)
     }
 
-    /// Ctrl-C ends only the measurement itself at once, because the cleanup can stop that on the node.
+    /// Measures one workload once. Ctrl-C cancels the measurement at once; the cleanup later stops it on the node.
     async fn measure(&mut self, setup: &BenchSetup, side: Side, workload: Workload) -> Result<Sample, BenchError> {
         if workload == Workload::ReadAfterRestart {
             self.restart(setup, side).await?;
@@ -138,7 +138,8 @@ impl<'a> BenchRunner<'a> {
         }
     }
 
-    /// The service is restarted like `service restart` does it, with all safety rules.
+    /// Restarts the database before a cold-cache measurement. The real service is restarted as by `service restart`,
+    /// with all safety rules.
     async fn restart(&mut self, setup: &BenchSetup, side: Side) -> Result<(), BenchError> {
         if let Some(command) = self.testbed.restart(side) {
             self.execute(command).await?;
@@ -169,7 +170,7 @@ impl<'a> BenchRunner<'a> {
         Ok(())
     }
 
-    /// Returns the standard output of the command.
+    /// Runs a benchmark command under the node's lease, logs it in the journal, and returns its standard output.
     async fn execute(&mut self, command: Command) -> Result<String, BenchError> {
         self.take_lease().await?;
         self.log(&command, None)?;
@@ -201,7 +202,7 @@ impl<'a> BenchRunner<'a> {
     }
 }
 
-/// Why a run has not finished.
+/// Why a reconcile run did not finish: its first failed or blocked step, or else the time limit.
 fn obstacle(report: &Report) -> String {
     let blocked = report.left.blocked().filter_map(|planned| match &planned.step.work {
         Work::Blocked(blocked) => Some(blocked.because.as_str()),

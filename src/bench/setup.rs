@@ -8,7 +8,7 @@ use crate::observed::PlanContext;
 use crate::observed::databases::Database;
 use crate::tools::bench::{self, BenchServer, Testbed};
 
-/// The choices of the user.
+/// The benchmark options from the command line.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BenchOptions {
     pub(crate) size_mib: Option<u64>,
@@ -16,7 +16,7 @@ pub(crate) struct BenchOptions {
     pub(crate) may_restart: bool,
 }
 
-/// A benchmark that is ready to run.
+/// The resolved parameters of a benchmark: its service, node, data size and workloads.
 #[derive(Clone, Debug)]
 pub(crate) struct BenchSetup {
     pub(crate) service: ServiceName,
@@ -27,12 +27,12 @@ pub(crate) struct BenchSetup {
     pub(crate) effort: Effort,
     pub(crate) workloads: Vec<Workload>,
     pub(crate) notes: Vec<String>,
-    /// The same suggestion as in `status`.
+    /// Advice on tuning the database settings, if any. `status` prints this message too.
     pub(super) suggested_settings: Option<String>,
 }
 
 impl BenchSetup {
-    /// `node` runs the service.
+    /// Chooses the size and workloads for a benchmark of `service`, which must be running on `node`.
     pub(crate) fn new(
         cx: &PlanContext<'_>,
         service: &ServiceName,
@@ -63,7 +63,7 @@ impl BenchSetup {
     }
 }
 
-/// The places on `node` that a benchmark of `service` uses.
+/// The mount, database server and free capacity that a benchmark of `service` can use on `node`.
 pub(crate) fn testbed(cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Result<Testbed, BenchError> {
     let mount = measured_mount(cx.spec, service)?;
     known(&cx.node_facts(node))?;
@@ -88,7 +88,7 @@ fn known<T>(observed: &Observed<T>) -> Result<&T, BenchError> {
     }
 }
 
-/// The mount with the database of the service, or else its first one.
+/// The mount to benchmark: the one that holds the service's database, or else the service's first mount.
 fn measured_mount<'a>(spec: &'a Spec, name: &ServiceName) -> Result<&'a Mount, BenchError> {
     let service = &spec.services[name];
     let with_database = databases::of_service(service).and_then(|database| databases::data_mount(spec, database));
@@ -97,7 +97,7 @@ fn measured_mount<'a>(spec: &'a Spec, name: &ServiceName) -> Result<&'a Mount, B
     mount.filter(|mount| spec.volumes.contains_key(&mount.volume)).ok_or_else(|| BenchError::NoVolume(name.clone()))
 }
 
-/// Each workload uses the data of those before it.
+/// The workloads to benchmark, in order. Each uses the data that the earlier ones wrote.
 fn workloads(testbed: &Testbed, options: BenchOptions) -> Vec<Workload> {
     if testbed.server.is_none() {
         return vec![Workload::SmallFiles, Workload::ListDirectory, Workload::WriteLargeFile, Workload::ReadLargeFile];

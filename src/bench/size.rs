@@ -6,17 +6,18 @@ use crate::tools::bench::Capacity;
 /// The size of pgbench's smallest database. All sizes in this file are in MiB.
 const SMALLEST: u64 = 15;
 const LARGE_FILE: u64 = 1024;
-/// The space for a new data directory, or for the small files.
+/// A fixed allowance in MiB, added to a benchmark's estimated need for disk space and for memory.
 const OVERHEAD: u64 = 64;
-/// The WAL of 20,000 transactions.
+/// The MiB of WAL that pgbench is assumed to write per second (20,000 transactions).
 const WAL_PER_SECOND: u64 = 10;
 
-/// Four times the cache of a database, so that the cache alone does not decide the result.
+/// The default benchmark size in MiB: four times `shared_buffers`, to exceed the cache, or 1 GiB without a database.
 pub(super) fn default(capacity: &Capacity) -> u64 {
     if capacity.shared_buffers == 0 { LARGE_FILE } else { 4 * capacity.shared_buffers }
 }
 
-/// The requested size, or else the default size, halved until it fits. pgbench runs for `seconds` each time.
+/// Chooses the benchmark size in MiB. The default is halved until it fits; a requested size that does not fit is an
+/// error. `seconds` is the duration of one pgbench run.
 pub(super) fn choose(requested: Option<u64>, capacity: &Capacity, seconds: u64) -> Result<u64, BenchError> {
     let first = requested.unwrap_or_else(|| default(capacity));
     let Some((resource, needed, available)) = shortage(first, capacity, seconds) else { return Ok(first) };
@@ -28,7 +29,7 @@ pub(super) fn choose(requested: Option<u64>, capacity: &Capacity, seconds: u64) 
     }
 }
 
-/// The first resource that is too small, with the needed and the available amount.
+/// The first of volume space, local space and memory that is too small for a benchmark, with MiB needed and available.
 fn shortage(size: u64, capacity: &Capacity, seconds: u64) -> Option<(&'static str, u64, u64)> {
     // `max_wal_size` is a soft limit.
     let wal = (2 * size + WAL_PER_SECOND * seconds).min(capacity.max_wal_size * 3 / 2);

@@ -101,13 +101,12 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
     duration.try_into().map_err(|_| "a duration cannot be negative".to_owned())
 }
 
-/// Who has approved the steps of a run.
+/// The user's approval for one `apply`: whether to prompt, and which steps may run.
 #[derive(Clone, Debug, Default)]
 struct Consent {
     /// Whether to run without asking the user for approval.
     without_question: bool,
-    /// The only steps that may run. Without it, they are those of the plan that the user confirms or, if there is no
-    /// question, all steps.
+    /// The only steps that may run. `None` permits the plan that the user confirms, or all steps without a prompt.
     steps: Option<Approval>,
 }
 
@@ -147,7 +146,7 @@ async fn apply(
     apply_with(args, Consent { without_question: args.yes, steps }, ui, cluster, interrupt).await
 }
 
-/// Like [`apply`], for steps that may already be approved.
+/// Plans and applies the changes of one cluster. Asks for approval of each plan, unless `consent` already gives it.
 async fn apply_with(
     args: &ApplyArgs,
     consent: Consent,

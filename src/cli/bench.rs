@@ -70,7 +70,7 @@ pub struct BenchArgs {
     path: SpecFileArg,
 }
 
-/// Returns MiB. As in PostgreSQL, all units are binary.
+/// Parses a size such as `500MB` or `4GB` into MiB. As in PostgreSQL, all units are binary.
 fn parse_size(text: &str) -> Result<u64, &'static str> {
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     match (number.parse::<u32>(), unit.trim().to_ascii_lowercase().as_str()) {
@@ -163,7 +163,8 @@ impl BenchCommand<'_> {
         node.ok_or_else(|| BenchError::NotRunning(self.service.clone()))
     }
 
-    /// After a failover, the local files are on the old node, and the database is on the new one.
+    /// Removes leftover benchmark data from every node that may run the service. After a failover, the local files are
+    /// on the old node, and the database is on the new one.
     async fn clean(&self, ui: &mut Ui) -> Result<Exit, CliError> {
         let (spec, journal) = (self.cluster.spec(), self.cluster.journal()?);
         let reconciler = self.cluster.reconciler(&journal, RESTART_LIMIT, self.interrupt.stop());

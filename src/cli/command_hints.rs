@@ -11,8 +11,8 @@ use crate::transport::quoted;
 /// The spec that commands use by default.
 const DEFAULT_SPEC: &str = "bricklayer.yaml";
 
-/// The arguments that every command for a cluster needs, each after a space and quoted for a shell. Empty if the
-/// command finds the spec and its state without them.
+/// The `--state-dir` option and the spec path to append to suggested `bricklayer` commands, each after a space and
+/// quoted for a shell. Empty if both are the defaults.
 pub(super) struct SpecArguments(String);
 
 impl SpecArguments {
@@ -22,12 +22,12 @@ impl SpecArguments {
         Self(state_dir.into_iter().chain(spec).collect())
     }
 
-    /// Adds the arguments to one command.
+    /// Appends `--state-dir` and the spec path to a suggested `bricklayer` command.
     pub(super) fn command(&self, command: &str) -> String {
         format!("{command}{}", self.0)
     }
 
-    /// Adds the arguments to the commands in `text`, which are in backticks.
+    /// Appends `--state-dir` and the spec path to each `bricklayer` command that `text` has in backticks.
     pub(super) fn complete(&self, text: &str) -> String {
         let parts = text.split('`').enumerate().map(|(index, part)| {
             let is_command = index % 2 == 1 && part.starts_with("bricklayer ");

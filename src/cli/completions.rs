@@ -16,7 +16,7 @@ use crate::desired::Spec;
 use crate::spec;
 use crate::view::Ui;
 
-/// The scripts set this variable to the name of the shell.
+/// The environment variable that a completion script sets to the name of its shell when it calls bricklayer.
 const VARIABLE: &str = "BRICKLAYER_COMPLETE";
 
 /// Print a completion script for your shell
@@ -46,8 +46,8 @@ pub fn run(args: &CompletionsArgs, ui: &mut Ui, command: &Command) -> Result<Exi
     Ok(Exit::Success)
 }
 
-/// Answers a completion script, if one has called this process. A failure completes nothing and prints nothing, because
-/// the user is typing.
+/// Prints the candidates if a shell completion script has called this process, and returns whether one has. Errors are
+/// not printed, because the user is typing.
 #[must_use]
 pub fn answer(args: impl IntoIterator<Item = OsString>, commands: fn() -> Command) -> bool {
     if std::env::var_os(VARIABLE).is_none() {
@@ -58,7 +58,7 @@ pub fn answer(args: impl IntoIterator<Item = OsString>, commands: fn() -> Comman
     true
 }
 
-/// The keys of the spec, for `explain`.
+/// Shell completion candidates for `bricklayer explain`: all keys of the spec format.
 pub fn keys() -> Vec<CompletionCandidate> {
     spec::explain_all().into_iter().map(|key| CompletionCandidate::new(key.path)).collect()
 }
@@ -82,7 +82,8 @@ fn names(of: impl Fn(&Spec) -> Vec<String>) -> Vec<CompletionCandidate> {
     names.into_iter().map(CompletionCandidate::new).collect()
 }
 
-/// The specs whose names are completed in `folder`.
+/// The specs from which shell completion takes names: those on the command line, else `bricklayer.yaml`, else all specs
+/// in `folder`.
 fn spec_files(args: impl Iterator<Item = PathBuf>, folder: &Path) -> Vec<PathBuf> {
     let is_spec = |path: &PathBuf| path.extension().is_some_and(|end| end == "yaml" || end == "yml") && path.is_file();
     let typed: Vec<PathBuf> = args.map(|path| folder.join(path)).filter(is_spec).collect();

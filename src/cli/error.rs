@@ -15,7 +15,7 @@ pub struct CliError {
 }
 
 impl CliError {
-    /// `message` is one sentence that starts in lower case and has no full stop.
+    /// Creates an error without hints. `message` is one sentence that starts in lower case and has no full stop.
     pub fn new(message: impl fmt::Display) -> Self {
         Self { message: message.to_string(), hints: Vec::new() }
     }

@@ -24,10 +24,10 @@ pub trait Cluster {
 
     fn spec(&self) -> &Spec;
 
-    /// The arguments of commands that messages recommend for this cluster.
+    /// The spec path and `--state-dir` to append to the commands that hints suggest for this cluster.
     fn arguments(&self) -> &SpecArguments;
 
-    /// From now on, plans contain only the steps for `request`, not all differences from the spec.
+    /// Limits all later plans to the steps for one user request, such as a drain, instead of the whole spec.
     fn request(&mut self, request: Request);
 
     /// Observes the nodes and makes a plan.
@@ -39,7 +39,7 @@ pub trait Cluster {
     /// Observes the nodes and returns their state.
     fn status(&mut self) -> LocalBoxFuture<'_, Status>;
 
-    /// Builds the status from the answers of the last plan, and then discards these answers. Sends no query.
+    /// Builds the status from the query results cached by the last plan, then discards them. Contacts no node.
     fn take_status(&mut self) -> Status;
 
     /// Reads past outages from the logs of the nodes.
@@ -51,7 +51,7 @@ pub trait Cluster {
     }
 }
 
-/// The settings of one run.
+/// The permissions, time limits and event callback for one run of the reconcile loop.
 pub struct ApplyRun<'a> {
     pub allow: &'a Allow,
     /// The steps that the user has approved. `None` permits every step that `allow` permits.
@@ -110,7 +110,7 @@ pub fn read(ui: &mut Ui, file: &Path) -> Result<Spec, CliError> {
     accept(ui, file, spec::load(file)?)
 }
 
-/// Like [`read`], but refuses a spec with secrets that cannot be read here.
+/// Reads the spec in `file`, and refuses it if one of its secrets cannot be read on this machine.
 pub fn read_with_secrets(ui: &mut Ui, file: &Path) -> Result<Spec, CliError> {
     let mut loaded = spec::load(file)?;
     secret_checks::check(&mut loaded, file, Severity::Error);
@@ -169,7 +169,7 @@ pub(super) mod testing {
     use super::*;
     use crate::model::{Cause, PlannedStep, Step, StepState, Subject, SubjectKind, Verb, Verdict};
 
-    /// Returns `plan` and `verdict`, and counts its runs.
+    /// A test cluster that always returns `plan` and `verdict`, and counts how often it is applied.
     pub struct FakeCluster {
         pub plan: Plan,
         pub verdict: Verdict,

@@ -12,7 +12,7 @@ pub(super) fn terraform_option(arg: OsString) -> OsString {
     }
 }
 
-/// Corrects the tips in a usage error.
+/// Replaces clap's misleading tips in a usage error, and suggests our equivalent of a kubectl or terraform command.
 pub(super) fn with_better_tips(mut error: clap::Error) -> clap::Error {
     let mut tips = match error.remove(ContextKind::Suggested) {
         Some(ContextValue::StyledStrs(tips)) => tips,

@@ -117,7 +117,7 @@ fn found(spec: &Spec) -> String {
     format!("found {}\n", objects.join(", "))
 }
 
-/// Checks that the text is valid, and that it has everything of the draft.
+/// Checks that the generated YAML `text` is a valid spec, and parses back to exactly the imported `draft`.
 fn check(draft: &Draft, out: &Path, text: &str, ui: &mut Ui) -> Result<(), CliError> {
     let loaded = spec::from_bytes(&out.display().to_string(), text.as_bytes().to_vec());
     if loaded.spec.as_ref() == Some(&draft.spec) {

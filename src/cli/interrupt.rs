@@ -17,12 +17,13 @@ pub struct Interrupt {
 }
 
 impl Interrupt {
-    /// An interrupt that no signal triggers.
+    /// Creates an `Interrupt` without installing signal handlers.
     pub fn without_signals() -> Self {
         Self { stop: Arc::new(watch::Sender::new(false)), deferred: Arc::default() }
     }
 
-    /// Handles signals from now on. This needs a runtime with its own threads, because a prompt blocks the main thread.
+    /// Installs the handlers for Ctrl-C and SIGTERM. Needs a multi-threaded runtime, because a prompt blocks the main
+    /// thread.
     pub fn listen() -> Result<Self, CliError> {
         let listen = |kind| signal(kind).map_err(|error| CliError::new(format!("cannot listen for signals: {error}")));
         let (mut ctrl_c, mut terminate) = (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
@@ -60,7 +61,7 @@ impl Interrupt {
     }
 }
 
-/// Defers interrupts until it is dropped.
+/// A guard during whose lifetime Ctrl-C and SIGTERM only request a stop instead of ending the process.
 pub struct DeferredInterrupts(Arc<AtomicUsize>);
 
 impl Drop for DeferredInterrupts {

@@ -9,12 +9,12 @@ use std::fs;
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
 
-/// The name of this run: host, boot, process namespace, process and `run`, a random number.
+/// The ID under which this process holds leases: host name, boot ID, PID namespace, PID and the random number `run`.
 pub(super) fn owner(run: u64) -> String {
     format!("{}:{:08x}", process(std::process::id()), run & 0xffff_ffff)
 }
 
-/// Whether `owner` was a run on this machine that has ended. If in doubt, returns `false`.
+/// Whether the lease holder `owner` was a process on this machine that has ended. If in doubt, returns `false`.
 pub(super) fn is_gone(owner: &str) -> bool {
     let Some((its_process, _)) = owner.rsplit_once(':') else { return false };
     let Some(id) = its_process.rsplit(':').next().and_then(|id| id.parse::<u32>().ok()) else { return false };

@@ -21,7 +21,7 @@ use crate::view::{Paint, TextStyle, WrappedText};
 pub enum TextLog {
     /// With all fields, for files and for other programs.
     Full { colour: bool },
-    /// Only what a user reads on a terminal.
+    /// Only the time, the cluster, the message and the reason, for a user at a terminal.
     Short(TextStyle),
 }
 
@@ -70,7 +70,7 @@ where
     }
 }
 
-/// The message, and the fields that it does not repeat.
+/// The fields of a `tracing` event that the short log format prints.
 #[derive(Default)]
 struct ShownFields {
     cluster: String,

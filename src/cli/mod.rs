@@ -106,7 +106,7 @@ enum CliCommand {
     Man(man::ManArgs),
 }
 
-/// All commands with their arguments. The reference in `docs/` is made from it.
+/// The clap definition of the command line, from which the reference in `docs/` is generated.
 #[must_use]
 pub fn commands() -> clap::Command {
     Cli::command()

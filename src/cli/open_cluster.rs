@@ -41,7 +41,7 @@ pub struct OpenCluster {
     arguments: SpecArguments,
     transport: Box<dyn Transport>,
     state_folder: PathBuf,
-    /// The answers of the nodes from which the last plan was made. The next run starts with them.
+    /// The cached query results from which the last plan was made. The next `apply` starts with them.
     observed: Facts,
     request: Option<Request>,
 }
@@ -158,7 +158,7 @@ impl OpenCluster {
             .map_err(|error| CliError::new(format!("cannot write the journal {}: {error}", path.display())))
     }
 
-    /// The settings for a run that ends after `limit` at the latest.
+    /// Creates the reconcile loop for this cluster. It starts no more steps after `limit`.
     pub(super) fn reconciler<'a>(
         &'a self,
         journal: &'a Journal,
@@ -179,7 +179,7 @@ impl OpenCluster {
         }
     }
 
-    /// Queries the nodes until `read` has all the answers that it needs, and returns its result.
+    /// Calls `read` repeatedly, running the node queries that it requests, until none is missing. Returns its result.
     pub(super) async fn query<T>(&self, read: impl Fn(&PlanContext<'_>) -> T) -> T {
         let intent = Intent::default();
         let draft = |facts: &Facts| {

@@ -7,7 +7,8 @@ use crate::model::{Findings, SecretError, Severity};
 use crate::spec::LoadedSpec;
 use crate::transport::check_secret;
 
-/// Adds an error for each secret that cannot be used. `missing` is the severity for those that do not exist here.
+/// Adds a finding to `loaded` for each unusable secret. A secret that is missing or unreadable on this machine gets the
+/// severity `missing`; all others are errors.
 ///
 /// The paths of secret files are relative to the folder of `file`, which contains the spec.
 pub(super) fn check(loaded: &mut LoadedSpec, file: &Path, missing: Severity) {

@@ -83,7 +83,7 @@ pub fn run(args: &SimulateArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<E
     }
 }
 
-/// Changes one node. `result` describes its new state.
+/// Applies `change` to one simulated node, and prints its name followed by `result`, such as "has no power".
 fn change_node(
     ui: &mut Ui,
     global: &GlobalOptions,

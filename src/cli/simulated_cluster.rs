@@ -10,7 +10,7 @@ use crate::desired::{Brick, FenceDevice, Node, Resource, Spec};
 use crate::model::NodeName;
 use crate::transport::simulated::{Alias, Machine, Simulated, World, WorldFileError};
 
-/// Loads the saved cluster, and adds nodes and disks that are new in the spec.
+/// Loads or creates the simulated cluster in `state_folder`, and adds nodes and disks that are new in the spec.
 pub(super) fn open(spec: &Spec, state_folder: &Path) -> Result<Simulated, WorldFileError> {
     let simulated = Simulated::in_file(state_folder.join("world.json"));
     simulated.change(|world| {
@@ -34,7 +34,7 @@ pub(super) fn open(spec: &Spec, state_folder: &Path) -> Result<Simulated, WorldF
     Ok(simulated)
 }
 
-/// Gives each address in the spec its IP address there, which `hosts: managed` writes to `/etc/hosts`.
+/// Gives the simulated nodes the IP addresses from the spec, which `hosts: managed` writes to `/etc/hosts`.
 fn set_ip_addresses(world: &mut World, spec: &Spec) {
     for (name, node) in &spec.nodes {
         for address in [&node.addresses.storage, &node.addresses.cluster].into_iter().flatten() {
@@ -70,7 +70,7 @@ fn offer_packages(world: &mut World, spec: &Spec) {
     }
 }
 
-/// Gives each node an address in the network of each service address, from `.11`.
+/// Gives each simulated node an address in the /24 network of each floating IP: `.11`, `.12`, and so on.
 fn add_service_networks(world: &mut World, spec: &Spec) {
     for resource in spec.services.values().flat_map(|service| &service.resources) {
         let Resource::Ip(service_ip) = resource else { continue };

@@ -18,7 +18,7 @@ use crate::model::{DomainName, FenceDeviceName, MountName, NodeName};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Absent {
     pub nodes: BTreeSet<NodeName>,
-    /// Mounts whose entry has no `path`.
+    /// The mounts to remove whose entry has no `path`. Those with a `path` are in `Spec::mounts`.
     pub mounts: BTreeSet<MountName>,
     pub quorum_device: bool,
     pub fence_devices: BTreeSet<FenceDeviceName>,
@@ -52,7 +52,7 @@ pub(super) fn removed() -> OutputMap {
     OutputMap::default().with("state", "absent")
 }
 
-/// A section with an entry for each object, and for each name in `absent`.
+/// Builds a YAML section with an entry for each object, and `{state: absent}` for each name in `absent`.
 pub(super) fn with_absent<Name: Display, T, V: Into<OutputValue>>(
     objects: &BTreeMap<Name, T>,
     written: impl Fn(&T) -> V,

@@ -1,6 +1,6 @@
-//! The conditions that steps of more than one topic require or provide, so that planners need not know each other.
+//! The conditions that order steps across planners: one planner's step provides a condition, another's requires it.
 //!
-//! A condition that only one topic uses is defined there.
+//! A condition that only one planner uses is defined in that planner.
 
 use super::{Brick, Spec, subjects};
 use crate::model::{Condition, NodeName, ServiceName, Subject, SubjectKind, SubjectState, VolumeName};
@@ -13,17 +13,17 @@ pub(crate) fn daemon_running(node: &NodeName, daemon: &str) -> Condition {
     Subject::on(SubjectKind::Unit, daemon, node).is(SubjectState::Running)
 }
 
-/// `/etc/hosts` of `node` has the names of all nodes.
+/// The condition that `/etc/hosts` of `node` has the names of all nodes.
 pub(crate) fn names_known(node: &NodeName) -> Condition {
     Subject::on(SubjectKind::Hosts, "/etc/hosts", node).is(SubjectState::Written)
 }
 
-/// `node` is in the trusted pool, and connected both ways with every other member.
+/// The condition that `node` is in the trusted pool, and connected both ways with every other member.
 pub(crate) fn in_pool(node: &NodeName) -> Condition {
     subjects::peer(node).is(SubjectState::InThePool)
 }
 
-/// The other peers know `node` by its storage name.
+/// The condition that the other peers know `node` by its storage name.
 pub(crate) fn known_by_storage_name(node: &NodeName) -> Condition {
     subjects::peer(node).is(SubjectState::KnownByItsStorageName)
 }
@@ -37,67 +37,68 @@ pub(crate) fn can_hold_bricks(spec: &Spec, node: &NodeName) -> Vec<Condition> {
     conditions
 }
 
-/// A volume can be created or started on `brick`.
+/// The condition that a volume can be created or started on `brick`.
 pub(crate) fn brick_ready(brick: &Brick) -> Condition {
     subjects::brick(brick).is(SubjectState::Ready)
 }
 
-/// A brick process serves `brick`.
+/// The condition that a brick process serves `brick`.
 pub(crate) fn brick_served(brick: &Brick) -> Condition {
     subjects::brick(brick).is(SubjectState::Served)
 }
 
-/// `volume` has the shape of the spec.
+/// The condition that `volume` has the bricks and the replica or disperse counts from the spec.
 pub(crate) fn volume_shaped(volume: &VolumeName) -> Condition {
     subjects::volume(volume).is(SubjectState::InShape)
 }
 
-/// Enough bricks of `volume` are served for clients to use it.
+/// The condition that enough bricks of `volume` are served for clients to use it.
 pub(crate) fn volume_usable(volume: &VolumeName) -> Condition {
     subjects::volume(volume).is(SubjectState::ReadyForUse)
 }
 
-/// Every replica of `volume` is up to date and served.
+/// The condition that every replica of `volume` is up to date and served.
 pub(crate) fn volume_healed(volume: &VolumeName) -> Condition {
     subjects::volume(volume).is(SubjectState::Healed)
 }
 
-/// The file at `path` has the text that bricklayer writes there.
+/// The condition that the file at `path` has the text that bricklayer writes there.
 pub(crate) fn file_written(path: &str, node: &NodeName) -> Condition {
     subjects::file(path, node).is(SubjectState::Configured)
 }
 
-/// Corosync and Pacemaker run on `node`, and it is in one cluster with all other nodes that run them.
+/// The condition that Corosync and Pacemaker run on `node`, and it is in one cluster with all other nodes that run
+/// them.
 pub(crate) fn member_joined(spec: &Spec, node: &NodeName) -> Condition {
     subjects::member(spec, node).is(SubjectState::Joined)
 }
 
-/// At least one member reports the state of the cluster.
+/// The condition that at least one member reports the state of the cluster.
 pub(crate) fn pacemaker_answers(spec: &Spec) -> Condition {
     subjects::cluster(spec).is(SubjectState::Answering)
 }
 
-/// The members have elected a DC and have quorum.
+/// The condition that the members have elected a DC and have quorum.
 pub(crate) fn has_dc(spec: &Spec) -> Condition {
     subjects::cluster(spec).is(SubjectState::LedByDc)
 }
 
-/// Pacemaker's configuration is that of the spec.
+/// The condition that Pacemaker's configuration matches the spec.
 pub(crate) fn pacemaker_configured(spec: &Spec) -> Condition {
     subjects::cib(spec).is(SubjectState::Configured)
 }
 
-/// The database of `service` exists.
+/// The condition that the database of `service` exists.
 pub(crate) fn database_made(service: &ServiceName) -> Condition {
     subjects::database(service).is(SubjectState::Made)
 }
 
-/// `node` runs and serves nothing, and can be switched off.
+/// The condition that `node` runs and serves nothing, and can be switched off.
 pub(crate) fn node_drained(node: &NodeName) -> Condition {
     Subject::new(SubjectKind::Drain, node).is(SubjectState::Complete)
 }
 
-/// `node` is back in service.
+/// The condition that `node` is back in service.
 pub(crate) fn node_resumed(node: &NodeName) -> Condition {
     Subject::new(SubjectKind::Resume, node).is(SubjectState::Complete)
 }

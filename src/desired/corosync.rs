@@ -34,8 +34,8 @@ pub enum Start {
     /// Immediately.
     #[default]
     OnBoot,
-    /// After its bricks are healed, or after 15 minutes at the latest. If no other node runs Pacemaker, the node joins
-    /// immediately. Use this if services return to a node by themselves (`failback`).
+    /// The node joins the cluster after its bricks are healed, or after 15 minutes at the latest. If no other node runs
+    /// Pacemaker, the node joins immediately. Use this if services return to a node by themselves (`failback`).
     AfterHeal,
 }
 
@@ -69,10 +69,10 @@ pub struct QuorumDevice {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Algorithm {
-    /// Exactly one of two equal halves.
+    /// Exactly one of two equal halves of a split cluster gets the vote.
     #[default]
     Ffsplit,
-    /// The part with the most nodes, even if that is a single node (last man standing).
+    /// The part with the most nodes gets the vote, even if that is a single node (last man standing).
     Lms,
 }
 
@@ -80,12 +80,12 @@ pub enum Algorithm {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Tls {
-    /// Never.
+    /// The nodes never use TLS with the quorum device.
     #[default]
     Off,
-    /// If the host supports it.
+    /// The nodes use TLS if the host of the quorum device supports it.
     On,
-    /// Always. If the host does not support TLS, it has no vote.
+    /// The nodes always use TLS. If the host of the quorum device does not support TLS, it has no vote.
     Required,
 }
 

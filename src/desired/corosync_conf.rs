@@ -45,7 +45,7 @@ pub(crate) fn start(spec: &Spec) -> Start {
 }
 
 impl QuorumDevice {
-    /// Whether TLS is used: off by default.
+    /// Whether the nodes use TLS with the quorum device. The default is off.
     pub(crate) fn tls(&self) -> Tls {
         self.tls.unwrap_or_default()
     }
@@ -57,7 +57,7 @@ impl QuorumDevice {
 }
 
 impl Algorithm {
-    /// The value in `corosync.conf`.
+    /// The name of the algorithm in `corosync.conf`.
     fn word(self) -> &'static str {
         match self {
             Self::Ffsplit => "ffsplit",
@@ -67,7 +67,7 @@ impl Algorithm {
 }
 
 impl Tls {
-    /// The value in `corosync.conf`.
+    /// The name of the TLS mode in `corosync.conf`.
     fn word(self) -> &'static str {
         match self {
             Self::Off => "off",

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::Spec;
 use crate::model::Interval;
 
-/// Corosync's own default (corosync.conf(5)).
+/// Corosync's default token timeout (corosync.conf(5)).
 const DEFAULT_TOKEN: Interval = Interval::seconds(3);
 /// How much Corosync adds to the token for each node beyond two (corosync.conf(5), `token_coefficient`).
 const TOKEN_COEFFICIENT: Duration = Duration::from_millis(650);
@@ -36,8 +36,8 @@ impl Spec {
         token.saturating_add(self.consensus().unwrap_or(token.saturating_mul(6) / 5))
     }
 
-    /// The consensus timeout in `corosync.conf`. With more than two nodes, Corosync calculates it (1.2 times the
-    /// token).
+    /// The consensus timeout in `corosync.conf`. `None` unless there are two nodes; Corosync then calculates it (1.2
+    /// times the token).
     pub(crate) fn consensus(&self) -> Option<Duration> {
         let (shortest, longest) = TWO_NODE_CONSENSUS.into_inner();
         (self.nodes.len() == 2).then(|| (self.effective_token() / 5).clamp(shortest, longest))

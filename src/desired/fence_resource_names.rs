@@ -1,9 +1,9 @@
-//! What a fence device becomes in the cluster: the ids of its Pacemaker resources, and files for its secrets.
+//! The names derived from a fence device: the ids of its Pacemaker resources, and the paths of its secret files.
 
 use super::{FenceDevice, ids};
 use crate::model::FenceDeviceName;
 
-/// The ids of a device's resources: one, or one for each node.
+/// The ids of a fence device's Pacemaker resources: one, or one for each node.
 pub(crate) fn resource_ids(name: &FenceDeviceName, device: &FenceDevice) -> Vec<String> {
     if device.per_node.is_empty() {
         return vec![name.to_string()];
@@ -11,7 +11,7 @@ pub(crate) fn resource_ids(name: &FenceDeviceName, device: &FenceDevice) -> Vec<
     device.per_node.keys().map(|node| ids::fencer(name, node)).collect()
 }
 
-/// The file that has the secret on every node.
+/// The path on every node of the file that stores the secret `option` of a fence device.
 pub(crate) fn secret_path(device: &FenceDeviceName, option: &str) -> String {
     format!("/etc/bricklayer/secrets/{device}.{option}")
 }

@@ -8,7 +8,7 @@ use super::{Brick, HealGate, Resource, Service, Spec, Volume, conditions, ids};
 use crate::model::{AbsPath, Condition, Gate, GateStrength, VolumeName};
 use crate::tools::heal_gate;
 
-/// The volumes that have a gate.
+/// The volumes that have a heal gate.
 pub(crate) fn volumes(spec: &Spec) -> BTreeMap<&VolumeName, &Volume> {
     let gated = spec.present_services().filter(|(_, service)| service.heal_gate != HealGate::Off);
     gated.flat_map(|(_, service)| service.redundant_volumes(spec)).collect()
@@ -22,7 +22,7 @@ pub(crate) fn strict_volumes<'a>(
     service.redundant_volumes(spec).filter(|_| service.heal_gate == HealGate::Strict)
 }
 
-/// The gates of a service, by the node attribute that says whether they are open.
+/// The heal gates of a service, by the node attribute that says whether they are open.
 pub(crate) fn of_service(spec: &Spec, service: &Service) -> BTreeMap<String, Gate> {
     let force = match service.heal_gate {
         HealGate::Strict => GateStrength::Strict,
@@ -49,7 +49,7 @@ pub(crate) fn mounts<'a>(spec: &'a Spec, volume: &'a VolumeName) -> impl Iterato
     })
 }
 
-/// A brick as the gate's agent takes it: node and path.
+/// The node and path of a brick, as parameters for the resource agent of the heal gate.
 pub(crate) fn brick_parameter(brick: &Brick) -> (&str, &str) {
     (brick.node.as_str(), brick.path.as_str())
 }

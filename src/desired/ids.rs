@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::{Resource, Service};
 use crate::model::{FenceDeviceName, NodeName, ServiceName, VolumeName};
 
-/// The ids of the resources of a service, in their order: that of the spec, or else `service01-ip`, and
-/// `service01-ip-2` for a second address.
+/// The Pacemaker ids of the resources of a service, in start order. Unless the spec sets an id, it is derived:
+/// `service01-ip`, and `service01-ip-2` for a second address.
 pub(crate) fn members(name: &ServiceName, service: &Service) -> Vec<String> {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     let ids = service.resources.iter().map(|resource| {
@@ -21,13 +21,13 @@ pub(crate) fn members(name: &ServiceName, service: &Service) -> Vec<String> {
     ids.collect()
 }
 
-/// The part of the id that describes the resource.
+/// The part of a derived resource id after the service name: `ip` in `service01-ip`.
 fn label(resource: &Resource) -> String {
     // All other characters of unit names are valid in an id (XML Names, `NCName`).
     resource.settings().label().replace([':', '@'], "-")
 }
 
-/// The id of a fence device that has options per node.
+/// The id of the Pacemaker resource that fences `node`, for a fence device with `perNode`.
 pub(crate) fn fencer(device: &FenceDeviceName, node: &NodeName) -> String {
     format!("{device}-{node}")
 }

@@ -5,7 +5,7 @@ use crate::model::MountName;
 use crate::tools::gluster;
 use crate::tools::systemd::MountUnit;
 
-/// The owner in the first line of the unit, by which bricklayer recognises its own units.
+/// The owner marker in the first line of a mount unit, by which bricklayer recognises its own units.
 pub(crate) fn owner(name: &MountName, spec: &Spec) -> String {
     format!("mount {name} of cluster {}", spec.cluster)
 }

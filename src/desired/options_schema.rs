@@ -2,7 +2,8 @@
 
 use schemars::{Schema, SchemaGenerator, json_schema};
 
-/// All values are strings, but an editor must also accept `20` and `true` without quotes.
+/// The schema of a map of options. All values are strings, but an editor must also accept `20` and `true` without
+/// quotes.
 pub(super) fn schema(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "object", "additionalProperties": { "type": ["string", "number", "boolean"] } })
 }

@@ -50,7 +50,7 @@ pub(crate) fn needs_gluster(spec: &Spec) -> bool {
     !spec.volumes.is_empty() || !spec.mounts.is_empty()
 }
 
-/// GlusterFS, the tool that reads extended attributes, and those that make file systems.
+/// The storage packages that `node` needs: GlusterFS, `attr`, and the mkfs programs for its bricks.
 fn gluster_needed(spec: &Spec, node: &NodeName, family: Family) -> Vec<&'static str> {
     let client = match family {
         Family::Debian => "glusterfs-client",
@@ -62,7 +62,7 @@ fn gluster_needed(spec: &Spec, node: &NodeName, family: Family) -> Vec<&'static 
     ["attr", client, gluster::PACKAGE].into_iter().chain(made).collect()
 }
 
-/// Corosync, Pacemaker and the fence agents.
+/// The packages that `node` needs for Corosync, Pacemaker and the fence agents.
 fn pacemaker_needed(spec: &Spec, node: &NodeFacts) -> Vec<&'static str> {
     if node.family == Family::Other {
         return Vec::new();
@@ -90,7 +90,7 @@ fn pacemaker_common(spec: &Spec) -> impl Iterator<Item = &'static str> {
     manager.iter().copied().chain(spec.quorum_device.as_ref().map(|_| corosync::QDEVICE))
 }
 
-/// The packages of the database servers, as far as the version is known.
+/// The PostgreSQL packages for the databases that may run on the node. Skips servers whose version is unknown.
 fn postgresql_needed(spec: &Spec, name: &NodeName, node: &NodeFacts) -> Vec<&'static str> {
     let here = databases::all(spec).filter(|(_, service, _)| spec.eligible_nodes(service).contains(&name));
     here.filter_map(|(.., database)| Some(ServerPrograms::of(node, database.version)?.package)).collect()

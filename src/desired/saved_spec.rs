@@ -1,6 +1,6 @@
-//! The part of the spec that each apply saves in the CIB, so that deleted lines do not stop a service.
+//! The part of the spec that each apply saves in the CIB, so that a service keeps running if a later spec omits it.
 //!
-//! `observed/omitted.rs` adds what a later spec omits from here.
+//! `observed/omitted.rs` restores the omitted objects from this saved copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,7 +54,7 @@ impl SavedSpec {
         saved
     }
 
-    /// Reads what an earlier apply saved.
+    /// Parses the spec that an earlier apply saved in the CIB. `None` if the JSON is invalid.
     pub(crate) fn read(text: &str) -> Option<Self> {
         serde_json::from_str(text).ok()
     }
@@ -63,7 +63,7 @@ impl SavedSpec {
         serde_json::to_string(self).expect("names are strings")
     }
 
-    /// Removes a service, and the objects that only this service used.
+    /// Removes a service from the saved spec, and the objects that only this service used.
     pub(crate) fn forget(&mut self, service: &ServiceName) {
         self.services.remove(service);
         let used: BTreeSet<MountName> = self

@@ -21,7 +21,7 @@ pub(crate) trait SectionReader {
         N: Ord + TryFrom<String, Error = InvalidName>,
         T: DeserializeOwned;
 
-    /// The names of the objects with `state: absent` and no other settings.
+    /// The names of the objects in section `key` that have `state: absent`. Mounts with a `path` are not included.
     fn absent_objects<N>(&mut self, key: &'static str) -> BTreeSet<N>
     where
         N: Ord + TryFrom<String, Error = InvalidName>;

@@ -4,8 +4,8 @@ use super::{Service, ServiceState};
 use crate::model::Role;
 
 impl Service {
-    /// The spec decides if it has a `state`. Otherwise the last `service enable` or `service disable` holds, which
-    /// Pacemaker keeps as `target-role`.
+    /// Whether the service should run. `state` in the spec comes first, then Pacemaker's `target-role` (set by
+    /// `service enable` and `service disable`), then `autostart`.
     pub(crate) fn should_run(&self, target_role: Option<&str>) -> bool {
         match (self.state, target_role) {
             (Some(state), _) => state == ServiceState::Started,

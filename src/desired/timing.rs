@@ -31,7 +31,7 @@ pub const TCP_TIMEOUT: &str = "client.tcp-user-timeout";
 
 /// How long fencing takes if it has not been measured. An agent that logs in to a hypervisor took 4.05 s.
 const DEFAULT_FENCING_TIME: Duration = Duration::from_secs(4);
-/// A margin for delays that nobody has measured.
+/// A safety margin that is added to the time to fence a node, for delays that are not measured.
 const MARGIN: Duration = Duration::from_secs(2);
 /// How much longer than measured fencing may take without an outage. Fence devices often respond late, and a service
 /// whose node is fenced too late stays down until that node is back.
@@ -63,7 +63,7 @@ pub struct TimeToFence {
 }
 
 impl TimeToFence {
-    /// The sum. A ping-timeout must be longer.
+    /// The whole time to fence a node, including the safety margin. A ping-timeout must be longer.
     #[must_use]
     pub fn total(&self) -> Duration {
         [self.token, self.consensus, self.delay, self.fencing, MARGIN].into_iter().fold(Duration::ZERO, |sum, part| {
@@ -137,8 +137,8 @@ pub(crate) fn device_delay(spec: &Spec) -> Duration {
     delays.max().unwrap_or_default()
 }
 
-/// The delay in `options`, or in the common options of the device (`pcmk_delay_*` of pacemaker-fenced(7), `delay` of
-/// every agent).
+/// The fencing delay in `options`, or in the common options of the device (`pcmk_delay_*` of pacemaker-fenced(7),
+/// `delay` of every agent).
 fn delay_of(options: &BTreeMap<String, String>, device: &FenceDevice) -> Duration {
     let delay = |name: &str| {
         options.get(name).or_else(|| device.options.get(name)).and_then(|value| parse_longest_delay(value))

@@ -39,7 +39,7 @@ pub enum TransportSpec {
     Simulated,
     /// This machine is the only node.
     Local,
-    /// Through the `ssh` program of this machine.
+    /// bricklayer connects to the nodes through the `ssh` program of this machine.
     Ssh(SshSpec),
 }
 

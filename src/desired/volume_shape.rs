@@ -15,7 +15,7 @@ impl Volume {
         }
     }
 
-    /// How many bricks form a set.
+    /// The number of bricks in each replica or disperse set of the volume.
     pub(crate) fn set_size(&self) -> usize {
         set_size(self.shape())
     }
@@ -37,7 +37,7 @@ pub(crate) fn of_existing(volume: &gluster::VolumeInfo) -> VolumeShape {
     VolumeShape { replica, arbiter, disperse, redundancy }
 }
 
-/// The shape for people: `replica 2`, `2 x replica 3 arbiter 1`.
+/// Formats the layout of a volume for messages: `replica 2`, `2 x replica 3 arbiter 1`.
 pub(crate) fn describe(shape: VolumeShape, bricks: usize) -> String {
     let sets = bricks / set_size(shape);
     let one = match shape {
@@ -58,7 +58,7 @@ pub(crate) fn bricks_needed(shape: VolumeShape, size: usize) -> usize {
     }
 }
 
-/// How many bricks form a set.
+/// The number of bricks in each replica or disperse set. It is 1 for a plain distributed volume.
 pub(crate) fn set_size(shape: VolumeShape) -> usize {
     let size = if shape.disperse > 0 { shape.disperse } else { shape.replica };
     usize::try_from(size.max(1)).unwrap_or(1)

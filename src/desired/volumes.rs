@@ -209,7 +209,7 @@ impl Filesystem {
         }
     }
 
-    /// The package with its mkfs program. It has the same name in all supported distributions.
+    /// The package with the mkfs program for this file system. It has the same name in all supported distributions.
     pub(crate) fn package(self) -> &'static str {
         match self {
             Self::Xfs => "xfsprogs",

@@ -77,7 +77,7 @@ impl<T: Into<OutputValue>> FromIterator<T> for OutputValue {
 pub struct PlacedComment<'a> {
     pub path: &'a [String],
     pub text: &'a str,
-    /// Comments above the same value are written in this order.
+    /// The sort key among the comments above one value, lowest first.
     pub number: usize,
 }
 
@@ -265,7 +265,7 @@ impl OutputMap {
     }
 }
 
-/// Keys are valid names. Only one of these needs quotes, because it means "no value".
+/// Formats a YAML map key. Keys are validated names, so only `null` needs quotes.
 fn written_key(key: &str) -> String {
     if key.eq_ignore_ascii_case("null") { quoted(key) } else { key.to_owned() }
 }
@@ -322,7 +322,7 @@ fn quoted(text: &str) -> String {
     quoted
 }
 
-/// A section with an entry for each object.
+/// Builds a YAML section with an entry for each object, formatted by `written`.
 pub(crate) fn objects<Name: Display, T, V: Into<OutputValue>>(
     objects: &BTreeMap<Name, T>,
     written: impl Fn(&T) -> V,
@@ -346,7 +346,7 @@ pub(crate) fn secret(secret: &SecretRef) -> OutputMap {
     }
 }
 
-/// The word for a value that is one of several, such as `stopped`. `None` for the default.
+/// The YAML word for an enum value, such as `stopped`. `None` for the default, which is not written.
 pub(crate) fn choice<T: Serialize + Default + PartialEq>(value: &T) -> Option<OutputValue> {
     (*value != T::default()).then(|| word(value))
 }
@@ -357,7 +357,7 @@ pub(crate) fn word(value: &impl Serialize) -> OutputValue {
     word.expect("the values of a choice are words")
 }
 
-/// The value of an option, where YAML numbers and `true` have the same meaning as texts.
+/// Formats an option value for YAML. Whole numbers, `on`, `off`, `true` and `false` get no quotes.
 fn option_value(text: &str) -> OutputValue {
     let is_number = text.parse::<u32>().is_ok_and(|number| number.to_string() == text);
     if is_number || ["on", "off", "true", "false"].contains(&text) {

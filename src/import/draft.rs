@@ -1,4 +1,4 @@
-//! What every import gives to the command line, whatever it has read.
+//! The result of an import from any source, before it is written: the spec, its secret files and the report.
 
 use super::secrets::SecretFiles;
 use crate::desired::Spec;
@@ -11,7 +11,7 @@ pub struct Draft {
     pub spec: Spec,
     /// Whether the spec describes the cluster as it runs. Otherwise, it was converted from another cluster manager.
     pub is_adoption: bool,
-    /// Explains what differs from the imported configuration.
+    /// Comments for the written spec that explain how it differs from the imported configuration.
     pub comments: Comments,
     pub secrets: SecretFiles,
     /// The result for each element of the imported configuration.

@@ -32,12 +32,12 @@ impl<'a> ElementLog<'a> {
         &self.comments
     }
 
-    /// The spec has the same setting.
+    /// Records that an XML element was imported unchanged, unless it already has a result.
     pub fn imported(&mut self, node: Node<'_, '_>) {
         self.results.entry(node.id()).or_insert((ImportResult::Imported, Vec::new()));
     }
 
-    /// Something will differ. The spec gets a comment at `path`.
+    /// Records that an XML element was imported with a difference. The reason becomes a comment in the spec at `path`.
     pub fn changed(&mut self, node: Node<'_, '_>, path: &SpecPath, reason: impl Into<String>) {
         let reason = reason.into();
         self.comments.push((path.clone(), sentence(&reason)));
@@ -48,7 +48,7 @@ impl<'a> ElementLog<'a> {
         self.note(node.id(), ImportResult::Dropped, reason.into());
     }
 
-    /// Notes that an object of the spec was removed again.
+    /// Records that an already imported element was dropped, and discards the spec comments at and below `path`.
     pub fn removed(&mut self, node: NodeId, path: &SpecPath, reason: impl Into<String>) {
         self.comments.retain(|(at, _)| !at.0.starts_with(&path.0));
         self.results.remove(&node);
@@ -64,7 +64,7 @@ impl<'a> ElementLog<'a> {
         }
     }
 
-    /// Reports all attributes that are not in `known`.
+    /// Records an element as changed if it has non-empty attributes that are not in `known`, or else as imported.
     pub fn check_attributes(&mut self, node: Node<'_, '_>, path: &SpecPath, known: &[&str]) {
         let others =
             node.attributes().filter(|attribute| !known.contains(&attribute.name()) && !attribute.value().is_empty());

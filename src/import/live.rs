@@ -24,12 +24,12 @@ pub fn queries() -> Vec<Command> {
     ]
 }
 
-/// The answers of one node. A program that does not run there has none.
+/// The results of the import queries on one node. A field is `None` if its program is not installed or not running.
 #[derive(Clone, Debug)]
 pub struct Answers {
     /// The address by which the node was reached.
     pub address: String,
-    /// The name that the node has for itself.
+    /// The host name of the node, from `uname -n`.
     name: String,
     cib: Option<(String, Cib)>,
     cmap: Option<Cmap>,
@@ -124,7 +124,7 @@ fn short(name: &str) -> &str {
 struct PacemakerMember {
     name: NodeName,
     id: Option<u32>,
-    /// The addresses that may reach it, best first.
+    /// The addresses at which to try to reach the member, best first.
     addresses: Vec<String>,
 }
 

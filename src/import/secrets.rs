@@ -32,7 +32,7 @@ pub struct SecretFiles {
     values: BTreeMap<String, String>,
 }
 
-/// Does not show the passwords.
+/// Prints the folder and the file names, but never the passwords.
 impl fmt::Debug for SecretFiles {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("SecretFiles").field("folder", &self.folder).field("files", &self.values.keys()).finish()
@@ -40,7 +40,7 @@ impl fmt::Debug for SecretFiles {
 }
 
 impl SecretFiles {
-    /// `folder` is relative to the spec: `cluster01.secrets`.
+    /// Creates an empty set of secret files. `folder` is relative to the spec: `cluster01.secrets`.
     #[must_use]
     pub fn new(folder: impl Into<PathBuf>) -> Self {
         Self { folder: folder.into(), values: BTreeMap::new() }

@@ -16,7 +16,7 @@ pub struct ImportError {
     /// The line and the column, from 1.
     pub at: Option<(u32, u32)>,
     pub message: String,
-    /// How to fix it. It can be empty.
+    /// How to fix the error. Empty if there is no hint.
     pub hint: String,
 }
 
@@ -108,7 +108,7 @@ impl<'a> SourceFile<'a> {
 
 const ACCEPTED: &str = "import a `cluster.conf`, or the output of `cibadmin -Q` and of `gluster volume info --xml`";
 
-/// Explains a text that is not XML.
+/// The error message and hint for a file that is not XML, such as the output of `pcs config`.
 fn text_dump(text: &str) -> (&'static str, &'static str) {
     let has_line = |starts: &[&str]| {
         text.lines().take(200).any(|line| starts.iter().any(|start| line.trim_start().starts_with(start)))

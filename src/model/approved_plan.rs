@@ -19,7 +19,7 @@ pub struct Approval {
 #[serde(rename_all = "camelCase")]
 struct ApprovedStep {
     provisional: bool,
-    /// The fields that it changes, and their new values.
+    /// The fields that the step changes, and their new values.
     changes: BTreeSet<(String, Option<String>)>,
     risk: Risk,
     impact: Vec<String>,

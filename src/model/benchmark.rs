@@ -83,11 +83,11 @@ pub enum Workload {
     ReadAfterRestart,
     /// Creates and syncs 1,000 files of 4 KiB.
     SmallFiles,
-    /// Lists these files with their sizes.
+    /// Lists the files that `small-files` created, with their sizes.
     ListDirectory,
     /// Writes and syncs one file.
     WriteLargeFile,
-    /// Reads that file with direct I/O.
+    /// Reads the file that `write-large-file` wrote, with direct I/O.
     ReadLargeFile,
 }
 
@@ -150,16 +150,16 @@ pub enum Bottleneck {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WriteLatency {
-    /// The whole write on the volume.
+    /// The total duration of a synced write on the volume.
     pub total_ms: f64,
-    /// The same write on the local disk.
+    /// The duration of a synced write on the local disk.
     pub disk_ms: f64,
     /// Two round trips to the slowest brick, for the write and for the sync. Null if that is unknown.
     pub network_ms: Option<f64>,
 }
 
 impl WriteLatency {
-    /// The time that neither the disk nor the network explains.
+    /// The part of the write latency spent in FUSE and GlusterFS: the total minus disk and network.
     #[must_use]
     pub fn fuse_ms(&self) -> f64 {
         (self.total_ms - self.disk_ms - self.network_ms.unwrap_or_default()).max(0.0)

@@ -78,7 +78,7 @@ impl Program {
 pub enum Stdin {
     /// No input: `/dev/null`.
     Nothing,
-    /// This text. Secret values in it are masked in all output and in saved plans.
+    /// Literal text as standard input. Secret values in it are masked in all output and in saved plans.
     Text(
         #[serde(serialize_with = "super::secret_masking::serialize")]
         #[schemars(with = "String")]
@@ -97,9 +97,9 @@ pub enum Stdin {
     /// A file from another node, encoded as base64. It is copied when the command is sent, and stored nowhere in
     /// between.
     FileOf {
-        /// The node that has the file.
+        /// The node from which the file is copied.
         node: NodeName,
-        /// The path of the file on that node.
+        /// The path of the file on the source node.
         path: AbsPath,
     },
 }

@@ -9,9 +9,9 @@ use serde::Serialize;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Severity {
-    /// bricklayer makes no changes until this is fixed.
+    /// bricklayer makes no changes until the error is fixed.
     Error,
-    /// This may be a problem, but it does not block changes.
+    /// A possible problem that does not block changes.
     Warning,
 }
 
@@ -52,7 +52,7 @@ pub struct Finding {
     pub code: &'static str,
     /// What is wrong. One sentence in lower case, without a full stop.
     pub message: String,
-    /// How to fix it.
+    /// How to fix the problem.
     pub hint: Option<String>,
 }
 

@@ -78,9 +78,9 @@ impl Absence {
 pub enum AbsenceCause {
     /// The node, its network or its cluster software failed.
     Failure,
-    /// A user had it fenced, for example with `fence test`.
+    /// A user had the node fenced, for example with `fence test`.
     FencedOnRequest,
-    /// It left the cluster cleanly, for example for `node drain`, or because it was shut down.
+    /// The node left the cluster cleanly, for example for `node drain`, or because it was shut down.
     Stopped,
 }
 
@@ -95,7 +95,7 @@ pub struct FenceAttempt {
     pub action: String,
     /// The node that executed the action.
     pub by: String,
-    /// Whether a user requested it, and not the cluster.
+    /// Whether a user requested the fencing, and not the cluster.
     pub on_request: bool,
     /// The result, as Pacemaker logged it. It starts with `OK` if the node was fenced.
     pub outcome: String,

@@ -37,9 +37,9 @@ pub struct ImportedElement {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum ImportResult {
-    /// The spec has the same setting.
+    /// The spec has the element with an equivalent setting.
     Imported,
-    /// The spec has the element, but something will differ.
+    /// The spec has the element, but with a different value or behavior.
     Changed,
     /// The spec does not have the element.
     Dropped,
@@ -53,7 +53,7 @@ pub enum ImportResult {
 pub struct Suggestion {
     /// The file with the element that the suggestion is about. Null if it was observed on a node.
     pub file: Option<String>,
-    /// The line of that element, from 1. Null if it was observed on a node.
+    /// The line of the element that the suggestion is about, from 1. Null if it was observed on a node.
     pub line: Option<usize>,
     /// The suggestion, as an instruction: `replace these init scripts with mount and postgresql`.
     pub text: String,

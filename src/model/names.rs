@@ -176,7 +176,7 @@ name!(
     is_id
 );
 name!(
-    /// The name of a fence agent, a resource agent or a systemd unit.
+    /// The name of a fence agent, a resource agent, a systemd unit, an init script or a network interface.
     AgentName,
     "name of an agent, unit or interface",
     "letters, digits and `- _ . : @`, starting with a letter, at most 127 characters",

@@ -62,7 +62,8 @@ type AnswersByNode = BTreeMap<NodeName, BTreeMap<Command, Answer>>;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
     answers: AnswersByNode,
-    /// The outdated answers that a planner has used. They are never read again, but most outputs will be the same.
+    /// The outdated answers that a planner has used. They show which queries to repeat, and save parsing unchanged
+    /// output.
     outdated: AnswersByNode,
     /// The queries of an earlier run, until the first new answer arrives.
     earlier_queries: PendingQueries,
@@ -105,8 +106,9 @@ impl Facts {
         *self = Self { earlier_queries: self.outdated_queries(), ..Self::default() };
     }
 
-    /// The queries whose answers were used and are outdated. The next plan most likely needs the same ones. Slow ones
-    /// are left out: planners need them only while the nodes are healthy, and the others would wait for them.
+    /// The queries whose answers were used and are outdated. The next plan most likely needs the same ones. Slow
+    /// queries are left out: planners need them only while the nodes are healthy, and the quick queries would wait for
+    /// them.
     #[must_use]
     pub fn outdated_queries(&self) -> PendingQueries {
         let quick = |answers: &BTreeMap<Command, Answer>| {

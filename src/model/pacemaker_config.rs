@@ -49,14 +49,14 @@ pub struct Fencer {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DesiredGroup {
     pub id: ServiceName,
-    /// Whether the group existed before bricklayer managed it. Then this only has the settings that the spec can
-    /// express, and all others stay as they are. An empty value removes a setting.
+    /// Whether the group existed before bricklayer managed it. If so, the desired group has only the settings that the
+    /// spec can express, and all others stay as they are. An empty value removes a setting.
     pub adopted: bool,
     /// The meta attributes of the group, except for its role.
     pub meta: BTreeMap<&'static str, String>,
-    /// The role of the service when it is created. Later, the service keeps the role that it was last given.
+    /// The `target-role` of the service when it is created. Later, the service keeps the role that it was last given.
     pub initial_role: Role,
-    /// The role that the spec requires, if any.
+    /// The `target-role` that the spec requires, if any.
     pub role: Option<Role>,
     /// The resources, in the order in which they start.
     pub members: Vec<Primitive>,
@@ -71,7 +71,7 @@ pub struct DesiredGroup {
 /// closed if it is another number. If the attribute is not set, the state is unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gate {
-    /// The id of the resource that sets the attribute.
+    /// The id of the resource that sets the gate's node attribute.
     pub watcher: String,
     pub force: GateStrength,
 }
@@ -79,11 +79,11 @@ pub struct Gate {
 /// How strongly a gate affects where a service runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GateStrength {
-    /// The service runs only on nodes where the attribute is 1.
+    /// The service runs only on nodes where the gate's node attribute is 1.
     Strict,
-    /// The service prefers nodes where the attribute is 1.
+    /// The service prefers nodes where the gate's node attribute is 1.
     Prefer,
-    /// The service prefers nodes where the attribute is 1 or is not set.
+    /// The service prefers nodes where the gate's node attribute is 1 or is not set.
     PreferUnlessClosed,
 }
 
@@ -111,7 +111,7 @@ pub enum Agent {
 /// An operation that Pacemaker runs on a resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation {
-    /// `start`, `stop`, `monitor` or `notify`.
+    /// The name of the operation: `start`, `stop`, `monitor` or `notify`.
     pub name: &'static str,
     /// The time between two runs, for an operation that repeats.
     pub interval: Option<Duration>,

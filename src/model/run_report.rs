@@ -48,7 +48,7 @@ pub enum RunEvent {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Done {
-    /// The id of the step, the same as in the plan.
+    /// The id of the step, as shown in the plan.
     pub id: StepId,
     /// What the step did.
     pub summary: String,
@@ -65,7 +65,7 @@ pub struct Done {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Failed {
-    /// The id of the step, the same as in the plan.
+    /// The id of the step, as shown in the plan.
     pub id: StepId,
     /// What the step should have done.
     pub summary: String,

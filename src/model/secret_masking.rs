@@ -9,7 +9,7 @@ use serde::Serializer;
 
 use super::PacemakerConfig;
 
-/// Replaces a secret value.
+/// The placeholder that output shows in place of a secret value.
 pub const MASK: &str = "(secret)";
 
 /// Whether the value of the option `name` is a secret: `password`, `snmp_priv_passwd`, `apikey`. The path of a script

@@ -89,7 +89,7 @@ pub struct MemberStatus {
     pub name: NodeName,
     /// The node id in Corosync. Null if the spec does not define it.
     pub id: Option<u32>,
-    /// Null if the other members still count the node as online, but it does not answer.
+    /// The state of the member. Null if the other members still count the node as online, but it does not answer.
     pub state: Option<MemberPhase>,
 }
 
@@ -111,7 +111,7 @@ pub struct ServiceStatus {
     pub name: ServiceName,
     /// The node on which the service runs. Null if it does not run, or if that is unknown.
     pub owner: Option<String>,
-    /// Null if the state is unknown.
+    /// The state of the service. Null if it is unknown.
     pub state: Option<ServicePhase>,
     /// Why the service cannot start yet, in one sentence. Null if it does not wait for anything.
     pub waits_for: Option<String>,
@@ -189,9 +189,9 @@ pub enum Installed {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PoolView {
-    /// The node that reports this.
+    /// The node that reports this view of the trusted pool.
     pub node: NodeName,
-    /// The peers of that node.
+    /// The peers that the reporting node lists. Null if they are unknown.
     pub peers: Option<Vec<PeerStatus>>,
 }
 
@@ -213,13 +213,13 @@ pub struct PeerStatus {
 pub struct VolumeStatus {
     /// The name of the volume.
     pub name: VolumeName,
-    /// The layout of its bricks: `replica 2`, `2 x (2 + 1)`.
+    /// The layout of the volume's bricks: `replica 2`, `2 x (2 + 1)`.
     pub shape: String,
-    /// Null if the state is unknown.
+    /// The state of the volume. Null if it is unknown.
     pub state: Option<VolumePhase>,
     /// How many entries still have to be healed.
     pub heal_pending: Option<u64>,
-    /// How many of these entries are in split-brain. Null also if there are too many entries to check them.
+    /// How many of the entries to heal are in split-brain. Null also if there are too many entries to check them.
     pub split_brain: Option<u64>,
 }
 

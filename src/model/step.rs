@@ -1,6 +1,6 @@
 //! Steps: the differences between the spec and the observed state, and how each one is resolved.
 //!
-//! An step lists the conditions that it requires and those that it provides. The order of the steps follows from these
+//! A step lists the conditions that it requires and those that it provides. The order of the steps follows from these
 //! conditions, so a planner does not have to know the steps of other planners.
 
 use std::fmt;
@@ -45,9 +45,9 @@ impl Difference {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Place {
-    /// Only this node.
+    /// The command must run on this node.
     On(NodeName),
-    /// Any one of these nodes, best first. The list is never empty.
+    /// The command may run on any one of these nodes, best first. The list is never empty.
     AnyOf(Vec<NodeName>),
 }
 
@@ -119,7 +119,7 @@ pub enum Hazard {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Progress {
-    /// The amount that is left.
+    /// The amount of work that is left before the wait ends.
     pub left: u64,
     /// The unit of the amount: `entries`.
     pub unit: &'static str,
@@ -176,11 +176,11 @@ pub enum Cause {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Blocked {
-    /// The type of the reason.
+    /// The category of the reason why the change is blocked.
     pub cause: Cause,
-    /// The reason in one sentence.
+    /// Why the change is blocked, in one sentence.
     pub because: String,
-    /// How to resolve it.
+    /// How to unblock the change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
 }
@@ -189,11 +189,11 @@ pub struct Blocked {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Work {
-    /// By a command.
+    /// The step runs a command.
     Run(Run),
-    /// By waiting.
+    /// The step waits for something that happens without a command.
     Wait(Wait),
-    /// Not at all for now: the change is blocked.
+    /// The step is blocked and does nothing for now.
     Blocked(Blocked),
 }
 
@@ -221,13 +221,13 @@ pub struct Step {
     pub provides: Vec<Condition>,
     /// What the step would put at risk if it ran at the wrong time.
     pub hazards: Vec<Hazard>,
-    /// The existing objects that bricklayer manages from then on. Recording that changes nothing else.
+    /// The existing objects that the step adopts: bricklayer records that it manages them, without changing them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub adopts: Vec<String>,
     /// The wait that this step speeds up.
     #[serde(skip)]
     pub speeds_up: Option<StepId>,
-    /// The text on the node that the standard input of the command replaces, for a comparison.
+    /// The current text on the node that the command's standard input replaces. It is used to show a diff.
     #[serde(skip)]
     pub replaces: Option<String>,
     /// How the difference is resolved.
@@ -318,7 +318,7 @@ impl Step {
         self
     }
 
-    /// Marks the step as provisional if `assumed` is true.
+    /// Marks the step as provisional if `provisional` is true. Never clears the mark.
     #[must_use]
     pub fn provisional_if(mut self, provisional: bool) -> Self {
         self.provisional |= provisional;

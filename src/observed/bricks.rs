@@ -11,10 +11,9 @@ use crate::tools::{gluster, network};
 
 /// A brick refuses writes once less than 1/`FULL` of its space is free (`storage.reserve`, 1 % by default).
 const FULL: u64 = 100;
-/// `status` warns once less than 1/`NEARLY_FULL` of its space is free.
+/// `status` warns once less than 1/`NEARLY_FULL` of a brick's space is free.
 const NEARLY_FULL: u64 = 10;
-/// Entries in split-brain are queried only if at most this many entries are left to heal, because the answer takes
-/// longer the more there are.
+/// The largest heal backlog for which split-brain entries are queried. The query is slow with more entries.
 const FEW_ENTRIES: u64 = 100;
 
 /// The message that a brick has no space left for writes.
@@ -49,8 +48,8 @@ pub(crate) fn needs_filling(cx: &PlanContext<'_>, gluster: &GlusterState, brick:
     cx.is_replaced(&brick.node) && dir.is_some_and(is_blank)
 }
 
-/// Whether `brick` has just replaced a lost one, and no other brick lists its missing files yet. In a dispersed set,
-/// the first entry is listed some seconds after the brick is served.
+/// Whether a replaced brick of a dispersed volume still needs a heal that the other bricks may not report yet. Their
+/// heal counts stay at zero for some seconds after the new brick starts.
 pub(crate) fn awaits_heal_list(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeName, brick: &Brick) -> bool {
     let coded = cx.spec.volumes.get(name).filter(|volume| volume.disperse.is_some());
     let Some(volume) = coded.filter(|_| cx.is_replaced(&brick.node) && gluster.has_brick(name, brick)) else {

@@ -14,12 +14,12 @@ pub(crate) struct CorosyncState<'a> {
     pub(crate) cx: &'a PlanContext<'a>,
     /// The text of `corosync.conf` that every node should have.
     pub(crate) text: String,
-    /// The settings in that text, by key.
+    /// The settings of the desired `corosync.conf`, by key.
     pub(crate) desired: Keys,
     pub(crate) nodes: BTreeMap<&'a NodeName, NodeMembership>,
 }
 
-/// One node as a member of the cluster.
+/// The observed Corosync state of one node: its units, configuration file, key and runtime database (cmap).
 pub(crate) struct NodeMembership {
     pub(crate) id: u32,
     pub(crate) units: Units,
@@ -33,7 +33,7 @@ pub(crate) struct NodeMembership {
 }
 
 impl NodeMembership {
-    /// One of the node's units. A unit that systemd does not know does not run.
+    /// The state of the systemd unit `name` on this node. An unknown unit counts as inactive.
     pub(crate) fn unit(&self, name: &str) -> Unit {
         self.units.known().and_then(|units| units.get(name)).cloned().unwrap_or_default()
     }
@@ -65,7 +65,7 @@ impl NodeMembership {
 }
 
 impl<'a> CorosyncState<'a> {
-    /// `None` if the spec has no section for the cluster, or a node without an ID.
+    /// Queries Corosync on all nodes. `None` if the spec does not use Pacemaker, or if a node has no ID.
     pub(crate) fn observed(cx: &'a PlanContext<'a>) -> Option<Self> {
         let spec = cx.spec;
         if !spec.has_manager() {
@@ -181,9 +181,8 @@ impl<'a> CorosyncState<'a> {
         self.running().flat_map(|(_, cmap)| &cmap.members).copied().find(|id| self.by_id(*id).is_none())
     }
 
-    /// A quorum device or node that `corosync.conf` or the daemons have but the spec omits, with a hint how to remove
-    /// it. The definitions that are saved in the CIB cannot be used for this, because they cannot be read while
-    /// Pacemaker is off.
+    /// A message and a hint about a quorum device or node that Corosync still has but the spec omits. Does not use the
+    /// spec saved in the CIB, which cannot be read while Pacemaker is off.
     pub(crate) fn omitted(&self) -> Option<(String, String)> {
         let files = self.nodes.values().filter(|membership| membership.is_ours()).filter_map(NodeMembership::text);
         let running = self.running().map(|(_, cmap)| cmap.keys.clone());
@@ -213,7 +212,7 @@ impl<'a> CorosyncState<'a> {
         Some((format!("node {name} is no longer in the spec"), hint))
     }
 
-    /// The votes that quorum needs now and with the new `corosync.conf`. `None` unless it needs more.
+    /// The votes needed for quorum (current, desired), if the new `corosync.conf` raises that number.
     pub(crate) fn quorum_rises(&self) -> Option<(u64, u64)> {
         let desired = corosync::quorum(&self.desired);
         let now = self.running().map(|(_, cmap)| corosync::quorum(&cmap.keys)).min()?;

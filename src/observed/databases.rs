@@ -11,13 +11,13 @@ use crate::tools::pacemaker;
 use crate::tools::postgresql::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
 use crate::tools::replica_age::{self, ReplicaAge};
 
-/// The database of a service.
+/// The `PostgreSQL` database of one service in the spec, with methods that query its state on the nodes.
 pub(crate) struct Database<'a> {
     pub(crate) cx: &'a PlanContext<'a>,
-    /// The name of its service.
+    /// The name of the service that owns the database.
     pub(crate) name: &'a ServiceName,
     pub(crate) desired: &'a Postgresql,
-    /// The nodes that may run it.
+    /// The nodes that may run the database.
     pub(crate) nodes: Vec<&'a NodeName>,
 }
 
@@ -44,7 +44,7 @@ impl<'a> Database<'a> {
         Self::all(cx).find(|database| database.name == service)
     }
 
-    /// Where the programs of the server are on `node`, if that is known.
+    /// The package and paths of the `PostgreSQL` binaries on `node`, if known.
     pub(crate) fn programs(&self, node: &NodeName) -> Option<ServerPrograms> {
         let seen = self.cx.node_facts(node);
         ServerPrograms::of(seen.known()?, self.desired.version)
@@ -55,7 +55,7 @@ impl<'a> Database<'a> {
         databases::data_mount(self.cx.spec, self.desired)
     }
 
-    /// The server on `node`, if its state is known.
+    /// The state of the `PostgreSQL` server on `node`, if known.
     pub(crate) fn server(&self, node: &NodeName) -> Option<ServerState> {
         let programs = self.programs(node)?;
         let files = [settings_file(self.name), access_file(self.name)];
@@ -69,7 +69,8 @@ impl<'a> Database<'a> {
         self.cx.query(node, &postgresql::catalog(programs, desired.port, &desired.data_dir, &file))
     }
 
-    /// The facts for the derived settings. They are unknown until every node that may run the database has answered.
+    /// The inputs for automatic `PostgreSQL` tuning, from the eligible node with the least memory per database. Fails
+    /// until all eligible nodes have answered.
     pub(crate) fn tuning(&self) -> Result<Tuning, UnknownReason> {
         let has_prewarm = self.nodes.iter().all(|node| self.programs(node).is_some_and(|it| it.has_prewarm()));
         let on_node = |node: &&NodeName| {
@@ -86,7 +87,8 @@ impl<'a> Database<'a> {
         smallest.ok_or_else(|| UnknownReason::Unavailable(format!("no node may run service {}", self.name)))
     }
 
-    /// A message with the derived settings from which the running server is far off. The spec always wins.
+    /// A message that suggests tuned values for settings of the running server that are far from them. Skips settings
+    /// that the spec sets.
     pub(crate) fn suggested_settings(&self) -> Option<String> {
         let is_owner = |node: &&&NodeName| self.server(node).is_some_and(|server| server.runs == PortOwner::Ours);
         let node = self.nodes.iter().find(is_owner)?;
@@ -102,7 +104,7 @@ impl<'a> Database<'a> {
         })
     }
 
-    /// The identifier of the database that Pacemaker's configuration keeps. None while Pacemaker is off.
+    /// The `PostgreSQL` system identifier saved in the CIB. `None` if none is saved, or while Pacemaker is off.
     pub(crate) fn saved_identifier(&self) -> Result<Option<String>, UnknownReason> {
         match PacemakerState::observed(self.cx) {
             Observed::Known(pacemaker) => {
@@ -114,14 +116,15 @@ impl<'a> Database<'a> {
     }
 }
 
-/// What the bricks of a volume have at the path of a data directory.
+/// The state of a `PostgreSQL` data directory on each brick of its volume.
 pub(crate) struct DataOnBricks {
     pub(crate) dirs: Vec<(NodeName, postgresql::DataDir)>,
     /// Why the directory is unknown on at least one brick, if it is.
     pub(crate) unknown: Option<UnknownReason>,
 }
 
-/// `None` while the bricks are being queried.
+/// Inspects the data directory at the relative path `below` on each brick of `volume`. `None` while queries are
+/// pending.
 pub(crate) fn data_on_bricks(cx: &PlanContext<'_>, volume: &Volume, below: &str) -> Option<DataOnBricks> {
     let mut dirs = Vec::new();
     let mut unknown = None;
@@ -150,7 +153,7 @@ fn path(brick: &Brick, below: &str) -> String {
     format!("{}/{below}", brick.path)
 }
 
-/// One query for each node that has bricks of databases.
+/// For each node, the query that inspects all `PostgreSQL` data directories on its bricks.
 fn queries(cx: &PlanContext<'_>) -> BTreeMap<NodeName, Query<BTreeMap<String, postgresql::DataDir>>> {
     let mut paths: BTreeMap<NodeName, BTreeSet<String>> = BTreeMap::new();
     for database in Database::all(cx) {

@@ -6,8 +6,8 @@ use crate::desired::{FenceDevice, fence_resource_names};
 use crate::model::{Failure, FenceDeviceName, Observed, SecretRef, UnknownReason};
 use crate::tools::secret_files;
 
-/// The secrets that every node needs in a file, each with its path. A device that existed before bricklayer managed it
-/// may have its secrets in the CIB, and keeps them there.
+/// The fence device secrets that every node needs as files, each with its path. Excludes secrets that a pre-existing
+/// device already stores in the CIB.
 pub(crate) fn in_files<'a>(cx: &PlanContext<'a>) -> Vec<(String, &'a SecretRef)> {
     let pacemaker = (!cx.spec.fence_devices.is_empty()).then(|| PacemakerState::observed(cx));
     let cib = pacemaker.as_ref().and_then(Observed::known).map(|pacemaker| &pacemaker.cib);

@@ -1,4 +1,4 @@
-//! The heal gates of services as observed: whether a gate is closed on a node, and why.
+//! The observed state of heal gates, which keep a service from starting on a node whose replica may be stale.
 
 use super::pacemaker::PacemakerState;
 use crate::desired::{Service, Spec, heal_gates};
@@ -6,7 +6,7 @@ use crate::model::{NodeName, ServiceName, VolumeName};
 use crate::tools::heal_gate::attribute;
 use crate::tools::pacemaker::{self, MemberState};
 
-/// Why a service does not start.
+/// Why a heal gate keeps a service from starting, such as a stale replica, and what the user can do.
 pub(crate) struct ClosedGate {
     pub(crate) because: String,
     /// What the user can do. `None` if the gate opens by itself.
@@ -14,13 +14,13 @@ pub(crate) struct ClosedGate {
 }
 
 impl ClosedGate {
-    /// The reason with the hint.
+    /// Formats the reason for the closed heal gate, followed by the hint if there is one.
     pub(crate) fn message(self) -> String {
         self.hint.map_or(self.because.clone(), |hint| format!("{}; {hint}", self.because))
     }
 }
 
-/// Whether Pacemaker has the rule of the service that reads the gate's attribute.
+/// Whether the CIB has the location constraint that ties service `name` to the heal gate's node `attribute`.
 pub(crate) fn has_rule(pacemaker: &PacemakerState, name: &ServiceName, attribute: &str) -> bool {
     pacemaker.cib.has_constraint(&pacemaker::gate_id(name.as_str(), attribute))
 }
@@ -37,7 +37,7 @@ pub(crate) fn missing_nodes<'a>(pacemaker: &PacemakerState, spec: &'a Spec, volu
     spec.nodes.keys().filter(has_bricks).filter(|node| !takes_services(pacemaker, node)).collect()
 }
 
-/// The volume whose gate keeps the service from starting on `node`, if there is one.
+/// The volume whose heal gate keeps the service from starting on `node`, if there is one.
 pub(crate) fn volume_with_closed_gate<'a>(
     pacemaker: &PacemakerState,
     spec: &'a Spec,
@@ -48,8 +48,8 @@ pub(crate) fn volume_with_closed_gate<'a>(
     heal_gates::strict_volumes(spec, service).map(|(name, _)| name).find(closed)
 }
 
-/// Why no node can start a stopped service, if its gate is closed on all of them. A gate whose rule is not configured
-/// yet blocks nothing.
+/// Why a stopped service cannot start, if a heal gate is closed on all its available nodes. Ignores gates whose
+/// location constraint is not in the CIB yet.
 pub(crate) fn why_closed(pacemaker: &PacemakerState, spec: &Spec, name: &ServiceName) -> Option<ClosedGate> {
     let service = spec.services.get(name)?;
     let can_run = |node: &&NodeName| takes_services(pacemaker, node);

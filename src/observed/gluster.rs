@@ -23,7 +23,7 @@ pub(crate) struct GlusterState {
     by_name: BTreeMap<String, NodeName>,
     /// The volume of each existing brick, by node and path: glusterd accepts no directory as two bricks.
     members: BTreeMap<NodeName, BTreeMap<String, String>>,
-    /// The existing bricks of each volume that has one at another path than in the spec, in the order of the spec.
+    /// The actual bricks, in spec order, of each volume in which some brick's path differs from the spec.
     relocated: BTreeMap<VolumeName, Vec<Brick>>,
 }
 
@@ -63,8 +63,8 @@ impl GlusterState {
         spec.volumes.iter().filter_map(of_volume).collect()
     }
 
-    /// Adds the paths of relocated bricks. They need a second query, because the first one does not wait for the
-    /// volumes.
+    /// Queries the directories of bricks whose actual path differs from the spec. These paths are known only once the
+    /// volumes are, so they need a second query.
     fn query_relocated_bricks(&mut self, cx: &PlanContext<'_>) {
         let mut paths: BTreeMap<NodeName, BTreeSet<AbsPath>> = BTreeMap::new();
         for brick in self.relocated.values().flatten() {
@@ -150,7 +150,7 @@ impl GlusterState {
         self.by_uuid.get(&brick.host_id).or_else(|| self.by_name.get(&brick.host))
     }
 
-    /// What is at `path` on `node`.
+    /// The observed state of the brick directory `path` on `node`, if known.
     pub(crate) fn brick_dir(&self, node: &NodeName, path: &str) -> Option<&BrickDir> {
         self.brick_dirs.get(node)?.known()?.get(path)
     }
@@ -204,8 +204,8 @@ fn by_node(spec: &Spec) -> BTreeMap<&NodeName, Vec<(&VolumeName, &Brick)>> {
     by_node
 }
 
-/// The bricks of the spec, each with the existing brick in its place. None unless every existing brick is on the node
-/// of the spec, so that only paths differ.
+/// Pairs each brick of the spec with the existing brick at its position. `None` if the volume differs from the spec in
+/// more than brick paths.
 pub(crate) fn pair_bricks<'a, 'b>(
     volume: &'a Volume,
     there: &'b gluster::VolumeInfo,

@@ -41,8 +41,7 @@ pub(crate) fn object_without_definition<'a>(spec: &'a Spec, cib: &'a Cib) -> Opt
 pub(crate) struct OmittedObjects<'a> {
     /// A warning for each object, with the ways to remove or keep it.
     pub(crate) findings: Findings,
-    /// The spec with these objects added, where they would be removed otherwise. Or the reason why one of them
-    /// conflicts with the spec.
+    /// The spec with the omitted objects added back from their saved definitions, or the conflict that prevents this.
     pub(crate) spec: Result<Cow<'a, Spec>, OmissionConflict>,
 }
 
@@ -77,7 +76,7 @@ impl OmissionConflict {
     }
 }
 
-/// The CIB. A spec without any section for Pacemaker may have omitted all of them, so the nodes are queried anyway.
+/// Queries the CIB, even if the spec has no Pacemaker sections: the user may have deleted them by mistake.
 fn cib(cx: &PlanContext<'_>) -> Option<Arc<Cib>> {
     if cx.spec.has_manager() {
         return PacemakerState::observed(cx).known().map(|pacemaker| Arc::clone(&pacemaker.cib));
@@ -93,7 +92,7 @@ struct CompletedSpec<'a> {
 }
 
 impl CompletedSpec<'_> {
-    /// Adds what the spec omits, each object after those that it refers to.
+    /// Adds saved objects that the spec omits back into it, each after the objects that it refers to.
     fn add(&mut self, saved: &SavedSpec, cib: &Cib) -> Result<(), OmissionConflict> {
         self.nodes(saved)?;
         if let Some(corosync) = saved.corosync.as_ref().filter(|_| self.spec.corosync.is_none()) {
@@ -162,7 +161,7 @@ impl CompletedSpec<'_> {
         Ok(())
     }
 
-    /// An omitted domain stays in force for the services that had it, unless they name another one.
+    /// Restores a failover domain that the spec omits, for the services that used it and name no other domain.
     fn domain(
         &mut self,
         saved: &SavedSpec,
@@ -262,7 +261,7 @@ impl CompletedSpec<'_> {
         self.findings.warn(SpecPath::default(), "omitted", message, hint);
     }
 
-    /// Adds an object, unless it would make the spec invalid.
+    /// Adds an omitted object back into the spec with a warning. Fails if the resulting spec is invalid.
     fn put(
         &mut self,
         (kind, name): (SubjectKind, &dyn Display),

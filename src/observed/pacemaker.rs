@@ -11,10 +11,10 @@ use crate::tools::xml::Element;
 
 #[derive(Clone, Debug)]
 pub(crate) struct PacemakerState {
-    /// The member that answered.
+    /// The node that reported this Pacemaker state.
     pub(crate) node: NodeName,
     pub(crate) cib: Arc<Cib>,
-    /// Members, resources and failures.
+    /// The runtime state from `crm_mon`: members, resources and failures.
     pub(crate) state: Arc<PartitionState>,
 }
 
@@ -26,8 +26,7 @@ impl PacemakerState {
         Observed::clone(&cx.cached(Self::assemble))
     }
 
-    /// Queries one node, and then the DC that it reports. The others are queried only if that one does not know or has
-    /// no quorum.
+    /// Queries members in turn until one reports a DC with quorum, then prefers the Pacemaker state from that DC.
     fn assemble(cx: &PlanContext<'_>) -> Observed<Self> {
         let first = Self::of_first_member(cx);
         let Observed::Known(pacemaker) = &first else { return first };
@@ -39,7 +38,7 @@ impl PacemakerState {
         }
     }
 
-    /// The first member that has a DC and quorum, or else the first that answers.
+    /// The Pacemaker state from the first member that reports a DC and quorum, or else from the first that answers.
     fn of_first_member(cx: &PlanContext<'_>) -> Observed<Self> {
         let mut second_best = None;
         let mut off = None;

@@ -10,8 +10,8 @@ use crate::desired::{Spec, conditions, packages};
 use crate::model::{Facts, Intent, NodeName, Observed, PendingQueries, Query, ReadError, Request, UnknownReason};
 use crate::tools::node::{self, NodeFacts};
 
-/// Planners read state through this context as if every answer were there. Missing answers become the next wave of
-/// queries.
+/// The input of all planners: the spec, the request, and the query results so far. Reading a missing result does no
+/// I/O; it records the query for the next batch, after which planning runs again.
 pub struct PlanContext<'a> {
     pub(crate) spec: &'a Spec,
     pub(crate) intent: &'a Intent,
@@ -36,7 +36,7 @@ impl<'a> PlanContext<'a> {
         }
     }
 
-    /// The same answers and request, for another spec.
+    /// A new context for `spec` that shares this context's query results and request.
     pub(crate) fn with_spec<'b>(&self, spec: &'b Spec) -> PlanContext<'b>
     where
         'a: 'b,
@@ -65,10 +65,10 @@ impl<'a> PlanContext<'a> {
         self.facts.get(node, &self.node_facts.command).map(|answer| answer.at)
     }
 
-    /// The answer of `node`. Without one, the query is sent in the next wave.
+    /// The parsed result of `query` on `node`. If there is none yet, schedules the query and returns `Unknown`.
     ///
-    /// A drained node counts as unreachable, so that everything else is planned around it. Its answers are read only
-    /// for requests about that node, and for those about nodes that are off.
+    /// A drained node counts as unreachable, so that everything else is planned around it. The exceptions are requests
+    /// to drain, resume or replace that node, `node confirm-off`, and `service recover`.
     pub(crate) fn query<T: Send + Sync + 'static>(&self, node: &NodeName, query: &Query<T>) -> Observed<T> {
         if self.intent.request.as_ref().is_some_and(|request| request.uses_answers_of(node)) {
             return self.query_even_if_drained(node, query);
@@ -81,7 +81,7 @@ impl<'a> PlanContext<'a> {
         }
     }
 
-    /// The answer of `node`, drained or not. The history of a node, for example, does not change when it is drained.
+    /// Like [`Self::query`], but also returns results from a drained node, for example to read its logs.
     pub(crate) fn query_even_if_drained<T: Send + Sync + 'static>(
         &self,
         node: &NodeName,
@@ -105,8 +105,7 @@ impl<'a> PlanContext<'a> {
         }
     }
 
-    /// Sends a query in the next wave unless it is answered, and returns whether it is. Does not parse the answer,
-    /// which saves time if it is long.
+    /// Schedules `query` on `node` unless its result is already there, and returns whether it is. Skips parsing.
     pub(crate) fn prefetch<T>(&self, node: &NodeName, query: &Query<T>) -> bool {
         let is_answered = self.facts.get(node, &query.command).is_some();
         if !is_answered {
@@ -134,7 +133,7 @@ impl<'a> PlanContext<'a> {
         self.unanswered.borrow().is_empty()
     }
 
-    /// The queries for the next wave, by node.
+    /// The queries that were requested but have no result yet, by node. The caller runs them and plans again.
     #[must_use]
     pub fn into_queries(self) -> PendingQueries {
         self.unanswered.into_inner()

@@ -12,12 +12,11 @@ use crate::model::{NodeName, Observed, UnknownReason};
 use crate::tools::gluster::{self, Peer, Pool};
 
 pub(crate) struct TrustedPool {
-    /// What each node reports.
+    /// The result of `gluster pool list` on each node.
     pub(crate) answers: BTreeMap<NodeName, Observed<Pool>>,
     /// The node that probes the others: of those that answer, the one with the most peers and volumes.
     pub(crate) seed: Option<NodeName>,
-    /// The nodes that can run a change of the pool, best first: the seed and all nodes connected to it. While no node
-    /// answers, it is the first one whose glusterd can be started.
+    /// The nodes that can run `gluster` commands: the seed (the node that probes the others), then its connected peers.
     pub(crate) connected: Vec<NodeName>,
 }
 
@@ -48,8 +47,8 @@ impl TrustedPool {
         }
     }
 
-    /// The UUID under which `viewer` knows the name of `node`, if it is neither that of `node` nor of any other node.
-    /// Then a new machine has the name of a lost one.
+    /// The old peer UUID that `viewer` still has for the host name of `node`, if no node has that UUID now. This
+    /// indicates that `node` was reinstalled or replaced.
     pub(crate) fn former_uuid(&self, spec: &Spec, viewer: &NodeName, node: &NodeName) -> Option<&str> {
         let own = self.by_uuid();
         let lost = |(uuid, peer): &(&String, &Peer)| {
@@ -59,7 +58,7 @@ impl TrustedPool {
         self.pool(viewer)?.peers.iter().find(lost).map(|(uuid, _)| uuid.as_str())
     }
 
-    /// The seed, and the nodes that are in its pool and connected to it, both ways.
+    /// The seed (the node that probes the others), followed by the peers connected to it in both directions.
     fn connected_to_seed(&self, spec: &Spec) -> Vec<NodeName> {
         let Some(seed) = &self.seed else { return Vec::new() };
         let connected = |node: &&NodeName| {

@@ -8,14 +8,14 @@ use crate::model::{NodeName, Observed, UnknownReason};
 use crate::tools::rgmanager::{self, RgmanagerState};
 
 pub(crate) struct Rgmanager<'a> {
-    /// The nodes on which it is installed. There is at least one.
+    /// The nodes on which rgmanager is installed. Never empty.
     pub(crate) nodes: Vec<&'a NodeName>,
-    /// The answer of a node that knows the services, or else of any node.
+    /// The rgmanager cluster state, preferably from a node that also reports the services.
     pub(crate) state: Observed<RgmanagerState>,
 }
 
 impl<'a> Rgmanager<'a> {
-    /// `None` if no node that answers has rgmanager.
+    /// Queries rgmanager on the nodes that have it installed. `None` if no reachable node does.
     pub(crate) fn observed(cx: &PlanContext<'a>) -> Option<Self> {
         let has_it = |node: &&NodeName| cx.node_facts(node).known().is_some_and(|facts| facts.rgmanager);
         let nodes: Vec<&NodeName> = cx.spec.nodes.keys().filter(has_it).collect();
@@ -29,12 +29,12 @@ impl<'a> Rgmanager<'a> {
         Some(Self { nodes, state })
     }
 
-    /// The names of the nodes on which it is installed: `web1, web2`.
+    /// The names of the nodes with rgmanager, for messages: `web1, web2`.
     pub(crate) fn node_names(&self) -> String {
         self.nodes.iter().map(|node| node.as_str()).collect::<Vec<_>>().join(", ")
     }
 
-    /// Why nothing is known about the services.
+    /// Why the state of rgmanager's services is unknown. `None` if it is known.
     pub(crate) fn why_unknown(&self) -> Option<String> {
         match &self.state {
             Observed::Known(state) if state.services.is_some() => None,

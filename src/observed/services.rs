@@ -17,7 +17,8 @@ pub(crate) fn adopted_mounts<'a>(cx: &PlanContext<'a>) -> BTreeSet<&'a MountName
     adopted.flat_map(|(_, service)| service.mounts(&spec.mounts)).map(|(name, _)| name).collect()
 }
 
-/// The failure that keeps a service from starting until the user acts, because it failed on every node that may run it.
+/// The failure that keeps a service down until the user acts: it failed to start on every available node, or one of its
+/// resources is blocked.
 pub(crate) fn final_failure<'a>(
     pacemaker: &'a PacemakerState,
     spec: &Spec,

@@ -19,10 +19,10 @@ pub(crate) const QDEVICE: &str = "corosync-qdevice.service";
 /// The unit of the PostgreSQL package. In the Debian family, it controls all databases; in the Red Hat family, there is
 /// only one.
 pub(crate) const POSTGRESQL: &str = "postgresql.service";
-/// The units of the databases of the Debian family, one each.
+/// The pattern for the systemd units of individual `PostgreSQL` instances in the Debian family.
 const POSTGRESQL_INSTANCES: &str = "postgresql@*.service";
 
-/// The units of one node, by name.
+/// The observed systemd units of one node, by name.
 pub(crate) type Units = Observed<BTreeMap<String, Unit>>;
 
 pub(crate) fn by_node<'a>(cx: &PlanContext<'a>) -> BTreeMap<&'a NodeName, Units> {

@@ -114,7 +114,7 @@ impl BrickPlanner<'_> {
         }
     }
 
-    /// The directory has a volume ID, but glusterd does not run yet and cannot report the volume.
+    /// The step that waits for glusterd to start, so that the volume ID on the brick directory can be checked.
     fn wait_for_volumes(&self) -> Step {
         let (path, node) = (&self.brick.path, &self.brick.node);
         let summary = format!("glusterd to report which volume {path} on {node} belongs to");
@@ -124,7 +124,8 @@ impl BrickPlanner<'_> {
             .provisional_if(true)
     }
 
-    /// Why the directory cannot be this brick, if it cannot.
+    /// If the directory cannot be used as this brick: a blocked step with the reason, or a step that clears a leftover
+    /// volume ID.
     fn why_unusable(&self, dir: &BrickDir) -> Option<Step> {
         let (path, node) = (&self.brick.path, &self.brick.node);
         if dir.kind == PathKind::Other {
@@ -193,7 +194,7 @@ impl BrickPlanner<'_> {
         self.cx.is_replaced(&self.brick.node)
     }
 
-    /// Whether this is the id of the volume, which no longer has this brick.
+    /// Whether `id` is the ID of this volume. On a directory outside the volume, that indicates a removed brick.
     fn was_removed(&self, id: &str) -> bool {
         let volume = self.gluster.volumes.known().and_then(|volumes| volumes.get(self.name.as_str()));
         volume.is_some_and(|volume| volume.id == id)
@@ -223,7 +224,8 @@ impl BrickPlanner<'_> {
         Step::blocked(&subjects::brick(self.brick), verb, summary, Cause::Refused, because, hint)
     }
 
-    /// Adds the requirement that glusterd can report whether a volume has this brick already. None if that is unknown.
+    /// Makes `step` wait for glusterd, which reports whether the brick is already in use. `None` if the volumes cannot
+    /// be queried.
     fn once_volumes_are_known(&self, step: Step, found: &mut Assessment) -> Option<Step> {
         if let Observed::Unknown(why) = &self.gluster.volumes {
             found.unknown(conditions::brick_ready(self.brick), why);
@@ -232,7 +234,7 @@ impl BrickPlanner<'_> {
         Some(step.requires(conditions::daemon_running(&self.brick.node, gluster::DAEMON)))
     }
 
-    /// Creates the directory.
+    /// Adds the step that creates the brick directory.
     fn create_directory(&self, dir: Option<&BrickDir>, found: &mut Assessment) {
         let node = &self.brick.node;
         let own_file_system = dir.filter(|dir| !dir.on_root).and_then(|dir| AbsPath::new(&dir.mount).ok());

@@ -6,7 +6,7 @@ use crate::model::{Command, Difference, NodeName, Observed, Place, Step, Unknown
 use crate::observed::PlanContext;
 use crate::tools;
 
-/// Writes the file at `path` on `node` by the command `write`, unless it has `text`.
+/// Adds a step that writes `text` to `path` on `node`, unless the file is up to date. `write` builds the command.
 pub(super) fn ensure_text(
     cx: &PlanContext<'_>,
     (path, node): (&str, &NodeName),
@@ -19,7 +19,8 @@ pub(super) fn ensure_text(
     found.steps.extend(step);
 }
 
-/// Returns the step that writes a file, unless it has `text`.
+/// Returns the step that runs `write` if the observed file content differs from `text`. Otherwise records in `found`
+/// that the file is up to date or unknown.
 pub(super) fn compare(
     (path, node): (&str, &NodeName),
     seen: &Observed<Option<String>>,

@@ -19,10 +19,10 @@ use crate::tools::heal_gate::{self, HealGateConfig};
 use crate::tools::mounts::clients;
 use crate::tools::node;
 
-/// How often the agent checks. The agent considers results older than this interval outdated.
+/// The monitor interval of the heal gate agent. The agent treats older results as outdated.
 const INTERVAL: Duration = Duration::from_secs(5);
 
-/// How long a check may take: each program that it runs has 10 s.
+/// The operation timeout of the heal gate agent. Each program that the agent runs has 10 s.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) struct HealGates;
@@ -67,7 +67,7 @@ fn check_mounted(
     }
 }
 
-/// The Pacemaker resources that run the agent, one for each volume.
+/// The Pacemaker resources that run the heal gate agent, one for each gated volume.
 pub(super) fn agents(cx: &PlanContext<'_>, times: &FenceTimes) -> Vec<Primitive> {
     let watched = heal_gates::volumes(cx.spec);
     // Without a gate, no node is queried for volumes.
@@ -104,9 +104,8 @@ fn agent(
     }
 }
 
-/// The replica sets with the existing paths of their bricks. The agent judges a replica by what the other bricks of the
-/// volume list as stale, and a directory that is only in the spec has no such list. A brick that was removed does not
-/// count while its node is down. A brick that is to be added counts as soon as its node answers.
+/// The replica sets for the heal gate agent, as (node, path) pairs. Uses actual paths, because only real bricks have a
+/// heal index. A brick that is in the spec but not in the existing volume is included only while its node answers.
 fn sets<'a>(
     cx: &PlanContext<'_>,
     gluster: &'a GlusterState,
@@ -148,11 +147,11 @@ fn current_timeout(gluster: &GlusterState, name: &VolumeName) -> Option<Duration
     set.filter_map(|value| timing::duration(value)).filter(|time| !time.is_zero()).min()
 }
 
-/// The clients of services that have a volume mounted.
+/// The observed ping-timeouts of the FUSE clients through which services have mounted a volume.
 struct MountedClients {
-    /// The shortest time that one of them waits for an unresponsive brick. None if no service has the volume mounted.
+    /// The shortest ping-timeout among the mounted clients. `None` if no service has the volume mounted.
     shortest_timeout: Option<Duration>,
-    /// Whether every node has answered.
+    /// Whether every node has reported its mounted clients.
     are_all_known: bool,
 }
 

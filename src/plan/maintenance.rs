@@ -1,8 +1,8 @@
 //! Plans `node drain`, `node resume` and `node replace`.
 //!
-//! A drained node has a mark on itself, and is in standby in Pacemaker. The mark also works without Pacemaker, and the
-//! standby is visible while the node is off. Both survive a reboot. Except for these three requests, a marked node
-//! counts as unreachable (see `observed/plan_context.rs`), so nothing that was stopped there is started.
+//! A drained node has a marker file, and is in standby in Pacemaker. The marker also works without Pacemaker, and the
+//! standby is visible while the node is off. Both survive a reboot. `apply` treats a marked node as unreachable (see
+//! `observed/plan_context.rs`), so it does not restart the daemons there.
 
 mod drain;
 mod drain_obstacles;

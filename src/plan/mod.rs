@@ -87,7 +87,8 @@ pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueri
     }
 }
 
-/// Runs all planners.
+/// Runs all planners, filters their steps by the request, and applies the safety rules. Returns the ordered plan and
+/// the pending queries.
 fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQueries) {
     let PlanContext { spec, intent, .. } = cx;
     for planner in PLANNERS {
@@ -131,7 +132,7 @@ fn default_hint(cause: Cause) -> &'static str {
     }
 }
 
-/// The plan from facts that answer every query.
+/// Makes a plan from `facts`, which should already answer every query. Unlike [`draft`], discards pending queries.
 #[must_use]
 pub fn plan(spec: &Spec, facts: &Facts, intent: &Intent) -> Plan {
     draft(spec, facts, intent).0

@@ -14,14 +14,14 @@ use crate::observed::PlanContext;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Mutation {
-    /// A condition that steps of one type require, on any node.
+    /// Removes one type of required condition from all steps of one type.
     Dependency {
         /// The type of the steps: the kind of their subject, and their verb.
         step: (SubjectKind, Verb),
         /// The type of the condition: the kind of its subject, and its state.
         condition: (SubjectKind, SubjectState),
     },
-    /// A safety rule, by its name.
+    /// Disables the safety rule with this name.
     Rule(&'static str),
 }
 
@@ -48,18 +48,18 @@ impl fmt::Display for Mutation {
     }
 }
 
-/// Everything that can be removed, and whether it ever had an effect.
+/// Every dependency and safety rule that a mutation test can remove, and whether it affected a plan.
 pub(crate) type MutationEffects = BTreeMap<Mutation, MutationEffect>;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MutationEffect {
     /// Whether the condition was ever not met, or the rule ever applied to a step.
     pub(crate) was_needed: bool,
-    /// The commands that would have met the condition.
+    /// The commands that provide the condition which this mutation removes.
     pub(crate) providers: BTreeSet<Command>,
 }
 
-/// How the planner of this thread differs from the complete one.
+/// The mutation test mode of this thread's planner: unchanged, recording possible mutations, or mutated.
 #[derive(Default)]
 enum PlannerMode {
     #[default]
@@ -94,7 +94,7 @@ pub(crate) async fn without<T>(mutation: &Mutation, run: impl Future<Output = T>
     result
 }
 
-/// Removes the missing dependency from all steps, or records all dependencies.
+/// Mutation test hook: removes the selected dependency from all steps, or records all dependencies.
 pub(super) fn remove_dependency(cx: &PlanContext<'_>, found: &mut Assessment) {
     let Assessment { steps, met, .. } = found;
     MODE.with_borrow_mut(|mode| match mode {
@@ -128,7 +128,7 @@ fn providers(steps: &[Step], condition: &Condition, all: &mut BTreeSet<Command>)
     }
 }
 
-/// Applies a safety rule, unless the planner lacks it.
+/// Applies a safety rule, unless the current mutation test has disabled it.
 pub(super) fn apply(rule: &SafetyRule, cx: &PlanContext<'_>, found: &mut Assessment) {
     MODE.with_borrow_mut(|mode| match mode {
         PlannerMode::Without(Mutation::Rule(mutation)) if *mutation == rule.name => {}

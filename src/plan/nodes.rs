@@ -77,7 +77,7 @@ fn no_answer(cx: &PlanContext<'_>, name: &NodeName, why: &UnknownReason, found: 
     found.unknown(conditions::daemon_running(name, gluster::DAEMON), why);
 }
 
-/// An interrupted installation may leave a `policy-rc.d` that prevents the start of services.
+/// Removes the `policy-rc.d` that an interrupted package installation left behind. It keeps daemons from starting.
 fn release_hold(name: &NodeName, facts: &NodeFacts, found: &mut Assessment) {
     if facts.hold {
         let step = Step::run(
@@ -117,7 +117,8 @@ fn install(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut
     found.add_step(postgresql::before_install(cx.spec, name, facts).into_iter().fold(step, Step::requires));
 }
 
-/// On a system whose package manager bricklayer does not support, a program is installed if it can be run.
+/// Checks the required programs on a node with an unsupported package manager. A program counts as installed if it
+/// runs; otherwise a blocked step asks for a manual installation.
 fn other_family(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut Assessment) {
     let installed = |package: &str| conditions::package_installed(name, package);
     let mut manual = |verb, what: &str, package, lacking: bool, all: &[&str], hint: &str| {

@@ -1,4 +1,5 @@
-//! Steps that are blocked because the spec omits an object, or still has one.
+//! Blocked steps for two conflicts: the spec omits an object that is still in use, or `service forget` names a service
+//! that is still in the spec.
 
 use crate::desired::Spec;
 use crate::model::{Cause, Request, Step, Subject, SubjectKind, Verb};
@@ -14,8 +15,8 @@ pub(super) fn refuse_to_forget(spec: &Spec, request: &Request) -> Option<Step> {
     Some(Step::blocked(&subject, Verb::Forget, format!("stop managing service {name}"), Cause::Refused, because, hint))
 }
 
-/// The step that blocks all changes, because applying the rest of the spec could remove the address of a service or its
-/// fencing.
+/// The step that blocks all changes while an omitted object conflicts with the spec. Applying the rest could remove a
+/// service's address or fencing.
 pub(super) fn blocked(conflict: OmissionConflict) -> Step {
     let summary = format!("keep {}", conflict.subject);
     Step::blocked(&conflict.subject, Verb::Keep, summary, Cause::Unsafe, conflict.because, conflict.hint)

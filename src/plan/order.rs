@@ -9,8 +9,8 @@ use crate::model::{
     Verb, Work,
 };
 
-/// Puts each step after those that provide what it requires, and sets its state. Without an approval, every step may
-/// run.
+/// Sorts steps by their dependencies, and marks each as ready, waiting or blocked. If `approval` is given, steps that
+/// it does not cover are blocked.
 pub(super) fn arrange(found: Assessment, approval: Option<&Approval>) -> Vec<PlannedStep> {
     let Assessment { mut steps, met, unknown, findings: _ } = found;
     let unmet = unmet(&steps, &met);
@@ -54,7 +54,7 @@ fn not_approved(step: &Step, approval: Option<&Approval>) -> Option<Blocked> {
 /// The conditions that a step requires and that are not met.
 #[derive(Default)]
 struct UnmetConditions {
-    /// The steps that provide them, by index.
+    /// The indices of the steps that provide the unmet conditions.
     providers: BTreeSet<usize>,
     /// The conditions that no step provides.
     unprovided: Vec<Condition>,

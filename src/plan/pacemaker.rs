@@ -2,7 +2,7 @@
 //!
 //! All differences are applied in one transaction. If resources were added one by one, a database would start on every
 //! node before its group exists, and fail on all of them. Only a new service whose database does not exist yet needs a
-//! second transaction (see `stages`).
+//! second transaction (see `defer_new_services`).
 
 mod adopted;
 mod await_resources;
@@ -81,7 +81,8 @@ impl Planner for PacemakerPlanner {
     }
 }
 
-/// A request is blocked while Pacemaker runs nowhere, unless it starts Pacemaker on a drained node.
+/// The step for a request while Pacemaker runs nowhere: a wait if the request itself starts Pacemaker on a drained
+/// node, otherwise a blocked step.
 fn request_without_pacemaker(cx: &PlanContext<'_>) -> Step {
     let starting = match &cx.intent.request {
         Some(Request::Resume(node)) => Some(node),
@@ -191,7 +192,8 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     }
 }
 
-/// Blocks all changes of the CIB while it has an object without a definition, because they would remove that object.
+/// Blocks all changes of the CIB while it has a managed object that is in neither the current nor the saved spec. A
+/// change would remove that object.
 fn block_object_without_definition(cluster: &RunningCluster<'_>, what: &Subject, section: &str) -> Step {
     let because = format!("{what} is in the cluster but not in the spec, and its definition was never saved");
     let hint =
@@ -202,7 +204,7 @@ fn block_object_without_definition(cluster: &RunningCluster<'_>, what: &Subject,
     step.provides(conditions::pacemaker_configured(spec))
 }
 
-/// Pacemaker does not run services on a new member before it has accepted it.
+/// Adds a wait for each node that Pacemaker reports as pending. Such a node cannot run services yet.
 fn wait_for_new_members(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let spec = cluster.cx.spec;
     let state = &cluster.pacemaker.state;
@@ -218,7 +220,7 @@ fn frozen_services(cluster: &RunningCluster<'_>) -> BTreeSet<ServiceName> {
     names.filter(|name| cluster.pacemaker.cib.is_frozen(name.as_str())).cloned().collect()
 }
 
-/// `crm_resource --move` leaves a constraint behind that restricts a service until somebody removes it.
+/// Warns about location constraints left by `crm_resource --move`. They restrict a service until they are cleared.
 fn warn_of_stray_constraints(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     for stray in cluster.pacemaker.cib.leftover_constraints() {
         let resource = stray.get("rsc").unwrap_or_default();

@@ -9,7 +9,8 @@ use crate::observed::PlanContext;
 /// How often to check on a short wait, such as the start of a daemon.
 pub(super) const POLL: Duration = Duration::from_millis(300);
 
-/// Plans one topic. `Sync`, because planners are stateless entries of a static list.
+/// Plans the steps for one part of the cluster, such as volumes or mounts. `Sync`, because planners are in a static
+/// list.
 pub(super) trait Planner: Sync {
     /// Compares the observed state with the spec, and adds steps for the differences.
     ///
@@ -26,7 +27,7 @@ pub(super) struct Assessment {
     pub(super) met: BTreeSet<Condition>,
     /// Conditions that could not be checked, with the reason.
     pub(super) unknown: BTreeMap<Condition, UnknownReason>,
-    /// Warnings about the nodes.
+    /// Warnings and other findings to print with the plan.
     pub(super) findings: Findings,
 }
 

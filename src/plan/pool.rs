@@ -229,7 +229,8 @@ fn storage_name(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, found
     found.add_step(probe_from(node, viewer, address).because(Difference::changed("name", seen, address)));
 }
 
-/// No node knows `node` by a wrong name. Either all know its storage name, or none knows it at all yet.
+/// Handles a node that no peer knows by a wrong name. Records that its storage name is known, or plans a reverse probe
+/// if it is the node that probes the others.
 fn not_misnamed(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, found: &mut Assessment) {
     let viewer = pool.connected.iter().find(|viewer| *viewer != node);
     if viewer.is_some_and(|viewer| pool.peer(cx.spec, viewer, node).is_some()) {
@@ -256,7 +257,7 @@ fn not_misnamed(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, found
     }
 }
 
-/// `prober` learns the name of `node` from a probe, and the others learn it from `prober`.
+/// The step that probes `node` from `prober`, so that the pool learns its storage name `address`.
 fn probe_from(node: &NodeName, prober: &NodeName, address: &str) -> Step {
     Step::run(
         &subjects::peer(node),

@@ -1,4 +1,4 @@
-//! Requests: which steps of a plan belong to one, and when it is fulfilled.
+//! Narrows a plan to the steps of one request, such as `node drain`, and checks whether the request is fulfilled.
 
 use std::collections::BTreeSet;
 
@@ -92,7 +92,7 @@ fn fences(node: &NodeName, step: &Step) -> bool {
     step.subject.kind == SubjectKind::Fencing && step.subject.name == node.as_str()
 }
 
-/// Whether a step lets a node continue that waits for a replica which is off for good.
+/// Whether a step overrides the split-brain guard, to start glusterd without a replica that is off for good.
 fn continues_alone(step: &Step) -> bool {
     step.subject.kind == SubjectKind::Guard && step.verb == Verb::ServeAlone
 }

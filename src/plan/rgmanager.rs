@@ -114,7 +114,7 @@ fn check_stopped_hint(node: &str, then: &str) -> String {
     format!("check on {node} that no process, mount or IP address of the service is left, {then}")
 }
 
-/// What a request needs next.
+/// The next action for a service request on an rgmanager cluster.
 #[derive(Debug, PartialEq)]
 enum NextAction<'a> {
     Nothing,
@@ -122,7 +122,7 @@ enum NextAction<'a> {
     Run(Verb, ServiceAction<'a>),
     /// The service failed to stop. A second instance could destroy its data, so a user has to check the last owner.
     CheckLastOwner,
-    /// The reason, which continues `service NAME`, and a hint.
+    /// Refuses the request, with a reason (printed after `service NAME`) and a hint.
     Refuse(&'static str, &'static str),
 }
 

@@ -17,7 +17,7 @@ use crate::observed::pacemaker::PacemakerState;
 use crate::observed::pool::unreachable_but_connected;
 use crate::tools::{gluster, mounts};
 
-/// How long until it is checked again whether glusterd has noticed that a peer is down, or fencing has ended.
+/// The polling interval while waiting for glusterd to detect a lost peer, or for fencing to finish.
 const NOTICE_POLL: Duration = Duration::from_secs(3);
 
 pub(super) struct SafetyRule {
@@ -25,11 +25,11 @@ pub(super) struct SafetyRule {
     pub(super) name: &'static str,
     /// Whether the rule applies to a step.
     applies_to: fn(&Step) -> bool,
-    /// Adds what the steps require, or blocks them.
+    /// Enforces the safety rule: adds required conditions to the affected steps, or blocks them.
     pub(super) apply: fn(&PlanContext<'_>, &mut Assessment),
 }
 
-/// The rules, in the order in which they are applied.
+/// The safety rules, in the order in which they are applied to a plan.
 pub(super) static RULES: &[SafetyRule] = &[
     SafetyRule {
         name: "no change of a pool that has not noticed an unreachable node",
@@ -205,7 +205,7 @@ fn fencing(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
 }
 
-/// A volume is not stopped or deleted while a node has it mounted.
+/// Blocks steps that stop or delete a volume while a node has it mounted.
 fn not_mounted(cx: &PlanContext<'_>, found: &mut Assessment) {
     for (volume, step) in dangerous_steps(found, access) {
         let user = mounts_of(cx, &volume).find_map(|(node, mount)| Some((node, mount.ok()??)));
@@ -216,7 +216,7 @@ fn not_mounted(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
 }
 
-/// A volume is not stopped or deleted while it is unknown whether a node has it mounted.
+/// Blocks steps that stop or delete a volume while it is unknown whether a node has it mounted.
 fn known_not_mounted(cx: &PlanContext<'_>, found: &mut Assessment) {
     for (volume, step) in dangerous_steps(found, access) {
         let silent = mounts_of(cx, &volume).find_map(|(node, mount)| Some((node, mount.err()?)));

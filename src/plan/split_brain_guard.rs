@@ -56,8 +56,7 @@ struct BrickPair<'a> {
 }
 
 impl BrickPair<'_> {
-    /// The parameters of the script. The host of the other brick is its existing one, or the one that it will be
-    /// created with.
+    /// The arguments of the split-brain guard script for this pair of bricks.
     fn parameters(&self, spec: &Spec, gluster: &GlusterState) -> GuardedPair<'_> {
         let Self { name, own, other } = self;
         let host = gluster.host(spec, name, other);
@@ -116,7 +115,7 @@ fn subject(name: &NodeName) -> Subject {
     Subject::new(SubjectKind::Guard, name)
 }
 
-/// The blocked step that explains why glusterd on `name` is not started.
+/// The blocked step that keeps glusterd on node `name` stopped, if one of its bricks is or may be in split-brain.
 pub(super) fn why_not_started(cx: &PlanContext<'_>, name: &NodeName) -> Option<Step> {
     let guarded = guarded(cx.spec);
     if guarded.is_empty() {

@@ -20,10 +20,10 @@ pub struct RenderedClusterConf {
     pub findings: Findings,
 }
 
-/// Returns the value of a secret.
+/// A callback that resolves a secret reference to its value.
 pub type ReadSecret<'a> = &'a dyn Fn(&SecretRef) -> Result<String, SecretError>;
 
-/// Converts `spec`. `version` is the `config_version` of the result.
+/// Renders `spec` as an rgmanager `cluster.conf`, with `version` as its `config_version`.
 ///
 /// # Errors
 /// If a secret cannot be read.

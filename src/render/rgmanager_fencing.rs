@@ -8,10 +8,10 @@ use crate::model::{FenceDeviceName, Findings, NodeName, SecretError, SpecPath};
 use crate::tools::cluster_conf::old_option;
 use crate::tools::xml::Element;
 
-/// The option of Pacemaker that `action` replaces.
+/// The Pacemaker fence option that becomes the attribute `action` in `cluster.conf`.
 const REBOOT_ACTION: &str = "pcmk_reboot_action";
 
-/// The elements `fencedevice`.
+/// Renders a `fencedevice` element of `cluster.conf` for each fence device, with its secrets in plain text.
 pub(super) fn devices(
     spec: &Spec,
     read_secret: ReadSecret<'_>,

@@ -56,7 +56,7 @@ pub(super) fn share_scripts(services: &mut [Element]) -> Vec<Element> {
     uses.into_keys().map(|attributes| Element { attributes, ..Element::new("script") }).collect()
 }
 
-/// Changes all init scripts in `elements` and below.
+/// Calls `change` on every `script` element in `elements`, recursively.
 fn for_each_script(elements: &mut [Element], change: &mut impl FnMut(&mut Element)) {
     for element in elements {
         if element.name == "script" {

@@ -12,28 +12,28 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::tools::history::{self, HealedEntries, NodeHistory, PacemakerEvent};
 
-/// Members report the loss of a node within this time. Their clocks may differ a little.
+/// Log entries about the loss of one node within this time count as one outage. Clocks may differ a little.
 const TOGETHER: SignedDuration = SignedDuration::from_secs(60);
 
-/// A node that is fenced on request is reported as lost only after that, within this time.
+/// How long before a node is logged as lost a fencing still belongs to that outage, as in a fence test.
 const FENCED_BEFORE: SignedDuration = SignedDuration::from_secs(120);
 
-/// A fence device needs this long for a requested fencing, so the others may miss the node before it ends.
+/// A requested fencing that ends within this time after a node is logged as lost counts as the cause of the outage.
 const FENCES_FOR: SignedDuration = SignedDuration::from_secs(30);
 
-/// The services of a node that is drained or shut down stop at most this long before it leaves.
+/// A service stop at most this long before its node leaves cleanly is attributed to that drain or shutdown.
 const STOPS_BEFORE: SignedDuration = SignedDuration::from_mins(10);
 
-/// Members log the same attempt to fence a node within this time.
+/// Identical fencing log entries within this time count as one attempt, because every member logs it.
 const SAME_ATTEMPT: SignedDuration = SignedDuration::from_secs(2);
 
-/// A node that reboots at once may be running again for this long before the others miss it.
+/// How long a node that reboots quickly may already be up again before the other members log it as lost.
 const MISSED_WITHIN: SignedDuration = SignedDuration::from_secs(20);
 
-/// The history covers this time. The logs go back further, to show where a service ran before its first outage.
+/// How far back `status --history` reports. Older logs only show where a service ran before its first outage.
 const COVERED: SignedDuration = SignedDuration::from_hours(30 * 24);
 
-/// After a pause this long, healed entries belong to another heal.
+/// The gap in the self-heal log that separates one heal from the next.
 const PAUSE: SignedDuration = SignedDuration::from_secs(20);
 
 #[must_use]
@@ -140,7 +140,7 @@ fn is_ok(outcome: &str) -> bool {
     outcome.eq_ignore_ascii_case("ok")
 }
 
-/// The nodes that were lost.
+/// All node outages in the logs, in chronological order, each with its cause.
 fn absences(cx: &PlanContext<'_>, logs: &ClusterLogs) -> Vec<Absence> {
     let mut absences = reported_absences(cx, logs);
     add_unreported_absences(logs, &mut absences);
@@ -161,12 +161,12 @@ fn absences(cx: &PlanContext<'_>, logs: &ClusterLogs) -> Vec<Absence> {
     absences
 }
 
-/// When the other nodes missed the node. If none of them was left to do so: when it failed.
+/// When the cluster declared the node lost, or when it failed if no other member was left to log that.
 fn noticed_at(absence: &Absence) -> Timestamp {
     absence.lost_at.unwrap_or(absence.began_at)
 }
 
-/// The losses that other nodes reported. Every member that stays reports the same loss.
+/// The node outages that other members logged, with duplicate reports merged.
 fn reported_absences(cx: &PlanContext<'_>, logs: &ClusterLogs) -> Vec<Absence> {
     let mut absences: Vec<Absence> = Vec::new();
     for (at, reporter, event) in &logs.events {
@@ -196,7 +196,7 @@ fn add_unreported_absences(logs: &ClusterLogs, absences: &mut Vec<Absence>) {
     }
 }
 
-/// Whether the node booted at `on_at` because of this loss, or before it was back.
+/// Whether the boot at `on_at` belongs to the node outage `absence`.
 fn is_boot_of(absence: &Absence, on_at: Timestamp) -> bool {
     let fenced_at = absence.fencing.iter().filter(|attempt| attempt.succeeded()).map(|attempt| attempt.at);
     let gone_at = fenced_at.fold(absence.began_at, Timestamp::min);
@@ -237,7 +237,7 @@ fn cause_of(logs: &ClusterLogs, Absence { node, lost_at, fencing, .. }: &Absence
     }
 }
 
-/// Whether the reporting node was lost itself, and not the other one: then it was fenced, and the other was not.
+/// Whether `reporter`, which logged `other` as lost, was itself the node cut off: it was fenced, and `other` was not.
 fn is_reporter_lost(logs: &ClusterLogs, reporter: &NodeName, other: &NodeName, at: Timestamp) -> bool {
     let fenced = |node: &NodeName| {
         let just_then = |attempt: &FenceAttempt| {
@@ -280,7 +280,7 @@ fn absence(logs: &ClusterLogs, node: &NodeName, lost_at: Timestamp, back_at: Opt
     }
 }
 
-/// All attempts to fence `node`. Each member logs each of them.
+/// All logged attempts to fence `node`, with duplicates from different members merged.
 fn fencing(logs: &ClusterLogs, node: &NodeName) -> Vec<FenceAttempt> {
     let mut attempts: Vec<FenceAttempt> = Vec::new();
     for (at, _, event) in &logs.events {
@@ -396,7 +396,7 @@ fn cause<'a>(absences: &'a mut [Absence], interruption: &Interruption) -> Option
     }
 }
 
-/// The heals of all nodes. Pieces that follow each other are one heal.
+/// The heals in the logs of all nodes. Merges log records of one volume that are close in time.
 fn heals(logs: &ClusterLogs) -> Vec<Heal> {
     let mut pieces: Vec<&HealedEntries> = logs.healed.iter().collect();
     pieces.sort_by_key(|piece| (&piece.volume, piece.from));

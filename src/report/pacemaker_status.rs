@@ -59,7 +59,7 @@ fn member(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, node: &NodeN
     MemberStatus { name: node.clone(), id: cx.spec.nodes[node].id, state }
 }
 
-/// Whether only other nodes report the state of a node. For some seconds after a failure, Pacemaker still reports the
+/// Whether a node does not answer and is not drained. For some seconds after a failure, Pacemaker still reports such a
 /// node as online, and its services as started.
 fn is_unreachable(cx: &PlanContext<'_>, node: &NodeName) -> bool {
     !cx.answers(node) && cx.is_drained(node) != Some(true)
@@ -114,7 +114,7 @@ fn fencing(spec: &Spec, pacemaker: Option<&PacemakerState>) -> Vec<FencingStatus
     spec.nodes.keys().map(status).collect()
 }
 
-/// A notice for each node whose fencing has never worked. A test needs all members, so there is none before that.
+/// A notice for each node that was never fenced successfully. Empty unless all members are online, as a test needs.
 pub(super) fn untested(status: &ManagerStatus) -> impl Iterator<Item = String> {
     let is_complete = status.members.iter().all(|member| member.state == Some(MemberPhase::Online));
     let untested = status.fencing.iter().filter(move |fencing| is_complete && !fencing.has_worked);
@@ -133,7 +133,7 @@ fn fenced(pacemaker: &PacemakerState) -> Vec<FencedStatus> {
     pacemaker.state.fenced.iter().map(event).collect()
 }
 
-/// Adds the fence devices that do not run.
+/// Adds a reason to `degraded` for each fence device that does not run.
 fn idle_devices(cx: &PlanContext<'_>, pacemaker: &PacemakerState, degraded: &mut Vec<String>) {
     for (name, device) in &cx.spec.fence_devices {
         for id in fence_resource_names::resource_ids(name, device) {

@@ -156,7 +156,7 @@ fn return_node(spec: &Spec) -> Chapter {
     }
 }
 
-/// A new machine takes the place of one whose disks are lost, as with `node replace`.
+/// The runbook chapter on replacing a node that lost its disks: the manual equivalent of `node replace`.
 fn replace_node(spec: &Spec) -> Option<Chapter> {
     let all: Vec<_> =
         replicated_volumes(spec).filter_map(|(name, volume)| Some((name, volume.bricks.last()?))).collect();
@@ -236,7 +236,7 @@ fn control_service(name: &ServiceName) -> Chapter {
     }
 }
 
-/// How to start a service while its heal gate is closed, as with `service recover`, and how the lost replica returns.
+/// The runbook chapter on starting a service from its last replica (as `service recover` does), and re-adding the rest.
 fn recover_service(spec: &Spec, name: &ServiceName, service: &Service) -> Option<Chapter> {
     let volumes: Vec<_> = service.volumes(spec).filter(|(_, volume)| volume.may_diverge()).collect();
     let holder = &volumes.first()?.1.bricks.first()?.node;
@@ -265,15 +265,15 @@ fn recover_service(spec: &Spec, name: &ServiceName, service: &Service) -> Option
     Some(Chapter { title: format!("Start service {name} from its only remaining replica"), steps })
 }
 
-/// The bricks of a volume, in the form that the commands take.
+/// The surviving and lost bricks of a volume, formatted for the runbook's recovery commands.
 struct Replicas<'a> {
     name: &'a VolumeName,
     replica: u32,
-    /// The lost bricks, for `gluster`.
+    /// The lost bricks as `host:path` arguments for `gluster`.
     lost: Vec<String>,
     /// The commands that empty the directories of the lost bricks.
     empty: Vec<String>,
-    /// The brick that is left, and all bricks, for the heal gate.
+    /// The heal gate's `sets` parameter with only the surviving bricks.
     left: String,
     all: String,
 }
@@ -310,7 +310,7 @@ impl<'a> Replicas<'a> {
     }
 }
 
-/// How to start a service by hand on one node, without Pacemaker.
+/// The runbook chapter on starting a service by hand on one node, without Pacemaker.
 fn run_without_pacemaker(spec: &Spec, name: &ServiceName, service: &Service) -> Chapter {
     let start = service.resources.iter().filter_map(|resource| resource.settings().manual_start(spec.storage(), name));
     Chapter {

@@ -17,7 +17,7 @@ use crate::observed::{PlanContext, bricks, databases, drain_messages};
 use crate::tools::gluster::{self, PeerState, Pool};
 use crate::tools::mounts;
 
-/// The state of the cluster. It sends no query that a plan does not send, too.
+/// Builds the report for `bricklayer status` from the query results that planning has collected.
 #[must_use]
 pub fn status(cx: &PlanContext<'_>) -> Status {
     let OmittedObjects { mut findings, spec } = OmittedObjects::observed(cx);
@@ -97,9 +97,8 @@ fn pool(cx: &PlanContext<'_>, by_uuid: &BTreeMap<String, NodeName>, node: &NodeN
     PoolView { node: node.clone(), peers: cx.query(node, &gluster::pool()).known().map(peers) }
 }
 
-/// The bricks at their existing paths, also while the spec has another path that `node replace` has not moved to yet.
-/// While no node can list the volumes, a directory that was never a brick says nothing, because the brick may be at
-/// another path.
+/// The status of each brick of a volume, at its actual path even if the spec has another. While the volumes are
+/// unknown, a directory without a volume ID is reported as unknown, because the brick may be elsewhere.
 fn brick_statuses(
     cx: &PlanContext<'_>,
     gluster: &GlusterState,
@@ -181,7 +180,7 @@ fn mounts(cx: &PlanContext<'_>) -> Vec<MountStatus> {
     found
 }
 
-/// Adds the reasons why the cluster is not healthy.
+/// Completes `status` with the cluster manager's state, notices, the overall health and the reasons for it.
 fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status) {
     let mut degraded = Vec::new();
     let mut unknown = Vec::new();
@@ -266,7 +265,7 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
     };
 }
 
-/// Adds the bricks that take no writes. They are the cause of entries to heal, and of databases that hang.
+/// Adds a reason to `degraded` for each brick that is down, unresponsive or full, and a notice if it is nearly full.
 fn add_brick_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status, degraded: &mut Vec<String>) {
     for BrickStatus { volume, node, path, online, pid, .. } in &status.bricks {
         if cx.spec.volumes[volume].state != VolumeState::Started {
@@ -311,8 +310,8 @@ fn missing_replicas(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeN
     })
 }
 
-/// The message that each of two replicas lacks something that the other has. With three, the two that are up to date
-/// list the same entries.
+/// A split-brain warning if both bricks of a replica 2 set have pending heals. With three replicas that is normal: both
+/// good bricks list the entries of the stale one.
 fn mutual_staleness(name: &VolumeName, desired: &Volume, bricks: &[&BrickStatus]) -> Option<String> {
     let both = |set: &&[&BrickStatus]| set.len() == 2 && set.iter().all(|brick| brick.pending.unwrap_or(0) > 0);
     let set = bricks.chunks(desired.set_size()).filter(|_| desired.replica == Some(2)).find(both)?;

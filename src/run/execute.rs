@@ -33,7 +33,7 @@ pub struct FinishedTask {
     pub took: Duration,
 }
 
-/// The result of a task, by what to do next.
+/// The result of running a step's command, classified by whether to retry it.
 ///
 /// The journal contains the `Debug` text of this value, so the names of the variants are part of its format.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,8 +46,8 @@ pub enum TaskResult {
     Unleased(String),
     /// The program refused the change. Another try can only succeed if something else has changed.
     Refused(String),
-    /// The program has already tried again by itself, so further tries would only delay all other steps. Or it is
-    /// unknown whether the command ran, and running it twice would do harm.
+    /// A failure that must not be retried: the program has already retried by itself, or the command may have run and
+    /// is not safe to repeat.
     RetriesExhausted(String),
 }
 

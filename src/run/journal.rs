@@ -14,7 +14,7 @@ use serde::Serialize;
 
 use crate::model::{Command, NodeName, StepId};
 
-/// An append-only file. Simulation tests have no file, and their entries are dropped.
+/// The append-only log of all commands that change a node. The default has no file and drops entries, for tests.
 #[derive(Debug, Default)]
 pub struct Journal(Option<Mutex<File>>);
 

@@ -20,7 +20,7 @@ const TTL: Duration = Duration::from_secs(60);
 /// The exit status of the lease script if the lease is not available now (`EX_TEMPFAIL`).
 const NOT_AVAILABLE: i32 = 75;
 
-/// The leases of one run.
+/// The leases (expiring per-node locks) that one run of bricklayer holds.
 #[derive(Debug)]
 pub struct Leases {
     lease: Lease,
@@ -32,7 +32,7 @@ pub struct Leases {
 /// Why a lease cannot be taken.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LeaseError {
-    /// The holder is the owner of the lease, or a step of a killed run that is still running on the node.
+    /// Another run holds the node's lease. `holder` names that run, or a still-running step of a killed run.
     #[error("another run of bricklayer is changing {node}: {holder}")]
     Taken { node: NodeName, holder: String },
     #[error("the lease of {node} cannot be taken: {why}")]

@@ -1,4 +1,4 @@
-//! Runs: observe the nodes, run the steps that are ready, and repeat until nothing is left to do.
+//! The execution engine: observes the nodes, runs the steps that are ready, and repeats until nothing is left to do.
 
 pub mod backoff;
 pub mod execute;

@@ -23,13 +23,13 @@ use crate::model::{
 };
 use crate::transport::Transport;
 
-/// How often a step is tried if its program refuses the change.
+/// The maximum number of attempts for a step whose program refuses the change.
 const MAX_REFUSALS: u32 = 3;
-/// How often a step is tried if it fails for a temporary reason: busy, time limit reached, connection lost.
+/// The maximum number of attempts for a step that fails temporarily: busy, timed out, or connection lost.
 const MAX_TEMPORARY_FAILURES: u32 = 12;
-/// How often the command of a step may succeed although the next plan still contains the step.
+/// How many times a step's command may succeed without effect before the step counts as failed.
 const MAX_RUNS_WITHOUT_EFFECT: u32 = 5;
-/// How often in a row the nodes are observed again because state is unknown.
+/// The maximum number of consecutive re-observations while steps are blocked by unknown state.
 const MAX_UNKNOWN_RETRIES: u32 = 3;
 /// How long a node that could not be reached is not contacted again.
 const UNREACHABLE_FOR: Duration = Duration::from_secs(15);
@@ -40,7 +40,7 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The pause before the next try to take a lease that another run has.
 const LEASE_RETRY_PAUSE: Duration = Duration::from_secs(2);
 
-/// The settings of one run of the reconcile loop.
+/// Runs the reconcile loop (observe, plan, execute) for one spec. The fields configure one run.
 #[derive(Clone)]
 pub struct Reconciler<'a> {
     pub spec: &'a Spec,
@@ -130,7 +130,7 @@ enum RunEnd {
     DuringObservation,
 }
 
-/// The state of a run.
+/// The mutable state of one run of the reconcile loop: leases, observations, retries and results.
 struct Session<'a> {
     reconciler: &'a Reconciler<'a>,
     intent: Intent,
@@ -150,7 +150,7 @@ struct Session<'a> {
     unknown_retries: u32,
     /// The time that the run may still spend waiting.
     waiting_time_left: Duration,
-    /// Since when no step has run.
+    /// When the run became idle, with no step to execute. `None` while steps run.
     idle_since: Option<Instant>,
 }
 

@@ -8,7 +8,7 @@ use crate::model::{Allow, Facts, Intent, Plan, Request, ServiceName, Verdict, Wo
 use crate::run::observe::observe;
 use crate::transport::simulated::{Element, File, Simulated};
 
-/// A spec as import writes it: everything has the value that the cluster has.
+/// A spec as `bricklayer import` writes it: every setting has the value of the existing cluster.
 const EXISTING: &str = "\
 apiVersion: bricklayer/v1
 cluster: test

@@ -110,12 +110,12 @@ impl ManualSetup<'_> {
         self.sim.world().clone()
     }
 
-    /// Whether a part of the setup was done. `percent` is the usual probability.
+    /// Decides at random whether a part of the manual setup was done. `percent` is the usual probability.
     fn is_done(&mut self, percent: usize) -> bool {
         self.rng.chance(if self.fault_factor > 1 { 90 } else { percent })
     }
 
-    /// Whether there is a certain fault. `percent` is the usual probability.
+    /// Decides at random whether to add a fault. `percent` is the usual probability.
     fn has_fault(&mut self, percent: usize) -> bool {
         self.rng.chance((percent * self.fault_factor).min(80))
     }

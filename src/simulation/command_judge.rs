@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::model::{Command, Program, Risk, Stdin};
 use crate::transport::simulated::{Active, Directory, Machine, World};
 
-/// The risk of a command in the current state, whatever the plan says.
+/// Classifies a command's risk from the simulated cluster's actual state, independently of the plan.
 pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
     let args: Vec<&str> = command.args.iter().map(String::as_str).collect();
     match (command.program.name(), args.as_slice()) {

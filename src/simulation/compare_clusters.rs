@@ -15,7 +15,7 @@ use crate::transport::simulated::{Active, Directory, LocalFilesystem, Machine, N
 /// The state of a cluster as text lines, without what differs between equivalent clusters.
 pub type NormalizedState = BTreeSet<String>;
 
-/// The lasting state of a cluster.
+/// The persistent state of a simulated cluster, as text lines that can be compared.
 pub fn normalize(world: &World, spec: &Spec) -> NormalizedState {
     let normalizer = StateNormalizer { world, spec };
     let resources = world.nodes.values().filter(|node| node.is_on()).flat_map(|node| node.resources.keys());
@@ -90,8 +90,8 @@ pub fn normalize_configured(world: &World, spec: &Spec) -> NormalizedState {
     normalize(world, spec).into_iter().filter(is_configured).map(|line| without_history(&line)).collect()
 }
 
-/// Removes what earlier specs leave in a line: whether a brick was ever started, the spelling of option values, custom
-/// `user.*` options, which glusterd cannot reset, sharding, which stays enabled once it is on, and timeouts that are
+/// Removes the traces of earlier specs from a line of normalized state: whether a brick was ever started, the spelling
+/// of option values, `user.*` options (glusterd cannot reset them), sharding (it stays enabled), and timeouts that are
 /// set to their defaults.
 fn without_history(line: &str) -> String {
     let is_default = |word: &str| ["network.ping-timeout=42", "client.tcp-user-timeout=0"].contains(&word);

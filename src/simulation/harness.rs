@@ -29,12 +29,12 @@ pub fn with_paused_clock<T>(test: impl Future<Output = T>) -> T {
     runtime.expect("a runtime without threads").block_on(test)
 }
 
-/// A changing command that was run.
+/// The record of an executed command that changes the cluster.
 #[derive(Clone, Debug)]
 pub struct ExecutedChange {
     /// The command and its node, for messages.
     pub description: String,
-    /// Its risk in the state in which the cluster was at that moment.
+    /// The command's risk, judged by the cluster's state just before it ran.
     pub risk: Risk,
     /// When the command started and when it ended.
     pub during: (Instant, Instant),
@@ -42,7 +42,7 @@ pub struct ExecutedChange {
     pub problem: Option<String>,
 }
 
-/// What an operator has done.
+/// The changes that bricklayer made in a simulation test, and the safety violations found.
 #[derive(Default)]
 pub struct CommandLog {
     /// All changing commands except those for leases.
@@ -240,7 +240,7 @@ impl Clock for WorldClock<'_> {
 /// The arguments of one `apply`.
 pub struct ApplyOptions<'a> {
     pub spec: &'a Spec,
-    /// The risks that the operator may take.
+    /// The risk levels that bricklayer may apply, as given with `--allow`.
     pub allow: &'a Allow,
     /// The name under which the operator takes leases.
     pub owner: &'a str,

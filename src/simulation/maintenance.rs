@@ -143,7 +143,7 @@ fn running_on(sim: &Simulated, name: &str) -> BTreeMap<&'static str, bool> {
     ])
 }
 
-/// The numbers of the changing commands of an undisturbed run.
+/// The positions of the changing commands among all commands of a run without faults.
 fn changing_commands(world: &World, request: &Request) -> Vec<u64> {
     let sim = Simulated::new(world.clone());
     assert_eq!(run(&sim, Some(request.clone())), Some(Verdict::UpToDate));

@@ -16,7 +16,7 @@ use crate::plan::mutant::{Mutation, record_effects, without};
 
 /// The largest number of scenarios that are tried for each mutation.
 const SCENARIOS_MAX: usize = 100;
-/// The number of scenarios that are tried first, with both of the fast checks.
+/// How many scenarios a mutation is first tested on, both undisturbed and with a targeted command rejection.
 const FIRST_SCENARIOS: usize = 3;
 
 /// The number of a scenario in which a dependency or rule had an effect, and the commands that were to meet the
@@ -33,12 +33,12 @@ fn scenario(number: u64, without_pacemaker: u64) -> Scenario {
     }
 }
 
-/// The results of the complete planner.
+/// The results of the unmodified planner, with which each mutant is compared.
 #[derive(Default)]
 struct Baseline {
     /// All dependencies and rules that can be removed, with the first scenarios in which each had an effect.
     mutations: BTreeMap<Mutation, Vec<Effective>>,
-    /// These scenarios and their results, by number.
+    /// The scenarios in which a dependency or rule had an effect, with their results, by number.
     scenarios: BTreeMap<u64, (Scenario, RunSummary)>,
 }
 

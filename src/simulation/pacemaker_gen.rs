@@ -20,7 +20,7 @@ enum GeneratedState {
     Started,
 }
 
-/// The parts of the generated specs that differ.
+/// The variable settings from which a test spec with Pacemaker is generated.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[allow(clippy::struct_excessive_bools, reason = "they are independent settings of the spec")]
 pub struct SpecTemplate {
@@ -48,13 +48,13 @@ pub enum Edit {
     Token,
     ClusterName,
     ClusterNameAndToken,
-    /// Whether nodes join the cluster on boot or after the heal.
+    /// Switches between joining the cluster on boot and joining after the heal.
     StartCondition,
     ServiceAdded,
     PacemakerAdded,
     ServiceState,
     DatabaseSettings,
-    /// Whether the fence device has a password.
+    /// Adds or removes the password of the fence device.
     FenceSecret,
     DomainAdded,
 }
@@ -286,15 +286,15 @@ impl DamageInjector<'_> {
         }
     }
 
-    /// Cuts the power of a node, and lets time pass until the others have detected that and for `after` that. The node
-    /// stays off.
+    /// Cuts the power of a node, which stays off. Advances the time until the others detect the loss, plus `after`.
     fn lose_node(&self, node: &Machine, after: Duration) {
         self.sim.world().fence_modes.insert(FENCE_DEVICE.to_owned(), FenceMode::OnlyOff);
         self.sim.world().cut_power(node, None);
         self.sim.advance(self.spec.loss_detection_time() + after);
     }
 
-    /// The other nodes have no quorum after their restart, because they wait until they have seen all nodes once.
+    /// Turns `node` off and restarts Corosync and Pacemaker on the others. They then wait for all nodes before they
+    /// have quorum.
     fn restart_without_node(&self, node: &Machine) {
         self.lose_node(node, Duration::from_secs(60));
         let others = || self.nodes.iter().filter(|other| *other != node);

@@ -42,7 +42,7 @@ pub struct RunSummary {
     verdict: Verdict,
     state: NormalizedState,
     risky_changes: BTreeSet<(Risk, String)>,
-    /// The effect of each command, in order.
+    /// Whether each command reads or changes the cluster, in order.
     effects: Vec<Effect>,
     /// The number of changing commands, without those for leases.
     pub change_count: usize,
@@ -117,7 +117,7 @@ impl Scenario {
         self.summarize(&transport, report.verdict)
     }
 
-    /// Fails if files were lost or the operator did something unsafe.
+    /// Summarizes a run. Fails if files were lost or bricklayer did something unsafe.
     fn summarize(&self, transport: &RecordingTransport<'_>, verdict: Verdict) -> Result<RunSummary, String> {
         let log = transport.log();
         let trace = transport.sim.trace();
@@ -305,7 +305,8 @@ impl Scenario {
         Ok(())
     }
 
-    /// Two operators apply the spec at the same time, and the second one may crash.
+    /// Checks two concurrent `apply` runs, of which the second may crash: their changes never overlap, and the result
+    /// equals that of a single run.
     pub async fn converges_with_a_second_operator(&self, seed: u64, alone: &RunSummary) -> Result<(), String> {
         let mut rng = Rng::new(seed ^ 2);
         let sim = self.simulate();
@@ -348,7 +349,7 @@ impl Scenario {
         self.expect_same_result(alone, &RunSummary { risky_changes: alone.risky_changes.clone(), ..summary })
     }
 
-    /// Whether a run completes that may only take the steps of the first plan.
+    /// Checks that `apply` converges when it may run only the steps of the first plan.
     pub async fn first_plan_is_complete(&self) -> Result<(), String> {
         let sim = self.simulate();
         let intent = Intent { allow: self.allow.clone(), ..Intent::default() };

@@ -41,7 +41,7 @@ impl Rng {
         self.below(100) < percent
     }
 
-    /// One of `choices`.
+    /// A random element of `choices`.
     pub fn pick<'a, T>(&mut self, choices: &'a [T]) -> &'a T {
         &choices[self.below(choices.len())]
     }
@@ -80,7 +80,8 @@ pub fn for_each_number(count: u64, work: impl Fn(u64) + Sync) {
     thread::scope(|scope| (0..processors.map_or(1, usize::from)).for_each(|_| drop(scope.spawn(run_worker))));
 }
 
-/// Runs the test function `name` for a few seeds, or for `BRICKLAYER_SEEDS` if that is set.
+/// Checks `property` for `quick` seeds, or as many as `BRICKLAYER_SEEDS` says. `name` is the test's name, for the
+/// replay command in a failure.
 pub fn check_seeds(quick: u64, name: &str, property: fn(u64) -> Result<(), String>) {
     check_seeds_up_to(quick, u64::MAX, name, property);
 }

@@ -57,7 +57,7 @@ fn node(number: usize, hosts: Hosts, extra_networks: usize) -> (NodeName, Node) 
 /// How a volume combines its bricks to sets.
 #[derive(Clone, Copy)]
 struct SetLayout {
-    /// The number of bricks.
+    /// The number of bricks in each set.
     size: usize,
     replica: Option<u32>,
     arbiter: Option<u32>,
@@ -161,7 +161,7 @@ fn profile(rng: &mut Rng) -> Option<Profile> {
     }
 }
 
-/// Options with valid values. Some values mean the same.
+/// Volume options for generated specs, each with three valid values. Some values are synonyms.
 const OPTIONS: [(&str, [&str; 3]); 6] = [
     ("network.ping-timeout", ["10", "20", "42"]),
     ("performance.cache-size", ["64MB", "1GB", "1024MB"]),

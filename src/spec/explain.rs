@@ -68,7 +68,7 @@ impl<'a> SpecKey<'a> {
     }
 }
 
-/// A schema that describes a value, alone or together with others.
+/// One of the JSON Schemas that describe a value: its own, a referenced definition, or an alternative.
 struct Part<'a> {
     schema: &'a Value,
     /// Whether the schema is a definition of its own, such as `Brick`.
@@ -274,7 +274,7 @@ fn split_default(text: &str) -> (String, Option<String>) {
     (rest.trim().to_owned(), Some(line[start..end].to_owned()))
 }
 
-/// The value in "The address with its prefix length: `192.168.7.99/24`."
+/// Extracts an example from a description: the first value in backticks that follows a colon.
 fn inline_example(text: &str) -> Option<&str> {
     let (_, rest) = text.split_once(": `").or_else(|| text.split_once(":\n`"))?;
     rest.split('`').next()

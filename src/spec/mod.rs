@@ -4,9 +4,9 @@
 //! bytes ─load→ tree ─read→ Spec ─check→ findings with positions
 //! ```
 //!
-//! `write` does the opposite. Only `load` depends on the YAML crate. `read` and `de` convert each entry to its type in
-//! `desired`, and `check` runs the rules of `desired` on the whole spec. A rule does not know line numbers; it reports
-//! a path of keys.
+//! `write` does the opposite. Only `yaml` depends on the YAML crate. `tree_to_spec` and `yaml_deserializer` convert
+//! each entry to its type in `desired`, and `check` runs the rules of `desired` on the whole spec. A rule does not know
+//! line numbers; it reports a path of keys.
 
 mod check;
 mod explain;
@@ -40,8 +40,7 @@ pub struct LoadedSpec {
 }
 
 impl LoadedSpec {
-    /// The number of warnings that every command mentions. `validate` also explains risks that the spec already
-    /// reduces.
+    /// The number of warnings, without those about risks that the spec already mitigates. Only `validate` shows those.
     #[must_use]
     pub fn open_warnings(&self) -> usize {
         let is_open =
@@ -151,7 +150,7 @@ fn unreadable(path: &Path, source: io::Error) -> LoadError {
     }
 }
 
-/// Checks a spec. Findings refer to it by `name`.
+/// Parses and validates a spec. Findings refer to it by `name`.
 #[must_use]
 pub fn from_bytes(name: &str, bytes: Vec<u8>) -> LoadedSpec {
     let name = name.to_owned();

@@ -1,4 +1,4 @@
-//! Converts the tree to a [`Spec`], entry by entry, so that one mistake does not hide the others.
+//! Converts the parsed YAML tree to a [`Spec`], entry by entry, so that one mistake does not hide the others.
 //!
 //! An entry is a node, a volume, a mount and so on, or a top-level key. If a node or a volume is invalid, a placeholder
 //! takes its place, so that its name is known and everything else can be checked.
@@ -25,7 +25,7 @@ pub(super) struct ParsedSpec {
     pub findings: Vec<Located>,
 }
 
-/// Reads all entries. Fails only if the tree is not a map.
+/// Converts the YAML tree to a spec and its findings. Fails only if the root is not a map.
 pub(super) fn read(root: &YamlNode) -> Result<ParsedSpec, Box<Located>> {
     let YamlValue::Map(map) = &root.value else {
         let message = "a spec must be a map of keys".to_owned();
@@ -61,7 +61,7 @@ fn located(at: Position, path: SpecPath, code: &'static str, message: String, hi
 struct Reader<'a> {
     map: &'a YamlMap,
     start: Position,
-    /// The top-level keys that were looked up, which are all keys of a spec in the end.
+    /// The top-level keys looked up so far. Once the spec is read, any other key is reported as unknown.
     keys: Vec<&'static str>,
     invalid: BTreeSet<SpecPath>,
     findings: Vec<Located>,

@@ -1,4 +1,4 @@
-//! Deserializes values from the tree with serde. Every error has a position, and a hint with the right value.
+//! Deserializes values from the parsed YAML tree with serde. Every error has a position, and many have a hint.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use crate::model::{Position, did_you_mean};
 /// Why a value in a spec cannot be read, such as a wrong type or an unknown key.
 #[derive(Clone, Debug)]
 pub(super) struct ValueError {
-    /// The position, once it is known.
+    /// The position of the error in the spec, once it is known.
     pub at: Option<Position>,
     /// The code of the finding.
     pub code: &'static str,

@@ -8,13 +8,14 @@ use super::postgresql::USER;
 use super::{field, rows, scripts, succeeded};
 use crate::model::{Command, Effort, LoadTool, Output, Program, Query, ReadError, Side, Workload, WriteLatency};
 
-/// The time for everything but the measurement itself, such as a checkpoint or the removal of a large database.
+/// The time limit of a benchmark command, excluding the measurement itself. It covers a checkpoint or dropping a large
+/// database.
 const BASE_DEADLINE: Duration = Duration::from_secs(900);
 
 /// The PostgreSQL server of a service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BenchServer {
-    /// The directory of its programs.
+    /// The directory of the PostgreSQL binaries.
     pub bin: String,
     pub port: u16,
     /// The floating address of the service, if it has one.
@@ -30,22 +31,22 @@ impl BenchServer {
 /// The space and the memory that a benchmark may use on a node. All sizes are in MiB.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Capacity {
-    /// The local folder in which the benchmark creates its own.
+    /// The local directory under which the benchmark creates its working directory.
     pub parent: String,
-    /// Whether that folder is on the file system of the node's brick.
+    /// Whether the benchmark's local directory is on the same file system as the node's brick.
     pub is_brick_disk: bool,
     pub has_fio: bool,
     pub local: u64,
-    /// `None` if the volume is not mounted on this node.
+    /// The space that the benchmark may use on the volume, in MiB. `None` if the volume is not mounted on this node.
     pub volume: Option<u64>,
     pub memory: u64,
-    /// 0 without a database, like the following fields.
+    /// PostgreSQL's `shared_buffers` in MiB. 0 without a database, as are `max_wal_size` and `free_connections`.
     pub shared_buffers: u64,
     pub max_wal_size: u64,
     pub free_connections: u64,
 }
 
-/// `brick` is the node's own brick of the volume at `mount`, if it has one.
+/// Queries the space and memory that a benchmark may use. `brick` is the node's own brick of the volume at `mount`.
 #[must_use]
 pub fn capacity(mount: &str, brick: Option<&str>, server: Option<&BenchServer>) -> Query<Capacity> {
     let args = [mount, brick.unwrap_or_default()].map(str::to_owned);
@@ -71,7 +72,7 @@ fn read_capacity(output: &Output) -> Result<Capacity, ReadError> {
     })
 }
 
-/// The folders and databases that a benchmark creates on one node, as the commands that use them.
+/// Builds the commands that create, measure and remove the folders and databases of a benchmark on one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Testbed {
     pub mount: String,
@@ -94,7 +95,7 @@ impl Testbed {
         self.files(&["prepare"])
     }
 
-    /// [`uses_socket`] parses the output.
+    /// Creates the benchmark's databases. `None` for a service without PostgreSQL. [`uses_socket`] parses the output.
     #[must_use]
     pub fn create_databases(&self) -> Option<Command> {
         match self.server.as_ref()?.address {
@@ -103,13 +104,14 @@ impl Testbed {
         }
     }
 
-    /// `hosts` are the storage addresses of the bricks. [`read_latency`] parses the output.
+    /// Measures the latency of synced writes, and the round trip to the brick `hosts`. [`read_latency`] parses the
+    /// output.
     #[must_use]
     pub fn latency(&self, hosts: &[&str]) -> Command {
         self.files(&[&["latency"], hosts].concat())
     }
 
-    /// [`read_sample`] parses the output.
+    /// Runs one benchmark workload on the volume or on the local disk. [`read_sample`] parses the output.
     #[must_use]
     pub fn measure(&self, side: Side, workload: Workload, size_mib: u64, effort: Effort) -> Command {
         let seconds = if workload == Workload::ReadAfterRestart { 2 * effort.seconds } else { effort.seconds };
@@ -121,13 +123,14 @@ impl Testbed {
         command.within(BASE_DEADLINE + Duration::from_secs(seconds + 2 * size_mib))
     }
 
-    /// Restarts the temporary server. The service gets only a checkpoint, which keeps its restart by Pacemaker short.
+    /// For the local disk, restarts the benchmark's temporary PostgreSQL. For the volume, only runs a checkpoint, so
+    /// that Pacemaker can then restart the service quickly.
     #[must_use]
     pub fn restart(&self, side: Side) -> Option<Command> {
         self.database(&[if side == Side::Local { "restart" } else { "checkpoint" }])
     }
 
-    /// The commands that remove everything again, also after a benchmark that was killed.
+    /// The commands that remove the benchmark's databases and folders, also after a benchmark that was killed.
     pub fn clean(&self) -> impl Iterator<Item = Command> {
         self.database(&["clean"]).into_iter().chain([self.files(&["clean"])])
     }
@@ -156,16 +159,18 @@ pub fn has_skipped_volume(stdout: &str) -> bool {
     stdout.trim() == "elsewhere"
 }
 
-/// One run of a workload, with the load of the node as fractions of 1.
+/// The result of one benchmark run: its rate, and the node's utilization as fractions of 1.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Sample {
     pub rate: f64,
     pub processor: f64,
     pub iowait: f64,
-    /// Of the busiest network interface that reports its speed.
+    /// The utilization, from 0 to 1, of the busiest network interface that reports its speed.
     pub network: f64,
 }
 
+/// Parses the rate and the node's utilization from the output of [`Testbed::measure`].
+///
 /// # Errors
 /// If the output is not one line of four numbers, or the rate is not positive.
 pub fn read_sample(stdout: &str) -> Result<Sample, ReadError> {
@@ -179,6 +184,8 @@ pub fn read_sample(stdout: &str) -> Result<Sample, ReadError> {
     })
 }
 
+/// Parses the latency of a synced write from the output of [`Testbed::latency`].
+///
 /// # Errors
 /// If the output is not one line with two positive rates and a time.
 pub fn read_latency(stdout: &str) -> Result<WriteLatency, ReadError> {

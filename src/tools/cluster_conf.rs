@@ -4,7 +4,7 @@
 /// The types of resources in the order in which rgmanager starts them (metadata of `service.sh`). All others follow.
 const START_ORDER: [&str; 9] = ["lvm", "fs", "clusterfs", "netfs", "nfsexport", "nfsclient", "ip", "smb", "script"];
 
-/// The position of a type of resource among its siblings. Resources of the same type start in the order of the file.
+/// The rank of a resource type in rgmanager's start order. Resources of the same type start in the order of the file.
 #[must_use]
 pub fn start_order(element: &str) -> usize {
     START_ORDER.iter().position(|kind| *kind == element).unwrap_or(START_ORDER.len())
@@ -14,13 +14,13 @@ pub fn start_order(element: &str) -> usize {
 const FENCE_OPTIONS: [(&str, &str); 4] =
     [("ipaddr", "ip"), ("login", "username"), ("passwd", "password"), ("passwd_script", "password_script")];
 
-/// The current name of an option of a fence agent.
+/// Translates the RHEL 6 name of a fence agent option to its current name, such as `ipaddr` to `ip`.
 #[must_use]
 pub fn current_option(name: &str) -> &str {
     FENCE_OPTIONS.iter().find(|(old, _)| *old == name).map_or(name, |(_, current)| current)
 }
 
-/// More options with another name in RHEL 6. An import keeps these old names, because current agents accept both.
+/// Renamed fence agent options, as (RHEL 6, current). `import` keeps these old names, because agents accept both.
 const ALIASES: [(&str, &str); 5] = [
     ("port", "plug"),
     ("secure", "ssh"),
@@ -45,17 +45,17 @@ pub fn old_option(name: &str) -> Option<&'static str> {
     renamed.or_else(|| OLD_OPTIONS.split(' ').find(|old| *old == name))
 }
 
-/// An agent of rgmanager and its counterpart.
+/// Maps a resource agent of rgmanager to the equivalent `ocf:heartbeat` agent of Pacemaker.
 pub struct Counterpart {
     /// The name of the element in `cluster.conf`.
     pub element: &'static str,
-    /// The name of the agent of the provider `heartbeat`.
+    /// The name of the equivalent `ocf:heartbeat` resource agent.
     pub agent: &'static str,
-    /// The attributes of the element, each with the parameter of the agent.
+    /// Pairs of a `cluster.conf` attribute and the equivalent parameter of the OCF agent.
     pub parameters: &'static [(&'static str, &'static str)],
     /// The parameters without which cman rejects the element.
     pub required: &'static [&'static str],
-    /// Attributes that need no counterpart.
+    /// The `cluster.conf` attributes that need no equivalent in Pacemaker.
     pub ignored: &'static [&'static str],
 }
 
@@ -146,13 +146,13 @@ const COUNTERPARTS: &[Counterpart] = &[
     },
 ];
 
-/// The counterpart of an element in `cluster.conf`.
+/// Finds the Pacemaker resource agent that replaces a resource element of `cluster.conf`.
 #[must_use]
 pub fn counterpart(element: &str) -> Option<&'static Counterpart> {
     COUNTERPARTS.iter().find(|counterpart| counterpart.element == element)
 }
 
-/// The counterpart of an agent of the provider `heartbeat`.
+/// Finds the `cluster.conf` element that is equivalent to an `ocf:heartbeat` resource agent.
 #[must_use]
 pub fn counterpart_of_agent(agent: &str) -> Option<&'static Counterpart> {
     COUNTERPARTS.iter().find(|counterpart| counterpart.agent == agent)

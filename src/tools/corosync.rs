@@ -28,9 +28,9 @@ const KEY_MODE: &str = "0400";
 /// How a changed setting of `corosync.conf` is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Activation {
-    /// With one reload for all members.
+    /// The setting takes effect on all members with one `corosync-cfgtool -R`.
     Reload,
-    /// With a restart of Corosync on each member.
+    /// The setting takes effect only after Corosync has restarted on each member.
     Restart,
 }
 
@@ -38,7 +38,7 @@ pub enum Activation {
 const TOTEM_RESTART_SETTINGS: &[&str] =
     &["version", "threads", "ip_version", "ip_dscp", "netmtu", "transport", "cluster_name"];
 
-/// How a change of the setting `key` is applied.
+/// Whether a change of the `corosync.conf` setting `key` needs a reload or a restart.
 #[must_use]
 pub fn class(key: &str) -> Activation {
     let needs_restart = key.strip_prefix("totem.").is_some_and(|key| TOTEM_RESTART_SETTINGS.contains(&key))
@@ -56,7 +56,7 @@ pub struct AuthKey {
     pub is_private: bool,
 }
 
-/// Reads the hash of the node's key. `None` if the node has no key.
+/// Reads the hash and the permissions of the node's Corosync authkey. `None` if the node has no key.
 #[must_use]
 pub fn key() -> Query<Option<AuthKey>> {
     Query { command: Command::reads(Program::Script(scripts::QUERY_AUTHKEY), [""; 0]), read: read_key }
@@ -72,13 +72,13 @@ fn read_key(output: &Output) -> Result<Option<AuthKey>, ReadError> {
     Ok(field::<String>(digest)?.map(|digest| AuthKey { digest, is_private }))
 }
 
-/// Creates a key, unless the node already has one.
+/// Creates a Corosync authkey, unless the node already has one.
 #[must_use]
 pub fn make_key() -> Command {
     Command::changes(Program::Script(scripts::MAKE_AUTHKEY), [""; 0])
 }
 
-/// Copies the key of the node `from`.
+/// Copies the Corosync authkey from the node `from` to the node that runs the command.
 ///
 /// # Panics
 /// Never, because the path of the key is absolute.

@@ -60,7 +60,7 @@ pub fn metadata(agent: &str) -> Option<Metadata> {
     (!parameters.is_empty()).then_some(Metadata { parameters })
 }
 
-/// The words after the name in the line of an agent.
+/// The package and then the options of a fence agent, from its line in `agents.txt`.
 fn words_of(agent: &str) -> Option<impl Iterator<Item = &'static str>> {
     let line = AGENTS.lines().skip(1).find_map(|line| line.strip_prefix(agent)?.strip_prefix(' '))?;
     Some(line.split(' '))

@@ -36,9 +36,9 @@ fn args<'a>(words: impl IntoIterator<Item = &'a str>) -> Vec<String> {
 }
 
 pub const UNIT: &str = "glusterd.service";
-/// The socket and unit of glusterd. With this, queries fail at once if glusterd is stopped. Otherwise, one in six takes
-/// 3 s, because the command line misses that the connection was refused and retries after a timer. The socket is that
-/// of the Linux distributions (`DEFAULT_GLUSTERD_SOCKFILE` in glusterfs.h).
+/// The socket and unit to check before a `gluster` query, so that it fails at once if glusterd is stopped. Otherwise,
+/// one query in six takes 3 s, because `gluster` misses that the connection was refused and retries after a timer. The
+/// socket path is that of the Linux distributions (`DEFAULT_GLUSTERD_SOCKFILE` in glusterfs.h).
 const GLUSTERD: Daemon = Daemon { socket: "/run/glusterd.socket", unit: UNIT, off: OFF };
 /// The output of the command line if glusterd is stopped.
 const OFF: &str = "Connection failed. Please check if gluster daemon is operational.";
@@ -290,7 +290,7 @@ pub fn replace_brick(volume: &str, old: &str, new: &str) -> Command {
     changes(["volume", "replace-brick", volume, old, new, "commit", "force"])
 }
 
-/// The replication of a volume. The fields are those of [`VolumeInfo`].
+/// The replica, arbiter, disperse and redundancy counts of a volume, as in [`VolumeInfo`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct VolumeShape {
     pub replica: u32,

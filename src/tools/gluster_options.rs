@@ -24,7 +24,7 @@ pub struct KnownOption {
 pub enum ValueKind {
     /// Any text. glusterd may still reject some values.
     Any,
-    /// See [`parse_boolean`] for the words that glusterd accepts.
+    /// A boolean, in any spelling that [`parse_boolean`] accepts.
     Bool,
     Int(i64, i64),
     /// A number of bytes, with or without a unit.

@@ -33,7 +33,7 @@ pub fn sets(sets: &[Vec<(&str, &str)>]) -> String {
     sets.iter().map(set).collect::<Vec<_>>().join(" ")
 }
 
-/// The configuration of the agent for one volume.
+/// The parameters of the `healgate` resource agent, which keeps services away from stale replicas of one volume.
 pub struct HealGateConfig<'a> {
     pub volume: &'a str,
     /// The replica sets of the volume. Each brick is a node and a path.
@@ -50,7 +50,7 @@ pub struct HealGateConfig<'a> {
 }
 
 impl HealGateConfig<'_> {
-    /// The agent's parameters.
+    /// The instance attributes of the `healgate` resource in the CIB.
     #[must_use]
     pub fn parameters(&self) -> BTreeMap<String, String> {
         let join = |pairs: Vec<String>| pairs.join(" ");

@@ -25,27 +25,27 @@ pub struct NodeHistory {
 /// An event that Pacemaker logged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PacemakerEvent {
-    /// This node left the cluster.
+    /// The named node left the cluster.
     Lost(String),
-    /// This node joined the cluster.
+    /// The named node joined the cluster.
     Member(String),
-    /// The node that logged it stops Pacemaker, and with it all of its resources.
+    /// Pacemaker began to shut down on the node whose log this is, which stops all resources there.
     Stopping,
     /// An attempt to fence a node ended, with success or not.
     Fenced {
         node: String,
-        /// `reboot` or `off`.
+        /// The fencing action: `reboot` or `off`.
         action: String,
         /// The node that ran the fence agent.
         by: String,
-        /// Whether `stonith_admin` requested it, and not the cluster.
+        /// Whether a user requested the fencing with `stonith_admin`, instead of the cluster deciding on it.
         on_request: bool,
         /// Pacemaker's text for the result, such as `OK (complete)`.
         outcome: String,
     },
     /// A resource operation ended on the node that logged it.
     Ended {
-        /// `start`, `stop` or `monitor`.
+        /// The resource operation: `start`, `stop` or `monitor`.
         operation: String,
         resource: String,
         /// Pacemaker's text for the result, such as `ok` or `not running`.
@@ -53,7 +53,7 @@ pub enum PacemakerEvent {
     },
 }
 
-/// The entries of a volume that the self-heal daemon healed within ten seconds.
+/// A summary of one ten-second window in the self-heal daemon's log: how many entries of a volume it healed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HealedEntries {
     pub volume: String,
@@ -64,7 +64,7 @@ pub struct HealedEntries {
     pub entries: u64,
 }
 
-/// Reads the events, as far back as the node still has the logs.
+/// Reads a node's boots, Pacemaker events and self-heals from its logs.
 #[must_use]
 pub fn node_history() -> Query<NodeHistory> {
     Query { command: Command::reads(Program::Script(scripts::QUERY_HISTORY), [] as [&str; 0]), read }

@@ -8,15 +8,15 @@ pub const UNIT: &str = "bricklayer-join.service";
 pub const UNIT_FILE: &str = "/etc/systemd/system/bricklayer-join.service";
 pub const SCRIPT_FILE: &str = "/usr/local/lib/bricklayer/join";
 
-/// The parameters of the unit.
+/// The parameters of `bricklayer-join.service`, which starts Pacemaker at boot once the bricks are healed.
 pub struct JoinUnit<'a> {
-    /// The owner in the first line of the unit file, such as `cluster cluster01`.
+    /// The object named in the file's `# bricklayer:` header comment, such as `cluster cluster01`.
     pub owner: &'a str,
-    /// How many seconds the cluster members need to find each other.
+    /// How many seconds to wait for other cluster members. If none appears, Pacemaker starts without waiting for heals.
     pub settle: u64,
     /// After how many seconds the node joins even if its bricks are not healed.
     pub timeout: u64,
-    /// The volumes that must be healed first.
+    /// The volumes that must be healed before Pacemaker starts.
     pub volumes: Vec<&'a str>,
 }
 

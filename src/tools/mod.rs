@@ -41,7 +41,7 @@ pub enum Judgement {
     Busy(String),
     /// The program rejected the change, and a retry would not help.
     Refused(String),
-    /// The program has already tried again by itself, and each try takes long.
+    /// The change failed although the program retried it itself. Another attempt would take long.
     RetriesExhausted(String),
 }
 

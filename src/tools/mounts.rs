@@ -63,7 +63,7 @@ pub struct FstabMount {
     pub options: BTreeSet<String>,
 }
 
-/// The `GlusterFS` mounts in a table.
+/// Parses the `GlusterFS` mounts from the text of `/etc/fstab`.
 #[must_use]
 pub fn fstab(text: &str) -> Vec<FstabMount> {
     let mount = |line: &str| {
@@ -125,8 +125,8 @@ fn read_points(output: &Output) -> Result<BTreeMap<String, MountPointState>, Rea
     rows(&output.stdout)?.into_iter().map(parse_row).collect()
 }
 
-/// For each mount point, how long the client waits for a brick that does not answer. `None` if the volume is not
-/// mounted.
+/// Reads how long the GlusterFS client of each mount point waits for an unresponsive brick: the ping-timeout, or the
+/// TCP timeout if that is shorter. `None` if the volume is not mounted.
 pub fn clients<'a>(
     mounts: impl IntoIterator<Item = (&'a VolumeName, &'a AbsPath)>,
 ) -> Query<BTreeMap<String, Option<Duration>>> {

@@ -39,7 +39,7 @@ pub struct NodeFacts {
     pub hostname: String,
     /// The system time, in seconds since the epoch.
     pub clock: f64,
-    /// In seconds.
+    /// The time since the node booted, in seconds.
     pub uptime: f64,
     pub memory_kib: u64,
     /// Whether an interrupted installation has left services blocked from starting, see [`release_hold`].
@@ -110,7 +110,7 @@ pub fn release_hold() -> Command {
 /// in ec-types.h).
 const DISPERSE_VERSION: &str = "trusted.ec.version";
 
-/// The state of the path of a brick, also before the brick exists.
+/// The observed state of a brick directory and its file system. The directory need not exist yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrickDir {
     pub kind: PathKind,

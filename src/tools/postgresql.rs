@@ -132,7 +132,7 @@ pub struct DataDir {
     pub version: Option<String>,
     /// The database system identifier. `initdb` generates it.
     pub identifier: Option<String>,
-    /// Whether a database that is not complete yet is beside the directory.
+    /// Whether a partly created database exists next to the data directory.
     pub unfinished: bool,
     /// Whether this node is creating a database now.
     pub busy: bool,
@@ -144,7 +144,7 @@ pub enum DataDirContent {
     Database,
     /// The directory is empty or does not exist.
     Nothing,
-    /// Other files.
+    /// The directory contains files, but no PostgreSQL database.
     Other,
 }
 
@@ -191,14 +191,14 @@ pub struct ServerState {
     pub has_read: Option<bool>,
 }
 
-/// The server that uses a port of a node.
+/// Which PostgreSQL server, if any, listens on a service's port on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PortOwner {
     /// The server of the expected data directory.
     Ours,
     /// A server of another data directory.
     Other,
-    /// No server.
+    /// No PostgreSQL server runs on the port.
     Unavailable,
 }
 
@@ -246,13 +246,13 @@ pub fn settings_error(programs: &ServerPrograms, text: &str) -> Query<Option<Str
     Query { command, read }
 }
 
-/// Writes a file that only root and [`USER`] can read.
+/// Writes a configuration file that only root and `postgres` can read.
 #[must_use]
 pub fn write(path: &str, text: &str) -> Command {
     Command::changes(Program::Script(scripts::WRITE_CONFIG), [path, "0640", USER]).with_input(text)
 }
 
-/// The text of [`CONTROL_FILE`].
+/// The text of the script that replaces `pg_ctl` on the nodes, at [`CONTROL_FILE`].
 #[must_use]
 pub fn control() -> &'static str {
     scripts::PG_CTL.text
@@ -277,7 +277,7 @@ pub fn prevent_package_database() -> Command {
 
 /// The server settings of a service. They override the `postgresql.conf` in the data directory.
 pub struct ServerSettings<'a> {
-    /// The owner in the first line of the file, such as `service service01 of cluster cluster01`.
+    /// The object named in the file's `# bricklayer:` header comment, such as `service service01 of cluster cluster01`.
     pub owner: &'a str,
     pub data: &'a AbsPath,
     /// The addresses to listen on.
@@ -315,7 +315,7 @@ fn quoted(value: &str) -> String {
     format!("'{}'", value.replace('\\', r"\\").replace('\'', "''").replace('\n', r"\n"))
 }
 
-/// The differences between two files from [`ServerSettings::text`], with secret values masked.
+/// The settings that differ between two generated `postgresql.conf` files, with secret values masked.
 #[must_use]
 pub fn setting_changes(old: &str, new: &str) -> Vec<Difference> {
     let (old, new) = (parse_settings(old), parse_settings(new));
@@ -332,7 +332,7 @@ pub fn setting_changes(old: &str, new: &str) -> Vec<Difference> {
     changed.map(change).collect()
 }
 
-/// Parses a file from [`ServerSettings::text`].
+/// Parses the settings of a `postgresql.conf` that [`ServerSettings::text`] generated.
 fn parse_settings(text: &str) -> BTreeMap<&str, String> {
     let setting = |line| {
         let (name, value) = str::split_once(line, " = ")?;

@@ -20,7 +20,7 @@ const SERVICE_DEADLINE: Duration = Duration::from_secs(600);
 pub struct RgmanagerState {
     pub quorate: bool,
     pub members: Vec<Member>,
-    /// `None` while rgmanager is stopped on the member that was asked.
+    /// The services that `clustat` lists. `None` while rgmanager is stopped on the queried member.
     pub services: Option<Vec<RgmanagerService>>,
 }
 
@@ -34,7 +34,7 @@ pub struct Member {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RgmanagerService {
-    /// The name without its type `service:`.
+    /// The name of the service, without the prefix `service:`.
     pub name: String,
     pub state: RgmanagerServiceState,
     /// Whether rgmanager ignores the service.
@@ -145,7 +145,8 @@ pub fn control(service: &str, action: ServiceAction<'_>) -> Command {
     Command::changes(Program::Tool(CLUSVCADM), args).within(SERVICE_DEADLINE)
 }
 
-/// Whether the command restarts a service. No later state shows that it did, and each restart interrupts the service.
+/// Whether the command is `clusvcadm -R`. Such a restart leaves no observable state, and each repetition interrupts the
+/// service again.
 #[must_use]
 pub fn is_restart(command: &Command) -> bool {
     command.program == Program::Tool(CLUSVCADM) && command.args.first().is_some_and(|option| option == "-R")

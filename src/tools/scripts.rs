@@ -110,6 +110,6 @@ scripts! {
         include_str!("scripts/measure.sh"),
         include_str!("scripts/bench-database.sh")
     ), "bench-database";
-    /// Takes, renews and releases the right to change a node.
+    /// Takes, renews and releases a node's lease, the expiring lock that lets only one bricklayer run change the node.
     LEASE = include_str!("scripts/lease.sh"), "lease";
 }

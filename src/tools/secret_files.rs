@@ -4,7 +4,7 @@
 use super::{scripts, succeeded};
 use crate::model::{Command, Output, Program, Query, ReadError, SecretRef};
 
-/// Only the owner can read and write the file.
+/// The mode of secret files on the nodes: only the owner can read and write them.
 const MODE: &str = "0600";
 
 /// How a file on a node compares with the secret it should contain.

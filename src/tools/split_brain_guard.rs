@@ -7,10 +7,10 @@ use super::{MARK, scripts};
 use crate::model::{Command, Program};
 
 pub const SCRIPT_FILE: &str = "/usr/local/lib/bricklayer/guard";
-/// The drop-in file, see systemd.unit(5).
+/// The path of the systemd drop-in that adds the split-brain check to `glusterd.service`.
 pub const UNIT_FILE: &str = "/etc/systemd/system/glusterd.service.d/bricklayer.conf";
 
-/// A brick of this node and one other replica of it.
+/// A local brick and one of its remote replicas, which are checked for split-brain before glusterd starts.
 #[derive(Clone, Debug)]
 pub struct GuardedPair<'a> {
     pub volume: &'a str,
@@ -27,7 +27,7 @@ pub fn script() -> &'static str {
     scripts::GUARD.text
 }
 
-/// The text of the drop-in file.
+/// The text of the systemd drop-in that adds the split-brain check to `glusterd.service`.
 ///
 /// `ExecCondition` prevents the start of glusterd if the script fails, see systemd.service(5). The settings for kills
 /// and restarts are needed when glusterd crashes: the unit of Debian's package then also kills the bricks

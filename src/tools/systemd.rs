@@ -17,7 +17,7 @@ const STARTED_AT_BOOT: &[&str] = &["enabled", "alias", "static", "indirect", "ge
 pub struct Unit {
     /// Whether systemd has found and read the unit file.
     pub loaded: bool,
-    /// `active`, `inactive`, `failed`, `activating`, …
+    /// The unit's `ActiveState`, such as `active`, `inactive`, `failed` or `activating`.
     pub active_state: String,
     /// Whether the unit starts at boot.
     pub enabled: bool,
@@ -87,7 +87,7 @@ pub fn enable(units: &[&str]) -> Command {
     systemctl(&["enable"], units)
 }
 
-/// Stops starting units at boot. Running units keep running.
+/// Disables units, so that they no longer start at boot. Running units keep running.
 #[must_use]
 pub fn disable(units: &[&str]) -> Command {
     systemctl(&["disable"], units)
@@ -126,7 +126,7 @@ fn systemctl(subcommand: &[&str], units: &[&str]) -> Command {
 
 /// A mount unit. The first line of its file marks it as managed by bricklayer and names its owner.
 pub struct MountUnit<'a> {
-    /// The owner in the first line, such as `mount gldata00 of cluster01`.
+    /// The object named in the file's `# bricklayer:` header comment, such as `mount gldata00 of cluster01`.
     pub owner: &'a str,
     /// The device or the volume to mount.
     pub what: &'a str,

@@ -8,7 +8,7 @@ use std::fmt;
 
 use roxmltree::Document;
 
-/// The output of real programs has at most a dozen levels.
+/// The deepest XML nesting that is parsed, to protect the stack. Real programs print at most a dozen levels.
 const MAX_DEPTH: usize = 64;
 
 /// Parses the XML output of a program.

@@ -24,7 +24,7 @@ use crate::model::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Pro
 
 /// The shell functions that every batch starts with.
 const COMMON: &str = include_str!("batch.sh");
-/// The script that takes the lease. It is the only change that runs without a lease.
+/// The name of the script that takes a node's lease. No other changing command may run without holding the lease.
 const LEASE_SCRIPT: &str = "lease";
 /// The maximum length of the standard output and of the standard error of a command. `batch.sh` sends one byte more, so
 /// that longer output is recognized.
@@ -33,9 +33,9 @@ const MAX_STREAM: usize = 16 << 20;
 const MAX_REPLY: u64 = 64 << 20;
 /// How long after its time limit a command is killed if it does not end. `batch.sh` passes the same value to `timeout`.
 const KILL_AFTER: Duration = Duration::from_secs(5);
-/// The extra time that the node waits for the commands before it sends the reply without them.
+/// How long the node waits for hung commands after killing them, before it replies without their results.
 const NODE_MARGIN: Duration = Duration::from_secs(2);
-/// The extra time that bricklayer waits for the reply of the node.
+/// How much longer than the node's own time limit bricklayer waits for the reply to a batch.
 const REPLY_MARGIN: Duration = Duration::from_secs(3);
 
 /// Several commands that run on a node in one round trip.
@@ -75,7 +75,7 @@ impl<'a> Batch<'a> {
         }
     }
 
-    /// The program for `sh`.
+    /// The generated shell script that runs the batch. It is sent to the standard input of `sh`.
     pub fn program(&self) -> &str {
         &self.program
     }
@@ -217,7 +217,7 @@ fn build_program(
     program
 }
 
-/// Whether the command prints one file.
+/// Whether the command is a read-only `cat` of a single file.
 fn reads_file(command: &Command) -> bool {
     let Command { program, args, stdin, effect, .. } = command;
     (program.name(), effect, stdin) == ("cat", &Effect::Reads, &Stdin::Nothing) && args.len() == 1
@@ -238,7 +238,7 @@ fn if_daemon_runs(command: &Command) -> Option<String> {
     Some(format!("if_daemon_runs {} {} {}", quoted(socket)?, quoted(unit)?, quoted(off)?))
 }
 
-/// The shell code that runs one command with a function of `batch.sh`: `run`, `if_daemon_runs` or `guarded`.
+/// The shell code that runs one command through `run`, `read_file`, `if_daemon_runs` or `guarded` of `batch.sh`.
 fn call(index: usize, command: &Command, function: &str) -> String {
     let words = command.args.iter().map(|arg| quoted(arg)).collect::<Option<Vec<_>>>();
     let input = match &command.stdin {

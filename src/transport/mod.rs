@@ -62,7 +62,7 @@ pub trait Transport: Send + Sync {
         Instant::now()
     }
 
-    /// Waits while the nodes do something without a command, such as a self-heal.
+    /// Sleeps for `pause` while the cluster works by itself, as in a self-heal. A simulated cluster can skip this time.
     fn wait(&self, pause: Duration) -> BoxFuture<'_, ()> {
         sleep(pause).boxed()
     }

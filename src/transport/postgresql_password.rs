@@ -11,9 +11,9 @@ use pbkdf2::pbkdf2_hmac;
 use rustix::rand::{GetRandomFlags, getrandom};
 use sha2::{Digest, Sha256};
 
-/// The default iteration count of `PostgreSQL`.
+/// The default SCRAM iteration count of `PostgreSQL`.
 const ITERATIONS: u32 = 4096;
-/// The maximum iteration count. Without it, a node could keep this machine busy.
+/// The highest SCRAM iteration count accepted from a node. Without a limit, a node could keep this machine busy.
 const MAX_ITERATIONS: u32 = 1_000_000;
 
 /// Returns the hash of `password`. `stored` is the `ITERATIONS:SALT` of an existing hash to compare with. If it is

@@ -33,7 +33,7 @@ pub struct WithSecrets {
 type RemoteFiles = BTreeMap<(NodeName, AbsPath), Result<String, SecretError>>;
 
 impl WithSecrets {
-    /// The paths of secret files are relative to `folder`.
+    /// Wraps the transport `inner`. The paths of secret files are relative to `folder`.
     #[must_use]
     pub fn new(inner: Box<dyn Transport>, folder: impl Into<PathBuf>) -> Self {
         Self { inner, folder: folder.into() }
@@ -88,7 +88,7 @@ impl WithSecrets {
         }
     }
 
-    /// Replaces a reference in `stdin` with its text.
+    /// Resolves a command's standard input to text: a secret, a password hash, or the file of another node.
     fn stdin(&self, stdin: &Stdin, files: &RemoteFiles) -> Result<Stdin, SecretError> {
         match stdin {
             Stdin::Nothing | Stdin::Text(_) => Ok(stdin.clone()),
@@ -133,7 +133,7 @@ impl Transport for WithSecrets {
     }
 }
 
-/// Whether the standard input of the command contains no reference.
+/// Whether the command can be sent as it is, because its standard input refers to no secret or remote file.
 fn is_complete(command: &Command) -> bool {
     match command.stdin {
         Stdin::Nothing | Stdin::Text(_) => true,
@@ -221,7 +221,7 @@ mod tests {
 
     const VALUE: &str = "hunter2-very-secret";
 
-    /// Records all commands. Returns the content of any file except `/etc/none`, which does not exist.
+    /// A fake transport that records all commands. It returns fixed content for any file except `/etc/none`.
     #[derive(Clone, Default)]
     struct Recorder(Arc<Mutex<Vec<(NodeName, Command)>>>);
 

@@ -13,7 +13,7 @@ use super::batch::Batch;
 pub(super) struct Reply {
     pub stdout: Vec<u8>,
     pub stderr: Vec<u8>,
-    /// `None` if the process was still running at the time limit.
+    /// The exit status of the shell. `None` if it was still running at the time limit.
     pub status: Option<ExitStatus>,
 }
 

@@ -178,8 +178,7 @@ impl Ssh {
         Ok(builder)
     }
 
-    /// The client process that runs a shell on the node, over an open connection. The shell reads the program from its
-    /// standard input.
+    /// Builds the `ssh` command that runs `sh` on the node over the open master connection.
     fn client(&self, session: &Session) -> Process {
         #[allow(clippy::disallowed_methods)] // only this module may run programs
         let mut client = Process::new("ssh");

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::wrap_and_colour::is_c1;
 use crate::model::{Located, Severity, Source, SpecPath};
 
-/// The width of the text. Terminals and mails show it without wrapping.
+/// The column at which findings are wrapped, so that terminals and mails need not wrap them again.
 const WIDTH: usize = 80;
 
 /// Formats all findings of one spec for users. The result is empty if there are none.

@@ -38,8 +38,8 @@ fn label(step: &PlannedStep) -> String {
     format!("{}\n{place}", step.summary)
 }
 
-/// The colour shows whether the step can run. A dashed border marks a provisional step, a thick one a step that is not
-/// safe.
+/// The Graphviz attributes of a step. The colour shows whether it can run. The border is dashed for a provisional step,
+/// and thick for a disruptive or destructive one.
 fn style(step: &PlannedStep) -> String {
     let colour = match (&step.state, &step.work) {
         (StepState::Blocked, _) | (_, Work::Blocked(_)) => "#f4b6b6",

@@ -62,8 +62,7 @@ fn downtimes(history: &History) -> BTreeMap<&ServiceName, String> {
     totals.into_iter().map(|(service, total)| (service, text(total))).collect()
 }
 
-/// Formats the losses of nodes whose last event is at most `lately` ago. `apply` prints them after it has waited for a
-/// node.
+/// Formats the node outages whose last event is at most `lately` ago. `apply` prints them after waiting for a node.
 #[must_use]
 pub fn latest(history: &History, lately: Duration, style: TextStyle) -> String {
     let mut page = WrappedText::new(style);
@@ -82,7 +81,7 @@ enum HistoryEntry<'a> {
     Interruption(&'a Interruption),
 }
 
-/// Writes one loss of a node as a heading and a timeline.
+/// Writes one outage of a node as a heading and a timeline.
 fn write_absence(page: &mut WrappedText, absence: &Absence, unreachable_nodes: &[NodeName]) {
     let begin = absence.began_at;
     let state = match absence.member_at {
@@ -97,7 +96,7 @@ fn write_absence(page: &mut WrappedText, absence: &Absence, unreachable_nodes: &
     }
 }
 
-/// The words after "was offline".
+/// The cause of a node outage as a suffix for its heading, such as ", stopped cleanly". Empty for a failure.
 pub(super) fn cause_suffix(cause: AbsenceCause) -> &'static str {
     match cause {
         AbsenceCause::Failure => "",
@@ -106,7 +105,7 @@ pub(super) fn cause_suffix(cause: AbsenceCause) -> &'static str {
     }
 }
 
-/// The events of a loss, oldest first.
+/// The events of one node outage, such as fencing, boot and self-heal, oldest first.
 fn timeline(absence: &Absence, unreachable_nodes: &[NodeName]) -> Vec<(Timestamp, String)> {
     let Absence { node, cause, began_at: _, failed_at, lost_at, fencing, on_at, member_at, heals, services, failbacks } =
         absence;
@@ -138,8 +137,8 @@ fn timeline(absence: &Absence, unreachable_nodes: &[NodeName]) -> Vec<(Timestamp
     lines
 }
 
-/// One line for each successful attempt, and one for all failures with the same result. Pacemaker tries again until it
-/// succeeds, which can be hundreds of times.
+/// The timeline entries for fencing attempts: one per success, and one for all failures with the same result. Pacemaker
+/// retries until it succeeds, which can be hundreds of times.
 fn fencing_lines(attempts: &[FenceAttempt]) -> Vec<(Timestamp, String)> {
     let mut lines = Vec::new();
     let mut failures: Vec<(&FenceAttempt, Timestamp, usize)> = Vec::new();
@@ -183,7 +182,8 @@ fn write_interruption(page: &mut WrappedText, outage: &Interruption, unreachable
     page.paragraph(0, 2, &[(Paint::Strong, &begin), (Paint::Plain, &format!("{when}: {why}, {end}"))]);
 }
 
-/// The text for a service whose start is in no log. Only the node on which a service starts logs that.
+/// The text "not started again" for a service outage. It names the unreachable nodes, because only the node on which a
+/// service starts logs the start.
 fn not_started(unreachable_nodes: &[NodeName]) -> String {
     let names: Vec<&str> = unreachable_nodes.iter().map(NodeName::as_str).collect();
     match names.len() {

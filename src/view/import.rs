@@ -4,7 +4,7 @@ use super::json::Document;
 use super::wrap_and_colour::{Paint, TextStyle, WrappedText, count};
 use crate::model::{ImportReport, ImportResult, ImportedElement, Suggestion};
 
-/// Lists every element that the spec does not have as it was, and the suggestions. The last line has the totals.
+/// Formats the import report: each changed, dropped or unmanaged element, the suggestions, and the totals.
 #[must_use]
 pub fn text(report: &ImportReport, style: TextStyle) -> String {
     let mut page = WrappedText::new(style);
@@ -30,7 +30,7 @@ pub fn text(report: &ImportReport, style: TextStyle) -> String {
     page.finish()
 }
 
-/// Each entry is one line, so that editors and `grep` find its position.
+/// Writes one entry of the import report without wrapping, so that editors and `grep` find its `file:line`.
 fn entry(page: &mut WrappedText, place: &str, (paint, label): (Paint, &str), text: &str) {
     page.line(0, &[(Paint::Strong, place), (paint, label), (Paint::Plain, " "), (Paint::Plain, text)]);
 }

@@ -28,7 +28,7 @@ type Labels = Vec<(&'static str, String)>;
 /// A value with its labels, without the label `cluster`.
 type MetricSample = (Labels, u64);
 
-/// Everything that the metrics show.
+/// The data from which the Prometheus metrics are generated.
 #[derive(Debug, Default)]
 pub struct Metrics<'a> {
     /// The spec files, each with whether it is valid.
@@ -38,17 +38,17 @@ pub struct Metrics<'a> {
     pub reconcile_durations: Option<&'a Histogram>,
 }
 
-/// What is known about one cluster.
+/// The data for the Prometheus metrics of one cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct ClusterMetrics<'a> {
     pub cluster: &'a ClusterName,
-    /// `None` until the cluster was observed.
+    /// The last observed status and pending changes. `None` until the cluster was observed.
     pub observed: Option<&'a Snapshot>,
-    /// `None` without `watch`.
+    /// The reconcile counters of `bricklayer watch`. `None` for `status -o prometheus`.
     pub reconciles: Option<&'a Reconciles>,
 }
 
-/// The state of a cluster when a plan was made.
+/// The status of a cluster and its pending changes at the last plan, for metrics and the status page.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Snapshot {
     pub status: Status,
@@ -68,7 +68,7 @@ impl Snapshot {
     }
 }
 
-/// How many steps a plan has, counted as `plan` does.
+/// The number of ready, waiting and blocked steps in a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PendingChanges {
     ready: usize,
@@ -83,10 +83,10 @@ impl PendingChanges {
     }
 }
 
-/// What `watch` has done with a cluster since it started.
+/// Counts the reconciles and changes of one cluster since `watch` started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Reconciles {
-    /// The number of finished reconciles, by result.
+    /// The number of reconciles that ended with the cluster up to date.
     pub up_to_date: u64,
     pub out_of_date: u64,
     pub waiting: u64,

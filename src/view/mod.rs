@@ -109,7 +109,8 @@ impl Ui {
         Self { out: stream(out), err: stream(err), answers }
     }
 
-    /// A `Ui` in the same styles, whose output is collected in the returned block. No user can answer its questions.
+    /// Creates a `Ui` that buffers its output in the returned block, and cannot prompt. `styles` are those of standard
+    /// output and standard error.
     #[must_use]
     pub fn collecting(styles: (TextStyle, TextStyle)) -> (Self, OutputBlock) {
         let block = OutputBlock::default();
@@ -118,7 +119,7 @@ impl Ui {
         (Self { out, err, answers: None }, block)
     }
 
-    /// Prints a block that was collected.
+    /// Prints the output that [`Ui::collecting`] has buffered, each text to its original stream.
     ///
     /// # Errors
     /// Fails if standard output cannot be written.
@@ -158,7 +159,7 @@ impl Ui {
         self.out.write(text)
     }
 
-    /// Writes `text` to standard output, in place of the text before if it is a terminal.
+    /// Writes `text` to standard output. On a terminal, clears the screen first.
     ///
     /// # Errors
     /// Fails if standard output cannot be written.

@@ -3,11 +3,11 @@
 use std::io::{self, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// What was written to standard output and to standard error, in order.
+/// The buffered standard output and standard error for one cluster, in the order of writing.
 #[derive(Clone, Debug, Default)]
 pub struct OutputBlock(Arc<Mutex<Vec<(Target, String)>>>);
 
-/// A stream of the process.
+/// The stream that buffered text belongs to: standard output (`Data`) or standard error (`Talk`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target {
     Data,
@@ -15,7 +15,7 @@ pub(super) enum Target {
 }
 
 impl OutputBlock {
-    /// A writer that adds to the block.
+    /// A writer that buffers text for the stream `target` in this block.
     pub(super) fn writer(&self, target: Target) -> Box<dyn Write + Send> {
         Box::new(BlockWriter { block: self.clone(), target })
     }

@@ -9,8 +9,8 @@ use super::wrap_and_colour::{Paint, WrappedText};
 use crate::model::{Plan, Risk};
 use lines::OverviewLine;
 
-/// Explains the mark of provisional steps. Without it, a plan made while glusterd is stopped would claim that a volume
-/// has to be created.
+/// The footnote for the `*` that marks provisional steps. Without it, a plan made while glusterd is stopped would claim
+/// that a volume has to be created.
 const PROVISIONAL: &str = "* depends on state that is not visible yet. It is planned again before it runs.";
 
 /// Formats the steps of a plan that are not blocked.

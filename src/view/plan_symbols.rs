@@ -1,4 +1,4 @@
-//! What both forms of a plan's text output share: the symbols and colours of changes.
+//! The symbols (`+`, `-`, `~`) and colours of changes, for both the short and the detailed output of `plan`.
 
 use super::wrap_and_colour::{Paint, Piece};
 use crate::model::{Difference, Risk, Step, Work};
@@ -37,7 +37,7 @@ pub(super) fn risk_paint(risk: Risk) -> Paint {
     if risk == Risk::Destructive { Paint::Bad } else { Paint::Warn }
 }
 
-/// The pieces `FIELD OLD → NEW`.
+/// Formats a changed field as the coloured text `FIELD OLD → NEW`.
 pub(super) fn difference<'a>(field: &'a str, change: &'a Difference) -> Vec<Piece<'a>> {
     let field = (Paint::Plain, field);
     match (change.from.as_deref(), change.to.as_deref()) {

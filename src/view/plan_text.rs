@@ -1,5 +1,5 @@
-//! The text output of `plan`. This file has the parts that both forms share, and the detailed form: each step with its
-//! node, reason and command. The short form is in `plan_overview`.
+//! The text output of `plan`: heading, blocked changes, summary, and for `-v` each step with its node, reason and
+//! command. The short list of steps is in `plan_overview`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -238,7 +238,7 @@ fn is_listed_under(step: &PlannedStep, blocked: &StepId) -> bool {
     matches!(&step.state, StepState::BlockedBy(causes) if causes.first() == Some(blocked))
 }
 
-/// The number of steps of each type.
+/// Counts the steps of a plan: commands to run, waits, blocked changes, adoptions and risks.
 pub(super) struct Tally {
     pub(super) runs: usize,
     pub(super) waits: usize,
@@ -267,7 +267,7 @@ impl Tally {
         tally
     }
 
-    /// Whether the step counts as a change or a wait.
+    /// Whether the plan's totals include the step. They omit blocked waits, and unblocked steps that only adopt.
     pub(super) fn counts(step: &PlannedStep) -> bool {
         match &step.work {
             Work::Wait(_) => !matches!(step.state, StepState::BlockedBy(_)),

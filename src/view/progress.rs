@@ -17,7 +17,7 @@ const TICK: Duration = Duration::from_millis(100);
 const LONG_WAIT: Duration = Duration::from_secs(3);
 const WAIT_REMINDER: Duration = Duration::from_secs(60);
 
-/// The stream for completed steps.
+/// Whether completed steps are printed to standard output or to standard error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StepStream {
     /// Standard output, because the steps are part of the result.
@@ -47,15 +47,15 @@ struct LiveProgress {
     remaining: usize,
 }
 
-/// Decides when a wait is worth a line in a log.
+/// Limits how often "waiting for" lines are printed when there is no live progress display.
 struct WaitLog {
     started: Instant,
-    /// When the next line is due, since `started`. `None` while steps run.
+    /// When the next "waiting for" line is due, relative to `started`. `None` while steps run.
     due: Option<Duration>,
 }
 
 impl WaitLog {
-    /// Called repeatedly during a wait. Returns whether to print it.
+    /// Whether a "waiting for" line should be printed at `now`. If so, schedules the next one.
     fn is_due(&mut self, now: Duration) -> bool {
         let due = *self.due.get_or_insert(now + LONG_WAIT);
         if now >= due {

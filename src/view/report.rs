@@ -95,7 +95,7 @@ fn write_remaining(page: &mut WrappedText, left: &Plan, failed: &[Failed]) {
     }
 }
 
-/// The hint at the end. Blocked changes have their own hints.
+/// The hint that ends the report of a failed or unfinished run. Blocked changes have their own hints.
 fn advice(verdict: Verdict, left: &Plan) -> Option<&'static str> {
     match verdict {
         Verdict::UpToDate | Verdict::Blocked => None,

@@ -247,7 +247,7 @@ pub(super) fn write_table<const N: usize>(
     }
 }
 
-/// The lines of a table cell. Only long sentences, such as the reason of a failure, have several.
+/// Wraps the text of a table cell into lines of `width` columns.
 fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut page = WrappedText::new(TextStyle { width, ..TextStyle::plain() });
     page.paragraph(0, 0, &[(Paint::Plain, text)]);

@@ -59,7 +59,7 @@ impl Paint {
     }
 }
 
-/// A piece of a paragraph or of a line.
+/// A span of terminal text with its colour.
 pub type Piece<'a> = (Paint, &'a str);
 
 /// Builds terminal output, and wraps its paragraphs at word boundaries.

@@ -9,19 +9,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::log_event::LogEvent;
 use crate::model::{Blocked, Cause, Plan, PlannedStep, RunEvent, Step, StepId, Work};
 
-/// The state of a cluster as the log describes it.
+/// Remembers what `watch` has already logged about a cluster, so that it logs each event only once.
 #[derive(Debug, Default)]
 pub struct ChangeLog {
-    /// The needed steps, with their summaries.
+    /// The steps already logged as needed, with their summaries.
     needed: BTreeMap<StepId, String>,
-    /// The blocked steps, with the reasons.
+    /// The steps already logged as blocked, with the reasons.
     blocked: BTreeMap<StepId, (Step, String)>,
     failing: BTreeMap<StepId, LastFailure>,
     /// Steps whose command has succeeded, until the plan no longer contains them.
     ran: BTreeSet<StepId>,
     waiting: BTreeSet<StepId>,
     findings: BTreeSet<String>,
-    /// Why a lease is not available.
+    /// The last logged reason for waiting for a node's lease.
     lease: Option<String>,
     tick_error: Option<String>,
     is_up_to_date: bool,
@@ -141,8 +141,8 @@ impl ChangeLog {
         vec![LogEvent::Fails { id: id.clone(), summary, why: why.to_owned(), is_last_try }]
     }
 
-    /// Returns what to log if the run waits for a lease. In that case, `on` contains steps that could run. Other waits
-    /// are logged when the plan first contains them.
+    /// The log event for a run that waits for another run's lease, unless it is already logged. Such a wait is
+    /// recognized by runnable steps in `on`. Other waits are logged when the plan first contains them.
     fn waits_for_lease(&mut self, on: &[(StepId, String)]) -> Vec<LogEvent> {
         let lease = on.iter().find(|(id, _)| self.needed.contains_key(id)).map(|(_, why)| why.clone());
         if lease.is_none() || self.lease == lease {

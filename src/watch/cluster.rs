@@ -1,4 +1,4 @@
-//! One cluster that `watch` keeps up to date.
+//! Runs one tick (reconcile pass) of `watch` for one cluster, and keeps the cluster's state between ticks.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -35,7 +35,7 @@ pub struct WatchedCluster {
 }
 
 impl WatchedCluster {
-    /// The cluster of the spec `file`, which has not been read yet.
+    /// Creates the state for watching the spec `file`. Does not read the file.
     #[must_use]
     pub fn new(file: PathBuf, pace: Pace) -> Self {
         Self {

@@ -8,10 +8,10 @@ use crate::model::History;
 use crate::view::metrics::{Changes, Reconciles, Snapshot};
 use crate::view::status_page::HealCounts;
 
-/// What a tick has found and done.
+/// The outcome of one tick, a reconcile pass of `watch` over one cluster.
 pub struct Tick {
     pub result: TickResult,
-    /// The state at the end. `None` if the nodes were not observed, or not completely.
+    /// The cluster's state at the end of the tick. `None` if the tick failed to start or was interrupted.
     pub observed: Option<Snapshot>,
     pub changes: Changes,
     /// The past outages, if the cluster has just recovered from one.
@@ -27,7 +27,7 @@ impl Tick {
 
 #[derive(Debug, Default)]
 pub struct Record {
-    /// `None` until the nodes were observed.
+    /// The last observed status and pending changes. `None` at first, and after a tick that failed to start.
     pub observed: Option<Snapshot>,
     pub reconciles: Reconciles,
     pub heal_counts: HealCounts,
@@ -42,7 +42,7 @@ impl Record {
         self.observed.iter().flat_map(|observed| &observed.status.nodes).any(|node| !node.reachable)
     }
 
-    /// Adds a tick that ended at `now`. Returns what has changed since the last one.
+    /// Records a tick that ended at `now`. Returns the changes of health, nodes and services, for `--on-change`.
     pub fn add(&mut self, tick: Tick, now: Timestamp) -> Vec<StateChange> {
         let Tick { result, observed, changes, history } = tick;
         self.history = history.or(self.history.take());

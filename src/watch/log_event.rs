@@ -10,14 +10,14 @@ use crate::view::format_elapsed;
 /// A change in the state of a cluster that is worth a log message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LogEvent {
-    /// A step is needed.
+    /// The cluster differs from the spec, and this step would correct that.
     Differs {
         id: StepId,
         summary: String,
         /// The fields that differ.
         why: String,
     },
-    /// The cluster needs time, for example for a self-heal.
+    /// The plan waits for something to finish, such as a self-heal.
     Waits {
         id: StepId,
         on: String,
@@ -75,7 +75,7 @@ impl LogEvent {
         Self::Differs { id: step.id.clone(), summary: step.summary.clone(), why: why.join(", ") }
     }
 
-    /// The event for a blocked step. The step that only reports an unreachable node has an event of its own.
+    /// The log event for a blocked step: `Unreachable` if it stands for a node that does not answer, else `Blocked`.
     #[must_use]
     pub fn blocked(step: &Step, blocked: &Blocked) -> Self {
         let Blocked { cause, because, hint } = blocked;

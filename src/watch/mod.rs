@@ -65,7 +65,7 @@ const DURATIONS: [f64; 10] = [0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 120.0, 
 
 #[derive(Clone, Debug)]
 pub struct WatchSettings {
-    /// How often each cluster is checked if no trigger comes.
+    /// How often each cluster is checked, unless a changed spec or SIGHUP causes an earlier check.
     pub interval: Duration,
     pub allow: Allow,
     /// Only log the differences and change nothing.
@@ -84,16 +84,16 @@ pub struct WatchSettings {
 
 /// A spec file and its cluster.
 struct WatchedFile {
-    /// `None` while a tick runs, which then owns the cluster.
+    /// The watched cluster. `None` while a running tick owns it.
     cluster: Option<Box<WatchedCluster>>,
-    /// Ends the running tick.
+    /// Set to `true` to end the running tick after its current steps.
     stop: watch::Sender<bool>,
     last_result: Option<TickResult>,
     record: Record,
     is_removed: bool,
 }
 
-/// The result of a background future.
+/// A finished background task of `watch`: a tick, or closing the connections of a removed cluster.
 enum Completed {
     Tick { file: PathBuf, cluster: Box<WatchedCluster>, tick: Box<Tick>, took: Duration },
     Close,
@@ -237,7 +237,7 @@ impl Watch<'_> {
         }
     }
 
-    /// Starts a tick with the current version of the file.
+    /// Reads the spec at `path` again, and starts a tick (reconcile pass) for its cluster in the background.
     fn start_tick(&mut self, path: PathBuf) {
         let former_name = self.specs.cluster(&path).cloned();
         let spec = self.specs.read(&path);
@@ -306,7 +306,7 @@ impl Watch<'_> {
         join_all(self.files.into_values().filter_map(|file| file.cluster).map(|cluster| cluster.close())).await;
     }
 
-    /// Answers an HTTP request with what is known. Runs no queries.
+    /// Answers an HTTP request from the cached state of the clusters. Contacts no node.
     fn answer(&self, PageRequest { page, reply }: PageRequest) {
         let is_ready = || self.files.values().all(|file| file.last_result.is_some());
         let now = (self.settings.now)();
@@ -328,7 +328,7 @@ impl Watch<'_> {
         let _ = reply.send(answer);
     }
 
-    /// The clusters that have a spec in use.
+    /// The data for the status page and the metrics, for each cluster that has had a valid spec.
     fn views(&self) -> impl Iterator<Item = ClusterView<'_>> {
         self.specs.validity().filter_map(|(path, is_valid)| {
             let record = &self.files.get(path)?.record;
@@ -374,7 +374,7 @@ impl Watch<'_> {
     }
 }
 
-/// Sleeps until `at`. Never returns if there is nothing to start.
+/// Sleeps until `at`, or forever if it is `None`.
 async fn sleep_until_start(at: Option<Instant>) {
     match at {
         Some(at) => sleep_until(at).await,

@@ -16,14 +16,14 @@ use tokio::time::timeout;
 
 use super::state_changes::StateChange;
 
-/// How long the command may take.
+/// How long the command of `--on-change` may take before it is killed.
 const LIMIT: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
 pub struct Notifier(mpsc::UnboundedSender<StateChange>);
 
 impl Notifier {
-    /// Runs the shell command `command` for each change that is sent later.
+    /// Starts a background task that runs the shell command `command` for each change passed to [`Self::send`].
     #[must_use]
     pub fn start(command: String) -> Self {
         let (sender, changes) = mpsc::unbounded_channel();

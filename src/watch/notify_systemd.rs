@@ -28,7 +28,7 @@ impl SystemdNotifier {
         notify(&[NotifyState::Ready]);
     }
 
-    /// Must be followed by [`ready`](Self::ready).
+    /// Notifies systemd that a reload has begun. Must be followed by [`ready`](Self::ready).
     pub fn reloading() {
         let now = NotifyState::monotonic_usec_now().ok();
         let states: Vec<NotifyState<'_>> = std::iter::once(NotifyState::Reloading).chain(now).collect();

@@ -1,4 +1,5 @@
-//! Detects that a cluster has recovered. Only then `watch` reads its history, because that searches the journals.
+//! Detects that a cluster has recovered from an outage. `watch` reads the outage history only then, because searching
+//! the nodes' journals is expensive.
 
 use crate::model::{FencedStatus, ManagerStatus, MemberPhase, ServicePhase, ServiceStatus, Status};
 
@@ -10,7 +11,7 @@ pub struct RecoveryDetector {
 }
 
 impl RecoveryDetector {
-    /// Returns `true` for the first status after each outage.
+    /// Records `status`, and returns whether it is the first stable status after an outage.
     pub fn has_recovered(&mut self, status: &Status) -> bool {
         // Only Pacemaker logs outages.
         let Some(manager) = status.manager.as_ref().filter(|manager| !manager.rgmanager) else { return false };

@@ -1,4 +1,5 @@
-//! Decides which key runs next. A key never runs twice at the same time, and the number of running keys is limited.
+//! The work queue of `watch`: decides which key, the spec file of a cluster, is reconciled next. A key never runs twice
+//! at the same time, and the number of running keys is limited.
 //!
 //! A wake-up has no content: whatever caused it, everything about the key is checked again. So several wake-ups before
 //! the key is due count as one, the earliest. A wake-up while the key runs is kept until it has finished.
@@ -10,15 +11,15 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// How long a run counts towards the limit. Checking a cluster that answers takes less.
+/// How long a cluster check counts towards the `--parallel` limit. Checking a cluster that answers takes less.
 const COUNTS_FOR: Duration = Duration::from_secs(1);
-/// How many slow runs there may be beyond the limit. Each one needs processes and open files.
+/// How many slow cluster checks may run beyond the `--parallel` limit. Each one needs processes and open files.
 const MAX_SLOW: usize = 64;
 
 #[derive(Debug)]
 pub struct Scheduler<K> {
     due: BTreeMap<K, Instant>,
-    /// The running keys, and until when each one counts towards the limit.
+    /// The running jobs by key, each with the time until which it counts towards `max_running`.
     running: BTreeMap<K, Instant>,
     max_running: usize,
 }
@@ -29,13 +30,13 @@ impl<K: Ord + Clone> Scheduler<K> {
         Self { due: BTreeMap::new(), running: BTreeMap::new(), max_running }
     }
 
-    /// Makes `key` due at `at`, unless it is due earlier.
+    /// Schedules the job `key` for the time `at`, unless it is already scheduled earlier.
     pub fn wake(&mut self, key: &K, at: Instant) {
         let due = self.due.entry(key.clone()).or_insert(at);
         *due = at.min(*due);
     }
 
-    /// Starts the key that was due first, if any key is due at `now` and may run.
+    /// Marks the longest-due job as running and returns its key. `None` if no job is due or no slot is free at `now`.
     pub fn start_next(&mut self, now: Instant) -> Option<K> {
         let (at, key) = self.first()?;
         if at > now {
@@ -47,7 +48,7 @@ impl<K: Ord + Clone> Scheduler<K> {
         Some(key)
     }
 
-    /// Records that the run of `key` will probably be slow. From `now` on, it does not count towards the limit.
+    /// Frees the concurrency slot of the running job `key` at `now`, because the job will probably be slow.
     pub fn expect_slow(&mut self, key: &K, now: Instant) {
         if let Some(counts_until) = self.running.get_mut(key) {
             *counts_until = now;
@@ -64,12 +65,12 @@ impl<K: Ord + Clone> Scheduler<K> {
         self.running.contains_key(key)
     }
 
-    /// Cancels the wake-ups of `key`. If it is running, it keeps running until [`finish`](Self::finish).
+    /// Cancels the next scheduled run of `key`. A current run continues until [`finish`](Self::finish).
     pub fn cancel(&mut self, key: &K) {
         self.due.remove(key);
     }
 
-    /// When the next key can start, unless another one wakes up or finishes before.
+    /// The earliest time at which a job is due and a slot is free. `None` if no job can start.
     #[must_use]
     pub fn next_start(&self) -> Option<Instant> {
         self.first().map(|(at, _)| at)
@@ -89,7 +90,7 @@ impl<K: Ord + Clone> Scheduler<K> {
         first.map(|(at, key)| (self.full_until().map_or(at, |until| until.max(at)), key))
     }
 
-    /// Until when the limit is reached, unless a run finishes before.
+    /// The time until which all `max_running` slots are taken, unless a job ends earlier. `None` with fewer jobs.
     fn full_until(&self) -> Option<Instant> {
         let mut ends: Vec<Instant> = self.running.values().copied().collect();
         ends.sort_unstable();

@@ -38,7 +38,7 @@ use crate::model::ClusterName;
 use crate::view::metrics;
 use crate::view::status_page::{ASSETS, StatusPage};
 
-/// How many connections may be open. Others wait, so that clients cannot use up the files that ssh needs.
+/// How many HTTP connections may be open. Others wait, so that clients cannot use up the file descriptors for ssh.
 const MAX_CONNECTIONS: usize = 32;
 /// How long a connection may take. Each one has a single request.
 const CONNECTION_LIMIT: Duration = Duration::from_secs(10);
@@ -48,28 +48,28 @@ const REQUEST_LIMIT: Duration = Duration::from_secs(2);
 const ACCEPT_PAUSE: Duration = Duration::from_secs(1);
 /// How many event streams may be open, in addition to the other connections.
 const MAX_STREAMS: usize = 64;
-/// How long an event stream stays open. Then a browser connects again, and a client that reads nothing is gone.
+/// How long a server-sent event stream stays open. Browsers then reconnect, and stalled clients are dropped.
 const STREAM_LIMIT: Duration = Duration::from_secs(600);
-/// The pause between two events. An event without changes shows that the main loop is alive.
+/// The pause between two server-sent updates of a status page. An empty update shows that `watch` is alive.
 const EVENT_PAUSE: Duration = Duration::from_secs(1);
 const HTML: &str = "text/html; charset=utf-8";
-/// Makes the browser refuse inline scripts, and everything from other hosts.
+/// The `Content-Security-Policy` header. It forbids inline scripts, and everything from other hosts.
 const POLICY: &str = "default-src 'self'; base-uri 'none'; form-action 'none'";
 
 type Body = Either<String, StreamBody<BoxStream<'static, Result<Frame<Bytes>, Infallible>>>>;
 type Response = hyper::Response<Body>;
 
-/// A page that the main loop creates.
+/// An HTTP endpoint whose content the main loop of `watch` creates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Page {
-    /// The list of all clusters.
+    /// `/`: the status page that lists all clusters.
     Fleet,
-    /// The cluster with this name.
+    /// `/clusters/NAME`: the status page of one cluster.
     Cluster(ClusterName),
     Metrics,
-    /// Whether the main loop is alive.
+    /// `/healthz`: succeeds while the main loop is alive.
     Health,
-    /// Whether every cluster has been reconciled once.
+    /// `/readyz`: succeeds once every cluster has been reconciled.
     Readiness,
 }
 
@@ -96,19 +96,19 @@ pub enum Content {
     Unavailable(&'static str),
 }
 
-/// A request for a page.
+/// An HTTP request that is passed to the main loop of `watch`, with the channel for the reply.
 #[derive(Debug)]
 pub struct PageRequest {
     pub page: Page,
     pub reply: oneshot::Sender<Content>,
 }
 
-/// The requests of HTTP clients.
+/// The queue from which the main loop of `watch` receives HTTP requests.
 #[derive(Debug)]
 pub struct Requests(mpsc::Receiver<PageRequest>);
 
 impl Requests {
-    /// No requests, for a `watch` that listens to no address.
+    /// A queue that never yields a request, for `watch` without `--listen`.
     #[must_use]
     pub fn none() -> Self {
         Self(mpsc::channel(1).1)
@@ -161,7 +161,7 @@ struct Handler {
 }
 
 impl Handler {
-    /// Answers the request on a connection. If the connection fails, the client reports it.
+    /// Serves the single HTTP request of a connection. Connection errors are not logged.
     async fn serve(self: Arc<Self>, connection: TcpStream, permit: OwnedSemaphorePermit) {
         let became_stream = Notify::new();
         let service = service_fn(async |request| {
@@ -223,7 +223,7 @@ impl Handler {
 struct EventStream {
     requests: mpsc::Sender<PageRequest>,
     page: Page,
-    /// The page after the last event.
+    /// The page as last sent to the browser. The next event contains only the differences from it.
     shown: Option<StatusPage>,
     _permit: OwnedSemaphorePermit,
 }
@@ -292,7 +292,7 @@ impl Token {
         })
     }
 
-    /// Compares the hashes in constant time, so that the response time says nothing about the token.
+    /// Whether `token` is the expected one. Compares hashes in constant time, to prevent timing attacks.
     fn is(&self, token: &str) -> bool {
         let Self(other) = Self::new(token);
         let difference = self.0.iter().zip(other).fold(0, |difference, (a, b)| black_box(difference | (a ^ b)));

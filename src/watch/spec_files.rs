@@ -41,7 +41,7 @@ enum Problem {
     Duplicate(DuplicateCluster),
 }
 
-/// The differences between the files and what was last read.
+/// The spec files that were added, changed or removed since `watch` last read them.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct ChangedFiles {
     /// The new and changed files.

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use crate::model::{ClusterName, Health, NodeName, ServiceName, ServicePhase, Status};
 
-/// A change that a user may want to know about.
+/// A change of a cluster's health, a node's reachability or a service's state. `--on-change` gets it as JSON.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct StateChange {
     pub cluster: ClusterName,
@@ -42,7 +42,7 @@ pub struct KnownState {
 }
 
 impl KnownState {
-    /// Updates the state, and returns what has changed.
+    /// Remembers `status`, and returns how health, nodes and services differ from the last known state.
     pub fn update(&mut self, status: &Status, at: Timestamp) -> Vec<StateChange> {
         let mut changes = Vec::new();
         if self.health.replace(status.health).is_some_and(|former| former != status.health) {
@@ -95,7 +95,7 @@ mod tests {
     use crate::model::{ManagerStatus, ServiceStatus};
     use crate::view::status::tests::degraded;
 
-    /// The changes when the service `db` has one after the other of these states and owners.
+    /// The change messages for a service `db` that goes through this sequence of states and owners.
     fn texts(sequence: &[(Option<ServicePhase>, Option<&str>)]) -> Vec<String> {
         let mut known = KnownState::default();
         let mut texts = Vec::new();

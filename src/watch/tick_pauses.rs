@@ -1,4 +1,4 @@
-//! Decides how long to wait before the next tick of a cluster, depending on how the last one ended.
+//! Calculates the pause between two ticks (reconcile passes) of a watched cluster: interval, jitter and backoff.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ const FIRST_PAUSE: Duration = Duration::from_secs(1);
 /// The longest pause after repeated failures.
 const LONGEST_PAUSE: Duration = Duration::from_secs(300);
 
-/// How a tick ended.
+/// How one tick, a reconcile pass of `watch` over one cluster, ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TickResult {
     UpToDate,
@@ -51,7 +51,7 @@ impl TickResult {
     }
 }
 
-/// The time until the first wait has to be checked. `None` if there is no wait, or if a step is ready to run.
+/// The shortest poll interval of the plan's wait steps. `None` if there is none, or if a step is ready to run.
 fn shortest_poll(plan: &Plan) -> Option<Duration> {
     if plan.ready().next().is_some() {
         return None;
@@ -74,7 +74,7 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// `seed` must be different for each cluster, so that their ticks do not coincide.
+    /// Paces ticks at `interval`. The jitter `seed` must differ between clusters, so that their ticks do not coincide.
     #[must_use]
     pub fn new(interval: Duration, seed: u64) -> Self {
         Self { interval, jitter: Jitter::new(seed), failures: 0, waits: 0, spreads_next_pause: false }

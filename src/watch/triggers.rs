@@ -18,13 +18,13 @@ const DEBOUNCE: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Trigger {
-    /// Files may have changed.
+    /// Spec files may have changed.
     Files,
-    /// The user asks to check all clusters now.
+    /// The process has received SIGHUP, which requests a check of all clusters now.
     Reload,
 }
 
-/// A source of triggers.
+/// A source of events that wake `watch` before its next interval: changed spec files and SIGHUP.
 pub trait Triggers {
     /// Waits for the next trigger. Never returns if no trigger can come.
     fn next(&mut self) -> impl Future<Output = Trigger>;

@@ -51,7 +51,7 @@ pub struct RunSettings<'a> {
     pub stop: watch::Receiver<bool>,
 }
 
-/// Creates workers.
+/// Opens the cluster of a spec as a [`Worker`] for `watch`. Tests implement it with fake clusters.
 pub trait WorkerFactory {
     /// Creates a worker for the cluster of `spec`, which was read from `file`. Does not connect to any node yet.
     ///

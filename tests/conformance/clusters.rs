@@ -1,4 +1,4 @@
-//! The clusters on which the commands run: a simulated one and a lab of real nodes, in the same initial state.
+//! The two clusters that the conformance tests compare: simulated and real nodes, in the same initial state.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -29,14 +29,14 @@ pub struct CommandList {
     pub nodes: &'static [&'static str],
 }
 
-/// Volumes and mounts.
+/// The conformance commands for volumes and mounts.
 pub const STORAGE: CommandList = CommandList {
     text: include_str!("commands.txt"),
     recorded: concat!(env!("CARGO_MANIFEST_DIR"), "/tests/conformance/real.txt"),
     nodes: &["node01", "node02", "node03"],
 };
 
-/// The cluster manager and a service.
+/// The conformance commands for Corosync, Pacemaker and a service.
 pub const CLUSTER_MANAGER: CommandList = CommandList {
     text: include_str!("commands-ha.txt"),
     recorded: concat!(env!("CARGO_MANIFEST_DIR"), "/tests/conformance/real-ha.txt"),

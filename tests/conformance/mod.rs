@@ -22,7 +22,7 @@ use self::command_list::{CLUSTER_MANAGER, CommandList, ListLine, STORAGE};
 
 /// The lab's directory. The test sets this variable when it runs itself again on the lab's admin host.
 const LAB_DIR_VARIABLE: &str = "BRICKLAYER_CONFORMANCE_LAB";
-/// The file in the lab's directory to which that process writes the transcript.
+/// The file in the lab's directory to which the test process on the admin host writes the transcript.
 const TRANSCRIPT_FILE: &str = "said";
 /// If this variable is set, the output of the real programs replaces the recording.
 const RECORD_VARIABLE: &str = "BRICKLAYER_RECORD";
@@ -55,7 +55,8 @@ fn assert_simulation_matches(list: &CommandList) {
     assert_matches_recording(list, &simulated, "lines marked with + are from the simulated programs");
 }
 
-/// `test` is the name of the calling test function.
+/// Runs a command list on real nodes, and compares the output with the recording or records it anew. `test` is the name
+/// of the calling test function.
 #[track_caller]
 fn assert_lab_matches(list: &CommandList, test: &str) {
     if let Some(lab) = std::env::var_os(LAB_DIR_VARIABLE).map(PathBuf::from) {

@@ -150,7 +150,7 @@ pub fn difference(left: &[String], right: &[String]) -> String {
     report
 }
 
-/// The step's own line, followed by the lines that differ.
+/// Formats the diff of one transcript step: its command line, followed by the output lines that differ.
 fn changes(a: &str, b: &str) -> String {
     let (a, b): (Vec<&str>, Vec<&str>) = (a.lines().collect(), b.lines().collect());
     let mut text = format!("{}\n", a.first().or(b.first()).copied().unwrap_or_default());

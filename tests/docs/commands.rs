@@ -15,8 +15,8 @@ use std::process::{Command, Stdio};
 
 use super::{pages, renews, root};
 
-/// What the shell runs before the page. `cargo` compiles nothing, because the tests have built the program, and
-/// questions are answered with yes.
+/// Shell functions that are defined before the commands of a documentation page run. `cargo` compiles nothing, because
+/// the tests have built the program, and confirmations are answered with yes.
 const PREPARE: &str = r#"
 cargo() { [ "$*" = build ] || { [ "$1 $2" = "run --" ] && shift 2 && command bricklayer "$@"; }; }
 bricklayer() {
@@ -34,7 +34,7 @@ const MARK: &str = "@@exit ";
 /// A part of a page that runs in the shell.
 #[derive(Debug)]
 struct Block {
-    /// The lines of the page with the output of the command, without indentation.
+    /// The range of lines in which the documentation page shows the command's output.
     lines: std::ops::Range<usize>,
     command: String,
     kind: Kind,
@@ -179,7 +179,7 @@ fn matches(shown: &[&str], output: &[&str]) -> bool {
     }
 }
 
-/// Draws the output of a terminal. The picture has its own background, so it is readable on light and dark pages.
+/// Renders terminal output as an SVG image. It has its own background, so it is readable on light and dark pages.
 fn draw(output: &str) -> String {
     let picture = anstyle_svg::Term::new().render_svg(output);
     let size = |name: &str| picture.split(&format!("{name}=\"")).nth(1).and_then(|rest| rest.split("px").next());
@@ -188,7 +188,7 @@ fn draw(output: &str) -> String {
     picture.replacen("<svg ", &view, 1)
 }
 
-/// Runs the commands of a page. Returns what differs, or renews it.
+/// Runs the commands of a documentation page and returns the mismatches. With `RENEW_DOCS`, also updates the page.
 fn check(page: &Path) -> Vec<String> {
     let text = fs::read_to_string(page).unwrap();
     let blocks = blocks(page, &text);

@@ -7,7 +7,7 @@ mod reference;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// How to renew everything in the documentation that is generated.
+/// The hint in test failures that says how to regenerate the documentation.
 const RENEW: &str = "To renew the documentation, run:\n  RENEW_DOCS=1 cargo test --test integration docs::";
 
 fn renews() -> bool {

@@ -9,7 +9,7 @@ use clap::{Arg, Command};
 
 use super::{RENEW, renews, root};
 
-/// Compares `text` with a page, or writes it.
+/// Asserts that a documentation page equals `text`. With `RENEW_DOCS`, updates an outdated page before it fails.
 fn check(page: &str, text: &str) {
     let path = root().join(page);
     if fs::read_to_string(&path).unwrap_or_default() != text {

@@ -24,7 +24,7 @@ pub use failover_phases::Phases;
 pub use seed::{random_number, seed};
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/lab");
-/// A command that takes longer has hung, and the test fails.
+/// The time limit for a lab command, in seconds. A command that takes longer has hung, and the test fails.
 const COMMAND_TIMEOUT: &str = "300";
 /// How long [`Lab::wait_until`] waits.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -91,8 +91,8 @@ impl Lab {
         command
     }
 
-    /// Selects the lab. `XDG_RUNTIME_DIR` is the temporary folder, so that files left by a killed bricklayer are
-    /// removed with it.
+    /// The environment variables that select this lab. `XDG_RUNTIME_DIR` is the temporary folder, so that files left by
+    /// a killed bricklayer are removed with it.
     fn environment(&self) -> [(&'static str, PathBuf); 4] {
         let release = match self.release {
             Release::Bookworm => "",

@@ -20,9 +20,9 @@ struct Module {
 }
 
 struct Import {
-    /// The path as it is written, without `as`.
+    /// The imported path as it is written, without `as`.
     path: String,
-    /// The name that it has in the module.
+    /// The name of the imported item in the importing module.
     name: String,
     is_reexport: bool,
 }

@@ -8,7 +8,7 @@ use bricklayer::tools::scripts::PG_CTL;
 
 use super::sandbox::Sandbox;
 
-/// No machine has this version in `/usr/lib/postgresql`, so the wrapper runs the `pg_ctl` in `PATH`.
+/// A fictitious `PostgreSQL` version. It is not in `/usr/lib/postgresql`, so the wrapper runs the `pg_ctl` in `PATH`.
 const VERSION: &str = "99";
 const SYNCED: &str = "-o -c recovery_init_sync_method=syncfs -c restart_after_crash=off";
 

@@ -14,7 +14,7 @@ use super::sandbox::Sandbox;
 const PORT: &str = "5999";
 const USER: &str = "postgres";
 
-/// A running server. Its socket folder is mounted over `/var/run/postgresql` while a script runs.
+/// A running `PostgreSQL` server. Its socket folder is mounted over `/var/run/postgresql` while a script runs.
 struct Server {
     sandbox: Sandbox,
     bin: String,

@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep};
 
 const TOKEN: &str = "s3cret";
 const LONG_NAME: &str = "accountingdatabaseoftheheadofficeinamsterdam";
-/// Only a test that fails waits this long.
+/// How long to wait for Chromium or for a text on the page. Only a failing test waits this long.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A folder with the specs of simulated clusters.
@@ -109,7 +109,7 @@ async fn wait_for(page: &Page, selector: &str, text: &str) {
     }
 }
 
-/// Shows the page on a phone and on a desktop, in both colour schemes.
+/// Checks the page's layout at phone and desktop width, in both colour schemes, and saves screenshots.
 async fn check_layout(page: &Page, name: &str) {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("screenshots");
     fs::create_dir_all(&folder).unwrap();

@@ -13,7 +13,7 @@ const ROOT: &str = "/";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ActiveMount {
-    /// A device or `HOST:/VOLUME`.
+    /// The mount source: a device or `HOST:/VOLUME`.
     pub source: String,
     /// `xfs`, `ext4` or `fuse.glusterfs`.
     pub fstype: String,
@@ -76,7 +76,7 @@ pub struct Directory {
 }
 
 impl Directory {
-    /// Whether it contains more than the empty `.glusterfs` that a failed `volume create` leaves.
+    /// Whether the directory contains more than the empty `.glusterfs` that a failed `volume create` leaves.
     #[must_use]
     pub(crate) fn is_used(&self) -> bool {
         self.indexed || self.files > 0
@@ -94,9 +94,9 @@ impl Directory {
 #[serde(rename_all = "camelCase")]
 pub struct Process {
     pub pid: u32,
-    /// The TCP port on which it listens.
+    /// The TCP port on which the brick listens.
     pub port: u16,
-    /// Whether it still runs but does not respond.
+    /// Whether the brick process still runs but does not respond.
     #[serde(default)]
     pub hangs: bool,
 }
@@ -124,7 +124,7 @@ impl Node {
         }
     }
 
-    /// Like `filesystem`, for changes.
+    /// Mutable access to the local file system that contains `path`.
     pub fn filesystem_mut(&mut self, path: &str) -> Option<&mut LocalFilesystem> {
         let mount_point = self.mount_of(path).to_owned();
         match self.mounts.get(&mount_point) {
@@ -139,7 +139,7 @@ impl Node {
         self.filesystem(path)?.directories.get(path)
     }
 
-    /// Like `directory`, for changes.
+    /// Mutable access to the directory at `path`.
     pub fn directory_mut(&mut self, path: &str) -> Option<&mut Directory> {
         self.filesystem_mut(path)?.directories.get_mut(path)
     }

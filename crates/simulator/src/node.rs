@@ -52,7 +52,7 @@ pub struct Node {
     pub os: String,
     /// The family of distributions: `debian`, `redhat` or `other`.
     pub family: String,
-    /// Its address on each network.
+    /// The node's address on each network.
     pub aliases: Vec<Alias>,
     /// Versions of the installed packages by name.
     pub packages: BTreeMap<String, String>,
@@ -65,7 +65,7 @@ pub struct Node {
     pub devices: BTreeMap<String, Option<LocalFilesystem>>,
     /// Mounts by mount point.
     pub mounts: BTreeMap<String, ActiveMount>,
-    /// How far its clock is ahead of the real time.
+    /// How far the node's clock is ahead of the simulation's clock.
     pub clock_offset_ms: i64,
     pub booted_ms: u64,
     pub power: Power,
@@ -115,15 +115,15 @@ pub struct Alias {
 #[serde(rename_all = "camelCase")]
 pub struct File {
     pub text: String,
-    /// Its permissions in octal, such as `644`.
+    /// The file's permissions in octal, such as `644`.
     pub mode: String,
-    /// Its user and group, such as `root:root`.
+    /// The file's user and group, such as `root:root`.
     #[serde(default = "default_owner")]
     pub owner: String,
-    /// When it was last written.
+    /// When the file was last written.
     #[serde(default)]
     pub written_ms: u64,
-    /// Its host names, if it was parsed as `/etc/hosts`.
+    /// Caches the file's text parsed as `/etc/hosts`.
     #[serde(skip)]
     hosts: Memo<HostAddresses>,
 }
@@ -169,7 +169,7 @@ pub enum Power {
     /// The machine lost its power without a clean shutdown.
     Off {
         since_ms: u64,
-        /// When it boots again by itself.
+        /// When the machine boots again by itself.
         back_ms: Option<u64>,
         /// Whether glusterd was running. Its peers then need some time to notice that it is gone.
         served: bool,
@@ -180,7 +180,7 @@ pub enum Power {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Unit {
-    /// The target that starts it at boot. `None` if the unit is disabled.
+    /// The target that starts the unit at boot. `None` if the unit is disabled.
     pub wanted_by: Option<String>,
     pub active: Active,
     /// The text of the unit file in `/etc` when systemd last read it. If the file has changed since, systemd asks for a
@@ -188,7 +188,7 @@ pub struct Unit {
     pub read: Option<String>,
     /// The unit's `MainPID`. Only valid while the unit is active.
     pub pid: u32,
-    /// When it was last started.
+    /// When the unit was last started.
     pub since_ms: u64,
 }
 
@@ -215,7 +215,7 @@ pub struct Glusterd {
     pub peers: Vec<Peer>,
     /// This node's copy of the volume configurations, sorted by name.
     pub volumes: Vec<Volume>,
-    /// When it was last started.
+    /// When glusterd was last started.
     pub started_ms: u64,
     /// The paths of this node's bricks that a peer has added to its configuration since glusterd started. Until
     /// glusterd is restarted, `reset-brick` refuses them.
@@ -240,7 +240,7 @@ impl Glusterd {
 #[serde(rename_all = "camelCase")]
 pub struct Peer {
     pub uuid: String,
-    /// Its known host names. `gluster` shows the first one.
+    /// The peer's known host names. `gluster` shows the first one.
     pub names: Vec<String>,
     /// When the handshake after `peer probe` ends.
     pub settles_ms: u64,
@@ -255,9 +255,9 @@ pub struct Volume {
     pub name: String,
     /// The volume's UUID.
     pub id: String,
-    /// 0: created, 1: started, 2: stopped.
+    /// The volume's status: 0 is created, 1 started, 2 stopped.
     pub status: u8,
-    /// Incremented by each change. Peers adopt the copy with the highest version.
+    /// The version of the volume's configuration, raised by each change. Peers adopt the highest version.
     pub version: u64,
     /// Replicas of each file, arbiters included. 1 if the volume is not replicated.
     pub replica: usize,

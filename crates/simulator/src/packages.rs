@@ -11,7 +11,7 @@ const POLICY: &str = "/usr/sbin/policy-rc.d";
 const MARK: &str = "# bricklayer: hold";
 /// A package in a repository: its name, its version, and the packages that are installed with it.
 type Package = (&'static str, &'static str, &'static [&'static str]);
-/// Debian 12.
+/// The simulated package repository of Debian 12.
 const DEBIAN: &[Package] = &[
     ("attr", "1:2.5.1-4", &[]),
     ("glusterfs-cli", "10.3-5", &[]),
@@ -31,7 +31,7 @@ const DEBIAN: &[Package] = &[
     ("postgresql-client-15", "15.18-0+deb12u1", &[]),
     ("postgresql-common", "248+deb12u1", &[]),
 ];
-/// Enterprise Linux 9 with the repository of the `CentOS` Storage SIG.
+/// The simulated package repository of Enterprise Linux 9, including the `CentOS` Storage SIG.
 const REDHAT: &[Package] = &[
     ("attr", "2.5.1-3.el9", &[]),
     ("glusterfs", "10.3-1.el9s", &[]),
@@ -53,7 +53,7 @@ const REDHAT: &[Package] = &[
 ];
 /// The `corosync.conf` in Debian's package: a cluster with one node.
 const DEBIAN_COROSYNC_CONF: &str = include_str!("cluster/debian.corosync.conf");
-/// Debian's `PostgreSQL` packages create the first database with these settings.
+/// The file with the settings by which Debian's `PostgreSQL` packages create the first database.
 const CREATECLUSTER: &str = "/etc/postgresql-common/createcluster.conf";
 /// The files with option groups in the package of glusterd, for `gluster volume set VOLUME group GROUP`.
 const GROUPS: [(&str, &str); 2] =

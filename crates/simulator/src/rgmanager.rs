@@ -43,7 +43,7 @@ pub fn fake(name: &str) -> Option<Fake> {
     })
 }
 
-/// `clustat -x`.
+/// Simulates `clustat -x`.
 fn clustat(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let ["-x"] = call.args else { return failed(1, "clustat: the simulation supports only -x\n") };
     let mut text = "<?xml version=\"1.0\"?>\n<clustat version=\"4.1.1\">\n  <cluster name=\"web\" id=\"1391\" \

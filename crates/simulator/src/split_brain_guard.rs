@@ -9,15 +9,15 @@ use super::{mounts, systemd};
 use crate::{NodeName, Output};
 
 pub const UNIT: &str = "glusterd.service";
-/// The drop-in that runs the script.
+/// The glusterd drop-in that runs the split-brain guard.
 pub const UNIT_FILE: &str = "/etc/systemd/system/glusterd.service.d/bricklayer.conf";
 /// This file exists if a person has confirmed that the other replicas are lost.
 const ALONE: &str = "/run/bricklayer/alone";
-/// How long the script delays glusterd after a brick was down.
+/// How long the split-brain guard delays glusterd after a brick was down.
 const NOTICE_DELAY_MS: u64 = 15_000;
-/// This file exists once the script has waited for `NOTICE_DELAY_MS`. Only the simulation needs it.
+/// This file exists once the split-brain guard has waited for `NOTICE_DELAY_MS`. Only the simulation needs it.
 const WAITED: &str = "/run/bricklayer/guard-waited";
-/// How long until the script checks a replica again that it could not reach.
+/// How long until the split-brain guard retries a replica that it could not reach.
 const RETRY_MS: u64 = 5000;
 
 /// What `guard` decides about one brick. If the decisions for the bricks of a node differ, the greatest applies.
@@ -40,8 +40,8 @@ pub(super) fn may_serve_bricks(world: &mut World, at: &NodeName) -> bool {
     decision == Decision::Serve
 }
 
-/// Whether the script delays the restart of glusterd. The heal gate's agent needs this time to notice that a brick
-/// was down.
+/// Delays the restart of glusterd if a brick is down, so that the heal gate agent notices the outage. Returns whether
+/// the restart was delayed.
 pub(super) fn guard_delays_restart(world: &mut World, at: &NodeName) -> bool {
     let node = &world.nodes[at];
     let has_heal_gate = |volume: &str| node.resources.contains_key(&format!("healgate-{volume}"));
@@ -60,7 +60,7 @@ pub(super) fn guard_delays_restart(world: &mut World, at: &NodeName) -> bool {
     true
 }
 
-/// Starts glusterd again on nodes where the script could not reach a replica and the delay is over.
+/// Retries the start of glusterd on nodes where the split-brain guard could not reach a replica, once that is due.
 pub(super) fn retry_guards(world: &mut World) {
     let now = world.clock_ms;
     let is_due = |name: &&NodeName| {
@@ -72,7 +72,7 @@ pub(super) fn retry_guards(world: &mut World) {
     }
 }
 
-/// Reads the script's arguments from the drop-in: `[VOLUME BRICK HOST BRICK]...`.
+/// Reads the split-brain guard's arguments from glusterd's drop-in: `[VOLUME BRICK HOST BRICK]...`.
 fn replica_pairs(world: &World, at: &NodeName) -> Vec<ReplicaPair> {
     let text = world.nodes[at].files.get(UNIT_FILE).map_or("", |file| file.text.as_str());
     let line = text.lines().find_map(|line| line.strip_prefix("ExecCondition=")).unwrap_or_default();
@@ -97,7 +97,7 @@ fn decide(world: &World, at: &NodeName, [volume, path, other_host, other_path]: 
     }
 }
 
-/// Simulates `go-on-alone`
+/// Simulates `go-on-alone`, which lets glusterd start although the other replicas are unreachable.
 pub(super) fn go_on_alone(world: &mut World, at: &NodeName) -> Output {
     world.node_mut(at).put(ALONE, "", "0644");
     let _ = systemd::start_unit(world, at, UNIT);

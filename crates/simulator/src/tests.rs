@@ -65,7 +65,7 @@ fn blank_nodes(names: &[&str]) -> World {
     world
 }
 
-/// Nodes like those on which the samples were recorded, with `GlusterFS`.
+/// Nodes like those on which the samples were recorded, with `GlusterFS`. glusterd runs on all but `node09`.
 fn gluster_nodes(names: &[&str]) -> TestWorld {
     let sim = TestWorld::new(blank_nodes(names));
     for name in names {

@@ -19,7 +19,7 @@ impl World {
         }
     }
 
-    /// Advances by the run time of all programs since the last call.
+    /// Advances the simulated clock by the run time of all programs since the last call.
     pub fn catch_up(&mut self) {
         let owed_ms = std::mem::take(&mut self.owed_ms);
         self.advance(owed_ms);

@@ -22,7 +22,8 @@ const EPOCH_MS: u64 = 1_767_225_600_000;
 /// How long glusterd considers an unreachable peer connected if it sends no request to it. TCP keepalive then closes
 /// the connection. Measured.
 const KEEPALIVE_TIMEOUT_MS: u64 = 26_000;
-/// The same if glusterd has sent the peer a request in the meantime. Measured: more than eight minutes.
+/// How long glusterd considers an unreachable peer connected after sending it a request. Measured: more than eight
+/// minutes.
 const REQUEST_TIMEOUT_MS: u64 = 600_000;
 /// How long two glusterds need to connect after a start.
 const HANDSHAKE_MS: u64 = 300;
@@ -88,7 +89,7 @@ pub struct World {
 pub struct Cut {
     /// The node whose packets are lost.
     pub from: NodeName,
-    /// The node that does not receive them.
+    /// The node that does not receive the packets.
     pub to: NodeName,
     /// The affected network, as an index into [`Node::aliases`]. `None` means all networks.
     #[serde(default)]

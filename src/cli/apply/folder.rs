@@ -85,7 +85,7 @@ async fn apply_all(
 
 /// The result of planning one cluster of the folder.
 enum Planned {
-    /// No step can run.
+    /// No step of the plan can run, so the exit code of this cluster is final.
     Done(Exit),
     /// These steps can run if the user approves them.
     Ready(Box<dyn Cluster>, Approval),
@@ -138,7 +138,7 @@ async fn change(
     Ok(exits.into_iter().flatten().max().unwrap_or_default())
 }
 
-/// Prints each block as soon as it is complete, and returns the results.
+/// Prints the buffered output of each cluster as soon as it is complete, and returns the clusters' results.
 async fn print_blocks<T>(ui: &mut Ui, blocks: impl Stream<Item = (OutputBlock, T)>) -> Result<Vec<T>, CliError> {
     let mut blocks = pin!(blocks);
     let (mut results, mut printed) = (Vec::new(), Ok(()));

@@ -1,4 +1,4 @@
-//! Reads the configuration of a running cluster. One host is enough: it knows the others.
+//! `import --live`: reads the configuration of a running cluster over SSH. It discovers all nodes from one host.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -38,7 +38,7 @@ fn volumes<'a>(spec: &'a Spec, service: &ServiceName) -> BTreeMap<&'a VolumeName
     spec.services.get(service).into_iter().flat_map(|service| service.volumes(spec)).collect()
 }
 
-/// Whether, for one of the volumes, each of the two nodes has changes that another replica lacks.
+/// Whether both `node` and `from` have pending heal entries for the same volume, which indicates a split-brain.
 fn is_split_brain(status: &Status, volumes: &BTreeMap<&VolumeName, &Volume>, node: &NodeName, from: &NodeName) -> bool {
     let has_pending_entries = |node: &NodeName, volume: &VolumeName| {
         let mut bricks = status.bricks.iter().filter(|brick| brick.node == *node && brick.volume == *volume);

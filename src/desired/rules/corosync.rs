@@ -9,10 +9,10 @@ use crate::desired::timing::Seconds;
 use crate::desired::{Algorithm, QuorumDevice, Spec, Tls, TransportSpec};
 use crate::model::{Findings, SpecPath};
 
-/// With a shorter token, a node counts as lost after every short pause of its machine. Corosync itself accepts a
-/// minimum of about 100 ms.
+/// The shortest valid token timeout. With a shorter one, a node counts as lost after every short pause of its machine.
+/// Corosync itself accepts a minimum of about 100 ms.
 const MIN_TOKEN: Duration = Duration::from_millis(500);
-/// With a shorter token, a node counts as lost after a long pause of its machine.
+/// A token timeout below this value gets a warning: a node then counts as lost after a long pause of its machine.
 const SHORT_TOKEN: Duration = Duration::from_secs(2);
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {

@@ -11,7 +11,7 @@ use crate::desired::timing::{self, FenceTimes, MAX_PING_TIMEOUT, Seconds};
 use crate::desired::{FailoverDomain, HealGate, Resource, Service, Spec, Start, Volume};
 use crate::model::{DomainName, Finding, Findings, ServiceName, SpecPath, VolumeName};
 
-/// Checks the spec if it configures Pacemaker.
+/// Runs the checks that compare several sections. Does nothing unless the spec configures Pacemaker.
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     if !spec.has_manager() {
         return;
@@ -50,7 +50,7 @@ fn check_times(spec: &Spec, times: &FenceTimes, findings: &mut Findings) {
     }
 }
 
-/// A node that loses contact must be fenced before its clients continue without the other bricks.
+/// Checks that the ping-timeout is long enough to fence an isolated node before it writes to its replica alone.
 fn check_ping_timeout(spec: &Spec, name: &VolumeName, volume: &Volume, times: &FenceTimes, findings: &mut Findings) {
     let Some(time_to_fence) = timing::time_to_fence(spec, volume, times) else { return };
     let (option, time) = timing::brick_timeout(spec, volume, times);
@@ -68,7 +68,7 @@ fn check_ping_timeout(spec: &Spec, name: &VolumeName, volume: &Volume, times: &F
     findings.error(path, "ping-timeout-bound", message, hint);
 }
 
-/// The ping-timeout that the token requires must be one that glusterd accepts.
+/// Checks that the Corosync token does not require a longer ping-timeout than glusterd accepts.
 fn check_token(spec: &Spec, times: &FenceTimes, findings: &mut Findings) {
     let times_to_fence = spec.present_volumes().filter_map(|(_, volume)| timing::time_to_fence(spec, volume, times));
     let longest = times_to_fence.max_by_key(timing::TimeToFence::total);
@@ -82,7 +82,7 @@ fn check_token(spec: &Spec, times: &FenceTimes, findings: &mut Findings) {
     }
 }
 
-/// The mounts of a service must be available on every node on which the service may run.
+/// Checks that the mounts of a service are available on every node on which the service may run.
 fn check_places(spec: &Spec, name: &ServiceName, service: &Service, path: &SpecPath, findings: &mut Findings) {
     let domain = spec.domain_of(service);
     let nodes = spec.eligible_nodes(service);
@@ -105,7 +105,7 @@ fn check_places(spec: &Spec, name: &ServiceName, service: &Service, path: &SpecP
     }
 }
 
-/// With `failback`, a service could return to a node whose replica is still stale.
+/// Rejects `failback` if a service could return to a node whose replica is still stale.
 fn check_failback(spec: &Spec, name: &DomainName, domain: &FailoverDomain, findings: &mut Findings) {
     let start = spec.corosync.as_ref().map(|corosync| corosync.start).unwrap_or_default();
     if !domain.failback || start == Start::AfterHeal {

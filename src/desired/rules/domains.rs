@@ -6,7 +6,7 @@ use super::nodes;
 use crate::desired::{FailoverDomain, Spec};
 use crate::model::{Findings, NodeName, SpecPath};
 
-/// The worst priority, as in rgmanager.
+/// The highest (least preferred) priority number of a node in a failover domain, as in rgmanager.
 const WORST_PRIORITY: u32 = 100;
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {

@@ -11,14 +11,14 @@ use crate::desired::{FenceDevice, Spec};
 use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath, did_you_mean};
 use crate::tools::fence_agents;
 
-/// Options that bricklayer derives from `plugs` and `perNode`, or that Pacemaker sets itself.
+/// Fence device options that a spec must not set, because bricklayer or Pacemaker sets them.
 const RESERVED_OPTIONS: &[&str] =
     &["pcmk_host_map", "pcmk_host_list", "pcmk_host_check", "pcmk_host_argument", "action", "nodename"];
 
 /// Options that delay fencing.
 const DELAY_OPTIONS: &[&str] = &["delay", "pcmk_delay_base", "pcmk_delay_max"];
 
-/// Options with the address of the device.
+/// The fence agent options that contain the address of the fence device.
 const ADDRESS_OPTIONS: &[&str] = &["ip", "ipaddr"];
 
 pub(super) fn check(spec: &Spec, (name, device): (&FenceDeviceName, &FenceDevice), findings: &mut Findings) {
@@ -56,7 +56,7 @@ pub(super) fn check(spec: &Spec, (name, device): (&FenceDeviceName, &FenceDevice
     }
 }
 
-/// The names of all fence agents start with `fence_`.
+/// Rejects an agent name that does not start with `fence_`, and warns about an unknown fence agent.
 fn check_agent(agent: &str, path: SpecPath, findings: &mut Findings) {
     let is_word = |rest: &str| !rest.is_empty() && rest.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
     if agent.strip_prefix("fence_").is_some_and(is_word) {
@@ -185,7 +185,7 @@ fn check_per_node(spec: &Spec, device: &FenceDevice, path: &SpecPath, findings: 
     }
 }
 
-/// If two nodes share an outlet, fencing one switches off both.
+/// Reports two nodes that share an outlet: fencing one would switch off both.
 fn report_same_outlet(other: &NodeName, node: &NodeName, path: SpecPath, findings: &mut Findings) {
     let message =
         format!("{other} and {node} share an outlet of this device, so fencing one also switches off the other");

@@ -50,7 +50,7 @@ fn check_format(ip: &Ip, path: &SpecPath, findings: &mut Findings) {
     }
 }
 
-/// Whether `address` is neither the address nor the broadcast address of its network.
+/// Whether `address` is neither the network address nor the broadcast address of its network.
 fn is_host(address: Ipv4Addr, prefix: u8) -> bool {
     let host_bits = u32::MAX.checked_shr(u32::from(prefix)).unwrap_or(0);
     // Networks with one or two addresses have no such special addresses (RFC 3021).

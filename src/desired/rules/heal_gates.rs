@@ -10,7 +10,8 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     }
 }
 
-/// Without a strict heal gate, a service can take over on a node that missed recent writes. These writes are then lost.
+/// Checks `healGate` against `acceptDataLoss`. Without a strict heal gate, a service can take over on a stale replica
+/// and lose recent writes.
 fn check_service(spec: &Spec, name: &ServiceName, service: &Service, findings: &mut Findings) {
     let path = SpecPath::of(["services"]).at(name);
     let reason = service.accept_data_loss.as_deref().map(str::trim);

@@ -8,7 +8,7 @@ use crate::model::{SecretRef, SpecPath};
 pub(crate) struct LocatedSecret<'a> {
     pub(crate) path: SpecPath,
     pub(crate) reference: &'a SecretRef,
-    /// Whether it is the password of a database role, which has to be a single line.
+    /// Whether the secret is the password of a database role, which has to be a single line.
     pub(crate) is_password: bool,
 }
 

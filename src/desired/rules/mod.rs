@@ -31,7 +31,7 @@ pub(crate) use volumes::is_mitigated;
 use super::Spec;
 use crate::model::Findings;
 
-/// The rules for each section, and for what sections have in common.
+/// All validation rules, in the order in which they run.
 static RULES: &[fn(&Spec, &mut Findings)] = &[
     Spec::check_sections,
     transport::check,

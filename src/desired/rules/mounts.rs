@@ -38,7 +38,7 @@ fn check_nodes(spec: &Spec, mount: &Mount, path: &SpecPath, findings: &mut Findi
     }
 }
 
-/// systemd rejects a longer unit name, and with it the query for all units of the node.
+/// Checks the length of the mount unit's name. A name that is too long fails the query for all units of the node.
 fn check_unit(mount: &Mount, path: SpecPath, findings: &mut Findings) {
     let length = systemd::mount_unit_name(&mount.path).len();
     if length > UNIT_NAME_MAX {
@@ -72,7 +72,8 @@ fn check_volume(spec: &Spec, mount: &Mount, path: &SpecPath, findings: &mut Find
     }
 }
 
-/// An option becomes a word of `Options=` in a mount unit, where commas, `%` and quotes have a special meaning.
+/// Checks a mount option. It becomes a word of `Options=` in a mount unit, where commas, `%` and quotes have a special
+/// meaning.
 fn check_option(option: &str, path: SpecPath, findings: &mut Findings) {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "_-.=:/@+".contains(c);
     if option.is_empty() || option.starts_with('-') || !option.chars().all(is_allowed) {

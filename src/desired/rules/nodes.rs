@@ -86,7 +86,7 @@ fn address_path(node: &Node, path: &SpecPath, key: &str) -> SpecPath {
     }
 }
 
-/// Other nodes cannot reach a node at a loopback address.
+/// Rejects a loopback storage address, because other nodes cannot reach it.
 fn check_storage(spec: &Spec, name: &NodeName, node: &Node, path: &SpecPath, findings: &mut Findings) {
     let storage = node.storage(name);
     let ip = node.addresses.storage.as_ref().and_then(|at| at.ip).or_else(|| storage.parse().ok());
@@ -103,7 +103,7 @@ fn check_storage(spec: &Spec, name: &NodeName, node: &Node, path: &SpecPath, fin
     }
 }
 
-/// `hosts: managed` needs the IP address of every name.
+/// Checks that the cluster and storage names of a node have the IP address that `hosts: managed` needs.
 fn check_hosts(name: &NodeName, node: &Node, path: &SpecPath, findings: &mut Findings) {
     let addresses = path.at("addresses");
     let mut missing = |path: SpecPath, address: &str, key: &str| {
@@ -127,8 +127,7 @@ fn check_hosts(name: &NodeName, node: &Node, path: &SpecPath, findings: &mut Fin
     }
 }
 
-/// Reports an error at `path` if the spec has no node with this name. `listed` are all nodes that are named there: the
-/// hint suggests none of them a second time.
+/// Reports an error at `path` if the spec has no such `node`. The hint never suggests a node that is already `listed`.
 pub(super) fn require<'a>(
     spec: &Spec,
     node: &NodeName,

@@ -9,7 +9,7 @@ use std::fmt;
 use crate::desired::{Brick, MountState, Spec};
 use crate::model::{AbsPath, Findings, NodeName, SpecPath};
 
-/// System directories. Other directories below them can be used.
+/// System directories that cannot be a brick or a mount point themselves. This list does not restrict paths below them.
 const SYSTEM_DIRECTORIES: &[&str] = &[
     "/bin", "/boot", "/etc", "/home", "/lib", "/lib64", "/media", "/mnt", "/opt", "/root", "/sbin", "/srv", "/tmp",
     "/usr", "/var", "/var/lib", "/var/log",
@@ -139,7 +139,7 @@ fn report_overlap(node: &NodeName, outer: &UsedPath<'_>, inner: &UsedPath<'_>, f
     }
 }
 
-/// Each block device has one mount point, and each mount point one block device.
+/// Checks that brick devices and their mount points match one to one, and that no brick is in a system directory.
 fn check_devices(node: &NodeName, paths: &[UsedPath<'_>], findings: &mut Findings) {
     let mut mount_points: BTreeMap<&AbsPath, AbsPath> = BTreeMap::new();
     let mut devices: BTreeMap<AbsPath, &AbsPath> = BTreeMap::new();

@@ -15,10 +15,10 @@ use crate::tools::postgresql::settings;
 use access::check_access;
 use roles::check_roles;
 
-/// The first release series whose major version is a single number.
+/// The oldest supported PostgreSQL version: the first whose major version is a single number.
 const OLDEST_VERSION: u32 = 10;
 
-/// Settings that bricklayer derives from other keys of the spec, and settings that include other files.
+/// PostgreSQL settings that a spec must not set: bricklayer derives them from other keys, or they include other files.
 const RESERVED_SETTINGS: &[&str] = &[
     "config_file",
     "data_directory",

@@ -73,7 +73,7 @@ fn check_recovery(service: &Service, path: &SpecPath, findings: &mut Findings) {
     }
 }
 
-/// Pacemaker mounts a volume on the node of its service, so each mount can belong to only one service.
+/// Checks that each mount of a service exists, is usable, and belongs to only that service.
 fn check_mounts(spec: &Spec, findings: &mut Findings) {
     let mut taken: BTreeMap<&MountName, &ServiceName> = BTreeMap::new();
     for entry in all_resources(spec) {
@@ -111,7 +111,7 @@ fn check_mounts(spec: &Spec, findings: &mut Findings) {
     }
 }
 
-/// A unit or an init script exists once on each node, so only one service can control it there.
+/// Checks that no two services can control the same systemd unit or init script on one node.
 fn check_units(spec: &Spec, findings: &mut Findings) {
     let mut taken: BTreeMap<(&str, &NodeName), &ServiceName> = BTreeMap::new();
     for entry in all_resources(spec) {

@@ -49,7 +49,7 @@ fn check_bricks(spec: &Spec, volume: &Volume, path: &SpecPath, findings: &mut Fi
     }
 }
 
-/// A directory directly below `/` is on the root file system or is a mount point itself. glusterd rejects both.
+/// Reports a brick directly below `/`. It is on the root file system or is a mount point itself. glusterd rejects both.
 fn report_brick_at_root(volume: &Volume, brick: &Brick, at: SpecPath, findings: &mut Findings) {
     let hint = format!("write a directory below the mount point: `{}:{}/brick`", brick.node, brick.path);
     if brick.device.is_some() {
@@ -130,7 +130,7 @@ fn check_disperse(count: u32, volume: &Volume, path: &SpecPath, findings: &mut F
     Some(BrickSets::Disperse(count))
 }
 
-/// Bricks form sets in the order of the list. Each set must be complete, and on different nodes.
+/// Checks that each replica or disperse set is complete and on different nodes. Bricks form sets in list order.
 fn check_sets(volume: &Volume, sets: BrickSets, path: &SpecPath, findings: &mut Findings) {
     let bricks = path.at("bricks");
     let size = sets.size();

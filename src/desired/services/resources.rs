@@ -70,7 +70,7 @@ macro_rules! resource_types {
                 }
             }
 
-            /// Reads the value of `key`. None if that is not a type.
+            /// Reads the settings of a resource of type `key`. `None` if there is no such resource type.
             fn read<'de, A: MapAccess<'de>>(key: &str, entries: &mut A) -> Result<Option<Self>, A::Error> {
                 Ok(Some(match key {
                     $($key => Self::$variant(entries.next_value::<$written>()?.read()),)+
@@ -114,7 +114,7 @@ impl Resource {
     }
 }
 
-/// All keys, for messages: `ip`, `mount` or `ocf`.
+/// The keys of all resource types, for messages: `ip`, `mount` or `ocf`.
 fn listed_keys() -> String {
     let quoted: Vec<String> = KEYS.iter().map(|key| format!("`{key}`")).collect();
     let (last, others) = quoted.split_last().expect("there are types");

@@ -10,7 +10,7 @@ use super::{FenceTimes, ping_timeout};
 use crate::desired::{FileAccess, Operations, Resource, Service, Spec, Timeouts};
 use crate::model::Interval;
 
-/// The default time for which a failure counts.
+/// The default time after which Pacemaker forgets a failure of a service (`failure-timeout`).
 const DEFAULT_RESTART_WINDOW: Duration = Duration::from_secs(600);
 
 /// The longest ping-timeout of the volumes of `service`. `None` if it has no volume.
@@ -26,7 +26,8 @@ pub fn min_io_timeout(spec: &Spec, service: &Service, times: &FenceTimes) -> Opt
     Some(ping_timeout.saturating_mul(2).saturating_add(Duration::from_secs(20)))
 }
 
-/// The operations on `resource`. A timeout that the spec does not set is long enough for the resource and its volume.
+/// The timeouts and the monitor interval of `resource`. A timeout that the spec does not set is long enough for the
+/// resource and its volume.
 #[must_use]
 pub fn operations(spec: &Spec, service: &Service, resource: &Resource, times: &FenceTimes) -> Operations {
     let (defaults, Timeouts { start, stop, monitor }) = (resource.settings().default_operations(), resource.timeouts());

@@ -1,4 +1,4 @@
-//! Applications whose agent in rgmanager has a counterpart in Pacemaker.
+//! Converts rgmanager's application resources, such as Apache, to the equivalent OCF agents of Pacemaker.
 
 use super::attributes::text;
 use super::resources::{Parameters, ResourceElement, check_attributes, ocf};
@@ -39,7 +39,7 @@ pub(super) fn convert(
     ocf(counterpart.agent, parameters, member, path, log)
 }
 
-/// Adds the parameters whose value follows from several attributes.
+/// Adds the OCF parameters that are not a plain copy of one rgmanager attribute.
 fn complete(kind: &str, member: &ResourceElement<'_>, parameters: &mut Parameters) {
     match kind {
         // The path of the configuration is relative to the root of the server.
@@ -63,7 +63,7 @@ fn complete(kind: &str, member: &ResourceElement<'_>, parameters: &mut Parameter
     }
 }
 
-/// Why a type of resource cannot be in a service.
+/// The reason why the rgmanager resource type `kind` cannot be imported.
 fn why_not(kind: &str) -> String {
     match kind {
         "action" => "bricklayer calculates intervals and timeouts itself".to_owned(),

@@ -1,4 +1,4 @@
-//! Reads attributes as rgmanager does.
+//! Reads the XML attributes of `cluster.conf` as rgmanager does, and separates those with secrets.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,8 @@ pub(super) fn take_secrets(options: &mut BTreeMap<String, String>) -> BTreeMap<S
     secret
 }
 
-/// An SNMP community is the password of a power switch. Values such as the name of a machine are never suspected.
+/// Whether a fence device option contains a secret, including an SNMP community. The value is inspected only for
+/// `*_script` options, so a machine name never counts as a secret.
 fn has_secret(name: &str, value: &str) -> bool {
     is_secret(name) || name == "community" || name.ends_with("_script") && may_have_secret(name, value)
 }

@@ -1,4 +1,4 @@
-//! The failover domains.
+//! Imports the failover domains of a `cluster.conf`.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -11,18 +11,19 @@ use crate::import::element_log::ElementLog;
 use crate::import::names::free_name;
 use crate::model::{DomainName, SpecPath};
 
-/// The worst priority, in rgmanager as in a spec.
+/// The highest (least preferred) priority number of a node in a failover domain, in rgmanager as in a spec.
 const WORST_PRIORITY: u32 = 100;
 
 #[derive(Default)]
 pub(super) struct ImportedDomains {
     pub domains: BTreeMap<DomainName, FailoverDomain>,
-    /// The names in the spec by the names in the file, in lower case, because rgmanager ignores the case.
+    /// Maps domain names in `cluster.conf` to names in the spec. Keys are in lower case, because rgmanager ignores
+    /// case.
     names: HashMap<String, DomainName>,
 }
 
 impl ImportedDomains {
-    /// The domain with this name in the file.
+    /// The spec's name for the failover domain that `cluster.conf` calls `name`.
     pub fn named(&self, name: &str) -> Option<&DomainName> {
         self.names.get(&name.to_ascii_lowercase())
     }

@@ -1,4 +1,4 @@
-//! Removes what breaks a rule of the spec, so that everything else can be imported.
+//! Removes invalid objects from a spec converted from `cluster.conf`, so that everything else can be imported.
 
 use std::collections::BTreeMap;
 
@@ -8,17 +8,17 @@ use crate::desired::{Exception, FenceDevice, Spec, check_all};
 use crate::import::element_log::ElementLog;
 use crate::model::{FenceDeviceName, Finding, ServiceName, Severity, SpecPath};
 
-/// The elements of the objects that can be removed.
+/// The source XML elements of fence devices and services, so that the report can show which ones were dropped.
 pub(super) struct RemovableElements {
     pub devices: BTreeMap<FenceDeviceName, NodeId>,
-    /// The element of each service, and those of its resources.
+    /// The source XML element of each service, and those of its resources.
     pub services: BTreeMap<ServiceName, (NodeId, Vec<NodeId>)>,
 }
 
-/// Removing an object can break one more rule: a service without resources, for example. No object needs more rounds.
+/// The maximum number of validate-and-remove rounds. One removal can cause a new error, such as an empty service.
 const MAX_ROUNDS: usize = 6;
 
-/// Removes objects from `spec` until no rule is broken. The log says which, and why.
+/// Removes invalid objects from `spec` or adds exceptions, for at most `MAX_ROUNDS`. Logs the removals with reasons.
 pub(super) fn repair(spec: &mut Spec, mut elements: RemovableElements, log: &mut ElementLog<'_>) {
     for _ in 0..MAX_ROUNDS {
         let errors = check_all(spec).0.into_iter().filter(|finding| finding.severity == Severity::Error);
@@ -49,7 +49,7 @@ pub(super) fn repair(spec: &mut Spec, mut elements: RemovableElements, log: &mut
     }
 }
 
-/// Records that the cluster breaks a rule. The rule itself explains what that means.
+/// Adds an exception to the spec, so that the broken rule causes only a warning.
 fn accept(spec: &mut Spec, exception: Exception, reason: &str) {
     spec.exceptions.entry(exception).or_insert_with(|| reason.to_owned());
 }

@@ -1,4 +1,4 @@
-//! The fence devices, and the order in which the devices of a node are tried.
+//! Imports the fence devices of a `cluster.conf`, and converts each node's fence methods to fence levels.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -27,11 +27,11 @@ type NodeOptions = BTreeMap<String, String>;
 pub(super) struct FenceDevices {
     pub devices: BTreeMap<FenceDeviceName, FenceDevice>,
     pub levels: FenceLevels,
-    /// The element of each device.
+    /// The source XML element of each fence device.
     pub elements: BTreeMap<FenceDeviceName, NodeId>,
 }
 
-/// A device in the file, and the nodes that use it.
+/// A fence device in `cluster.conf`, and the nodes that use it.
 struct ImportedDevice<'a> {
     element: Xml<'a, 'a>,
     name: FenceDeviceName,
@@ -70,7 +70,7 @@ impl FenceDevices {
     }
 }
 
-/// The devices below `fencedevices`, by their names in the file.
+/// The devices below `fencedevices`, by their names in `cluster.conf`.
 fn declared<'a>(
     root: Xml<'a, 'a>,
     taken: &mut BTreeSet<String>,
@@ -208,7 +208,7 @@ fn use_options(element: Xml<'_, '_>, agent: &AgentName) -> NodeOptions {
     options.map(|option| (option_name(agent, option.name()), option.value().trim().to_owned())).collect()
 }
 
-/// A node with two power supplies at one device has a plug for each: `1,2`.
+/// Appends the plug of `second` to `first`, for a node with two power supplies on one fence device: `1,2`.
 fn add_plug(first: &mut NodeOptions, second: &NodeOptions) {
     for name in ["port", "plug"] {
         if let (Some(plugs), Some(plug)) = (first.get_mut(name), second.get(name))

@@ -1,4 +1,4 @@
-//! The nodes, their ids, and the settings of cman and totem.
+//! Imports the nodes of a `cluster.conf`, and converts its cman and totem settings to Corosync settings.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -10,24 +10,23 @@ use crate::import::element_log::ElementLog;
 use crate::import::names::free_name;
 use crate::model::{Address, Interval, NodeName, SpecPath};
 
-/// The token timeout of cman, in milliseconds (cman(5)).
+/// The default token timeout of cman, in milliseconds (cman(5)).
 const CMAN_TOKEN: u64 = 10_000;
 
 /// The shortest token that a spec can have, in milliseconds.
 const MIN_TOKEN: u64 = 500;
 
-/// The nodes of the cluster.
 #[derive(Default)]
 pub(super) struct ImportedNodes<'a> {
     pub by_name: BTreeMap<NodeName, Node>,
-    /// The elements of the nodes, in their order.
+    /// The `clusternode` element of each node, in file order.
     pub elements: Vec<(NodeName, Xml<'a, 'a>)>,
-    /// The names in the spec by the names in the file.
+    /// Maps node names in `cluster.conf` to names in the spec.
     names: HashMap<&'a str, NodeName>,
 }
 
 impl<'a> ImportedNodes<'a> {
-    /// The node with this name in the file.
+    /// The spec's name for the node that `cluster.conf` calls `name`.
     pub fn named(&self, name: &str) -> Option<&NodeName> {
         self.names.get(name.trim())
     }
@@ -86,7 +85,7 @@ impl<'a> ImportedNodes<'a> {
         }
     }
 
-    /// If every node has a second name, Corosync uses it as its second link.
+    /// Imports each `altname` as the storage address, Corosync's second link. Drops them unless every node has one.
     fn add_second_ring(&mut self, log: &mut ElementLog<'_>) {
         let second = |element: &Xml<'a, 'a>| {
             let alternative = element.children().find(|node| node.has_tag_name("altname"))?;

@@ -11,13 +11,13 @@ use crate::import::element_log::ElementLog;
 use crate::import::secrets::may_have_secret;
 use crate::model::{AgentName, SpecPath};
 
-/// A resource of a service.
+/// The XML elements that describe one resource of an rgmanager service.
 pub(super) struct ResourceElement<'a> {
-    /// The element below the service.
+    /// The resource's element inside the service. It may be only a `ref`.
     pub element: Xml<'a, 'a>,
-    /// The element with its attributes: the same one, or the one that it refers to.
+    /// The element with the resource's attributes: the target of its `ref`, or else `element` itself.
     pub definition: Xml<'a, 'a>,
-    /// The closest file system around it.
+    /// The definition of the nearest file system resource in which this resource is nested.
     pub mount: Option<Xml<'a, 'a>>,
 }
 
@@ -54,7 +54,7 @@ pub(super) fn check_attributes(
     log.check_attributes(member.definition, path, &[known, &COMMON].concat());
 }
 
-/// A resource with an OCF agent. Drops values that everyone in the cluster could read although they are secret.
+/// Builds an `ocf` resource. Omits parameters that may be secret, because everyone in the cluster could read them.
 pub(super) fn ocf(
     agent: &str,
     parameters: Parameters,
@@ -171,7 +171,7 @@ fn device(element: Xml<'_, '_>) -> Option<String> {
     })
 }
 
-/// An NFS client in rgmanager is an export in Pacemaker. It inherits the directory from the file system around it.
+/// Converts an rgmanager `nfsclient` to an `exportfs` resource. Without a `path`, it exports the enclosing file system.
 fn nfs_client(member: &ResourceElement<'_>, path: &SpecPath, log: &mut ElementLog<'_>) -> Option<Resource> {
     let definition = member.definition;
     let directory = text(definition, "path").or_else(|| text(member.mount?, "mountpoint"));

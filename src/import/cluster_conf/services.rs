@@ -1,4 +1,4 @@
-//! The services, with their resources in the order in which rgmanager starts them.
+//! Imports the services of a `cluster.conf`, with their resources in the order in which rgmanager starts them.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -16,7 +16,7 @@ use crate::tools::cluster_conf::start_order;
 #[derive(Default)]
 pub(super) struct ImportedServices {
     pub services: BTreeMap<ServiceName, Service>,
-    /// The element of each service, and those of its resources.
+    /// The source XML element of each service, and those of its resources.
     pub elements: BTreeMap<ServiceName, (NodeId, Vec<NodeId>)>,
 }
 
@@ -198,7 +198,7 @@ fn settings(
     }
 }
 
-/// Suggests the resource types that know a volume and its database, but does not guess what an init script does.
+/// Suggests `mount` and `postgresql` in place of init scripts with matching names. Import never replaces them itself.
 fn suggest(resources: &[Resource], members: &[ResourceElement<'_>], elements: &[NodeId], log: &mut ElementLog<'_>) {
     let has_word = |resource: &Resource, words: &[&str]| match resource {
         Resource::Lsb(Lsb { script, .. }) => {

@@ -1,4 +1,4 @@
-//! Imports configurations with the features that are common in the field.
+//! Tests of importing `cluster.conf` files with commonly used features.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The nodes that a service prefers, as a failover domain.
+//! Converts the location constraints of a Pacemaker group to a failover domain.
 
 use std::collections::BTreeMap;
 

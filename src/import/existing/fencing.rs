@@ -1,4 +1,4 @@
-//! Fence devices and fence levels.
+//! Imports fence devices and fence levels from a CIB.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Mounts from `/etc/fstab`. Only those that are mounted are imported, because `apply` would mount the others.
+//! Imports GlusterFS mounts from `/etc/fstab`. Skips entries that are not mounted, because `apply` would mount them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,8 @@ use crate::model::{AbsPath, ImportResult, ImportedElement, NodeName, VolumeName}
 use crate::tools::mounts::{self, FSTAB, FstabMount};
 
 impl SpecBuilder<'_> {
-    /// Call it after the services were imported: a path that one of them mounts must not be mounted on all nodes.
+    /// Imports the mounts in each node's `/etc/fstab`. Import the services first, so that their mount points are
+    /// skipped.
     pub(super) fn fstab(&mut self, tables: &BTreeMap<NodeName, MountTables>) {
         let mut found: BTreeMap<FstabMount, BTreeSet<NodeName>> = BTreeMap::new();
         for (node, tables) in tables {
@@ -36,7 +37,7 @@ impl SpecBuilder<'_> {
         }
     }
 
-    /// The result for each line with a volume.
+    /// The import result for each GlusterFS line in the nodes' `/etc/fstab`.
     pub(super) fn report_fstab(&self, tables: &BTreeMap<NodeName, MountTables>) -> Vec<ImportedElement> {
         let mut elements = Vec::new();
         for (node, tables) in tables {

@@ -12,7 +12,8 @@ use crate::spec;
 /// The reason for all exceptions of an imported spec.
 const REASON: &str = "as in the existing cluster";
 
-/// If fewer objects break a rule, they are removed one by one, because the others may be valid without the first one.
+/// The number of errors from which invalid objects are removed all at once. With fewer errors, they are removed one by
+/// one, because one removal may make the other objects valid.
 const MANY: usize = 20;
 
 impl SpecBuilder<'_> {

@@ -24,7 +24,7 @@ use crate::model::{ClusterName, NodeName};
 use crate::tools::pacemaker;
 use crate::tools::xml::Element;
 
-/// The state of a running cluster that is in neither of its two configurations.
+/// The state of a running cluster that is neither in the CIB nor in `gluster volume info`.
 #[derive(Clone, Debug, Default)]
 pub struct Observations {
     pub transport: SshSpec,
@@ -46,13 +46,13 @@ pub struct MountTables {
     pub mounted: BTreeSet<String>,
 }
 
-/// A spec while it is made.
+/// Builds a spec from a CIB and `gluster volume info`, and records why elements are left out.
 struct SpecBuilder<'a> {
     spec: Spec,
     secrets: SecretFiles,
     /// Why an element is not in the spec, by its id.
     unmanaged: BTreeMap<String, String>,
-    /// See [`Observations::peers`]. Empty for saved output.
+    /// The nodes by their UUID in the trusted pool. Empty when importing from files.
     peers: BTreeMap<String, NodeName>,
     /// The element `configuration` of the CIB. Empty without a CIB.
     configuration: &'a Element,
@@ -129,7 +129,7 @@ impl<'a> SpecBuilder<'a> {
         pairs.filter(|pair| pair.get("name") == Some(name)).find_map(|pair| pair.get("value").map(str::to_owned))
     }
 
-    /// The name of the cluster and its nodes. Pacemaker knows a node by the ID that it has in Corosync.
+    /// Imports the name of the cluster and its nodes. A node's id in the CIB is its Corosync node id.
     fn cluster(&mut self, observed: BTreeMap<NodeName, Node>) {
         if let Some(name) = self.property("cluster-name") {
             self.spec.cluster = free_name(&name, "cluster", |_| false);

@@ -1,4 +1,4 @@
-//! The result for every resource, constraint and property of a CIB, and for every volume and option.
+//! Builds the import report: a result for each resource, constraint and property of a CIB, and each volume and option.
 
 use roxmltree::Node as XmlNode;
 
@@ -13,7 +13,7 @@ use crate::tools::xml::Element;
 const OF_PACEMAKER: [&str; 5] =
     ["dc-version", "cluster-infrastructure", "have-watchdog", "last-lrm-refresh", "cluster-name"];
 
-/// What became of an element: nothing if it is in the spec, or else why not.
+/// Why an element was left out of the spec. `None` if it was imported.
 type OmissionReason = Option<String>;
 
 impl SpecBuilder<'_> {
@@ -41,7 +41,7 @@ impl SpecBuilder<'_> {
         elements
     }
 
-    /// The new value, if the spec cannot have the id of this node or this name of the cluster.
+    /// The message for a node id or cluster name that import had to change. `None` for any other CIB element.
     fn change(&self, node: XmlNode<'_, '_>) -> Option<String> {
         if node.attribute("name") == Some("cluster-name") {
             let name = self.spec.cluster.as_str();
@@ -54,7 +54,7 @@ impl SpecBuilder<'_> {
         is_new.then(|| format!("the id of {name} is invalid or used twice; it is now {id}"))
     }
 
-    /// `None` for an element that is only a part of another one in the report.
+    /// Why a CIB element is not in the spec. `Some(None)` if it was imported; `None` if the report does not list it.
     fn reason(&self, node: XmlNode<'_, '_>) -> Option<OmissionReason> {
         let id = node.attribute("id").unwrap_or_default();
         let section =
@@ -125,7 +125,7 @@ fn element(file: &SourceFile<'_>, node: XmlNode<'_, '_>, element: String, reason
     ImportedElement { file: Some(file.name.to_owned()), line: Some(file.line(node)), element, result, reason }
 }
 
-/// The name of an element: a property has one, and everything else an id.
+/// The label of a CIB element in the report: its `name`, `uname` or `id`.
 fn label<'a>(node: XmlNode<'a, '_>) -> &'a str {
     node.attribute("name").or_else(|| node.attribute("uname")).or_else(|| node.attribute("id")).unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! Each group of Pacemaker as a service.
+//! Imports each resource group of a CIB as a service.
 
 use std::collections::BTreeMap;
 
@@ -102,7 +102,7 @@ impl SpecBuilder<'_> {
         }
     }
 
-    /// Parameters without those that must not be in a spec.
+    /// Returns the `parameters` that are neither empty nor possibly secret. Records the secret ones as unmanaged.
     fn public(&mut self, member: &Element, parameters: BTreeMap<String, String>) -> BTreeMap<String, String> {
         let (hidden, public): (BTreeMap<_, _>, BTreeMap<_, _>) =
             parameters.into_iter().partition(|(name, value)| may_have_secret(name, value));
@@ -112,7 +112,7 @@ impl SpecBuilder<'_> {
         public.into_iter().filter(|(_, value)| !value.is_empty()).collect()
     }
 
-    /// Leaves a secret in the CIB.
+    /// Records that the parameter `name` is not imported because it may be a secret. It stays in the CIB.
     pub(super) fn leave_parameter(&mut self, resource: &Element, name: &str) {
         let pairs = resource.each("instance_attributes").flat_map(|set| set.each("nvpair"));
         for pair in pairs.filter(|pair| pair.get("name") == Some(name)) {
@@ -128,7 +128,8 @@ impl SpecBuilder<'_> {
         Timeouts { start: of("start"), stop: of("stop"), monitor: of("monitor") }
     }
 
-    /// A mount of a volume in the spec.
+    /// Converts a `Filesystem` resource to a `mount`, and adds the mount to the spec. `None` if it mounts no imported
+    /// volume, or has parameters that a mount cannot express.
     fn mount(
         &mut self,
         parameters: &BTreeMap<String, String>,
@@ -150,7 +151,7 @@ impl SpecBuilder<'_> {
     }
 }
 
-/// An address that the resource type `ip` can express.
+/// Converts the parameters of `IPaddr2` to an `ip` resource. `None` if that type cannot express them.
 fn ip(parameters: &BTreeMap<String, String>, id: Option<ResourceId>, timeouts: Timeouts) -> Option<Resource> {
     let known = ["ip", "cidr_netmask", "nic"];
     if parameters.keys().any(|name| !known.contains(&name.as_str())) {
@@ -175,7 +176,7 @@ pub(super) fn parameters(resource: &Element) -> BTreeMap<String, String> {
     pairs.filter_map(|pair| Some((pair.get("name")?.to_owned(), pair.get("value")?.to_owned()))).collect()
 }
 
-/// A duration of Pacemaker, unless a spec cannot express it.
+/// Parses a Pacemaker duration. `None` if it is invalid or a spec cannot express it.
 fn interval(text: &str) -> Option<Interval> {
     Interval::try_from(format!("{}ms", pacemaker_duration(text)?.as_millis())).ok()
 }

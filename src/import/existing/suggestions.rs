@@ -50,7 +50,7 @@ impl SpecBuilder<'_> {
         found.into_iter().map(|text| Suggestion { file: None, line: None, text }).collect()
     }
 
-    /// Without a delay, two nodes that lose contact can switch each other off at the same time.
+    /// Suggests a fencing delay for a two-node cluster without one: both nodes could fence each other at the same time.
     fn fencing_delay(&self) -> Option<String> {
         timing::priority_fencing_delay(&self.spec, &FenceTimes::new())?;
         let by_priority = self.property("priority-fencing-delay").and_then(|delay| pacemaker_duration(&delay));

@@ -1,4 +1,4 @@
-//! Tests with a CIB and volumes as people have them.
+//! Tests of importing a typical hand-built CIB and its volumes.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,8 @@ use crate::import::{Draft, SecretFiles, from_files};
 use crate::model::{ImportResult, Source};
 use crate::tools::pacemaker::OWNED;
 
-/// A web shop: a fence device with a password, a group with ids of its own, a clone, and constraints of several kinds.
+/// The CIB of a web shop: a fence device with a password, a group with ids of its own, a clone, and constraints of
+/// several kinds.
 const CIB: &str = r#"<cib epoch="7" num_updates="0" admin_epoch="0">
   <configuration>
     <crm_config>

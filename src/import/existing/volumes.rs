@@ -1,4 +1,4 @@
-//! Volumes from `gluster volume info --xml`.
+//! Imports volumes from `gluster volume info --xml`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -46,7 +46,7 @@ impl SpecBuilder<'_> {
         Ok(())
     }
 
-    /// Without a CIB, the hosts of the bricks are the nodes.
+    /// Adds a node for each unknown brick host, for an import without a CIB.
     fn nodes_of_bricks(&mut self, volumes: &[XmlNode<'_, '_>]) {
         let unknown = volumes.iter().flat_map(|volume| bricks(*volume)).filter(|brick| self.node_of(brick).is_none());
         let hosts: BTreeSet<&str> = unknown.filter_map(|brick| Some(host_and_path(brick.name)?.0)).collect();
@@ -100,7 +100,8 @@ impl SpecBuilder<'_> {
         by_uuid.or_else(|| self.node_called(host_and_path(brick.name)?.0))
     }
 
-    /// Saved output does not say which node has the address of a brick. Many have a suffix for each network.
+    /// Guesses the node of a brick host from its name: `web1` for `web1-storage`. Only an import from files needs this,
+    /// because it has no peer UUIDs. `None` if the guess is ambiguous.
     fn node_similar_to(&self, host: &str) -> Option<&NodeName> {
         let suffix = |node: &NodeName| {
             let rest = host.strip_prefix(node.as_str().split('.').next()?)?;
@@ -130,7 +131,7 @@ impl SpecBuilder<'_> {
     }
 }
 
-/// The options that users have set. glusterd gives every new volume some others.
+/// The options that users have set on a volume, without those that glusterd sets at creation and bricklayer's own.
 fn options(volume: XmlNode<'_, '_>, replicated: bool) -> BTreeMap<String, String> {
     let mut options = BTreeMap::new();
     for option in volume.descendants().filter(|node| node.has_tag_name("option")) {
@@ -145,9 +146,9 @@ fn options(volume: XmlNode<'_, '_>, replicated: bool) -> BTreeMap<String, String
 }
 
 struct ListedBrick<'a> {
-    /// `HOST:PATH`.
+    /// The brick as `gluster` lists it: `HOST:PATH`.
     name: &'a str,
-    /// The UUID of its node in the trusted pool. Old versions do not list it.
+    /// The UUID of the brick's node in the trusted pool. Old versions do not list it.
     host_id: Option<&'a str>,
 }
 

@@ -5,22 +5,22 @@ use crate::model::{Condition, NodeName, Subject, SubjectKind, SubjectState};
 use crate::tools::corosync;
 use crate::tools::join_after_heal::{SCRIPT_FILE, UNIT_FILE};
 
-/// The configuration that all members run with.
+/// The step subject for the configuration that the running Corosync daemons have loaded.
 pub(super) fn running_conf(spec: &Spec) -> Subject {
     Subject::new(SubjectKind::Corosync, &spec.cluster)
 }
 
-/// All members run with the settings of the new `corosync.conf` that a reload can change.
+/// The condition that all members have loaded the reloadable settings of the desired `corosync.conf`.
 pub(super) fn reloaded(spec: &Spec) -> Condition {
     running_conf(spec).is(SubjectState::InForce)
 }
 
-/// `node` has the new `corosync.conf`.
+/// The condition that `node` has the desired `corosync.conf`.
 pub(super) fn conf_written(node: &NodeName) -> Condition {
     conditions::file_written(corosync::CONF, node)
 }
 
-/// The key that all nodes share.
+/// The step subject for the Corosync authkey file on `node`.
 pub(super) fn key(node: &NodeName) -> Subject {
     Subject::on(SubjectKind::Secret, corosync::KEY, node)
 }
@@ -29,7 +29,7 @@ pub(super) fn has_key(node: &NodeName) -> Condition {
     key(node).is(SubjectState::Placed)
 }
 
-/// The CIB that Pacemaker starts with on a new node.
+/// The step subject for the initial CIB that Pacemaker starts with on a new node.
 pub(super) fn first_cib(spec: &Spec, node: &NodeName) -> Subject {
     Subject::on(SubjectKind::Cib, &spec.cluster, node)
 }
@@ -38,22 +38,22 @@ pub(super) fn has_first_cib(spec: &Spec, node: &NodeName) -> Condition {
     first_cib(spec, node).is(SubjectState::Begun)
 }
 
-/// The quorum device's daemon on a node.
+/// The step subject for corosync-qdevice on `node`.
 pub(super) fn device(spec: &Spec, node: &NodeName) -> Subject {
     Subject::on(SubjectKind::QuorumDeviceDaemon, &spec.cluster, node)
 }
 
-/// `node` has a certificate for the host of the quorum device.
+/// The condition that `node` has a TLS certificate for the quorum device.
 pub(super) fn has_certificate(spec: &Spec, node: &NodeName) -> Condition {
     device(spec, node).is(SubjectState::Certified)
 }
 
-/// No daemon of a quorum device runs on `node`.
+/// The condition that corosync-qdevice is stopped and disabled on `node`.
 pub(super) fn device_removed(spec: &Spec, node: &NodeName) -> Condition {
     device(spec, node).is(SubjectState::Gone)
 }
 
-/// The script and the unit that join the cluster after a heal are up to date.
+/// The conditions that `node` has the current script and systemd unit for joining the cluster after a heal.
 pub(super) fn join_files_written(node: &NodeName) -> [Condition; 2] {
     [SCRIPT_FILE, UNIT_FILE].map(|path| conditions::file_written(path, node))
 }

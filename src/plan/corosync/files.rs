@@ -64,7 +64,8 @@ fn conf(state: &CorosyncState<'_>, node: &NodeName, found: &mut Assessment) {
     found.add_step(step);
 }
 
-/// Why `corosync.conf` is not written.
+/// The blocked step if `corosync.conf` must not be written: someone else manages it, or the spec omits a member or the
+/// quorum device.
 fn conf_obstacle(state: &CorosyncState<'_>, node: &NodeName) -> Option<Step> {
     let blocked = |cause, because: String, hint: &str| {
         let summary = format!("write {} on {node}", corosync::CONF);
@@ -183,7 +184,7 @@ fn different_keys(holders: &BTreeMap<&NodeName, &AuthKey>, lacking: &[&NodeName]
     }
 }
 
-/// No node that answers has a key, but one that does not answer may have one.
+/// Adds blocked steps instead of creating a Corosync key, because a running cluster or unreachable node may have one.
 fn no_known_key(state: &CorosyncState<'_>, lacking: &[&NodeName], found: &mut Assessment) {
     let (because, hint) = match state.running().next() {
         Some((node, _)) => (
@@ -202,8 +203,8 @@ fn no_known_key(state: &CorosyncState<'_>, lacking: &[&NodeName], found: &mut As
     }
 }
 
-/// If all nodes are new, the first CIB makes Pacemaker wait only briefly for an existing DC. Either all nodes get the
-/// same first CIB in one round, or none does.
+/// Plans an initial CIB with a short `dc-deadtime` on every node, to speed up the first DC election. Does so only if
+/// Pacemaker has never run on any node.
 fn first_cib(state: &CorosyncState<'_>, found: &mut Assessment) {
     let is_new = |node: &NodeName| state.cx.query(node, &pacemaker::has_run()).known() == Some(&false);
     let off = state.nodes.iter().filter(|(_, membership)| membership.is_off());

@@ -12,7 +12,7 @@ use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::corosync::{self, QuorumDeviceState};
 use crate::tools::systemd;
 
-/// How many seconds a daemon may have no vote after its start. It tries to connect to its host every eight seconds.
+/// How many seconds to wait for a vote after corosync-qdevice starts. It tries to connect every eight seconds.
 const VOTE_TIMEOUT: f64 = 20.0;
 
 pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
@@ -84,7 +84,8 @@ fn start(state: &CorosyncState<'_>, device: &QuorumDevice, node: &NodeName, seen
     if device.tls() == Tls::Off { step } else { step.requires(has_certificate(state.spec(), node)) }
 }
 
-/// A daemon that runs should have the settings of the spec, start at boot, and have the device's vote.
+/// Plans for a running corosync-qdevice: enables it at boot, and restarts it if its settings differ from the spec or
+/// else waits for its vote.
 fn running(
     state: &CorosyncState<'_>,
     device: &QuorumDevice,

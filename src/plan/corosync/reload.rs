@@ -61,7 +61,7 @@ fn reload(state: &CorosyncState<'_>, found: &mut Assessment) {
     found.add_step(step.provides(reloaded(state.spec())));
 }
 
-/// Settings that a reload cannot change need a restart of each member, one after the other.
+/// Plans a rolling restart of Corosync and Pacemaker for changed settings that a reload cannot apply.
 fn restart(state: &CorosyncState<'_>, found: &mut Assessment) {
     let mut previous: Option<Condition> = None;
     for (name, cmap) in state.running() {
@@ -92,7 +92,7 @@ fn restart(state: &CorosyncState<'_>, found: &mut Assessment) {
     }
 }
 
-/// The keys of a class that differ, each with its current and its desired value.
+/// The changed Corosync settings that take effect by `class` (reload or restart), with current and desired values.
 fn differences<'k>(
     now: &'k Keys,
     desired: &'k Keys,

@@ -44,7 +44,7 @@ pub(super) fn unit(spec: &Spec, node: &NodeName) -> String {
     .unit()
 }
 
-/// Enables the unit at boot instead of Corosync and Pacemaker.
+/// Enables the join-after-heal unit at boot, and disables the units of Corosync and Pacemaker.
 fn enable(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership, found: &mut Assessment) {
     let subject = subjects::member(state.spec(), node);
     let place = || Place::On(node.clone());
@@ -73,7 +73,7 @@ fn enable(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
     found.add_step(step);
 }
 
-/// Disables the unit if the spec has changed from `afterHeal` to `onBoot`.
+/// Disables the join-after-heal unit after the spec has changed from `start: afterHeal` to `onBoot`.
 fn remove(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership, found: &mut Assessment) {
     let unit = membership.unit(UNIT);
     if !unit.enabled && !unit.active() {

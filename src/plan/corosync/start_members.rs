@@ -69,8 +69,8 @@ fn membership_of(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMe
     found.add_step(wait.provides(joined).provisional_if(true));
 }
 
-/// Starts the units that do not run. If no cluster runs yet, all nodes start in one round: they wait for each other
-/// before they run anything.
+/// The step that starts Corosync and Pacemaker on `node`. If no cluster runs yet, it waits until all nodes have their
+/// files, so that they start together.
 fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership) -> Step {
     let first = state.is_off_everywhere();
     let command = match corosync_conf::start(state.spec()) {
@@ -108,7 +108,7 @@ fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership
     step
 }
 
-/// Enables the units of a running member at boot, unless the spec has them wait for the heal.
+/// Enables Corosync and Pacemaker at boot on a running member, unless the spec has `start: afterHeal`.
 fn enable(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership, found: &mut Assessment) {
     if corosync_conf::start(state.spec()) == Start::AfterHeal {
         return;

@@ -1,4 +1,4 @@
-//! Plans for Corosync clusters in several states, from made-up answers.
+//! Tests the Corosync planner against fake nodes in various states.
 
 mod device;
 
@@ -40,12 +40,12 @@ struct FakeNode {
     joins: bool,
     /// The status of corosync-qdevice, and whether it has the vote.
     device: Option<(&'static str, bool)>,
-    /// The cluster that its certificate is for.
+    /// The cluster name in the node's quorum device certificate.
     certificate: Option<&'static str>,
     uptime: u32,
 }
 
-/// A spec and its nodes.
+/// A test fixture: a spec and the fake nodes to plan against.
 struct TestCluster {
     spec: Spec,
     nodes: BTreeMap<&'static str, FakeNode>,
@@ -62,7 +62,7 @@ fn conf(file: &str) -> String {
 }
 
 impl TestCluster {
-    /// Nodes with packages and nothing else.
+    /// A test cluster whose nodes have the packages installed but no configuration.
     fn empty(file: &str) -> Self {
         let nodes = ["node01", "node02", "node03"].into_iter().map(|name| (name, FakeNode::default()));
         let spec = spec(file);
@@ -70,7 +70,7 @@ impl TestCluster {
         Self { spec, nodes }
     }
 
-    /// Two members that run as `file` says.
+    /// A running test cluster that matches the YAML spec `file`.
     fn running(file: &str) -> Self {
         let mut cluster = Self::empty(file);
         for node in cluster.nodes.values_mut() {
@@ -93,7 +93,7 @@ impl TestCluster {
         self
     }
 
-    /// The same nodes with another spec.
+    /// Replaces the spec with the YAML in `file`, and keeps the state of the fake nodes.
     fn with_spec(mut self, file: &str) -> Self {
         self.spec = spec(file);
         self

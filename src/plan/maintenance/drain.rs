@@ -18,10 +18,10 @@ use crate::plan::volumes::heal_now;
 use crate::tools::pacemaker::{self, ResourceState};
 use crate::tools::{gluster, node as files, systemd};
 
-/// How long until the node is observed again.
+/// The polling interval while a drain waits for services to move or volumes to heal.
 const POLL: Duration = Duration::from_secs(1);
 
-/// How long Pacemaker may take to stop. No resource runs there any more.
+/// The timeout for stopping Pacemaker and Corosync on a drained node, which runs no resources any more.
 const STOP_DEADLINE: Duration = Duration::from_secs(180);
 
 struct Drain<'a> {
@@ -134,7 +134,7 @@ impl Drain<'_> {
         }
     }
 
-    /// Leaves the cluster in an orderly way, so that the node is not fenced.
+    /// Adds the step that stops Pacemaker and Corosync cleanly, so that the drained node is not fenced.
     fn leave(&self, found: &mut Assessment) {
         let units = units::running_cluster_units(&self.state.units);
         if units.is_empty() {
@@ -150,7 +150,7 @@ impl Drain<'_> {
         found.add_step(step.provides(self.is(SubjectState::OutOfTheCluster)));
     }
 
-    /// Stops the bricks. They disconnect their clients.
+    /// Adds the last step of a drain: stopping glusterd and the brick processes, which disconnects their clients.
     fn stop(&self, found: &mut Assessment) {
         if !self.state.has_gluster_running() {
             return;

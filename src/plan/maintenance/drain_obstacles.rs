@@ -28,7 +28,7 @@ pub(super) fn obstacle(cause: Cause, because: impl Into<String>, hint: impl Into
     Obstacle { cause, because: because.into(), hint: hint.into() }
 }
 
-/// An obstacle because of unknown state.
+/// A reason to block a drain or replacement because some state could not be observed.
 pub(super) fn unknown(because: impl Into<String>) -> Obstacle {
     obstacle(Cause::Unknown, because, "run `bricklayer status` to see what does not answer, then try again")
 }
@@ -40,7 +40,7 @@ pub(super) struct DrainCandidate<'a> {
     pub(super) gluster: Rc<GlusterState>,
     pacemaker: Option<Observed<PacemakerState>>,
     pub(super) units: Units,
-    /// Whether it has the mark of a drained node.
+    /// Whether the node has the drain marker file. `None` if that is unknown.
     pub(super) marked: Option<bool>,
 }
 
@@ -61,7 +61,7 @@ impl<'a> DrainCandidate<'a> {
             || self.pacemaker().is_some_and(|pacemaker| pacemaker.cib.is_standby(self.node.as_str()))
     }
 
-    /// Whether glusterd or a brick of the spec runs here.
+    /// Whether glusterd or a brick of the spec runs on the node to drain.
     pub(super) fn has_gluster_running(&self) -> bool {
         let glusterd = self.units.known().map(units::glusterd).unwrap_or_default();
         let dirs = self.gluster.brick_dirs.get(self.node).and_then(Observed::known);
@@ -76,7 +76,7 @@ impl<'a> DrainCandidate<'a> {
             && units::running_cluster_units(&self.units).is_empty()
     }
 
-    /// The services with a resource that runs here.
+    /// The services with a resource that runs on the node to drain.
     pub(super) fn services_here(&self) -> impl Iterator<Item = &'a ServiceName> {
         let here = |name: &&ServiceName| {
             let state = self.pacemaker().map(|pacemaker| &pacemaker.state);
@@ -156,8 +156,8 @@ impl<'a> DrainCandidate<'a> {
         }
     }
 
-    /// A member that has just failed. Until the token times out, the others still count its vote and would move services
-    /// to it, so only its own answer shows the failure.
+    /// Blocks a drain if another member has failed and Pacemaker still reports it as online. Until the token times out,
+    /// only a direct query of that member shows the failure.
     fn unnoticed_loss(&self, pacemaker: &PacemakerState) -> Option<Obstacle> {
         let is_online = |other: &&NodeName| pacemaker.state.member(other.as_str()).is_some_and(|member| member.online);
         let mut others = self.cx.spec.nodes.keys().filter(|other| *other != self.node).filter(is_online);
@@ -173,7 +173,7 @@ impl<'a> DrainCandidate<'a> {
         })
     }
 
-    /// A service that should run and cannot start. A drain waits for all services, and would never end.
+    /// Blocks a new drain if a service should run but cannot start. The drain would wait for that service forever.
     fn service_obstacle(&self, pacemaker: &PacemakerState) -> Option<Obstacle> {
         if self.marked != Some(false) {
             return None;
@@ -224,7 +224,8 @@ impl<'a> DrainCandidate<'a> {
         Ok(pending)
     }
 
-    /// How many entries a set has to heal; 0 if none of its bricks is served here.
+    /// Counts the entries to heal in a replica set; 0 if the node to drain serves none of its bricks. Fails if the set
+    /// cannot safely lose that node.
     fn check_set(&self, name: &str, volume: &gluster::VolumeInfo, set: &[gluster::BrickInfo]) -> Result<u64, Obstacle> {
         let node = self.node;
         let is_own = |brick: &&gluster::BrickInfo| self.gluster.node_of(brick) == Some(node);

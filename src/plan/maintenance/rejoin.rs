@@ -50,7 +50,8 @@ pub(in crate::plan) fn drained_survivor<'a>(cx: &PlanContext<'a>) -> Option<&'a 
     (is_alone && cx.is_drained(from) == Some(true)).then_some(from)
 }
 
-/// A service that only the standby of `node` keeps from its stale replica: its volume still has a brick on a lost node.
+/// A service without a strict heal gate that could start on a stale replica if `node` left standby, because its volume
+/// still has a brick on an unreachable node.
 pub(super) fn unprotected_service<'a>(cx: &PlanContext<'a>, node: &NodeName) -> Option<&'a ServiceName> {
     let gluster = GlusterState::observed(cx);
     let has_lost_brick = |(name, volume): (&VolumeName, &Volume)| {
@@ -63,7 +64,8 @@ pub(super) fn unprotected_service<'a>(cx: &PlanContext<'a>, node: &NodeName) -> 
     ungated.find(|(_, service)| service.volumes(cx.spec).any(has_lost_brick)).map(|(name, _)| name)
 }
 
-/// Blocks each heal that `node` would wait for in vain, and names both ways to continue.
+/// Blocks the heals of a resuming `node` that cannot finish because another replica is unreachable. The hint is to
+/// bring that replica back or run `service recover`.
 pub(super) fn explain_stale_replicas(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
     for (name, volume) in volumes_on(cx.spec, node) {
         let (Some(lost), Some(service)) = (lost_node(cx, volume, node), service_at_risk(cx.spec, name)) else {

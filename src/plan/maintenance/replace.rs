@@ -24,7 +24,7 @@ use crate::plan::volumes;
 use crate::tools::node::{self, PathKind};
 use crate::tools::{gluster, systemd};
 
-/// How long until the node is observed again.
+/// The polling interval while `node replace` waits for the volume configuration or a heal.
 const POLL: Duration = Duration::from_secs(1);
 
 fn subject(node: &NodeName) -> Subject {
@@ -40,16 +40,16 @@ fn prefetch_files(cx: &PlanContext<'_>) {
     }
 }
 
-/// A brick that has to be filled.
+/// A brick on a replacement node that self-heal has to fill from the other replicas.
 struct EmptyBrick<'a> {
     name: &'a VolumeName,
     brick: &'a Brick,
-    /// The brick at another path that it replaces.
+    /// The existing brick to replace, if its path differs from the spec. `None` for a reset in place.
     old: Option<&'a Brick>,
 }
 
 impl<'a> EmptyBrick<'a> {
-    /// None if the brick does not have to be filled.
+    /// Returns `Some` if `brick` needs a full heal, because its data is lost or its path has changed.
     fn new(cx: &PlanContext<'_>, gluster: &'a GlusterState, name: &'a VolumeName, brick: &'a Brick) -> Option<Self> {
         let old = gluster.relocated_brick(name, cx.spec.volumes.get(name)?, brick);
         let lost = || gluster.has_brick(name, brick) && needs_filling(cx, gluster, brick);
@@ -57,7 +57,7 @@ impl<'a> EmptyBrick<'a> {
     }
 }
 
-/// Plans for `node`, which is a new machine.
+/// Plans `node replace`: refills the bricks of the new machine `node`, then lets it rejoin the cluster.
 pub(super) fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
     prefetch_files(cx);
     let gluster = GlusterState::observed(cx);
@@ -133,7 +133,8 @@ impl Replace<'_> {
         })
     }
 
-    /// A volume with bricks on the node may differ from the spec only in the paths of these bricks.
+    /// Blocks `node replace` if a volume on the node differs from the spec in more than that node's brick paths or
+    /// bricks to add.
     fn shape_obstacle(&self, name: &VolumeName, volume: &Volume, there: &gluster::VolumeInfo) -> Option<Obstacle> {
         let has = there.bricks.iter().any(|brick| self.gluster.node_of(brick) == Some(self.node));
         let because = match volumes::change(volume, there, self.gluster).obstacle_to_replace(self.node) {
@@ -144,7 +145,8 @@ impl Replace<'_> {
         Some(obstacle(Cause::Refused, format!("volume {name} differs from the spec: {because}"), hint))
     }
 
-    /// Why a brick at another path is not replaced.
+    /// Why a brick cannot move to a new path: the old one has unhealed changes, the new one is not empty, or either is
+    /// unknown.
     fn path_obstacle(&self, EmptyBrick { name, brick, old }: &EmptyBrick<'_>) -> Option<Obstacle> {
         let old = (*old)?;
         let Brick { node, path, device, .. } = brick;
@@ -174,7 +176,7 @@ impl Replace<'_> {
         })
     }
 
-    /// The other replicas must be served, because the new one is filled from them.
+    /// Blocks `node replace` unless the surviving `brick` is online, because the new replica is healed from it.
     fn surviving_replica_obstacle(&self, name: &VolumeName, brick: &Brick) -> Option<Obstacle> {
         let Brick { node, path, .. } = brick;
         match self.gluster.brick_dir(node, path.as_str()).map(|dir| dir.process) {
@@ -217,7 +219,7 @@ impl Replace<'_> {
         );
     }
 
-    /// Makes glusterd find the directories of bricks that are reset.
+    /// Restarts glusterd before `reset-brick`, because glusterd detects recreated brick directories only at startup.
     fn restart_glusterd(&self, found: &mut Assessment) {
         let mut reset = self.empty.iter().filter(|empty| empty.old.is_none()).peekable();
         if reset.peek().is_none() {
@@ -235,7 +237,7 @@ impl Replace<'_> {
         found.add_step(step.provides(self.is(SubjectState::AwareOfItsBrickDirectories)));
     }
 
-    /// Fills the bricks, one after the other.
+    /// Adds steps that reset or replace each empty brick, and wait for its heal before the next one.
     fn fill(&self, found: &mut Assessment) {
         let mut previous: Option<Condition> = self.wait_for_current(found);
         for empty in &self.empty {
@@ -291,7 +293,7 @@ impl Replace<'_> {
         Some(at.is(SubjectState::Filled))
     }
 
-    /// How many entries a brick lacks that is being filled. None once it is up to date.
+    /// How many entries remain to be healed to a replaced brick. `None` once it is up to date.
     fn left(&self, name: &VolumeName, brick: &Brick) -> Option<u64> {
         let volume = &self.cx.spec.volumes[name];
         let set = volume.bricks.chunks(volume.set_size()).find(|set| set.contains(brick))?;

@@ -1,6 +1,6 @@
 //! Plans `node resume`: first the bricks of the node, then their heal, then the cluster, and only then services.
 //!
-//! Most steps are those of every plan. Here are the two for a drained node only, and what they wait for.
+//! The regular planners provide most steps. This module adds two: ending standby and removing the drain marker.
 
 use super::rejoin::{drained_survivor, healed_before_return, unprotected_service};
 use crate::desired::{Brick, VolumeState, conditions};

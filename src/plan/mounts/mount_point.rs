@@ -14,13 +14,13 @@ use crate::observed::services::adopted_mounts;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::mounts::{self, MountPointState};
 
-/// The directory below the mount at `path` on `node` is immutable.
+/// The condition that the mount point `path` on `node` is immutable (`chattr +i`) while nothing is mounted.
 fn is_sealed(path: &AbsPath, node: &NodeName) -> Condition {
     Subject::on(SubjectKind::MountPoint, path, node).is(SubjectState::ReadOnly)
 }
 
-/// The conditions for all mounts of Pacemaker on the nodes that answer. An unreachable node gets its mount points when
-/// it is back.
+/// The conditions that the mount points of Pacemaker's mounts are immutable, on all reachable nodes. Skips adopted
+/// services.
 pub(in crate::plan) fn mount_points_sealed(cx: &PlanContext<'_>) -> Vec<Condition> {
     let adopted = adopted_mounts(cx);
     let is_sealed_by_us = |name: &MountName| cx.spec.is_managed(name) && !adopted.contains(name);
@@ -33,7 +33,7 @@ pub(in crate::plan) fn mount_points_sealed(cx: &PlanContext<'_>) -> Vec<Conditio
     managed.flat_map(|(_, mount)| on(mount)).collect()
 }
 
-/// Plans the mount point, and removes a unit that mounted it before the service did.
+/// Plans an immutable mount point for a mount that Pacemaker manages, and removes any earlier systemd mount unit.
 pub(super) fn assess(planner: &MountPlanner<'_>, now: &ObservedMount, found: &mut Assessment) {
     let (path, node) = (&planner.mount.path, planner.node);
     let sealed = is_sealed(path, node);

@@ -24,14 +24,14 @@ pub(super) struct MountPlanner<'a> {
 
 /// The observed state of a mount on one node.
 pub(super) struct ObservedMount {
-    /// The text of its unit file.
+    /// The text of the systemd mount unit file, if it exists.
     text: Option<String>,
     unit: Unit,
     pub(super) mounted: bool,
 }
 
 impl ObservedMount {
-    /// Whether bricklayer wrote its unit.
+    /// Whether bricklayer wrote the systemd mount unit file.
     pub(super) fn is_ours(&self) -> bool {
         self.text.as_ref().is_some_and(|text| text.starts_with(MARK))
     }
@@ -45,7 +45,7 @@ impl ObservedMount {
 }
 
 impl MountPlanner<'_> {
-    /// A mount in `/etc/fstab` stays there. It is only checked that it has the volume and the options of the spec.
+    /// Checks that an `/etc/fstab` entry has the volume and options of the spec, and blocks if not. Never edits fstab.
     fn compare_with_fstab(&self, mounted: Condition, found: &mut Assessment) {
         let table = match self.cx.query(self.node, &node::text_of(mounts::FSTAB)) {
             Observed::Known(table) => table,
@@ -75,7 +75,7 @@ impl MountPlanner<'_> {
         systemd::mount_unit_name(&self.mount.path)
     }
 
-    /// None if the state is unknown.
+    /// Queries the mount's unit file, unit state and whether it is mounted. `None` if any of these is unknown.
     pub(super) fn observe(&self, units: &Units, found: &mut Assessment) -> Option<ObservedMount> {
         let text = self.cx.query(self.node, &systemd::mount_unit(&self.mount.path));
         let mounted = self.cx.query(self.node, &mounts::gluster_mounts());
@@ -160,7 +160,7 @@ impl MountPlanner<'_> {
         point == Some(&MountPointState::Sealed) || (now.mounted && self.cx.spec.has_manager())
     }
 
-    /// The Pacemaker resource that mounts it and that bricklayer does not manage, such as that of a forgotten service.
+    /// The ID of a Pacemaker resource that mounts this path and that bricklayer does not manage, if any.
     fn mounted_by(&self) -> Option<String> {
         let pacemaker = PacemakerState::observed(self.cx);
         pacemaker.known()?.cib.foreign_mount(self.mount.path.as_str()).map(str::to_owned)
@@ -193,7 +193,7 @@ impl MountPlanner<'_> {
         why
     }
 
-    /// A unit file that somebody else wrote is not replaced.
+    /// The blocked step if bricklayer did not write the existing mount unit file, which it never overwrites.
     fn foreign(&self, now: &ObservedMount) -> Option<Step> {
         let foreign = now.text.as_ref().is_some_and(|text| !text.starts_with(MARK));
         foreign.then(|| {

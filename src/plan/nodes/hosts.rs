@@ -12,7 +12,7 @@ use crate::observed::PlanContext;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::{corosync, gluster, node};
 
-/// The lines of bricklayer's block: every address in the spec that has a name and an IP.
+/// The desired lines of bricklayer's block in `/etc/hosts`: every address in the spec with a name and an IP.
 pub(super) fn lines(spec: &Spec) -> String {
     let mut block = String::new();
     for node in spec.nodes.values() {
@@ -61,7 +61,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &NodeName, desired: &str, found
     }
 }
 
-/// The lines of a block that the spec no longer has, but whose names are in use.
+/// The `/etc/hosts` lines to keep although the spec no longer has them, because their names may still be in use.
 fn still_used(cx: &PlanContext<'_>, seen: &str, desired: &str) -> String {
     let name = |line: &str| line.split_once('\t').map(|(_, name)| name.to_owned()).unwrap_or_default();
     let again: BTreeSet<String> = desired.lines().map(name).collect();

@@ -16,10 +16,10 @@ use crate::tools::mounts::{BACKUP_SERVERS, client_options};
 use crate::tools::pacemaker::{self, Cib, DATABASE, location_id};
 use crate::tools::xml::Element;
 
-/// Properties that bricklayer derives for a cluster that it has created.
+/// Cluster properties that bricklayer normally computes, but leaves alone in a cluster with adopted resources.
 const DERIVED_PROPERTIES: [&str; 2] = ["dc-deadtime", "priority-fencing-delay"];
 
-/// Leaves only those settings of adopted objects in the configuration that the spec can express.
+/// Strips bricklayer's derived settings from adopted (pre-existing) objects in `config`, so that they keep their own.
 pub(super) fn reduce(spec: &Spec, pacemaker: &PacemakerState, config: &mut PacemakerConfig) {
     let cib = &pacemaker.cib;
     for group in &mut config.services {
@@ -115,7 +115,7 @@ fn reduce_device(spec: &Spec, cib: &Cib, device: &mut Fencer) {
     device.operations.clear();
 }
 
-/// The plugs of the spec, and those of nodes that the spec cannot have, such as remote nodes.
+/// A fence device's node-to-plug map from the spec, plus its current entries for other nodes, such as remote nodes.
 fn with_plugs_of_foreign_nodes(
     spec: &Spec,
     mut plugs: BTreeMap<String, String>,

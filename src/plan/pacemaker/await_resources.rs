@@ -25,8 +25,8 @@ pub(super) fn assess_service(
     }
 }
 
-/// A device that failed on all nodes is retried once in each run. Its cause may have been fixed since, and Pacemaker
-/// does not retry it by itself.
+/// Waits for inactive fence devices to start, and cleans up a failed one once per run. The cause may have been fixed,
+/// and Pacemaker does not retry by itself.
 pub(super) fn retry_failed_devices(cluster: &RunningCluster<'_>, devices: &[Fencer], found: &mut Assessment) {
     let state = &cluster.pacemaker.state;
     // A restart of Pacemaker clears its failures and retries the devices.

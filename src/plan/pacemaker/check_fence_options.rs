@@ -7,7 +7,7 @@ use crate::observed::PlanContext;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::{self, ObjectChange};
 
-/// Checks the devices that `changes` add or change. The others were checked when they were configured.
+/// Checks the options of new or changed fence devices against the agent metadata on `node`.
 pub(super) fn check_options(cx: &PlanContext<'_>, node: &NodeName, changes: &[ObjectChange], found: &mut Assessment) {
     for (name, device) in &cx.spec.fence_devices {
         let is_new = |id: &str| changes.iter().any(|change| change.object == id);

@@ -35,12 +35,14 @@ impl Stage {
         self.postponed.is_empty()
     }
 
-    /// The last stage always has the same step id, whether or not another one comes before it.
+    /// The verb in this transaction's step ID. The last stage always uses `Configure`, so its ID is stable across
+    /// plans.
     pub(super) fn verb(&self) -> Verb {
         if self.is_last() { Verb::Configure } else { Verb::FirstConfigure }
     }
 
-    /// The stages from `current` to `config`, without those that change nothing.
+    /// The CIB transactions from `current` to `config`, without empty ones. New services that still lack their database
+    /// go into a second transaction.
     pub(super) fn split(
         cx: &PlanContext<'_>,
         pacemaker: Option<&PacemakerState>,
@@ -64,7 +66,7 @@ impl Stage {
         [first, second].into_iter().filter(|stage| !stage.changes.is_empty()).collect()
     }
 
-    /// One stage from `current` to `candidate`, or none if they are the same.
+    /// One CIB transaction from `current` to `candidate`, or none if they are equal.
     pub(super) fn single(current: &Element, candidate: Element) -> Vec<Self> {
         let changes = pacemaker::changes(current, &candidate);
         let before = current.clone();

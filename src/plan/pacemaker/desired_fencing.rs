@@ -1,4 +1,4 @@
-//! Fence devices as Pacemaker has them: one resource for each device, or one for each of its nodes.
+//! Translates the spec's fence devices into Pacemaker resources: one per device, or one per node with `perNode`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,10 +8,10 @@ use crate::model::{FenceDeviceName, Fencer, NodeName, Operation, PacemakerConfig
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 
-/// How often Pacemaker checks whether a device could fence.
+/// The monitor interval of fence devices.
 const MONITOR_INTERVAL: Duration = Duration::from_secs(60);
 
-/// How long the check may take: agents log in to machines that are busy.
+/// The monitor timeout of fence devices. It is long because agents may log in to busy machines.
 const MONITOR_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long fencing may take. Agents count a node that goes off and does not come on again as fenced, but only after 20
@@ -19,8 +19,8 @@ const MONITOR_TIMEOUT: Duration = Duration::from_secs(60);
 /// Pacemaker's default of 60 s, a busy hypervisor may fail the fencing, and with it the failover.
 const REBOOT_TIMEOUT: Duration = Duration::from_secs(150);
 
-/// Keeps a device on its node. Otherwise, Pacemaker moves the device away whenever a service starts on its node, and
-/// the rest of the service waits for that second.
+/// The `resource-stickiness` of fence devices. Without it, Pacemaker moves a device away whenever a service starts on
+/// its node, which delays the service by a second.
 const STICKINESS: u32 = 1;
 
 /// Options that enable the timeouts of `fence_virsh`. The fencing library itself has no timeouts unless they are

@@ -22,10 +22,10 @@ use crate::tools::network;
 use crate::tools::node::NodeFacts;
 use crate::tools::pacemaker::DATABASE;
 
-/// How much Pacemaker prefers a member of a failover domain to other nodes.
+/// The base location score of a node in a service's failover domain.
 const MEMBER: i32 = 100_000;
 
-/// How much Pacemaker prefers one priority of a domain to the next.
+/// The difference in location score between adjacent priorities of an ordered failover domain.
 const RANK: i32 = 1000;
 
 /// The priority of every service for `priority-fencing-delay`: if two nodes fence each other, the one that runs
@@ -92,7 +92,7 @@ pub(super) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName
     }
 }
 
-/// The group of the service that a request changes, with the change. None if the request is about something else.
+/// The desired resource group after a request such as enable, freeze or relocate. `None` for other kinds of request.
 pub(super) fn requested(cx: &PlanContext<'_>, pacemaker: &PacemakerState, request: &Request) -> Option<DesiredGroup> {
     let (Request::Enable(name)
     | Request::Disable(name)
@@ -189,7 +189,7 @@ fn operations(service: &Service, limits: Operations) -> Vec<Operation> {
     ]
 }
 
-/// The interfaces whose link a service needs.
+/// The network interfaces to watch with ethmonitor, for the service's IP addresses that have `monitorLink`.
 fn links_to_watch(cx: &PlanContext<'_>, name: &ServiceName, service: &Service, found: &mut Assessment) -> Vec<String> {
     let watched = |(index, resource): (usize, &Resource)| match resource {
         Resource::Ip(ip) if ip.monitor_link => Some((index, ip.clone())),
@@ -257,8 +257,8 @@ fn link_monitor(interface: &str) -> Primitive {
     }
 }
 
-/// Adds the requirements of all services and fence devices that are configured now, which are all but the `postponed`
-/// services.
+/// Makes a CIB `step` require the packages, files and databases of all fence devices and services, except the
+/// `postponed` services.
 pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<ServiceName>, step: Step) -> Step {
     let services = cx.spec.present_services().filter(|(name, _)| !postponed.contains(*name));
     let step = services.fold(step, |step, (name, _)| postgresql::add_requirements(cx, name, step));
@@ -272,8 +272,8 @@ pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<Servic
     add_fencing_requirements(cx, mount_points.into_iter().chain(agents).fold(step, Step::requires))
 }
 
-/// Adds the requirements of fence devices. Only nodes that answer have any, because a device may have to fence the
-/// others.
+/// Makes `step` require fence secrets and packages on all reachable nodes. Unreachable nodes must not block it, because
+/// they may need to be fenced.
 pub(super) fn add_fencing_requirements(cx: &PlanContext<'_>, step: Step) -> Step {
     fence_secret_files::secrets_in_place(cx).into_iter().chain(packages_installed(cx)).fold(step, Step::requires)
 }

@@ -13,8 +13,8 @@ use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::heal_gate::attribute;
 
-/// The rules that the configuration should have. If the service runs where a gate has not opened yet, its rule would
-/// stop the service. So the rule is left out until the agent has checked, and a step waits for that.
+/// The heal gate constraints to configure for a service. A new constraint would stop a service that runs where the gate
+/// is still closed, so it is left out and a step waits for the gate to open.
 pub(super) fn rules(
     cx: &PlanContext<'_>,
     pacemaker: Option<&PacemakerState>,
@@ -37,8 +37,8 @@ pub(super) fn rules(
     gates
 }
 
-/// Waits for gates that will open: while replicas heal, or until the agents have noticed that they are healed. Until
-/// then a service has no other node to move to.
+/// Adds a wait for each closed heal gate that will open once its replica is healed. Until then, the service cannot fail
+/// over to that node.
 pub(super) fn wait_for_opening(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let spec = cluster.cx.spec;
     for (name, service) in &spec.services {

@@ -70,7 +70,7 @@ fn loses_failover<'a>(
     then.first().copied().filter(|_| then.len() == 1 && now.len() > 1)
 }
 
-/// The service that has a resource, now or in the spec.
+/// The service that owns the Pacemaker resource `resource`, in the running cluster or in the spec.
 fn service_of<'a>(cluster: &'a RunningCluster<'_>, resource: &str) -> Option<&'a ServiceName> {
     let owned = |name: &&ServiceName| {
         let now = cluster.pacemaker.state.group(name.as_str()).any(|member| member.id == resource);
@@ -79,7 +79,8 @@ fn service_of<'a>(cluster: &'a RunningCluster<'_>, resource: &str) -> Option<&'a
     cluster.cx.spec.services.keys().find(owned)
 }
 
-/// The effect of an action on a fence device, a foreign resource or a node.
+/// The risk and description of a simulated action that belongs to no service, such as fencing. `None` for bricklayer's
+/// own fence devices and monitors.
 fn without_service(
     ours: &BTreeSet<&str>,
     PredictedAction { verb, object, node, to }: &PredictedAction,
@@ -97,12 +98,12 @@ fn without_service(
     Some((Risk::Disruptive, sentence))
 }
 
-/// The resource of an instance of a clone, which is called `NAME:NUMBER`.
+/// Strips the instance number from a clone instance ID: `NAME:NUMBER` becomes `NAME`.
 fn instance_of(object: &str) -> &str {
     object.rsplit_once(':').map_or(object, |(name, _)| name)
 }
 
-/// The effect of the actions on a service as a whole.
+/// Summarizes Pacemaker's simulated actions on one service as a risk and one sentence.
 fn of_service(cluster: &RunningCluster<'_>, service: &ServiceName, actions: &[&PredictedAction]) -> (Risk, String) {
     let first = |verb: ActionKind| actions.iter().find(|action| action.verb == verb);
     let on = |action: &PredictedAction| action.node.clone().unwrap_or_else(|| "a node".to_owned());

@@ -29,7 +29,7 @@ struct LostReplicas<'a> {
 
 struct LostBrick<'a> {
     brick: &'a Brick,
-    /// Whether the brick has diverged from the kept one, and therefore is not served. Then its node may be on.
+    /// Whether the brick is offline and in split-brain with the kept one. If so, its node need not be confirmed off.
     has_diverged: bool,
 }
 
@@ -64,7 +64,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, name: &ServiceName, from: &No
     start(cluster, name, from, wait, found);
 }
 
-/// The volumes of the service whose clients write without a quorum. With a quorum, one replica alone is never enough.
+/// The service's volumes that have no client quorum, each with the bricks that recovery discards: all not on `from`.
 fn lost_replicas<'a>(
     cluster: &RunningCluster<'a>,
     gluster: &'a GlusterState,

@@ -8,7 +8,7 @@ use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner_trait::Assessment;
 
-/// How long until Pacemaker is observed again while it works.
+/// The polling interval of steps that wait for Pacemaker.
 pub(super) const POLL: Duration = Duration::from_secs(1);
 
 pub(super) struct RunningCluster<'a> {

@@ -10,7 +10,7 @@ const ABSENT: &str = "absent\t-\t-\tno";
 const THERE: &str = "present\t15\t7711868116490944626\tno";
 const FOREIGN: &str = "foreign\t-\t-\tno";
 
-/// The answers of two nodes.
+/// Two fake nodes that answer the Pacemaker planner's queries.
 struct FakeNodes {
     /// What the bricks have at the path of the data directory.
     bricks: &'static str,
@@ -45,7 +45,7 @@ impl FakeNodes {
         }
     }
 
-    /// Answers queries until there are no more. Also returns how many configurations were simulated.
+    /// Runs the Pacemaker planner until all its queries are answered. Also returns the number of dry runs.
     fn assess(&self) -> (Assessment, usize) {
         let text = include_bytes!("../../../specs/postgres-ha-tuned.yaml").to_vec();
         let spec = crate::spec::from_bytes("postgres-ha-tuned.yaml", text).spec.unwrap();
@@ -68,7 +68,7 @@ impl FakeNodes {
         }
     }
 
-    /// The transactions, in their order.
+    /// The planned steps that change the CIB, in order.
     fn transactions(&self) -> Vec<Step> {
         let (found, simulated) = self.assess();
         assert_eq!(simulated, usize::from(self.configuration.is_some()), "only the next transaction is simulated");

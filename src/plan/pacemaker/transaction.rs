@@ -13,7 +13,8 @@ use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 
-/// Applies a stage. Pacemaker's configuration must still have these epochs, or the command fails.
+/// The step that pushes a stage's configuration to the CIB. It fails unless `epochs` (`admin_epoch`, `epoch`) still
+/// match.
 pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u64, u64)) -> Step {
     let objects: Vec<&ObjectChange> = stage.changes.iter().filter(|change| !is_bookkeeping(change)).collect();
     let adopts = adopted_objects(&stage.changes);
@@ -52,7 +53,7 @@ fn adopted_objects(changes: &[ObjectChange]) -> Vec<String> {
     tag.filter(|field| field.from.is_none()).map(|field| field.field.clone()).collect()
 }
 
-/// Whether a change only affects what bricklayer keeps for itself.
+/// Whether a CIB change affects only bricklayer's own metadata: the ownership tags or the saved spec.
 fn is_bookkeeping(change: &ObjectChange) -> bool {
     let notes = || change.fields.iter().all(|field| field.field == PacemakerConfig::SAVED_SERVICES);
     [pacemaker::OWNED, pacemaker::ADOPTED].contains(&&*change.object)
@@ -92,7 +93,7 @@ fn differences(change: &ObjectChange) -> Vec<Difference> {
 }
 
 impl RunningCluster<'_> {
-    /// Applies the stages, one after the other.
+    /// Adds a step for each CIB transaction in `stages`. The first gets a dry run; later ones are provisional.
     pub(super) fn apply(&self, stages: &[Stage], found: &mut Assessment) {
         let Some((next, others)) = stages.split_first() else {
             return found.met(conditions::pacemaker_configured(self.cx.spec));

@@ -1,5 +1,5 @@
-//! Writes the configuration files of a server, the same on every node that may run it. They are not in the data
-//! directory, so that they can be read while nothing is mounted, and a broken file can be fixed.
+//! Plans `postgresql.conf` and `pg_hba.conf` on every node that may run a database. They are outside the data
+//! directory, so that they can be read and fixed while nothing is mounted.
 
 use super::reload_or_restart::RunningServer;
 use crate::desired::conditions;
@@ -41,7 +41,7 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
     }
 }
 
-/// Writes the program that starts and stops the servers, on all nodes that may run one.
+/// Installs bricklayer's script that starts and stops `PostgreSQL`, on all nodes that may run a database.
 pub(super) fn control_program(cx: &PlanContext<'_>, found: &mut Assessment) {
     let (path, text) = (postgresql::CONTROL_FILE, postgresql::control());
     for name in databases::nodes(cx.spec) {
@@ -49,7 +49,7 @@ pub(super) fn control_program(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
 }
 
-/// The settings file and the access file, each with its path and text.
+/// The path and desired text of `postgresql.conf` and `pg_hba.conf`, in that order.
 fn texts(database: &Database<'_>) -> [(String, String); 2] {
     let access_file = access_file(database.name);
     let owner = format!("service {} of cluster {}", database.name, database.cx.spec.cluster);

@@ -121,7 +121,7 @@ fn obstacle_to_make(
     unknown_brick(database, mount, volume)
 }
 
-/// A brick that the spec does not have cannot be checked.
+/// A reason and hint not to create a database if the volume has a brick outside the spec, which may already hold one.
 fn unknown_brick(database: &Database<'_>, mount: &Mount, volume: &Volume) -> Option<(String, &'static str)> {
     let gluster = GlusterState::observed(database.cx);
     let there = gluster.volumes.known()?.get(mount.volume.as_str())?;

@@ -13,20 +13,20 @@ use crate::tools::node::{self, Family, NodeFacts};
 use crate::tools::postgresql::{self, CREATECLUSTER};
 use crate::tools::systemd;
 
-/// The start of the units of Debian's databases.
+/// The name prefix of the systemd units of `PostgreSQL` instances on Debian.
 const INSTANCE: &str = "postgresql@";
 
-/// Packages create no database on `node`. It would use the port of the service's database on every node.
+/// The condition that installing `PostgreSQL` on `node` creates no default database, which would occupy the port.
 fn creates_no_database(node: &NodeName) -> Condition {
     Subject::on(SubjectKind::File, CREATECLUSTER, node).is(SubjectState::Written)
 }
 
-/// What `node` needs before packages are installed.
+/// The condition to meet before installing packages on a Debian database node: no default database gets created.
 pub(in crate::plan) fn before_install(spec: &Spec, name: &NodeName, node: &NodeFacts) -> Option<Condition> {
     (node.family == Family::Debian && databases::nodes(spec).contains(name)).then(|| creates_no_database(name))
 }
 
-/// Only Pacemaker starts a server on `node`.
+/// The condition that `postgresql.service` is disabled on `node`, so that only Pacemaker starts `PostgreSQL`.
 pub(super) fn unit_disabled(node: &NodeName) -> Condition {
     Subject::on(SubjectKind::Unit, POSTGRESQL, node).is(SubjectState::Off)
 }
@@ -89,7 +89,7 @@ fn disable_unit(name: &NodeName, node: &NodeFacts, units: &Units, found: &mut As
     found.add_step(step.because(why).provides(unit_disabled(name)));
 }
 
-/// Blocks the installation on a node if it is unknown which version to install.
+/// Adds a blocked step if no `PostgreSQL` package is known for the node's distribution and the desired version.
 fn check_version(database: &Database<'_>, name: &NodeName, found: &mut Assessment) {
     let seen = database.cx.node_facts(name);
     let Observed::Known(node) = seen else { return };

@@ -1,4 +1,4 @@
-//! Makes a running server use its settings. Some need a reload, others a restart, which interrupts the service.
+//! Applies changed settings to a running `PostgreSQL` server, by a reload or by a restart that interrupts the service.
 
 use super::roles;
 use crate::desired::databases::{access_file, settings_file};
@@ -23,7 +23,8 @@ pub(super) struct RunningServer<'a> {
 }
 
 impl RunningServer<'_> {
-    /// `changes` are the settings that the file on the node does not have yet.
+    /// Plans roles, a reload and a restart for a running `PostgreSQL` server, as needed. `changes` are the settings not
+    /// yet written to its configuration file.
     pub(super) fn assess(&self, changes: &[Difference], found: &mut Assessment) {
         let catalog = match self.database.catalog(self.node, self.programs) {
             Observed::Known(catalog) => catalog,
@@ -74,7 +75,8 @@ impl RunningServer<'_> {
             .provides(self.reloaded())
     }
 
-    /// Pacemaker restarts the database where it is. It would take any other restart for a failure.
+    /// The step that restarts `PostgreSQL` in place through Pacemaker, which would treat any other restart as a
+    /// failure.
     fn restart(&self, settings: Vec<Difference>) -> Step {
         let (cx, name) = (self.database.cx, self.database.name);
         let service = &cx.spec.services[name];

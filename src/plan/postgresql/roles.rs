@@ -1,5 +1,5 @@
-//! Creates roles and databases in a server, so that an application can log in. Others are left as they are, and nothing
-//! is ever dropped.
+//! Plans the `PostgreSQL` roles and databases in the spec, with their passwords and owners. Never drops any, and leaves
+//! those outside the spec alone.
 
 use crate::desired::{SqlDatabase, SqlRole, conditions};
 use crate::model::{
@@ -12,12 +12,12 @@ use crate::plan::fence_secret_files;
 use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::postgresql::{self, Catalog, PortOwner, ServerPrograms};
 
-/// The server that gets roles and databases.
+/// Plans the roles and databases of one `PostgreSQL` server.
 struct DatabaseServer<'a> {
     database: &'a Database<'a>,
     node: &'a NodeName,
     programs: &'a ServerPrograms,
-    /// What the server has. None if it does not run yet.
+    /// The server's existing roles and databases. `None` if it does not run yet.
     catalog: Option<&'a Catalog>,
 }
 
@@ -32,7 +32,8 @@ pub(super) fn assess_running(
     DatabaseServer { database, node, programs, catalog: Some(catalog) }.assess(found);
 }
 
-/// Plans for a server that does not run yet.
+/// Plans provisional steps for the roles and databases of a new service whose server does not run yet. Only warns if
+/// the service is meant to be stopped.
 pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
     let runs = |node: &&NodeName| database.server(node).is_some_and(|server| server.runs == PortOwner::Ours);
     if database.desired.roles.is_empty() || database.nodes.iter().any(runs) {

@@ -1,4 +1,4 @@
-//! Checks what must be the same on all nodes that may serve a database.
+//! Checks that package versions and the user ID of postgres match on all nodes that may run a database.
 //!
 //! The system's libraries define how texts are sorted. An index that was written with one sort order and is read with
 //! another silently misses rows. Files belong to a user id, and not to a user name.
@@ -9,7 +9,7 @@ use crate::model::NodeName;
 use crate::observed::databases::Database;
 use crate::tools::{gluster, postgresql};
 
-/// A message about the first difference; none if all known values are the same.
+/// A message about the first package version or postgres user ID that differs between the database's nodes, if any.
 pub(super) fn difference(database: &Database<'_>) -> Option<String> {
     let package = |package: &'static str| {
         let versions = database.nodes.iter().map(|node| (*node, version(database, node, package)));

@@ -29,7 +29,7 @@ services:
 const ABSENT: &str = "absent\t-\t-\tno";
 const THERE: &str = "present\t15\t7711868116490944626\tno";
 
-/// The answers of two nodes.
+/// Two fake nodes that answer the database planner's queries.
 struct FakeServers {
     /// What the bricks have at the path of the data directory, by node. None if that cannot be read.
     bricks: BTreeMap<&'static str, Option<&'static str>>,
@@ -39,7 +39,7 @@ struct FakeServers {
     running: Vec<&'static str>,
     /// The failed systemd units.
     failed: Vec<&'static str>,
-    /// Files, by path.
+    /// The contents of the files on the fake nodes, by path.
     files: BTreeMap<String, String>,
     /// The output of `query-server`.
     server_state: &'static str,
@@ -131,7 +131,7 @@ impl FakeServers {
         }
     }
 
-    /// Answers queries until there are no more.
+    /// Runs the database planner against the fake nodes until all its queries are answered.
     fn assess(&self) -> Assessed {
         let spec = crate::spec::from_bytes("c.yaml", FILE.into()).spec.unwrap();
         let (mut facts, intent) = (Facts::default(), Intent::default());
@@ -181,7 +181,6 @@ impl Assessed {
         }
     }
 
-    /// The command of a step.
     fn command(&self, id: &str) -> String {
         match &self.step(id).unwrap().work {
             Work::Run(run) => run.command.to_string(),
@@ -306,7 +305,7 @@ fn a_running_server_is_reloaded_after_its_files_have_changed() {
     assert!(read.step("database/service01/node01/restart").is_none());
 }
 
-/// A running server with current settings that reports `catalog`.
+/// Plans against a fake running server that answers the catalog query with `catalog`.
 fn reporting(catalog: &'static str) -> Assessed {
     let server_state = "server\tours\nreload\tno\n";
     FakeServers { server_state, catalog, ..FakeServers::new() }

@@ -12,10 +12,10 @@ use crate::observed::pool::unreachable_but_connected;
 use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::gluster::{self, FixLayoutStatus, LAYOUT};
 
-/// The value of the option while a rebalance is due.
+/// The value of the layout marker (a `user.*` volume option) while a fix-layout is due.
 const PENDING: &str = "owed";
 
-/// The value of the option after the rebalance. glusterd cannot reset a single `user.*` option.
+/// The value of the layout marker after the fix-layout. glusterd cannot reset a single `user.*` option.
 const DONE: &str = "done";
 
 fn set_mark(volume: &VolumePlanner<'_>, value: &str) -> Command {
@@ -26,7 +26,7 @@ fn is_due(there: &gluster::VolumeInfo) -> bool {
     there.options.get(LAYOUT).is_some_and(|value| value == PENDING)
 }
 
-/// Marks a volume that is about to grow, and returns the condition that it is marked.
+/// Plans to mark a volume as needing a fix-layout before it grows. Returns the condition that the marker is set.
 pub(super) fn mark(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo, found: &mut Assessment) -> Condition {
     let marked = volume.subject().is(SubjectState::MarkedForALayoutRebalance);
     if is_due(there) {

@@ -59,7 +59,7 @@ pub(super) fn lowers_ping_timeout(new: &BTreeMap<String, String>, set: &BTreeMap
     seconds(new).zip(seconds(set)).is_some_and(|(new, set)| new < set)
 }
 
-/// Compares the `desired_options` options of `volume` with those that are set.
+/// Computes which volume options to set or reset, from `desired_options` and the current options in `set`.
 pub(super) fn changes(
     volume: &Volume,
     desired_options: &BTreeMap<String, String>,

@@ -122,8 +122,8 @@ impl VolumePlanner<'_> {
         found.add_step(self.cx.spec.nodes.keys().map(conditions::in_pool).fold(step, Step::requires));
     }
 
-    /// Plans the shape of the spec. Returns whether the volume can have it. If not, options derived from it would be
-    /// wrong.
+    /// Plans changes to the volume's bricks and replica count. Returns `false` if the volume cannot be converted to the
+    /// spec's layout; options derived from that layout would then be wrong.
     fn shape(&self, there: &gluster::VolumeInfo, found: &mut Assessment) -> bool {
         match reshape::change(self.volume, there, self.gluster) {
             BrickSetChange::None => {
@@ -268,7 +268,7 @@ impl VolumePlanner<'_> {
         unit.active() && unit.active_for(facts.uptime) < BRICKS_START
     }
 
-    /// Waits until the volume is healed. Each brick lists what is stale on others.
+    /// Records the volume as healed, or adds a step that waits for self-heal or explains why it cannot finish.
     fn heal(&self, there: &gluster::VolumeInfo, found: &mut Assessment) {
         let is_requested = self.cx.intent.request == Some(Request::Heal(self.name.clone()));
         if is_requested {

@@ -1,4 +1,4 @@
-//! How a volume gets from its existing shape to that of the spec, if it can be changed in place.
+//! Determines how to change a volume's bricks and replica count to match the spec, if that is possible in place.
 
 use crate::desired::volume_shape::{self, describe, set_size};
 use crate::desired::{Brick, Volume};
@@ -9,12 +9,12 @@ use crate::tools::gluster::{self, VolumeShape};
 #[derive(Debug, PartialEq, Eq)]
 pub(in crate::plan) enum BrickSetChange<'a> {
     None,
-    /// Add bricks: as whole sets, or (`raise`) to every set so that it grows to the shape of the spec.
+    /// Add bricks: as new sets, or, if `raise` is true, to the existing sets to raise the replica count.
     Add {
         bricks: Vec<&'a Brick>,
         raise: bool,
     },
-    /// All bricks are on their nodes, but some of this node are at other paths than in the spec.
+    /// The volume differs from the spec only in the paths of bricks on this node.
     Move(&'a NodeName),
     /// The volume cannot be changed in place, for this reason.
     Impossible(String),
@@ -136,7 +136,7 @@ fn relocation<'a>(
     }
 }
 
-/// The sets in a form that can be compared.
+/// Splits bricks into replica or disperse sets, normalized so that the order of replicas does not affect comparison.
 fn sets<'a>(shape: VolumeShape, bricks: &[BrickLocation<'a>]) -> Vec<Vec<BrickLocation<'a>>> {
     bricks.chunks(set_size(shape)).map(|set| sorted_replicas(shape, set)).collect()
 }

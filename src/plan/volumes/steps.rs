@@ -12,7 +12,7 @@ use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::tools::gluster;
 
-/// Plans one volume. Its steps are here, and the choice between them is in `planner`.
+/// Plans one volume. This file builds the individual steps; `planner.rs` decides which are needed.
 pub(super) struct VolumePlanner<'a> {
     pub(super) cx: &'a PlanContext<'a>,
     pub(super) gluster: &'a GlusterState,
@@ -155,7 +155,7 @@ pub(super) fn started(volume: &VolumeName) -> Condition {
     subjects::volume(volume).is(SubjectState::Started)
 }
 
-/// Starts a heal, once in each run.
+/// The step that triggers self-heal of a volume. `None` if it has already run during this reconcile run.
 pub(in crate::plan) fn heal_now(cx: &PlanContext<'_>, gluster: &GlusterState, name: &str) -> Option<Step> {
     let place = Place::AnyOf(gluster.pool.connected.clone());
     let summary = format!("heal volume {name} now");

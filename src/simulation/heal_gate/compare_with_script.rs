@@ -15,12 +15,12 @@ use crate::simulation::seeds::Rng;
 use crate::tools::scripts::HEALGATE;
 use crate::transport::simulated::{Cut, GateEvent, GateRule, World};
 
-/// The number of events per seed.
+/// How many events per seed the simulated heal gate agent and the real script are compared on.
 const EVENTS: usize = 25;
 /// The node that runs the agent under test. `SIBLING` is the other node.
 const ME: &str = NODES[0];
 const SIBLING: &str = NODES[1];
-/// The folder with the notes of the simulated agent.
+/// The folder with the state files of the simulated heal gate agent.
 const NOTE_FOLDER: &str = "/run/bricklayer/";
 
 /// An event in the input format of `script.sh`, and the decision of the simulated agent.
@@ -30,14 +30,14 @@ type GateDecision = (String, String);
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum BrickConnection {
     Answers,
-    /// Silent, but not for long enough that an agent can detect it.
+    /// The brick has stopped answering, but too recently for the heal gate agent to detect it.
     JustSilent,
     Silent,
     /// The brick's process has ended.
     Closed,
 }
 
-/// The state of the cluster, except what the agent itself changes.
+/// The cluster state that the heal gate agent observes, without the state that the agent itself changes.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 struct AgentEnvironment {
     clock_s: u64,
@@ -49,7 +49,7 @@ struct AgentEnvironment {
     sibling_is_member: bool,
     sibling_may_serve: bool,
     sibling_is_off: bool,
-    /// The last report of the sibling's agent, as `COUNT@BEAT`.
+    /// The last report of the other node's heal gate agent, as `PENDING_HEALS@TIME`.
     sibling_view: Option<String>,
 }
 
@@ -68,7 +68,7 @@ impl AgentEnvironment {
         }
     }
 
-    /// Lets some seconds pass and changes some random parts.
+    /// Advances the clock by some seconds and changes random parts of the agent's environment.
     fn pass(&mut self, rng: &mut Rng) {
         use BrickConnection::{Answers, Closed, JustSilent, Silent};
         self.clock_s += 1 + rng.below(8) as u64;
@@ -89,7 +89,7 @@ impl AgentEnvironment {
         }
     }
 
-    /// The simulated cluster in this state, made from one in which the service runs on this node.
+    /// Builds a simulated cluster in this state, from the fixture in which the service runs on the agent's node.
     fn world(&self) -> World {
         let (me, sibling) = (node(ME), node(SIBLING));
         let mut world = Fixture::with_gate().world.clone();
@@ -132,7 +132,7 @@ impl AgentEnvironment {
         world
     }
 
-    /// This state in the input format of `script.sh`.
+    /// Formats the agent's environment as input for `script.sh`.
     fn line(&self) -> String {
         let Self { clock_s, mounted, brick_runs, sibling_is_member, sibling_may_serve, sibling_is_off, .. } = self;
         let index = self.index.map_or("unreadable".to_owned(), |entries| entries.to_string());
@@ -218,7 +218,7 @@ pub fn simulate(without: Option<GateRule>, seed: u64) -> Vec<GateDecision> {
     (0..EVENTS).map(|_| decide()).collect()
 }
 
-/// The decisions of the script on the same events.
+/// Runs the real heal gate script on the simulated agent's events, and returns its decisions.
 #[expect(clippy::disallowed_methods, reason = "the script runs in a local shell, not on a node")]
 fn run_script(simulated: &[GateDecision]) -> Vec<String> {
     let config = cib_of(&Fixture::with_gate().world, ME).expect("Pacemaker runs").configuration.config();

@@ -11,8 +11,8 @@ use crate::simulation::node;
 use crate::simulation::seeds::Rng;
 use crate::transport::simulated::{Fault, FenceMode, Schedule, Simulated, World};
 
-/// The longest time until the agents notice that the storage network is down, in milliseconds. It includes the silence
-/// itself, one monitor interval, and the intervals between checks.
+/// The longest time until the heal gate agents detect that the storage network is down, in milliseconds. It includes
+/// the brick's silence timeout, one monitor interval, and the intervals between checks.
 const DETECTION_MS: u64 = 9000;
 
 /// Injects a random fault, repairs something, or runs an `apply` that may crash. Fails if that `apply` is unsafe.
@@ -47,7 +47,7 @@ fn is_only_storage_cut(world: &World) -> bool {
         && cut(CLUSTER_NETWORK).is_none()
 }
 
-/// A time between 1 and 60 seconds, in milliseconds.
+/// A random duration between 1 and 60 seconds, in milliseconds.
 fn duration_ms(rng: &mut Rng) -> u64 {
     1000 * (1 + rng.below(60)) as u64
 }

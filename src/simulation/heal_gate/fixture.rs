@@ -45,7 +45,7 @@ pub const GATE: &str = "healgate-data";
 pub const BRICK: &str = "/bricks/data/brick";
 pub const MOUNT_POINT: &str = "/data";
 pub const FENCE_DEVICE: &str = "hypervisor";
-/// The indexes of two networks among the addresses of a node.
+/// The index of the storage network among the addresses of a node.
 pub const STORAGE_NETWORK: usize = 1;
 pub const CLUSTER_NETWORK: usize = 2;
 

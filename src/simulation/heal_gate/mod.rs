@@ -40,7 +40,7 @@ const HARM: [&str; 2] = ["a stale replica", "the heal gate stops the service"];
 /// A part of the failure message that says that the heal gate stays closed without a reason.
 const OUTAGE: [&str; 1] = ["no node runs the service"];
 
-/// Whether one of the first seeds fails with one of these messages.
+/// Whether random faults cause a failure with one of the `expected` messages within the first 2000 seeds.
 fn causes(fixture: &Fixture, removed: Option<GateRule>, expected: &[&str]) -> bool {
     let mut failures = (0..2000).filter_map(|seed| run_faults(fixture, removed, FencingMode::Reliable, seed).err());
     failures.any(|message| expected.iter().any(|part| message.contains(part)))
@@ -52,10 +52,9 @@ fn the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_
     check_seeds(30, name, |seed| run_faults(Fixture::with_gate(), None, FencingMode::Reliable, seed));
 }
 
-/// A heal gate cannot make up for a fence device that reports success although the node still runs: the other node
-/// starts the service, too, and each node writes to its own replica. Even then, no service starts from a replica that a
-/// node in the same cluster blames, one of the two services stops when the nodes see each other again, and everything
-/// recovers unless each replica misses rows that the other has.
+/// A heal gate cannot make up for a fence device that reports success although the node still runs: both nodes then run
+/// the service, each on its own replica. Even then, no service starts from a replica that another member reports as
+/// stale. One instance stops when the nodes reconnect, and the cluster recovers unless it is in split-brain.
 #[test]
 fn with_false_success_of_fencing_no_service_starts_from_a_replica_that_is_known_to_be_stale() {
     let name = "with_false_success_of_fencing_no_service_starts_from_a_replica_that_is_known_to_be_stale";

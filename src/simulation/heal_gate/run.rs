@@ -50,7 +50,7 @@ pub struct FaultRun<'a> {
     client: SimulatedClient,
     /// The nodes that run the service.
     active: BTreeSet<&'static str>,
-    /// Since when each replica has been blamed by the other while both nodes are in the cluster, in seconds.
+    /// Since when the other brick has had pending heals for each replica with both nodes in the cluster, in seconds.
     blamed_since: BTreeMap<&'static str, u64>,
     /// When each node could last reach an up-to-date replica, in seconds.
     last_up_to_date: BTreeMap<&'static str, u64>,
@@ -59,8 +59,8 @@ pub struct FaultRun<'a> {
     /// Whether there was a moment without an up-to-date replica. If the last one goes offline before the other has
     /// healed, clients write to the stale one until the gate stops the service.
     were_all_stale: bool,
-    /// Since when the gate must stop the service because of that, in seconds. It can only do so while its node is in
-    /// contact with the other.
+    /// Since when the heal gate must stop the service because all replicas were stale, in seconds. It can only do so
+    /// while its node is in contact with the other.
     must_stop_since: Option<u64>,
 }
 
@@ -195,9 +195,8 @@ impl<'a> FaultRun<'a> {
         self.were_all_stale && self.active.is_empty()
     }
 
-    /// Whether the service must not start from a replica, because it misses rows. With false success of fencing, both
-    /// nodes may have written alone. Then a replica counts as stale if the agents have had enough time to learn that it
-    /// is blamed.
+    /// Whether a replica misses rows, so that the service must not start from it. If fencing can falsely succeed, a
+    /// replica counts as stale only once the agents have had time to detect its pending heals.
     fn is_stale(&self, world: &World, brick: &str) -> bool {
         match self.fencing {
             FencingMode::Reliable => self.client.is_stale(brick),
@@ -252,8 +251,8 @@ fn active_nodes(world: &World) -> BTreeSet<&'static str> {
     NODES.iter().filter(is_active).copied().collect()
 }
 
-/// Since when each replica has been blamed while both nodes are in the cluster. `before` is the result of the second
-/// before.
+/// Since when the other brick has had pending heals for each replica with both nodes in the cluster. `before` is the
+/// result from one second earlier.
 fn blamed_since(world: &World, before: &BTreeMap<&'static str, u64>) -> BTreeMap<&'static str, u64> {
     let now = world.clock_ms / 1000;
     let knows_blame = |name: &&&str| sees_other(world, name) && is_blamed(world, name);

@@ -12,8 +12,8 @@ use crate::transport::simulated::World;
 
 /// How long a failover may take, in seconds. This includes the start of the service and the intervals between checks.
 const FAILOVER_S: u64 = 30;
-/// How much earlier a lost node must be fenced than its clients would continue alone, in milliseconds. The test checks
-/// the cluster only once per second.
+/// The interval at which the test checks the cluster, in milliseconds. A fencing counts as in time only if it ends this
+/// long before its deadline.
 const CHECK_INTERVAL_MS: u64 = 1000;
 
 /// How long a brick must be silent before the agents notice it, in milliseconds.
@@ -41,8 +41,8 @@ impl Takeover {
         Self { fencing_deadline_ms, separated_since_ms, together_since, up_to_date, possible_since }
     }
 
-    /// Updates the record. This must be called every second. The replicas in `confirmed` have been up to date for so
-    /// long that the agents can know it.
+    /// Updates which nodes could take over the service. Call it every simulated second. The replicas in `confirmed`
+    /// have been up to date long enough for the heal gate agents to detect it.
     pub fn update(&mut self, world: &World, active: &BTreeSet<&'static str>, confirmed: &BTreeSet<&'static str>) {
         for name in NODES {
             self.update_separation(world, name);

@@ -91,7 +91,7 @@ impl SimulatedClient {
         }
     }
 
-    /// Removes the replicas from the record that have healed.
+    /// Removes healed replicas from the record of stale replicas.
     pub fn update_healed(&mut self, world: &World) {
         self.missing_rows.retain(|name, _| is_blamed(world, name));
     }

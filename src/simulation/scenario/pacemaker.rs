@@ -69,7 +69,7 @@ pub struct NewCluster {
     world: World,
 }
 
-/// All new clusters so far. Many seeds need the same one.
+/// A cache of created clusters by spec template and node count, because many seeds need the same cluster.
 type NewClusters = BTreeMap<(SpecTemplate, usize), Arc<OnceLock<Result<Arc<NewCluster>, String>>>>;
 
 impl NewCluster {

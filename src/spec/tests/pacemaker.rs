@@ -11,7 +11,7 @@ use super::*;
 /// A valid spec, which only has the warning `replica-2`.
 const POSTGRES_HA: &str = include_str!("../../../specs/postgres-ha.yaml");
 
-/// The spec after these replacements. Each old text must exist.
+/// The text of `postgres-ha.yaml` after these replacements. Each old text must exist.
 #[track_caller]
 fn postgres_ha_with(replacements: &[(&str, &str)]) -> String {
     let mut text = POSTGRES_HA.to_owned();

@@ -14,7 +14,7 @@ pub type Keys = BTreeMap<String, String>;
 
 /// The content of a `corosync.conf` that bricklayer writes.
 pub struct Conf<'a> {
-    /// The owner in the first line of the file, such as `cluster cluster01`.
+    /// The object named in the file's `# bricklayer:` header comment, such as `cluster cluster01`.
     pub owner: &'a str,
     pub cluster: &'a str,
     /// The token timeout, in milliseconds.
@@ -36,9 +36,9 @@ pub struct NodeListEntry<'a> {
 pub struct QuorumDeviceSection<'a> {
     /// The host of corosync-qnetd.
     pub host: &'a str,
-    /// `ffsplit` or `lms`.
+    /// The algorithm of the quorum device: `ffsplit` or `lms`.
     pub algorithm: &'static str,
-    /// `off`, `on` or `required`.
+    /// The TLS mode for the connection to corosync-qnetd: `off`, `on` or `required`.
     pub tls: &'static str,
     /// The votes of the device. `None` for Corosync's default.
     pub votes: Option<usize>,
@@ -135,7 +135,7 @@ pub(super) fn by_name(settings: Keys) -> Keys {
     settings.into_iter().map(with_name).collect()
 }
 
-/// Whether this is the example file from Debian's package, which no user has written.
+/// Whether `text` is the example `corosync.conf` from Debian's package, and not a user's configuration.
 #[must_use]
 pub fn is_packaged(text: &str) -> bool {
     let keys = keys(text);

@@ -21,7 +21,7 @@ pub struct QuorumDeviceState {
     pub algorithm: String,
     /// The TLS setting, with its value in `corosync.conf`.
     pub tls: String,
-    /// `Connected`, `Connect failed`, …
+    /// The state of the connection to corosync-qnetd, such as `Connected` or `Connect failed`.
     pub connection: String,
     /// Whether the device votes for this node.
     pub votes: bool,
@@ -56,7 +56,7 @@ fn read_device(output: &Output) -> Result<QuorumDeviceState, ReadError> {
     })
 }
 
-/// The cluster for which the node has a certificate together with its private key.
+/// Reads the cluster name in the node's qdevice TLS certificate. `None` if it or its private key is missing.
 #[must_use]
 pub fn certificate() -> Query<Option<String>> {
     let args = ["-L", "-d", CERTIFICATES, "-n", CLUSTER_CERTIFICATE];

@@ -1,7 +1,7 @@
 //! Changes services and fence devices that existed before bricklayer managed them.
 //!
-//! They keep their XML. Only a setting that the spec can express changes, and only if it has another effect than the
-//! one in the spec.
+//! Such adopted resources keep their XML in the CIB. bricklayer changes only settings that the spec can express, and
+//! only if their effect differs from the spec.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::tools::xml::Element;
 /// The timeout of an operation that sets none (Pacemaker Explained, "Resource Operations").
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The adopted device with the changes of the spec, or `None` if it is not adopted.
+/// The CIB element of an adopted (pre-existing) fence device, updated to match the spec. `None` if it is not adopted.
 pub(super) fn fencer(live: &Element, device: &Fencer) -> Option<Element> {
     let mut new = existing(live, &device.id).filter(|_| device.adopted)?;
     new.attributes.insert("type".to_owned(), device.agent.clone());
@@ -22,7 +22,7 @@ pub(super) fn fencer(live: &Element, device: &Fencer) -> Option<Element> {
     Some(new)
 }
 
-/// The adopted group with the changes of the spec, or `None` if it is not adopted.
+/// The CIB element of an adopted (pre-existing) resource group, updated to match the spec. `None` if it is not adopted.
 pub(super) fn group(live: &Element, group: &DesiredGroup) -> Option<Element> {
     let mut new = existing(live, group.id.as_str()).filter(|_| group.adopted)?;
     let id = group.id.as_str();
@@ -46,8 +46,8 @@ fn existing(live: &Element, id: &str) -> Option<Element> {
     live.child("resources")?.children.iter().find(|resource| resource.id() == id).cloned()
 }
 
-/// Applies the spec to one resource of an adopted group. `was_disabling` says whether the service stays stopped after a
-/// failure now.
+/// Applies the spec to one resource of an adopted group. `was_disabling` is whether the group currently has
+/// `on-fail=stop`, which keeps it stopped after a failure.
 fn member(live: &Element, mut new: Element, desired: &Primitive, was_disabling: bool) -> Element {
     let agent = match &desired.agent {
         Agent::Ocf(provider, name) => [("class", "ocf"), ("provider", provider), ("type", name)].to_vec(),
@@ -86,7 +86,7 @@ pub fn stops_after_failures(group: &Element) -> bool {
     group.each("primitive").next().is_some() && group.each("primitive").all(stops)
 }
 
-/// Sets parameters that have another value. An empty value removes a parameter.
+/// Sets the instance attributes of `resource` that differ from `desired`. An empty value removes an attribute.
 fn set_parameters(resource: &mut Element, desired: &BTreeMap<String, String>) {
     for (name, value) in desired {
         let current = resource.each("instance_attributes").find_map(|set| nvpair(set, name));
@@ -114,8 +114,8 @@ fn set_parameter(resource: &mut Element, name: &str, value: &str) {
     }
 }
 
-/// Sets the timeout of an operation if it has another one. A monitor is not added: without it, Pacemaker does not check
-/// the resource.
+/// Sets the timeout of a resource operation if it differs from `desired`. A missing monitor is not added, because that
+/// would enable monitoring.
 fn set_timeout(live: &Element, resource: &mut Element, desired: &Operation) {
     if timeout(live, resource, desired.name).is_none_or(|now| now == desired.timeout) {
         return;
@@ -124,7 +124,7 @@ fn set_timeout(live: &Element, resource: &mut Element, desired: &Operation) {
     operation.attributes.insert("timeout".to_owned(), duration(desired.timeout));
 }
 
-/// The settings of an operation. They are added if there are none.
+/// The `op` element with this name in `resource`. Adds it if it is missing.
 fn operation_mut<'a>(resource: &'a mut Element, name: &str) -> &'a mut Element {
     let id = format!("{}-{name}", resource.id());
     let operations = &mut resource.child_mut("operations").children;
@@ -173,14 +173,14 @@ fn is_same_meta(name: &str, current: Option<&str>, desired: &str) -> bool {
     current == desired || (name == "failure-timeout" && pacemaker_duration(current) == pacemaker_duration(desired))
 }
 
-/// Whether a constraint only says how much a service prefers a node, or that it must not run there.
+/// Whether a constraint is a plain `rsc_location` with a node and a score, without rules, roles or patterns.
 #[must_use]
 pub fn is_preference(constraint: &Element) -> bool {
     let is_simple = !["role", "resource-discovery", "rsc-pattern"].iter().any(|key| constraint.get(key).is_some());
     constraint.name == "rsc_location" && constraint.children.is_empty() && constraint.get("node").is_some() && is_simple
 }
 
-/// How much a resource prefers each node.
+/// The score of each node in the plain location constraints of `resource`.
 #[must_use]
 pub fn preferences<'a>(configuration: &'a Element, resource: &str) -> BTreeMap<&'a str, Score> {
     let constraints = configuration.child("constraints").into_iter().flat_map(|all| &all.children);
@@ -201,8 +201,8 @@ fn score(text: &str) -> Option<Score> {
     }
 }
 
-/// Whether an adopted service keeps its constraints, because it prefers the nodes in the order of the spec already. A
-/// service without a failover domain keeps them too.
+/// Whether an adopted service keeps its location constraints: they already rank the nodes as the spec does, or the
+/// service has no failover domain.
 pub(super) fn keeps_locations(live: &Element, group: &DesiredGroup) -> bool {
     let current = preferences(live, group.id.as_str());
     let desired: BTreeMap<&str, Score> =
@@ -217,7 +217,7 @@ pub(super) fn keeps_locations(live: &Element, group: &DesiredGroup) -> bool {
     group.adopted && (desired.is_empty() || nodes.iter().all(|a| nodes.iter().all(|b| is_alike(a, b))))
 }
 
-/// How much an adopted service prefers each node once the configuration has the places of the spec.
+/// The location score of each node for an adopted service after the spec is applied.
 fn desired_preferences<'a>(configuration: &'a Element, group: &'a DesiredGroup) -> BTreeMap<&'a str, Score> {
     if keeps_locations(configuration, group) {
         return preferences(configuration, group.id.as_str());
@@ -236,8 +236,8 @@ pub fn has_failback(configuration: &Element, group: &str, preferences: &BTreeMap
     stickiness(configuration, group).is_some_and(|stickiness| best - next > stickiness)
 }
 
-/// The stickiness that each member of an adopted service needs, so that the service fails back, or else stays on any of
-/// `nodes`. `None` if its own stickiness has that effect.
+/// The `resource-stickiness` that each resource of an adopted service needs: to fail back if `failback` is set, or else
+/// to stay on any of `nodes`. `None` if the current stickiness already has that effect.
 #[must_use]
 pub fn needed_stickiness<'a>(
     configuration: &Element,
@@ -308,7 +308,7 @@ pub fn plugs(parameters: &BTreeMap<String, String>) -> BTreeMap<String, String> 
     plugs
 }
 
-/// Parses `pcmk_host_map` or `pcmk_host_list`. In a list, each node has its own name.
+/// Parses `pcmk_host_map` or `pcmk_host_list` into the plug of each node. In a list, the plug is the node's name.
 ///
 /// In a map, a comma separates the outlets of one node: `node01:1;node02:2,3`.
 #[must_use]

@@ -21,9 +21,9 @@ pub const MEASURED: &str = "bricklayer-properties";
 /// The CIB of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cib {
-    /// Only users increase this number, so that their CIB replaces all others.
+    /// The CIB's `admin_epoch`. Only administrators increase it, to make their CIB win over all others.
     pub admin_epoch: u64,
-    /// Every change of the configuration increases this number.
+    /// The CIB's `epoch`, which every configuration change increases.
     pub epoch: u64,
     /// Whether the partition has quorum.
     pub quorate: bool,
@@ -78,7 +78,7 @@ fn attributes(root: Node<'_, '_>) -> BTreeMap<String, BTreeMap<String, String>> 
 }
 
 impl Cib {
-    /// Whether a gate is open on a node: its `attribute` is a number of at least 1.
+    /// Whether a node attribute that gates services, such as `healgate-VOLUME`, allows them on `node`: it is 1 or more.
     #[must_use]
     pub fn is_open(&self, node: &str, attribute: &str) -> bool {
         let value = self.attributes.get(node).and_then(|attributes| attributes.get(attribute));

@@ -9,7 +9,7 @@ use crate::model::Difference;
 use crate::model::secret_masking::{MASK, is_secret, masked};
 use crate::tools::xml::Element;
 
-/// The differences of one object.
+/// The differences between the old and the new version of one CIB object, such as a resource or a constraint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObjectChange {
     /// The ID of the object.
@@ -73,7 +73,7 @@ fn objects(configuration: &Element) -> Objects<'_> {
     found
 }
 
-/// Adds an object and all resources in it.
+/// Flattens a CIB object and its nested resources into fields that can be compared, and adds them to `found`.
 fn collect<'a>(object: &'a Element, found: &mut Objects<'a>) {
     let mut fields: BTreeMap<String, String> = attributes(object, "");
     let mut members: Vec<&str> = Vec::new();

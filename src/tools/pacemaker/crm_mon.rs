@@ -54,7 +54,7 @@ pub struct ResourceState {
     pub id: String,
     /// The group or the clone that contains the resource.
     pub group: Option<String>,
-    /// `Started`, `Stopped`, `Starting` or `Stopping`.
+    /// The current role of the resource: `Started`, `Stopped`, `Starting` or `Stopping`.
     pub role: String,
     /// Whether the resource is running on any node.
     pub active: bool,
@@ -88,9 +88,9 @@ pub struct FailedOperation {
 pub struct FencingRecord {
     /// The node that was fenced.
     pub target: String,
-    /// `reboot` or `off`.
+    /// The fencing action: `reboot` or `off`.
     pub action: String,
-    /// `success`, `failed` or `pending`.
+    /// The result of the fencing: `success`, `failed` or `pending`.
     pub status: String,
     /// The node that ran the fence agent, or `a human` if a user confirmed that the target is off.
     pub delegate: Option<String>,

@@ -28,7 +28,7 @@ pub struct PredictedAction {
     pub to: Option<String>,
 }
 
-/// The type of an [`PredictedAction`].
+/// What Pacemaker would do to a resource or a node, according to `crm_simulate`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ActionKind {
     Start,
@@ -39,7 +39,7 @@ pub enum ActionKind {
     Fence,
 }
 
-/// Tests `configuration` without applying it.
+/// Tests a new CIB `configuration` with `crm_verify` and `crm_simulate`, without applying it.
 #[must_use]
 pub fn dry_run(configuration: &Element) -> Query<DryRun> {
     let command = Command::reads(Program::Script(scripts::CHECK_CIB), [""; 0]).within(DEADLINE * 2);

@@ -26,7 +26,7 @@ fn read_folder(output: &Output) -> Result<bool, ReadError> {
     }
 }
 
-/// Writes the first CIB, unless the node already has one.
+/// Writes an initial CIB with a short `dc-deadtime`, unless the node already has a CIB.
 #[must_use]
 pub fn seed() -> Command {
     Command::changes(Program::Script(scripts::SEED_CIB), [DC_DEADTIME.as_secs().to_string()])

@@ -18,15 +18,14 @@ use crate::tools::xml::Element;
 
 /// The property set in which Pacemaker's own tools store cluster properties.
 const PROPERTIES: &str = "cib-bootstrap-options";
-/// The score with which a service prefers nodes with an open gate, if the gate is not strict. It is higher than the
-/// preference for a failover domain and the stickiness of a service. The sum of several such scores is still less than
-/// INFINITY.
+/// The location score for nodes that pass a non-strict gate (a rule on a node attribute). It outweighs the failover
+/// domain and the stickiness of a service. The sum of several such scores is still less than INFINITY.
 const PREFERRED: &str = "200000";
 /// The meta attributes with which users control an existing service.
 const USER_CONTROLLED: [&str; 3] = ["target-role", "maintenance", "is-managed"];
 
-/// The configuration `live` with the changes that `config` requires. Frozen services do not change. In adopted
-/// objects, only settings change that the spec can express.
+/// Merges the desired `config` into a copy of the current CIB configuration `live`. Frozen services do not change. In
+/// adopted objects, only the settings that the spec can express change.
 #[must_use]
 pub fn candidate(live: &Element, config: &PacemakerConfig) -> Element {
     let mut new = live.clone();
@@ -169,7 +168,7 @@ pub fn with_request(live: &Element, group: &DesiredGroup) -> Element {
     new
 }
 
-/// The configuration `live` with updated monitoring resources. Resources that do not exist yet are not added.
+/// A copy of the CIB configuration `live` with updated monitoring clones, such as `healgate`. Adds no missing clones.
 #[must_use]
 pub fn with_monitors(live: &Element, watchers: &[Primitive]) -> Element {
     let mut new = live.clone();
@@ -238,7 +237,7 @@ fn used_only_by(live: &Element, service: &str) -> BTreeSet<String> {
     forgotten
 }
 
-/// The configuration `live` with measured times, which are stored as properties.
+/// A copy of the CIB configuration `live` with the measured fencing times stored as cluster properties.
 #[must_use]
 pub fn with_measured_times(live: &Element, measured: &BTreeMap<String, String>) -> Element {
     let mut new = live.clone();
@@ -410,7 +409,7 @@ pub(super) fn duration(time: Duration) -> String {
     if time.subsec_nanos() == 0 { format!("{}s", time.as_secs()) } else { format!("{}ms", time.as_millis()) }
 }
 
-/// The ID of the constraint with the score of `node`.
+/// The ID of the location constraint that holds the score of `service` on `node`.
 #[must_use]
 pub fn location_id(service: &str, node: &NodeName) -> String {
     format!("{service}-on-{node}")
@@ -439,13 +438,14 @@ fn gates(group: &DesiredGroup) -> Vec<Element> {
     group.gates.iter().flat_map(|(attribute, gate)| self::gate(group, attribute, gate)).collect()
 }
 
-/// The ID of the constraint that makes a service depend on a gate.
+/// The ID of the location constraint that makes the placement of `service` depend on the node attribute `attribute`.
 #[must_use]
 pub fn gate_id(service: &str, attribute: &str) -> String {
     format!("{service}-{attribute}")
 }
 
-/// The constraints of a gate.
+/// Renders the constraints of a gate, which places a service by a node attribute. The gate is open on nodes where a
+/// monitoring resource, the watcher, has set the attribute to 1 or more.
 ///
 /// A strict gate also forbids nodes on which the attribute is not set, because a replica of unknown age may be stale.
 /// An ordering constraint starts the watcher before the service, so that the attribute is set in time.
@@ -486,7 +486,7 @@ fn gate(group: &DesiredGroup, attribute: &str, gate: &Gate) -> Vec<Element> {
     }
 }
 
-/// The ID of the clone that runs a watcher on all nodes.
+/// The ID of the clone that runs the monitoring resource `id`, such as `healgate`, on all nodes.
 fn watcher_id(id: &str) -> String {
     format!("{id}-all")
 }

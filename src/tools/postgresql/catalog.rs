@@ -1,4 +1,4 @@
-//! Reads the settings, roles and databases of a running server, and creates roles and databases.
+//! Reads the settings, roles and databases of a running PostgreSQL server, and creates roles and databases.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::tools::{field, scripts, succeeded};
 pub struct Catalog {
     /// The settings that only a restart can change, by name.
     pub settings: BTreeMap<String, StartSetting>,
-    /// The current values of the sizes that bricklayer can derive, except those that `ALTER SYSTEM` has set.
+    /// The current memory and WAL sizes that bricklayer can tune, in MB, except those that `ALTER SYSTEM` has set.
     pub sizes_mb: BTreeMap<String, u64>,
     /// The settings in the server's `postgresql.conf` that `ALTER SYSTEM` overrides, with the overriding value.
     pub overridden: BTreeMap<String, String>,

@@ -10,7 +10,7 @@ use crate::model::{Difference, NodeName};
 /// The setting that loads `pg_prewarm`.
 pub const PRELOAD_LIBRARIES: &str = "shared_preload_libraries";
 
-/// A size that is a fraction of a database's share of the memory. The limits are in MB.
+/// The rule for one PostgreSQL size setting: the database's share of memory / `divisor`, within `min` and `max` MB.
 struct SizeRule {
     name: &'static str,
     divisor: u64,
@@ -37,18 +37,18 @@ pub struct Tuning {
     /// The node on which the database has the smallest share of memory.
     pub node: NodeName,
     pub memory_mb: u64,
-    /// How many databases may run on that node at the same time.
+    /// How many databases may run on `node` at the same time, and so share its memory.
     pub databases: u64,
     /// Whether the server package of every node contains `pg_prewarm` with its automatic mode.
     pub has_prewarm: bool,
 }
 
-/// A setting that bricklayer has chosen.
+/// A PostgreSQL setting whose value bricklayer has chosen, with the reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TunedSetting {
     pub name: &'static str,
     pub value: String,
-    /// The calculation or the purpose, for plans.
+    /// How the value was calculated, or what it is for. Plans show this next to the value.
     reason: String,
 }
 
@@ -71,7 +71,8 @@ impl Tuning {
         SIZE_RULES.iter().map(|rule| self.size_setting(rule)).chain(self.prewarm_settings()).collect()
     }
 
-    /// The settings from which a running server is far off. A size within a factor of two is not worth a restart.
+    /// The settings to recommend for a running server: sizes that are off by more than a factor of two, and
+    /// `pg_prewarm` if no library is preloaded. Smaller differences are not worth a restart.
     #[must_use]
     pub fn suggestions(&self, sizes_mb: &BTreeMap<String, u64>, libraries: Option<&str>) -> Vec<TunedSetting> {
         let is_far_off = |rule: &&SizeRule| {
@@ -102,7 +103,8 @@ impl Tuning {
         TunedSetting { name: rule.name, value: size_text(size), reason }
     }
 
-    /// `pg_prewarm` keeps its list of cached pages in the data directory, so the list follows the service.
+    /// The settings that enable `pg_prewarm`, if all nodes have it. It keeps its list of cached pages in the data
+    /// directory, so it also fills the cache after a failover.
     fn prewarm_settings(&self) -> impl Iterator<Item = TunedSetting> {
         let settings = [
             (PRELOAD_LIBRARIES, "pg_prewarm", "fills the cache after a failover"),

@@ -1,20 +1,20 @@
 //! Schedules of faults for simulated clusters. A schedule is written by hand or created from a seed, and can be
 //! repeated exactly.
 //!
-//! The time of a fault is the number of a command of one operator. So a test can put a fault between any two commands.
-//! After [`Schedule::until`], there are no more faults, so that a test can expect success.
+//! Faults are scheduled by the sequence number of a command, so a test can put a fault between any two commands. After
+//! [`Schedule::until`], there are no more faults, so that a test can expect success.
 
 use std::collections::BTreeMap;
 
 use simulator::{NodeName, mix};
 
-/// A fault of a command, of the connection or of the cluster.
+/// A failure that a test injects into a simulated command, connection or cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// The operator cannot reach the node.
+    /// bricklayer cannot reach the node.
     Unreachable {
         node: NodeName,
-        /// For how many commands, including commands on other nodes.
+        /// How many commands the node stays unreachable for, counting commands on other nodes too.
         commands: u64,
     },
     /// The time limit is reached before the command has an effect.
@@ -29,11 +29,11 @@ pub enum Fault {
     Truncated,
     /// glusterd is busy with another transaction.
     Busy,
-    /// The operator crashes before the command runs.
+    /// The simulated bricklayer process crashes before the command runs.
     CrashBefore,
-    /// The operator crashes after the command has run, before it receives the result.
+    /// The simulated bricklayer process crashes after the command has run, before it receives the result.
     CrashAfter,
-    /// The node loses power. It starts again after this time.
+    /// The node loses power, and boots again after `for_ms` milliseconds.
     PowerCut {
         node: NodeName,
         for_ms: u64,
@@ -63,21 +63,21 @@ pub enum Fault {
         network: usize,
         for_ms: u64,
     },
-    /// The clock of the node jumps by this time.
+    /// The clock of the node jumps by `ms` milliseconds.
     ClockSkew {
         node: NodeName,
         ms: i64,
     },
 }
 
-/// The faults that an operator encounters, by the number of the command.
+/// The faults to inject into one simulated bricklayer process, by the sequence number of its commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedule {
     /// The seed for random faults, and how many of 1000 commands have one.
     random: Option<(u64, u64)>,
-    /// The faults that were added by hand.
+    /// The faults that a test has scheduled explicitly, by the sequence number of the command.
     fixed: BTreeMap<u64, Vec<Fault>>,
-    /// The first command without faults.
+    /// The sequence number of the command from which no more faults are injected.
     until: Option<u64>,
 }
 

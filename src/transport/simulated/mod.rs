@@ -39,7 +39,7 @@ pub struct Simulated {
     death: Notify,
 }
 
-/// The state that all operators of a cluster share.
+/// The simulated cluster and its clock, shared by all simulated bricklayer processes that connect to it.
 struct SharedWorld {
     world: Mutex<World>,
     /// The file that contains the cluster. If there is one, `world` stays empty.
@@ -55,16 +55,16 @@ struct Operator {
     schedule: Schedule,
     /// The number of commands so far.
     commands: u64,
-    /// The waiting time that the operator has skipped so far.
+    /// The total waiting time that was simulated instead of slept.
     skipped: Duration,
     faults_ended: bool,
     crashed: bool,
-    /// The nodes that the operator cannot reach, each until the command with this number.
+    /// The unreachable nodes, each with the sequence number of the command from which it answers again.
     unreachable: BTreeMap<Machine, u64>,
     trace: Vec<TraceEntry>,
 }
 
-/// An entry in the trace of an operator: one command and its result.
+/// One command that ran in the simulated cluster and its result, recorded for tests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TraceEntry {
     /// When the command ended, in milliseconds since the cluster was created.
@@ -74,7 +74,7 @@ pub struct TraceEntry {
     pub outcome: TracedOutcome,
 }
 
-/// The result of a command from the point of view of the operator.
+/// The result of a simulated command as bricklayer received it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TracedOutcome {
     /// The command ended with this status.
@@ -82,9 +82,9 @@ pub enum TracedOutcome {
     Unreachable,
     TimedOut,
     Lost,
-    /// The operator does not have the lease of the node.
+    /// The command was refused, because this bricklayer process does not hold the node's lease.
     Leased,
-    /// The operator crashed before it received the result.
+    /// The simulated bricklayer process crashed before it received the result.
     Crashed,
 }
 
@@ -124,14 +124,14 @@ impl Simulated {
         Self { shared: Arc::new(SharedWorld { takes_time: true, ..shared }), ..self }
     }
 
-    /// The operator encounters the faults in `schedule`.
+    /// Injects the faults in `schedule` into the commands of this transport.
     #[must_use]
     pub fn with_faults(self, schedule: Schedule) -> Self {
         lock(&self.operator).schedule = schedule;
         self
     }
 
-    /// Connects another operator to the same cluster. It encounters the faults in `schedule`.
+    /// Connects another simulated bricklayer process to the same cluster, with its own `schedule` of faults.
     #[must_use]
     pub fn second(&self, schedule: Schedule) -> Self {
         let operator = Operator { schedule, ..Operator::default() };
@@ -158,7 +158,7 @@ impl Simulated {
         self.by_hand_with(node, program, args, "")
     }
 
-    /// Like [`by_hand`](Self::by_hand), with text for the standard input.
+    /// Runs a program on a simulated node with `stdin` as its input, without faults, a lease or a trace entry.
     pub fn by_hand_with(&self, node: &Machine, program: &str, args: &[&str], stdin: &str) -> simulator::Output {
         let mut world = self.world();
         let (output, _) = world.run(node, program, args, stdin);
@@ -177,25 +177,25 @@ impl Simulated {
         }
     }
 
-    /// All commands of this operator, in order. Empty for a cluster in a file.
+    /// All commands that this transport has run, with their results, in order. Empty for a cluster stored in a file.
     #[must_use]
     pub fn trace(&self) -> Vec<TraceEntry> {
         lock(&self.operator).trace.clone()
     }
 
-    /// The number of commands that this operator has started.
+    /// The number of commands that this transport has started.
     #[must_use]
     pub fn commands(&self) -> u64 {
         lock(&self.operator).commands
     }
 
-    /// Whether the operator has crashed. Its commands then have no effect.
+    /// Whether an injected fault has crashed the simulated bricklayer process. Its commands then have no effect.
     #[must_use]
     pub fn crashed(&self) -> bool {
         lock(&self.operator).crashed
     }
 
-    /// Returns when the operator crashes.
+    /// Waits until an injected fault crashes the simulated bricklayer process.
     pub async fn death(&self) {
         let notified = self.death.notified();
         if !self.crashed() {
@@ -203,7 +203,7 @@ impl Simulated {
         }
     }
 
-    /// Starts the operator again after a crash. Its schedule of faults continues.
+    /// Restarts the simulated bricklayer process after a crash. Its schedule of faults continues.
     pub fn restart(&self) {
         lock(&self.operator).crashed = false;
     }
@@ -292,7 +292,7 @@ impl SharedWorld {
         }
     }
 
-    /// Notes that commands have advanced the cluster by `ms`. Returns how long tokio's clock needs to reach its time.
+    /// Records that commands took `ms` of simulated time. Returns how long tokio's clock needs to catch up.
     fn advanced_by(&self, ms: u64) -> Duration {
         lock(&self.synced_until).as_mut().map_or(Duration::ZERO, |synced_until| {
             *synced_until += Duration::from_millis(ms);

@@ -1,4 +1,4 @@
-//! Turns the steps of a plan into the lines of the overview.
+//! Turns the steps of a plan into the lines of the short `plan` output, merging the same step on several nodes.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -36,16 +36,16 @@ impl fmt::Display for OverviewSection {
     }
 }
 
-/// A step, the same step on several nodes, or one setting that a step changes.
+/// One line of the short `plan` output: a step, the same step on several nodes, or one setting that a step changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct OverviewLine {
     pub group: OverviewSection,
     pub symbol: Symbol,
-    /// Whether the step writes a file of bricklayer.
+    /// Whether the line only reports a written file, without changed settings. Such lines come last in their section.
     is_file: bool,
     /// Whether the line is about operations on resources, such as their timeouts. Changing these interrupts nothing.
     is_operation: bool,
-    /// The text, with [`NODES`] for the nodes.
+    /// The text of the line, with the placeholder [`NODES`] instead of the node names.
     template: String,
     nodes: BTreeSet<String>,
     /// The setting that the line is about, instead of a text.
@@ -87,7 +87,7 @@ impl OverviewLine {
         template.replace(NODES, &node_lists::list(self.nodes.iter().map(String::as_str)))
     }
 
-    /// Adds the nodes of the same step.
+    /// Merges `other`, which is the same step on other nodes, into this line.
     fn merge(&mut self, other: Self) {
         self.nodes.extend(other.nodes);
         self.provisional |= other.provisional;
@@ -166,8 +166,8 @@ fn lines_of(step: &Step, plan: &Plan, services: &[&str]) -> Vec<OverviewLine> {
     lines
 }
 
-/// Marks the lines that have the impact of a step. One step can change several services, of which only some are
-/// interrupted.
+/// Adds the risk and the impact of a step to the overview lines that cause them. One step can change several services,
+/// of which only some are interrupted.
 fn mark_risk(lines: &mut [OverviewLine], run: &Run) {
     let is_about = |line: &OverviewLine, impact: &str| impact.contains(&format!("{} ", line.group));
     let is_cause = |line: &OverviewLine| !line.is_operation && run.impact.iter().any(|impact| is_about(line, impact));
@@ -316,7 +316,7 @@ fn is_changed_setting(Difference { field, from, to: _ }: &Difference) -> bool {
     from.is_some() && !is_file && !is_unit && !["state", "started by", "standby", "files"].contains(&field.as_str())
 }
 
-/// Whether a difference is the memory that a new database will use. Its other defaults appear only with `-v`.
+/// Whether a difference is the `shared_buffers` of a new database. Its other settings appear only with `-v`.
 fn is_cache_size(step: &Step, change: &Difference) -> bool {
     step.verb == Verb::Make && change.field == "shared_buffers"
 }
@@ -371,8 +371,7 @@ fn section_of_cib_change(change: &Difference, services: &[&str]) -> OverviewSect
     service.map_or(OverviewSection::Cluster, |service| OverviewSection::Service((*service).to_owned()))
 }
 
-/// Settings of Pacemaker's objects. One value often follows from another and changes for several objects and operations
-/// at once, such as a timeout: `db-mount, db-postgresql timeout`.
+/// Merges identical setting changes of several CIB objects into one, such as `db-mount, db-postgresql timeout`.
 fn cib_settings(changes: &[&Difference]) -> Vec<Difference> {
     let mut merged: Vec<(Vec<&str>, &str, &Difference)> = Vec::new();
     for change in changes {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// The number of names up to which each one is written out.
+/// The longest list of node names that is printed in full instead of folded into ranges.
 const FEW: usize = 4;
 
 /// Lists nodes: `node01, node02`. Many nodes with numbered names are folded, as `pdsh` and `clush` write them:

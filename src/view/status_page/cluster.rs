@@ -42,7 +42,7 @@ pub fn cluster(cluster: &ClusterView<'_>, now: Timestamp) -> StatusPage {
     page
 }
 
-/// The page for a name that no spec defines.
+/// The 404 page for a cluster name that no valid spec defines.
 #[must_use]
 pub fn not_watched(name: &str, now: Timestamp) -> StatusPage {
     let mut page =

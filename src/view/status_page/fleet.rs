@@ -1,4 +1,5 @@
-//! The list of all clusters, worst first. A cluster with a problem has a row with the reasons. Others have a tile.
+//! The start page of the status site: all clusters, worst first. Those with problems get a row with the reasons, the
+//! others a tile.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -46,7 +47,7 @@ fn severity(cluster: &ClusterView<'_>) -> Option<(bool, usize, usize)> {
     Some((has_outage(&observed.status), observed.status.because.len(), observed.pending.total()))
 }
 
-/// Whether clients may be without their service or their files.
+/// Whether any service is not known to be started, or any volume has entries in split-brain.
 fn has_outage(status: &Status) -> bool {
     services(status).any(|service| service_label(service).0 != Tone::Good)
         || status.volumes.iter().any(|volume| volume.split_brain > Some(0))

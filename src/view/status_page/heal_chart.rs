@@ -1,4 +1,4 @@
-//! Keeps one hour of heal counts, and draws them as one bar per minute.
+//! The status page's chart of pending heal entries: one bar per minute for the last hour of each volume.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ impl HealCounts {
         }
     }
 
-    /// The count of each minute, oldest first.
+    /// The highest number of pending heal entries in each minute of the last hour, oldest first.
     fn last_hour(&self, volume: &VolumeName, now: Timestamp) -> Vec<Option<u64>> {
         (0..MINUTES).rev().map(|age| self.0.get(volume)?.get(&(minute(now) - age)).copied()).collect()
     }

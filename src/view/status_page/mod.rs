@@ -38,15 +38,16 @@ pub struct ClusterView<'a> {
     pub is_simulated: bool,
     /// The spec file, if its current version cannot be used.
     pub invalid_spec: Option<&'a Path>,
-    /// `None` before the first reconcile, and after one that could not observe the nodes.
+    /// The last observed status and pending changes. `None` before the first reconcile, and after one that could not
+    /// observe the nodes.
     pub observed: Option<&'a Snapshot>,
     pub reconciles: &'a Reconciles,
     pub heal_counts: &'a HealCounts,
-    /// `None` before the first recovery.
+    /// The past outages from the nodes' logs. `None` until `watch` has seen the cluster recover from one.
     pub history: Option<&'a History>,
 }
 
-/// A page at one moment.
+/// A rendered status page, split into HTML sections so that a browser can be sent only the changed ones.
 #[derive(Clone, Debug, Default)]
 pub struct StatusPage {
     title: String,

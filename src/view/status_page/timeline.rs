@@ -34,7 +34,7 @@ fn latest(history: &History) -> Vec<(Timestamp, Markup)> {
     all
 }
 
-/// `None` if the node has not returned.
+/// The HTML entry for a node outage and the service downtime it caused. `None` if the node has not rejoined.
 fn of_node(absence: &Absence) -> Option<Markup> {
     let offline = length(absence.member_at?.duration_since(absence.began_at));
     Some(html! {
@@ -43,7 +43,7 @@ fn of_node(absence: &Absence) -> Option<Markup> {
     })
 }
 
-/// `None` if the service has not started again.
+/// The HTML entry for a service outage. `None` if the service has not started again.
 fn of_service(outage: &Interruption) -> Option<Markup> {
     let node = outage.to.as_ref()?;
     Some(html! {

@@ -81,7 +81,7 @@ pub fn badge((tone, word): (Tone, &str)) -> Markup {
     html! { span .badge .(tone) { (word) } }
 }
 
-/// A message that was written for a terminal. Its commands are between backticks.
+/// Renders a terminal message as HTML, with text in backticks as `<code>`.
 pub fn sentence(text: &str) -> Markup {
     html! {
         @for (index, piece) in clean(text).split('`').enumerate() {
@@ -94,7 +94,7 @@ pub fn invalid_spec(file: &Path) -> Markup {
     html! { code { (file.display()) } " cannot be used; the log of " code { "watch" } " has the reason" }
 }
 
-/// When the cluster was last checked. `page.js` shows the age instead, so that no part changes every second.
+/// Renders the time of the cluster's last check. `page.js` turns it into an age, so the server need not resend it.
 pub fn checked(cluster: &ClusterView<'_>) -> Markup {
     html! {
         @if let Some(at) = cluster.reconciles.last_end {
@@ -107,7 +107,7 @@ pub fn moment(at: Timestamp) -> Markup {
     html! { time datetime=(at) { (at.strftime("%b %-d, %H:%M")) } }
 }
 
-/// `2 changes pending`, if there are any.
+/// The label for a cluster's pending changes, such as `2 changes pending`. `None` if there are none.
 pub fn pending(cluster: &ClusterView<'_>) -> Option<String> {
     let total = cluster.observed?.pending.total();
     (total > 0).then(|| format!("{} pending", count(total, "change")))

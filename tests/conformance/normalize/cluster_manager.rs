@@ -47,8 +47,8 @@ fn without_replies(text: &str) -> String {
     text.lines().filter(|line| !is_reply(line)).fold(String::new(), |text, line| text + line + "\n")
 }
 
-/// Normalizes standard error. `push-cib` prints this line each time an attribute changed while it created the patch, so
-/// the number of these lines is random.
+/// Removes the "Update was older than existing configuration" lines from the standard error of `push-cib`. Their number
+/// is random: each means that an attribute changed while the script created its patch.
 pub fn stderr(command: &Command, text: &str) -> String {
     let late = |line: &&str| *line == "Call cib_apply_diff failed: Update was older than existing configuration";
     if command.program.name() != "push-cib" {
@@ -66,8 +66,8 @@ pub fn random_column(command: &Command) -> Option<(usize, &'static str)> {
     }
 }
 
-/// Removes the name of the temporary file and, except for fencing, the steps of the transition: their order depends on
-/// hash tables.
+/// Normalizes the output of `crm_simulate`. Removes the temporary file name and, except for fencing, the steps of the
+/// transition: their order depends on hash tables.
 fn simulation(text: &str) -> String {
     let mut within = false;
     let kept = text.lines().filter(|line| {

@@ -78,7 +78,7 @@ const RESOURCES: &str = r#"
 const CONSTRAINTS: &str =
     r#"<constraints><rsc_location id="prefers-1" rsc="g.shop" node="node01" score="50"/></constraints>"#;
 
-/// The process ID of a session that was opened before the import.
+/// A shell command that prints the process ID of the database session that was opened before the import.
 const SESSION: &str = "pgrep -f 'postgres: [p]ostgres postgres .*SELECT'";
 
 #[test]

@@ -1,5 +1,5 @@
-//! Follows the article of 2011 step by step, from empty nodes: a highly available database on a replicated volume fails
-//! over when its node is lost, and moves back afterwards.
+//! Tests `specs/postgres-ha.yaml` with the steps of the 2011 how-to article that it reproduces. A database is deployed
+//! on empty nodes, fails over when its node is lost, and is moved back.
 
 use crate::lab::harness::{Client, Lab, Phases, Release, now};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::lab::harness::{Lab, PAIR, Running, random_number, report, seed};
 
-/// Rounds run in parallel, each on its own nodes, because they mostly wait.
+/// How many times the test kills an `apply`. The rounds run in parallel, each on its own nodes.
 const ROUNDS: u64 = 3;
 /// A lease that is not renewed expires after this time.
 const LEASE_SECONDS: f64 = 60.0;

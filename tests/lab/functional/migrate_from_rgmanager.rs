@@ -1,4 +1,4 @@
-//! Tests the move of the article's cluster from rgmanager to Pacemaker: its volume and its init scripts stay as they
+//! Tests the migration of a database cluster from rgmanager to Pacemaker: its volume and its init scripts stay as they
 //! are, and its `cluster.conf` is imported.
 
 use std::time::Duration;
@@ -32,12 +32,12 @@ case $1 in start | stop | status) $1 ;; *) exit 2 ;; esac
     ),
 ];
 
-/// Succeeds on the node on which the whole service runs.
+/// A shell command that succeeds on the node that runs the whole service.
 const SERVES: &str = "ip address | grep -q 192.168.7.99/ && findmnt /gldata00 && pg_isready -h 192.168.7.99";
-/// cman's token timeout is long, and Corosync keeps it.
+/// The time limit for a failover. It is long because the import keeps cman's long token timeout.
 const FAILS_OVER_WITHIN: Duration = Duration::from_secs(180);
 
-/// Counts the database that the test creates.
+/// An SQL query that returns 1 if the database `testdb` exists.
 const COPIES: &str = "SELECT count(*) FROM pg_database WHERE datname = 'testdb'";
 
 #[test]
@@ -71,7 +71,7 @@ fn a_cluster_of_rgmanager_runs_under_pacemaker_after_its_import() {
     assert_eq!(lab.plan(&spec).code, 0);
 }
 
-/// Creates the article's volume, its init scripts, and a database on the volume.
+/// Creates the rgmanager cluster's volume, its init scripts, and a database on the volume.
 fn install_service(lab: &Lab) {
     for node in ["node01", "node02"] {
         lab.sh(node, "systemctl enable --now glusterd && mkdir /gldata00");
@@ -96,7 +96,7 @@ fn install_service(lab: &Lab) {
     lab.sh("node01", &format!("{settings}; cd /; /etc/init.d/glmount stop"));
 }
 
-/// Imports the article's `cluster.conf`, and adds addresses and the transport to the spec.
+/// Imports the rgmanager cluster's `cluster.conf`, adds addresses and the transport, and returns the spec's path.
 fn import(lab: &Lab) -> String {
     let (conf, spec) = (lab.path("cluster.conf"), lab.path("cluster01.yaml"));
     let text = CLUSTER_CONF.replace("/etc/cluster/fence_key", "/etc/cluster/fence_virsh_key");

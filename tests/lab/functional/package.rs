@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::lab::harness::Lab;
 
-/// The unit uses root's own key and `known_hosts`, as it does if a spec names no others.
+/// The spec that the packaged systemd unit applies. It names no SSH files, so root's key and `known_hosts` are used.
 const SPEC: &str = "\
 apiVersion: bricklayer/v1
 cluster: packaged

@@ -35,7 +35,7 @@ impl Lab {
         self.write_spec(&text)
     }
 
-    /// Installs the fence device's key on a node, as the article does by hand.
+    /// Installs the fence device's SSH key on a node, as an administrator does by hand.
     #[track_caller]
     pub fn place_fence_key(&self, node: &str) {
         self.sh(node, "install -d -m 700 /etc/cluster");

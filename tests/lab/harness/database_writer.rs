@@ -25,13 +25,13 @@ for _ in 1 2 3 4 5; do
 done
 exit 1";
 
-/// A running client.
+/// A database client that inserts rows in the background.
 pub struct Client {
     stop: Arc<AtomicBool>,
     thread: JoinHandle<Log>,
 }
 
-/// What a client recorded.
+/// The rows that the test's database client sent, and when each was acknowledged.
 #[derive(Default)]
 pub struct Log {
     /// The acknowledged rows in order, each with the time of the acknowledgement.

@@ -8,9 +8,9 @@ use super::{Lab, report};
 /// The phases before the first resource starts, each with the words in the journal that end it.
 const PHASES: [(&str, &str); 3] =
     [("detect", "A processor failed"), (NOTICED, "A new membership"), ("fence", " was terminated (")];
-/// After this phase, the remaining nodes continue without the lost one.
+/// The failover phase after which the remaining nodes continue without the lost one.
 const NOTICED: &str = "consensus";
-/// Followed by the name of the resource and the result.
+/// The text in Pacemaker's log that precedes the resource name and the result of a start operation.
 const STARTED: &str = "Result of start operation for ";
 
 /// The phases of a failover and their durations.
@@ -41,8 +41,8 @@ impl Phases {
     }
 }
 
-/// Each phase starts at the end of the previous one. If an event repeats, as after a failed attempt, the last one
-/// counts.
+/// Parses the failover phases from a journal. Each phase starts at the end of the previous one. If an event repeats, as
+/// after a failed attempt, the last one counts.
 fn read(journal: &str, since: f64) -> Vec<(String, Duration)> {
     let lines: Vec<(f64, &str)> = journal.lines().filter_map(moment).filter(|(at, _)| *at >= since).collect();
     let mut ends: Vec<(String, f64)> = Vec::new();

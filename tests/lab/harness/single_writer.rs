@@ -15,9 +15,9 @@ use super::{Lab, SCRIPT, report};
 /// inspects other replicas and does not count.
 const CAN_WRITE_TO_VOLUME: &str =
     "grep ' fuse.glusterfs ' /proc/mounts | grep -qv ' /run/bricklayer-guard' || pgrep -x postgres >/dev/null; echo $?";
-/// Prints the same ten times a second: `yes` or `no`. A service that moves needs longer than that between its last file
-/// on one node and its first on the other. The loop starts no process but `sleep`, so that it does not slow down what
-/// it observes.
+/// A shell loop that prints ten times a second whether the node has a volume mounted or runs `PostgreSQL`: `yes` or
+/// `no`. A service takes longer than that to move. The loop starts no process but `sleep`, so that it does not slow
+/// down the node.
 const WATCH_CAN_WRITE_TO_VOLUME: &str = r#"while :; do
   owner=no
   while read -r _ path type _; do

@@ -42,10 +42,10 @@ fn failover_from_a_node_that_stays_off_requires_fencing_within_the_ping_timeout(
     apply_and_assert_recovered(&lab, &spec);
 }
 
-/// Enough for Pacemaker's next monitor action and a restart.
+/// The time limit for a crashed database to come back: enough for Pacemaker's next monitor action and a restart.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// With this edit, clients wait longer than the fence agent does.
+/// A spec edit that makes the volume's ping-timeout longer than the fence agent's wait for a node to power on.
 const LONG_PING_TIMEOUT: (&str, &str) =
     ("profile: postgresql", "profile: postgresql\n    options: {network.ping-timeout: 40}");
 

@@ -13,7 +13,7 @@ const OBSERVATION_TIME: Duration = Duration::from_secs(8);
 /// A short ping-timeout: it leaves no reserve for slow fencing, and the tests need not wait as long.
 const SHORT_PING_TIMEOUT: (&str, &str) =
     ("profile: postgresql", "profile: postgresql\n    options: {network.ping-timeout: 12}");
-/// Longer than that ping-timeout, so the active node continues without the other replica.
+/// How long fencing hangs: longer than the test's ping-timeout, so the active node writes without the other replica.
 const FENCING_HANG_TIME: Duration = Duration::from_secs(20);
 
 /// Partitions the network while a client inserts rows, until `over` returns, and reports the outage. The cables are

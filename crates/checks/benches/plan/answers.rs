@@ -90,7 +90,7 @@ struct ConvergedAnswers {
     brick_rows: BTreeMap<NodeName, BTreeMap<String, String>>,
     mounts: BTreeMap<NodeName, String>,
     units: BTreeMap<String, String>,
-    /// The lines of these files that `grep` finds.
+    /// By node, the lines that `grep` finds in bricklayer's mount unit files.
     own_mounts: BTreeMap<NodeName, String>,
     peers: Vec<(NodeName, String)>,
     volumes: String,

@@ -21,7 +21,7 @@ use bricklayer::{plan, spec};
 use cluster::Shape;
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 
-/// From a test cluster to a large site.
+/// The benchmarked cluster sizes, from a test cluster to a large site.
 const SIZES: [Shape; 3] =
     [Shape::many_volumes(10, 2), Shape::many_volumes(1_000, 20), Shape::many_volumes(10_000, 100)];
 /// A benchmark cluster with very many nodes. It is expensive to plan, because every node reports all others as peers.

@@ -112,7 +112,7 @@ pub fn is_running(world: &World, at: &NodeName, primitive: &CibPrimitive) -> boo
     }
 }
 
-/// Starting a fence device queries it once, for which its credentials must be on the node.
+/// Starts a fence device. Fails if its agent or its credential files are missing on the node.
 fn fence_device(world: &World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
     let node = &world.nodes[at];
     if let Some(error) = missing_agent(node, &primitive.kind) {

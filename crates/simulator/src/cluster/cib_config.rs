@@ -13,7 +13,7 @@ pub struct Config {
     /// Cluster options, such as `stonith-enabled`.
     pub options: BTreeMap<String, String>,
     pub nodes: BTreeMap<NodeName, ConfiguredNode>,
-    /// Sorted by priority, then in the order of the document.
+    /// The resources, sorted by priority, then in the order of the document.
     pub resources: Vec<CibResource>,
     pub locations: Vec<Location>,
 }
@@ -31,7 +31,7 @@ pub struct ConfiguredNode {
 pub struct CibResource {
     pub id: String,
     pub group: bool,
-    /// A clone runs on every node that may run it.
+    /// Whether the resource is a clone, which runs on every node that may run it.
     pub clone: bool,
     /// Meta attributes of the group, clone or primitive itself.
     pub meta: BTreeMap<String, String>,
@@ -42,9 +42,9 @@ pub struct CibResource {
 #[derive(Clone, Debug)]
 pub struct CibPrimitive {
     pub id: String,
-    /// `ocf`, `stonith`, `systemd` or `lsb`.
+    /// The agent's class: `ocf`, `stonith`, `systemd` or `lsb`.
     pub class: String,
-    /// `heartbeat` for most `ocf` agents.
+    /// The agent's provider: `heartbeat` for most `ocf` agents.
     pub provider: Option<String>,
     /// The agent's type, such as `IPaddr2`.
     pub kind: String,
@@ -74,7 +74,7 @@ pub struct Location {
     pub node: Option<NodeName>,
     /// Selects nodes by attributes, instead of `node`.
     pub rule: Option<Element>,
-    /// Unused if there is a rule, which has its own score.
+    /// The constraint's score. Unused if there is a rule, which has its own score.
     pub score: i64,
 }
 
@@ -163,7 +163,7 @@ impl CibPrimitive {
         self.meta.get("target-role").is_some_and(|role| role.eq_ignore_ascii_case("stopped"))
     }
 
-    /// Whether its meta attributes let the cluster start and stop it.
+    /// Whether the resource's meta attributes let the cluster start and stop it.
     #[must_use]
     pub fn is_managed(&self) -> bool {
         let is = |name: &str, default| self.meta.get(name).map_or(default, |value| is_true(value));

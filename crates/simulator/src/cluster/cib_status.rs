@@ -30,7 +30,7 @@ pub struct CrmMonNode {
     pub unclean: bool,
     /// Whether the node must not run resources.
     pub standby: bool,
-    /// Whether the cluster must neither start nor stop its resources.
+    /// Whether the node is in maintenance, so that the cluster neither starts nor stops its resources.
     pub maintenance: bool,
     /// Whether Pacemaker expects the node to be a member.
     pub expected: bool,
@@ -57,7 +57,7 @@ pub struct Instance {
     pub stuck: bool,
     /// The running operation.
     pub pending: Option<OperationKind>,
-    /// Digest of the parameters with which it was started.
+    /// Digest of the parameters with which the resource was started.
     pub digest: String,
     /// How often the resource failed on the node.
     pub failures: i64,

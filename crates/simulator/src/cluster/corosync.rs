@@ -163,7 +163,7 @@ pub(super) fn update_membership(world: &mut World) {
     }
 }
 
-/// Pacemaker's controller logs changes of the membership.
+/// Logs a membership change as Pacemaker's controller does, if Pacemaker runs on `at`.
 fn log_member(world: &mut World, at: &NodeName, member: &NodeName, state: &str) {
     if world.nodes[at].pacemaker.daemon.is_some() {
         journal::log(world, at, journal::CONTROLLER, format!("Node {member} state is now {state}"));

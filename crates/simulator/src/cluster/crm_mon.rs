@@ -47,7 +47,7 @@ pub fn crm_mon(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     result(root.with_children(parts), 0)
 }
 
-/// The `status` element with the exit status of a program. Errors are the only elements with text.
+/// The XML `status` element with the exit status and the errors of a Pacemaker tool.
 pub fn status(code: i32, message: &str, errors: &[&str]) -> Element {
     let status = Element::new("status").with("code", code).with("message", message);
     if errors.is_empty() {

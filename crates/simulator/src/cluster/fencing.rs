@@ -58,8 +58,8 @@ pub(super) fn fence(world: &mut World, dc: &NodeName, config: &Config, cluster: 
     }
 }
 
-/// How long to wait so that the more important side wins (`priority-fencing-delay`). Only a partition without a
-/// majority waits, and only before it fences the node with the most important resources.
+/// How long to delay a fencing (`priority-fencing-delay`). Only a partition without a majority waits, and only before
+/// it fences the node with the highest resource priority.
 fn delay_ms(world: &World, dc: &NodeName, config: &Config, cluster: &ClusterState, target: &NodeName) -> u64 {
     let members = corosync::running_daemon(world, dc).map_or(0, |corosync| corosync.members.len());
     let has_no_majority = members * 2 <= cluster.nodes.len();
@@ -133,7 +133,7 @@ pub(super) fn finish_fencing(world: &mut World, dc: &NodeName) {
     }
 }
 
-/// The fencer of every member logs the result.
+/// Logs the result of a fencing on every member that runs Pacemaker.
 fn log_fencing(world: &mut World, dc: &NodeName, fencing: &FencingEntry, action: &str, outcome: &str) {
     let FencingEntry { target, by, client, .. } = fencing;
     let text = format!("Operation '{action}' targeting {target} by {by} for {client}@{dc}: {outcome}");
@@ -176,7 +176,7 @@ pub fn has_pending_fencing(world: &World) -> bool {
     all.any(|fencing| fencing.success.is_none())
 }
 
-/// How the device for a node behaves; `None` if there is no device.
+/// How the fence device for a node behaves; `None` if there is no device.
 fn fence_mode(world: &World, config: &Config, target: &NodeName) -> Option<FenceMode> {
     device_for(config, target).map(|device| world.fence_modes.get(&device.id).copied().unwrap_or_default())
 }
@@ -195,7 +195,7 @@ fn use_device(world: &World, by: &NodeName, config: &Config, target: &NodeName) 
     }
 }
 
-/// Reboots the node or turns it off, if its device does so.
+/// Reboots the fenced node or turns it off, depending on the mode of its fence device.
 fn operate_fence_device(world: &mut World, mode: FenceMode, target: &NodeName) {
     match mode {
         FenceMode::Works => power_cycle(world, target, Some(BOOT_MS)),

@@ -18,19 +18,19 @@ pub const AGENT: &str = "healgate";
 
 /// Interval of the agent's monitor.
 const ROUND_MS: u64 = 5000;
-/// For how long a starting agent checks without a pause.
+/// For how long after its start the heal gate agent checks continuously instead of once per monitor interval.
 const BURST_MS: u64 = 6000;
 /// How long changed gates wait for others before they are written to the CIB (`attrd_updater -d 1`).
 const DAMPENING_MS: u64 = 1000;
 /// How long the brick of a sibling must be silent before the sibling's gate is closed.
 const SILENCE_MS: u64 = 2000;
 
-/// A safety rule of the agent. The simulation tests disable each rule and expect data loss or an outage.
+/// A safety rule of the heal gate agent. The simulation tests disable each rule and expect data loss or an outage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GateRule {
-    /// The gate of a node is closed while a sibling blames it.
+    /// A node's heal gate is closed while another replica has pending heals for the node's brick.
     Blame,
-    /// A gate opens only after every sibling has reported.
+    /// A heal gate opens only after every node with another replica has reported.
     AllReports,
     /// If a node that ran the service was fenced so late that it may have written alone, no other gate opens.
     FencingDeadline,
@@ -58,7 +58,7 @@ impl GateRule {
     ];
 }
 
-/// Why Pacemaker runs the agent.
+/// Why Pacemaker runs the heal gate agent.
 #[derive(Clone, Copy, Debug)]
 pub enum GateEvent {
     /// The recurring monitor.
@@ -69,7 +69,7 @@ pub enum GateEvent {
     Fenced,
 }
 
-/// What the siblings report about the replicas of a node.
+/// Whether a node's replicas are up to date, according to the nodes with the other replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ReplicaState {
     UpToDate,
@@ -115,8 +115,8 @@ pub(super) fn siblings(primitive: &CibPrimitive, name: &NodeName) -> BTreeSet<No
     nodes.filter(|node| node != name).collect()
 }
 
-/// A file that exists while a node runs the service. It stands for the permanent attribute, which counts while the
-/// transient one is missing.
+/// The path of a file that exists while a node runs the service. It simulates the heal gate's permanent node attribute,
+/// which counts while the transient attribute is missing.
 fn serving_marker(attribute: &str) -> String {
     format!("/run/bricklayer/{attribute}.serves")
 }
@@ -361,7 +361,7 @@ pub(super) fn set_up_to_date(world: &mut World, name: &NodeName, attribute: &str
     }
 }
 
-/// Whether a brick of the node blames any other.
+/// Whether a brick of the node has pending heals for any other brick.
 fn blames_any_brick(world: &World, name: &NodeName, primitive: &CibPrimitive) -> bool {
     let sets = replica_sets(primitive);
     let own_bricks = sets.iter().flatten().filter(|(node, _)| *node == name.as_str());
@@ -401,7 +401,7 @@ fn reaches_other_up_to_date_brick(world: &World, name: &NodeName, primitive: &Ci
     own_sets.flatten().any(is_up_to_date)
 }
 
-/// Whether siblings blame the replicas of a node.
+/// Whether a node's replicas are stale, according to the reports of the nodes with the other replicas.
 fn reported_replica_state(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) -> ReplicaState {
     let mut state = ReplicaState::UpToDate;
     for sibling in siblings(primitive, name) {
@@ -416,8 +416,8 @@ fn reported_replica_state(world: &mut World, dc: &NodeName, name: &NodeName, pri
     state
 }
 
-/// Whether `from` blames `of`. `None` if `from` cannot read its bricks or has not reported recently. The first
-/// report to arrive does not count, because it may be old.
+/// Whether `from` reports pending heals for the bricks of `of`. `None` if `from` cannot read its bricks or has not
+/// reported recently. The first report to arrive does not count, because it may be old.
 pub(super) fn report_from(
     world: &mut World,
     dc: &NodeName,

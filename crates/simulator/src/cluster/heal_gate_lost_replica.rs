@@ -32,7 +32,7 @@ fn fencing_deadline_ms(agent: &CibPrimitive) -> Option<u64> {
     agent.parameters.get("patience")?.parse().ok()
 }
 
-/// The gate agents of volumes without client quorum. With one, no node can write alone.
+/// The heal gate agents of volumes without client quorum. With client quorum, no node can write alone.
 fn gate_agents(config: &Config) -> impl Iterator<Item = &CibPrimitive> {
     config
         .primitives()
@@ -76,7 +76,7 @@ fn lost_since_ms(world: &World, name: &NodeName, last_seen_file: &str) -> u64 {
     time(last_seen_file).unwrap_or(0).max(changed_ms).min(world.clock_ms)
 }
 
-/// Writes Corosync's file if the membership of a node has changed.
+/// Updates the simulated Corosync ring ID file of a node if its membership has changed.
 pub(super) fn record_membership_change(world: &mut World, name: &NodeName) {
     let members = pacemaker::pacemaker_peers(world, name).iter().map(NodeName::as_str).collect::<Vec<_>>().join(" ");
     let recorded = world.nodes[name].files.get(RING_ID_FILE).and_then(|file| file.text.split_once(' '));
@@ -86,7 +86,8 @@ pub(super) fn record_membership_change(world: &mut World, name: &NodeName) {
     }
 }
 
-/// Closes and restores the gate without a notification, because a busy Pacemaker sends it too late.
+/// Detects lost replica nodes in the monitor, and closes or restores the heal gate. A busy Pacemaker sends its fencing
+/// notifications too late for that.
 pub(super) fn check_for_lost_siblings(world: &mut World, dc: &NodeName, name: &NodeName, agent: &CibPrimitive) {
     if !heal_gate::follows_rule(world, GateRule::MonitorDetectsLoss) {
         return;

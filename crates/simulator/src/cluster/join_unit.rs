@@ -8,7 +8,7 @@ use crate::{NodeName, mounts, systemd};
 pub const UNIT: &str = "bricklayer-join.service";
 const UNIT_FILE: &str = "/etc/systemd/system/bricklayer-join.service";
 
-/// Starts the unit's script. It starts Corosync at once and Pacemaker later.
+/// Starts the script of `bricklayer-join.service`. It starts Corosync at once and Pacemaker later.
 pub(in super::super) fn start_joining(world: &mut World, at: &NodeName) -> bool {
     systemd::start_unit(world, at, corosync::UNIT).is_ok()
 }

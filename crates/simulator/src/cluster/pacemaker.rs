@@ -16,9 +16,10 @@ pub const UNIT: &str = "pacemaker.service";
 const VERSION: &str = "2.1.5-a3f44794f94";
 /// Default of `dc-deadtime`, for which a starting Pacemaker looks for a DC.
 const DC_DEADTIME_MS: u64 = 20_000;
-/// How long the election takes after that. Measured in total: 21.0 s by default, 5.8 to 6.0 s if `dc-deadtime` is 2 s.
+/// How long the DC election takes after `dc-deadtime`. Measured with that wait: 21.0 s by default, 5.8 to 6.0 s if
+/// `dc-deadtime` is 2 s.
 const ELECTION_MS: u64 = 1000;
-/// The least time from the start until the first election.
+/// The minimum time from the start of Pacemaker until the first DC election.
 const FIRST_ELECTION_MS: u64 = 5900;
 /// How long a node takes to join a DC.
 const JOIN_MS: u64 = 1000;
@@ -339,7 +340,7 @@ pub(crate) fn cib<'w>(world: &'w World, at: &NodeName) -> Option<&'w CibCopy> {
     world.nodes[holder].pacemaker.cib.as_ref().filter(|_| runs_pacemaker(world, at))
 }
 
-/// Pacemaker's unit requires that of Corosync, so starting it starts Corosync first.
+/// Starts Corosync for a unit that requires it, as systemd does. Returns whether Corosync runs.
 pub(in super::super) fn start_corosync_for(world: &mut World, at: &NodeName) -> bool {
     corosync::running_daemon(world, at).is_some() || systemd::start_unit(world, at, corosync::UNIT).is_ok()
 }

@@ -12,9 +12,9 @@ use crate::{NodeName, Output};
 
 /// Exit status if no daemon answers (`CRM_EX_DISCONNECT`).
 const DISCONNECTED: i32 = 102;
-/// `CRM_EX_NOSUCH`
+/// Exit status if the requested object does not exist (`CRM_EX_NOSUCH`).
 const NO_SUCH: i32 = 105;
-/// `CRM_EX_TIMEOUT`
+/// Exit status after a timeout (`CRM_EX_TIMEOUT`).
 const TIMED_OUT: i32 = 124;
 /// How long `cibadmin` waits for a DC.
 const WAIT_MS: u64 = 30_000;

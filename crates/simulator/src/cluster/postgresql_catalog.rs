@@ -1,4 +1,4 @@
-//! What a simulated `PostgreSQL` reports about itself, and its roles and databases.
+//! Simulates bricklayer's scripts that query and change the settings, roles and databases of `PostgreSQL`.
 
 use std::collections::BTreeMap;
 

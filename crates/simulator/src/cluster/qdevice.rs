@@ -15,19 +15,19 @@ pub const UNIT: &str = "corosync-qdevice.service";
 /// The node's certificates. Here, the file has only the name of the cluster that they are for.
 const CERTIFICATES: &str = "/etc/corosync/qdevice/net/nssdb/cert9.db";
 
-/// A running daemon, with the settings that it read when it started.
+/// A running `corosync-qdevice`, with the settings that it read when it started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Qdevice {
-    /// The server to which it connects.
+    /// The host of the `corosync-qnetd` server.
     pub host: String,
     /// The algorithm by which the server gives the votes.
     pub algorithm: String,
-    /// `on`, `off` or `required`.
+    /// The TLS mode: `on`, `off` or `required`.
     pub tls: String,
 }
 
-/// Starts the daemon. Returns false if Corosync has no quorum device or if TLS lacks certificates.
+/// Starts `corosync-qdevice`. Returns false if Corosync has no quorum device or if TLS lacks certificates.
 pub(in super::super) fn start_qdevice(world: &mut World, at: &NodeName) -> bool {
     if !pacemaker::start_corosync_for(world, at) {
         return false;
@@ -44,7 +44,7 @@ pub(in super::super) fn start_qdevice(world: &mut World, at: &NodeName) -> bool 
     starts
 }
 
-/// Stops the daemon and leaves its unit in `state`.
+/// Stops `corosync-qdevice` and leaves its unit in `state`.
 pub(in super::super) fn end_qdevice(world: &mut World, at: &NodeName, state: Active) {
     let node = world.node_mut(at);
     let ran = node.corosync.as_mut().is_some_and(|corosync| corosync.qdevice.take().is_some());
@@ -67,7 +67,7 @@ pub(crate) fn device_votes(world: &World, at: &NodeName) -> usize {
     if wins_votes { corosync.conf.device_votes() } else { 0 }
 }
 
-/// The members of a node's partition, if the node has a running daemon.
+/// The members of a node's partition, if the node runs `corosync-qdevice`.
 fn qdevice_partition<'w>(world: &'w World, at: &NodeName) -> Option<Vec<&'w NodeName>> {
     let corosync = corosync::running_daemon(world, at).filter(|corosync| corosync.qdevice.is_some())?;
     Some(world.nodes.keys().filter(|name| corosync.members.contains_key(*name)).collect())

@@ -189,7 +189,7 @@ fn run_monitors(world: &mut World, dc: &NodeName) {
     }
 }
 
-/// A resource that a probe has found running is monitored as if the cluster had started it.
+/// Starts the recurring monitor of a resource that a probe has found running.
 fn monitor_found_resource(
     world: &mut World,
     dc: &NodeName,
@@ -206,7 +206,7 @@ fn monitor_found_resource(
     }
 }
 
-/// An `ethmonitor` reports the link of its interface in a node attribute.
+/// Updates the node attribute in which an `ethmonitor` resource reports the link of its interface.
 fn update_link_attribute(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) {
     let attribute = primitive.parameters.get("name").filter(|_| primitive.kind == "ethmonitor");
     let (Some(attribute), Some(interface)) = (attribute, primitive.parameters.get("interface")) else { return };
@@ -311,7 +311,7 @@ pub(super) fn clean_up(world: &mut World, at: &NodeName, primitives: &[CibPrimit
     count
 }
 
-/// A node's controller records when it last deleted operations from the history.
+/// Sets `last-lrm-refresh`, as a node's controller does after it has deleted operations from the history.
 fn record_refresh(world: &mut World, dc: &NodeName, name: &NodeName) {
     let (now_ms, seconds) = (world.clock_ms, time_formats::seconds(world, name, world.clock_ms));
     if let Some(cib) = &mut world.node_mut(dc).pacemaker.cib {

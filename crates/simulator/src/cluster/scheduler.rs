@@ -13,7 +13,7 @@ use crate::NodeName;
 /// Where the members of a resource should run.
 #[derive(Clone, Debug)]
 pub struct Placement {
-    /// In start order.
+    /// The placement of each member, in start order.
     pub members: Vec<MemberPlacement>,
 }
 
@@ -21,12 +21,12 @@ pub struct Placement {
 #[derive(Clone, Debug)]
 pub struct MemberPlacement {
     pub id: String,
-    /// No node or one node; for a clone, every node that may run it.
+    /// Where the primitive should run: at most one node, or for a clone every node that may run it.
     pub nodes: Vec<NodeName>,
     pub clone: bool,
-    /// Whether the cluster may start and stop it.
+    /// Whether the cluster may start and stop the primitive.
     pub managed: bool,
-    /// The digest that it has if it runs with its configured parameters. Empty for an orphan.
+    /// Digest of the primitive's configured parameters. Empty for an orphan.
     pub digest: String,
 }
 

@@ -17,11 +17,11 @@ use crate::NodeName;
 pub struct CorosyncDaemon {
     /// The configuration in force. The file may have changed since.
     pub conf: CorosyncConf,
-    /// The key that encrypts its messages, or nothing if it needs none.
+    /// The authkey that encrypts Corosync's messages. Empty if the configuration needs no key.
     pub key: String,
-    /// When it started. This distinguishes it from the process before a restart.
+    /// When this Corosync process started. Other nodes detect a restart by this time.
     pub started_ms: u64,
-    /// Its members, itself included, and when the Corosync of each was started.
+    /// The members of the partition, including this node, and when the Corosync of each was started.
     pub members: BTreeMap<NodeName, u64>,
     /// Since when a member has been unreachable.
     #[serde(alias = "silent")]
@@ -158,7 +158,7 @@ impl CibCopy {
         self.version.2 += 1;
     }
 
-    /// Drops everything that is not in the file when the daemon stops.
+    /// Drops the CIB's status and fencing history, which are lost when Pacemaker stops.
     pub(crate) fn close(&mut self) {
         self.version.2 = 0;
         self.status.clear();
@@ -177,7 +177,7 @@ pub struct CibNodeState {
     pub online: bool,
     /// Whether the node has joined the DC.
     pub member: bool,
-    /// Whether it should be a member. If it should be and is not, it must be fenced.
+    /// Whether Pacemaker expects the node to be a member. An expected node that is missing must be fenced.
     pub expected: bool,
     /// Transient attributes, which a reboot removes.
     pub attributes: BTreeMap<String, String>,
@@ -205,10 +205,10 @@ pub struct OperationHistory {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Op {
-    /// Its number on its node (call ID).
+    /// The operation's sequence number on its node (call ID).
     pub call: u32,
     pub task: OperationKind,
-    /// Zero unless the operation recurs.
+    /// The interval of a recurring operation. Zero for other operations.
     pub interval_ms: u64,
     /// The agent's exit status; `None` while the operation runs.
     pub rc: Option<u8>,
@@ -223,7 +223,7 @@ pub struct Op {
 pub const NO_SUCH_FILE: &str = ": No such file or directory";
 
 impl Op {
-    /// Whether Pacemaker could run the agent: its number and text for that.
+    /// The operation's execution status (`op-status`) as number and text: whether Pacemaker could run the agent.
     #[must_use]
     pub fn execution(&self) -> (i32, &'static str) {
         match self.rc {
@@ -255,7 +255,7 @@ pub struct FencingEntry {
     pub target: NodeName,
     /// The node that runs the fence agent.
     pub by: NodeName,
-    /// What requested it: `pacemaker-controld.NUMBER` or `stonith_admin.NUMBER`.
+    /// The client that requested the fencing: `pacemaker-controld.NUMBER` or `stonith_admin.NUMBER`.
     pub client: String,
     pub since_ms: u64,
     /// When the fencing ends or ended.
@@ -289,10 +289,10 @@ pub enum FenceMode {
 pub struct StartedResource {
     /// The agent's type, such as `IPaddr2`.
     pub agent: String,
-    /// The parameters with which it was started.
+    /// The parameters with which the resource was started.
     pub parameters: BTreeMap<String, String>,
     pub since_ms: u64,
-    /// When its process last read its configuration files.
+    /// When the resource's process last read its configuration. For a heal gate agent, when it last checked.
     pub read_ms: u64,
     /// The configuration file of a database server, as it was at the start.
     #[serde(default)]

@@ -12,12 +12,12 @@ fn timestamp(world: &World, node: &NodeName, ms: u64) -> Timestamp {
     i64::try_from(ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok()).unwrap_or(Timestamp::UNIX_EPOCH)
 }
 
-/// `Tue Nov 24 21:57:38 2026`.
+/// Formats a time like `Tue Nov 24 21:57:38 2026`.
 pub fn long(world: &World, node: &NodeName, ms: u64) -> String {
     timestamp(world, node, ms).to_zoned(TimeZone::UTC).strftime("%a %b %e %H:%M:%S %Y").to_string()
 }
 
-/// `2026-11-24 21:57:38Z`.
+/// Formats a time like `2026-11-24 21:57:38Z`.
 pub fn short(world: &World, node: &NodeName, ms: u64) -> String {
     timestamp(world, node, ms).to_zoned(TimeZone::UTC).strftime("%Y-%m-%d %H:%M:%SZ").to_string()
 }

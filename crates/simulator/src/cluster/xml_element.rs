@@ -14,7 +14,7 @@ pub struct Element {
     pub attributes: Vec<(String, String)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub children: Vec<Element>,
-    /// Only for output: [`Element::parse`] ignores text.
+    /// The element's text content. Only for output: [`Element::parse`] ignores text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
 }

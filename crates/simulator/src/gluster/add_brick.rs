@@ -13,7 +13,7 @@ use crate::{NodeName, Output, time};
 
 const USAGE: &str =
     "\nUsage:\nvolume add-brick <VOLNAME> [<replica> <COUNT> [arbiter <COUNT>]] <NEW-BRICK> ... [force]\n\n";
-/// The end of errors that `force` overrides.
+/// The last words of each glusterd error message that `force` overrides.
 const FORCE: &str = "use 'force' at the end of the command if you want to override this behavior.";
 /// How long after a new brick was added to an existing set its full self-heal crawl starts.
 const CRAWL_DELAY_MS: u64 = 500;
@@ -207,7 +207,7 @@ pub fn add_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
     }
 }
 
-/// The new bricks must form complete sets, or increase the replica count of every set.
+/// Checks that the new bricks form complete sets, or increase the replica count of every set.
 fn check_brick_count(volume: &Volume, arguments: &BrickArguments<'_>) -> Result<(), String> {
     let sets = volume.bricks.len() / volume.set_size();
     let count = arguments.bricks.len();

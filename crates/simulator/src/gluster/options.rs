@@ -27,7 +27,7 @@ const CHOICES: [(&str, &[&str]); 3] = [
     ("cluster.data-self-heal-algorithm", &["diff", "full"]),
     ("cluster.server-quorum-type", &["none", "server"]),
 ];
-/// Options that `reset` keeps unless they are named.
+/// Options that `gluster volume reset` keeps unless they are named.
 const KEPT_BY_RESET: [&str; 3] = ["storage.fips-mode-rchecksum", "transport.address-family", "nfs.disable"];
 
 /// All options with their defaults.

@@ -11,7 +11,7 @@ use crate::{NodeName, Output, time};
 
 const USAGE: &str =
     "\nUsage:\nvolume remove-brick <VOLNAME> [replica <COUNT>] <BRICK> ... <start|stop|status|commit|force>\n\n";
-/// glusterd enables this option itself when a volume is no longer replicated.
+/// The option that glusterd enables by itself when a volume is no longer replicated.
 const CLIENT_THREADS: &str = "performance.client-io-threads";
 
 pub fn remove_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output {

@@ -8,11 +8,11 @@ use crate::tools::gluster_options;
 
 /// The option that resolves a split-brain automatically, file by file.
 const FAVORITE_CHILD: &str = "cluster.favorite-child-policy";
-/// With the first option, a read can overtake a write that extends the file. The second one then caches the old size
-/// from the reply to the read.
+/// Two volume options that together cause stale file sizes. With write-behind, a read can overtake a write that extends
+/// the file. stat-prefetch then caches the old size from the reply to the read.
 const STALE_SIZE_OPTIONS: [&str; 2] = ["performance.write-behind", "performance.stat-prefetch"];
 
-/// Checks the volumes of `service` that contain a data directory.
+/// Checks the volumes of `service` that contain a PostgreSQL data directory.
 pub(super) fn check(spec: &Spec, service: &Service, findings: &mut Findings) {
     let dirs: Vec<_> = service
         .resources

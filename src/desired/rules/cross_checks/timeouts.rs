@@ -7,7 +7,7 @@ use crate::desired::timing::{self, FenceTimes, Seconds};
 use crate::desired::{FileAccess, Resource, Service, Spec, Timeouts};
 use crate::model::{Findings, Interval, ServiceName, SpecPath};
 
-/// Pacemaker's default timeout (Pacemaker Explained, "Resource Operations").
+/// Pacemaker's default operation timeout (Pacemaker Explained, "Resource Operations").
 const PACEMAKER_DEFAULT: Duration = Duration::from_secs(20);
 
 pub(super) fn check(
@@ -51,7 +51,7 @@ pub(super) fn check(
 /// Reports a finding, either as an error or as a warning.
 type AddFinding = fn(&mut Findings, SpecPath, &'static str, String, String);
 
-/// A timeout from the spec.
+/// A start, stop or monitor timeout that the spec sets for a resource.
 struct ConfiguredTimeout {
     key: &'static str,
     value: Interval,
@@ -63,7 +63,7 @@ impl ConfiguredTimeout {
         self.value.duration() < minimum
     }
 
-    /// What happens if the operation takes longer.
+    /// The end of a message: the consequence if the operation exceeds its timeout.
     fn outcome(&self) -> &'static str {
         match self.key {
             "stop" => "and Pacemaker fences a healthy node if a stop takes longer",

@@ -9,7 +9,7 @@ use crate::model::{Findings, SpecPath};
 /// Connection types for the network (PostgreSQL manual, "The `pg_hba.conf` File").
 const NETWORK_TYPES: &[&str] = &["host", "hostssl", "hostnossl", "hostgssenc", "hostnogssenc"];
 
-/// Authentication methods.
+/// The authentication methods of `pg_hba.conf`.
 const METHODS: &[&str] = &[
     "trust",
     "reject",
@@ -27,7 +27,7 @@ const METHODS: &[&str] = &[
     "bsd",
 ];
 
-/// Keywords that stand for addresses.
+/// The keywords that `pg_hba.conf` accepts in place of an address.
 const ADDRESS_KEYWORDS: &[&str] = &["all", "samehost", "samenet"];
 
 pub(super) fn check_access(server: &Postgresql, path: &SpecPath, findings: &mut Findings) {
@@ -43,7 +43,7 @@ pub(super) fn check_access(server: &Postgresql, path: &SpecPath, findings: &mut 
     }
 }
 
-/// The parts of a line that are checked.
+/// The fields of a `pg_hba.conf` line that validation checks.
 struct HbaRule {
     address: Option<String>,
     method: String,
@@ -76,7 +76,7 @@ fn is_loopback(address: &str) -> bool {
     }
 }
 
-/// Parses a line as the server does.
+/// Parses a `pg_hba.conf` line as PostgreSQL does.
 fn parse(line: &str) -> Result<HbaRule, String> {
     if !agent_options::is_one_line(line) && line.contains(|c: char| c != '\t' && c.is_control()) {
         return Err(format!("`{}` is not a single line", line.escape_debug()));
@@ -130,7 +130,7 @@ fn is_address(text: &str) -> bool {
     text.parse::<IpAddr>().is_err() && text.contains(|c: char| c.is_ascii_alphabetic()) && text.chars().all(is_allowed)
 }
 
-/// Splits a line into fields. Spaces in quotes do not separate fields.
+/// Splits a `pg_hba.conf` line into fields. Spaces in quotes do not separate fields.
 fn fields(line: &str) -> Result<Vec<String>, String> {
     let mut fields: Vec<String> = Vec::new();
     let (mut is_quoted, mut in_field) = (false, false);

@@ -44,7 +44,7 @@ impl ResourceType for Ip {
         "ip"
     }
 
-    /// Three times what `IPaddr2` recommends in its metadata. It only talks to the kernel.
+    /// Three times the timeouts that `IPaddr2` recommends in its metadata. The agent only talks to the kernel.
     fn default_operations(&self) -> Operations {
         Operations::seconds(60, 60, 60, 10)
     }

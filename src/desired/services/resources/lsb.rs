@@ -46,7 +46,7 @@ impl ResourceType for Lsb {
         &self.packages
     }
 
-    /// rgmanager had no timeout for init scripts, and checked them every 30 s.
+    /// Long default timeouts, because rgmanager had no timeout for init scripts. It also checked them every 30 s.
     fn default_operations(&self) -> Operations {
         Operations::seconds(300, 300, 60, 30)
     }

@@ -46,7 +46,8 @@ impl ResourceType for MountResource {
         "mount"
     }
 
-    /// What `Filesystem` recommends in its metadata. The minimum for the volume is usually longer.
+    /// The timeouts that the `Filesystem` agent recommends. The minimum derived from the ping-timeout is usually
+    /// longer.
     fn default_operations(&self) -> Operations {
         Operations::seconds(60, 60, 60, 20)
     }
@@ -59,8 +60,9 @@ impl ResourceType for MountResource {
         OutputMap::default().with("name", self.name.as_str())
     }
 
-    /// The mount uses the node's own glusterd, or that of a node with a brick while its own starts. Nodes without
-    /// bricks are not listed: Pacemaker restarts a service when this list changes, so a new node would interrupt it.
+    /// The `Filesystem` agent and its parameters. The mount uses the local glusterd, and the nodes with bricks as
+    /// backup volfile servers. Other nodes are not listed: Pacemaker restarts the service when the list changes, so
+    /// adding a node would interrupt it.
     fn agent(&self, storage: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
         let agent = heartbeat("Filesystem");
         let Some(mount) = storage.mounts.get(&self.name) else { return (agent, BTreeMap::new()) };

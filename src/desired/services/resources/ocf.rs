@@ -1,4 +1,4 @@
-//! The resource `ocf`: any other resource agent.
+//! The resource `ocf`: an OCF resource agent that has no resource type of its own in the spec.
 
 use std::collections::BTreeMap;
 
@@ -51,7 +51,7 @@ impl ResourceType for Ocf {
         &self.packages
     }
 
-    /// For agents that bricklayer does not know.
+    /// Generic default timeouts, because the OCF agent can be any program.
     fn default_operations(&self) -> Operations {
         Operations::seconds(120, 120, 60, 10)
     }
@@ -113,7 +113,7 @@ impl ResourceType for Ocf {
     }
 }
 
-/// The element for `agent`. Removes all parameters that it contains, or that rgmanager derives from them.
+/// The `cluster.conf` element for an OCF `agent`. Leaves only the `parameters` that rgmanager cannot express.
 fn rgmanager_element(agent: &str, id: &str, parameters: &mut BTreeMap<String, String>) -> Option<Element> {
     let agent = agent.strip_prefix("heartbeat:")?;
     if agent == "Filesystem" {

@@ -113,9 +113,9 @@ impl ResourceType for Postgresql {
         "postgresql"
     }
 
-    /// After a crash, the server reads its log through the mount and syncs every file before it starts. A stop in
-    /// `fast` mode writes all changes to disk. After 90 s, the agent `pgsql` itself switches to `immediate` mode
-    /// (`stop_escalate` in its metadata).
+    /// Long start and stop timeouts for PostgreSQL. After a crash, the server reads its log through the mount and syncs
+    /// every file before it starts. A stop in `fast` mode writes all changes to disk. After 90 s, the agent `pgsql`
+    /// itself switches to `immediate` mode (`stop_escalate` in its metadata).
     fn default_operations(&self) -> Operations {
         Operations::seconds(300, 120, 60, 10)
     }
@@ -146,7 +146,7 @@ impl ResourceType for Postgresql {
             .with_any("databases", databases)
     }
 
-    /// Planning adds the paths of the programs, which depend on the nodes.
+    /// The `pgsql` agent and its parameters. Planning adds the paths of the programs, which depend on the nodes.
     fn agent(&self, _: StorageSections<'_>, service: &ServiceName) -> (Agent, BTreeMap<String, String>) {
         let parameters = [
             ("pgdata", self.data_dir.to_string()),
@@ -178,7 +178,7 @@ impl ResourceType for Postgresql {
     }
 }
 
-/// The folder on each node with the configuration files of a service's server.
+/// The folder on each node with the configuration files of a service's PostgreSQL server.
 fn config_folder(service: &ServiceName) -> String {
     format!("/etc/bricklayer/postgresql/{service}")
 }

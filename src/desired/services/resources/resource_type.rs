@@ -33,7 +33,7 @@ pub(crate) trait ResourceType {
     /// hang after the loss of a node.
     fn file_access(&self) -> FileAccess;
 
-    /// The shortest reasonable timeout of a stop, with the reason. The default is that of all operations.
+    /// The shortest reasonable timeout of a stop, with the reason. With `None`, the general minimum of 20 s applies.
     fn min_stop(&self) -> Option<(Duration, &'static str)> {
         None
     }
@@ -123,7 +123,7 @@ pub(super) fn heartbeat(name: &str) -> Agent {
     Agent::Ocf("heartbeat".to_owned(), name.to_owned())
 }
 
-/// An init script of rgmanager, which also starts services that now have a systemd unit.
+/// The rgmanager `script` element for the init script `name`. Both `lsb` and `systemd` resources are exported this way.
 pub(super) fn init_script(name: &AgentName) -> Element {
     Element::new("script").with("name", name.as_str()).with("file", format!("/etc/init.d/{name}"))
 }
@@ -132,7 +132,7 @@ pub(super) fn init_script(name: &AgentName) -> Element {
 pub(super) trait SpecForm<T> {
     fn read(self) -> T;
 
-    /// The shortest form of the settings.
+    /// Converts the settings of a resource to their shortest YAML form: a single word if possible, or else a map.
     fn write(settings: OutputMap) -> OutputValue;
 }
 

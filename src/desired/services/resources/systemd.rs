@@ -11,7 +11,7 @@ use crate::desired::yaml_output::OutputMap;
 use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
 use crate::tools::xml::Element;
 
-/// Units that bricklayer manages on every node.
+/// The systemd units of the cluster itself. They run on every node, so a service must not list them.
 const CLUSTER_UNITS: &[&str] = &["corosync", "pacemaker", "glusterd", "corosync-qdevice"];
 
 /// A systemd service: `systemd: nginx`. To have bricklayer install it, or to set timeouts, write a map instead of the
@@ -56,8 +56,8 @@ impl ResourceType for Systemd {
         &self.packages
     }
 
-    /// Longer than the 90 s after which systemd kills a unit that does not stop (`DefaultTimeoutStopSec`,
-    /// systemd-system.conf(5)), so that Pacemaker does not fence the node first.
+    /// The default timeouts of a unit. A stop may take longer than the 90 s after which systemd kills a unit that does
+    /// not stop (`DefaultTimeoutStopSec`, systemd-system.conf(5)), so that Pacemaker does not fence the node first.
     fn default_operations(&self) -> Operations {
         Operations::seconds(120, 120, 60, 10)
     }

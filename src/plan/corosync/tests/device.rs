@@ -1,4 +1,4 @@
-//! Plans for a quorum device that is added to a running cluster, removed, changed or silent.
+//! Tests the plans for a quorum device that is added, removed, changed or not voting.
 
 use super::*;
 
