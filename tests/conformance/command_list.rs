@@ -58,6 +58,11 @@ pub enum LineAction {
         owner: Option<&'static str>,
         command: Command,
     },
+    /// Runs a command without comparing its outcome, which depends on a race between the real programs.
+    Unchecked {
+        node: NodeName,
+        command: Command,
+    },
     /// Repeats a command until its output contains `text`, or no longer contains it if `expected` is false.
     Until {
         node: NodeName,
@@ -154,6 +159,9 @@ fn parse_action(line: &'static str, input: &str, texts: &Texts) -> LineAction {
         LineAction::Manual(manual_action(hand))
     } else if let Some(node) = line.strip_prefix("settle ") {
         LineAction::Settle { node: node_name(node), command: parse_command("crm_mon -1 --output-as=xml") }
+    } else if let Some(rest) = line.strip_prefix("unchecked ") {
+        let (node, call) = rest.split_once(": ").unwrap();
+        LineAction::Unchecked { node: node_name(node), command: parse_command(call).with_input(input) }
     } else if let Some(rest) = line.strip_prefix("until ") {
         let (call, text) = rest.split_once(" ~ ").or_else(|| rest.split_once(" !~ ")).unwrap();
         let (node, command) = call.split_once(": ").unwrap();

@@ -31,6 +31,10 @@ fn record_part(cluster: &impl ComparedCluster, part: &[ListLine], normalizer: &m
             cluster.perform(action);
             String::new()
         }
+        LineAction::Unchecked { node, command } => {
+            cluster.run(node, std::slice::from_ref(command), None).remove(0).expect("the node answers");
+            String::new()
+        }
         LineAction::Until { node, command, text, expected } => wait_until(cluster, || {
             stdout_if_successful(cluster, node, command).is_some_and(|stdout| stdout.contains(text) == *expected)
         }),
