@@ -91,7 +91,7 @@ impl Cib {
         let nodes = self.configuration.child("nodes");
         let node = nodes.into_iter().flat_map(|nodes| &nodes.children).filter(|node| node.get("uname") == Some(name));
         let value = node.flat_map(|node| node.each("instance_attributes")).find_map(|set| nvpair(set, "standby"));
-        value.is_some_and(|value| ["on", "true", "yes", "1"].contains(&value.to_lowercase().as_str()))
+        value.and_then(boolean) == Some(true)
     }
 
     #[must_use]
@@ -179,7 +179,8 @@ impl Cib {
     /// Whether a user has stopped Pacemaker from managing the resource.
     #[must_use]
     pub fn is_frozen(&self, id: &str) -> bool {
-        self.meta(id, "maintenance") == Some("true") || self.meta(id, "is-managed") == Some("false")
+        let flag = |name| self.meta(id, name).and_then(boolean);
+        flag("maintenance") == Some(true) || flag("is-managed") == Some(false)
     }
 
     /// The ID of a resource that mounts something on `directory`, but is not managed by bricklayer.

@@ -87,8 +87,9 @@ fn actions(simulation: &str) -> Result<Vec<PredictedAction>, ReadError> {
                 let verb = match node.attribute("action") {
                     Some("start") => ActionKind::Start,
                     Some("stop") => ActionKind::Stop,
-                    Some("move") => ActionKind::Move,
-                    Some("restart" | "reload") => ActionKind::Restart,
+                    Some("move" | "migrate") => ActionKind::Move,
+                    Some("restart" | "reload" | "demote" | "re-promote") => ActionKind::Restart,
+                    // A promotion interrupts nothing, and a failed resource is recovered without the change, too.
                     _ => continue,
                 };
                 let on = named("node").or_else(|| named("source"));
@@ -132,6 +133,13 @@ mod tests {
         assert_eq!(dry_run.epochs, (0, 17));
         let actions: Vec<_> = dry_run.actions.iter().map(|a| (a.verb, a.object.as_str(), a.to.as_deref())).collect();
         assert_eq!(actions, [(ActionKind::Start, "s-pg", None), (ActionKind::Move, "s-ip", Some("n2"))]);
+    }
+
+    #[test]
+    fn migrations_and_demotions_of_unmanaged_resources_are_predicted() {
+        let simulation = r#"<actions><rsc_action action="migrate"/><rsc_action action="demote"/></actions>"#;
+        let verbs: Vec<_> = actions(simulation).unwrap().iter().map(|action| action.verb).collect();
+        assert_eq!(verbs, [ActionKind::Move, ActionKind::Restart]);
     }
 
     #[test]

@@ -61,16 +61,13 @@ fn objects_in(live: &Element, section: &str) -> impl Iterator<Item = Element> {
 
 /// The fence devices, monitors and services that bricklayer manages. Frozen services are copied from `live`.
 fn desired_resources(live: &Element, config: &PacemakerConfig) -> Vec<Element> {
-    let user_controlled = |id: &str| {
-        USER_CONTROLLED.map(|name| (name, find(live, id).and_then(|group| meta(group, name)).map(str::to_owned)))
-    };
     config
         .fencers
         .iter()
         .map(|device| adopted::fencer(live, device).unwrap_or_else(|| fencer(device)))
         .chain(config.watchers.iter().map(watcher))
         .chain(unfrozen_services(config).map(|group| {
-            adopted::group(live, group).unwrap_or_else(|| self::group(group, &user_controlled(group.id.as_str())))
+            adopted::group(live, group).unwrap_or_else(|| self::group(group, find(live, group.id.as_str())))
         }))
         .chain(objects_in(live, "resources").filter(|resource| is_frozen(config, resource.id())))
         .collect()
@@ -339,14 +336,13 @@ fn fencer(fencer: &Fencer) -> Element {
         .with_children(self::operations(id, operations))
 }
 
-/// Renders the `group` element of a service. `user_controlled` are the current values of the attributes in
-/// [`USER_CONTROLLED`]. A group that has none of them is new.
-fn group(group: &DesiredGroup, user_controlled: &[(&'static str, Option<String>); 3]) -> Element {
+/// Renders the `group` element of a service. The [`USER_CONTROLLED`] attributes of an `existing` group stay.
+fn group(group: &DesiredGroup, existing: Option<&Element>) -> Element {
     let DesiredGroup { id, adopted: _, meta, initial_role, role, members, node_scores: _, gates: _, requested: _ } =
         group;
-    let is_new = user_controlled.iter().all(|(_, value)| value.is_none());
+    let is_new = existing.is_none();
     let mut all: BTreeMap<&str, &str> = meta.iter().map(|(name, value)| (*name, value.as_str())).collect();
-    all.extend(user_controlled.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?))));
+    all.extend(USER_CONTROLLED.into_iter().filter_map(|name| Some((name, cib::meta(existing?, name)?))));
     if let Some(role) = role.or(is_new.then_some(*initial_role)) {
         let current = all.get("target-role").copied();
         // Without the attribute, the role is `Started`. Roles such as `Unpromoted` do not apply to groups.

@@ -220,3 +220,29 @@ fn parses_the_parameters_of_a_fence_agent() {
     assert_eq!(metadata.parameters.get("ip"), Some(&true));
     assert_eq!(metadata.parameters.get("ipaddr"), Some(&false), "deprecated names are not required");
 }
+
+/// The configuration of [`config`] after a user has replaced the `target-role` of its service with `attribute`.
+fn edited_by_hand(attribute: Option<(&str, &str)>) -> Element {
+    let mut configuration = candidate(&Element::new("configuration"), &config());
+    let pairs = &mut configuration.child_mut("resources").child_mut("group").child_mut("meta_attributes").children;
+    pairs.retain(|pair| pair.get("name") != Some("target-role"));
+    pairs.extend(attribute.map(|(name, value)| render::pair("by-hand", name, value)));
+    configuration
+}
+
+#[test]
+fn a_service_keeps_running_after_pcs_has_enabled_it_by_deleting_its_role() {
+    let enabled = edited_by_hand(None);
+    assert_eq!(changes(&enabled, &candidate(&enabled, &config())), []);
+}
+
+#[test]
+fn a_service_is_frozen_by_any_spelling_of_a_boolean() {
+    let mut cib = recorded_cib("82-frozen/cibadmin-Q.txt");
+    for (name, value, is_frozen) in
+        [("maintenance", "on", true), ("is-managed", "No", true), ("maintenance", "0", false)]
+    {
+        cib.configuration = edited_by_hand(Some((name, value)));
+        assert_eq!(cib.is_frozen("service01"), is_frozen, "{name}={value}");
+    }
+}
