@@ -25,7 +25,9 @@ impl Volume {
         if self.may_diverge() {
             return None;
         }
-        let fixed = self.configured_options().get("cluster.quorum-count").and_then(|count| count.parse().ok());
+        let options = self.configured_options();
+        let is_fixed = options.get("cluster.quorum-type").is_some_and(|kind| kind.eq_ignore_ascii_case("fixed"));
+        let fixed = options.get("cluster.quorum-count").filter(|_| is_fixed).and_then(|count| count.parse().ok());
         let shape = self.shape();
         Some(fixed.filter(|_| shape.disperse == 0).unwrap_or_else(|| bricks_needed(shape, set_size(shape))))
     }
@@ -83,4 +85,21 @@ pub(crate) fn stays_usable(volume: &gluster::VolumeInfo, size: usize, left: usiz
         _ => 0,
     };
     left >= bricks_needed(of_existing(volume), size).max(quorum)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_quorum_count_applies_only_to_a_fixed_quorum() {
+        for (kind, bricks) in [("fixed", 3), ("auto", 2)] {
+            let volume = serde_json::json!({
+                "replica": 3,
+                "bricks": ["a:/brick", "b:/brick", "c:/brick"],
+                "options": { "cluster.quorum-type": kind, "cluster.quorum-count": "3" },
+            });
+            assert_eq!(serde_json::from_value::<Volume>(volume).unwrap().client_quorum(), Some(bricks), "{kind}");
+        }
+    }
 }
