@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use crate::desired::heal_gates::brick_parameter;
 use crate::desired::{Brick, Resource, Service, Spec, Volume, VolumeState, ids};
 use crate::model::{Chapter, Command, Instruction, NodeName, Runbook, ServiceName, VolumeName};
-use crate::tools::{corosync, gluster, heal_gate, node, pacemaker};
+use crate::tools::{corosync, gluster, heal_gate, node, pacemaker, postgresql};
 
 const ANY: &str = "any node";
 
@@ -99,7 +99,7 @@ fn heal_volume(spec: &Spec, name: &VolumeName, volume: &Volume) -> Chapter {
 }
 
 /// The commands that show, on each brick, how recent its replica of a database is.
-fn database_ages(spec: &Spec, volume: &Volume) -> Vec<String> {
+fn database_ages(spec: &Spec, volume: &Volume) -> BTreeSet<String> {
     let mounts = spec.mounts.values().filter(|mount| spec.volumes.get(&mount.volume) == Some(volume));
     let resources = || spec.services.values().flat_map(|service| &service.resources);
     let data = mounts.flat_map(|mount| {
@@ -108,10 +108,8 @@ fn database_ages(spec: &Spec, volume: &Volume) -> Vec<String> {
             _ => None,
         })
     });
-    let control = |below: &str| {
-        volume.bricks.first().map(|brick| format!("/usr/lib/postgresql/*/bin/pg_controldata {}{below}", brick.path))
-    };
-    data.filter_map(control).collect()
+    let on_bricks = data.flat_map(|below| volume.bricks.iter().map(move |brick| format!("{}{below}", brick.path)));
+    on_bricks.map(|data_dir| format!("{} {data_dir}", postgresql::program_for("pg_controldata", &data_dir))).collect()
 }
 
 /// The commands that show how many entries each replicated volume has to heal.
@@ -158,10 +156,10 @@ fn return_node(spec: &Spec) -> Chapter {
 
 /// The runbook chapter on replacing a node that lost its disks: the manual equivalent of `node replace`.
 fn replace_node(spec: &Spec) -> Option<Chapter> {
-    let all: Vec<_> =
-        replicated_volumes(spec).filter_map(|(name, volume)| Some((name, volume.bricks.last()?))).collect();
-    let node = &all.first()?.1.node;
-    let all: Vec<_> = all.into_iter().filter(|(_, brick)| brick.node == *node).collect();
+    let node = &replicated_volumes(spec).find_map(|(_, volume)| volume.bricks.last())?.node;
+    let bricks =
+        replicated_volumes(spec).flat_map(|(name, volume)| volume.bricks.iter().map(move |brick| (name, brick)));
+    let all: Vec<_> = bricks.filter(|(_, brick)| brick.node == *node).collect();
     let other = spec.nodes.keys().find(|other| *other != node)?;
     let intro = format!(
         "The new machine has the name of the lost one. The commands are for {node}; adapt them for another node. Find \
@@ -358,6 +356,16 @@ mod tests {
             "crm_attribute --node NODE --name standby --update on\n",
             "crm_attribute --node NODE --name standby --delete\n",
         ] {
+            assert!(text.contains(command), "{command} in\n{text}");
+        }
+    }
+
+    #[test]
+    fn every_brick_is_inspected_and_every_brick_of_a_lost_node_is_replaced() {
+        let files = "\nvolumes:\n  files: {replica: 2, bricks: [node02:/files/brick, node01:/files/brick]}\n";
+        let spec = include_str!("../../specs/quickstart.yaml").replace("\nvolumes:\n", files);
+        let text = commands_for(&spec.replace("node02:/bricks/data/brick", "node02:/other/brick"));
+        for command in ["reset-brick files node02:", "reset-brick data node02:", "pg_controldata /other/brick/"] {
             assert!(text.contains(command), "{command} in\n{text}");
         }
     }

@@ -354,6 +354,13 @@ pub fn access(owner: &str, lines: &[String]) -> String {
     text
 }
 
+/// The start of a shell command that runs `program` in the version of a data directory. Debian has a folder for each
+/// version, and Red Hat has the programs on the `PATH`.
+#[must_use]
+pub fn program_for(program: &str, data_dir: &str) -> String {
+    format!("PATH=/usr/lib/postgresql/$(cat {data_dir}/PG_VERSION)/bin:$PATH {program}")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -161,8 +161,9 @@ impl ResourceType for Postgresql {
 
     fn manual_start(&self, _: StorageSections<'_>, service: &ServiceName) -> Option<String> {
         Some(format!(
-            "su postgres -c '/usr/lib/postgresql/*/bin/pg_ctl -D {} -o \"-c \
+            "su postgres -c '{} -D {} -o \"-c \
              config_file=/etc/bricklayer/postgresql/{service}/postgresql.conf\" start'",
+            postgresql::program_for("pg_ctl", self.data_dir.as_str()),
             self.data_dir
         ))
     }
