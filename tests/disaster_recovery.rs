@@ -50,7 +50,5 @@ fn a_service_fails_over_after_fencing_was_tested_as_status_advises() {
     bricklayer(0, &["simulate", "cut", "node01"]);
     bricklayer(0, &["simulate", "pass", "60s"]);
     let status = bricklayer(0, &["status"]);
-    let serves =
-        |line: &str| ["db", "node02", "started"].iter().all(|word| line.split_whitespace().any(|it| it == *word));
-    assert!(status.lines().any(serves), "{status}");
+    assert!(status.contains("db node02 started"), "{status}");
 }

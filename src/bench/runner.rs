@@ -1,7 +1,6 @@
 //! Runs the commands of a benchmark on one node, and removes its data afterwards.
 
 use std::collections::BTreeMap;
-use std::pin::pin;
 
 use super::diagnosis;
 use super::error::BenchError;
@@ -185,13 +184,9 @@ impl<'a> BenchRunner<'a> {
 
     async fn run_with_lease(&mut self, command: &Command) -> Outcome {
         let (transport, lease) = (self.reconciler.transport, self.leases.lease().clone());
-        let mut running = pin!(transport.run(self.node, std::slice::from_ref(command), Some(&lease)));
-        loop {
-            match tokio::time::timeout(self.leases.renewal_interval(), &mut running).await {
-                Ok(mut outcomes) => return outcomes.pop().unwrap_or_else(|| Err(Failure::Lost("no result".into()))),
-                Err(_) => self.leases.renew(transport).await,
-            }
-        }
+        let running = transport.run(self.node, std::slice::from_ref(command), Some(&lease));
+        let outcome = self.leases.renew_during(transport, running).await.pop();
+        outcome.unwrap_or_else(|| Err(Failure::Lost("no result".into())))
     }
 
     fn log(&self, command: &Command, outcome: Option<String>) -> Result<(), BenchError> {

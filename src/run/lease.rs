@@ -5,10 +5,11 @@
 //! part of the leases.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::pin::pin;
 use std::time::Duration;
 
 use futures::future::join_all;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::model::Program;
 use crate::model::{Command, Failure, Lease, NodeName, Output};
@@ -104,6 +105,17 @@ impl Leases {
             }
             Ok(output) => Err(failed(output.stderr.trim().to_owned())),
             Err(failure) => Err(failed(failure.to_string())),
+        }
+    }
+
+    /// Runs `work`, and renews the leases until it has ended.
+    pub async fn renew_during<T>(&mut self, transport: &dyn Transport, work: impl Future<Output = T>) -> T {
+        let mut work = pin!(work);
+        loop {
+            match timeout(self.renewal_interval(), &mut work).await {
+                Ok(result) => return result,
+                Err(_) => self.renew(transport).await,
+            }
         }
     }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep};
 
 use super::backoff::Jitter;
 use super::execute::{self, Executor, FinishedTask, Task, TaskResult};
@@ -331,14 +331,7 @@ impl Session<'_> {
         let Reconciler { transport, clock, journal, .. } = *self.reconciler;
         let executor = Executor { transport, clock, journal };
         let lease = self.leases.lease().clone();
-        let run = executor.run(tasks, &lease);
-        tokio::pin!(run);
-        loop {
-            match timeout_at(Instant::now() + self.leases.renewal_interval(), &mut run).await {
-                Ok(finished) => return finished,
-                Err(_) => self.leases.renew(transport).await,
-            }
-        }
+        self.leases.renew_during(transport, executor.run(tasks, &lease)).await
     }
 
     /// Records the result of a task. After a failure, decides whether and when the step runs again.

@@ -3,7 +3,7 @@
 use super::nodes;
 use crate::desired::{Mount, MountState, Spec, VolumeState};
 use crate::model::{Findings, SpecPath, VolumeName, did_you_mean};
-use crate::tools::systemd;
+use crate::tools::{gluster_options, systemd};
 
 /// The maximum length of a unit name (`UNIT_NAME_MAX` in systemd, without the NUL).
 const UNIT_NAME_MAX: usize = 255;
@@ -80,13 +80,9 @@ fn check_option(option: &str, path: SpecPath, findings: &mut Findings) {
         let message = format!("`{}` is not a single mount option", option.escape_debug());
         let hint = "write one option per list item, without `-o`, using letters, digits and `_ - . = : / @ +`";
         findings.error(path, "mount-option", message, hint);
-    } else if option.strip_prefix("kernel-writeback-cache=").is_some_and(is_on) {
+    } else if option.strip_prefix("kernel-writeback-cache=").and_then(gluster_options::parse_boolean) == Some(true) {
         // The kernel then writes whole pages, but the brick still appends each of them to a file with `O_APPEND`.
         let message = "with this option, GlusterFS silently corrupts files that programs append to";
         findings.warn(path, "writeback-cache", message, "remove the option");
     }
-}
-
-fn is_on(value: &str) -> bool {
-    ["1", "on", "yes", "true", "enable"].contains(&value.to_ascii_lowercase().as_str())
 }

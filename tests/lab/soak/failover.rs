@@ -35,6 +35,9 @@ fn failover_from_a_node_that_stays_off_requires_fencing_within_the_ping_timeout(
     // A longer ping-timeout allows the failover, but clients wait longer in other failures.
     let spec = lab.spec_from("postgres-ha-tuned.yaml", &[LONG_PING_TIMEOUT]);
     lab.apply(&spec).exits(0);
+    // The mounted volume keeps the old ping-timeout until the service restarts.
+    lab.bricklayer(&["service", "restart", SERVICE, &spec]).exits(0);
+    lab.apply(&spec).exits(0);
     cut_power_under_load(&lab, "node01", "12 s, plus the time that the agent waits for the node to power on", |_| {
         lab.wait_for_service_on("node02", SERVICE);
     });
