@@ -63,7 +63,7 @@ fn node_replace_restores_a_reinstalled_node_and_heals_its_bricks() {
     bricklayer(0, &["apply", "--yes"]);
     bricklayer(0, &["simulate", "reinstall", "node02"]);
     bricklayer(0, &["simulate", "pass", "60s"]);
-    let output = bricklayer(2, &["apply", "--yes", "--timeout", "15s"]);
+    let output = bricklayer(3, &["apply", "--yes"]);
     let replace =
         format!("run `bricklayer node replace node02 {}` if it is a new machine", quickstart_arguments(folder.path()));
     assert!(output.contains(&replace), "{output}");

@@ -104,7 +104,7 @@ fn configure_new(cx: &PlanContext<'_>, found: &mut Assessment) {
     found.add_step(
         cx.spec.nodes.keys().fold(wait, |step, node| step.requires(conditions::member_joined(cx.spec, node))),
     );
-    let stages = Stage::split(cx, None, &Element::new("configuration"), &config);
+    let stages = Stage::split(cx, None, &Element::new("configuration"), &config, found);
     if stages.is_empty() {
         return found.met(conditions::pacemaker_configured(cx.spec));
     }
@@ -175,7 +175,7 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
         let candidate = pacemaker::candidate(current, &config);
         warn_of_frozen(&pacemaker::changes(&candidate, &unfrozen), &config.frozen, found);
     }
-    let stages = Stage::split(cx, Some(pacemaker), current, &config);
+    let stages = Stage::split(cx, Some(pacemaker), current, &config, found);
     for stage in &stages {
         check_fence_options::check_options(cx, &pacemaker.node, &stage.changes, found);
     }

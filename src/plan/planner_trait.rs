@@ -40,6 +40,11 @@ impl Assessment {
         self.unknown.insert(condition, why.clone());
     }
 
+    /// Whether `condition` is not met yet, and a step provides it.
+    pub(super) fn is_planned(&self, condition: &Condition) -> bool {
+        !self.met.contains(condition) && self.steps.iter().any(|step| step.provides.contains(condition))
+    }
+
     pub(super) fn add_step(&mut self, step: Step) {
         self.steps.push(step);
     }

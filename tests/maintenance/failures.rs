@@ -44,22 +44,31 @@ fn node_replace_adds_the_replica_that_service_recover_has_removed() {
 }
 
 #[test]
+fn apply_does_not_wait_for_a_service_whose_volume_is_blocked() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let text = fs::read_to_string(QUICKSTART).expect("the quickstart exists");
+    let (without_database, _) = text.split_once("- postgresql").expect("it has a database");
+    let on_blank_disk = "{node: node02, path: /bricks/data/brick, device: /dev/vdb}";
+    let spec = folder.path().join("spec.yaml");
+    fs::write(&spec, without_database.replace("node02:/bricks/data/brick", on_blank_disk)).expect("it is written");
+    let output = stdout_on_one_line(&run(&spec, folder.path(), &["apply", "--yes"]), 3);
+    assert!(output.contains("format /dev/vdb") && !output.contains("remaining:"), "{output}");
+    stdout_on_one_line(&run(&spec, folder.path(), &["apply", "--yes", "--allow", "destructive"]), 0);
+}
+
+#[test]
 fn recovering_one_service_does_not_start_another_one_on_its_stale_replica() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let bricks = "[node01:/bricks/files/brick, node02:/bricks/files/brick]";
     let text = fs::read_to_string(QUICKSTART)
         .expect("the quickstart exists")
-        .replace("\nvolumes:\n", &format!("\nvolumes:\n  files: {{replica: 2, bricks: {bricks}}}\n"));
-    let with_web = text
+        .replace("\nvolumes:\n", &format!("\nvolumes:\n  files: {{replica: 2, bricks: {bricks}}}\n"))
         .replace("\nmounts:\n", "\nmounts:\n  files: {volume: files, path: /files}\n")
         .replace("\nservices:\n", "\nservices:\n  web: {healGate: off, resources: [{mount: files}]}\n");
     let spec = folder.path().join("spec.yaml");
     let bricklayer = |code: i32, args: &[&str]| stdout_on_one_line(&run(&spec, folder.path(), args), code);
-    // Without a heal gate, a service does not wait for a new volume, so the volume comes first.
-    for text in [text, with_web] {
-        fs::write(&spec, text).expect("it is written");
-        bricklayer(0, &["apply", "--yes"]);
-    }
+    fs::write(&spec, text).expect("it is written");
+    bricklayer(0, &["apply", "--yes"]);
     bricklayer(0, &["node", "drain", "node01"]);
     bricklayer(0, &["simulate", "cut", "node02"]);
 

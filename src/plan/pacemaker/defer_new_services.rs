@@ -1,16 +1,17 @@
-//! Splits a change of the configuration in two if there is a new service whose database does not exist yet.
+//! Splits a change of the configuration in two if there is a new service whose volume or database is not ready.
 //!
-//! Creating a database takes seconds and may be blocked. Fencing, heal gates and all other services do not wait for
-//! that.
+//! Creating them takes seconds and may be blocked. Fencing, heal gates and all other services do not wait for that.
 //!
-//! The second stage waits for the database, not for the first stage. If the first stage was not applied by then, its
-//! changes are applied together with the service.
+//! The second stage waits for the volume and the database, not for the first stage. If the first stage was not applied
+//! by then, its changes are applied together with the service.
 
 use std::collections::BTreeSet;
 
-use crate::model::{PacemakerConfig, ServiceName, Verb};
+use crate::desired::conditions;
+use crate::model::{Condition, PacemakerConfig, ServiceName, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
+use crate::plan::planner_trait::Assessment;
 use crate::plan::postgresql;
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
@@ -27,6 +28,8 @@ pub(super) struct Stage {
     pub(super) postponed: BTreeSet<ServiceName>,
     /// Whether this is the second stage, which only adds the postponed services.
     pub(super) is_second: bool,
+    /// The conditions that the volumes of the added services are usable, unless they are met.
+    pub(super) awaited_volumes: Vec<Condition>,
 }
 
 impl Stage {
@@ -41,15 +44,16 @@ impl Stage {
         if self.is_last() { Verb::Configure } else { Verb::FirstConfigure }
     }
 
-    /// The CIB transactions from `current` to `config`, without empty ones. New services that still lack their database
-    /// go into a second transaction.
+    /// The CIB transactions from `current` to `config`, without empty ones. New services that still lack their volume
+    /// or database go into a second transaction.
     pub(super) fn split(
         cx: &PlanContext<'_>,
         pacemaker: Option<&PacemakerState>,
         current: &Element,
         config: &PacemakerConfig,
+        found: &Assessment,
     ) -> Vec<Self> {
-        let later = later_services(cx, pacemaker);
+        let later = later_services(cx, pacemaker, found);
         let whole = pacemaker::candidate(current, config);
         if later.is_empty() {
             return Self::single(current, whole);
@@ -57,29 +61,45 @@ impl Stage {
         let mut config = config.clone();
         config.services.retain(|group| !later.contains(&group.id));
         let first = pacemaker::candidate(current, &config);
-        let changes = pacemaker::changes(&first, &whole);
-        let before = first.clone();
-        let second = Self { before, changes, candidate: whole, postponed: BTreeSet::new(), is_second: true };
-        let changes = pacemaker::changes(current, &first);
-        let before = current.clone();
-        let first = Self { before, changes, candidate: first, postponed: later, is_second: false };
+        let awaited_volumes = later.iter().flat_map(|service| awaited_volumes(cx, service, found)).collect();
+        let second = Self { is_second: true, awaited_volumes, ..Self::between(&first, whole) };
+        let first = Self { postponed: later, ..Self::between(current, first) };
         [first, second].into_iter().filter(|stage| !stage.changes.is_empty()).collect()
     }
 
     /// One CIB transaction from `current` to `candidate`, or none if they are equal.
     pub(super) fn single(current: &Element, candidate: Element) -> Vec<Self> {
-        let changes = pacemaker::changes(current, &candidate);
-        let before = current.clone();
-        let stage = Self { before, candidate, changes, postponed: BTreeSet::new(), is_second: false };
-        [stage].into_iter().filter(|stage| !stage.changes.is_empty()).collect()
+        [Self::between(current, candidate)].into_iter().filter(|stage| !stage.changes.is_empty()).collect()
+    }
+
+    fn between(before: &Element, candidate: Element) -> Self {
+        Self {
+            before: before.clone(),
+            changes: pacemaker::changes(before, &candidate),
+            candidate,
+            postponed: BTreeSet::new(),
+            is_second: false,
+            awaited_volumes: Vec::new(),
+        }
     }
 }
 
-/// The new services whose database was not observed to exist. Services that Pacemaker has stay in every stage, or the
+/// The new services whose volume or database is not ready. Services that Pacemaker has stay in every stage, or the
 /// stage would remove them.
-fn later_services(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>) -> BTreeSet<ServiceName> {
+fn later_services(
+    cx: &PlanContext<'_>,
+    pacemaker: Option<&PacemakerState>,
+    found: &Assessment,
+) -> BTreeSet<ServiceName> {
     let is_there =
         |name: &ServiceName| pacemaker.is_some_and(|pacemaker| pacemaker.cib.resource(name.as_str()).is_some());
+    let is_ready = |name| awaited_volumes(cx, name, found).is_empty() && postgresql::database_exists(cx, name);
     let names = cx.spec.present_services().map(|(name, _)| name);
-    names.filter(|name| !is_there(name) && !postgresql::database_exists(cx, name)).cloned().collect()
+    names.filter(|name| !is_there(name) && !is_ready(*name)).cloned().collect()
+}
+
+/// The unmet conditions that the volumes of a service are usable. Pacemaker does not retry a mount that has failed.
+fn awaited_volumes(cx: &PlanContext<'_>, service: &ServiceName, found: &Assessment) -> Vec<Condition> {
+    let usable = cx.spec.services[service].volumes(cx.spec).map(|(name, _)| conditions::volume_usable(name));
+    usable.filter(|condition| found.is_planned(condition)).collect()
 }

@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 
 use super::shared_context::{POLL, RunningCluster};
 use crate::desired::{Service, conditions, heal_gates, subjects};
-use crate::model::{
-    Cause, Gate, GateStrength, NodeName, ServiceName, Step, Subject, SubjectKind, Verb, VolumeName, Work,
-};
+use crate::model::{Cause, Gate, GateStrength, NodeName, ServiceName, Step, Subject, SubjectKind, Verb, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gates::{ClosedGate, has_rule, missing_nodes, takes_services, volume_with_closed_gate};
 use crate::observed::pacemaker::PacemakerState;
@@ -64,11 +62,9 @@ pub(super) fn wait_for_gate(
         && missing_nodes(pacemaker, cluster.cx.spec, volume).is_empty();
     let summary = format!("the replica of volume {volume} on {node} to be up to date");
     let wait = Step::wait(&Subject::on(SubjectKind::Gate, volume, node), Verb::Open, summary, POLL);
-    // While the heal is blocked, the gate does not open.
+    // While the heal is blocked, directly or by another step, the gate does not open.
     let healed = conditions::volume_healed(volume);
-    let heals = |step: &Step| step.provides.contains(&healed) && matches!(step.work, Work::Blocked(_));
-    let is_blocked = found.steps.iter().any(heals);
-    opens.then(|| if is_blocked { wait.requires(healed) } else { wait })
+    opens.then(|| if found.is_planned(&healed) { wait.requires(healed) } else { wait })
 }
 
 /// The step for a service whose gate is closed. It is blocked if the user has to bring back a node with a replica.

@@ -37,6 +37,7 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
         .replacing(Some(stage.before.to_string()))
         .in_lane(Lane::Cib)
         .endangers(if configures_only_fencing(stage) { Hazard::Fencing } else { Hazard::Cluster });
+    let step = stage.awaited_volumes.iter().cloned().fold(step, Step::requires);
     let step = if stage.is_last() { step.provides(conditions::pacemaker_configured(cx.spec)) } else { step };
     Step { why: stage.changes.iter().flat_map(differences).collect(), adopts, ..step }
 }

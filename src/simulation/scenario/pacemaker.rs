@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use super::{RunSummary, Scenario};
-use crate::desired::Spec;
+use crate::desired::{Resource, Spec};
 use crate::model::{Allow, Verdict};
 use crate::simulation::cluster_gen;
 use crate::simulation::harness::{Interference, RecordingTransport, with_paused_clock};
@@ -23,6 +23,14 @@ impl Scenario {
         Self { world: cluster_gen::blank([&spec]), spec, allow: Allow::all(), limit: LIMIT }
     }
 
+    /// The same scenario with services that only mount their volumes. No database delays their first start.
+    pub fn without_databases(mut self) -> Self {
+        for service in self.spec.services.values_mut() {
+            service.resources.retain(|resource| !matches!(resource, Resource::Postgresql(_)));
+        }
+        self
+    }
+
     /// A Pacemaker cluster that was created from an earlier version of the spec and damaged since.
     pub fn damaged_with_pacemaker(seed: u64) -> Self {
         let mut rng = Rng::new(seed ^ 0xc10c);
@@ -33,6 +41,7 @@ impl Scenario {
             5 => (Edit::DatabaseSettings, Damage::RestartedWithoutNode),
             7 => (Edit::NodeAdded, Damage::NodeLost),
             9 => (Edit::DomainAdded, Damage::NodeJustLost),
+            10 => (Edit::None, Damage::StaleReplica),
             11 => (Edit::FenceSecret, Damage::MaintenanceMode),
             12 => (Edit::ClusterName, Damage::None),
             13 => (Edit::ClusterNameAndToken, Damage::None),
