@@ -2,13 +2,13 @@
 //!
 //! Tests inside the modules may use more.
 
-mod sources;
+mod module_graph;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use sources::{Segments, Sources, production};
+use module_graph::{Segments, Sources, production};
 
 /// For each layer, the layers that it may use.
 type Layers = BTreeMap<String, BTreeSet<String>>;

@@ -3,7 +3,7 @@
 //! A benchmark has no desired state, so it is a fixed sequence of commands and not a plan. Like steps, these commands
 //! need the lease of the node and are written to the journal.
 
-mod diagnosis;
+mod bottlenecks;
 mod error;
 mod runner;
 mod setup;

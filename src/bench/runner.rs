@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::diagnosis;
+use super::bottlenecks;
 use super::error::BenchError;
 use super::setup::BenchSetup;
 use crate::model::{
@@ -60,7 +60,7 @@ impl<'a> BenchRunner<'a> {
         let samples = self.measure_all(setup, events).await?;
         let compare = |&workload: &Workload| {
             let [on_volume, on_disk] = [Side::Replicated, Side::Local].map(|side| &samples[&(workload, side)]);
-            diagnosis::compare(workload, on_volume, on_disk, write_latency)
+            bottlenecks::compare(workload, on_volume, on_disk, write_latency)
         };
         let results: Vec<_> = setup.workloads.iter().map(compare).collect();
         Ok(Benchmark {
@@ -73,7 +73,7 @@ impl<'a> BenchRunner<'a> {
             effort: setup.effort,
             write_latency,
             notes: setup.notes.iter().cloned().chain(connection_note).collect(),
-            advice: diagnosis::advice(setup, volume, &results),
+            advice: bottlenecks::advice(setup, volume, &results),
             results,
         })
     }

@@ -17,9 +17,9 @@ use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::model::{Allow, Approval, Plan, Report, Risk, Subject, SubjectKind, Verb, Verdict, Work};
 use crate::spec;
+use crate::view::compare_saved_plan::{SavedPlan, compare};
 use crate::view::json::Document;
-use crate::view::saved_plan::{SavedPlan, compare};
-use crate::view::{RunView, StepStream, Ui, count, history, plan_text, report};
+use crate::view::{RunView, StepStream, Ui, count, outage_history, plan_text, report};
 
 /// If `apply` had to wait for a node, it also prints the outages that ended at most this long before the run.
 const RECENT: Duration = Duration::from_secs(120);
@@ -245,7 +245,7 @@ async fn suggest_experiments(ui: &mut Ui, cluster: &mut dyn Cluster) {
 
 /// Prints when a node was lost, fenced, healed and a member again, if that was recent.
 async fn print_recent_outages(ui: &mut Ui, cluster: &mut dyn Cluster, took: Duration) -> Result<(), CliError> {
-    let outages = history::latest(&cluster.history().await, took + RECENT, ui.data_style());
+    let outages = outage_history::latest(&cluster.history().await, took + RECENT, ui.data_style());
     if !outages.is_empty() {
         ui.data(&format!("\n{outages}"))?;
     }

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
 use super::apply::ask;
-use super::request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
+use super::one_time_request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
 use super::{CliError, Exit, GlobalOptions, completions};
 use crate::model::{NodeName, Request, ServiceStatus, Verdict};
 use crate::view::Ui;

@@ -229,7 +229,7 @@ pub(super) mod testing {
             crate::view::status::tests::degraded()
         }
         fn history(&mut self) -> LocalBoxFuture<'_, History> {
-            Box::pin(async { crate::view::history::tests::eventful() })
+            Box::pin(async { crate::view::outage_history::tests::eventful() })
         }
     }
 }

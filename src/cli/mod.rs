@@ -12,23 +12,23 @@ mod exit_code;
 mod explain;
 mod fence;
 mod for_each_spec;
-mod habits;
 mod import;
 mod init;
 mod interrupt;
+mod kubectl_terraform_hints;
 mod lease_owner;
 mod logging;
 mod man;
 mod node;
+mod one_time_request;
 mod open_cluster;
-mod options;
 mod plan;
-mod render;
-mod request;
+mod render_cluster_conf;
 mod runbook;
 mod schema;
 mod secret_checks;
 mod service;
+mod shared_options;
 #[cfg(feature = "simulator")]
 mod simulate;
 #[cfg(feature = "simulator")]
@@ -46,10 +46,10 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use error::CliError;
 use exit_code::Exit;
-use habits::{terraform_option, with_better_tips};
 use interrupt::Interrupt;
+use kubectl_terraform_hints::{terraform_option, with_better_tips};
 use logging::TextLog;
-use options::{GlobalOptions, LogFormat, OutputFormat};
+use shared_options::{GlobalOptions, LogFormat, OutputFormat};
 
 use crate::view::{Colour, Ui};
 
@@ -86,7 +86,7 @@ For a folder of specs, the worst result counts, in the order 1, 2, 3, 0.";
 enum CliCommand {
     Init(init::InitArgs),
     Import(import::ImportArgs),
-    Render(render::RenderArgs),
+    Render(render_cluster_conf::RenderArgs),
     Validate(validate::ValidateArgs),
     Plan(plan::PlanArgs),
     Apply(apply::ApplyArgs),
@@ -141,7 +141,7 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
     let result = match cli.command {
         CliCommand::Init(args) => init::run(&args, &mut ui, global.state_dir.as_deref()),
         CliCommand::Import(args) => block_on(import::run(&args, &mut ui)),
-        CliCommand::Render(args) => render::run(&args, &mut ui),
+        CliCommand::Render(args) => render_cluster_conf::run(&args, &mut ui),
         CliCommand::Validate(args) => validate::run(&args, &mut ui),
         CliCommand::Plan(args) => block_on(plan::run(&args, &mut ui, global)),
         CliCommand::Apply(args) => block_on(apply::run(&args, &mut ui, global)),

@@ -7,8 +7,8 @@ use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
 use super::for_each_spec::{Cluster, read};
+use super::one_time_request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
 use super::open_cluster::for_each_cluster;
-use super::request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
 use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, OutputFormat, completions};
 use crate::desired::Spec;

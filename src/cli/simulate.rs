@@ -8,8 +8,8 @@ use clap_complete::engine::ArgValueCandidates;
 
 use super::apply::parse_duration;
 use super::for_each_spec::{read, single_spec, state_folder};
+use super::one_time_request::find_by_name;
 use super::open_cluster::create_private_folder;
-use super::request::find_by_name;
 use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, completions, simulated_cluster};
 use crate::desired::TransportSpec;

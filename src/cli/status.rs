@@ -12,7 +12,7 @@ use super::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::model::{Allow, Health};
 use crate::view::json::Document;
 use crate::view::metrics::{self, ClusterMetrics, Metrics, Snapshot};
-use crate::view::{Ui, history, status};
+use crate::view::{Ui, outage_history, status};
 
 /// How long `--watch` waits between two updates.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -142,7 +142,7 @@ async fn show_history(output: OutputFormat, ui: &mut Ui, cluster: &mut dyn Clust
         ui.hint("only Pacemaker logs when a node is lost, and this spec does not configure it");
     }
     ui.data(&match output {
-        OutputFormat::Human => history::history(&history, cluster.label(), ui.data_style()),
+        OutputFormat::Human => outage_history::history(&history, cluster.label(), ui.data_style()),
         OutputFormat::Json => Document::new(&history, cluster.label()).text(),
     })?;
     Ok(if history.unreachable_nodes.is_empty() { Exit::Success } else { Exit::Differs })

@@ -1,6 +1,6 @@
 //! The names derived from a fence device: the ids of its Pacemaker resources, and the paths of its secret files.
 
-use super::{FenceDevice, ids};
+use super::{FenceDevice, pacemaker_ids};
 use crate::model::FenceDeviceName;
 
 /// The ids of a fence device's Pacemaker resources: one, or one for each node.
@@ -8,7 +8,7 @@ pub(crate) fn resource_ids(name: &FenceDeviceName, device: &FenceDevice) -> Vec<
     if device.per_node.is_empty() {
         return vec![name.to_string()];
     }
-    device.per_node.keys().map(|node| ids::fencer(name, node)).collect()
+    device.per_node.keys().map(|node| pacemaker_ids::fencer(name, node)).collect()
 }
 
 /// The path on every node of the file that stores the secret `option` of a fence device.

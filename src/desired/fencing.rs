@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
-use super::options_schema;
+use super::free_form_options_schema;
 use super::yaml_output::{self, OutputMap};
 use crate::model::{AgentName, FenceDeviceName, NodeName, SecretRef};
 
@@ -43,7 +43,7 @@ pub struct FenceDevice {
     /// The options of the agent. `fence_ipmilan -o metadata` lists those of `fence_ipmilan`. Write options with secret
     /// values in `secrets` instead.
     #[serde(default)]
-    #[schemars(schema_with = "options_schema::schema")]
+    #[schemars(schema_with = "free_form_options_schema::schema")]
     pub options: BTreeMap<String, String>,
     /// Options with secret values, each as a reference: `{password: {file: ./bmc.pw}}`. bricklayer stores the values on
     /// the nodes, in files that only root can read.
@@ -52,7 +52,7 @@ pub struct FenceDevice {
     /// The nodes that this device can switch, each with the name that the device uses for it: an outlet or a virtual
     /// machine. A device needs either `plugs` or `perNode`.
     #[serde(default)]
-    #[schemars(schema_with = "options_schema::schema")]
+    #[schemars(schema_with = "free_form_options_schema::schema")]
     pub plugs: BTreeMap<NodeName, String>,
     /// For nodes with a device of their own: the options that differ by node, such as the address of the management
     /// controller.
@@ -107,6 +107,6 @@ impl FenceDevice {
 }
 
 fn per_node(generator: &mut SchemaGenerator) -> Schema {
-    let values = options_schema::schema(generator);
+    let values = free_form_options_schema::schema(generator);
     json_schema!({ "type": "object", "additionalProperties": values })
 }

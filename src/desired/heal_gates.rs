@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Brick, HealGate, Resource, Service, Spec, Volume, conditions, ids};
+use super::{Brick, HealGate, Resource, Service, Spec, Volume, conditions, pacemaker_ids};
 use crate::model::{AbsPath, Condition, Gate, GateStrength, VolumeName};
 use crate::tools::heal_gate;
 
@@ -30,7 +30,7 @@ pub(crate) fn of_service(spec: &Spec, service: &Service) -> BTreeMap<String, Gat
         HealGate::Off => return BTreeMap::new(),
     };
     let gate = |(name, _): (&VolumeName, &Volume)| {
-        (heal_gate::attribute(name.as_str()), Gate { watcher: ids::gate(name), force })
+        (heal_gate::attribute(name.as_str()), Gate { watcher: pacemaker_ids::gate(name), force })
     };
     service.redundant_volumes(spec).map(gate).collect()
 }
@@ -38,7 +38,7 @@ pub(crate) fn of_service(spec: &Spec, service: &Service) -> BTreeMap<String, Gat
 /// The Pacemaker resources that mount a volume, each with its mount point.
 pub(crate) fn mounts<'a>(spec: &'a Spec, volume: &'a VolumeName) -> impl Iterator<Item = (String, &'a AbsPath)> {
     spec.present_services().flat_map(|(service_name, service)| {
-        let ids = ids::members(service_name, service).into_iter().zip(&service.resources);
+        let ids = pacemaker_ids::members(service_name, service).into_iter().zip(&service.resources);
         ids.filter_map(|(id, resource)| match resource {
             Resource::Mount(mount) => {
                 let mount = spec.mounts.get(&mount.name).filter(|mount| mount.volume == *volume)?;

@@ -8,17 +8,16 @@ mod corosync;
 pub(crate) mod corosync_conf;
 mod corosync_timeouts;
 pub(crate) mod databases;
-mod exceptions;
 mod failover_domains;
 pub(crate) mod fence_resource_names;
 mod fencing;
 pub(crate) mod heal_gates;
-pub(crate) mod ids;
 pub(crate) mod mount_unit;
 mod mounts;
 mod nodes;
-mod options_schema;
+pub(crate) mod pacemaker_ids;
 pub(crate) mod packages;
+mod rule_exceptions;
 mod rules;
 pub(crate) mod saved_spec;
 mod section_lookups;
@@ -28,6 +27,7 @@ pub(crate) mod subjects;
 mod target_role;
 pub mod timing;
 mod version_and_transport;
+mod free_form_options_schema;
 pub(crate) mod volume_shape;
 mod volumes;
 mod word_or_map;
@@ -43,11 +43,11 @@ use yaml_output::{OutputMap, OutputValue, choice, names, objects};
 
 pub use absent::Absent;
 pub use corosync::{Algorithm, Corosync, QuorumDevice, Start, Tls};
-pub use exceptions::{Exception, Exceptions};
 pub use failover_domains::FailoverDomain;
 pub use fencing::{FenceDevice, FenceLevels, Fencing};
 pub use mounts::{Mount, MountState};
 pub use nodes::{Addresses, NetworkAddress, Node};
+pub use rule_exceptions::{Exception, Exceptions};
 pub use rules::check_all;
 pub(crate) use rules::{check_fence_options, check_measured, is_mitigated, secrets};
 pub(crate) use services::FileAccess;
@@ -66,7 +66,7 @@ use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName
 /// `status` list it. To remove an object, set its `state` to `absent`. No other key is needed then.
 ///
 /// Corosync and Pacemaker are configured only if the spec has one of the sections `corosync`, `quorumDevice`,
-/// `fenceDevices`, `fenceLevels`, `fencing`, `failoverDomains` and `services`.
+/// `fenceDevices`, `failoverDomains` and `services`.
 ///
 /// Paths of local files are relative to the spec. Durations have a unit: `500ms`, `20s` or `3m`. Unknown and duplicate
 /// keys, anchors, aliases, merge keys and tags are errors.

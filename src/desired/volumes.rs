@@ -8,7 +8,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::options_schema;
+use super::free_form_options_schema;
 use super::word_or_map::{MapReader, word_or_map};
 use super::yaml_output::{self, OutputMap, OutputValue, choice, word};
 use crate::model::{AbsPath, NodeName};
@@ -61,7 +61,7 @@ pub struct Volume {
     /// If the spec configures Pacemaker, bricklayer sets `network.ping-timeout` on redundant volumes, unless you do.
     /// The value leaves enough time to fence a lost node.
     #[serde(default)]
-    #[schemars(schema_with = "options_schema::schema")]
+    #[schemars(schema_with = "free_form_options_schema::schema")]
     pub options: BTreeMap<String, String>,
     /// Whether bricks may be on the root file system of a node. Only for trying things out: full bricks then fill up
     /// the root file system. The default is `false`.

@@ -8,11 +8,11 @@ mod benchmark;
 mod command;
 mod did_you_mean;
 mod finding;
-mod history;
 mod import_report;
 mod key_explanation;
 mod names;
 mod node_answers;
+mod outage_history;
 mod pacemaker_config;
 mod plan;
 mod run_report;
@@ -31,7 +31,6 @@ pub use benchmark::{Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, S
 pub use command::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Program, Query, ReadError, Script, Stdin};
 pub use did_you_mean::{did_you_mean, nearest};
 pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPath};
-pub use history::{Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, Reason};
 pub use import_report::{ImportReport, ImportResult, ImportedElement, Suggestion};
 pub use key_explanation::Explanation;
 pub use names::{
@@ -39,6 +38,7 @@ pub use names::{
     PackageName, ResourceId, ServiceName, SqlName, VolumeName,
 };
 pub use node_answers::{Answer, Facts, Observed, PendingQueries, UnknownReason};
+pub use outage_history::{Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, Reason};
 pub use pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
 };

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanContext;
-use super::units::{self, COROSYNC, PACEMAKER, Units};
+use super::systemd_units::{self, COROSYNC, PACEMAKER, Units};
 use crate::desired::{QuorumDevice, Spec, corosync_conf};
 use crate::model::{NodeName, Observed};
 use crate::tools::corosync::{self, AuthKey, Cmap, Keys, QuorumDeviceState};
@@ -75,7 +75,7 @@ impl<'a> CorosyncState<'a> {
         for (name, node) in &spec.nodes {
             let membership = NodeMembership {
                 id: node.id?,
-                units: units::of_node(cx, name),
+                units: systemd_units::of_node(cx, name),
                 conf: cx.query(name, &node::text_of(corosync::CONF)),
                 key: cx.query(name, &corosync::key()),
                 cmap: cx.query(name, &corosync::cmap()),

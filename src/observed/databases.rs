@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::PlanContext;
 use super::pacemaker::PacemakerState;
 use crate::desired::databases::{self, access_file, settings_file};
-use crate::desired::{Brick, Mount, Postgresql, Resource, Volume, ids};
+use crate::desired::{Brick, Mount, Postgresql, Resource, Volume, pacemaker_ids};
 use crate::model::{Difference, NodeName, Observed, Query, ServiceName, UnknownReason, VolumeName};
 use crate::tools::pacemaker;
 use crate::tools::postgresql::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
@@ -37,7 +37,7 @@ impl<'a> Database<'a> {
         let service = &self.cx.spec.services[self.name];
         let is_server = |resource: &Resource| matches!(resource, Resource::Postgresql(_));
         let index = service.resources.iter().position(is_server).unwrap_or_default();
-        ids::members(self.name, service).swap_remove(index)
+        pacemaker_ids::members(self.name, service).swap_remove(index)
     }
 
     pub(crate) fn of_service(cx: &'a PlanContext<'a>, service: &ServiceName) -> Option<Self> {

@@ -7,14 +7,14 @@ pub(crate) mod corosync;
 pub(crate) mod databases;
 pub(crate) mod drain_messages;
 pub(crate) mod fence_secrets;
-pub(crate) mod gates;
 pub(crate) mod gluster;
-pub(crate) mod omitted;
+pub(crate) mod heal_gate_state;
+pub(crate) mod omitted_from_spec;
 pub(crate) mod pacemaker;
 pub(crate) mod plan_context;
 pub(crate) mod pool;
 pub(crate) mod rgmanager;
 pub(crate) mod services;
-pub(crate) mod units;
+pub(crate) mod systemd_units;
 
 pub use plan_context::PlanContext;

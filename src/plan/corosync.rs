@@ -7,7 +7,7 @@ mod adopted;
 mod conditions;
 mod files;
 mod quorum_device;
-mod reload;
+mod reload_or_restart;
 mod start_after_heal;
 mod start_members;
 #[cfg(test)]
@@ -31,7 +31,7 @@ impl Planner for ClusterMembership {
                 return adopted::assess(&state, found);
             }
             files::assess(&state, found);
-            reload::assess(&state, found);
+            reload_or_restart::assess(&state, found);
             start_members::assess(&state, found);
             quorum_device::assess(&state, found);
             start_after_heal::assess(&state, found);

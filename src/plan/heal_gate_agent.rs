@@ -7,10 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::files;
+use super::ensure_file;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::timing::{self, FenceTimes, Seconds};
-use crate::desired::{Brick, Volume, heal_gates, ids};
+use crate::desired::{Brick, Volume, heal_gates, pacemaker_ids};
 use crate::model::{Agent, NodeName, Observed, Operation, Primitive, ServiceName, SpecPath, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
@@ -34,7 +34,7 @@ impl Planner for HealGates {
         }
         let (path, text) = (heal_gate::AGENT_FILE, heal_gate::agent());
         for node in cx.spec.nodes.keys() {
-            files::ensure_text(cx, (path, node), text, node::write_program, found);
+            ensure_file::ensure_text(cx, (path, node), text, node::write_program, found);
         }
         let times = PacemakerState::observed(cx).known().map(PacemakerState::fence_times).unwrap_or_default();
         for (name, service) in cx.spec.present_services() {
@@ -96,7 +96,7 @@ fn agent(
     };
     let (provider, agent) = heal_gate::AGENT;
     Primitive {
-        id: ids::gate(name),
+        id: pacemaker_ids::gate(name),
         agent: Agent::Ocf(provider.to_owned(), agent.to_owned()),
         parameters: watch.parameters(),
         meta: BTreeMap::new(),
@@ -133,7 +133,7 @@ fn fencing_deadline(
     let deadline = timing::fencing_deadline(cx.spec, volume, times, gives_up)?;
     let pacemaker = PacemakerState::observed(cx);
     let configured = || {
-        let milliseconds = pacemaker.known()?.cib.parameter(&ids::gate(name), "patience")?.parse().ok()?;
+        let milliseconds = pacemaker.known()?.cib.parameter(&pacemaker_ids::gate(name), "patience")?.parse().ok()?;
         Some(Duration::from_millis(milliseconds))
     };
     let configured = if clients.are_all_known { None } else { configured() };

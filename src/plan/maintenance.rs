@@ -6,7 +6,7 @@
 
 mod drain;
 mod drain_obstacles;
-mod rejoin;
+mod rejoin_conditions;
 mod replace;
 mod resume;
 
@@ -14,7 +14,7 @@ use super::planner_trait::{Assessment, Planner};
 use crate::model::Request;
 use crate::observed::PlanContext;
 
-pub(super) use rejoin::{drained_survivor, healed_before_return, volumes_without};
+pub(super) use rejoin_conditions::{drained_survivor, healed_before_return, volumes_without};
 
 pub(super) struct Maintenance;
 
@@ -23,7 +23,7 @@ impl Planner for Maintenance {
         match &cx.intent.request {
             Some(Request::Drain(node)) => drain::assess(cx, node, found),
             Some(Request::Resume(node)) => {
-                rejoin::explain_stale_replicas(cx, node, found);
+                rejoin_conditions::explain_stale_replicas(cx, node, found);
                 resume::assess(cx, node, found);
             }
             Some(Request::Recover(..)) => resume::after_recovery(cx, found),

@@ -6,14 +6,14 @@
 
 mod bricks;
 mod corosync;
+mod ensure_file;
 mod every_section_has_a_planner;
 mod fence_secret_files;
-mod files;
 mod heal_gate_agent;
 mod maintenance;
 mod mounts;
 #[cfg(test)]
-pub(crate) mod mutant;
+pub(crate) mod mutation_hooks;
 mod nodes;
 mod omission_conflicts;
 mod order;
@@ -32,7 +32,7 @@ use std::borrow::Cow;
 use crate::desired::Spec;
 use crate::model::{Blocked, Cause, Facts, Intent, PendingQueries, Plan, Risk, Step, Work};
 use crate::observed::PlanContext;
-use crate::observed::omitted::OmittedObjects;
+use crate::observed::omitted_from_spec::OmittedObjects;
 use crate::observed::rgmanager::Rgmanager;
 use planner_trait::{Assessment, Planner};
 
@@ -100,7 +100,7 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
         request_filter::remove_unrelated_steps(&cx, request, &mut found);
     }
     #[cfg(test)]
-    mutant::remove_dependency(&cx, &mut found);
+    mutation_hooks::remove_dependency(&cx, &mut found);
     safety::guard(&cx, &mut found);
     for step in &mut found.steps {
         block_if_not_allowed(step, intent);

@@ -7,7 +7,7 @@ use super::every_section_has_a_planner::HasPlanner;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::{Mount, MountState};
 use crate::observed::services::adopted_mounts;
-use crate::observed::{PlanContext, units};
+use crate::observed::{PlanContext, systemd_units};
 use unit::MountPlanner;
 
 pub(super) use mount_point::mount_points_sealed;
@@ -18,7 +18,7 @@ impl HasPlanner for Mount {}
 
 impl Planner for Mounts {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
-        let units = units::by_node(cx);
+        let units = systemd_units::by_node(cx);
         let adopted = adopted_mounts(cx);
         for (name, mount) in cx.spec.mounts.iter().filter(|(name, _)| !adopted.contains(name)) {
             for node in mount.on(cx.spec) {

@@ -10,7 +10,7 @@ use super::{postgresql, split_brain_guard};
 use crate::desired::{Hosts, Node, conditions, packages, subjects};
 use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, SpecPath, Step, UnknownReason, Verb};
 use crate::observed::pacemaker::is_standby;
-use crate::observed::units::{self, Units};
+use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, drain_messages};
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::{corosync, gluster, node, systemd};
@@ -26,7 +26,7 @@ impl HasPlanner for Node {}
 impl Planner for NodeBasics {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         let hosts_lines = hosts::lines(cx.spec);
-        for (name, units) in units::by_node(cx) {
+        for (name, units) in systemd_units::by_node(cx) {
             let facts = cx.node_facts(name);
             hosts::assess(cx, name, &hosts_lines, found);
             match facts {
@@ -156,7 +156,7 @@ fn missing<T>(seen: &Observed<T>) -> Option<&Condition> {
 fn glusterd(cx: &PlanContext<'_>, name: &NodeName, units: &Units, found: &mut Assessment) {
     let condition = conditions::daemon_running(name, gluster::DAEMON);
     let unit = match units {
-        Observed::Known(units) => units::glusterd(units),
+        Observed::Known(units) => systemd_units::glusterd(units),
         Observed::Pending(_) => systemd::Unit::default(),
         Observed::Unknown(UnknownReason::NotAsked) => return,
         Observed::Unknown(why) => {

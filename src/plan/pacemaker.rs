@@ -17,7 +17,7 @@ mod heal_gate_steps;
 mod impact;
 mod recover;
 mod requests;
-mod shared_context;
+mod running_cluster;
 #[cfg(test)]
 mod tests;
 mod transaction;
@@ -34,12 +34,12 @@ use crate::model::{
     Cause, NodeName, Observed, Place, Request, ServiceName, SpecPath, Step, Subject, UnknownReason, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, drain_messages, omitted};
+use crate::observed::{PlanContext, drain_messages, omitted_from_spec};
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 use defer_new_services::Stage;
 use desired_config::desired_config;
-use shared_context::{POLL, RunningCluster, wait_for_election};
+use running_cluster::{POLL, RunningCluster, wait_for_election};
 use transaction::push;
 
 pub(super) use drain_checks::{wait_for_services, why_only_on};
@@ -160,7 +160,7 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     }
     warn_of_stray_constraints(cluster, found);
     check_measured(spec, &pacemaker.fence_times(), &mut found.findings);
-    if let Some((what, section)) = omitted::object_without_definition(spec, &pacemaker.cib) {
+    if let Some((what, section)) = omitted_from_spec::object_without_definition(spec, &pacemaker.cib) {
         return found.add_step(block_object_without_definition(cluster, &what, section));
     }
     if let Some(conflict) = adopted::conflict(cluster) {

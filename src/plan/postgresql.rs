@@ -8,7 +8,7 @@ mod config;
 mod data_directory;
 mod disable_default_server;
 mod reload_or_restart;
-mod roles;
+mod roles_and_databases;
 mod same_version;
 #[cfg(test)]
 mod tests;
@@ -32,7 +32,7 @@ impl Planner for Databases {
         for database in Database::all(cx) {
             config::assess(&database, found);
             data_directory::assess(&database, found);
-            roles::assess(&database, found);
+            roles_and_databases::assess(&database, found);
         }
     }
 }

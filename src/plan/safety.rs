@@ -73,7 +73,7 @@ pub(super) fn guard(cx: &PlanContext<'_>, found: &mut Assessment) {
         #[cfg(not(test))]
         (rule.apply)(cx, found);
         #[cfg(test)]
-        super::mutant::apply(rule, cx, found);
+        super::mutation_hooks::apply(rule, cx, found);
     }
 }
 

@@ -6,12 +6,12 @@
 
 use std::collections::BTreeMap;
 
-use super::files;
+use super::ensure_file;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::{Brick, Spec, Volume, conditions, heal_gates, subjects};
 use crate::model::{Cause, Difference, NodeName, Observed, Place, Step, Subject, SubjectKind, Verb, VolumeName};
 use crate::observed::gluster::GlusterState;
-use crate::observed::{PlanContext, units};
+use crate::observed::{PlanContext, systemd_units};
 use crate::tools::node::BrickDir;
 use crate::tools::split_brain_guard::{self, GuardedPair, SCRIPT_FILE, UNIT_FILE};
 use crate::tools::{gluster, node, systemd};
@@ -37,10 +37,10 @@ impl Planner for SplitBrainGuard {
             }
             let replicas: Vec<GuardedPair<'_>> = pairs.iter().map(|pair| pair.parameters(cx.spec, &gluster)).collect();
             let text = split_brain_guard::unit(&owner, &replicas);
-            files::ensure_text(cx, (SCRIPT_FILE, name), split_brain_guard::script(), node::write, found);
+            ensure_file::ensure_text(cx, (SCRIPT_FILE, name), split_brain_guard::script(), node::write, found);
             // Without the script, the unit would keep glusterd from starting.
             let unit = cx.query(name, &node::text_of(UNIT_FILE));
-            let unit = files::compare((UNIT_FILE, name), &unit, &text, node::write(UNIT_FILE, &text), found);
+            let unit = ensure_file::compare((UNIT_FILE, name), &unit, &text, node::write(UNIT_FILE, &text), found);
             let is_written = unit.is_some();
             found.steps.extend(unit.map(|step| step.requires(conditions::file_written(SCRIPT_FILE, name))));
             found.steps.extend(reload_systemd(cx, name, is_written));
@@ -94,8 +94,8 @@ fn pairs<'a>(
 
 /// Reloads systemd after glusterd's unit has changed, or if this plan changes it (`is_written`).
 fn reload_systemd(cx: &PlanContext<'_>, name: &NodeName, is_written: bool) -> Option<Step> {
-    let units = units::of_node(cx, name);
-    let unit = units::glusterd(units.known()?);
+    let units = systemd_units::of_node(cx, name);
+    let unit = systemd_units::glusterd(units.known()?);
     let step = || {
         let summary = format!("reload systemd unit files on {name}");
         let step = Step::run(&subject(name), Verb::Reload, summary, Place::On(name.clone()), systemd::reload());
@@ -180,7 +180,8 @@ pub(super) fn nodes_waiting_for<'a>(cx: &'a PlanContext<'_>, lost: &NodeName) ->
     }
     let gluster = GlusterState::observed(cx);
     let waits = |name: &&NodeName| {
-        let off = units::of_node(cx, name).known().is_some_and(|units| !units::glusterd(units).active());
+        let off =
+            systemd_units::of_node(cx, name).known().is_some_and(|units| !systemd_units::glusterd(units).active());
         let pairs = pairs(&gluster, &guarded, name);
         off && pairs.iter().any(|pair| pair.other.node == *lost && why_not_served(cx.spec, &gluster, pair).is_some())
     };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::ReadSecret;
 use crate::desired::{FenceDevice, Spec};
 use crate::model::{FenceDeviceName, Findings, NodeName, SecretError, SpecPath};
-use crate::tools::cluster_conf::old_option;
+use crate::tools::rgmanager_mappings::old_option;
 use crate::tools::xml::Element;
 
 /// The Pacemaker fence option that becomes the attribute `action` in `cluster.conf`.

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::desired::{Service, Spec, Timeouts, ids};
+use crate::desired::{Service, Spec, Timeouts, pacemaker_ids};
 use crate::model::{Findings, ServiceName, SpecPath};
-use crate::tools::cluster_conf::start_order;
+use crate::tools::rgmanager_mappings::start_order;
 use crate::tools::xml::Element;
 
 /// The elements of all resources. rgmanager sorts siblings by their type. A resource that would start too early becomes
 /// a child of the one before it.
 pub(super) fn tree(spec: &Spec, name: &ServiceName, service: &Service, findings: &mut Findings) -> Vec<Element> {
-    let ids = ids::members(name, service);
+    let ids = pacemaker_ids::members(name, service);
     let mut elements = Vec::new();
     for (index, (resource, id)) in service.resources.iter().zip(&ids).enumerate() {
         let path = SpecPath::of(["services", name.as_str(), "resources"]).at(index);

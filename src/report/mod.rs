@@ -1,11 +1,11 @@
 //! The reports of `status`, `status --history` and `runbook`. They use the same answers as a plan.
 
-mod history;
+mod outage_history;
 mod pacemaker_status;
 mod rgmanager_status;
 mod runbook;
 mod status;
 
-pub use history::history;
+pub use outage_history::history;
 pub use runbook::runbook;
 pub use status::status;

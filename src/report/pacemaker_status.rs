@@ -7,7 +7,7 @@ use crate::model::{
 };
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, corosync, fence_secrets, gates, services};
+use crate::observed::{PlanContext, corosync, fence_secrets, heal_gate_state, services};
 use crate::tools::pacemaker::{FencingRecord, MemberState};
 
 pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: &mut Vec<String>) -> ManagerStatus {
@@ -87,7 +87,7 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
     let should_run = spec.services[name].should_run(Some(target_role));
     let is_stopped = pacemaker.state.is_group_stopped(id);
     if should_run && is_stopped {
-        status.waits_for = gates::why_closed(pacemaker, spec, name).map(gates::ClosedGate::message);
+        status.waits_for = heal_gate_state::why_closed(pacemaker, spec, name).map(heal_gate_state::ClosedGate::message);
     }
     let state = match owner {
         _ if pacemaker.cib.resource(id).is_none() => ServicePhase::NotConfigured,

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use crate::desired::heal_gates::brick_parameter;
-use crate::desired::{Brick, Resource, Service, Spec, Volume, VolumeState, ids};
+use crate::desired::{Brick, Resource, Service, Spec, Volume, VolumeState, pacemaker_ids};
 use crate::model::{Chapter, Command, Instruction, NodeName, Runbook, ServiceName, VolumeName};
 use crate::tools::{corosync, gluster, heal_gate, node, pacemaker, postgresql};
 
@@ -303,7 +303,7 @@ impl<'a> Replicas<'a> {
     }
 
     fn set_gate(&self, sets: &str) -> String {
-        let gate = ids::gate(self.name);
+        let gate = pacemaker_ids::gate(self.name);
         format!("crm_resource --resource {gate} --set-parameter sets --parameter-value '{sets}'")
     }
 }

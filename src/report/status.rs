@@ -9,10 +9,10 @@ use crate::model::{
     VolumeName, VolumePhase, VolumeStatus,
 };
 use crate::observed::gluster::GlusterState;
-use crate::observed::omitted::OmittedObjects;
+use crate::observed::omitted_from_spec::OmittedObjects;
 use crate::observed::pacemaker::is_standby;
 use crate::observed::rgmanager::Rgmanager;
-use crate::observed::units::{self, Units};
+use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, bricks, databases, drain_messages};
 use crate::tools::gluster::{self, PeerState, Pool};
 use crate::tools::mounts;
@@ -38,7 +38,7 @@ fn of_complete_spec(cx: &PlanContext<'_>) -> Status {
         health: Health::Healthy,
         because: Vec::new(),
         notices: Vec::new(),
-        nodes: units::by_node(cx).into_iter().map(|(name, units)| node(cx, name, &units)).collect(),
+        nodes: systemd_units::by_node(cx).into_iter().map(|(name, units)| node(cx, name, &units)).collect(),
         pool: Vec::new(),
         volumes: Vec::new(),
         bricks: Vec::new(),
@@ -72,7 +72,7 @@ fn node(cx: &PlanContext<'_>, name: &NodeName, units: &Units) -> NodeStatus {
         drained: cx.is_drained(name),
         os: facts.map(|facts| facts.os.clone()),
         glusterfs: version(gluster::PACKAGE).map(|found| found.map_or(Installed::Missing, Installed::Version)),
-        glusterd: units.known().map(|units| units::glusterd(units).active()),
+        glusterd: units.known().map(|units| systemd_units::glusterd(units).active()),
     }
 }
 

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::{command_judge, compare_clusters};
+use super::{command_safety, compare_clusters};
 use crate::desired::Spec;
 use crate::model::{
     Allow, Approval, Command, Effect, Failure, Intent, Lease, NodeName, Outcome, Output, Plan, Program, Report,
@@ -155,9 +155,9 @@ impl<'a> RecordingTransport<'a> {
         let command = &complete;
         let before = self.sim.world().clone();
         let machine = Machine::from(node);
-        let risk = command_judge::risk_of(&before, &machine, command);
-        let description = command_judge::describe(&machine, command);
-        if let Some(reason) = command_judge::always_wrong(&before, &machine, command) {
+        let risk = command_safety::risk_of(&before, &machine, command);
+        let description = command_safety::describe(&machine, command);
+        if let Some(reason) = command_safety::always_wrong(&before, &machine, command) {
             self.log().violations.push(format!("{description}: {reason}"));
         }
         let start = Instant::now();
@@ -165,7 +165,7 @@ impl<'a> RecordingTransport<'a> {
         if self.interference == Interference::RunTwice {
             outcome = run(command).await;
         }
-        if let Some(reason) = command_judge::unsafe_state(&self.sim.world()) {
+        if let Some(reason) = command_safety::unsafe_state(&self.sim.world()) {
             self.log().violations.push(format!("after {description}: {reason}"));
         }
         let changed_nothing = || compare_clusters::is_same(&before, &self.sim.world(), self.spec, &machine);
@@ -181,7 +181,7 @@ impl<'a> RecordingTransport<'a> {
             },
         };
         let no_effect = || changed_nothing().then(|| "it changed nothing".to_owned());
-        let problem = failure.or_else(|| command_judge::wrong_without_faults(&before, command)).or_else(no_effect);
+        let problem = failure.or_else(|| command_safety::wrong_without_faults(&before, command)).or_else(no_effect);
         self.log().changes.push(ExecutedChange { description, risk, during: (start, Instant::now()), problem });
         outcome
     }

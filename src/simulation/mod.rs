@@ -16,14 +16,14 @@
 mod adoption;
 mod approval;
 pub(crate) mod cluster_gen;
-mod command_judge;
+mod command_safety;
 mod compare_clusters;
 mod deleted_spec_lines;
 pub(crate) mod harness;
 mod heal_gate;
 mod maintenance;
 mod mutants;
-mod omitted;
+mod omitted_from_spec;
 mod pacemaker_gen;
 mod scenario;
 mod seeds;

@@ -12,7 +12,7 @@ use super::harness::{Interference, with_paused_clock};
 use super::scenario::{RunSummary, Scenario};
 use super::seeds;
 use crate::model::Command;
-use crate::plan::mutant::{Mutation, record_effects, without};
+use crate::plan::mutation_hooks::{Mutation, record_effects, without};
 
 /// The largest number of scenarios that are tried for each mutation.
 const SCENARIOS_MAX: usize = 100;

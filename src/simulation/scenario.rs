@@ -11,7 +11,7 @@ use tokio::time::sleep;
 use super::compare_clusters::{self, NormalizedState, diff, normalize};
 use super::harness::{ApplyOptions, Interference, RecordingTransport, WorldClock, apply};
 use super::seeds::Rng;
-use super::{cluster_gen, command_judge, spec_gen};
+use super::{cluster_gen, command_safety, spec_gen};
 use crate::desired::{Hosts, Spec, VolumeState};
 use crate::model::{Allow, Approval, Command, Effect, Facts, Intent, Plan, Report, Risk, Verdict};
 use crate::plan;
@@ -130,9 +130,9 @@ impl Scenario {
             queries: trace.into_iter().map(|t| t.command).filter(|c| c.effect == Effect::Reads).collect(),
             transcript: log.transcript(),
         };
-        let counts = command_judge::file_counts(&transport.sim.world());
+        let counts = command_safety::file_counts(&transport.sim.world());
         let has_fewer = |(path, files): &(String, u64)| counts.get(path).copied().unwrap_or(0) < *files;
-        match command_judge::file_counts(&self.world).into_iter().find(has_fewer) {
+        match command_safety::file_counts(&self.world).into_iter().find(has_fewer) {
             Some((path, files)) => {
                 Err(self.failure(&format!("{path} had {files} files and has fewer now"), &summary.transcript))
             }

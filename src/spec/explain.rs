@@ -297,7 +297,7 @@ fn any_value(schema: &Value) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::spec::yaml;
+    use crate::spec::yaml_parser;
 
     #[test]
     fn a_section_is_explained_with_its_keys_and_an_example() {
@@ -352,7 +352,7 @@ mod tests {
         let mut problems = Vec::new();
         for Explanation { path, text, kind, example, .. } in all {
             let example = code(&text).map(str::to_owned).or(example).unwrap_or_default();
-            let (root, findings) = yaml::parse(&example);
+            let (root, findings) = yaml_parser::parse(&example);
             let is_valid = root.is_some() && findings.is_empty() && example.contains(':');
             if text.is_empty() || kind.is_empty() || !is_valid {
                 problems.push(format!("{path}: {example}"));

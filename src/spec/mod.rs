@@ -13,8 +13,8 @@ mod explain;
 mod schema;
 mod tree_to_spec;
 mod write;
-mod yaml;
 mod yaml_deserializer;
+mod yaml_parser;
 mod yaml_tree;
 
 use std::fs::File;
@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 pub use explain::{UnknownKey, explain, explain_all};
 pub use schema::schema;
 pub use write::{Comments, write};
-pub use yaml::MAX_SIZE;
+pub use yaml_parser::MAX_SIZE;
 
 use crate::desired::{self, Spec};
 use crate::model::{ClusterName, Findings, Located, Position, Severity, Source, SpecPath};
@@ -53,7 +53,7 @@ impl LoadedSpec {
         if findings.0.is_empty() {
             return;
         }
-        let (root, _) = yaml::parse(&self.source.text);
+        let (root, _) = yaml_parser::parse(&self.source.text);
         let locate = |path: &SpecPath| root.as_ref().map_or_else(Position::first, |root| root.locate(path));
         self.findings.extend(findings.0.into_iter().map(|finding| Located { at: locate(&finding.path), finding }));
         sort(&mut self.findings);
@@ -123,7 +123,7 @@ pub fn bytes(path: &Path) -> Result<Vec<u8>, LoadError> {
 
 fn read_limited(from: impl io::Read, path: &Path) -> Result<Vec<u8>, LoadError> {
     let mut bytes = Vec::new();
-    let limit = yaml::MAX_SIZE as u64 + 1;
+    let limit = yaml_parser::MAX_SIZE as u64 + 1;
     from.take(limit).read_to_end(&mut bytes).map_err(|error| unreadable(path, error))?;
     Ok(bytes)
 }
@@ -154,20 +154,20 @@ fn unreadable(path: &Path, source: io::Error) -> LoadError {
 #[must_use]
 pub fn from_bytes(name: &str, bytes: Vec<u8>) -> LoadedSpec {
     let name = name.to_owned();
-    match yaml::decode(bytes) {
+    match yaml_parser::decode(bytes) {
         Ok(text) => {
             let (spec, findings) = from_text(&text);
             LoadedSpec { spec, source: Source { name, text }, findings }
         }
         Err(invalid) => {
-            let yaml::InvalidText { text, finding } = *invalid;
+            let yaml_parser::InvalidText { text, finding } = *invalid;
             LoadedSpec { spec: None, source: Source { name, text }, findings: vec![finding] }
         }
     }
 }
 
 fn from_text(text: &str) -> (Option<Spec>, Vec<Located>) {
-    let (root, mut findings) = yaml::parse(text);
+    let (root, mut findings) = yaml_parser::parse(text);
     let mut spec = None;
     if let Some(root) = root {
         match tree_to_spec::read(&root) {

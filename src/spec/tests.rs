@@ -93,7 +93,7 @@ fn files_that_are_not_valid_text_are_rejected_with_a_position() {
     assert_findings("# only a comment\n", &["1:1 empty"]);
     assert_findings("a: b\0", &["1:5 control-character"]);
     assert_findings("\u{feff}a: b", &["1:1 byte-order-mark"]);
-    assert_findings(&"x".repeat(yaml::MAX_SIZE + 1), &["1:1 too-large"]);
+    assert_findings(&"x".repeat(yaml_parser::MAX_SIZE + 1), &["1:1 too-large"]);
     let loaded = from_bytes("test.yaml", b"cluster: c\nname: \xff\n".to_vec());
     assert_eq!((loaded.findings[0].at.line, loaded.findings[0].at.column), (2, 7));
     assert_eq!(loaded.findings[0].finding.code, "not-utf8");

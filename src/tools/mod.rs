@@ -4,23 +4,23 @@
 //! retried, because that depends on the program.
 
 pub mod bench;
-pub mod cluster_conf;
 pub mod corosync;
 pub mod fence_agents;
 pub mod gluster;
 pub mod gluster_options;
 pub mod heal_gate;
-pub mod history;
 pub mod join_after_heal;
 pub mod mounts;
 pub mod network;
 pub mod node;
+pub mod outage_logs;
 pub mod pacemaker;
 pub mod postgresql;
 #[cfg(test)]
 pub(crate) mod recorded_output;
 pub mod replica_age;
 pub mod rgmanager;
+pub mod rgmanager_mappings;
 pub mod scripts;
 pub mod secret_files;
 pub mod split_brain_guard;

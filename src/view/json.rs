@@ -104,7 +104,7 @@ fn text(value: &impl Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{benchmark, history, import, plan_text, report, status};
+    use super::super::{benchmark, import, outage_history, plan_text, report, status};
     use super::*;
     use crate::model::ServicePhase;
 
@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     fn the_history_schema_is_up_to_date() {
-        let document = Document::new(history::tests::eventful(), None);
+        let document = Document::new(outage_history::tests::eventful(), None);
         assert_schema("history", &history_schema(), &document.text());
     }
 

@@ -4,13 +4,14 @@
 //! of a value are made from the same value, so they have the same content.
 
 pub mod benchmark;
+pub mod compare_saved_plan;
 pub mod diagnostics;
 pub mod dot;
 pub mod explain;
-pub mod history;
 pub mod import;
 pub mod json;
 pub mod metrics;
+pub mod outage_history;
 mod per_cluster_output;
 mod plan_overview;
 mod plan_symbols;
@@ -18,7 +19,6 @@ pub mod plan_text;
 mod progress;
 pub mod report;
 pub mod runbook;
-pub mod saved_plan;
 pub mod status;
 pub mod status_page;
 mod wrap_and_colour;

@@ -14,13 +14,13 @@
 //! - When a spec changes, the tick that uses the old version ends after its running steps.
 //! - Each change of state is logged once.
 
-mod change_log;
-mod cluster;
+mod cluster_tick;
 mod last_state_and_counters;
+mod log_dedup;
 mod log_event;
-mod notifier;
 mod notify_systemd;
-mod recoveries;
+mod on_change_hook;
+mod recovery_detector;
 mod scheduler;
 mod server;
 mod spec_files;
@@ -51,10 +51,10 @@ use crate::spec::LoadError;
 use crate::view::count;
 use crate::view::metrics::{self, ClusterMetrics, Metrics};
 use crate::view::status_page::{self, ClusterView};
-use cluster::WatchedCluster;
+use cluster_tick::WatchedCluster;
 use last_state_and_counters::{Record, Tick};
-use notifier::Notifier;
 use notify_systemd::SystemdNotifier;
+use on_change_hook::Notifier;
 use scheduler::Scheduler;
 use server::{Content, Page, PageRequest};
 use spec_files::SpecFiles;

@@ -1,8 +1,8 @@
 //! Checks that the documentation matches the project: links, names of tests, commands and their output, and the
 //! generated reference.
 
-mod commands;
 mod reference;
+mod run_examples;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
 //! Tests `node replace` on the embedded simulated cluster: with every kind of volume, and with bricks that move to new
-//! paths. `tests/lab/soak/replace.rs` does the same with real daemons.
+//! paths. `tests/lab/soak/replace_node.rs` does the same with real daemons.
 
 use std::path::PathBuf;
 

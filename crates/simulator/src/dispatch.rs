@@ -3,7 +3,7 @@
 use super::call_and_output::{self, Call, Fake};
 use super::world::World;
 use super::{
-    brick_scripts, cluster, files, gluster, journal, lease, mounts, packages, query_scripts, rgmanager,
+    brick_scripts, cluster, files, gluster, journald, lease, mounts, packages, query_scripts, rgmanager,
     split_brain_guard, systemd,
 };
 use crate::{NodeName, Output};
@@ -44,7 +44,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "query-devices" => query_scripts::query_devices,
         "query-names" => query_scripts::query_names,
         "query-ports" => query_scripts::query_ports,
-        "query-history" => journal::query_history,
+        "query-history" => journald::query_history,
         "write-file" => files::write_file,
         "remove-file" => files::remove_file,
         "write-hosts" => files::write_hosts,

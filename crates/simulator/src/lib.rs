@@ -8,6 +8,7 @@
 //! Time is simulated: each program takes some, and [`World::advance`] adds more. A [`Store`] keeps a world in a file,
 //! which several processes can use at the same time.
 
+mod advance_time;
 mod brick_scripts;
 mod call_and_output;
 mod cluster;
@@ -16,7 +17,7 @@ mod dispatch;
 mod fault_injection;
 mod files;
 mod gluster;
-mod journal;
+mod journald;
 mod lease;
 mod memo;
 mod mounts;
@@ -26,13 +27,13 @@ mod query_scripts;
 mod rgmanager;
 mod split_brain_guard;
 mod systemd;
-mod time;
 mod world;
 mod world_file;
 
 #[cfg(test)]
 mod tests;
 
+pub use advance_time::start_bricks;
 pub use call_and_output::Output;
 pub use cluster::{
     CibCopy, Element, FenceMode, GateEvent, GateRule, dc_of, has_pending_fencing, has_votes, kill_corosync,
@@ -42,6 +43,5 @@ pub use disks::{ActiveMount, Directory, LocalFilesystem};
 pub use lease::lease_holder;
 pub use mounts::{brick_answers, can_mount};
 pub use node::{Active, Alias, BrickRef, File, Node, NodeName, Peer, Volume};
-pub use time::start_bricks;
 pub use world::{Cut, World, WorldFileError, mix};
 pub use world_file::Store;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::{CorosyncDaemon, NodePacemaker, StartedResource};
 use super::disks::{ActiveMount, Directory, LocalFilesystem};
-use super::journal::NodeLogs;
+use super::journald::NodeLogs;
 use super::memo::Memo;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -5,7 +5,7 @@ use super::cluster::{COROSYNC, JOIN, PACEMAKER, QDEVICE};
 use super::disks::ActiveMount;
 use super::node::{Active, Unit};
 use super::world::World;
-use super::{mounts, split_brain_guard, time};
+use super::{advance_time, mounts, split_brain_guard};
 use crate::{NodeName, Output, cluster};
 
 const UNIT_FOLDER: &str = "/etc/systemd/system/";
@@ -250,7 +250,7 @@ fn start_glusterd(world: &mut World, at: &NodeName) {
     node.glusterd.started_ms = now;
     node.glusterd.bricks_from_peers.clear();
     node.glusterd.shd_pid = node.new_pid();
-    time::start_bricks(world, at);
+    advance_time::start_bricks(world, at);
 }
 
 fn stop_unit(world: &mut World, at: &NodeName, unit: &str) -> Result<(), UnitError> {

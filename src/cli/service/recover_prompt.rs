@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use super::super::CliError;
 use super::super::for_each_spec::Cluster;
-use super::super::request::{confirm_discard, confirm_off};
+use super::super::one_time_request::{confirm_discard, confirm_off};
 use crate::desired::{Spec, Volume};
 use crate::model::{BrickStatus, MemberPhase, NodeName, ServiceName, Status, VolumeName};
 use crate::view::Ui;

@@ -5,14 +5,14 @@
 pub(super) mod agent_options;
 mod corosync;
 mod cross_checks;
-mod domains;
 mod exceptions;
+mod failover_domains;
 mod fence_device;
 mod fence_options;
 mod fencing;
 mod floating_addresses;
 mod heal_gates;
-mod ids;
+mod id_conflicts;
 mod list_secrets;
 mod mounts;
 mod nodes;
@@ -43,9 +43,9 @@ static RULES: &[fn(&Spec, &mut Findings)] = &[
     corosync::check,
     heal_gates::check,
     fencing::check,
-    domains::check,
+    failover_domains::check,
     services::check,
-    ids::check,
+    id_conflicts::check,
     cross_checks::check,
 ];
 

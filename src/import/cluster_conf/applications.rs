@@ -5,7 +5,7 @@ use super::resources::{Parameters, ResourceElement, check_attributes, ocf};
 use crate::desired::Resource;
 use crate::import::element_log::ElementLog;
 use crate::model::SpecPath;
-use crate::tools::cluster_conf::counterpart;
+use crate::tools::rgmanager_mappings::counterpart;
 
 /// Converts an application such as Apache, or reports why Pacemaker cannot run it.
 pub(super) fn convert(

@@ -12,7 +12,7 @@ use crate::import::names::free_name;
 use crate::import::secrets::SecretFiles;
 use crate::model::secret_masking::is_secret;
 use crate::model::{AgentName, FenceDeviceName, NodeName, SpecPath};
-use crate::tools::cluster_conf::current_option;
+use crate::tools::rgmanager_mappings::current_option;
 
 /// The name that current fence agents prefer for an option.
 fn option_name(agent: &AgentName, name: &str) -> String {

@@ -2,9 +2,9 @@
 
 mod applications;
 mod attributes;
-mod domains;
-mod drop_invalid;
+mod failover_domains;
 mod fencing;
+mod make_valid;
 mod nodes;
 mod resources;
 mod services;
@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use roxmltree::Node as Xml;
 
 use attributes::text;
-use domains::ImportedDomains;
+use failover_domains::ImportedDomains;
 use fencing::FenceDevices;
 use nodes::ImportedNodes;
 use services::ImportedServices;
@@ -61,8 +61,8 @@ pub(super) fn import(file: &SourceFile<'_>, mut secrets: SecretFiles) -> Result<
     if spec::write(&spec, log.comments()).len() > spec::MAX_SIZE {
         return Err(file.error(root, "the spec would be larger than 1 MiB, which is too large for one cluster", ""));
     }
-    let elements = drop_invalid::RemovableElements { devices: fencing.elements, services: services.elements };
-    drop_invalid::repair(&mut spec, elements, &mut log);
+    let elements = make_valid::RemovableElements { devices: fencing.elements, services: services.elements };
+    make_valid::repair(&mut spec, elements, &mut log);
     let Notes { elements, suggestions, comments } = log.finish();
     Ok(Draft { spec, is_adoption: false, comments, secrets, elements, suggestions })
 }

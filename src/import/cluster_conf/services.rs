@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use roxmltree::{Node as Xml, NodeId};
 
 use super::attributes::{flag, text};
-use super::domains::ImportedDomains;
+use super::failover_domains::ImportedDomains;
 use super::resources::{self, ResourceElement};
 use crate::desired::{HealGate, Lsb, Recovery, Resource, Service};
 use crate::import::element_log::ElementLog;
 use crate::import::names::free_name;
 use crate::model::{Interval, ServiceName, SpecPath};
-use crate::tools::cluster_conf::start_order;
+use crate::tools::rgmanager_mappings::start_order;
 
 #[derive(Default)]
 pub(super) struct ImportedServices {

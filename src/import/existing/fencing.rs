@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::SpecBuilder;
-use super::resources::parameters;
+use super::services::parameters;
 use crate::desired::{FenceDevice, Fencing};
 use crate::import::secrets::may_have_secret;
 use crate::model::secret_masking::is_secret;

@@ -8,7 +8,7 @@ mod fencing;
 mod fstab;
 mod make_valid;
 mod report;
-mod resources;
+mod services;
 mod suggestions;
 mod volumes;
 

@@ -71,7 +71,10 @@ fn a_cluster_gives_a_valid_spec_with_everything_that_it_can_express() {
     assert!(!check_all(spec).has_errors());
     assert_eq!((spec.cluster.as_str(), spec.nodes.len()), ("shop", 2));
     let service = &spec.services["shop.all"];
-    assert_eq!(crate::desired::ids::members(spec.services.keys().next().unwrap(), service), ["vip_1", "files", "db"]);
+    assert_eq!(
+        crate::desired::pacemaker_ids::members(spec.services.keys().next().unwrap(), service),
+        ["vip_1", "files", "db"]
+    );
     assert_eq!(service.heal_gate, HealGate::Off, "the cluster has no heal gates");
     assert!(spec.failover_domains["shop.all"].nodes.contains_key("web1"));
     assert!(spec.exceptions.contains_key(&Exception::SetOnOneNode), "{:?}", spec.exceptions);

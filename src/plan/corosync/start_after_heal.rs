@@ -5,9 +5,9 @@ use super::conditions::join_files_written;
 use crate::desired::{Spec, Start, VolumeState, corosync_conf, subjects};
 use crate::model::{Difference, NodeName, Place, Step, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
-use crate::observed::units;
+use crate::observed::systemd_units;
 use crate::plan::planner_trait::Assessment;
-use crate::plan::{files, split_brain_guard};
+use crate::plan::{ensure_file, split_brain_guard};
 use crate::tools::join_after_heal::{self, JoinUnit, SCRIPT_FILE, UNIT, UNIT_FILE};
 use crate::tools::{node, systemd};
 
@@ -22,8 +22,8 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
         match corosync_conf::start(state.spec()) {
             Start::OnBoot => remove(state, name, membership, found),
             Start::AfterHeal => {
-                files::ensure_text(state.cx, (SCRIPT_FILE, name), join_after_heal::script(), node::write, found);
-                files::ensure_text(state.cx, (UNIT_FILE, name), &unit(state.spec(), name), node::write, found);
+                ensure_file::ensure_text(state.cx, (SCRIPT_FILE, name), join_after_heal::script(), node::write, found);
+                ensure_file::ensure_text(state.cx, (UNIT_FILE, name), &unit(state.spec(), name), node::write, found);
                 enable(state, name, membership, found);
             }
         }
@@ -48,7 +48,7 @@ pub(super) fn unit(spec: &Spec, node: &NodeName) -> String {
 fn enable(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership, found: &mut Assessment) {
     let subject = subjects::member(state.spec(), node);
     let place = || Place::On(node.clone());
-    let early: Vec<&str> = units::CLUSTER.into_iter().filter(|unit| membership.unit(unit).enabled).collect();
+    let early: Vec<&str> = systemd_units::CLUSTER.into_iter().filter(|unit| membership.unit(unit).enabled).collect();
     if !early.is_empty() {
         let summary = format!("disable Corosync and Pacemaker at boot on {node}");
         let mut step = Step::run(&subject, Verb::Disable, summary, place(), systemd::disable(&early));

@@ -4,7 +4,7 @@ use super::conditions::{conf_written, has_first_cib, has_key, join_files_written
 use crate::desired::{Start, conditions, corosync_conf, subjects};
 use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, Step, Subject, UnknownReason, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
-use crate::observed::units::{self, COROSYNC, PACEMAKER};
+use crate::observed::systemd_units::{self, COROSYNC, PACEMAKER};
 use crate::plan::maintenance;
 use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::{corosync, join_after_heal, pacemaker, systemd};
@@ -55,8 +55,8 @@ fn membership_of(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMe
     if joins_by_itself && corosync_conf::start(state.spec()) == Start::AfterHeal {
         return found.add_step(wait("its bricks are not healed yet").provides(joined));
     }
-    let is_any_changing = units::CLUSTER.iter().any(|unit| is_changing(unit));
-    if is_any_changing || units::CLUSTER.iter().all(|unit| is_active(unit)) {
+    let is_any_changing = systemd_units::CLUSTER.iter().any(|unit| is_changing(unit));
+    if is_any_changing || systemd_units::CLUSTER.iter().all(|unit| is_active(unit)) {
         // An unreachable node does not come back while others wait for it.
         let missing = state.missing_for_quorum(node).into_iter();
         let others = missing.map(|other| conditions::daemon_running(other, corosync::DAEMON));
@@ -74,9 +74,9 @@ fn membership_of(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMe
 fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership) -> Step {
     let first = state.is_off_everywhere();
     let command = match corosync_conf::start(state.spec()) {
-        Start::OnBoot if state.is_adopted() => systemd::start(&units::CLUSTER),
-        Start::OnBoot => systemd::enable_all_now(&units::CLUSTER),
-        Start::AfterHeal if first => systemd::start(&units::CLUSTER),
+        Start::OnBoot if state.is_adopted() => systemd::start(&systemd_units::CLUSTER),
+        Start::OnBoot => systemd::enable_all_now(&systemd_units::CLUSTER),
+        Start::AfterHeal if first => systemd::start(&systemd_units::CLUSTER),
         // Another step enables it at boot.
         Start::AfterHeal => systemd::start(&[join_after_heal::UNIT]),
     };
@@ -98,7 +98,7 @@ fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership
     if corosync_conf::start(state.spec()) == Start::AfterHeal && !first {
         step = join_files_written(node).into_iter().fold(step, Step::requires);
     }
-    for unit in units::CLUSTER {
+    for unit in systemd_units::CLUSTER {
         let unit_now = membership.unit(unit);
         if !unit_now.active() {
             let seen = if unit_now.loaded { unit_now.active_state.as_str() } else { "not installed" };
@@ -113,7 +113,8 @@ fn enable(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
     if corosync_conf::start(state.spec()) == Start::AfterHeal {
         return;
     }
-    let disabled: Vec<&str> = units::CLUSTER.into_iter().filter(|unit| !membership.unit(unit).enabled).collect();
+    let disabled: Vec<&str> =
+        systemd_units::CLUSTER.into_iter().filter(|unit| !membership.unit(unit).enabled).collect();
     if disabled.is_empty() {
         return;
     }

@@ -1,6 +1,6 @@
 //! Tests the Corosync planner against fake nodes in various states.
 
-mod device;
+mod quorum_device;
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::model::{
     Allow, Answer, Cause, Command, Facts, Failure, Intent, NodeName, Outcome, Output, Plan, PlannedStep, Risk,
     StepState, SubjectKind, Work,
 };
-use crate::observed::units::QDEVICE;
+use crate::observed::systemd_units::QDEVICE;
 use crate::tools::{corosync, join_after_heal};
 
 const FILE: &str = "\

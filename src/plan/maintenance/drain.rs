@@ -11,7 +11,7 @@ use crate::model::{
     Command, Condition, Difference, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, units};
+use crate::observed::{PlanContext, systemd_units};
 use crate::plan::pacemaker::wait_for_services;
 use crate::plan::planner_trait::Assessment;
 use crate::plan::volumes::heal_now;
@@ -136,7 +136,7 @@ impl Drain<'_> {
 
     /// Adds the step that stops Pacemaker and Corosync cleanly, so that the drained node is not fenced.
     fn leave(&self, found: &mut Assessment) {
-        let units = units::running_cluster_units(&self.state.units);
+        let units = systemd_units::running_cluster_units(&self.state.units);
         if units.is_empty() {
             return found.met(self.is(SubjectState::OutOfTheCluster));
         }

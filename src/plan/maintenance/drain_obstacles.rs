@@ -7,7 +7,7 @@ use crate::desired::volume_shape;
 use crate::model::{Blocked, Cause, NodeName, Observed, ServiceName, Step, UnknownReason, Work};
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::units::{self, Units};
+use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, corosync, drain_messages};
 use crate::plan::pacemaker::{wait_for_services, why_only_on};
 use crate::plan::planner_trait::Assessment;
@@ -47,7 +47,7 @@ pub(super) struct DrainCandidate<'a> {
 impl<'a> DrainCandidate<'a> {
     pub(super) fn observed(cx: &'a PlanContext<'a>, node: &'a NodeName) -> Self {
         let pacemaker = cx.spec.has_manager().then(|| PacemakerState::observed(cx));
-        let (gluster, units) = (GlusterState::observed(cx), units::of_node(cx, node));
+        let (gluster, units) = (GlusterState::observed(cx), systemd_units::of_node(cx, node));
         Self { cx, node, gluster, pacemaker, units, marked: cx.is_drained(node) }
     }
 
@@ -63,7 +63,7 @@ impl<'a> DrainCandidate<'a> {
 
     /// Whether glusterd or a brick of the spec runs on the node to drain.
     pub(super) fn has_gluster_running(&self) -> bool {
-        let glusterd = self.units.known().map(units::glusterd).unwrap_or_default();
+        let glusterd = self.units.known().map(systemd_units::glusterd).unwrap_or_default();
         let dirs = self.gluster.brick_dirs.get(self.node).and_then(Observed::known);
         let served = dirs.is_some_and(|dirs| dirs.values().any(|dir| dir.process.is_some()));
         served || glusterd.active() || glusterd.active_state == "activating"
@@ -73,7 +73,7 @@ impl<'a> DrainCandidate<'a> {
     pub(super) fn is_stopped(&self) -> bool {
         self.units.known().is_some()
             && !self.has_gluster_running()
-            && units::running_cluster_units(&self.units).is_empty()
+            && systemd_units::running_cluster_units(&self.units).is_empty()
     }
 
     /// The services with a resource that runs on the node to drain.
@@ -120,7 +120,7 @@ impl<'a> DrainCandidate<'a> {
             Observed::Pending(_) => return Some(unknown("Pacemaker runs on no node that answers")),
             Observed::Unknown(why) => return Some(unknown(format!("the state of Pacemaker is unknown: {why}"))),
         };
-        if units::running_cluster_units(&self.units).is_empty() {
+        if systemd_units::running_cluster_units(&self.units).is_empty() {
             return None;
         }
         if pacemaker.state.maintenance {

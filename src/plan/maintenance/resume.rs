@@ -2,7 +2,7 @@
 //!
 //! The regular planners provide most steps. This module adds two: ending standby and removing the drain marker.
 
-use super::rejoin::{drained_survivor, healed_before_return, unprotected_service};
+use super::rejoin_conditions::{drained_survivor, healed_before_return, unprotected_service};
 use crate::desired::{Brick, VolumeState, conditions};
 use crate::model::{
     Cause, Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind,

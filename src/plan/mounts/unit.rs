@@ -7,7 +7,7 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::units::Units;
+use crate::observed::systemd_units::Units;
 use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::mounts::MountPointState;
 use crate::tools::pacemaker::ResourceState;

@@ -5,8 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::shared_context::RunningCluster;
-use crate::desired::{FenceDevice, MountResource, Recovery, Resource, Spec, fence_resource_names, ids, subjects};
+use super::running_cluster::RunningCluster;
+use crate::desired::{
+    FenceDevice, MountResource, Recovery, Resource, Spec, fence_resource_names, pacemaker_ids, subjects,
+};
 use crate::model::{
     Cause, DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Request, Step, Subject,
     SubjectKind, Verb,
@@ -163,7 +165,7 @@ pub(super) fn conflict(cluster: &RunningCluster<'_>) -> Option<Step> {
     let owned = cib.owned();
     let services = spec.present_services().find_map(|(name, service)| {
         let live = cib.top_level(name.as_str()).filter(|_| !owned.contains(name.as_str()))?;
-        let because = lost_by_service(live, &ids::members(name, service))?;
+        let because = lost_by_service(live, &pacemaker_ids::members(name, service))?;
         Some((subjects::service(name), because))
     });
     let device_ids =

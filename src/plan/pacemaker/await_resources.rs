@@ -1,12 +1,12 @@
 //! The steps for services and fence devices that do not run yet: wait for them, retry them, or report their failure.
 
 use super::heal_gate_steps;
-use super::shared_context::{POLL, RunningCluster};
-use crate::desired::{Resource, Service, Spec, conditions, ids, subjects};
+use super::running_cluster::{POLL, RunningCluster};
+use crate::desired::{Resource, Service, Spec, conditions, pacemaker_ids, subjects};
 use crate::model::{
     Cause, DesiredGroup, Fencer, Hazard, Lane, Role, Score, ServiceName, Step, Subject, SubjectKind, Verb,
 };
-use crate::observed::gates;
+use crate::observed::heal_gate_state;
 use crate::observed::services::{describe_failure, final_failure};
 use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::{self, FailedOperation};
@@ -95,7 +95,7 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
         return failed(cluster.cx.spec, name, failure);
     }
     if state.is_group_stopped(name.as_str())
-        && let Some(closed) = gates::why_closed(cluster.pacemaker, cluster.cx.spec, name)
+        && let Some(closed) = heal_gate_state::why_closed(cluster.pacemaker, cluster.cx.spec, name)
     {
         return heal_gate_steps::wait_for_service(name, closed);
     }
@@ -128,7 +128,7 @@ fn failed(spec: &Spec, name: &ServiceName, failure: &FailedOperation) -> Step {
 
 /// Whether the program of the failed resource is not installed, and the spec can name its package but does not.
 fn lacks_package(service: &Service, name: &ServiceName, failure: &FailedOperation) -> bool {
-    let members = ids::members(name, service);
+    let members = pacemaker_ids::members(name, service);
     let failed = members.iter().zip(&service.resources).find(|(id, _)| **id == failure.resource);
     failed.is_some_and(|(_, resource)| {
         let can_have_packages = matches!(resource, Resource::Systemd(_) | Resource::Lsb(_) | Resource::Ocf(_));

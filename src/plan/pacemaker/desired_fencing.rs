@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::desired::{FenceDevice, fence_resource_names, ids, timing};
+use crate::desired::{FenceDevice, fence_resource_names, pacemaker_ids, timing};
 use crate::model::{FenceDeviceName, Fencer, NodeName, Operation, PacemakerConfig};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -56,7 +56,7 @@ pub(super) fn add(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, conf
 /// The id of the resource by which a device fences `node`.
 fn resource_for(devices: &BTreeMap<FenceDeviceName, FenceDevice>, name: &FenceDeviceName, node: &NodeName) -> String {
     match devices.get(name) {
-        Some(device) if device.per_node.contains_key(node) => ids::fencer(name, node),
+        Some(device) if device.per_node.contains_key(node) => pacemaker_ids::fencer(name, node),
         _ => name.to_string(),
     }
 }
@@ -85,7 +85,7 @@ fn resources(name: &FenceDeviceName, device: &FenceDevice) -> Vec<Fencer> {
     let for_node = |(node, options): (&NodeName, &BTreeMap<String, String>)| {
         let mut own = options.clone();
         own.insert("pcmk_host_list".to_owned(), node.to_string());
-        resource(ids::fencer(name, node), own)
+        resource(pacemaker_ids::fencer(name, node), own)
     };
     device.per_node.iter().map(for_node).collect()
 }

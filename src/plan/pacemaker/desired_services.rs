@@ -7,8 +7,8 @@ use super::{adopted, heal_gate_steps};
 use crate::desired::heal_gates::agent_installed;
 use crate::desired::timing::{self, FenceTimes};
 use crate::desired::{
-    FailoverDomain, Ip, Operations, Recovery, Resource, Service, ServiceState, Spec, conditions, ids, packages,
-    subjects,
+    FailoverDomain, Ip, Operations, Recovery, Resource, Service, ServiceState, Spec, conditions, pacemaker_ids,
+    packages, subjects,
 };
 use crate::model::{
     Agent, Condition, DesiredGroup, Gate, GateStrength, NodeName, Observed, Operation, PacemakerConfig, Primitive,
@@ -44,7 +44,7 @@ pub(super) fn add(
         let mut group = group(cx, &times, name, service);
         for link in links_to_watch(cx, name, service, found) {
             // A node with a link is better than one without. A node without a link is better than none.
-            let gate = Gate { watcher: ids::link(&link), force: GateStrength::PreferUnlessClosed };
+            let gate = Gate { watcher: pacemaker_ids::link(&link), force: GateStrength::PreferUnlessClosed };
             group.gates.insert(format!("ethmonitor-{link}"), gate);
             interfaces.insert(link);
         }
@@ -168,7 +168,7 @@ fn resources(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, servi
         let operations = operations(service, timing::operations(cx.spec, service, resource, times));
         Primitive { id, agent, parameters, meta: BTreeMap::new(), operations }
     };
-    ids::members(name, service).into_iter().zip(&service.resources).map(primitive).collect()
+    pacemaker_ids::members(name, service).into_iter().zip(&service.resources).map(primitive).collect()
 }
 
 fn agent(cx: &PlanContext<'_>, service: &ServiceName, resource: &Resource) -> (Agent, BTreeMap<String, String>) {
@@ -245,7 +245,7 @@ fn interface(cx: &PlanContext<'_>, service: &Service, ip: &Ip) -> Result<Option<
 
 fn link_monitor(interface: &str) -> Primitive {
     Primitive {
-        id: ids::link(interface),
+        id: pacemaker_ids::link(interface),
         agent: Agent::Ocf("heartbeat".to_owned(), "ethmonitor".to_owned()),
         parameters: BTreeMap::from([
             ("interface".to_owned(), interface.to_owned()),

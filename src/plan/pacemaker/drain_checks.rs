@@ -1,11 +1,11 @@
 //! Checks whether the services of a node that is being drained can run on other nodes, and waits until they do.
 
-use super::shared_context::RunningCluster;
+use super::running_cluster::RunningCluster;
 use super::{await_resources, desired_services};
 use crate::model::{NodeName, ServiceName};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::services::describe_failure;
-use crate::observed::{PlanContext, gates};
+use crate::observed::{PlanContext, heal_gate_state};
 use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::MemberState;
 
@@ -24,7 +24,9 @@ pub(in crate::plan) fn why_only_on(
     for other in cx.spec.eligible_nodes(service).into_iter().filter(|other| *other != node) {
         if !pacemaker.state.member(other.as_str()).is_some_and(MemberState::takes_services) {
             reasons.push(format!("{other} is offline or in standby"));
-        } else if let Some(volume) = gates::volume_with_closed_gate(pacemaker, cx.spec, service, other.as_str()) {
+        } else if let Some(volume) =
+            heal_gate_state::volume_with_closed_gate(pacemaker, cx.spec, service, other.as_str())
+        {
             reasons.push(format!("the replica of volume {volume} on {other} may be stale"));
         } else if let Some(failure) = pacemaker.state.failures_of(name.as_str()).find(|f| f.node == other.as_str()) {
             reasons.push(describe_failure(failure));

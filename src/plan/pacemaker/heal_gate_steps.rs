@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::shared_context::{POLL, RunningCluster};
+use super::running_cluster::{POLL, RunningCluster};
 use crate::desired::{Service, conditions, heal_gates, subjects};
 use crate::model::{Cause, Gate, GateStrength, NodeName, ServiceName, Step, Subject, SubjectKind, Verb, VolumeName};
 use crate::observed::PlanContext;
-use crate::observed::gates::{ClosedGate, has_rule, missing_nodes, takes_services, volume_with_closed_gate};
+use crate::observed::heal_gate_state::{ClosedGate, has_rule, missing_nodes, takes_services, volume_with_closed_gate};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::heal_gate::attribute;

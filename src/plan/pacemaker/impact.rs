@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::shared_context::RunningCluster;
-use crate::desired::{ServiceState, ids};
+use super::running_cluster::RunningCluster;
+use crate::desired::{ServiceState, pacemaker_ids};
 use crate::model::{NodeName, Request, Risk, ServiceName};
 use crate::tools::pacemaker::{self, ActionKind, PredictedAction};
 use crate::tools::xml::Element;
@@ -74,7 +74,7 @@ fn loses_failover<'a>(
 fn service_of<'a>(cluster: &'a RunningCluster<'_>, resource: &str) -> Option<&'a ServiceName> {
     let owned = |name: &&ServiceName| {
         let now = cluster.pacemaker.state.group(name.as_str()).any(|member| member.id == resource);
-        now || ids::members(name, &cluster.cx.spec.services[*name]).iter().any(|id| id == resource)
+        now || pacemaker_ids::members(name, &cluster.cx.spec.services[*name]).iter().any(|id| id == resource)
     };
     cluster.cx.spec.services.keys().find(owned)
 }

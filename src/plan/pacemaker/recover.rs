@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::defer_new_services::Stage;
-use super::shared_context::{POLL, RunningCluster};
+use super::running_cluster::{POLL, RunningCluster};
 use super::{await_resources, confirm_off, desired_services};
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::model::{
@@ -15,7 +15,7 @@ use crate::model::{
     SubjectKind, SubjectState, Verb, VolumeName,
 };
 use crate::observed::gluster::GlusterState;
-use crate::observed::{databases, gates};
+use crate::observed::{databases, heal_gate_state};
 use crate::plan::planner_trait::Assessment;
 use crate::plan::{heal_gate_agent, split_brain_guard};
 use crate::tools::{gluster, pacemaker};
@@ -185,7 +185,7 @@ fn start(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, wait
     cluster.apply(&stages, found);
     await_resources::clear_failures(cluster, name, found);
     let is_stopped = pacemaker.state.is_group_stopped(name.as_str());
-    if is_stopped && gates::volume_with_closed_gate(pacemaker, spec, service, from.as_str()).is_some() {
+    if is_stopped && heal_gate_state::volume_with_closed_gate(pacemaker, spec, service, from.as_str()).is_some() {
         let wait = if stages.is_empty() { wait } else { wait.requires(conditions::pacemaker_configured(spec)) };
         return found.add_step(wait);
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::defer_new_services::Stage;
-use super::shared_context::{POLL, RunningCluster};
+use super::running_cluster::{POLL, RunningCluster};
 use super::{await_resources, confirm_off, desired_services, heal_gate_steps, recover};
 use crate::desired::heal_gates::strict_volumes;
 use crate::desired::saved_spec::SavedSpec;
@@ -12,7 +12,7 @@ use crate::model::{
     Cause, Difference, Hazard, Lane, NodeName, Place, Request, Risk, ServiceName, Step, Subject, SubjectKind, Verb,
     VolumeName,
 };
-use crate::observed::gates;
+use crate::observed::heal_gate_state;
 use crate::plan::heal_gate_agent;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::{self, MemberState};
@@ -123,7 +123,7 @@ fn volume_with_closed_gate<'a>(
 ) -> Option<&'a VolumeName> {
     let elsewhere = cluster.pacemaker.state.owner(name.as_str()) != Some(to.as_str());
     let service = cluster.cx.spec.services.get(name).filter(|_| elsewhere)?;
-    gates::volume_with_closed_gate(cluster.pacemaker, cluster.cx.spec, service, to.as_str())
+    heal_gate_state::volume_with_closed_gate(cluster.pacemaker, cluster.cx.spec, service, to.as_str())
 }
 
 /// Why a service cannot move to a node, or would not stay there.

@@ -7,7 +7,7 @@ use crate::desired::databases::{self, access_file, settings_file};
 use crate::model::{Cause, NodeName, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::databases::Database;
-use crate::plan::files;
+use crate::plan::ensure_file;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::node;
 use crate::tools::postgresql::{self, PortOwner, ServerPrograms, ServerSettings};
@@ -22,7 +22,8 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
         let settings = old.map(|old| postgresql::setting_changes(old, &texts[0].1)).unwrap_or_default();
         let mut differ = false;
         for ((path, text), seen) in texts.iter().zip(&seen) {
-            let Some(mut step) = files::compare((path, name), seen, text, postgresql::write(path, text), found) else {
+            let Some(mut step) = ensure_file::compare((path, name), seen, text, postgresql::write(path, text), found)
+            else {
                 continue;
             };
             differ = true;
@@ -45,7 +46,7 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
 pub(super) fn control_program(cx: &PlanContext<'_>, found: &mut Assessment) {
     let (path, text) = (postgresql::CONTROL_FILE, postgresql::control());
     for name in databases::nodes(cx.spec) {
-        files::ensure_text(cx, (path, name), text, node::write_program, found);
+        ensure_file::ensure_text(cx, (path, name), text, node::write_program, found);
     }
 }
 

@@ -7,7 +7,7 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::observed::databases::Database;
-use crate::observed::units::{self, POSTGRESQL, Units};
+use crate::observed::systemd_units::{self, POSTGRESQL, Units};
 use crate::plan::planner_trait::Assessment;
 use crate::tools::node::{self, Family, NodeFacts};
 use crate::tools::postgresql::{self, CREATECLUSTER};
@@ -33,7 +33,7 @@ pub(super) fn unit_disabled(node: &NodeName) -> Condition {
 
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     for name in databases::nodes(cx.spec) {
-        let units = units::of_node(cx, name);
+        let units = systemd_units::of_node(cx, name);
         let config = cx.query(name, &node::text_of(CREATECLUSTER));
         let seen = cx.node_facts(name);
         let Observed::Known(node) = seen else { continue };

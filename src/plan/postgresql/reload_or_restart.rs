@@ -1,8 +1,8 @@
 //! Applies changed settings to a running `PostgreSQL` server, by a reload or by a restart that interrupts the service.
 
-use super::roles;
+use super::roles_and_databases;
 use crate::desired::databases::{access_file, settings_file};
-use crate::desired::{conditions, ids, timing};
+use crate::desired::{conditions, pacemaker_ids, timing};
 use crate::model::{
     Cause, Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind,
     SubjectState, UnknownReason, Verb,
@@ -35,7 +35,7 @@ impl RunningServer<'_> {
                 return found.add_step(Step::wait(&self.subject(), Verb::Answer, summary, POLL));
             }
         };
-        roles::assess_running(self.database, self.node, self.programs, &catalog, found);
+        roles_and_databases::assess_running(self.database, self.node, self.programs, &catalog, found);
         if let Some(reason) = catalog.rejected.as_ref().filter(|_| changes.is_empty()) {
             return found.add_step(self.rejected_settings(reason));
         }
@@ -89,7 +89,7 @@ impl RunningServer<'_> {
             return Step { why: settings, ..step };
         }
         let database = self.database.resource_id();
-        let members = ids::members(name, service).into_iter();
+        let members = pacemaker_ids::members(name, service).into_iter();
         let after: Vec<String> = members.skip_while(|id| *id != database).skip(1).collect();
         let times = pacemaker.known().map(PacemakerState::fence_times).unwrap_or_default();
         let operations = u32::try_from(2 * (after.len() + 1)).unwrap_or(u32::MAX);

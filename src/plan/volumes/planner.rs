@@ -12,7 +12,7 @@ use crate::model::{
 };
 use crate::observed::bricks;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::units;
+use crate::observed::systemd_units;
 use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::gluster;
 use crate::tools::node::BrickDir;
@@ -260,9 +260,9 @@ impl VolumePlanner<'_> {
 
     /// Whether glusterd on `node` started so recently that it may still start its bricks.
     fn just_started(&self, node: &NodeName) -> bool {
-        let units = units::of_node(self.cx, node);
+        let units = systemd_units::of_node(self.cx, node);
         let facts = self.cx.node_facts(node);
-        let (Some(unit), Some(facts)) = (units.known().map(units::glusterd), facts.known()) else {
+        let (Some(unit), Some(facts)) = (units.known().map(systemd_units::glusterd), facts.known()) else {
             return false;
         };
         unit.active() && unit.active_for(facts.uptime) < BRICKS_START

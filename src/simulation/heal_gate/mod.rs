@@ -13,7 +13,7 @@ mod compare_with_script;
 mod faults;
 mod fixture;
 mod run;
-mod takeover;
+mod takeover_deadline;
 mod volume_clients;
 
 use std::sync::Mutex;

@@ -8,10 +8,10 @@ mod adopted;
 mod cib;
 mod compare;
 mod crm_mon;
-mod dry_run;
 mod fence_metadata;
 mod first_cib;
 mod render;
+mod simulate_and_push;
 #[cfg(test)]
 mod tests;
 
@@ -25,10 +25,10 @@ pub use cib::{
 };
 pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};
-pub use dry_run::{ActionKind, DryRun, PredictedAction, dry_run, push};
 pub use fence_metadata::{Metadata, metadata};
 pub use first_cib::{has_run, seed};
 pub use render::{candidate, gate_id, location_id, with_measured_times, with_monitors, with_request, without_service};
+pub use simulate_and_push::{ActionKind, DryRun, PredictedAction, dry_run, push};
 
 use std::time::Duration;
 

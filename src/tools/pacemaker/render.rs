@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::adopted;
-use super::cib::{self, ADOPTED, MEASURED, OWNED, meta};
+use super::cib::{self, ADOPTED, MEASURED, OWNED};
 use crate::model::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score,
 };

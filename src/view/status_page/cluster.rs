@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::widgets::{self, OverallState, Tone, badge, sentence};
-use super::{ClusterView, StatusPage, timeline, topology};
+use super::{ClusterView, StatusPage, recent_outages, topology};
 use crate::model::{PlannedStep, Status, StepState, Work};
 use crate::view::count;
 use crate::view::metrics::Snapshot;
@@ -34,7 +34,7 @@ pub fn cluster(cluster: &ClusterView<'_>, now: Timestamp) -> StatusPage {
     let has_history = status.manager.as_ref().is_some_and(|manager| !manager.rgmanager);
     page.add("pending", if has_history { "card half" } else { "card" }, &pending_changes(observed));
     if has_history {
-        page.add("recoveries", "card half", &timeline::recoveries(cluster.history));
+        page.add("recoveries", "card half", &recent_outages::recoveries(cluster.history));
     }
     if !status.notices.is_empty() || !status.omitted.is_empty() {
         page.add("notices", "card", &notices(status));

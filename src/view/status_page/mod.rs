@@ -6,7 +6,7 @@
 mod cluster;
 mod fleet;
 mod heal_chart;
-mod timeline;
+mod recent_outages;
 mod topology;
 mod widgets;
 

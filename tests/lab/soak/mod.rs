@@ -1,7 +1,7 @@
 //! Tests that take too long to run for every change. The scripts in `tests/soak` run them.
 
-mod cuts;
+mod database_benchmarks;
 mod failover;
-mod replace;
+mod power_cuts;
+mod replace_node;
 mod short_ping_timeout;
-mod speed;

@@ -9,7 +9,7 @@ use super::corosync_conf::{CorosyncConf, NodeEntry, PATH};
 use super::state::CorosyncDaemon;
 use super::{pacemaker, qdevice};
 use crate::NodeName;
-use crate::journal;
+use crate::journald;
 use crate::node::Active;
 use crate::world::World;
 
@@ -166,7 +166,7 @@ pub(super) fn update_membership(world: &mut World) {
 /// Logs a membership change as Pacemaker's controller does, if Pacemaker runs on `at`.
 fn log_member(world: &mut World, at: &NodeName, member: &NodeName, state: &str) {
     if world.nodes[at].pacemaker.daemon.is_some() {
-        journal::log(world, at, journal::CONTROLLER, format!("Node {member} state is now {state}"));
+        journald::log(world, at, journald::CONTROLLER, format!("Node {member} state is now {state}"));
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::cib_config::{CibPrimitive, CibResource, Config, INFINITY, is_true};
-use super::cib_status::ClusterState;
+use super::scheduler_input::ClusterState;
 use super::state::{CibCopy, FencingEntry, Op, OperationHistory, OperationKind, rc};
 use super::xml_element::Element;
 use super::{corosync, pacemaker, time_formats};
@@ -270,7 +270,7 @@ fn node_history(world: &World, at: &NodeName, cib: &CibCopy, config: &Config) ->
             .history
             .iter()
             .filter_map(|(id, history)| {
-                let failures = super::cib_status::fail_count(&state.attributes, id);
+                let failures = super::scheduler_input::fail_count(&state.attributes, id);
                 resource_history(world, at, config, id, history, failures)
             })
             .collect();

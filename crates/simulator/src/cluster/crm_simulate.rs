@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::cib_status::{ClusterState, Instance};
 use super::crm_mon;
 use super::scheduler::{self, MemberPlacement, Placement};
+use super::scheduler_input::{ClusterState, Instance};
 use super::state::CibCopy;
 use super::xml_element::Element;
 use crate::NodeName;

@@ -8,7 +8,7 @@ use crate::call_and_output::{Call, failed, printed, silent};
 use crate::disks::{Directory, is_below};
 use crate::node::{Active, BrickRef, Volume};
 use crate::world::World;
-use crate::{NodeName, Output, mounts, time};
+use crate::{NodeName, Output, advance_time, mounts};
 
 /// How long `make-database` takes. Measured: 7.8 s, including the sync to disk.
 const MAKE_MS: u64 = 7800;
@@ -60,7 +60,9 @@ pub(crate) fn store_database(world: &mut World, at: &NodeName, volume: &Volume, 
     let up: Vec<&BrickRef> =
         first_set.filter(|brick| mounts::brick_answers(world, at, &brick.uuid, &brick.path)).collect();
     for brick in up {
-        time::on_brick(world, brick, |directory| _ = directory.databases.insert(below.to_owned(), database.clone()));
+        advance_time::on_brick(world, brick, |directory| {
+            _ = directory.databases.insert(below.to_owned(), database.clone());
+        });
     }
 }
 

@@ -1,11 +1,11 @@
 //! Simulates fencing: which device fences a node, how long that takes, and how the cluster reacts to the result.
 
 use super::cib_config::{CibPrimitive, Config, duration_ms};
-use super::cib_status::ClusterState;
+use super::scheduler_input::ClusterState;
 use super::state::{CibNodeState, FenceMode, FencingEntry, NO_SUCH_FILE};
 use super::{corosync, heal_gate_lost_replica, pacemaker, resource_operations};
 use crate::NodeName;
-use crate::journal;
+use crate::journald;
 use crate::node::{Active, Node};
 use crate::world::World;
 
@@ -138,7 +138,7 @@ fn log_fencing(world: &mut World, dc: &NodeName, fencing: &FencingEntry, action:
     let FencingEntry { target, by, client, .. } = fencing;
     let text = format!("Operation '{action}' targeting {target} by {by} for {client}@{dc}: {outcome}");
     for member in pacemaker::pacemaker_peers(world, dc) {
-        journal::log(world, &member, journal::FENCER, text.clone());
+        journald::log(world, &member, journald::FENCER, text.clone());
     }
 }
 

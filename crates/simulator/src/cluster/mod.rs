@@ -3,10 +3,8 @@
 //! The scheduler covers only the features of Pacemaker that bricklayer uses. What the programs print was recorded from
 //! real nodes (`tests/samples`, states 70 to 94), and delays were measured there.
 
-mod agents;
 mod cib_config;
 mod cib_config_cache;
-mod cib_status;
 mod cib_text;
 mod corosync;
 mod corosync_conf;
@@ -20,13 +18,15 @@ mod fencing;
 mod heal_gate;
 mod heal_gate_lost_replica;
 mod ip_command;
-mod join_unit;
+mod join_after_heal;
 mod pacemaker;
 mod pacemaker_tools;
 mod postgresql_catalog;
 mod qdevice;
+mod resource_agents;
 mod resource_operations;
 mod scheduler;
+mod scheduler_input;
 mod setup_scripts;
 mod state;
 #[cfg(test)]
@@ -38,8 +38,8 @@ pub use corosync::{UNIT as COROSYNC, has_votes, kill_corosync, would_lose_quorum
 pub(crate) use corosync::{end_corosync, start_corosync};
 pub use fencing::has_pending_fencing;
 pub use heal_gate::{GateEvent, GateRule, run_gate_agent};
-pub use join_unit::UNIT as JOIN;
-pub(crate) use join_unit::start_joining;
+pub use join_after_heal::UNIT as JOIN;
+pub(crate) use join_after_heal::start_joining;
 pub use pacemaker::{UNIT as PACEMAKER, dc_of, pacemaker_peers, runs_pacemaker};
 pub(crate) use pacemaker::{start_corosync_for, start_pacemaker, stop_pacemaker};
 pub use pacemaker_tools::would_disturb;

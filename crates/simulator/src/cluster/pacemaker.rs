@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use super::cib_config::Config;
 use super::state::{CibCopy, CibNodeState, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
 use super::xml_element::Element;
-use super::{agents, corosync, heal_gate};
-use crate::journal;
+use super::{corosync, heal_gate, resource_agents};
+use crate::journald;
 use crate::world::World;
 use crate::{NodeName, systemd};
 
@@ -56,7 +56,7 @@ pub(in super::super) fn end_pacemaker(world: &mut World, at: &NodeName) -> bool 
 pub(in super::super) fn stop_pacemaker(world: &mut World, at: &NodeName) {
     let Some(daemon) = &world.nodes[at].pacemaker.daemon else { return };
     let dc = daemon.dc.clone();
-    journal::log(world, at, journal::CONTROLLER, "Initiating controller shutdown sequence".to_owned());
+    journald::log(world, at, journald::CONTROLLER, "Initiating controller shutdown sequence".to_owned());
     if let Some(cib) = world.nodes[at].pacemaker.cib.clone().filter(|_| dc.is_some()) {
         let config = cib.configuration.config();
         stop_resources(world, at, &config);
@@ -76,9 +76,9 @@ fn stop_resources(world: &mut World, at: &NodeName, config: &Config) {
     let all_managed = !config.is_on("maintenance-mode", false);
     for primitive in config.resources.iter().rev().flat_map(|resource| resource.members.iter().rev()) {
         if world.nodes[at].resources.contains_key(&primitive.id) && primitive.is_managed() && all_managed {
-            let took_ms = agents::operation_ms(&primitive.kind, OperationKind::Stop);
+            let took_ms = resource_agents::operation_ms(&primitive.kind, OperationKind::Stop);
             world.hang_ms += took_ms;
-            agents::stop(world, at, primitive);
+            resource_agents::stop(world, at, primitive);
         }
     }
 }
@@ -299,7 +299,7 @@ pub(super) fn probe(
     known: Option<&OperationHistory>,
 ) -> OperationHistory {
     let at_ms = world.clock_ms;
-    let runs = agents::is_running(world, name, primitive);
+    let runs = resource_agents::is_running(world, name, primitive);
     let has_job = |daemon: &PacemakerDaemon| daemon.jobs.contains_key(&primitive.id);
     let busy = world.nodes[name].pacemaker.daemon.as_ref().is_some_and(has_job);
     // If an operation ended under another DC, its result was never recorded, so the CIB still shows it as running.

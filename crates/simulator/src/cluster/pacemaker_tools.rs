@@ -1,9 +1,9 @@
 //! Simulates `cibadmin`, `crm_resource`, `stonith_admin`, and bricklayer's scripts that test and apply a configuration.
 
 use super::cib_config::{CibPrimitive, CibResource};
-use super::cib_status::ClusterState;
 use super::cib_text;
 use super::fencing::{self, FenceError};
+use super::scheduler_input::ClusterState;
 use super::xml_element::Element;
 use super::{corosync, crm_mon, crm_simulate, crm_verify, pacemaker, resource_operations};
 use crate::call_and_output::{Call, failed, printed, silent};
@@ -155,8 +155,8 @@ fn restart(world: &mut World, at: &NodeName, id: &str, members: &[CibPrimitive])
         for member in members {
             if let Some(history) = state.history.get_mut(&member.id).filter(|history| history.is_active()) {
                 "restart".clone_into(&mut history.digest);
-                takes_ms += super::agents::operation_ms(&member.kind, super::state::OperationKind::Stop);
-                takes_ms += super::agents::operation_ms(&member.kind, super::state::OperationKind::Start);
+                takes_ms += super::resource_agents::operation_ms(&member.kind, super::state::OperationKind::Stop);
+                takes_ms += super::resource_agents::operation_ms(&member.kind, super::state::OperationKind::Start);
             }
         }
     }

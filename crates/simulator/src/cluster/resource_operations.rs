@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::agents;
 use super::cib_config::{CibPrimitive, Config, INFINITY, add_scores, parse_score};
-use super::cib_status::ClusterState;
+use super::resource_agents;
 use super::scheduler::{self, ScheduledAction};
+use super::scheduler_input::ClusterState;
 use super::state::{CibCopy, Job, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
-use super::{corosync, crm_mon, fencing, heal_gate, join_unit, pacemaker, time_formats};
+use super::{corosync, crm_mon, fencing, heal_gate, join_after_heal, pacemaker, time_formats};
 use crate::NodeName;
-use crate::journal;
+use crate::journald;
 use crate::world::World;
 
 /// Updates Corosync and Pacemaker on all nodes to the current time.
@@ -19,7 +19,7 @@ pub(in super::super) fn run_cluster(world: &mut World) {
     if world.nodes.values().all(idle) {
         return;
     }
-    join_unit::continue_joining(world);
+    join_after_heal::continue_joining(world);
     corosync::update_membership(world);
     for dc in pacemaker::elect(world) {
         pacemaker::update_members(world, &dc);
@@ -60,8 +60,8 @@ fn finish_operation(world: &mut World, dc: &NodeName, config: &Config, name: &No
     let known = config.primitives().find(|primitive| primitive.id == id).cloned();
     let primitive = known.unwrap_or_else(|| orphan_on(world, name, id));
     let (rc, reason) = match job.task {
-        OperationKind::Start => agents::start(world, name, &primitive),
-        OperationKind::Stop => agents::stop(world, name, &primitive),
+        OperationKind::Start => resource_agents::start(world, name, &primitive),
+        OperationKind::Stop => resource_agents::stop(world, name, &primitive),
         OperationKind::Monitor | OperationKind::Probe => (rc::OK, String::new()),
     };
     log_result(world, name, job.task, id, rc);
@@ -81,7 +81,7 @@ fn finish_operation(world: &mut World, dc: &NodeName, config: &Config, name: &No
 
 fn log_result(world: &mut World, name: &NodeName, task: OperationKind, id: &str, rc: u8) {
     let text = format!("Result of {} operation for {id} on {name}: {}", task.name(), crm_mon::rc_text(rc));
-    journal::log(world, name, journal::CONTROLLER, text);
+    journald::log(world, name, journald::CONTROLLER, text);
 }
 
 /// A resource that is not configured any more, reconstructed from what runs on its node.
@@ -179,7 +179,7 @@ fn run_monitors(world: &mut World, dc: &NodeName) {
             update_link_attribute(world, dc, &name, primitive);
             heal_gate::run_gate_monitor(world, dc, &name, primitive);
             let due = monitor.rc == Some(rc::OK) && now >= monitor.at_ms + monitor.interval_ms;
-            if !due || busy || agents::is_running(world, &name, primitive) {
+            if !due || busy || resource_agents::is_running(world, &name, primitive) {
                 continue;
             }
             log_result(world, &name, OperationKind::Monitor, &primitive.id, rc::STOPPED);
@@ -265,7 +265,7 @@ fn start_operation(world: &mut World, dc: &NodeName, config: &Config, task: Oper
     let since_ms = world.clock_ms;
     let known = config.primitives().find(|primitive| primitive.id == id).cloned();
     let primitive = known.unwrap_or_else(|| orphan_on(world, node, id));
-    let until_ms = since_ms + agents::operation_ms(&primitive.kind, task);
+    let until_ms = since_ms + resource_agents::operation_ms(&primitive.kind, task);
     let Some(daemon) = &mut world.node_mut(node).pacemaker.daemon else { return };
     daemon.jobs.insert(id.to_owned(), Job { task, since_ms, until_ms });
     let Some(cib) = &mut world.node_mut(dc).pacemaker.cib else { return };

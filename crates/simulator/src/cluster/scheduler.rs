@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::cib_config::{CibPrimitive, CibResource, Config, INFINITY, add_scores, is_true};
-use super::cib_status::ClusterState;
+use super::scheduler_input::ClusterState;
 use crate::NodeName;
 
 /// Where the members of a resource should run.

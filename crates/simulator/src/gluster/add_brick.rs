@@ -9,7 +9,7 @@ use crate::call_and_output::failed;
 use crate::disks::{Directory, is_below};
 use crate::node::{BrickRef, Volume};
 use crate::world::{PeerConnection, World};
-use crate::{NodeName, Output, time};
+use crate::{NodeName, Output, advance_time};
 
 const USAGE: &str =
     "\nUsage:\nvolume add-brick <VOLNAME> [<replica> <COUNT> [arbiter <COUNT>]] <NEW-BRICK> ... [force]\n\n";
@@ -267,7 +267,7 @@ fn extend_volume(
         mark_stale(world, &Volume { replica, bricks, ..volume.clone() }, new);
     }
     for member in members {
-        time::start_bricks(world, member);
+        advance_time::start_bricks(world, member);
     }
 }
 
@@ -280,9 +280,9 @@ pub fn mark_stale(world: &mut World, volume: &Volume, new: &[BrickRef]) {
     for set in volume.bricks.chunks(volume.set_size()) {
         for new_brick in set.iter().filter(|brick| new.contains(brick)) {
             let Some(key) = world.brick_key(&new_brick.uuid, &new_brick.path) else { continue };
-            time::on_brick(world, new_brick, |directory| directory.crawl_ms = crawl_ms);
+            advance_time::on_brick(world, new_brick, |directory| directory.crawl_ms = crawl_ms);
             for old in set.iter().filter(|brick| !new.contains(brick) && volume.disperse == 0) {
-                time::on_brick(world, old, |directory| {
+                advance_time::on_brick(world, old, |directory| {
                     directory.blames.insert(key.clone(), 1);
                 });
             }

@@ -9,7 +9,7 @@ use super::xml::Xml;
 use crate::call_and_output::{failed, printed};
 use crate::node::{BrickRef, Volume};
 use crate::world::World;
-use crate::{NodeName, Output, mounts, time};
+use crate::{NodeName, Output, advance_time, mounts};
 
 /// How long `glfsheal` tries to connect to a brick.
 const CONNECT_TIMEOUT_MS: u64 = 3000;
@@ -115,7 +115,8 @@ fn write_summary(world: &World, volume: &Volume, brick: &BrickRef, xml: &mut Xml
     let directory = world.brick(&brick.uuid, &brick.path).map(|(_, directory)| directory.clone()).unwrap_or_default();
     let total = directory.pending();
     let stale = total - directory.split_brain;
-    let healing = stale > 0 && volume.bricks.iter().any(|target| time::heals_now(world, brick, target).is_some());
+    let healing =
+        stale > 0 && volume.bricks.iter().any(|target| advance_time::heals_now(world, brick, target).is_some());
     xml.leaf("status", "Connected");
     xml.leaf("totalNumberOfEntries", total);
     xml.leaf("numberOfEntriesInHealPending", stale - u64::from(healing));

@@ -7,7 +7,7 @@ use super::xml::{Xml, answer};
 use crate::call_and_output::failed;
 use crate::node::{BrickRef, Volume};
 use crate::world::World;
-use crate::{NodeName, Output, time};
+use crate::{NodeName, Output, advance_time};
 
 const USAGE: &str =
     "\nUsage:\nvolume remove-brick <VOLNAME> [replica <COUNT>] <BRICK> ... <start|stop|status|commit|force>\n\n";
@@ -65,11 +65,13 @@ fn shrink(world: &mut World, members: &[NodeName], volume: &Volume, count: usize
     let removed: Vec<&BrickRef> = volume.bricks.iter().filter(|brick| !remaining.contains(brick)).collect();
     for brick in &removed {
         if world.node_with(&brick.uuid).is_some_and(|node| members.contains(node)) {
-            time::on_brick(world, brick, |directory| directory.process = None);
+            advance_time::on_brick(world, brick, |directory| directory.process = None);
         }
     }
     let keys: Vec<String> = removed.iter().filter_map(|brick| world.brick_key(&brick.uuid, &brick.path)).collect();
     for brick in remaining {
-        time::on_brick(world, brick, |directory| directory.blames.retain(|stale_brick, _| !keys.contains(stale_brick)));
+        advance_time::on_brick(world, brick, |directory| {
+            directory.blames.retain(|stale_brick, _| !keys.contains(stale_brick));
+        });
     }
 }

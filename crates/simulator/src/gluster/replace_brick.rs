@@ -9,7 +9,7 @@ use super::transaction;
 use crate::call_and_output::failed;
 use crate::node::{BrickRef, Volume};
 use crate::world::World;
-use crate::{NodeName, Output, time};
+use crate::{NodeName, Output, advance_time};
 
 const USAGE: &str = "\nUsage:\nvolume replace-brick <VOLNAME> <SOURCE-BRICK> <NEW-BRICK> {commit force}\n\n";
 const NOT_REPLICATED: &str = "replace-brick is not permitted on distribute only volumes. Please use add-brick and \
@@ -54,16 +54,16 @@ pub fn replace_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output
     retire_brick(world, &old, &volume.bricks);
     mark_stale(world, &volume, std::slice::from_ref(&new));
     for member in &members {
-        time::start_bricks(world, member);
+        advance_time::start_bricks(world, member);
     }
     finish(0, "replace-brick commit force operation successful")
 }
 
 /// Ends the process of the old brick, and removes its pending heals from the `remaining` bricks.
 fn retire_brick(world: &mut World, old: &BrickRef, remaining: &[BrickRef]) {
-    time::on_brick(world, old, |directory| directory.process = None);
+    advance_time::on_brick(world, old, |directory| directory.process = None);
     let Some(key) = world.brick_key(&old.uuid, &old.path) else { return };
     for brick in remaining {
-        time::on_brick(world, brick, |directory| directory.blames.retain(|stale_brick, _| *stale_brick != key));
+        advance_time::on_brick(world, brick, |directory| directory.blames.retain(|stale_brick, _| *stale_brick != key));
     }
 }

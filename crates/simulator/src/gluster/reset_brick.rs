@@ -8,7 +8,7 @@ use super::xml::answer;
 use crate::call_and_output::failed;
 use crate::node::{BrickRef, Volume};
 use crate::world::World;
-use crate::{NodeName, Output, time};
+use crate::{NodeName, Output, advance_time};
 
 const USAGE: &str = "\nUsage:\nvolume reset-brick <VOLNAME> <SOURCE-BRICK> {{start} | {<NEW-BRICK> commit}}\n\n";
 const NEW_BRICK: &str = "When destination brick is new, please use gluster volume replace-brick <volname> <src-brick> \
@@ -40,9 +40,9 @@ pub fn reset_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
         Some(_) if !node.glusterd.bricks_from_peers.contains(&brick.path) => {}
         _ => return finish(-1, &(remote_error + NEW_BRICK)),
     }
-    time::on_brick(world, &brick, |directory| directory.volume_id = Some(volume.id.clone()));
+    advance_time::on_brick(world, &brick, |directory| directory.volume_id = Some(volume.id.clone()));
     mark_stale(world, &volume, std::slice::from_ref(&brick));
-    time::start_bricks(world, &brick_node);
+    advance_time::start_bricks(world, &brick_node);
     finish(0, "reset-brick commit force operation successful")
 }
 

@@ -6,7 +6,7 @@ use super::transaction::{self, begin_failed, no_such_volume};
 use super::xml::refused;
 use crate::node::{STARTED, Volume};
 use crate::world::World;
-use crate::{NodeName, Output, time};
+use crate::{NodeName, Output, advance_time};
 
 const STOPPED: u8 = 2;
 
@@ -27,7 +27,7 @@ pub fn start(world: &mut World, at: &NodeName, name: &str, force: bool) -> Outpu
     }
     transaction::commit(world, &members, name, |copy| copy.status = STARTED);
     for member in &members {
-        time::start_bricks(world, member);
+        advance_time::start_bricks(world, member);
     }
     accepted_volume("volStart", &volume)
 }
@@ -70,7 +70,7 @@ pub fn stop(world: &mut World, at: &NodeName, name: &str, force: bool) -> Output
     transaction::commit(world, &members, name, |copy| copy.status = STOPPED);
     for brick in &volume.bricks {
         if world.node_with(&brick.uuid).is_some_and(|node| members.contains(node)) {
-            time::on_brick(world, brick, |directory| directory.process = None);
+            advance_time::on_brick(world, brick, |directory| directory.process = None);
         }
     }
     accepted_volume("volStop", &volume)

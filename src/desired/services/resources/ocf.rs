@@ -6,11 +6,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts};
-use crate::desired::options_schema;
 use crate::desired::rules::agent_options;
+use crate::desired::free_form_options_schema;
 use crate::desired::yaml_output::{self, OutputMap};
 use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
-use crate::tools::cluster_conf::counterpart_of_agent;
+use crate::tools::rgmanager_mappings::counterpart_of_agent;
 use crate::tools::xml::Element;
 
 /// An OCF resource agent. Use it for programs without a resource type of their own.
@@ -28,7 +28,7 @@ pub struct Ocf {
     /// The parameters of the agent. `crm_resource --show-metadata ocf:heartbeat:apache` describes those of
     /// `heartbeat:apache`.
     #[serde(default)]
-    #[schemars(schema_with = "options_schema::schema")]
+    #[schemars(schema_with = "free_form_options_schema::schema")]
     pub parameters: BTreeMap<String, String>,
     /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the agent:
     /// `service01-apache`.

@@ -7,10 +7,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
-use crate::desired::options_schema;
+use crate::desired::free_form_options_schema;
 use crate::desired::yaml_output::{self, OutputMap};
 use crate::model::{AbsPath, Agent, ResourceId, SecretRef, ServiceName, SqlName};
-use crate::tools::postgresql::{CONTROL_FILE, SOCKETS, USER};
+use crate::tools::postgresql::{self, CONTROL_FILE, SOCKETS, USER};
 use crate::tools::xml::Element;
 
 /// A PostgreSQL server with its data on a volume. List the mount of the volume before the server.
@@ -53,7 +53,7 @@ pub struct Postgresql {
     /// share / 64 (80MB to 512MB). In the Debian family, `pg_prewarm` fills the cache after a failover. bricklayer
     /// never changes these defaults later; `bricklayer status` suggests new values if they no longer fit.
     #[serde(default)]
-    #[schemars(schema_with = "options_schema::schema")]
+    #[schemars(schema_with = "free_form_options_schema::schema")]
     pub settings: BTreeMap<String, String>,
     /// Who can log in from where, as lines of `pg_hba.conf`: `host all all 192.168.7.0/24 scram-sha-256`. A line that
     /// lets local users log in under their own name always comes first.

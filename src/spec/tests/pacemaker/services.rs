@@ -264,7 +264,7 @@ fn a_resource_can_have_an_id_of_its_own() {
     let text = postgres_ha_with(&[("- mount: gldata00", "- mount: {name: gldata00, id: fs_data.1}")]);
     let spec = from_bytes("test.yaml", text.into_bytes()).spec.unwrap();
     let (name, service) = spec.services.iter().next().unwrap();
-    let ids = crate::desired::ids::members(name, service);
+    let ids = crate::desired::pacemaker_ids::members(name, service);
     assert!(ids.contains(&"fs_data.1".to_owned()) && ids.contains(&format!("{name}-ip")), "{ids:?}");
     let clash = format!("- mount: {{name: gldata00, id: {name}}}");
     assert!(findings_in(&postgres_ha_with(&[("- mount: gldata00", &clash)]))[0].starts_with("id-clash"));

@@ -10,7 +10,7 @@ use super::conditions::{conf_written, device_removed, reloaded, running_conf};
 use crate::desired::{conditions, subjects};
 use crate::model::{Condition, Difference, Hazard, NodeName, Place, Risk, Step, SubjectState, Verb};
 use crate::observed::corosync::CorosyncState;
-use crate::observed::units;
+use crate::observed::systemd_units;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::corosync::{self, Activation, Keys};
 use crate::tools::systemd;
@@ -71,7 +71,7 @@ fn restart(state: &CorosyncState<'_>, found: &mut Assessment) {
         }
         let subject = subjects::member(state.spec(), name);
         let restarted = subject.is(SubjectState::Restarted);
-        let command = systemd::restart(&units::CLUSTER).within(RESTART_DEADLINE);
+        let command = systemd::restart(&systemd_units::CLUSTER).within(RESTART_DEADLINE);
         let summary = format!("restart Corosync and Pacemaker on {name}");
         let mut step = Step::run(&subject, Verb::Restart, summary, Place::On(name.clone()), command)
             .at_risk(Risk::Disruptive, format!("services on {name} move or stop"))

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 
 use super::widgets::moment;
 use crate::model::{Absence, History, Interruption};
-use crate::view::history::{cause_suffix, downtime, length};
+use crate::view::outage_history::{cause_suffix, downtime, length};
 
 const MAX_RECOVERIES: usize = 5;
 

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use super::PlanContext;
 use super::pacemaker::PacemakerState;
 use crate::desired::saved_spec::SavedSpec;
-use crate::desired::{FailoverDomain, Mount, MountState, Spec, check_all, ids, mount_unit};
+use crate::desired::{FailoverDomain, Mount, MountState, Spec, check_all, mount_unit, pacemaker_ids};
 use crate::model::{
     AbsPath, Address, DomainName, FenceDeviceName, Finding, Findings, MountName, NodeName, Observed, ServiceName,
     Severity, SpecPath, Subject, SubjectKind, VolumeName,
@@ -30,8 +30,9 @@ pub(crate) fn object_without_definition<'a>(spec: &'a Spec, cib: &'a Cib) -> Opt
     }
     // A device may have a resource of its own for each node.
     let nodes = || spec.nodes.keys().chain(&spec.absent.nodes);
-    let is_of =
-        |id: &str, name: &FenceDeviceName| id == name.as_str() || nodes().any(|node| id == ids::fencer(name, node));
+    let is_of = |id: &str, name: &FenceDeviceName| {
+        id == name.as_str() || nodes().any(|node| id == pacemaker_ids::fencer(name, node))
+    };
     let devices = || spec.fence_devices.keys().chain(&spec.absent.fence_devices);
     let id = cib.fencers().find(|id| !devices().any(|name| is_of(id, name)))?;
     Some((Subject::new(SubjectKind::FenceDevice, id), "fenceDevices"))

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use tokio::sync::{Semaphore, watch};
 
-use super::change_log::ChangeLog;
 use super::last_state_and_counters::Tick;
+use super::log_dedup::ChangeLog;
 use super::log_event::LogEvent;
-use super::recoveries::RecoveryDetector;
+use super::recovery_detector::RecoveryDetector;
 use super::tick_pauses::{Pace, TickResult};
 use super::worker_trait::{RunSettings, Worker, WorkerFactory};
 use super::{WatchSettings, stopped};

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::desired::{Service, ids};
+use crate::desired::{Service, pacemaker_ids};
 use crate::model::{
     Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, NodeName, Reason, ServiceName, VolumeName,
 };
 use crate::observed::PlanContext;
-use crate::tools::history::{self, HealedEntries, NodeHistory, PacemakerEvent};
+use crate::tools::outage_logs::{self, HealedEntries, NodeHistory, PacemakerEvent};
 
 /// Log entries about the loss of one node within this time count as one outage. Clocks may differ a little.
 const TOGETHER: SignedDuration = SignedDuration::from_secs(60);
@@ -41,7 +41,7 @@ pub fn history(cx: &PlanContext<'_>) -> History {
     let mut logs = ClusterLogs::default();
     let (mut unreachable_nodes, mut asked_at) = (Vec::new(), None);
     for node in cx.spec.nodes.keys() {
-        match cx.query_even_if_drained(node, &history::node_history()).known() {
+        match cx.query_even_if_drained(node, &outage_logs::node_history()).known() {
             Some(past) => {
                 asked_at = asked_at.max(Some(past.clock));
                 logs.add(node, past);
@@ -313,7 +313,7 @@ fn interruptions_of(
     name: &ServiceName,
     service: &Service,
 ) -> Vec<Interruption> {
-    let members = ids::members(name, service);
+    let members = pacemaker_ids::members(name, service);
     let Some(last) = members.last() else { return Vec::new() };
     let mut found: Vec<Interruption> = Vec::new();
     let mut up: Option<&NodeName> = None;
@@ -425,7 +425,7 @@ mod tests {
         let mut facts = Facts::default();
         for (node, output) in answers {
             let answer = Answer::new(Ok(output.clone()), Timestamp::UNIX_EPOCH);
-            facts.record(&NodeName::new(*node).unwrap(), history::node_history().command, answer);
+            facts.record(&NodeName::new(*node).unwrap(), outage_logs::node_history().command, answer);
         }
         history(&PlanContext::new(&spec, &facts, &Intent::default()))
     }
@@ -447,7 +447,7 @@ mod tests {
         let [absence] = &past.absences[..] else { panic!("{past:#?}") };
         assert_eq!(absence.node.as_str(), "node01");
         assert_eq!(past.unreachable_nodes, []);
-        insta::assert_snapshot!(crate::view::history::history(&past, None, crate::view::TextStyle::plain()), @r"
+        insta::assert_snapshot!(crate::view::outage_history::history(&past, None, crate::view::TextStyle::plain()), @r"
         cluster01-tuned: outages in the last 30 days
           - service01 was down for 15.8 s in total
 
@@ -524,7 +524,7 @@ mod tests {
             controller(130, "node01", "member"),
         ]);
         let past = history_of(&[("node01", node01), ("node02", node02)]);
-        insta::assert_snapshot!(crate::view::history::history(&past, None, crate::view::TextStyle::plain()), @r"
+        insta::assert_snapshot!(crate::view::outage_history::history(&past, None, crate::view::TextStyle::plain()), @r"
         cluster01-tuned: no unplanned outages in the last 30 days
           - service01 was down for 15.0 s in total
 
@@ -606,7 +606,7 @@ mod tests {
             ),
             ("node02", log(&[first, second, controller(10, "node01", "member"), controller(710, "node01", "member")])),
         ]);
-        insta::assert_snapshot!(crate::view::history::history(&past, None, crate::view::TextStyle::plain()), @r"
+        insta::assert_snapshot!(crate::view::outage_history::history(&past, None, crate::view::TextStyle::plain()), @r"
         cluster01-tuned: outages in the last 30 days
           - service01 was down for 10 min in total
 
@@ -643,7 +643,7 @@ mod tests {
             controller(710, "node01", "member"),
         ];
         let past = history_of(&[("node01", log(&node01)), ("node02", log(&node02))]);
-        insta::assert_snapshot!(crate::view::history::history(&past, None, crate::view::TextStyle::plain()), @r"
+        insta::assert_snapshot!(crate::view::outage_history::history(&past, None, crate::view::TextStyle::plain()), @r"
         cluster01-tuned: outages in the last 30 days
           - service01 was down for 10 min in total
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::desired::ids::{fencer, gate, link, members};
+use crate::desired::pacemaker_ids::{fencer, gate, link, members};
 use crate::desired::{FenceDevice, Ip, Resource, Spec};
 use crate::model::{FenceDeviceName, Findings, SpecPath};
 

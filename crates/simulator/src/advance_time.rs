@@ -2,7 +2,7 @@
 
 use super::node::{Active, BrickRef, Power, STARTED, Volume};
 use super::world::{PeerConnection, World};
-use super::{journal, split_brain_guard, systemd};
+use super::{journald, split_brain_guard, systemd};
 use crate::{NodeName, cluster};
 
 /// How many entries a self-heal daemon heals in a second. Measured with small files: 40 to 80.
@@ -193,7 +193,7 @@ fn heal_pair(
     let Some(key) = world.brick_key(&target.uuid, &target.path) else { return };
     let remaining = pending.saturating_sub(entries).max(left_behind.min(pending));
     if let Some(healer) = world.node_with(&source.uuid).cloned().filter(|_| remaining < pending) {
-        journal::log_heal(world, &healer, volume, pending - remaining);
+        journald::log_heal(world, &healer, volume, pending - remaining);
     }
     on_brick(world, source, |directory| {
         if remaining == 0 {
