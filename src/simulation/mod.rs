@@ -11,7 +11,7 @@
 //! - The same spec and observed state give the same plan, byte for byte. The same seed gives the same run.
 //! - These tests fail if any dependency or safety rule is removed from the planner.
 //!
-//! `cargo test` runs a few seeds of each test, `tests/gate` runs 600, and `tests/soak/simulation` runs any number.
+//! `cargo test` runs a few seeds of each test, `tests/gate` runs 2,000, and `tests/soak/simulation` runs any number.
 
 mod adoption;
 mod approval;

@@ -38,6 +38,7 @@ ListenAddress ${SUBNET[management]}.1
 HostKey "$LAB_DIR/ssh/host_admin"
 AuthorizedKeysFile "$LAB_DIR/ssh/fence_key.pub"
 PidFile "$dir/pid"
+$KEY_EXCHANGE
 StrictModes no
 UsePAM no
 PasswordAuthentication no

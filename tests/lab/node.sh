@@ -49,6 +49,7 @@ node_identity() {
   : >"$root/etc/machine-id"
   install -m 600 "$LAB_DIR/ssh/host_$node" "$root/etc/ssh/ssh_host_ed25519_key"
   install -m 644 "$LAB_DIR/ssh/host_$node.pub" "$root/etc/ssh/ssh_host_ed25519_key.pub"
+  printf '%s\n' "$KEY_EXCHANGE" >"$root/etc/ssh/sshd_config.d/lab.conf"
   install -d -m 700 "$root/root/.ssh"
   install -m 600 "$LAB_DIR/ssh/id_ed25519.pub" "$root/root/.ssh/authorized_keys"
   install -m 644 "$LAB_DIR/hosts" "$root/etc/hosts"
@@ -100,8 +101,9 @@ node_forget() {
 
 node_units() {
   local root=$1 unit
+  # `systemctl disable` would start several programs for each unit that also has an init script.
   for unit in "${STOPPED_UNITS[@]}"; do
-    systemctl --root="$root" --quiet disable "$unit.service" 2>/dev/null || true
+    SYSTEMCTL_SKIP_SYSV=1 systemctl --root="$root" --quiet disable "$unit.service" 2>/dev/null || true
   done
   systemctl --root="$root" --quiet mask "${MASKED_UNITS[@]}" 2>/dev/null
   systemctl --root="$root" --quiet enable ssh.service 2>/dev/null

@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::Path;
 
-use bricklayer::spec;
+use checks::bricklayer;
 use jsonschema::Validator;
 use serde_json::Value;
 
@@ -22,6 +22,20 @@ fn json(yaml: &str) -> Value {
     serde_saphyr::from_str(yaml).unwrap()
 }
 
+/// The spec that `init` writes.
+fn starter() -> String {
+    let folder = tempfile::tempdir().unwrap();
+    assert!(bricklayer(folder.path()).args(["init", "shop.yaml"]).output().unwrap().status.success());
+    fs::read_to_string(folder.path().join("shop.yaml")).unwrap()
+}
+
+/// The exit code of `validate` for the text of a spec.
+fn validate(spec: &str) -> Option<i32> {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("bricklayer.yaml"), spec).unwrap();
+    bricklayer(folder.path()).arg("validate").output().unwrap().status.code()
+}
+
 #[track_caller]
 fn assert_valid(validator: &Validator, document: &Value, file: &Path) {
     let errors: Vec<String> =
@@ -32,19 +46,21 @@ fn assert_valid(validator: &Validator, document: &Value, file: &Path) {
 #[test]
 fn the_schema_accepts_every_shipped_spec() {
     let validator = validator("cluster");
-    let specs = spec::files(&root().join("specs")).unwrap();
+    let files = fs::read_dir(root().join("specs")).unwrap().map(|entry| entry.unwrap().path());
+    let specs: Vec<_> = files.filter(|file| file.extension().is_some_and(|extension| extension == "yaml")).collect();
     assert!(specs.len() >= 4, "{specs:?}");
     for file in specs {
         let spec = json(&fs::read_to_string(&file).unwrap());
         assert_valid(&validator, &spec, &file);
     }
-    assert!(validator.is_valid(&json(&spec::starter("shop"))));
+    assert!(validator.is_valid(&json(&starter())));
 }
 
 #[test]
 fn the_schema_and_the_loader_reject_the_same_malformed_specs() {
     let validator = validator("cluster");
-    let good = spec::starter("shop");
+    let good = starter();
+    assert_eq!(validate(&good), Some(0));
     for (from, to) in [
         ("transport: simulated", "transport: telnet"),
         ("cluster: shop", "cluster: a/b"),
@@ -57,7 +73,7 @@ fn the_schema_and_the_loader_reject_the_same_malformed_specs() {
         assert!(good.contains(from), "{from}");
         let text = good.replace(from, to);
         assert!(!validator.is_valid(&json(&text)), "{to}");
-        assert!(spec::from_bytes("t", text.into_bytes()).spec.is_none(), "{to}");
+        assert_eq!(validate(&text), Some(1), "{to}");
     }
 }
 

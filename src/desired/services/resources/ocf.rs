@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts};
-use crate::desired::rules::agent_options;
 use crate::desired::free_form_options_schema;
+use crate::desired::rules::agent_options;
 use crate::desired::yaml_output::{self, OutputMap};
 use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
 use crate::tools::rgmanager_mappings::counterpart_of_agent;

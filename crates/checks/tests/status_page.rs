@@ -2,7 +2,6 @@
 //! path in `CHROME`. Leaves screenshots in `target/tmp/screenshots`.
 
 #![cfg(test)]
-#![expect(clippy::disallowed_methods, reason = "the test runs Cargo and bricklayer")]
 
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -27,8 +26,6 @@ struct Fleet(TempDir);
 
 impl Fleet {
     fn new() -> Self {
-        let mut cargo = Command::new(env!("CARGO"));
-        assert!(cargo.arg("build").current_dir("../..").status().unwrap().success());
         let fleet = Self(tempfile::tempdir().unwrap());
         for name in ["shop", LONG_NAME] {
             let spec = include_str!("../../../specs/quickstart.yaml").replace("quickstart", name);
@@ -45,8 +42,8 @@ impl Fleet {
     }
 
     fn command(&self, args: &str) -> Command {
-        let mut command = Command::new(concat!(env!("CARGO_TARGET_TMPDIR"), "/../debug/bricklayer"));
-        command.args(args.split(' ')).current_dir(&self.0);
+        let mut command = checks::bricklayer(self.0.path());
+        command.args(args.split(' '));
         command
     }
 
