@@ -29,11 +29,13 @@ fn starter() -> String {
     fs::read_to_string(folder.path().join("shop.yaml")).unwrap()
 }
 
-/// The exit code of `validate` for the text of a spec.
-fn validate(spec: &str) -> Option<i32> {
+/// Whether `validate` fails with an error at a line of the spec.
+fn is_rejected(spec: &str) -> bool {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("bricklayer.yaml"), spec).unwrap();
-    bricklayer(folder.path()).arg("validate").output().unwrap().status.code()
+    let output = bricklayer(folder.path()).arg("validate").output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    output.status.code() == Some(1) && text.contains("--> bricklayer.yaml:")
 }
 
 #[track_caller]
@@ -60,7 +62,7 @@ fn the_schema_accepts_every_shipped_spec() {
 fn the_schema_and_the_loader_reject_the_same_malformed_specs() {
     let validator = validator("cluster");
     let good = starter();
-    assert_eq!(validate(&good), Some(0));
+    assert!(!is_rejected(&good));
     for (from, to) in [
         ("transport: simulated", "transport: telnet"),
         ("cluster: shop", "cluster: a/b"),
@@ -73,7 +75,7 @@ fn the_schema_and_the_loader_reject_the_same_malformed_specs() {
         assert!(good.contains(from), "{from}");
         let text = good.replace(from, to);
         assert!(!validator.is_valid(&json(&text)), "{to}");
-        assert_eq!(validate(&text), Some(1), "{to}");
+        assert!(is_rejected(&text), "{to}");
     }
 }
 
