@@ -66,7 +66,7 @@ use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName
 /// `status` list it. To remove an object, set its `state` to `absent`. No other key is needed then.
 ///
 /// Corosync and Pacemaker are configured only if the spec has one of the sections `corosync`, `quorumDevice`,
-/// `fenceDevices`, `failoverDomains` and `services`.
+/// `fenceDevices`, `fenceLevels`, `failoverDomains` and `services`.
 ///
 /// Paths of local files are relative to the spec. Durations have a unit: `500ms`, `20s` or `3m`. Unknown and duplicate
 /// keys, anchors, aliases, merge keys and tags are errors.

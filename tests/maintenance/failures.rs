@@ -57,6 +57,28 @@ fn apply_does_not_wait_for_a_service_whose_volume_is_blocked() {
 }
 
 #[test]
+fn a_new_service_is_not_started_while_the_state_of_its_volume_is_unknown() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let spec = folder.path().join("spec.yaml");
+    let bricklayer = |code: i32, args: &[&str]| stdout_on_one_line(&run(&spec, folder.path(), args), code);
+    let text = fs::read_to_string(QUICKSTART)
+        .expect("the quickstart exists")
+        .replace("\nvolumes:\n", "\nvolumes:\n  files: {bricks: [node02:/bricks/files/brick]}\n");
+    fs::write(&spec, &text).expect("it is written");
+    bricklayer(0, &["apply", "--yes"]);
+    bricklayer(0, &["simulate", "cut", "node02"]);
+    bricklayer(0, &["simulate", "pass", "9s"]);
+    let with_web = text
+        .replace("\nmounts:\n", "\nmounts:\n  files: {volume: files, path: /files}\n")
+        .replace("\nservices:\n", "\nservices:\n  web: {healGate: off, resources: [{mount: files}]}\n");
+    fs::write(&spec, with_web).expect("it is written");
+    let output = bricklayer(3, &["apply", "--yes"]);
+    assert!(!output.contains("web-mount failed"), "{output}");
+    bricklayer(0, &["simulate", "pass", "60s"]);
+    bricklayer(0, &["apply", "--yes"]);
+}
+
+#[test]
 fn recovering_one_service_does_not_start_another_one_on_its_stale_replica() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let bricks = "[node01:/bricks/files/brick, node02:/bricks/files/brick]";

@@ -1,7 +1,7 @@
 //! The state of a simulated cluster: its nodes, the network between them, and the clock.
 //!
 //! [`World`] is plain data. It is saved to disk between runs, and tests compare and change it directly. Each fake
-//! program changes it in a module of its own; `time.rs` changes it as time passes.
+//! program changes it in a module of its own; `advance_time.rs` changes it as time passes.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

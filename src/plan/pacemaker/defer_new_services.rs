@@ -1,6 +1,6 @@
 //! Splits a change of the configuration in two if there is a new service whose volume or database is not ready.
 //!
-//! Creating them takes seconds and may be blocked. Fencing, heal gates and all other services do not wait for that.
+//! Creating them takes seconds and may be blocked. The first stage configures everything else in the meantime.
 //!
 //! The second stage waits for the volume and the database, not for the first stage. If the first stage was not applied
 //! by then, its changes are applied together with the service.
@@ -98,8 +98,9 @@ fn later_services(
     names.filter(|name| !is_there(name) && !is_ready(*name)).cloned().collect()
 }
 
-/// The unmet conditions that the volumes of a service are usable. Pacemaker does not retry a mount that has failed.
+/// The conditions that the volumes of a service are usable, as far as they are planned or unknown. The service must
+/// wait for them, because Pacemaker does not retry a mount that has failed.
 fn awaited_volumes(cx: &PlanContext<'_>, service: &ServiceName, found: &Assessment) -> Vec<Condition> {
     let usable = cx.spec.services[service].volumes(cx.spec).map(|(name, _)| conditions::volume_usable(name));
-    usable.filter(|condition| found.is_planned(condition)).collect()
+    usable.filter(|condition| found.is_planned(condition) || found.unknown.contains_key(condition)).collect()
 }
