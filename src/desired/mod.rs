@@ -131,7 +131,7 @@ pub struct Spec {
 }
 
 impl Spec {
-    /// A spec with nothing but the keys that every spec has.
+    /// Creates a spec with empty sections, for `import` to fill in.
     pub(crate) fn new(cluster: ClusterName, transport: TransportSpec) -> Self {
         Self {
             api_version: ApiVersion::V1,

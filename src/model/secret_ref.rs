@@ -69,7 +69,7 @@ pub enum SecretError {
     NoVariable(String),
     #[error("{0} is empty; it must contain the secret")]
     Empty(SecretRef),
-    /// The secret cannot be passed to a program.
+    /// The secret is not UTF-8, contains NUL or exceeds 64 KiB, so it cannot be passed to a program.
     #[error("{0} does not contain a valid secret; it must be UTF-8 text without NUL, at most 64 KiB long")]
     NotText(SecretRef),
     /// Not every database client can send this password.

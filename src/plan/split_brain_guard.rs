@@ -125,7 +125,7 @@ pub(super) fn why_not_started(cx: &PlanContext<'_>, name: &NodeName) -> Option<S
     pairs(&gluster, &guarded, name).iter().find_map(|pair| why_not_served(cx.spec, &gluster, pair))
 }
 
-/// Whether `own` is not served, and each of the two replicas has changes that the other lacks.
+/// Whether the brick process of `own` is not running, and each brick has changes that the other lacks.
 pub(super) fn have_diverged(gluster: &GlusterState, own: &Brick, other: &Brick) -> bool {
     let lists =
         |brick: &Brick| gluster.brick_dir(&brick.node, brick.path.as_str()).filter(|dir| stale_elsewhere(dir) > 0);

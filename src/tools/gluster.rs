@@ -221,7 +221,7 @@ fn read_heal(output: &Output) -> Result<PendingHeals, ReadError> {
 /// The progress of a layout rebalance (fix-layout).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FixLayoutStatus {
-    /// No rebalance has started since bricks were added, or it was stopped or has failed.
+    /// Directories are not extended to the new bricks yet: fix-layout has not started, was stopped or has failed.
     NotBegun,
     Underway,
     /// The rebalance is complete on every node.

@@ -20,7 +20,7 @@ pub struct ObjectChange {
     pub fields: Vec<Difference>,
 }
 
-/// The fields of each object, by the ID of the object and the name of the field.
+/// The objects of Pacemaker's configuration, flattened for comparison: values by object ID and field name.
 type Objects<'a> = BTreeMap<&'a str, BTreeMap<String, String>>;
 
 /// The changes that turn the configuration `from` into `to`, with secret values masked.

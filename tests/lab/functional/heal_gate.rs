@@ -32,7 +32,7 @@ pub fn assert_service_waits(lab: &Lab, spec: &str, on: &str, sentence: &str) {
     lab.bricklayer(&["status", spec]).exits(2).prints(sentence);
 }
 
-/// Whether the gate of `node` is open, as seen by `on`.
+/// Asks node `on` whether the heal gate of `node` is open, so that services may start from its replica.
 fn gate_is_open(lab: &Lab, on: &str, node: &str) -> bool {
     lab.sh(on, &format!("attrd_updater -n healgate-data00 -N {node} -Q")).contains("value=\"1\"")
 }

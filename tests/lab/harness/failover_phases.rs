@@ -8,7 +8,7 @@ use super::{Lab, report};
 /// The phases before the first resource starts, each with the words in the journal that end it.
 const PHASES: [(&str, &str); 3] =
     [("detect", "A processor failed"), (NOTICED, "A new membership"), ("fence", " was terminated (")];
-/// The failover phase after which the remaining nodes continue without the lost one.
+/// The name of the failover phase that ends when Corosync forms a membership without the lost node.
 const NOTICED: &str = "consensus";
 /// The text in Pacemaker's log that precedes the resource name and the result of a start operation.
 const STARTED: &str = "Result of start operation for ";

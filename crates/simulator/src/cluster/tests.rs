@@ -83,7 +83,7 @@ fn run_ok(sim: &TestWorld, at: &str, program: &str, args: &[&str]) -> Output {
     output
 }
 
-/// The recorded configuration after `change`.
+/// The `<configuration>` XML of a sample CIB from a real cluster, after `change` has edited its text.
 fn recorded_configuration(change: impl Fn(&str) -> String) -> String {
     let cib = Element::parse(&change(&sample("75-configured/cibadmin-Q"))).unwrap();
     cib.child("configuration").unwrap().print()
