@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use crate::run_binary::{run, stdout_on_one_line};
 
-/// Turns the simulated machines into nodes of RHEL 6 with this state of the service `site`.
+/// Turns the simulated machines into RHEL 6 nodes with rgmanager. `site` is the state of the service of that name.
 fn install_rgmanager(world: &Path, site: &Value) {
     let mut value: Value = serde_json::from_slice(&fs::read(world).unwrap()).unwrap();
     for node in value["nodes"].as_object_mut().unwrap().values_mut() {

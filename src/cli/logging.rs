@@ -19,9 +19,9 @@ use crate::view::{Paint, TextStyle, WrappedText};
 /// How the log is printed if `--log-format` is `text`.
 #[derive(Clone, Copy, Debug)]
 pub enum TextLog {
-    /// With all fields, for files and for other programs.
+    /// Log lines with all fields, for files and for other programs.
     Full { colour: bool },
-    /// Only the time, the cluster, the message and the reason, for a user at a terminal.
+    /// Log lines with only the time, the cluster, the message and the reason, for a user at a terminal.
     Short(TextStyle),
 }
 

@@ -94,7 +94,7 @@ async fn plan(args: &PlanArgs, ui: &mut Ui, cluster: &mut dyn Cluster) -> Result
     Ok(exit_for(&plan))
 }
 
-/// The label and the service names to print with a plan. No command is suggested, because a prompt follows.
+/// The cluster's label and service names, to print with its plan. Suggests no next command, because a prompt follows.
 pub(super) fn caption(cluster: &dyn Cluster) -> Caption<'_> {
     let services = cluster.spec().services.keys().map(ServiceName::as_str).collect();
     Caption { label: cluster.label(), services, command: None }

@@ -52,12 +52,12 @@ pub(crate) fn volume_shaped(volume: &VolumeName) -> Condition {
     subjects::volume(volume).is(SubjectState::InShape)
 }
 
-/// The condition that enough bricks of `volume` are served for clients to use it.
+/// The condition that enough bricks of `volume` are online for clients to use it.
 pub(crate) fn volume_usable(volume: &VolumeName) -> Condition {
     subjects::volume(volume).is(SubjectState::ReadyForUse)
 }
 
-/// The condition that every replica of `volume` is up to date and served.
+/// The condition that every replica of `volume` is up to date and online.
 pub(crate) fn volume_healed(volume: &VolumeName) -> Condition {
     subjects::volume(volume).is(SubjectState::Healed)
 }
@@ -93,7 +93,7 @@ pub(crate) fn database_made(service: &ServiceName) -> Condition {
     subjects::database(service).is(SubjectState::Made)
 }
 
-/// The condition that `node` runs and serves nothing, and can be switched off.
+/// The condition that `node` is drained: it runs no services or bricks, and can be switched off.
 pub(crate) fn node_drained(node: &NodeName) -> Condition {
     Subject::new(SubjectKind::Drain, node).is(SubjectState::Complete)
 }

@@ -39,7 +39,7 @@ fn device(device: &QuorumDevice) -> QuorumDeviceSection<'_> {
     }
 }
 
-/// When Corosync and Pacemaker start on a node that has booted.
+/// The spec's policy for starting Corosync and Pacemaker after a node boots (`corosync.start`).
 pub(crate) fn start(spec: &Spec) -> Start {
     spec.corosync.as_ref().map(|corosync| corosync.start).unwrap_or_default()
 }

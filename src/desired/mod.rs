@@ -181,7 +181,7 @@ impl Spec {
         self.transport.check(findings);
     }
 
-    /// The sections as `bricklayer import` writes them.
+    /// Converts the spec to the YAML that `bricklayer import` writes.
     pub(crate) fn to_yaml(&self) -> OutputMap {
         let Self {
             api_version: ApiVersion::V1,
@@ -229,8 +229,8 @@ fn placeholder_name() -> ClusterName {
     ClusterName::new("unread").expect("`unread` is a valid cluster name")
 }
 
-/// Calls a generic function with each section that describes state on the nodes. The pattern has no `..`, so a new
-/// field of [`Spec`] does not compile until it is listed here.
+/// Calls a generic function with each spec section that describes state on the nodes. It destructures [`Spec`] without
+/// `..`, so a new field does not compile until it is listed here.
 macro_rules! for_each_section {
     ($spec:expr, $function:path) => {
         for_each_section!($spec, $function; hosts, nodes, volumes, mounts, corosync, quorum_device, fence_devices,

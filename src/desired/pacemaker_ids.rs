@@ -37,7 +37,7 @@ pub(crate) fn link(interface: &str) -> String {
     format!("link-{interface}")
 }
 
-/// The id of the resource that controls the heal gate of a volume.
+/// The Pacemaker id of a volume's heal gate, the resource that keeps services off nodes with a stale replica.
 pub(crate) fn gate(volume: &VolumeName) -> String {
     format!("healgate-{volume}")
 }

@@ -39,7 +39,7 @@ pub enum Exception {
 pub type Exceptions = BTreeMap<Exception, String>;
 
 impl Exception {
-    /// The exception for errors with this code, if there is one.
+    /// The key under a spec's `exceptions` that turns validation errors with this code into warnings, if any.
     #[must_use]
     pub fn of(code: &str) -> Option<Self> {
         let name: StrDeserializer<'_, ValueError> = code.into_deserializer();

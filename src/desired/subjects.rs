@@ -38,7 +38,7 @@ pub(crate) fn cib(spec: &Spec) -> Subject {
     Subject::new(SubjectKind::Cib, &spec.cluster)
 }
 
-/// All members of the Pacemaker cluster together.
+/// Identifies the whole Pacemaker cluster as the object of a plan step.
 pub(crate) fn cluster(spec: &Spec) -> Subject {
     Subject::new(SubjectKind::Cluster, &spec.cluster)
 }

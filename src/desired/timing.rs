@@ -38,7 +38,7 @@ const MARGIN: Duration = Duration::from_secs(2);
 ///
 /// In return, clients wait longer by this time before they continue without an unresponsive brick.
 const FENCING_RESERVE: Duration = Duration::from_secs(12);
-/// If two nodes try to fence each other, how much later the node that runs the service is fenced. The difference
+/// The head start of the service's node when two nodes try to fence each other, so that it survives. The difference
 /// between the fencing times of the two nodes is added to it.
 const HEAD_START: Duration = Duration::from_secs(2);
 /// The default ping-timeout of GlusterFS (`gluster volume set help`).

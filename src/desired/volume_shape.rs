@@ -51,7 +51,7 @@ pub(crate) fn describe(shape: VolumeShape, bricks: usize) -> String {
     if sets == 1 { one } else { format!("{sets} x {one}") }
 }
 
-/// How many bricks of a set of `size` must be served for its files to be read and written.
+/// How many of the `size` bricks in a replica or disperse set must be online for clients to read and write.
 pub(crate) fn bricks_needed(shape: VolumeShape, size: usize) -> usize {
     match (shape.disperse, size) {
         (0, 0..=2) => 1,
@@ -74,7 +74,7 @@ pub(crate) fn entries_to_heal(shape: VolumeShape, counts: &[Option<u64>]) -> u64
     counts.chunks(set_size(shape)).map(|set| set.iter().flatten().max().copied().unwrap_or(0)).sum()
 }
 
-/// Whether clients still read and write the files of a set of `size` when only `left` of its bricks are served.
+/// Whether clients can still read and write a replica or disperse set with only `left` of its `size` bricks online.
 ///
 /// With `cluster.quorum-type: auto`, half of an even number is enough only if the `first` brick is among them.
 pub(crate) fn stays_usable(volume: &gluster::VolumeInfo, size: usize, left: usize, first: bool) -> bool {

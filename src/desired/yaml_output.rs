@@ -115,7 +115,7 @@ impl OutputMap {
         if is_empty { self } else { self.with(key, value) }
     }
 
-    /// The value of the only entry. If there are more, returns the map.
+    /// The value of this YAML map's only entry, or the map itself as `Err` unless it has exactly one.
     pub fn only_value(mut self) -> Result<OutputValue, Self> {
         match self.entries.pop() {
             Some(entry) if self.entries.is_empty() => Ok(entry.value.1),

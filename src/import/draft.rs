@@ -14,7 +14,7 @@ pub struct Draft {
     /// Comments for the written spec that explain how it differs from the imported configuration.
     pub comments: Comments,
     pub secrets: SecretFiles,
-    /// The result for each element of the imported configuration.
+    /// For each element of the imported configuration, whether it was imported, changed, dropped or left unmanaged.
     pub elements: Vec<ImportedElement>,
     pub suggestions: Vec<Suggestion>,
 }

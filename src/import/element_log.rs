@@ -8,7 +8,7 @@ use super::xml_file::SourceFile;
 use crate::model::{ImportResult, ImportedElement, SpecPath, Suggestion};
 use crate::spec::Comments;
 
-/// The results for the elements of one file.
+/// Records whether each XML element of one file was imported, changed, dropped or left unmanaged, and why.
 pub(super) struct ElementLog<'a> {
     pub file: &'a SourceFile<'a>,
     results: HashMap<NodeId, (ImportResult, Vec<String>)>,
@@ -55,7 +55,8 @@ impl<'a> ElementLog<'a> {
         self.note(node, ImportResult::Dropped, reason.into());
     }
 
-    /// Notes a result and its reason. An element can have several reasons; the worst result counts.
+    /// Records an XML element's import result, such as dropped, and why. All reasons are kept, but only the worst
+    /// result.
     fn note(&mut self, node: NodeId, result: ImportResult, reason: String) {
         let (worst, reasons) = self.results.entry(node).or_insert((result, Vec::new()));
         *worst = result.max(*worst);
@@ -103,7 +104,7 @@ impl<'a> ElementLog<'a> {
     }
 }
 
-/// A reason as a comment: with a capital letter and a full stop.
+/// Capitalizes `reason` and adds a full stop, for a comment in the generated spec.
 fn sentence(reason: &str) -> String {
     let mut chars = reason.chars();
     let first = chars.next().map(|c| c.to_ascii_uppercase());

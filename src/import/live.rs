@@ -103,7 +103,7 @@ fn error(node: &str, message: impl Into<String>, hint: &str) -> ImportError {
     ImportError { file: node.to_owned(), at: None, message: message.into(), hint: hint.to_owned() }
 }
 
-/// Parses an answer. `None` if the program is not installed, or if its daemon is stopped.
+/// Parses a node's output for an import query. `None` if the program is not installed or its daemon is stopped.
 fn parse<T>(node: &str, query: &Query<T>, output: &Output) -> Result<Option<T>, ImportError> {
     match (query.read)(output) {
         Ok(answer) => Ok(Some(answer)),
@@ -212,7 +212,7 @@ mod tests {
     use super::*;
     use crate::tools::recorded_output;
 
-    /// The recorded answers of a node. `prefix` starts the names of its recordings.
+    /// Test fixture: one node's output for the import queries. `prefix` selects the node's recorded files.
     fn outputs(host_name: &str, prefix: &str, fstab: &str) -> Vec<Output> {
         let text = |text: &str| Output { status: 0, stdout: text.to_owned(), stderr: String::new() };
         let read = |state: &str, name: &str| recorded_output::read(&format!("{state}/{prefix}{name}.txt"));

@@ -45,7 +45,7 @@ fn from_sources(files: &[Source], observed: Observations, secrets: SecretFiles) 
     }
 }
 
-/// More resources than fit into a spec, whose size is limited.
+/// The most resources that an import accepts. More would exceed the size limit of a spec anyway.
 const MAX_RESOURCES: usize = 20_000;
 
 /// Rejects a file with too many resources in services at once. It would take seconds to convert them first.
@@ -92,7 +92,7 @@ mod tests {
 
     use super::*;
 
-    /// How many times more elements the large file has.
+    /// How many times more elements the large test input has than the small one, to check how import time scales.
     const GROWTH: u32 = 8;
 
     fn repeated(count: u32, element: impl Fn(u32) -> String) -> String {

@@ -32,7 +32,7 @@ impl fmt::Display for ImportError {
 
 impl std::error::Error for ImportError {}
 
-/// The kind of a configuration.
+/// The format of an XML file to import.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SourceKind {
     /// The `cluster.conf` of rgmanager.
@@ -85,7 +85,7 @@ impl<'a> SourceFile<'a> {
         Ok(Self { name, kind, document, lines })
     }
 
-    /// An error about an element.
+    /// Creates an import error that points to the line and column of an XML element.
     pub fn error(&self, node: Node<'_, '_>, message: &str, hint: &str) -> ImportError {
         let line = u32::try_from(self.line(node)).unwrap_or(u32::MAX);
         let start = self.lines.get(self.line(node) - 1).copied().unwrap_or_default();

@@ -14,7 +14,7 @@ pub struct Approval {
     waits: BTreeSet<StepId>,
 }
 
-/// A step as the plan showed it.
+/// A step as the user approved it, kept to detect whether re-planning changes it or raises its risk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ApprovedStep {

@@ -137,7 +137,7 @@ pub struct Command {
 /// A daemon that a program connects to through a socket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Daemon {
-    /// The usual path of the socket. A daemon that was built differently may use another path.
+    /// The usual path of the daemon's socket. A daemon that was built differently may use another path.
     pub socket: &'static str,
     /// The systemd unit of the daemon.
     pub unit: &'static str,
@@ -185,7 +185,7 @@ impl Command {
         Self { deadline, ..self }
     }
 
-    /// Whether a query may take longer than usual.
+    /// Whether this command's time limit is longer than the default for read-only commands.
     #[must_use]
     pub fn is_slow_query(&self) -> bool {
         self.deadline > READ_DEADLINE

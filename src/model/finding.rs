@@ -70,7 +70,7 @@ pub struct Position {
 }
 
 impl Position {
-    /// The start of a text.
+    /// An empty range at line 1, column 1 of a spec.
     #[must_use]
     pub fn first() -> Self {
         Self { start: 0, end: 0, line: 1, column: 1 }

@@ -60,13 +60,13 @@ pub struct Suggestion {
 }
 
 impl ImportReport {
-    /// The number of elements with this result.
+    /// How many elements of the imported configuration have this result, such as `Dropped`.
     #[must_use]
     pub fn count(&self, result: ImportResult) -> usize {
         self.elements.iter().filter(|element| element.result == result).count()
     }
 
-    /// Whether the spec has every element as it was.
+    /// Whether every element of the original configuration was imported into the spec unchanged.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.count(ImportResult::Imported) == self.elements.len()

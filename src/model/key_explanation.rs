@@ -5,7 +5,7 @@
 pub struct Explanation {
     /// The path of the key: `services.resources`. Empty for the whole spec.
     pub path: String,
-    /// The type of the value: `path`, or `xfs or ext4`.
+    /// The type of the spec key's value in words, such as `path` or `xfs or ext4`.
     pub kind: String,
     pub is_required: bool,
     /// What applies if the key is left out.
@@ -16,12 +16,12 @@ pub struct Explanation {
     pub example: Option<String>,
     /// The possible values with their meanings, if they have any.
     pub values: Vec<(String, String)>,
-    /// The keys below this one.
+    /// The explanations of the spec keys nested in this one.
     pub keys: Vec<Explanation>,
 }
 
 impl Explanation {
-    /// The last part of the path.
+    /// The spec key without its parents: `resources` for `services.resources`.
     #[must_use]
     pub fn name(&self) -> &str {
         self.path.rsplit('.').next().unwrap_or_default()

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{value}` is not a valid {what}: use {rule}")]
 pub struct InvalidName {
-    /// The invalid text.
+    /// The text that was rejected as a name.
     pub value: String,
     /// The type of name: `node name`.
     pub what: &'static str,

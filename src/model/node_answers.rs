@@ -20,7 +20,7 @@ pub struct Answer {
     /// The parsed output. Several plans are made from the same answers, and parsing is most of the work.
     #[serde(skip)]
     parsed: OnceLock<Arc<dyn Any + Send + Sync>>,
-    /// Set once a planner has used the answer.
+    /// Set once a planner has read this query result. The query is then worth repeating for the next plan.
     #[serde(skip)]
     used: OnceLock<()>,
 }
@@ -31,7 +31,7 @@ impl Answer {
         Self { outcome, at, parsed: OnceLock::new(), used: OnceLock::new() }
     }
 
-    /// Parses `output`, which must be the output of this answer, or returns the result of an earlier call.
+    /// Parses a query's `output` and caches the parsed value. `output` must be the one stored in `self`.
     ///
     /// # Errors
     /// The error of the query's parser.
@@ -56,16 +56,16 @@ pub type PendingQueries = BTreeMap<NodeName, BTreeSet<Command>>;
 
 type AnswersByNode = BTreeMap<NodeName, BTreeMap<Command, Answer>>;
 
-/// All answers that are still valid, by node and command. Answers from before a change are outdated.
+/// The cache of query results, by node and command. A change to the cluster makes earlier results outdated.
 ///
-/// A missing answer only means that the command has not run yet. It never means "no" or "absent".
+/// A missing result only means that the command has not run yet. It never means "no" or "absent".
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
     answers: AnswersByNode,
-    /// The outdated answers that a planner has used. They show which queries to repeat, and save parsing unchanged
+    /// Outdated query results that a planner has read. They show which queries to repeat, and save parsing unchanged
     /// output.
     outdated: AnswersByNode,
-    /// The queries of an earlier run, until the first new answer arrives.
+    /// The node queries of the previous reconcile run, to repeat up front. Cleared when the first new result arrives.
     earlier_queries: PendingQueries,
 }
 
@@ -77,7 +77,7 @@ impl Facts {
         Some(answer)
     }
 
-    /// Stores an answer and replaces the previous one to the same command.
+    /// Caches the result of a query on `node`, replacing the previous result of the same command.
     pub fn record(&mut self, node: &NodeName, command: Command, mut answer: Answer) {
         self.earlier_queries.clear();
         let outdated = self.outdated.get_mut(node).and_then(|answers| answers.remove(&command));
@@ -87,7 +87,7 @@ impl Facts {
         self.answers.entry(node.clone()).or_default().insert(command, answer);
     }
 
-    /// Marks all answers as outdated that `is_valid` rejects.
+    /// Marks each cached query result as outdated unless `is_valid` accepts it.
     pub fn expire(&mut self, is_valid: impl Fn(&Answer) -> bool) {
         self.outdated.clear();
         for (node, answers) in &mut self.answers {
@@ -99,14 +99,14 @@ impl Facts {
         }
     }
 
-    /// Drops all answers, but keeps their queries for the next run. `watch` then needs one round trip to each node for a
-    /// stable cluster, and little memory in between.
+    /// Drops all cached query results, but keeps the queries for the next reconcile run. `watch` then needs one round
+    /// trip to each node for a stable cluster, and little memory in between.
     pub fn keep_only_queries(&mut self) {
         self.expire(|_| false);
         *self = Self { earlier_queries: self.outdated_queries(), ..Self::default() };
     }
 
-    /// The queries whose answers were used and are outdated. The next plan most likely needs the same ones. Slow
+    /// The node queries to repeat before the next plan: planners have read their results, which are now outdated. Slow
     /// queries are left out: planners need them only while the nodes are healthy, and the quick queries would wait for
     /// them.
     #[must_use]
@@ -129,7 +129,7 @@ impl Facts {
 /// Why a value is unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum UnknownReason {
-    /// The query has not run yet. It is part of the next wave of queries.
+    /// The query has not run yet. It will be sent to the node with the next batch.
     NotAsked,
     /// The query could not run on the node.
     NoAnswer(NodeName, Failure),
@@ -142,7 +142,7 @@ pub enum UnknownReason {
 }
 
 impl UnknownReason {
-    /// The node that does not answer or is drained, if that is the reason.
+    /// The unreachable or drained node that causes a value to be unknown. `None` for other causes.
     #[must_use]
     pub fn missing_node(&self) -> Option<&NodeName> {
         match self {

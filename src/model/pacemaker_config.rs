@@ -52,7 +52,7 @@ pub struct DesiredGroup {
     /// Whether the group existed before bricklayer managed it. If so, the desired group has only the settings that the
     /// spec can express, and all others stay as they are. An empty value removes a setting.
     pub adopted: bool,
-    /// The meta attributes of the group, except for its role.
+    /// The meta attributes of the Pacemaker resource group, except `target-role`.
     pub meta: BTreeMap<&'static str, String>,
     /// The `target-role` of the service when it is created. Later, the service keeps the role that it was last given.
     pub initial_role: Role,
@@ -61,29 +61,29 @@ pub struct DesiredGroup {
     /// The resources, in the order in which they start.
     pub members: Vec<Primitive>,
     pub node_scores: BTreeMap<NodeName, Score>,
-    /// The gates that decide on which nodes the service may run, by the name of the node attribute that each one reads.
+    /// The service's location rules for replica and network link health, by the node attribute that each one reads.
     pub gates: BTreeMap<String, Gate>,
     /// The meta attributes that the current request sets. They replace earlier values.
     pub requested: BTreeMap<&'static str, &'static str>,
 }
 
-/// Decides by a node attribute whether a service may run on that node. The gate is open if the attribute is 1, and
-/// closed if it is another number. If the attribute is not set, the state is unknown.
+/// A location rule that places a service by a node attribute for replica or network link health. The gate is open if
+/// the attribute is 1, and closed if it is another number. If the attribute is not set, the state is unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gate {
-    /// The id of the resource that sets the gate's node attribute.
+    /// The id of the Pacemaker resource that monitors the replica or network link and sets the node attribute.
     pub watcher: String,
     pub force: GateStrength,
 }
 
-/// How strongly a gate affects where a service runs.
+/// Whether a service requires or only prefers nodes with an up-to-date replica or a working network link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GateStrength {
-    /// The service runs only on nodes where the gate's node attribute is 1.
+    /// The service runs only on nodes whose replica or link is reported healthy (node attribute 1).
     Strict,
-    /// The service prefers nodes where the gate's node attribute is 1.
+    /// The service prefers nodes whose replica or link is reported healthy (node attribute 1).
     Prefer,
-    /// The service prefers nodes where the gate's node attribute is 1 or is not set.
+    /// The service prefers nodes whose replica or link is reported healthy (node attribute 1) or has no report yet.
     PreferUnlessClosed,
 }
 
@@ -152,6 +152,6 @@ pub enum Score {
     /// The service must not run on the node.
     Never,
     Points(i32),
-    /// Overrides all other preferences, while a request moves the service to the node or restarts it there.
+    /// Overrides all other location scores, while a user relocates the service to the node or restarts it there.
     Always,
 }

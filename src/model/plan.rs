@@ -40,7 +40,7 @@ pub struct Intent {
     pub request: Option<Request>,
     /// The steps whose command succeeded in this run, so that a one-time request does not repeat its step.
     pub ran: BTreeSet<StepId>,
-    /// The waits that have made no progress for a while. A plan may add a step that speeds them up.
+    /// The waiting steps that have made no progress for a while. A plan may add a step that speeds them up.
     pub stalled: BTreeSet<StepId>,
 }
 
@@ -162,7 +162,7 @@ impl Plan {
         self.steps.iter().all(|step| !step.is_stuck() && step.only_adopts())
     }
 
-    /// How many objects a step adopts. Zero if it also changes or interrupts something.
+    /// How many pre-existing cluster objects a step starts to manage. Zero if it also changes or interrupts something.
     #[must_use]
     pub fn adopted_by(&self, id: &StepId) -> usize {
         let is_safe = |step: &PlannedStep| matches!(&step.work, Work::Run(run) if run.risk == Risk::Safe);
@@ -170,7 +170,7 @@ impl Plan {
         step.filter(|step| step.only_adopts() && is_safe(step)).map_or(0, |step| step.adopts.len())
     }
 
-    /// The existing objects that a run adopts.
+    /// The pre-existing cluster objects that this plan starts to manage without changing them.
     pub fn adopts(&self) -> impl Iterator<Item = &str> {
         let steps = self.steps.iter().filter(|step| !step.is_stuck());
         steps.flat_map(|step| &step.adopts).map(String::as_str)
@@ -182,7 +182,7 @@ impl Plan {
         self.steps.iter().any(|step| !step.is_stuck())
     }
 
-    /// The changes that are not blocked, without waits and adoptions.
+    /// The unblocked steps that run a command, except those that only record existing objects as managed.
     pub fn changes(&self) -> impl Iterator<Item = &PlannedStep> {
         let steps = self.steps.iter().filter(|step| !step.is_stuck());
         steps.filter(|step| matches!(step.work, Work::Run(_)) && !step.only_adopts())
@@ -193,7 +193,7 @@ impl Plan {
         self.steps.iter().filter(|step| step.state == StepState::Ready && matches!(step.work, Work::Run(_)))
     }
 
-    /// The waits that are in progress.
+    /// The steps that are now waiting for the cluster to reach some state.
     pub fn waiting(&self) -> impl Iterator<Item = &PlannedStep> {
         self.steps.iter().filter(|step| step.state == StepState::Ready && matches!(step.work, Work::Wait(_)))
     }

@@ -235,7 +235,8 @@ pub struct Step {
 }
 
 impl Step {
-    /// A step that does `verb` to `subject` by running `command`. By default it is safe and runs in [`Lane::Free`].
+    /// A step that does `verb` to `subject` by running `command`. By default it is safe, and runs in parallel with
+    /// steps on other nodes.
     pub fn run(subject: &Subject, verb: Verb, summary: impl Into<String>, place: Place, command: Command) -> Self {
         let run = Run { place, command, risk: Risk::Safe, impact: Vec::new(), lane: Lane::Free };
         Self::new(subject, verb, summary.into(), Work::Run(run))
@@ -305,7 +306,7 @@ impl Step {
         self
     }
 
-    /// Adds a condition that is met once the step is complete.
+    /// Adds a condition that this step meets once it is complete, so that steps that require it can run.
     #[must_use]
     pub fn provides(mut self, condition: Condition) -> Self {
         self.provides.push(condition);
@@ -325,7 +326,7 @@ impl Step {
         self
     }
 
-    /// Sets the text on the node that the standard input of the command replaces.
+    /// Records the current text that the command overwrites on the node, so that the plan can show a diff.
     #[must_use]
     pub fn replacing(mut self, text: Option<String>) -> Self {
         self.replaces = text;

@@ -269,13 +269,13 @@ pub struct Subject {
 }
 
 impl Subject {
-    /// An object that exists once in the cluster.
+    /// A cluster-wide subject of a step or condition, such as a volume.
     #[expect(clippy::needless_pass_by_value, reason = "callers pass names and strings, owned or borrowed")]
     pub fn new(kind: SubjectKind, name: impl ToString) -> Self {
         Self { kind, name: name.to_string(), node: None }
     }
 
-    /// An object that exists separately on each node.
+    /// A per-node subject of a step or condition, such as a mount on `node`.
     #[expect(clippy::needless_pass_by_value, reason = "callers pass names and strings, owned or borrowed")]
     pub fn on(kind: SubjectKind, name: impl ToString, node: &NodeName) -> Self {
         Self { kind, name: name.to_string(), node: Some(node.clone()) }
@@ -290,7 +290,7 @@ impl Subject {
         }
     }
 
-    /// The condition that this object is in `state`.
+    /// The condition that this subject is in `state`, for steps to require or provide: `volume data00 is started`.
     #[must_use]
     pub fn is(&self, state: SubjectState) -> Condition {
         Condition { subject: self.clone(), state }

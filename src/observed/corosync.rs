@@ -176,7 +176,7 @@ impl<'a> CorosyncState<'a> {
         Some(left.is_quorate(others().any(|(_, other)| other.has_device_vote())))
     }
 
-    /// The ID of a member that is not in the spec.
+    /// The node ID of a Corosync member that is not in the spec.
     pub(crate) fn member_not_in_spec(&self) -> Option<u32> {
         self.running().flat_map(|(_, cmap)| &cmap.members).copied().find(|id| self.by_id(*id).is_none())
     }

@@ -119,7 +119,7 @@ impl<'a> Database<'a> {
 /// The state of a `PostgreSQL` data directory on each brick of its volume.
 pub(crate) struct DataOnBricks {
     pub(crate) dirs: Vec<(NodeName, postgresql::DataDir)>,
-    /// Why the directory is unknown on at least one brick, if it is.
+    /// Why the `PostgreSQL` data directory could not be inspected on some brick, if so.
     pub(crate) unknown: Option<UnknownReason>,
 }
 
@@ -179,8 +179,8 @@ pub(crate) fn identifier(cx: &PlanContext<'_>, service: &ServiceName) -> Option<
     identifiers.all(|identifier| identifier == first).then_some(first)
 }
 
-/// The settings that take effect only after a restart, with the value in force and the configured one. `changes` are
-/// not in the settings file yet.
+/// The `PostgreSQL` settings that await a server restart, with their running and configured values. `changes` are
+/// planned edits that are not in the settings file yet.
 pub(crate) fn settings_awaiting_restart(catalog: &Catalog, changes: &[Difference]) -> Vec<Difference> {
     let mut waiting = BTreeMap::new();
     for (name, setting) in &catalog.settings {

@@ -88,8 +88,7 @@ impl GlusterState {
         self.relocated.get(name).map_or(&volume.bricks, Vec::as_slice)
     }
 
-    /// The bricks of `volume` for planning: at their existing paths, but on a node that is replaced at the paths of the
-    /// spec.
+    /// The bricks of `volume` at their existing paths. A node that is being replaced uses the spec's paths instead.
     pub(crate) fn planned_bricks<'a>(
         &'a self,
         cx: &PlanContext<'_>,
@@ -235,7 +234,7 @@ nodes: {node01: {}, node02: {}, node03: {}}
 volumes: {vol: {replica: 2, bricks: [node01:/glvol00/brick, node02:/glvol00/brick]}}
 ";
 
-    /// The nodes that would be queried for the volumes next.
+    /// The nodes that would be queried for the Gluster volumes next, given the query results in `facts`.
     fn nodes_to_query(facts: &Facts) -> BTreeSet<NodeName> {
         let spec = crate::spec::from_bytes("c1.yaml", FILE.into()).spec.unwrap();
         let intent = Intent::default();

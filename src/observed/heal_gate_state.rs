@@ -9,7 +9,7 @@ use crate::tools::pacemaker::{self, MemberState};
 /// Why a heal gate keeps a service from starting, such as a stale replica, and what the user can do.
 pub(crate) struct ClosedGate {
     pub(crate) because: String,
-    /// What the user can do. `None` if the gate opens by itself.
+    /// What the user can do to open the heal gate. `None` if it opens by itself.
     pub(crate) hint: Option<String>,
 }
 

@@ -21,8 +21,7 @@ use crate::tools::gluster;
 use crate::tools::pacemaker::{self, Cib};
 use crate::tools::systemd::{self, OwnMount};
 
-/// An object that bricklayer configured in the cluster and that neither the spec nor the saved spec has, with the
-/// section it belongs to.
+/// A managed service or fence device that is in neither the spec nor its copy saved in the CIB, with its spec section.
 pub(crate) fn object_without_definition<'a>(spec: &'a Spec, cib: &'a Cib) -> Option<(Subject, &'static str)> {
     let is_service = |id: &str| spec.services.keys().any(|name| name.as_str() == id);
     if let Some(id) = cib.services().find(|id| !is_service(id)) {
@@ -40,9 +39,9 @@ pub(crate) fn object_without_definition<'a>(spec: &'a Spec, cib: &'a Cib) -> Opt
 
 /// What the spec omits although the cluster still has it.
 pub(crate) struct OmittedObjects<'a> {
-    /// A warning for each object, with the ways to remove or keep it.
+    /// A warning for each cluster object that the spec omits, with the ways to remove or keep it.
     pub(crate) findings: Findings,
-    /// The spec with the omitted objects added back from their saved definitions, or the conflict that prevents this.
+    /// The spec with omitted cluster objects restored from their definitions in the CIB, or why that is impossible.
     pub(crate) spec: Result<Cow<'a, Spec>, OmissionConflict>,
 }
 
@@ -62,7 +61,7 @@ impl<'a> OmittedObjects<'a> {
     }
 }
 
-/// An omitted object that can neither be kept nor removed until the user decides.
+/// A cluster object that the spec omits, and that can be neither kept nor removed until the user decides.
 pub(crate) struct OmissionConflict {
     pub(crate) subject: Subject,
     pub(crate) because: String,
@@ -70,7 +69,7 @@ pub(crate) struct OmissionConflict {
 }
 
 impl OmissionConflict {
-    /// Reports the conflict as a warning, for `status`.
+    /// Warns in `status` that the spec omits a cluster object that can be neither kept nor removed.
     pub(crate) fn warn(self, findings: &mut Findings) {
         let message = format!("{}: {}", self.subject, self.because);
         findings.warn(SpecPath::default(), "omitted", message, self.hint);

@@ -14,7 +14,7 @@ use crate::tools::gluster::{self, Peer, Pool};
 pub(crate) struct TrustedPool {
     /// The result of `gluster pool list` on each node.
     pub(crate) answers: BTreeMap<NodeName, Observed<Pool>>,
-    /// The node that probes the others: of those that answer, the one with the most peers and volumes.
+    /// The node that runs `gluster peer probe`: of those that answer, the one with the most peers and volumes.
     pub(crate) seed: Option<NodeName>,
     /// The nodes that can run `gluster` commands: the seed (the node that probes the others), then its connected peers.
     pub(crate) connected: Vec<NodeName>,
@@ -71,8 +71,8 @@ impl TrustedPool {
             .collect()
     }
 
-    /// The nodes that answer but are not connected to the seed. A glusterd that has just started reports its own copy
-    /// of a volume's configuration for some seconds, even if other nodes have changed the volume since.
+    /// The nodes that answer but are not connected to the seed (the node that probes the others). Their volume
+    /// configuration may be stale: a glusterd that has just started reports its own copy for some seconds.
     pub(crate) fn disconnected<'a>(&'a self, spec: &'a Spec) -> impl Iterator<Item = &'a NodeName> {
         let seed = self.seed.as_ref();
         let is_connected = |viewer, node| self.peer(spec, viewer, node).is_none_or(|peer| peer.connected);

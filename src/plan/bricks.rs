@@ -183,8 +183,8 @@ impl BrickPlanner<'_> {
         self.gluster.has_brick(self.name, self.brick).then(|| volume.id.clone())
     }
 
-    /// The volume id that the directory must have. An empty one on a new machine has none yet: it gets the id when it
-    /// is filled.
+    /// The volume ID that the brick directory must have. `None` for an empty one on a replaced node, which gets the ID
+    /// only when the brick is recreated.
     fn required_id(&self, dir: &BrickDir) -> Option<String> {
         self.existing_id().filter(|_| !(self.is_replaced() && is_blank(dir)))
     }

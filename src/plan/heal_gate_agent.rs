@@ -118,9 +118,8 @@ fn sets<'a>(
     gluster.bricks(name, volume).chunks(volume.set_size()).map(set).collect()
 }
 
-/// How long fencing a lost node may take without an outage. It must end before any client gives up waiting, whether the
-/// client has mounted the volume already or mounts it now. While a node does not answer, the configured time is an
-/// upper limit.
+/// How long fencing a lost node may take without an outage: it must end before the ping-timeout of any current or new
+/// Gluster client expires. While a node's clients are unknown, the deadline already in the CIB is an upper limit.
 fn fencing_deadline(
     cx: &PlanContext<'_>,
     gluster: &GlusterState,

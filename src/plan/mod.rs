@@ -132,13 +132,13 @@ fn default_hint(cause: Cause) -> &'static str {
     }
 }
 
-/// Makes a plan from `facts`, which should already answer every query. Unlike [`draft`], discards pending queries.
+/// Makes a plan from observed state that should already answer every query. Unlike [`draft`], discards pending queries.
 #[must_use]
 pub fn plan(spec: &Spec, facts: &Facts, intent: &Intent) -> Plan {
     draft(spec, facts, intent).0
 }
 
-/// Blocks a step whose risk is not allowed, or that has failed for good in this run.
+/// Blocks a step if `--allow` does not cover its risk, or if it has used up its retries in this run.
 fn block_if_not_allowed(step: &mut Step, intent: &Intent) {
     let Work::Run(run) = &step.work else { return };
     let blocked = if let Some(why) = intent.retries_exhausted.get(&step.id) {

@@ -16,9 +16,9 @@ use crate::observed::PlanContext;
 pub(crate) enum Mutation {
     /// Removes one type of required condition from all steps of one type.
     Dependency {
-        /// The type of the steps: the kind of their subject, and their verb.
+        /// The steps that lose the dependency, by subject kind and verb.
         step: (SubjectKind, Verb),
-        /// The type of the condition: the kind of its subject, and its state.
+        /// The condition that the mutated steps no longer require, by subject kind and state.
         condition: (SubjectKind, SubjectState),
     },
     /// Disables the safety rule with this name.
@@ -31,7 +31,7 @@ impl Mutation {
     }
 }
 
-/// The type of a step. All stages of a Pacemaker configuration have the same dependencies, so they are of one type.
+/// The key by which mutation tests group steps. All CIB transactions share one, as their dependencies are the same.
 fn type_of(step: &Step) -> (SubjectKind, Verb) {
     let verb = if step.verb == Verb::FirstConfigure { Verb::Configure } else { step.verb };
     (step.subject.kind, verb)
@@ -53,9 +53,9 @@ pub(crate) type MutationEffects = BTreeMap<Mutation, MutationEffect>;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MutationEffect {
-    /// Whether the condition was ever not met, or the rule ever applied to a step.
+    /// Whether the dependency or safety rule ever affected a plan: it was unmet, or applied to a step.
     pub(crate) was_needed: bool,
-    /// The commands that provide the condition which this mutation removes.
+    /// The commands that steps no longer wait for once a mutation test removes this dependency.
     pub(crate) providers: BTreeSet<Command>,
 }
 
@@ -117,7 +117,7 @@ pub(super) fn remove_dependency(cx: &PlanContext<'_>, found: &mut Assessment) {
     });
 }
 
-/// Collects the commands that meet a condition, directly or because a wait requires them.
+/// Collects the commands of the steps that provide `condition`. For a wait step, follows its own prerequisites.
 fn providers(steps: &[Step], condition: &Condition, all: &mut BTreeSet<Command>) {
     for step in steps.iter().filter(|step| step.provides.contains(condition)) {
         match &step.work {

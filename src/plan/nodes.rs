@@ -145,7 +145,7 @@ fn other_family(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found:
     }
 }
 
-/// The condition that has to be met before the state can be queried.
+/// The condition, such as a running daemon, that a pending value waits for. `None` if the value is not pending.
 fn missing<T>(seen: &Observed<T>) -> Option<&Condition> {
     match seen {
         Observed::Pending(condition) => Some(condition),

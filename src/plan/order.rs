@@ -54,9 +54,9 @@ fn not_approved(step: &Step, approval: Option<&Approval>) -> Option<Blocked> {
 /// The conditions that a step requires and that are not met.
 #[derive(Default)]
 struct UnmetConditions {
-    /// The indices of the steps that provide the unmet conditions.
+    /// The indices of the plan steps that will satisfy this step's unmet preconditions.
     providers: BTreeSet<usize>,
-    /// The conditions that no step provides.
+    /// The unmet preconditions that no step in the plan will satisfy.
     unprovided: Vec<Condition>,
 }
 
@@ -82,8 +82,8 @@ fn unmet(steps: &[Step], met: &BTreeSet<Condition>) -> Vec<UnmetConditions> {
     steps.iter().enumerate().map(of).collect()
 }
 
-/// Blocks a step that requires conditions which no step provides. If a condition is unknown because a node does not
-/// answer, the blocked step about that node has the reason. Then the id of that step is returned instead.
+/// Blocks a step whose preconditions no other step satisfies. If a precondition is unknown because a node is
+/// unreachable, returns the ID of the step that reports that node instead, so that the reason appears only once.
 fn block_unprovided(
     step: &mut Step,
     unprovided: &[Condition],
@@ -135,8 +135,7 @@ fn state<'a>(step: &Step, providers: impl Iterator<Item = &'a PlannedStep>, sile
     }
 }
 
-/// The indices of the steps, each after its providers. Among equals, the order of the planners is kept. Steps that
-/// require each other are left out.
+/// The indices of the plan's steps in dependency order. Ties keep their original order. Steps in a cycle are left out.
 fn sorted(unmet: &[UnmetConditions]) -> Vec<usize> {
     let mut followers: Vec<Vec<usize>> = vec![Vec::new(); unmet.len()];
     let mut left: Vec<usize> = unmet.iter().map(|unmet| unmet.providers.len()).collect();

@@ -81,8 +81,8 @@ impl Planner for PacemakerPlanner {
     }
 }
 
-/// The step for a request while Pacemaker runs nowhere: a wait if the request itself starts Pacemaker on a drained
-/// node, otherwise a blocked step.
+/// Plans a user's request, such as `node resume`, while Pacemaker runs on no reachable node: a wait if the request
+/// itself starts Pacemaker on a drained node, otherwise a blocked step.
 fn request_without_pacemaker(cx: &PlanContext<'_>) -> Step {
     let starting = match &cx.intent.request {
         Some(Request::Resume(node)) => Some(node),
@@ -97,7 +97,7 @@ fn request_without_pacemaker(cx: &PlanContext<'_>) -> Step {
     Step::blocked(&subjects::cib(cx.spec), Verb::Observe, "query Pacemaker", Cause::Unsafe, because, hint)
 }
 
-/// Plans the first configuration while Pacemaker does not run yet. The steps run once it has started.
+/// Plans Pacemaker's first configuration before Pacemaker runs. The steps run once it has started.
 fn configure_new(cx: &PlanContext<'_>, found: &mut Assessment) {
     let config = desired_config(cx, None, found);
     let wait = wait_for_election(cx.spec).provisional_if(true);

@@ -14,9 +14,9 @@ pub(super) const POLL: Duration = Duration::from_millis(300);
 pub(super) trait Planner: Sync {
     /// Compares the observed state with the spec, and adds steps for the differences.
     ///
-    /// It runs again with more answers until every query is answered. It is a pure function of `cx`, and queries as
-    /// early as it can, because each wave of queries is a round trip. For each condition of its topic it either reports
-    /// that the condition is met, with evidence, or adds a step that provides it.
+    /// This pure function of `cx` is called again until all its queries to the nodes are answered. Query as early as
+    /// possible: each repetition costs a round trip. For each condition that this planner is responsible for, either
+    /// report it as met, with evidence, or add a step that provides it.
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment);
 }
 

@@ -229,8 +229,8 @@ fn storage_name(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, found
     found.add_step(probe_from(node, viewer, address).because(Difference::changed("name", seen, address)));
 }
 
-/// Handles a node that no peer knows by a wrong name. Records that its storage name is known, or plans a reverse probe
-/// if it is the node that probes the others.
+/// Checks that Gluster peers know `node` by its storage host name, given that none uses another name. The node that
+/// probes the others is not probed itself, so this plans a `peer probe` back to it.
 fn not_misnamed(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, found: &mut Assessment) {
     let viewer = pool.connected.iter().find(|viewer| *viewer != node);
     if viewer.is_some_and(|viewer| pool.peer(cx.spec, viewer, node).is_some()) {

@@ -9,7 +9,7 @@ use crate::model::{Cause, Condition, NodeName, Request, ServiceName, Step, Subje
 use crate::observed::PlanContext;
 use crate::tools::split_brain_guard;
 
-/// The condition that must be met when no step is left for the request.
+/// The condition that shows that a user's request, such as `node drain`, is fulfilled.
 fn goal(spec: &Spec, request: &Request) -> Condition {
     match request {
         Request::Heal(volume) => conditions::volume_healed(volume),
@@ -19,8 +19,8 @@ fn goal(spec: &Spec, request: &Request) -> Condition {
     }
 }
 
-/// Removes all steps that do not belong to the request. If none is left, the request is fulfilled only if its goal was
-/// observed to be met. That no step is left is no evidence by itself.
+/// Removes the plan steps that a user's request, such as `node drain`, does not need. An empty plan is no proof of
+/// success: the request is fulfilled only if its goal was observed to be met.
 pub(super) fn remove_unrelated_steps(cx: &PlanContext<'_>, request: &Request, found: &mut Assessment) {
     // A heal gate opens after the heal, so the heal belongs to a relocation that waits for the gate.
     let waits = found.steps.iter().filter(|step| step.subject.kind == SubjectKind::Gate);
@@ -39,7 +39,7 @@ pub(super) fn remove_unrelated_steps(cx: &PlanContext<'_>, request: &Request, fo
     found.add_step(Step::blocked(&goal.subject, Verb::Verify, "complete the request", Cause::Unknown, because, hint));
 }
 
-/// Whether a step belongs to the request. Other differences are left for `apply`.
+/// Whether a plan step belongs to a user's request, such as `node drain`. Other steps are left for `apply`.
 fn belongs_to(cx: &PlanContext<'_>, request: &Request, step: &Step) -> bool {
     let Subject { kind, ref name, .. } = step.subject;
     match request {
@@ -114,14 +114,14 @@ fn adds_replicas(cx: &PlanContext<'_>, node: &NodeName, step: &Step) -> bool {
         && maintenance::volumes_without(cx, node).iter().any(|name| name.as_str() == step.subject.name)
 }
 
-/// Whether a step brings `node` back without using its replicas, and without waiting for the others.
+/// Whether a plan step returns `node` to service, except for mounts and heals, which depend on other replicas.
 fn starts_daemons(node: &NodeName, step: &Step) -> bool {
     restores_node(node, step)
         && step.subject.kind != SubjectKind::Mount
         && !matches!(step.verb, Verb::Heal | Verb::HealNow)
 }
 
-/// Whether a step brings `node` back: the steps on it and about it, and those for bricks and heals.
+/// Whether a plan step returns `node` to service after maintenance, including brick starts and heals.
 fn restores_node(node: &NodeName, step: &Step) -> bool {
     let Subject { kind, name, node: on } = &step.subject;
     match kind {

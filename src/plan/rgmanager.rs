@@ -33,7 +33,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, found: &mu
     found.steps.extend(step);
 }
 
-/// The service of a request that `clusvcadm` can complete.
+/// The service that a user's request is about. `None` if rgmanager's `clusvcadm` does not support the request.
 fn service_of(request: &Request) -> Option<&ServiceName> {
     match request {
         Request::Enable(name)
@@ -46,7 +46,7 @@ fn service_of(request: &Request) -> Option<&ServiceName> {
     }
 }
 
-/// The next step for a request, or `None` if it is complete.
+/// The next step for a user's request, such as to relocate an rgmanager service. `None` if it is complete.
 fn requested(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, name: &ServiceName, request: &Request) -> Option<Step> {
     let subject = subjects::service(name);
     let blocked = |cause, because: String, hint: &str| {

@@ -23,7 +23,7 @@ const NOTICE_POLL: Duration = Duration::from_secs(3);
 pub(super) struct SafetyRule {
     #[cfg_attr(not(test), expect(dead_code, reason = "a simulation test checks that every rule is needed"))]
     pub(super) name: &'static str,
-    /// Whether the rule applies to a step.
+    /// Whether this safety rule applies to a planned step.
     applies_to: fn(&Step) -> bool,
     /// Enforces the safety rule: adds required conditions to the affected steps, or blocks them.
     pub(super) apply: fn(&PlanContext<'_>, &mut Assessment),
@@ -101,7 +101,7 @@ fn removes_access(step: &Step) -> bool {
     step.hazards.iter().any(|hazard| access(hazard).is_some())
 }
 
-/// The steps that a rule applies to and that are not blocked yet.
+/// The planned steps that match a safety rule's `applies_to` filter and are not blocked yet.
 fn runnable(found: &mut Assessment, applies_to: fn(&Step) -> bool) -> impl Iterator<Item = &mut Step> {
     found.steps.iter_mut().filter(move |step| matches!(step.work, Work::Run(_)) && applies_to(step))
 }
@@ -125,7 +125,7 @@ fn block(step: &mut Step, because: String, hint: &str) {
     step.work = Work::Blocked(Blocked { cause: Cause::Unsafe, because, hint: Some(hint.to_owned()) });
 }
 
-/// The steps with a hazard for a volume that are not blocked yet, each with that volume.
+/// The unblocked steps that endanger a volume, each with that volume. `volume` selects the hazards that count.
 fn dangerous_steps(
     found: &mut Assessment,
     volume: fn(&Hazard) -> Option<&VolumeName>,

@@ -1,7 +1,7 @@
-//! Plans the split-brain guard: it checks the bricks of a node that was down before glusterd serves them.
+//! Plans the split-brain guard: it checks the bricks of a node that was down before glusterd starts them.
 //!
 //! In a split-brain, each of two replicas has changes that the other lacks. A database that runs on one of them crashes
-//! as soon as the other is served. A script on each node keeps glusterd from serving such a brick, even while
+//! as soon as the other comes online. A script on each node keeps glusterd from starting such a brick, even while
 //! bricklayer does not run. This planner installs the script, and explains why glusterd is not started.
 
 use std::collections::BTreeMap;
@@ -64,7 +64,7 @@ impl BrickPair<'_> {
     }
 }
 
-/// The volumes with a heal gate whose replicas may diverge.
+/// The volumes to check for split-brain before glusterd starts: those with a heal gate whose replicas may diverge.
 fn guarded(spec: &Spec) -> BTreeMap<&VolumeName, &Volume> {
     let may_diverge = |(_, volume): &(&VolumeName, &Volume)| volume.may_diverge();
     if spec.has_manager() {
@@ -137,7 +137,7 @@ fn stale_elsewhere(dir: &BrickDir) -> u64 {
     dir.pending.unwrap_or(0)
 }
 
-/// The blocked step for a brick that is not served and has diverged from another replica, or may have.
+/// A blocked "start glusterd" step, if the node's brick is offline and is or may be in split-brain with the other one.
 fn why_not_served(spec: &Spec, gluster: &GlusterState, BrickPair { name, own, other }: &BrickPair<'_>) -> Option<Step> {
     let dir = |brick: &Brick| gluster.brick_dir(&brick.node, brick.path.as_str());
     let here = dir(own).filter(|here| here.process.is_none() && stale_elsewhere(here) > 0)?;
@@ -172,7 +172,7 @@ fn why_not_served(spec: &Spec, gluster: &GlusterState, BrickPair { name, own, ot
     }
 }
 
-/// The nodes whose glusterd waits for the replica on `lost`, which is off for good.
+/// The nodes whose glusterd stays stopped because a split-brain with the dead node `lost` cannot be ruled out.
 pub(super) fn nodes_waiting_for<'a>(cx: &'a PlanContext<'_>, lost: &NodeName) -> Vec<&'a NodeName> {
     let guarded = guarded(cx.spec);
     if guarded.is_empty() {

@@ -11,7 +11,7 @@ use crate::import::{SecretFiles, from_files};
 use crate::model::{SecretRef, Source};
 use crate::spec;
 
-/// Agents with a counterpart in rgmanager, and their parameters. `*` stands for a random name.
+/// OCF resource agents that rgmanager also has, with sample parameters. `*` stands for a random name.
 const APPLICATIONS: [(&str, &str); 10] = [
     ("apache", "configfile: /etc/*.conf, options: -DSSL"),
     ("pgsql", "config: /srv/*/postgresql.conf, pgdata: /srv/*, pgdba: postgres"),

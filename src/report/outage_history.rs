@@ -253,7 +253,7 @@ fn is_reporter_lost(logs: &ClusterLogs, reporter: &NodeName, other: &NodeName, a
     fenced(reporter) && !fenced(other)
 }
 
-/// The loss of `node` at `lost_at`. `back_at` is when it came back from the loss before, if that is known.
+/// Reconstructs the outage in which `node` was lost at `lost_at`. `back_at` is the end of its previous one, if known.
 fn absence(logs: &ClusterLogs, node: &NodeName, lost_at: Timestamp, back_at: Option<Timestamp>) -> Absence {
     let mut fencing = fencing(logs, node);
     let earliest = lost_at - FENCED_BEFORE;

@@ -114,7 +114,8 @@ fn fencing(spec: &Spec, pacemaker: Option<&PacemakerState>) -> Vec<FencingStatus
     spec.nodes.keys().map(status).collect()
 }
 
-/// A notice for each node that was never fenced successfully. Empty unless all members are online, as a test needs.
+/// A notice for each node that was never fenced successfully. Empty unless all members are online, which `bricklayer
+/// fence test` requires.
 pub(super) fn untested(status: &ManagerStatus) -> impl Iterator<Item = String> {
     let is_complete = status.members.iter().all(|member| member.state == Some(MemberPhase::Online));
     let untested = status.fencing.iter().filter(move |fencing| is_complete && !fencing.has_worked);

@@ -271,7 +271,7 @@ struct Replicas<'a> {
     lost: Vec<String>,
     /// The commands that empty the directories of the lost bricks.
     empty: Vec<String>,
-    /// The heal gate's `sets` parameter with only the surviving bricks.
+    /// The surviving bricks, as the `sets` parameter of the heal gate agent, which keeps services off stale replicas.
     left: String,
     all: String,
 }

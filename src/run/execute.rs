@@ -51,7 +51,7 @@ pub enum TaskResult {
     RetriesExhausted(String),
 }
 
-/// Selects the tasks of the next round: all ready steps in [`Lane::Free`], and the first ready step in each other lane.
+/// Selects the ready steps to run next: at most one Gluster change, at most one Pacemaker change, and all others.
 ///
 /// Steps that put quorum at risk run only when no other step is ready. While they run, services move, and Pacemaker
 /// accepts no configuration.
@@ -77,7 +77,7 @@ fn task(step: &Step) -> Option<Task> {
     Some(Task { id: step.id.clone(), summary: step.summary.clone(), node, command: command.clone(), lane: *lane })
 }
 
-/// Runs tasks on the nodes.
+/// Runs the commands of plan steps on the nodes and logs them in the journal.
 pub struct Executor<'a> {
     pub transport: &'a dyn Transport,
     pub clock: &'a dyn Clock,
@@ -85,7 +85,7 @@ pub struct Executor<'a> {
 }
 
 impl Executor<'_> {
-    /// Runs one round of tasks. Tasks with the same node and lane run one after another, in one round trip. All others
+    /// Runs a batch of steps. Those with the same node and queue ([`Lane`]) run in order, in one round trip. All others
     /// run in parallel.
     pub async fn run(&self, tasks: Vec<Task>, lease: &Lease) -> Vec<FinishedTask> {
         let mut queues: BTreeMap<(NodeName, Lane), Vec<Task>> = BTreeMap::new();

@@ -34,7 +34,7 @@ pub struct JournalEntry<'a> {
 }
 
 impl<'a> JournalEntry<'a> {
-    /// An entry for a command that has not run yet.
+    /// A journal entry for a command that has not run yet.
     #[must_use]
     pub fn new(at: Timestamp, run: &'a str, step: &'a StepId, node: &'a NodeName, command: &Command) -> Self {
         Self { at, run, step, node, command: command.to_string(), outcome: None }

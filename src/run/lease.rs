@@ -50,7 +50,7 @@ impl Leases {
         Self { lease: Lease { owner, ttl: TTL }, renewed: BTreeMap::new(), is_gone }
     }
 
-    /// The lease that the transport sends with every change.
+    /// This run's lease (expiring lock). It is sent with every changing command, for the node to check.
     #[must_use]
     pub fn lease(&self) -> &Lease {
         &self.lease

@@ -49,7 +49,7 @@ pub struct Reconciler<'a> {
     pub journal: &'a Journal,
     /// The name of this run in leases and in the journal. No other run may have the same name.
     pub owner: String,
-    /// Returns whether the run of another owner has certainly ended without releasing its leases.
+    /// Whether the bricklayer run with this name, which still owns a lease on a node, has certainly ended.
     pub is_gone: fn(&str) -> bool,
     /// The seed for the jitter of pauses.
     pub seed: u64,
@@ -157,8 +157,8 @@ struct Session<'a> {
 type EventHandler<'e> = dyn FnMut(RunEvent) + 'e;
 
 impl Session<'_> {
-    /// Takes the leases if the observations from before the run show that there is a step to run. Then discards these
-    /// observations.
+    /// Takes the nodes' leases at once if state observed before the run shows a step to run, which saves one
+    /// observation. Then discards that state, because another run may have changed it.
     async fn take_leases_early(&mut self, events: &mut EventHandler<'_>) {
         if self.facts.iter().next().is_none() {
             return;
@@ -247,7 +247,7 @@ impl Session<'_> {
         }
     }
 
-    /// Updates the list of waits that have made no progress for too long.
+    /// Records which waiting steps, such as a wait for self-heal, have made no progress for [`STALLED_AFTER`].
     fn update_stalled_waits(&mut self, plan: &Plan) {
         let now = self.now();
         let before = std::mem::take(&mut self.wait_progress);
@@ -312,7 +312,7 @@ impl Session<'_> {
         false
     }
 
-    /// Runs a round of tasks if this run already has the leases.
+    /// Runs a batch of steps if this run already has the nodes' leases. Otherwise, only tries to take the leases.
     async fn run_tasks(&mut self, plan: &Plan, tasks: Vec<Task>, events: &mut EventHandler<'_>) {
         if !self.ensure_leases(plan, events).await {
             // Until now, another run may have been changing the nodes. The plan must be made again.
@@ -326,7 +326,7 @@ impl Session<'_> {
         }
     }
 
-    /// Runs a round of tasks, and renews the leases until it has ended.
+    /// Runs a batch of steps, and meanwhile renews the leases that keep other runs from changing the nodes.
     async fn run_under_lease(&mut self, tasks: Vec<Task>) -> Vec<FinishedTask> {
         let Reconciler { transport, clock, journal, .. } = *self.reconciler;
         let executor = Executor { transport, clock, journal };

@@ -71,7 +71,7 @@ pub fn world(rng: &mut Rng, spec: &Spec) -> World {
     ManualSetup { sim: Simulated::new(blank([spec])), spec, rng, fault_factor: 1 }.build(stage)
 }
 
-/// A cluster that was complete once and has many faults now.
+/// Generates a simulated cluster in which nearly all of `spec` was set up, and then damaged by many random faults.
 pub fn damaged(rng: &mut Rng, spec: &Spec) -> World {
     ManualSetup { sim: Simulated::new(blank([spec])), spec, rng, fault_factor: 3 }.build(4)
 }
@@ -81,7 +81,7 @@ struct ManualSetup<'a> {
     sim: Simulated,
     spec: &'a Spec,
     rng: &'a mut Rng,
-    /// How many times more frequent faults are than usual. Above 1, almost every part of the spec exists.
+    /// The multiplier for the probability of faults. Above 1, nearly all of the spec is set up before it is damaged.
     fault_factor: usize,
 }
 
@@ -110,7 +110,7 @@ impl ManualSetup<'_> {
         self.sim.world().clone()
     }
 
-    /// Decides at random whether a part of the manual setup was done. `percent` is the usual probability.
+    /// Decides at random whether the simulated user did a setup step: with `percent`, or 90 % in a damaged cluster.
     fn is_done(&mut self, percent: usize) -> bool {
         self.rng.chance(if self.fault_factor > 1 { 90 } else { percent })
     }
@@ -157,8 +157,7 @@ impl ManualSetup<'_> {
         self.sim.advance(Duration::from_secs(1));
     }
 
-    /// Writes `/etc/hosts` like an earlier run of bricklayer, if the cluster was complete once. Some nodes lose the
-    /// entries later.
+    /// For a damaged cluster, writes `/etc/hosts` as an earlier `apply` would have. Later faults remove some entries.
     fn write_hosts(&mut self) {
         if self.fault_factor < 2 || self.spec.hosts == Hosts::Unmanaged {
             return;
@@ -359,7 +358,7 @@ impl ManualSetup<'_> {
         }
     }
 
-    /// Creates the leftovers of interrupted runs and deleted volumes.
+    /// Randomly alters brick devices and directories, as interrupted `apply` runs and deleted volumes would leave them.
     fn leave_remains(&mut self) {
         for (volume, brick) in all_bricks(self.spec) {
             let is_present = volume.state != VolumeState::Absent;
@@ -415,7 +414,7 @@ impl ManualSetup<'_> {
         self.sim.by_hand(node, "systemctl", &["disable", "--now", "glusterd"]);
     }
 
-    /// Sometimes causes an outage that still lasts when the operator starts.
+    /// Sometimes takes down a simulated node, glusterd or link, so that bricklayer starts during an outage.
     fn cause_outage(&mut self) {
         let nodes = self.nodes();
         let node = self.rng.pick(&nodes).clone();

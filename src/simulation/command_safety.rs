@@ -91,14 +91,14 @@ pub fn unsafe_state(world: &World) -> Option<String> {
     None
 }
 
-/// Whether `replace-mount` replaces a mount that is active now.
+/// Whether this call of the script `replace-mount` targets a path that is mounted on the simulated node.
 fn replaces_active_mount(world: &World, node: &Machine, command: &Command) -> bool {
     let Stdin::Text(unit) = &command.stdin else { return false };
     let path = unit.lines().find_map(|line| line.strip_prefix("Where="));
     path.is_some_and(|path| world.nodes[node].mounts.contains_key(path))
 }
 
-/// Why `command` is wrong in this state, even after faults that the operator could not observe.
+/// Why `command` is unsafe in the simulated cluster, by the rules that apply even after unobservable faults.
 pub fn always_wrong(world: &World, node: &Machine, command: &Command) -> Option<String> {
     let args: Vec<&str> = command.args.iter().map(String::as_str).collect();
     match (command.program.name(), args.as_slice()) {
@@ -114,7 +114,7 @@ pub fn always_wrong(world: &World, node: &Machine, command: &Command) -> Option<
     }
 }
 
-/// Why `command` is wrong in this state, if there were no faults that the operator could not observe.
+/// Why `command` is unsafe in the simulated cluster, by the rules that apply only without unobservable faults.
 pub fn wrong_without_faults(world: &World, command: &Command) -> Option<String> {
     let args: Vec<&str> = command.args.iter().map(String::as_str).collect();
     match (command.program.name(), args.as_slice()) {
@@ -146,7 +146,7 @@ fn stale_replica(world: &World, name: &str) -> Option<String> {
     })
 }
 
-/// The number of files in each directory on each disk.
+/// The number of files in each directory on each simulated disk.
 pub fn file_counts(world: &World) -> BTreeMap<String, u64> {
     let mut counts = BTreeMap::new();
     for (name, node) in &world.nodes {

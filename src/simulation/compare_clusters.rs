@@ -32,8 +32,8 @@ pub fn is_same(before: &World, after: &World, spec: &Spec, changed: &Machine) ->
         && transient_state(before) == transient_state(after)
 }
 
-/// State that does not last but that a command can change: recorded failures, files that their programs have not read
-/// yet, and heal crawls, whose progress only the self-heal daemons know.
+/// The short-lived state of a simulated cluster that commands can change: Pacemaker's recorded failures, files that
+/// daemons have not reloaded yet, and self-heal crawls.
 fn transient_state(world: &World) -> NormalizedState {
     let crawl = |(volume, start_ms): (&String, &u64)| format!("a heal crawl of {volume} started at {start_ms}");
     let mut lines: NormalizedState = world.crawled.iter().map(crawl).collect();

@@ -17,7 +17,7 @@ use crate::desired::Spec;
 use crate::model::{Allow, NodeName, Report, Verdict};
 use crate::transport::simulated::{Machine, Simulated, World};
 
-/// The number of different clusters. Creating a cluster takes longer than the rest of the test, so seeds share them.
+/// How many simulated clusters the random seeds share. Creating one takes longer than the rest of the test.
 const CLUSTERS: usize = 8;
 const SERVICES: [&str; 2] = ["db", "web"];
 const BRICK: &str = "/bricks/data/brick";
@@ -88,7 +88,7 @@ fn delete_lines(rng: &mut Rng, complete: &Value) -> (Value, Spec) {
     }
 }
 
-/// Deletes a random part below `value`.
+/// Deletes a random key or list item, at any depth, from the spec tree `value`.
 fn delete_part(rng: &mut Rng, value: &mut Value, is_top: bool) {
     let descend = rng.chance(60);
     match value {
@@ -110,7 +110,7 @@ fn delete_part(rng: &mut Rng, value: &mut Value, is_top: bool) {
     }
 }
 
-/// Deletes everything that has this name or refers to it.
+/// Deletes every key and list item of the spec tree `value` that has this name or refers to it.
 fn delete_references(value: &mut Value, name: &str) {
     let is_name = |value: &Value| value.as_str().is_some_and(|text| text == name);
     match value {

@@ -36,7 +36,7 @@ pub struct ExecutedChange {
     pub description: String,
     /// The command's risk, judged by the cluster's state just before it ran.
     pub risk: Risk,
-    /// When the command started and when it ended.
+    /// When the command started and ended on the simulated node.
     pub during: (Instant, Instant),
     /// Why the command should not have been run: it failed, changed nothing, or was unsafe.
     pub problem: Option<String>,
@@ -45,13 +45,13 @@ pub struct ExecutedChange {
 /// The changes that bricklayer made in a simulation test, and the safety violations found.
 #[derive(Default)]
 pub struct CommandLog {
-    /// All changing commands except those for leases.
+    /// The commands that were run to change simulated nodes, except those for leases.
     pub changes: Vec<ExecutedChange>,
     /// How many commands for leases were run.
     pub lease_commands: usize,
-    /// Unsafe commands and states that are wrong even after faults.
+    /// Unsafe commands and cluster states found during the test, which no injected fault can justify.
     pub violations: Vec<String>,
-    /// The command that [`Interference`] has chosen to reject.
+    /// The node and command that the injected fault ([`Interference`]) has selected to fail on every retry.
     rejected: Option<(NodeName, Command)>,
 }
 
@@ -64,20 +64,19 @@ pub struct RecordingTransport<'a> {
     log: Mutex<CommandLog>,
 }
 
-/// A fault that lasts for the whole run, unlike the faults of the simulated cluster.
+/// A fault that a test injects into the transport. Unlike faults of the simulated cluster, it lasts for the whole run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Interference {
     None,
-    /// Each changing command runs twice.
+    /// Runs each command that changes a node twice, to test that it is idempotent.
     RunTwice,
-    /// The changing command with this number is rejected, now and whenever it is repeated. Commands for leases do not
-    /// count.
+    /// Injects a failure into the nth command that changes a node, and into its retries. Lease commands do not count.
     RejectNth(usize),
-    /// This command is always rejected on the first node on which it is run.
+    /// Injects a permanent failure of this command, only on the first node that runs it.
     RejectOnOneNode(Command),
-    /// This command is always rejected on all nodes.
+    /// Injects a permanent failure of this command on all nodes.
     RejectEverywhere(Command),
-    /// The reply to this query is unreadable on all nodes.
+    /// Corrupts the output of this query on all simulated nodes, so that it cannot be parsed.
     GarbleReplies(Command),
 }
 
@@ -294,7 +293,8 @@ pub fn run(sim: &Simulated, spec: &Spec, request: Option<Request>) -> Option<Rep
     run_allowed(sim, spec, request, &Allow::all())
 }
 
-/// Like [`run`], but the operator may only take the risks in `allow`.
+/// Applies a spec or executes a request on a simulated cluster like [`run`], but allows only the risk levels in
+/// `allow`.
 pub fn run_allowed(sim: &Simulated, spec: &Spec, request: Option<Request>, allow: &Allow) -> Option<Report> {
     let options =
         ApplyOptions { spec, allow, owner: "first", limit: Duration::from_secs(600), request, approval: None };
@@ -302,7 +302,7 @@ pub fn run_allowed(sim: &Simulated, spec: &Spec, request: Option<Request>, allow
 }
 
 impl CommandLog {
-    /// The number of changes and of commands for leases.
+    /// How many commands the test recorded: those that change a node, and those for leases.
     pub fn counts(&self) -> (usize, usize) {
         (self.changes.len(), self.lease_commands)
     }
@@ -312,7 +312,7 @@ impl CommandLog {
         risky.map(|change| (change.risk, change.description.clone())).collect()
     }
 
-    /// All violations, and all problems with single commands.
+    /// Messages for all safety violations in the test, and for each command that failed, changed nothing or was unsafe.
     pub fn problems(&self) -> Vec<String> {
         let problem = |change: &ExecutedChange| {
             change.problem.as_ref().map(|problem| format!("{}: {problem}", change.description))
@@ -320,7 +320,7 @@ impl CommandLog {
         self.violations.iter().cloned().chain(self.changes.iter().filter_map(problem)).collect()
     }
 
-    /// All changing commands with their problems, one per line.
+    /// Lists the recorded commands that change a node, one per line, and marks failed, needless or unsafe ones.
     pub fn transcript(&self) -> String {
         self.changes.iter().fold(String::new(), |text, change| {
             let problem = change.problem.as_ref().map(|problem| format!("   # {problem}")).unwrap_or_default();

@@ -51,7 +51,7 @@ fn parse(text: &str) -> Spec {
     crate::spec::from_bytes("test.yaml", text.into()).spec.expect("the spec is valid")
 }
 
-/// The new cluster, with the service on the first node.
+/// A freshly deployed simulated cluster, with the service on the first node.
 fn new_cluster() -> World {
     static WORLD: OnceLock<World> = OnceLock::new();
     let create = || {
@@ -62,7 +62,7 @@ fn new_cluster() -> World {
     WORLD.get_or_init(create).clone()
 }
 
-/// Applies the spec, or executes a request. Returns `None` if the operator crashed.
+/// Applies the spec or a request, such as a drain, to the simulated cluster. `None` after a simulated operator crash.
 fn run(sim: &Simulated, request: Option<Request>) -> Option<Verdict> {
     run_with(spec(), sim, request)
 }
@@ -76,7 +76,7 @@ fn plan(sim: &Simulated, request: Option<Request>) -> Plan {
     with_paused_clock(observe(spec(), &intent, sim, &WorldClock(sim), &mut Facts::default()))
 }
 
-/// Why draining a node is blocked after `event`, or `None` if it is not.
+/// Why draining the node is blocked after `event` has changed a new simulated cluster, or `None` if it is not.
 fn why_drain_is_blocked(name: &str, event: impl FnOnce(&Simulated)) -> Option<String> {
     let sim = Simulated::new(new_cluster());
     event(&sim);
@@ -143,7 +143,7 @@ fn running_on(sim: &Simulated, name: &str) -> BTreeMap<&'static str, bool> {
     ])
 }
 
-/// The positions of the changing commands among all commands of a run without faults.
+/// The indices of the commands that change a node, among all commands that `request` runs without faults.
 fn changing_commands(world: &World, request: &Request) -> Vec<u64> {
     let sim = Simulated::new(world.clone());
     assert_eq!(run(&sim, Some(request.clone())), Some(Verdict::UpToDate));
@@ -258,8 +258,7 @@ fn an_interrupted_node_replace_can_be_repeated() {
     }
 }
 
-/// Whether the heal gate and the guards of glusterd on both nodes are configured with this path for the data brick of
-/// the second node.
+/// Whether the heal gate and both nodes' split-brain guard units use `path` for the second node's data brick.
 fn is_configured_at(sim: &Simulated, path: &str) -> bool {
     let sets = format!("\"node01:{BRICK},node02:{path}\"");
     let cib_contains_sets = |name: &str| sim.by_hand(&node(name), "cibadmin", &["--query"]).stdout.contains(&sets);

@@ -16,14 +16,15 @@ use crate::plan::mutation_hooks::{Mutation, record_effects, without};
 
 /// The largest number of scenarios that are tried for each mutation.
 const SCENARIOS_MAX: usize = 100;
-/// How many scenarios a mutation is first tested on, both undisturbed and with a targeted command rejection.
+/// How many scenarios a mutated planner runs first, with and without rejected commands, to detect most mutants quickly.
 const FIRST_SCENARIOS: usize = 3;
 
-/// The number of a scenario in which a dependency or rule had an effect, and the commands that were to meet the
-/// dependency.
+/// The number of a test scenario that needed a step dependency or safety rule, and the commands of the steps that
+/// provide the dependency.
 type Effective = (u64, BTreeSet<Command>);
 
-/// The scenario with this number. Most are damaged clusters. Those from `without_pacemaker` on have Pacemaker.
+/// Generates test scenario `number`, usually a damaged cluster to repair. Only numbers from `without_pacemaker` up use
+/// Pacemaker.
 fn scenario(number: u64, without_pacemaker: u64) -> Scenario {
     match number.checked_sub(without_pacemaker) {
         None if number.is_multiple_of(4) => Scenario::random(number / 4),
@@ -37,9 +38,9 @@ fn scenario(number: u64, without_pacemaker: u64) -> Scenario {
 /// The results of the unmodified planner, with which each mutant is compared.
 #[derive(Default)]
 struct Baseline {
-    /// All dependencies and rules that can be removed, with the first scenarios in which each had an effect.
+    /// Each step dependency or safety rule to remove from the planner, with the first test scenarios that needed it.
     mutations: BTreeMap<Mutation, Vec<Effective>>,
-    /// The scenarios in which a dependency or rule had an effect, with their results, by number.
+    /// The test scenarios that needed a step dependency or safety rule, by number, with the unmutated planner's result.
     scenarios: BTreeMap<u64, (Scenario, RunSummary)>,
 }
 
@@ -116,7 +117,7 @@ fn is_detected(mutation: &Mutation, effective: &[Effective], baseline: &BTreeMap
         || effective.iter().any(fails_with_any_interference)
 }
 
-/// Whether the mutation changes the result of a run with interference.
+/// Whether the mutated and the original planner end differently when commands are rejected or replies are garbled.
 fn changes_result(mutation: &Mutation, scenario: &Scenario, interference: &Interference) -> bool {
     let Ok(expected) = with_paused_clock(scenario.apply_with_interference(interference)) else { return false };
     with_paused_clock(without(mutation, scenario.apply_with_interference(interference)))

@@ -48,7 +48,7 @@ fn nodes_running(sim: &Simulated, service: &str) -> Vec<String> {
     on.map(|(name, _)| name.to_string()).collect()
 }
 
-/// A new cluster with both services.
+/// A new simulated cluster that runs the services `web` and `db`.
 fn create_cluster() -> Simulated {
     let spec = parse(&[CLUSTER, DATA, SERVICES, DB]);
     let sim = Simulated::new(cluster_gen::blank([&spec]));

@@ -14,7 +14,7 @@ const FENCE_DEVICE: &str = "hypervisor";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum GeneratedState {
-    /// The spec has no service, so systemd mounts the volume.
+    /// The generated spec has no service, so systemd mounts the volume instead of Pacemaker.
     Missing,
     Stopped,
     Started,
@@ -48,7 +48,7 @@ pub enum Edit {
     Token,
     ClusterName,
     ClusterNameAndToken,
-    /// Switches between joining the cluster on boot and joining after the heal.
+    /// Toggles whether nodes start Pacemaker at boot or only after their bricks have healed.
     StartCondition,
     ServiceAdded,
     PacemakerAdded,
@@ -77,7 +77,7 @@ impl Edit {
 }
 
 impl SpecTemplate {
-    /// A random spec that `edit` can lead to.
+    /// A random test spec that could result from a user making `edit` to an earlier spec.
     pub fn random(rng: &mut Rng, edit: Edit) -> Self {
         Self {
             nodes: if edit == Edit::NodeAdded { 3 } else { 2 + rng.below(2) },
@@ -93,7 +93,7 @@ impl SpecTemplate {
         }
     }
 
-    /// The spec before `edit`.
+    /// The test spec as it was before the user made `edit`.
     pub fn before(&self, edit: Edit) -> Self {
         let mut earlier = self.clone();
         match edit {
@@ -204,7 +204,7 @@ pub enum Damage {
     FenceDeviceFailed,
     /// The service has crashed, or cannot start.
     ServiceFailed,
-    /// A file of bricklayer was removed or edited.
+    /// A file that bricklayer manages on a node was removed or edited by hand.
     FileChanged,
     CorosyncConfEdited,
     /// systemd is configured to start the database at boot.
@@ -337,7 +337,7 @@ impl DamageInjector<'_> {
         }
     }
 
-    /// Stops units, and sometimes also disables them.
+    /// Stops systemd units on simulated nodes, and sometimes also disables them.
     fn stop(&mut self, nodes: &[Machine], units: &[&str]) {
         let verb: &[&str] = if self.rng.chance(30) { &["disable", "--now"] } else { &["stop"] };
         for node in nodes {
@@ -345,8 +345,7 @@ impl DamageInjector<'_> {
         }
     }
 
-    /// Makes the fence device fail. The cause is always fixed, because each run of the operator would try a broken
-    /// fence device again.
+    /// Makes the simulated fence device fail, then repairs it: every `apply` would retry a device that stayed broken.
     fn fail_fence_device(&mut self) {
         self.break_on_all_nodes(FENCE_DEVICE);
         self.restart(FENCE_DEVICE);
@@ -395,7 +394,7 @@ impl DamageInjector<'_> {
         }
     }
 
-    /// Removes or edits a file of bricklayer. Sometimes Pacemaker and Corosync are stopped before.
+    /// Removes or edits a managed file on a simulated node, sometimes after stopping Pacemaker and Corosync.
     fn change_file(&mut self, node: &Machine) {
         if self.rng.chance(60) {
             self.stop(std::slice::from_ref(node), &["pacemaker", "corosync"]);

@@ -19,25 +19,25 @@ use crate::run::observe::observe;
 use crate::transport::simulated::{Fault, Node, Schedule, Simulated, TraceEntry, World};
 pub use pacemaker::NewCluster;
 
-/// The largest number of runs with faults before the last one, which has none.
+/// The most `apply` runs with injected faults that a test makes before its final, fault-free run.
 const FAULTY_RUNS_MAX: usize = 300;
 
-/// The time limit of a run, which is the default of `apply`.
+/// The time limit of a simulated `apply` run. It equals the command's default.
 const LIMIT: Duration = Duration::from_secs(600);
 /// The time limit of a run that must end by itself although some of its steps can never succeed. It is longer than an
 /// installation, a restart, a heal and the outage of a node take.
 const INTERFERENCE_LIMIT: Duration = Duration::from_secs(150);
 
-/// A spec, the initial state of its cluster, and the risks that the operator may take.
+/// A simulation test case: a spec, the initial state of its cluster, and the risks that `apply` may take.
 pub struct Scenario {
     spec: Spec,
     world: World,
     allow: Allow,
-    /// The time limit of each run.
+    /// The time limit of each simulated `apply` run.
     limit: Duration,
 }
 
-/// The result of a run.
+/// The outcome, final cluster state and commands of a simulated `apply` run, for comparison with other runs.
 pub struct RunSummary {
     verdict: Verdict,
     state: NormalizedState,
@@ -63,7 +63,7 @@ impl Scenario {
         Self { spec, world, allow, limit: LIMIT }
     }
 
-    /// A cluster that was complete once and has many faults now.
+    /// A random test scenario whose cluster was set up and then damaged by many faults.
     pub fn damaged(seed: u64) -> Self {
         let mut rng = Rng::new(seed ^ 0x3017);
         let is_suitable: fn(&Spec) -> bool = match seed % 3 {
@@ -77,7 +77,7 @@ impl Scenario {
         Self { spec, world, allow: Allow::all(), limit: LIMIT }
     }
 
-    /// One or two blank machines and one volume.
+    /// A random test scenario with one or two blank machines and one volume.
     pub fn small(seed: u64) -> Self {
         let mut rng = Rng::new(seed);
         loop {
@@ -117,7 +117,7 @@ impl Scenario {
         self.summarize(&transport, report.verdict)
     }
 
-    /// Summarizes a run. Fails if files were lost or bricklayer did something unsafe.
+    /// Summarizes a simulated `apply` run. Fails if files were lost or bricklayer did something unsafe.
     fn summarize(&self, transport: &RecordingTransport<'_>, verdict: Verdict) -> Result<RunSummary, String> {
         let log = transport.log();
         let trace = transport.sim.trace();
@@ -202,7 +202,8 @@ impl Scenario {
         self.summarize(&transport, report.verdict)
     }
 
-    /// Rejects one changing command of the undisturbed run, then garbles the replies to one of its queries.
+    /// Checks that a failure blocks only dependent steps: applies once with a random change rejected, and once with the
+    /// replies to a random query garbled.
     pub async fn blocks_only_dependent_steps(&self, seed: u64, undisturbed: &RunSummary) -> Result<(), String> {
         let mut rng = Rng::new(seed ^ 0x44);
         if undisturbed.change_count > 0 {
@@ -262,8 +263,7 @@ impl Scenario {
         nodes().any(|a| nodes().any(|b| are_strangers(a, b)))
     }
 
-    /// Compares a run with an undisturbed one. The run must not have made riskier changes, nor any that were not
-    /// allowed.
+    /// Checks that an `apply` run ended like the fault-free one, without additional or disallowed risky changes.
     pub fn expect_same_result(&self, undisturbed: &RunSummary, run: &RunSummary) -> Result<(), String> {
         let additional_risks: Vec<_> = run.risky_changes.difference(&undisturbed.risky_changes).collect();
         let fail = |message: &str| Err(self.failure(message, &run.transcript));
@@ -364,7 +364,7 @@ impl Scenario {
         Err(self.failure(&message, &transport.log().transcript()))
     }
 
-    /// Whether planning twice from the same facts gives the same bytes and changes nothing.
+    /// Whether planning twice from the same query results gives identical JSON and leaves the cluster unchanged.
     pub async fn plans_deterministically(&self) -> Result<bool, String> {
         let sim = self.simulate();
         let intent = Intent { allow: self.allow.clone(), ..Intent::default() };
@@ -376,7 +376,7 @@ impl Scenario {
         Ok(json(&first) == json(&second) && !has_changes)
     }
 
-    /// All commands of an operator that encounters random faults.
+    /// The commands that three `apply` runs send to a simulated cluster with random faults.
     pub async fn trace_with_faults(&self, seed: u64) -> Vec<TraceEntry> {
         let sim = self.simulate().with_faults(Schedule::seeded(seed, 100).until(80));
         let transport = RecordingTransport::new(&sim, &self.spec);

@@ -187,7 +187,7 @@ fn mount(rng: &mut Rng, spec: &Spec, name: &VolumeName, volume: &Volume) -> (Mou
     (MountName::new(format!("gl-{name}")).unwrap(), Mount { volume: name.clone(), path, options, nodes, state })
 }
 
-/// Whether the volume is started and may have been expanded.
+/// Whether the volume is started and has enough bricks that a test can create it smaller and have it expanded.
 pub fn may_have_grown(volume: &Volume) -> bool {
     let size = volume.replica.or(volume.disperse).map_or(1, |size| size as usize);
     volume.state == VolumeState::Started && (volume.bricks.len() > size || volume.replica == Some(3))

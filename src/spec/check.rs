@@ -7,7 +7,7 @@ use super::yaml_tree::YamlNode;
 use crate::desired;
 use crate::model::{Finding, Located, SpecPath};
 
-/// Returns the findings of all rules, except those that only follow from an entry that could not be read.
+/// Runs all validation rules on a spec. Omits follow-up findings caused by spec entries that failed to parse.
 pub(super) fn check(parsed: &ParsedSpec, root: &YamlNode) -> Vec<Located> {
     let findings = desired::check_all(&parsed.spec).0.into_iter();
     findings
@@ -16,7 +16,7 @@ pub(super) fn check(parsed: &ParsedSpec, root: &YamlNode) -> Vec<Located> {
         .collect()
 }
 
-/// Whether `finding` is about a placeholder, or depends on an entry that could not be read.
+/// Whether `finding` may be only a follow-up error of a spec entry that failed to parse. `invalid` has their paths.
 fn follows_from(finding: &Finding, invalid: &BTreeSet<SpecPath>) -> bool {
     let is_invalid = |section: &str| invalid.contains(&SpecPath::of([section]));
     // An invalid entry of these sections has no placeholder, so it may be the one that defines the missing name.

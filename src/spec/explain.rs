@@ -48,13 +48,13 @@ fn root() -> Value {
     serde_json::from_str(&schema()).expect("the schema is JSON")
 }
 
-/// A key with its place in the schema.
+/// A YAML key of the spec, with its path and its JSON Schema.
 struct SpecKey<'a> {
     path: String,
     schema: &'a Value,
     description: &'a str,
     is_required: bool,
-    /// The description of the nearest parent key that has examples.
+    /// The schema description of the nearest parent key with YAML examples, which may show this key too.
     examples_above: &'a str,
 }
 
@@ -71,7 +71,7 @@ impl<'a> SpecKey<'a> {
 /// One of the JSON Schemas that describe a value: its own, a referenced definition, or an alternative.
 struct Part<'a> {
     schema: &'a Value,
-    /// Whether the schema is a definition of its own, such as `Brick`.
+    /// Whether this is a named JSON Schema definition, such as `Brick`, instead of an inline schema.
     is_definition: bool,
 }
 
@@ -124,7 +124,7 @@ impl<'a> Schema<'a> {
         keys
     }
 
-    /// All keys, each before the keys below it.
+    /// All keys that a spec can have, depth first, with parents before their children.
     fn all_keys(&self, root: &'a Value) -> Vec<SpecKey<'a>> {
         let mut open = self.keys(&SpecKey::root(root));
         open.reverse();
@@ -280,13 +280,13 @@ fn inline_example(text: &str) -> Option<&str> {
     rest.split('`').next()
 }
 
-/// The values of a choice, in backticks.
+/// The `enum` and `const` values of a JSON Schema, in backticks.
 fn choices(schema: &Value) -> Vec<String> {
     let values = schema["enum"].as_array().into_iter().flatten().chain(schema.get("const"));
     values.filter_map(literal).map(|word| format!("`{word}`")).collect()
 }
 
-/// A value that the schema allows.
+/// Any value that a JSON Schema allows, for use as an example.
 fn any_value(schema: &Value) -> Option<String> {
     let choice = choices(schema).pop().map(|word| word.trim_matches('`').to_owned());
     let is_true = (schema["type"] == "boolean").then(|| "true".to_owned());

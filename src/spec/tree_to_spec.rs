@@ -16,11 +16,11 @@ use crate::model::{Finding, InvalidName, Located, Position, Severity, SpecPath, 
 /// Sections that a future version may support.
 const FUTURE_SECTIONS: &[&str] = &["manager"];
 
-/// The result of reading all entries.
+/// A spec converted from its YAML tree, with the problems found in it.
 pub(super) struct ParsedSpec {
     /// The spec, with placeholders for invalid nodes and volumes.
     pub spec: Spec,
-    /// The entries that could not be read.
+    /// The paths of the invalid parts of the spec, such as a node or a volume.
     pub invalid: BTreeSet<SpecPath>,
     pub findings: Vec<Located>,
 }
@@ -45,7 +45,7 @@ pub(super) fn read(root: &YamlNode) -> Result<ParsedSpec, Box<Located>> {
 /// The sections in which `state: absent` needs no other key. Volumes and services have a `state` of their own.
 const REMOVABLE: &[&str] = &["nodes", "mounts", "quorumDevice", "fenceDevices", "fenceLevels", "failoverDomains"];
 
-/// Whether an entry only removes an object. A mount with a `path` is read as a normal entry.
+/// Whether a spec entry only removes an object with `state: absent`. A mount with a `path` is read as a normal entry.
 fn is_absent(section: &str, entry: &YamlEntry) -> bool {
     let YamlValue::Map(map) = &entry.value.value else { return false };
     let is_absent = map.get("state").is_some_and(|state| state.value.is_text("absent"));
@@ -85,7 +85,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The entries of a section. An invalid section has none.
+    /// The YAML entries of a top-level spec section, such as `volumes`. An invalid section has none.
     fn entries(&mut self, key: &'static str) -> &'a [YamlEntry] {
         let Some(entry) = self.map.get(key) else { return &[] };
         match &entry.value.value {

@@ -13,11 +13,11 @@ use crate::model::{Position, did_you_mean};
 pub(super) struct ValueError {
     /// The position of the error in the spec, once it is known.
     pub at: Option<Position>,
-    /// The code of the finding.
+    /// The error code that `validate` prints, such as `bad-value`.
     pub code: &'static str,
     pub message: String,
     pub hint: String,
-    /// Whether the parser has already reported the value.
+    /// Whether the YAML parser has already reported an error for this value, so that this one would be a duplicate.
     pub is_reported: bool,
 }
 
@@ -42,7 +42,7 @@ impl fmt::Display for ValueError {
 impl std::error::Error for ValueError {}
 
 impl de::Error for ValueError {
-    /// The error message of a type, such as the one for an invalid name. Everything after the first `; ` is the hint.
+    /// Wraps an error from a `Deserialize` implementation. The text after the first `; ` becomes the user's hint.
     fn custom<T: fmt::Display>(message: T) -> Self {
         let message = message.to_string();
         let (message, hint) = message.split_once("; ").unwrap_or((&message, ""));

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::model::{Position, SpecPath};
 
-/// A value with its position.
+/// A YAML value with its position in the spec file.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct YamlNode {
     /// The position of a scalar, or of the first line of a list or map.
@@ -41,13 +41,13 @@ pub(super) struct YamlMap {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct YamlEntry {
     pub key: String,
-    /// The position of the key.
+    /// The position of the YAML key in the spec file.
     pub at: Position,
     pub value: YamlNode,
 }
 
 impl YamlMap {
-    /// Adds an entry. If its key already exists, returns the position of the first one as an error.
+    /// Adds an entry to the YAML map. For a duplicate key, fails with the position of its first occurrence.
     pub fn add(&mut self, entry: YamlEntry) -> Result<(), Position> {
         if let Some(&first) = self.by_key.get(&entry.key) {
             return Err(self.entries[first].at.clone());
@@ -77,7 +77,7 @@ impl YamlEntry {
 }
 
 impl YamlNode {
-    /// Whether the value is this text.
+    /// Whether this YAML value is a scalar equal to `expected`.
     pub fn is_text(&self, expected: &str) -> bool {
         matches!(&self.value, YamlValue::Scalar { text, .. } if text == expected)
     }

@@ -50,7 +50,7 @@ pub fn class(key: &str) -> Activation {
 /// Identifies the authentication key of a node without containing it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuthKey {
-    /// The start of the key's SHA-256 hash.
+    /// A prefix of the SHA-256 hash of Corosync's authkey, to compare keys between nodes.
     pub digest: String,
     /// Whether only root can read the file.
     pub is_private: bool,

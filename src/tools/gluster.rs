@@ -40,7 +40,7 @@ pub const UNIT: &str = "glusterd.service";
 /// one query in six takes 3 s, because `gluster` misses that the connection was refused and retries after a timer. The
 /// socket path is that of the Linux distributions (`DEFAULT_GLUSTERD_SOCKFILE` in glusterfs.h).
 const GLUSTERD: Daemon = Daemon { socket: "/run/glusterd.socket", unit: UNIT, off: OFF };
-/// The output of the command line if glusterd is stopped.
+/// The message that `gluster` prints if glusterd is stopped.
 const OFF: &str = "Connection failed. Please check if gluster daemon is operational.";
 
 fn reads<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
@@ -56,7 +56,7 @@ fn changes<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
 pub struct Pool {
     /// The UUID of the node itself.
     pub own: String,
-    /// The other members, by UUID.
+    /// The other members of the trusted pool, by UUID.
     pub peers: BTreeMap<String, Peer>,
 }
 
@@ -78,11 +78,11 @@ impl Peer {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PeerState {
-    /// "Peer in Cluster".
+    /// "Peer in Cluster": the peer is a full member of the trusted pool.
     InCluster,
     /// "Peer Rejected": the peer has a different configuration of a volume.
     Rejected,
-    /// An intermediate state, as `gluster` prints it.
+    /// An intermediate state of a peer, as while it joins the trusted pool, in the words of `gluster`.
     Underway(String),
 }
 

@@ -22,7 +22,7 @@ pub struct KnownOption {
 /// The type and the valid range of an option. Bounds are inclusive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ValueKind {
-    /// Any text. glusterd may still reject some values.
+    /// A volume option that takes any text. glusterd may still reject some values.
     Any,
     /// A boolean, in any spelling that [`parse_boolean`] accepts.
     Bool,
@@ -74,7 +74,7 @@ pub enum OptionLookup {
     OfUser,
     /// An option of the whole trusted pool, not of a volume.
     OfPool,
-    /// The name is unknown. The value is a similar known name, if there is one.
+    /// No known volume option has this name. Holds a similar name to suggest, if there is one.
     Unknown(Option<&'static str>),
 }
 

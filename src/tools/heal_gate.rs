@@ -44,8 +44,8 @@ pub struct HealGateConfig<'a> {
     pub mounts: Vec<(String, &'a str)>,
     /// How many bricks of a replica set a client must reach, if the volume has a client quorum.
     pub quorum: Option<usize>,
-    /// The deadline for fencing a lost node. After it, the node may have written to its replica alone. `None` if
-    /// clients have a quorum, or if nodes are not fenced.
+    /// The deadline for fencing a lost node. After it, the node may have writes that the other replicas lack. `None` if
+    /// Gluster's client quorum prevents that, or if nodes are not fenced.
     pub fencing_deadline: Option<Duration>,
 }
 

@@ -50,7 +50,7 @@ pub struct NodeFacts {
     pub packages: BTreeMap<String, String>,
 }
 
-/// Reads the facts of a node and the installed versions of `packages`.
+/// Reads a node's operating system, its clock and the installed versions of `packages`.
 #[must_use]
 pub fn facts(packages: &[&str]) -> Query<NodeFacts> {
     let command = Command::reads(Program::Script(scripts::QUERY_NODE), packages.iter().copied());

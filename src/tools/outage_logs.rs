@@ -57,9 +57,9 @@ pub enum PacemakerEvent {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HealedEntries {
     pub volume: String,
-    /// When the first entry was healed.
+    /// When self-heal repaired the first file or directory in this window of its log.
     pub from: Timestamp,
-    /// When the last entry was healed.
+    /// When self-heal repaired the last file or directory in this window of its log.
     pub to: Timestamp,
     pub entries: u64,
 }

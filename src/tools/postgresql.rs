@@ -196,7 +196,7 @@ pub struct ServerState {
 pub enum PortOwner {
     /// The server of the expected data directory.
     Ours,
-    /// A server of another data directory.
+    /// The port is taken by a `PostgreSQL` server with a different data directory.
     Other,
     /// No PostgreSQL server runs on the port.
     Unavailable,
@@ -285,7 +285,7 @@ pub struct ServerSettings<'a> {
     pub port: u16,
     /// The path of the service's `pg_hba.conf`.
     pub access_file: &'a str,
-    /// The settings from the spec.
+    /// The `postgresql.conf` settings from the spec.
     pub others: &'a BTreeMap<String, String>,
 }
 

@@ -50,9 +50,9 @@ pub enum RgmanagerServiceState {
     Started,
     Starting,
     Stopping,
-    /// Does not run, usually because no member could start it. Starts again when a member joins or leaves.
+    /// The service is down, usually because no member could start it. rgmanager retries when a member joins or leaves.
     Stopped,
-    /// Stays stopped until a user enables it.
+    /// rgmanager keeps the service stopped until a user enables it.
     Disabled,
     /// Could not be stopped, so parts of it may still run on its last owner. rgmanager does nothing until a user
     /// disables the service.

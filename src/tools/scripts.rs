@@ -29,7 +29,7 @@ scripts! {
     STOP_GLUSTER = concat!(include_str!("scripts/end-bricks.sh"), include_str!("scripts/stop-gluster.sh")), "stop-gluster";
     /// Gives a new machine the identity of a lost member of the trusted pool.
     ADOPT_PEER = include_str!("scripts/adopt-peer.sh"), "adopt-peer";
-    /// Removes the volume ID from an empty brick directory, so that another volume can use it.
+    /// Removes Gluster's volume ID attribute from an empty brick directory, so that another volume can use it.
     RELEASE_BRICK = include_str!("scripts/release-brick.sh"), "release-brick";
     FORMAT_DEVICE = concat!(include_str!("scripts/device-signature.sh"), include_str!("scripts/format-device.sh")), "format-device";
     REPLACE_MOUNT = concat!(include_str!("scripts/put.sh"), include_str!("scripts/replace-mount.sh")), "replace-mount";
@@ -53,7 +53,7 @@ scripts! {
     WRITE_CONFIG = concat!(include_str!("scripts/put.sh"), include_str!("scripts/write-config.sh")), "write-config";
     /// Sets one key in a configuration file that bricklayer does not manage.
     SET_KEY = concat!(include_str!("scripts/put.sh"), include_str!("scripts/set-key.sh")), "set-key";
-    /// Reports which bricks have a database.
+    /// Reports the state of `PostgreSQL` data directories, read directly from the bricks.
     QUERY_DATABASE = include_str!("scripts/query-database.sh"), "query-database";
     /// Reports the last checkpoint and the last WAL write of each replica of a database.
     QUERY_CONTROL = include_str!("scripts/query-control.sh"), "query-control";

@@ -42,7 +42,7 @@ const REPLY_MARGIN: Duration = Duration::from_secs(3);
 pub(super) struct Batch<'a> {
     commands: &'a [Command],
     nonce: String,
-    /// The random part in the name of the directory on the node.
+    /// The random part in the name of the temporary directory that holds the batch's output on the node.
     #[cfg(test)]
     directory: String,
     program: String,
@@ -57,8 +57,8 @@ pub(super) struct TimedOutcome {
 }
 
 impl<'a> Batch<'a> {
-    /// Creates the program for `commands`. With a lease, commands that can change the node run only if the lease is
-    /// valid.
+    /// Generates one shell script that runs `commands`. With a lease (expiring lock), commands that can change the node
+    /// run only if the lease is valid.
     pub fn new(commands: &'a [Command], lease: Option<&Lease>) -> Self {
         // Random enough that the nonce does not occur in output, and that nobody can create the directory before us.
         let word = || RandomState::new().hash_one(0);
@@ -90,13 +90,13 @@ impl<'a> Batch<'a> {
         MAX_REPLY.min((self.commands.len() * 2 + 1) as u64 * (MAX_STREAM as u64 + 4096))
     }
 
-    /// Whether the program has started on the node. If it has, any of the commands may have run.
+    /// Whether the batch's shell script has started on the node. If it has, any of its commands may have run.
     pub fn has_started(&self, reply: &[u8]) -> bool {
         split(reply, self.nonce.as_bytes()).nth(1).is_some()
     }
 
-    /// Reads the outcomes from a reply, which may be incomplete. `missing` returns the failure of a command that the
-    /// reply does not contain.
+    /// Parses each command's outcome from a node's reply to the batch, which may be truncated. `missing` returns the
+    /// failure of a command that the reply does not contain.
     pub fn outcomes(&self, reply: &[u8], missing: impl Fn(&Command) -> Failure) -> Vec<TimedOutcome> {
         let mut received = self.received(reply);
         let failed = |command| TimedOutcome { outcome: Err(missing(command)), took: None };
@@ -104,7 +104,7 @@ impl<'a> Batch<'a> {
         commands.map(|(index, command)| received.remove(&index).unwrap_or_else(|| failed(command))).collect()
     }
 
-    /// The outcomes that the reply contains, by the index of their command.
+    /// The complete command outcomes in a node's reply to the batch, by command index.
     fn received(&self, reply: &[u8]) -> BTreeMap<usize, TimedOutcome> {
         let parts: Vec<&[u8]> = split(reply, self.nonce.as_bytes()).skip(2).collect();
         // The last part may be incomplete, because no nonce follows it.
@@ -223,7 +223,7 @@ fn reads_file(command: &Command) -> bool {
     (program.name(), effect, stdin) == ("cat", &Effect::Reads, &Stdin::Nothing) && args.len() == 1
 }
 
-/// The scripts that the commands run, without duplicates.
+/// The helper shell scripts of bricklayer that `commands` run, without duplicates.
 fn scripts(commands: &[Command]) -> BTreeSet<Script> {
     let script = |command: &Command| match command.program {
         Program::Script(script) => Some(script),

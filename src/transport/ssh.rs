@@ -234,7 +234,7 @@ fn has_master(session: &Session) -> bool {
     UnixStream::connect(session.control_socket()).is_ok()
 }
 
-/// Whether the client failed before the master process took the batch from it. Then no command can have run.
+/// Whether ssh failed before it passed the commands to its master connection, so that none of them can have run.
 fn was_never_sent(batch: &Batch<'_>, reply: &Reply) -> bool {
     let stderr = String::from_utf8_lossy(&reply.stderr);
     let errors = ["Control socket connect", "session request failed", "mux_client_hello_exchange"];
@@ -246,7 +246,7 @@ fn is_ssh_error(reply: &Reply) -> bool {
     reply.status.is_some_and(|status| status.code().is_none_or(|code| code == 255))
 }
 
-/// The failure of a command whose outcome is missing from the reply.
+/// Why the ssh output has no result for `command`: a timeout, an unreachable node or a lost connection.
 fn missing_outcome(command: &Command, batch: &Batch<'_>, reply: &Reply) -> Failure {
     if reply.status.is_none() {
         Failure::TimedOut(command.deadline)

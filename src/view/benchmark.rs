@@ -32,7 +32,7 @@ pub fn benchmark(benchmark: &Benchmark, style: TextStyle) -> String {
     page.finish()
 }
 
-/// The line for a measurement that has just ended.
+/// The progress line that `bench` prints after each measurement.
 #[must_use]
 pub fn progress((run, runs): (u16, u16), side: Side, workload: Workload, rate: f64) -> String {
     format!("run {run} of {runs}  {side:<10}  {:<18}  {:>7} {}\n", name(workload), number(rate), workload.unit())

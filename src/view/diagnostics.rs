@@ -100,7 +100,7 @@ fn many(count: usize, what: &str) -> String {
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })
 }
 
-/// The JSON form of a finding.
+/// The JSON form of a validation error or warning about a spec.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct JsonFinding<'a> {

@@ -50,7 +50,7 @@ fn write_code(page: &mut WrappedText, code: &str) {
     }
 }
 
-/// Writes paragraphs, lists and blocks of code.
+/// Renders the Markdown description of a spec key as terminal text: paragraphs, lists and YAML blocks.
 fn write_markdown(page: &mut WrappedText, text: &str) {
     for block in text.split("\n\n") {
         page.blank_line();

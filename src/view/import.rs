@@ -73,7 +73,7 @@ pub fn json(report: ImportReport) -> String {
 pub(super) mod tests {
     use super::*;
 
-    /// A report with each result, from a file and from a node.
+    /// A sample import report for tests, with every `ImportResult` and with elements from a file and from a node.
     pub fn sample_report() -> ImportReport {
         let element = |line: Option<usize>, element: &str, result, reason: Option<&str>| ImportedElement {
             file: line.map(|_| "cluster.conf".to_owned()),

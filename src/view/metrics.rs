@@ -25,7 +25,7 @@ const MAX_LISTED_STEPS: usize = 8;
 
 type Gauge = prometheus_client::metrics::gauge::Gauge<u64, AtomicU64>;
 type Labels = Vec<(&'static str, String)>;
-/// A value with its labels, without the label `cluster`.
+/// The labels and value of a Prometheus sample. The label `cluster` is added later.
 type MetricSample = (Labels, u64);
 
 /// The data from which the Prometheus metrics are generated.
@@ -308,7 +308,7 @@ fn sample<const N: usize>(labels: [(&'static str, &dyn Display); N], value: impl
     (labels.iter().map(|(name, value)| (*name, value.to_string())).collect(), value.into())
 }
 
-/// Adds the label `cluster`.
+/// Adds the label `cluster` to a Prometheus sample.
 fn of_cluster(cluster: &ClusterName, (mut labels, value): MetricSample) -> MetricSample {
     labels.insert(0, ("cluster", cluster.to_string()));
     (labels, value)

@@ -246,7 +246,7 @@ pub(crate) mod testing {
 
     use super::Ui;
 
-    /// The text that was written to one stream.
+    /// Standard output or standard error, captured for a test.
     #[derive(Clone, Default)]
     pub struct Written(Arc<Mutex<Vec<u8>>>);
 

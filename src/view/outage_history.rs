@@ -9,7 +9,7 @@ use super::plan_text::heading;
 use super::wrap_and_colour::{Paint, TextStyle, WrappedText};
 use crate::model::{Absence, AbsenceCause, FenceAttempt, History, Interruption, NodeName, Reason, ServiceName};
 
-/// Formats the history for users. The newest entry is last, where a terminal shows it.
+/// Formats the outage history for `status --history`. The newest outage is last, where a terminal shows it.
 #[must_use]
 pub fn history(history: &History, label: Option<&str>, style: TextStyle) -> String {
     let History { cluster, asked_at: _, unreachable_nodes, absences, interruptions } = history;

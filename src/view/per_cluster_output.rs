@@ -15,7 +15,7 @@ pub(super) enum Target {
 }
 
 impl OutputBlock {
-    /// A writer that buffers text for the stream `target` in this block.
+    /// A writer that appends to this cluster's buffered standard output or standard error, as `target` selects.
     pub(super) fn writer(&self, target: Target) -> Box<dyn Write + Send> {
         Box::new(BlockWriter { block: self.clone(), target })
     }

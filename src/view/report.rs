@@ -79,7 +79,7 @@ fn write_failed(page: &mut WrappedText, failed: &Failed, left: &Plan) {
     plan_text::write_dependents(page, 2, left, id);
 }
 
-/// Writes the blocked changes, except those that are listed as failed already, and the steps that can still run.
+/// Prints what is left after an `apply` run: blocked steps not already listed as failed, and steps that can still run.
 fn write_remaining(page: &mut WrappedText, left: &Plan, failed: &[Failed]) {
     for step in left.blocked().filter(|step| !failed.iter().any(|failed| failed.id == step.id)) {
         plan_text::write_blocked_step(page, 0, step);

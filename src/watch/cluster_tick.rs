@@ -16,18 +16,18 @@ use crate::desired::Spec;
 use crate::model::RunEvent;
 use crate::view::metrics::{Changes, Snapshot};
 
-/// The time limit of a tick. After it, no more steps start, and the next tick begins by reading the spec again.
+/// The time limit of a reconcile pass. After it, no more steps start, and the next pass reads the spec again.
 const TIMEOUT: Duration = Duration::from_secs(600);
-/// How long a tick may wait in total while it has no step to run. This is long enough for a daemon to start, and short
-/// enough not to delay other clusters.
+/// How long a reconcile pass may wait in total while it has no step to run. This is long enough for a daemon to start,
+/// and short enough not to delay other clusters.
 const MAX_WAIT: Duration = Duration::from_secs(3);
-/// The result of a tick that may not change its cluster yet, because too many others are being changed.
+/// The result of a reconcile pass that is postponed because `watch` is already changing too many other clusters.
 const POSTPONED: TickResult = TickResult::Waiting { poll: Duration::from_secs(1), has_progress: false };
 
 pub struct WatchedCluster {
     file: PathBuf,
     worker: Option<Box<dyn Worker>>,
-    /// A changed spec that the worker does not use yet.
+    /// A changed spec that `watch` has read, but does not reconcile the cluster with yet.
     new_spec: Option<Spec>,
     log: ChangeLog,
     pace: Pace,
@@ -90,7 +90,7 @@ impl WatchedCluster {
         tick
     }
 
-    /// Passes a changed spec to the worker. If that fails, the next tick tries again.
+    /// Switches the cluster's reconciliation to a changed spec, if any. If that fails, the next pass tries again.
     async fn use_new_spec(&mut self, open: &dyn WorkerFactory) -> Result<(), String> {
         let Some(spec) = self.new_spec.take() else { return Ok(()) };
         let result = match &mut self.worker {
@@ -127,7 +127,7 @@ impl WatchedCluster {
     }
 }
 
-/// Runs a tick that changes nothing, and logs the differences.
+/// Runs a reconcile pass of `watch --dry-run`: logs how the cluster differs from its spec, and changes nothing.
 async fn dry_run(
     worker: &mut dyn Worker,
     log: &mut ChangeLog,
@@ -144,7 +144,7 @@ async fn dry_run(
     Tick { result: TickResult::of_dry_run(&plan), observed, changes: Changes::default(), history: None }
 }
 
-/// Runs a tick that applies changes.
+/// Runs a reconcile pass of `watch` that changes the cluster to match its spec.
 async fn apply(
     worker: &mut dyn Worker,
     log: &mut ChangeLog,

@@ -11,7 +11,7 @@ use crate::view::status_page::HealCounts;
 /// The outcome of one tick, a reconcile pass of `watch` over one cluster.
 pub struct Tick {
     pub result: TickResult,
-    /// The cluster's state at the end of the tick. `None` if the tick failed to start or was interrupted.
+    /// The cluster's state after a reconcile pass of `watch`. `None` if the pass failed to start or was interrupted.
     pub observed: Option<Snapshot>,
     pub changes: Changes,
     /// The past outages, if the cluster has just recovered from one.
@@ -27,7 +27,7 @@ impl Tick {
 
 #[derive(Debug, Default)]
 pub struct Record {
-    /// The last observed status and pending changes. `None` at first, and after a tick that failed to start.
+    /// The last observed status and pending changes. `None` at first, and after a reconcile pass that failed to start.
     pub observed: Option<Snapshot>,
     pub reconciles: Reconciles,
     pub heal_counts: HealCounts,
@@ -42,7 +42,8 @@ impl Record {
         self.observed.iter().flat_map(|observed| &observed.status.nodes).any(|node| !node.reachable)
     }
 
-    /// Records a tick that ended at `now`. Returns the changes of health, nodes and services, for `--on-change`.
+    /// Records a reconcile pass that ended at `now`. Returns the changes of health, nodes and services, for
+    /// `--on-change`.
     pub fn add(&mut self, tick: Tick, now: Timestamp) -> Vec<StateChange> {
         let Tick { result, observed, changes, history } = tick;
         self.history = history.or(self.history.take());

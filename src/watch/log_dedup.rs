@@ -1,4 +1,4 @@
-//! Decides what `watch` logs about a cluster: only what has changed since the last log event, not every tick.
+//! Decides what `watch` logs about a cluster: only what has changed, so that periodic checks do not repeat messages.
 //!
 //! # Guarantees
 //! - While any state is unknown, no step is logged as resolved just because the plan lacks it.
@@ -12,12 +12,12 @@ use crate::model::{Blocked, Cause, Plan, PlannedStep, RunEvent, Step, StepId, Wo
 /// Remembers what `watch` has already logged about a cluster, so that it logs each event only once.
 #[derive(Debug, Default)]
 pub struct ChangeLog {
-    /// The steps already logged as needed, with their summaries.
+    /// The plan steps that `watch` has already logged as pending changes, with their summaries.
     needed: BTreeMap<StepId, String>,
-    /// The steps already logged as blocked, with the reasons.
+    /// The plan steps that `watch` has already logged as blocked, with the reasons.
     blocked: BTreeMap<StepId, (Step, String)>,
     failing: BTreeMap<StepId, LastFailure>,
-    /// Steps whose command has succeeded, until the plan no longer contains them.
+    /// The steps that `watch` ran successfully. They are not logged as resolved when they leave the plan.
     ran: BTreeSet<StepId>,
     waiting: BTreeSet<StepId>,
     findings: BTreeSet<String>,
@@ -52,7 +52,7 @@ impl ChangeLog {
         }
     }
 
-    /// Returns what to log about a new plan.
+    /// Returns log events for what has changed since the previous plan.
     pub fn planned(&mut self, plan: &Plan) -> Vec<LogEvent> {
         self.tick_error = None;
         let mut events = Vec::new();
@@ -102,7 +102,7 @@ impl ChangeLog {
         }
     }
 
-    /// Forgets every step that is not in `planned`. Steps that `watch` has not run itself are logged as resolved.
+    /// Forgets logged steps that have left the plan, and logs them as resolved unless `watch` ran them itself.
     fn resolve_missing_steps(&mut self, planned: &BTreeSet<&StepId>, events: &mut Vec<LogEvent>) {
         let missing: Vec<StepId> = self.needed.keys().filter(|id| !planned.contains(id)).cloned().collect();
         for id in missing {
@@ -141,8 +141,8 @@ impl ChangeLog {
         vec![LogEvent::Fails { id: id.clone(), summary, why: why.to_owned(), is_last_try }]
     }
 
-    /// The log event for a run that waits for another run's lease, unless it is already logged. Such a wait is
-    /// recognized by runnable steps in `on`. Other waits are logged when the plan first contains them.
+    /// The log event for waiting on a node that another bricklayer run has locked, unless it is already logged. In that
+    /// case `on` has a step that could otherwise run. Other waits are logged when the plan first contains them.
     fn waits_for_lease(&mut self, on: &[(StepId, String)]) -> Vec<LogEvent> {
         let lease = on.iter().find(|(id, _)| self.needed.contains_key(id)).map(|(_, why)| why.clone());
         if lease.is_none() || self.lease == lease {
@@ -152,7 +152,7 @@ impl ChangeLog {
         lease.map(LogEvent::WaitsForLease).into_iter().collect()
     }
 
-    /// Returns what to log about a tick that failed before it could observe the nodes.
+    /// The log event for a `watch` iteration that failed before it observed the nodes, unless the error is a repeat.
     pub fn tick_failed(&mut self, why: String) -> Option<LogEvent> {
         let is_new = self.tick_error.as_ref() != Some(&why);
         self.tick_error = Some(why.clone());

@@ -14,7 +14,7 @@ pub enum LogEvent {
     Differs {
         id: StepId,
         summary: String,
-        /// The fields that differ.
+        /// The fields in which the cluster differs from the spec, separated by commas.
         why: String,
     },
     /// The plan waits for something to finish, such as a self-heal.
@@ -34,7 +34,7 @@ pub enum LogEvent {
         id: StepId,
         summary: String,
         why: String,
-        /// Whether this was the last try in this tick.
+        /// Whether the failed step is not retried before the next reconcile pass.
         is_last_try: bool,
     },
     /// A step is no longer needed, although `watch` has not run it.
@@ -63,7 +63,7 @@ pub enum LogEvent {
     Finding(String),
     /// Another run of bricklayer has a lease that `watch` needs.
     WaitsForLease(String),
-    /// A tick failed before it could observe the nodes.
+    /// A reconcile pass failed before it could observe the nodes.
     TickFailed(String),
     UpToDate,
 }

@@ -72,7 +72,7 @@ pub struct WatchSettings {
     pub dry_run: bool,
     /// How many clusters are checked, and how many are changed, at the same time.
     pub parallel: NonZeroUsize,
-    /// The seed for the jitter of pauses.
+    /// The seed for the random jitter of the pauses between reconcile passes.
     pub seed: u64,
     /// Returns the current time.
     pub now: fn() -> Timestamp,
@@ -82,18 +82,18 @@ pub struct WatchSettings {
     pub on_change: Option<String>,
 }
 
-/// A spec file and its cluster.
+/// The state that `watch` keeps for one spec file and its cluster.
 struct WatchedFile {
-    /// The watched cluster. `None` while a running tick owns it.
+    /// The watched cluster. `None` while a running reconcile pass owns it.
     cluster: Option<Box<WatchedCluster>>,
-    /// Set to `true` to end the running tick after its current steps.
+    /// Set to `true` to end the running reconcile pass after its current steps.
     stop: watch::Sender<bool>,
     last_result: Option<TickResult>,
     record: Record,
     is_removed: bool,
 }
 
-/// A finished background task of `watch`: a tick, or closing the connections of a removed cluster.
+/// A finished background task of `watch`: a reconcile pass, or closing the connections of a removed cluster.
 enum Completed {
     Tick { file: PathBuf, cluster: Box<WatchedCluster>, tick: Box<Tick>, took: Duration },
     Close,
@@ -186,7 +186,7 @@ impl Watch<'_> {
         }
     }
 
-    /// Starts a tick for each new or changed file, and stops watching the clusters of removed files.
+    /// Starts a reconcile pass for each new or changed spec file, and stops watching the clusters of removed ones.
     fn check_files(&mut self) {
         let spec_files::ChangedFiles { changed, removed } = self.specs.find_changes();
         for (path, file) in &mut self.files {
@@ -212,8 +212,8 @@ impl Watch<'_> {
         }
     }
 
-    /// Stops watching the cluster of a removed file. If a tick is running, this only ends the tick, and is called again
-    /// after it.
+    /// Stops watching the cluster of a removed spec file. If a reconcile pass is running, this only ends the pass, and
+    /// is called again after it.
     fn remove(&mut self, path: &Path) {
         let path = path.to_owned();
         self.scheduler.cancel(&path);
@@ -262,7 +262,7 @@ impl Watch<'_> {
         }));
     }
 
-    /// Takes the cluster back from a completed tick, and schedules the next one.
+    /// Takes back ownership of a cluster from its finished reconcile pass, and schedules the next pass.
     fn complete(&mut self, completed: Completed) {
         let Completed::Tick { file: path, mut cluster, tick, took } = completed else { return };
         let result = tick.result;
@@ -287,7 +287,7 @@ impl Watch<'_> {
         }
     }
 
-    /// Ends the running ticks after their running steps, then closes all connections.
+    /// Ends all reconcile passes after their current steps, then closes all connections.
     async fn shut_down(mut self, requests: &mut Requests) {
         SystemdNotifier::stopping();
         for file in self.files.values() {
@@ -389,7 +389,7 @@ async fn stopped(stop: &mut watch::Receiver<bool>) {
     }
 }
 
-/// A hash of the path, which gives each cluster its own jitter.
+/// A hash of a spec's path, which gives each cluster its own jitter between reconcile passes.
 fn hash(path: &Path) -> u64 {
     let bytes = path.as_os_str().as_encoded_bytes();
     // FNV-1a. The result is the same in every run, and is not used for security.

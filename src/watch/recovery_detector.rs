@@ -6,7 +6,7 @@ use crate::model::{FencedStatus, ManagerStatus, MemberPhase, ServicePhase, Servi
 #[derive(Debug, Default)]
 pub struct RecoveryDetector {
     was_disturbed: bool,
-    /// The services and the latest fencing at the last tick. They reveal an outage between two ticks.
+    /// The services and the latest fencing at the previous `watch` check. A change reveals an outage between checks.
     traces: Option<(Vec<ServiceStatus>, Option<FencedStatus>)>,
 }
 
@@ -36,7 +36,7 @@ mod tests {
     use super::*;
     use crate::view::status::tests::{degraded, service};
 
-    /// Runs a tick for each pair: whether all nodes answer, and the owner of the service.
+    /// Whether a recovery is detected after each status, given as (all nodes answer, the service's node).
     fn recoveries<const N: usize>(ticks: [(bool, &str); N]) -> [bool; N] {
         let mut detector = RecoveryDetector::default();
         ticks.map(|(reachable, owner)| {

@@ -85,7 +85,7 @@ impl Page {
     }
 }
 
-/// The answer of the main loop to a request.
+/// The response of the main loop of `watch` to an HTTP request.
 #[derive(Debug)]
 pub enum Content {
     Text(String),

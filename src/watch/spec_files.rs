@@ -23,9 +23,9 @@ pub struct SpecFiles {
 
 #[derive(Debug, Default)]
 struct SpecFile {
-    /// The content when the file was last read, or why it could not be read. `None` if it was never read.
+    /// The spec file's content when it was last read, or why it could not be read. `None` if it was never read.
     content: Option<Result<Vec<u8>, String>>,
-    /// The cluster in the last valid version.
+    /// The name of the cluster that the last valid version of this spec file defines.
     cluster: Option<ClusterName>,
     /// The current problem with the file, which is already in the log.
     problem: Option<Problem>,
@@ -44,7 +44,7 @@ enum Problem {
 /// The spec files that were added, changed or removed since `watch` last read them.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct ChangedFiles {
-    /// The new and changed files.
+    /// The spec files that were added or changed since `watch` last read them.
     pub changed: Vec<PathBuf>,
     pub removed: Vec<PathBuf>,
 }

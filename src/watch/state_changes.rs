@@ -23,7 +23,7 @@ pub struct StateChange {
     pub new: NewState,
 }
 
-/// What has changed, with its new state.
+/// The new state of a cluster, node or service, as reported to the `--on-change` command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase", tag = "changed")]
 pub enum NewState {

@@ -25,13 +25,13 @@ const PARALLEL: NonZeroUsize = NonZeroUsize::new(8).unwrap();
 #[derive(Default)]
 struct FakeClusters {
     tick_duration: Duration,
-    /// How the ticks of each cluster end. The default is [`Verdict::UpToDate`].
+    /// The result of every reconcile of each fake cluster. The default is [`Verdict::UpToDate`].
     verdicts: BTreeMap<String, Verdict>,
-    /// The clusters with a node that does not answer. Their ticks take [`CONNECT_TIMEOUT`].
+    /// The fake clusters with an unreachable node. Reconciling them takes [`CONNECT_TIMEOUT`].
     unreachable: Vec<String>,
-    /// The clusters that need a change.
+    /// The fake clusters that differ from their spec until the next reconcile.
     drifted: Vec<String>,
-    /// The start of each tick, by cluster.
+    /// The start time of each reconcile, by cluster.
     ticks: BTreeMap<String, Vec<Instant>>,
     running: Vec<String>,
     max_running: usize,

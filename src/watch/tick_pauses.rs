@@ -16,18 +16,18 @@ pub enum TickResult {
     UpToDate,
     /// The remaining changes are blocked, or this is a dry run.
     OutOfDate,
-    /// Only waits remain, such as a self-heal.
+    /// The remaining steps only wait for something, such as a self-heal.
     Waiting {
         /// How long to wait before the next check.
         poll: Duration,
-        /// Whether any step was completed in this tick.
+        /// Whether this reconcile pass completed any step.
         has_progress: bool,
     },
-    /// A step or the whole tick failed, and may succeed later.
+    /// A step or the whole reconcile pass failed, and may succeed later.
     Failed,
-    /// The tick was ended early, because the spec has changed or `watch` stops.
+    /// The reconcile pass ended early, because the spec has changed or `watch` stops.
     Interrupted,
-    /// The file has never contained a valid spec.
+    /// The watched file has not yet contained a valid spec, so there is nothing to reconcile.
     NoSpec,
 }
 
@@ -63,7 +63,7 @@ fn shortest_poll(plan: &Plan) -> Option<Duration> {
     polls.min()
 }
 
-/// Calculates the pauses between the ticks of one cluster.
+/// Calculates the pauses between the reconcile passes of `watch` for one cluster.
 #[derive(Debug)]
 pub struct Pace {
     interval: Duration,
@@ -74,14 +74,14 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// Paces ticks at `interval`. The jitter `seed` must differ between clusters, so that their ticks do not coincide.
+    /// Paces reconcile passes at `interval`. Each cluster needs its own jitter `seed`, so that passes do not coincide.
     #[must_use]
     pub fn new(interval: Duration, seed: u64) -> Self {
         Self { interval, jitter: Jitter::new(seed), failures: 0, waits: 0, spreads_next_pause: false }
     }
 
-    /// Gives the first regular pause much more jitter. All clusters have their first tick together, and would otherwise
-    /// wait for each other at every interval.
+    /// Gives the first regular pause much more jitter. All clusters start their first reconcile pass together, and
+    /// would otherwise wait for each other at every interval.
     #[must_use]
     pub fn spread(self) -> Self {
         Self { spreads_next_pause: true, ..self }
@@ -118,7 +118,7 @@ impl Pace {
         }
     }
 
-    /// Forgets earlier failures, because they may not apply to a new spec.
+    /// Resets the backoff, because earlier failures may not apply to a new spec.
     pub fn reset(&mut self) {
         (self.failures, self.waits) = (0, 0);
     }

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use crate::desired::Spec;
 use crate::model::{Allow, History, Plan, Report, RunEvent, Status};
 
-/// A watched cluster: its spec and the connections to its nodes, which stay open between ticks.
+/// A cluster under `watch`: its spec and the connections to its nodes, which stay open between periodic checks.
 pub trait Worker {
     /// The name of the cluster in log messages: `cluster01 (simulated)`.
     fn heading(&self) -> String;
@@ -42,9 +42,9 @@ pub trait Worker {
 /// The settings of one run of the reconcile loop.
 pub struct RunSettings<'a> {
     pub allow: &'a Allow,
-    /// The time limit. After it, no more steps start.
+    /// The time limit of the reconcile loop. After it, no more steps start.
     pub timeout: Duration,
-    /// How long the run may wait in total while it has no step to run.
+    /// How long the reconcile loop may wait for the cluster in total while no step is ready to run.
     pub max_wait: Duration,
     pub events: &'a mut (dyn FnMut(RunEvent) + Send),
     /// Becomes `true` when the run should end. Steps that are already running end normally.

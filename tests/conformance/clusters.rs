@@ -23,7 +23,7 @@ const FENCE_KEY: &str = "/etc/cluster/fence_virsh_key";
 const DATABASE: &str = "service01-postgresql";
 pub const LAB: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/lab");
 
-/// A cluster that can run a command list.
+/// A simulated or real cluster. Conformance tests run the same commands on both and compare the results.
 pub trait ComparedCluster {
     /// Runs commands in sequence.
     fn run(&self, node: &NodeName, commands: &[Command], lease: Option<&Lease>) -> Vec<Outcome>;

@@ -52,7 +52,7 @@ pub struct ListLine {
 pub enum LineAction {
     /// A heading in the command list. It runs nothing, and names the state that the cluster has reached.
     Title,
-    /// Runs a command and compares its outcome.
+    /// Runs a command whose outcome must be the same in the simulator and on real nodes.
     Run {
         node: NodeName,
         owner: Option<&'static str>,
@@ -79,7 +79,7 @@ pub enum LineAction {
 }
 
 impl ListLine {
-    /// The command whose outcome is compared.
+    /// The command of this line, if its simulated outcome is compared with the real one.
     pub fn command(&self) -> Option<&Command> {
         match &self.action {
             LineAction::Run { command, .. } => Some(command),
@@ -92,7 +92,7 @@ impl ListLine {
         self.command().is_some_and(|command| command.args.iter().any(|arg| arg == EPOCH))
     }
 
-    /// The node and lease owner of a command whose outcome is compared.
+    /// The node and lease owner to run this line's command with, if its simulated and real outcomes are compared.
     pub fn target(&self) -> Option<(&NodeName, Option<&str>)> {
         match &self.action {
             LineAction::Run { node, owner, .. } => Some((node, *owner)),
@@ -104,7 +104,7 @@ impl ListLine {
 /// An argument that is replaced by the current epoch of the CIB.
 pub const EPOCH: &str = "EPOCH";
 
-/// An event that no command of bricklayer causes.
+/// An external event that a conformance test causes between commands, such as a power cut or a killed process.
 pub enum ManualAction {
     /// Kills the process of a brick.
     KillBrick { node: NodeName, host: &'static str, path: &'static str },

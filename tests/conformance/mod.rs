@@ -20,9 +20,10 @@ use bricklayer::tools::scripts;
 use self::clusters::{LAB, LabCluster, SimulatedCluster};
 use self::command_list::{CLUSTER_MANAGER, CommandList, ListLine, STORAGE};
 
-/// The lab's directory. The test sets this variable when it runs itself again on the lab's admin host.
+/// The environment variable with the directory of the lab (real test nodes). The test sets it when it reruns itself on
+/// the host that manages those nodes.
 const LAB_DIR_VARIABLE: &str = "BRICKLAYER_CONFORMANCE_LAB";
-/// The file in the lab's directory to which the test process on the admin host writes the transcript.
+/// The file through which the test's rerun on real nodes returns the commands and their output.
 const TRANSCRIPT_FILE: &str = "said";
 /// If this variable is set, the output of the real programs replaces the recording.
 const RECORD_VARIABLE: &str = "BRICKLAYER_RECORD";
@@ -75,7 +76,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
     }
 }
 
-/// Scripts that no command list runs, each with the reason.
+/// The shell scripts whose simulated output is not compared with the real one, each with the reason.
 const SCRIPTS_WITHOUT_STEPS: [&str; 16] = [
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
@@ -129,13 +130,13 @@ fn assert_matches_recording(list: &CommandList, printed: &[String], which: &str)
     );
 }
 
-/// A lab that is removed when this is dropped.
+/// A set of test nodes that run the real programs. Dropping it removes them.
 struct ConformanceLab {
     name: String,
     dir: PathBuf,
 }
 
-/// Boots a lab, runs the calling test again on its admin host, and returns the transcript.
+/// Boots real test nodes, reruns `test` on the host that manages them, and returns the commands with their output.
 fn run_on_admin_host(list: &CommandList, test: &str) -> String {
     let name = format!("c{}-{}", std::process::id(), list.nodes.len());
     let dir = Path::new("/var/tmp").join(format!("bricklayer-lab.{name}"));

@@ -34,7 +34,7 @@ impl OutputNormalizer {
         Output { status: output.status, stdout: self.number_uuids(&stdout), stderr: self.number_uuids(&stderr) }
     }
 
-    /// Numbers the values in one tab-separated column, except `-`.
+    /// Replaces each random value in a tab-separated column by `word-N`, so that outputs can be compared. Keeps `-`.
     fn number_column(&mut self, text: &str, place: usize, word: &str) -> String {
         let mut line_of = |line: &str| {
             let mut fields: Vec<String> = line.split('\t').map(str::to_owned).collect();
@@ -162,7 +162,7 @@ fn sorted(text: &str, tags: &[&str]) -> String {
     result + &element
 }
 
-/// Appends the collected elements, sorted by their content without UUIDs, which are random.
+/// Moves the XML elements in `run` to `result`, sorted by their text without UUIDs, which are random.
 fn flush(result: &mut String, run: &mut Vec<String>) {
     run.sort_by_key(|element| replace_uuids(element, |_| String::new()));
     result.extend(run.drain(..));

@@ -1,4 +1,4 @@
-//! Runs a command list and writes the output as a readable text, and compares two such transcripts.
+//! Records commands and their output as transcripts, and diffs them to compare the simulator with real nodes.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -9,13 +9,13 @@ use super::clusters::ComparedCluster;
 use super::command_list::{EPOCH, LineAction, ListLine};
 use super::normalize::OutputNormalizer;
 
-/// How often a waiting step checks its condition, at intervals of [`ATTEMPT_INTERVAL`].
+/// How many times a wait in a conformance test polls before it gives up, at intervals of [`ATTEMPT_INTERVAL`].
 const MAX_ATTEMPTS: u32 = 240;
-/// Pacemaker counts as idle after this many identical outputs in a row.
+/// A conformance test considers Pacemaker idle once its state is unchanged for this many polls in a row.
 const SETTLED_AFTER: u32 = 12;
 const ATTEMPT_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Runs all steps and returns one block of text for each.
+/// Runs a conformance test's command list, and returns one transcript block for each line.
 pub fn record(cluster: &impl ComparedCluster, steps: &[ListLine]) -> Vec<String> {
     let mut normalizer = OutputNormalizer::default();
     // Consecutive commands for the same node are sent in one round trip, as bricklayer does.
@@ -96,7 +96,7 @@ fn record_commands(
         .collect()
 }
 
-/// The current epoch of the CIB.
+/// The current epoch (configuration version) of the CIB on `node`.
 fn epoch(cluster: &impl ComparedCluster, node: &NodeName) -> String {
     let query = Command::reads(Program::Tool("cibadmin"), ["-Q"]);
     let cib = cluster.run(node, &[query], None).remove(0).unwrap().stdout;
@@ -137,7 +137,7 @@ pub fn text(blocks: &[String]) -> String {
     blocks.iter().map(|block| if block.starts_with("== ") { format!("\n{block}") } else { block.clone() }).collect()
 }
 
-/// The differences by step. Lines that only `left` has start with `-`, lines that only `right` has with `+`.
+/// Diffs two command transcripts, block by block. Lines only in `left` start with `-`, those only in `right` with `+`.
 pub fn difference(left: &[String], right: &[String]) -> String {
     let mut report = String::new();
     let mut title = "";

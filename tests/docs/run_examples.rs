@@ -28,10 +28,10 @@ bricklayer() {
 }
 "#;
 
-/// Starts a line that separates the outputs of the commands.
+/// The prefix of the exit code line printed after each documentation example, which separates their outputs.
 const MARK: &str = "@@exit ";
 
-/// A part of a page that runs in the shell.
+/// A shell command from a documentation page, and where the page shows its output.
 #[derive(Debug)]
 struct Block {
     /// The range of lines in which the documentation page shows the command's output.
@@ -42,11 +42,11 @@ struct Block {
 
 #[derive(Debug, PartialEq, Eq)]
 enum Kind {
-    /// The page does not show the output.
+    /// The documentation page does not show the command's output.
     Silent,
-    /// The page shows the output below the command.
+    /// The documentation page shows the output below the command.
     Output,
-    /// The output is drawn into the file of the next image.
+    /// The documentation page shows the command's output as the SVG image at this path.
     Picture(PathBuf),
 }
 

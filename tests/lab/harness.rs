@@ -38,7 +38,7 @@ pub struct Lab {
     name: String,
     release: Release,
     nodes: Vec<String>,
-    /// Contains the spec, its secrets, and bricklayer's state.
+    /// The test's temporary folder, with the spec, its secrets, and bricklayer's state.
     folder: TempDir,
 }
 

@@ -1,5 +1,5 @@
-//! Tests the heal gate's resource agent with a real `sh`, as two nodes that share nothing but the cluster's node
-//! attributes.
+//! Tests the resource agent that keeps services off stale replicas (the heal gate). It runs in a real `sh`, on two fake
+//! nodes that share only Pacemaker's node attributes.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -37,7 +37,7 @@ if [ -z "$ask" ]; then printf %s "$value" >"$file"; exit; fi
 if [ -f "$file" ]; then echo "name=\"$name\" host=\"$node\" value=\"$(cat "$file")\""; else exit 105; fi
 "#;
 
-/// Two nodes, each with one brick of a replicated volume.
+/// Two fake nodes in temporary folders, each with one brick of a replicated volume.
 struct SandboxPair {
     shared: TempDir,
     nodes: [Sandbox; 2],
@@ -86,7 +86,7 @@ impl SandboxPair {
         Some(Self { shared, nodes, bricks })
     }
 
-    /// A cluster whose agents are running and have received each other's reports.
+    /// Two fake nodes whose `healgate` resource agents run and have exchanged the heal state of their replicas.
     fn started() -> Option<Self> {
         let cluster = Self::new()?;
         for name in ["node01", "node02"] {

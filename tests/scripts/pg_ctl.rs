@@ -106,7 +106,7 @@ impl MountingNode {
     }
 }
 
-/// Returns a function that creates a node, changes it, and runs `assertion` on it.
+/// Returns a test helper that applies a given change to a fresh fake node and then runs `assertion` on it.
 fn after_each_change(assertion: fn(&MountingNode)) -> impl Fn(fn(&MountingNode)) {
     move |change| {
         let node = MountingNode::new();

@@ -74,7 +74,7 @@ impl Server {
         assert!(output.status.success(), "{program} {args:?}: {}", super::stderr(&output));
     }
 
-    /// The lines of `query-catalog` about rejected, overridden and pending settings.
+    /// The output lines of the script `query-catalog` about rejected, overridden and pending `PostgreSQL` settings.
     fn catalog(&self) -> Vec<String> {
         let output = self
             .sandbox

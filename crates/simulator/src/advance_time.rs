@@ -155,7 +155,7 @@ fn start_full_crawls(world: &mut World) {
     }
 }
 
-/// The other bricks of the set list all their files as pending for the new brick.
+/// Marks all files on the other bricks of the replica set as pending heals for the `new` brick.
 fn mark_all_pending(world: &mut World, set: &[BrickRef], new: &BrickRef) {
     let Some(key) = world.brick_key(&new.uuid, &new.path) else { return };
     for brick in set.iter().filter(|brick| *brick != new) {
@@ -211,7 +211,7 @@ fn heal_pair(
     }
 }
 
-/// While `source` heals `target`: the number of files on `source`, and how many of its entries are still pending.
+/// While the brick `source` heals `target`: its number of files, and the number of entries left to heal.
 #[must_use]
 pub(crate) fn heals_now(world: &World, source: &BrickRef, target: &BrickRef) -> Option<(u64, u64)> {
     let target_key = world.brick_key(&target.uuid, &target.path)?;

@@ -3,7 +3,7 @@
 use super::world::World;
 use crate::NodeName;
 
-/// The result of a program.
+/// The exit status and output of a simulated program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Output {
     /// The exit status, as a shell reports it.
@@ -22,7 +22,7 @@ impl Output {
 /// A fake program. It changes the simulated cluster and prints the same as the real program.
 pub type Fake = fn(&mut World, &NodeName, &Call<'_>) -> Output;
 
-/// The input of a program.
+/// The arguments and standard input of a simulated program.
 #[derive(Clone, Copy, Debug)]
 pub struct Call<'a> {
     pub args: &'a [&'a str],

@@ -150,7 +150,7 @@ impl Node {
         path == ROOT || self.mounts.contains_key(path) || self.directory(path).is_some()
     }
 
-    /// Creates a directory and its parents, like `mkdir -p`.
+    /// Creates a directory and its parents on the simulated machine, like `mkdir -p`.
     pub fn make_directories(&mut self, path: &str) {
         let mut current = path;
         while current.len() > 1 {

@@ -9,7 +9,7 @@ use super::{
 use crate::{NodeName, Output};
 
 impl World {
-    /// Runs a program on a node. Also returns for how many milliseconds it waits beyond its usual time.
+    /// Runs a simulated program on a node. Also returns how many milliseconds it hangs beyond its usual run time.
     ///
     /// The clock advances by its usual time only at [`Self::catch_up`], so that parallel programs see the same state.
     pub fn run(&mut self, node: &NodeName, program: &str, args: &[&str], stdin: &str) -> (Output, u64) {

@@ -186,7 +186,7 @@ impl World {
         }
     }
 
-    /// The key of a brick in [`Directory::blames`](crate::Directory::blames) of other bricks.
+    /// The `NODE:PATH` key under which other bricks count their pending heals for this brick.
     #[must_use]
     pub(crate) fn brick_key(&self, uuid: &str, path: &str) -> Option<String> {
         Some(format!("{}:{path}", self.node_with(uuid)?))

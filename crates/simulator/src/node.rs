@@ -79,7 +79,7 @@ pub struct Node {
     #[serde(default)]
     #[serde(alias = "held")]
     pub resources: BTreeMap<String, StartedResource>,
-    /// When the `guard` script checks replicas again that could not be reached.
+    /// When the simulated split-brain guard script next checks the replicas that it could not reach.
     #[serde(default)]
     #[serde(alias = "asksAgainMs")]
     pub guard_retry_ms: Option<u64>,
@@ -171,7 +171,7 @@ pub enum Power {
         since_ms: u64,
         /// When the machine boots again by itself.
         back_ms: Option<u64>,
-        /// Whether glusterd was running. Its peers then need some time to notice that it is gone.
+        /// Whether glusterd was running when the machine went off. If so, its peers need time to notice the loss.
         served: bool,
     },
 }

@@ -101,7 +101,7 @@ pub fn install(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(format!("{} newly installed\n", packages.len()))
 }
 
-/// Simulates `release-hold`.
+/// Simulates `release-hold`: removes bricklayer's `policy-rc.d`, so that packages can start their services again.
 pub fn release_hold(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let node = world.node_mut(at);
     if is_held(node) {

@@ -15,7 +15,7 @@ const CONNECT_TIMEOUT_MS: u64 = 2000;
 /// The memory of every simulated machine.
 const MEMORY_KIB: u64 = 8 * 1024 * 1024;
 
-/// Simulates `query-node PACKAGE...`.
+/// Simulates the script `query-node PACKAGE...`, which prints a node's OS, clock, memory and package versions.
 pub fn query_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let clock = world.clock_of(node);
@@ -41,7 +41,7 @@ pub fn query_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(text)
 }
 
-/// Simulates `query-bricks PATH...`.
+/// Simulates the script `query-bricks PATH...`, which prints the state of each brick directory.
 pub fn query_bricks(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let mut output = silent();
     for path in call.args {
@@ -127,7 +127,7 @@ pub fn ss(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(world.nodes[at].processes().map(line).collect::<String>())
 }
 
-/// Simulates `query-devices DEVICE...`.
+/// Simulates the script `query-devices DEVICE...`, which prints each block device's file system type and mount point.
 pub fn query_devices(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let line = |device: &&str| {
@@ -141,7 +141,7 @@ pub fn query_devices(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     printed(call.args.iter().map(line).collect::<String>())
 }
 
-/// Simulates `query-names NAME...`.
+/// Simulates the script `query-names NAME...`, which resolves host names on a node.
 pub fn query_names(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let line = |name: &&str| {
         let addresses = world.resolve(at, name).join(" ");

@@ -11,7 +11,7 @@ use crate::{NodeName, Output};
 
 /// The package that turns a simulated machine into a node of RHEL 6.
 pub const PACKAGE: &str = "rgmanager";
-/// Numbers of `RG_STATE_*` in resgroup.h.
+/// rgmanager's codes for service states (`RG_STATE_*` in resgroup.h).
 const STARTED: u8 = 112;
 const FAILED: u8 = 114;
 const DISABLED: u8 = 119;
@@ -30,7 +30,7 @@ pub struct ClusterConfService {
     pub fails_to_stop: bool,
 }
 
-/// The fake for a program that RHEL 6 has.
+/// The simulation of the program `name` on a RHEL 6 node. `None` if such a node lacks the program.
 pub fn fake(name: &str) -> Option<Fake> {
     Some(match name {
         "cat" => files::cat,

@@ -11,16 +11,16 @@ use crate::{NodeName, Output};
 pub const UNIT: &str = "glusterd.service";
 /// The glusterd drop-in that runs the split-brain guard.
 pub const UNIT_FILE: &str = "/etc/systemd/system/glusterd.service.d/bricklayer.conf";
-/// This file exists if a person has confirmed that the other replicas are lost.
+/// This file overrides the split-brain guard: a user has confirmed that the other replicas are lost.
 const ALONE: &str = "/run/bricklayer/alone";
 /// How long the split-brain guard delays glusterd after a brick was down.
 const NOTICE_DELAY_MS: u64 = 15_000;
-/// This file exists once the split-brain guard has waited for `NOTICE_DELAY_MS`. Only the simulation needs it.
+/// This file records that the split-brain guard has already delayed glusterd's restart. Real nodes do not have it.
 const WAITED: &str = "/run/bricklayer/guard-waited";
 /// How long until the split-brain guard retries a replica that it could not reach.
 const RETRY_MS: u64 = 5000;
 
-/// What `guard` decides about one brick. If the decisions for the bricks of a node differ, the greatest applies.
+/// The split-brain guard's decision on whether a brick may start. The strictest one applies to the whole node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Decision {
     Serve,
@@ -40,8 +40,8 @@ pub(super) fn may_serve_bricks(world: &mut World, at: &NodeName) -> bool {
     decision == Decision::Serve
 }
 
-/// Delays the restart of glusterd if a brick is down, so that the heal gate agent notices the outage. Returns whether
-/// the restart was delayed.
+/// Delays glusterd's restart if a brick is down, so that the agent that keeps services off stale replicas (the heal
+/// gate) notices the outage. Returns whether the restart was delayed.
 pub(super) fn guard_delays_restart(world: &mut World, at: &NodeName) -> bool {
     let node = &world.nodes[at];
     let has_heal_gate = |volume: &str| node.resources.contains_key(&format!("healgate-{volume}"));

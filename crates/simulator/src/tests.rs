@@ -46,7 +46,7 @@ pub fn recorded(name: &str) -> String {
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// Nodes like those on which the samples were recorded, without any packages.
+/// Simulated nodes without packages, modelled on those where the real programs' output was recorded.
 fn blank_nodes(names: &[&str]) -> World {
     let mut world = World::empty(names.iter().map(|name| {
         let number = &name[name.len() - 1..];
@@ -65,7 +65,7 @@ fn blank_nodes(names: &[&str]) -> World {
     world
 }
 
-/// Nodes like those on which the samples were recorded, with `GlusterFS`. glusterd runs on all but `node09`.
+/// Simulated nodes with `GlusterFS`, as when the real output was recorded. glusterd runs on all but `node09`.
 fn gluster_nodes(names: &[&str]) -> TestWorld {
     let sim = TestWorld::new(blank_nodes(names));
     for name in names {
@@ -149,7 +149,7 @@ fn is_uuid(word: &str) -> bool {
     })
 }
 
-/// Runs the commands of samples in the folder `state`, in order, and compares their output with the recorded one.
+/// Replays recorded commands from the folder `state` in the simulator, and asserts that the output is the same.
 fn replay(sim: &TestWorld, state: &str, names: &[&str]) {
     for name in names {
         let Recording { command, output: recorded } = sample(&format!("{state}/{name}"));

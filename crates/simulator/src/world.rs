@@ -32,7 +32,7 @@ const HANDSHAKE_MS: u64 = 300;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct World {
-    /// Milliseconds since the start of the simulation. All other times in the world count from there, too.
+    /// Milliseconds since the start of the simulation. All other simulated times count from there, too.
     pub clock_ms: u64,
     pub nodes: BTreeMap<NodeName, Node>,
     /// DNS records: IP addresses by name.
@@ -40,7 +40,7 @@ pub struct World {
     /// Further packages in the repositories of all nodes, each with its systemd units.
     #[serde(default)]
     pub packages: BTreeMap<String, BTreeSet<String>>,
-    /// The services of rgmanager. Nodes with its package are machines of RHEL 6.
+    /// The services of rgmanager, RHEL 6's resource manager. A node with its package simulates RHEL 6.
     #[serde(default)]
     pub rgmanager: BTreeMap<String, ClusterConfService>,
     /// Broken network links.
@@ -61,24 +61,25 @@ pub struct World {
     /// By volume, how many pending entries of each brick self-heal skips until someone runs `gluster volume heal`.
     #[serde(default)]
     pub left_behind: BTreeMap<String, u64>,
-    /// By volume, when someone last ran `gluster volume heal`.
+    /// The simulated time of the last `gluster volume heal`, by volume.
     #[serde(default)]
     pub crawled: BTreeMap<String, u64>,
-    /// State of the random number generator for UUIDs and ports.
+    /// State of the random number generator for simulated UUIDs and ports.
     pub draws: u64,
-    /// A safety rule that the heal gate's agents ignore. Tests use it to show that data is lost without the rule.
+    /// A safety rule to disable in the heal gate, which keeps services off stale replicas. Tests use it to show that
+    /// data is lost without the rule.
     #[serde(skip)]
     pub gate_without: Option<GateRule>,
     /// Whether Pacemaker considers its nodes overloaded. It then notifies agents of a lost node only after fencing.
     #[serde(skip)]
     pub overloaded: bool,
-    /// How much longer than usual the current program takes.
+    /// How long the current simulated command hangs, in addition to its usual run time.
     #[serde(skip)]
     pub hang_ms: u64,
     /// Whether the next glusterd transaction fails because another one is in progress.
     #[serde(skip)]
     pub busy: bool,
-    /// Run time of programs by which the clock has not advanced yet. So all programs of a batch see the same state.
+    /// Simulated run time not yet added to the clock. It is deferred so that a batch of commands sees one state.
     #[serde(skip)]
     pub owed_ms: u64,
 }
@@ -125,8 +126,8 @@ pub enum WorldFileError {
     },
 }
 
-/// Replaces the file `old` atomically. A plain rename makes ext4 write each version to the disk, which adds up to
-/// gigabytes for a fleet. An exchange does not, but it needs an existing file and a file system that supports it.
+/// Replaces the file `old` atomically, by `RENAME_EXCHANGE` if possible. A plain rename makes ext4 write each version
+/// to disk, which adds up to gigabytes for many simulated clusters.
 fn replace(new: &Path, old: &Path) -> std::io::Result<()> {
     match renameat_with(CWD, new, CWD, old, RenameFlags::EXCHANGE) {
         Ok(()) => std::fs::remove_file(new),
@@ -252,7 +253,7 @@ impl World {
         EPOCH_MS + ms
     }
 
-    /// The next pseudorandom number. Equal worlds draw equal numbers.
+    /// The next pseudorandom number. It depends only on the simulated state, so runs are repeatable.
     pub(crate) fn next_random(&mut self) -> u64 {
         self.draws = self.draws.wrapping_add(1);
         mix(self.draws)

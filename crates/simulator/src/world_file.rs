@@ -9,13 +9,12 @@ use std::path::PathBuf;
 
 use super::world::{World, WorldFileError};
 
-/// The cluster advances by the real time since its last change, but by no more than this. By
-/// then, heals, restarts and failovers have finished.
+/// The most real time that a saved simulated cluster catches up on. Heals, restarts and failovers finish within it.
 const MAX_ADVANCE_MS: u64 = 600_000;
 
 thread_local! {
-    /// The text that was saved last, and its cluster. Several changes of one cluster usually follow each other, and
-    /// comparing the file is much faster than parsing it. A copy in each `Store` would be too large for a fleet.
+    /// Caches the simulated cluster that was saved last, with its text: comparing the file is much faster than parsing
+    /// it. One cache per `Store` would use too much memory with many clusters.
     static LAST_SAVED: Cell<Option<(String, World)>> = const { Cell::new(None) };
 }
 

@@ -85,9 +85,9 @@ async fn apply_all(
 
 /// The result of planning one cluster of the folder.
 enum Planned {
-    /// No step of the plan can run, so the exit code of this cluster is final.
+    /// There is nothing that `apply` can run on this cluster, so its exit code is already known.
     Done(Exit),
-    /// These steps can run if the user approves them.
+    /// The cluster's plan has steps that can run once the user approves them.
     Ready(Box<dyn Cluster>, Approval),
 }
 

@@ -187,9 +187,9 @@ fn warn_about_risks(spec: &Spec, volume: &Volume, path: &SpecPath, findings: &mu
     }
 }
 
-/// Whether a warning is about a risk that the rest of the spec reduces as far as two replicas allow: only services with
-/// a strict heal gate use the volume, and a lost node is fenced before it writes alone. `validate` explains what
-/// remains.
+/// Whether `finding` is the split-brain warning for two replicas, and the spec already minimizes that risk: the volume
+/// is used only by services that refuse stale replicas (`healGate: strict`), and a lost node is fenced before it writes
+/// alone. `validate` explains the remaining risk.
 pub(crate) fn is_mitigated(spec: &Spec, finding: &Finding) -> bool {
     let name = finding.path.0.get(1).filter(|_| finding.code == TWO_REPLICAS);
     let mut volumes = spec.volumes.iter();

@@ -50,7 +50,7 @@ macro_rules! resource_types {
                 }
             }
 
-            /// The settings, whatever the type of the resource.
+            /// The service resource's settings, through the trait that all resource types implement.
             pub(crate) fn settings(&self) -> &dyn ResourceType {
                 match self {
                     $(Self::$variant(settings) => settings,)+

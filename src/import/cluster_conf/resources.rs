@@ -21,13 +21,13 @@ pub(super) struct ResourceElement<'a> {
     pub mount: Option<Xml<'a, 'a>>,
 }
 
-/// Attributes that every resource can have, and that need no equivalent.
+/// Attributes that any rgmanager resource can have, and that need no equivalent in the spec.
 const COMMON: [&str; 3] = ["name", "ref", "nfslock"];
 
 /// The parameters of a resource agent.
 pub(super) type Parameters = BTreeMap<String, String>;
 
-/// Converts a resource. Returns `None` if Pacemaker cannot run it; the log has the reason.
+/// Converts an rgmanager resource for the spec. Returns `None`, with the reason in `log`, if Pacemaker cannot run it.
 pub(super) fn convert(member: &ResourceElement<'_>, path: &SpecPath, log: &mut ElementLog<'_>) -> Option<Resource> {
     let resource = match member.definition.tag_name().name() {
         "ip" => ip(member, path, log),
@@ -44,7 +44,7 @@ pub(super) fn convert(member: &ResourceElement<'_>, path: &SpecPath, log: &mut E
     resource
 }
 
-/// Notes the attributes of a resource that are not in `known`.
+/// Records in the import log which attributes of an rgmanager resource are not in `known`, and so are not imported.
 pub(super) fn check_attributes(
     member: &ResourceElement<'_>,
     path: &SpecPath,

@@ -9,7 +9,7 @@ use crate::desired::{Exception, Resource, check_all};
 use crate::model::{Finding, Severity};
 use crate::spec;
 
-/// The reason for all exceptions of an imported spec.
+/// The reason that import writes into the spec when it adds an exception to a validation rule.
 const REASON: &str = "as in the existing cluster";
 
 /// The number of errors from which invalid objects are removed all at once. With fewer errors, they are removed one by
@@ -52,7 +52,7 @@ impl SpecBuilder<'_> {
         }
     }
 
-    /// Leaves out the object that an error is about. Returns whether there is such an object.
+    /// Removes the part of the imported spec, such as a volume, that failed validation. Returns whether it was found.
     fn remove(&mut self, error: &Finding) -> bool {
         let keys: Vec<&str> = error.path.0.iter().map(String::as_str).collect();
         let reason = format!("bricklayer does not accept it: {}", error.message);

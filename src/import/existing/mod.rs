@@ -50,11 +50,11 @@ pub struct MountTables {
 struct SpecBuilder<'a> {
     spec: Spec,
     secrets: SecretFiles,
-    /// Why an element is not in the spec, by its id.
+    /// Why each CIB element, volume or volume option was left out of the imported spec, by its id.
     unmanaged: BTreeMap<String, String>,
     /// The nodes by their UUID in the trusted pool. Empty when importing from files.
     peers: BTreeMap<String, NodeName>,
-    /// The element `configuration` of the CIB. Empty without a CIB.
+    /// The `<configuration>` element of the CIB to import. Empty if only volumes are imported.
     configuration: &'a Element,
     cib: Option<&'a SourceFile<'a>>,
     volumes: Option<&'a SourceFile<'a>>,

@@ -52,7 +52,7 @@ const CIB: &str = r#"<cib epoch="7" num_updates="0" admin_epoch="0">
 </cib>
 "#;
 
-/// A volume with both replicas on one node.
+/// Test output of `gluster volume info --xml`: a volume with both replicas on one node.
 const VOLUMES: &str = "<cliOutput><opRet>0</opRet><volInfo><volumes><volume><name>data</name><status>1</status>
 <replicaCount>2</replicaCount><disperseCount>0</disperseCount><arbiterCount>0</arbiterCount><typeStr>Replicate</typeStr>
 <bricks><brick>web1-storage:/b/1/x<name>web1-storage:/b/1/x</name></brick><brick>web1-storage:/b/2/x<name>web1-storage:/b/2/x</name></brick></bricks>

@@ -13,12 +13,12 @@ use crate::import::names::free_name;
 use crate::model::{AbsPath, Address, MountName, NodeName, VolumeName};
 use crate::tools::gluster_options;
 
-/// The id of a volume in the report.
+/// The id of a Gluster volume in the import report.
 pub(super) fn volume_id(name: &str) -> String {
     format!("volume {name}")
 }
 
-/// The id of an option in the report.
+/// The id of a Gluster volume option in the import report.
 pub(super) fn option_id(volume: &str, option: &str) -> String {
     format!("volume {volume} option {option}")
 }
@@ -122,7 +122,7 @@ impl SpecBuilder<'_> {
         Ok(Brick { node: node.clone(), path, device: None, filesystem: None })
     }
 
-    /// Adds a mount, and returns its name.
+    /// Adds a mount to the generated spec, and returns its name, which is derived from the mount point.
     pub(super) fn add_mount(&mut self, mount: Mount) -> MountName {
         let path = mount.path.as_str().trim_start_matches('/');
         let name: MountName = free_name(path, "mount", |name| self.spec.mounts.contains_key(name));

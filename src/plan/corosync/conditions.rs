@@ -1,11 +1,11 @@
-//! The subjects and conditions that only the steps for Corosync use.
+//! Names the objects that Corosync's plan steps act on, and the conditions that order those steps.
 
 use crate::desired::{Spec, conditions};
 use crate::model::{Condition, NodeName, Subject, SubjectKind, SubjectState};
 use crate::tools::corosync;
 use crate::tools::join_after_heal::{SCRIPT_FILE, UNIT_FILE};
 
-/// The step subject for the configuration that the running Corosync daemons have loaded.
+/// Identifies the configuration loaded by the running Corosync daemons as the object of a plan step.
 pub(super) fn running_conf(spec: &Spec) -> Subject {
     Subject::new(SubjectKind::Corosync, &spec.cluster)
 }
@@ -20,7 +20,7 @@ pub(super) fn conf_written(node: &NodeName) -> Condition {
     conditions::file_written(corosync::CONF, node)
 }
 
-/// The step subject for the Corosync authkey file on `node`.
+/// Identifies the Corosync authkey file on `node` as the object of a plan step.
 pub(super) fn key(node: &NodeName) -> Subject {
     Subject::on(SubjectKind::Secret, corosync::KEY, node)
 }
@@ -29,7 +29,7 @@ pub(super) fn has_key(node: &NodeName) -> Condition {
     key(node).is(SubjectState::Placed)
 }
 
-/// The step subject for the initial CIB that Pacemaker starts with on a new node.
+/// Identifies Pacemaker's initial CIB on a new node as the object of a plan step.
 pub(super) fn first_cib(spec: &Spec, node: &NodeName) -> Subject {
     Subject::on(SubjectKind::Cib, &spec.cluster, node)
 }
@@ -38,7 +38,7 @@ pub(super) fn has_first_cib(spec: &Spec, node: &NodeName) -> Condition {
     first_cib(spec, node).is(SubjectState::Begun)
 }
 
-/// The step subject for corosync-qdevice on `node`.
+/// Identifies corosync-qdevice on `node` as the object of a plan step.
 pub(super) fn device(spec: &Spec, node: &NodeName) -> Subject {
     Subject::on(SubjectKind::QuorumDeviceDaemon, &spec.cluster, node)
 }

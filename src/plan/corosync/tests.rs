@@ -25,7 +25,7 @@ corosync: {token: 20s}
 fencing: {none: \"a test\"}
 ";
 
-/// The simulated answers of a node.
+/// A test fixture: the state from which a fake node answers the Corosync planner's queries.
 #[derive(Clone, Default)]
 #[allow(clippy::struct_excessive_bools)] // any mix of them occurs
 struct FakeNode {
@@ -193,7 +193,7 @@ impl FakeNode {
 struct TestPlan(Plan);
 
 impl TestPlan {
-    /// The steps for Corosync that would run, in order. `*` marks a step that waits for another one.
+    /// The ids of the planned Corosync steps that would run, in order. `*` marks a step that waits for another.
     fn runs(&self) -> Vec<String> {
         let star = |step: &PlannedStep| if matches!(step.state, StepState::Ready) { "" } else { "*" };
         let open = |step: &&PlannedStep| matches!(step.state, StepState::Ready | StepState::After(_));
@@ -228,7 +228,7 @@ impl TestPlan {
         }
     }
 
-    /// The differences of a step, one in each line.
+    /// The fields that a planned step would change, each as `field: old → new`.
     fn why(&self, id: &str) -> Vec<String> {
         let text = |value: &Option<String>| value.clone().unwrap_or_else(|| "-".to_owned());
         let why = &self.step(id).why;

@@ -69,7 +69,7 @@ impl<'a> DrainCandidate<'a> {
         served || glusterd.active() || glusterd.active_state == "activating"
     }
 
-    /// Whether everything that a drain stops is stopped.
+    /// Whether glusterd, the bricks and the cluster daemons are known to be stopped on the node to drain.
     pub(super) fn is_stopped(&self) -> bool {
         self.units.known().is_some()
             && !self.has_gluster_running()

@@ -28,7 +28,7 @@ pub(in crate::plan) fn healed_before_return(cx: &PlanContext<'_>, node: &NodeNam
     }
 }
 
-/// The volumes that lack only their replicas on `node`, as after `service recover`.
+/// The volumes whose bricks match the spec except that the replicas on `node` are missing, as after `service recover`.
 pub(in crate::plan) fn volumes_without<'a>(cx: &PlanContext<'a>, node: &NodeName) -> Vec<&'a VolumeName> {
     let gluster = GlusterState::observed(cx);
     let lacks_replicas = |(name, volume): &(&VolumeName, &Volume)| {

@@ -31,8 +31,8 @@ fn subject(node: &NodeName) -> Subject {
     Subject::new(SubjectKind::Replace, node)
 }
 
-/// Queries whether bricks of dispersed sets have files, in the same wave as their lists of entries to heal. If the
-/// answer came later, a heal that began in between would look finished.
+/// Queries whether bricks of dispersed volumes have files, in the same round trip as their pending heals. If the answer
+/// came later, a heal that began in between would look finished.
 fn prefetch_files(cx: &PlanContext<'_>) {
     let coded = cx.spec.volumes.values().filter(|volume| volume.disperse.is_some());
     for brick in coded.flat_map(|volume| &volume.bricks) {
@@ -279,7 +279,7 @@ impl Replace<'_> {
             .provides(conditions::brick_served(brick))
     }
 
-    /// Waits for the brick of this node that is being filled, if there is one.
+    /// Adds a wait step if self-heal is still refilling a brick of the new machine. Returns the condition it provides.
     fn wait_for_current(&self, found: &mut Assessment) -> Option<Condition> {
         let is_filled = |(name, brick): &(&VolumeName, &Brick)| {
             self.gluster.has_brick(name, brick) && !needs_filling(self.cx, self.gluster, brick)

@@ -153,7 +153,7 @@ impl MountPlanner<'_> {
         found.add_step(step);
     }
 
-    /// Whether a service had the mount before: only for services does bricklayer make mount points read-only.
+    /// Whether a Pacemaker service used this mount before. Only such mounts get a write-protected mount point.
     fn was_used_by_service(&self, now: &ObservedMount) -> bool {
         let points = self.cx.query(self.node, &mounts::mount_points([&self.mount.path]));
         let point = points.known().and_then(|points| points.get(self.mount.path.as_str()));

@@ -140,7 +140,7 @@ fn has_levels(cib: &Cib, node: &NodeName, levels: &[Vec<String>]) -> bool {
     is_foreign && now.eq(levels.iter().map(|level| level.iter().map(String::as_str).collect::<Vec<_>>()))
 }
 
-/// Limits a request to the settings that it asks for, if the service is adopted.
+/// For an adopted (pre-existing) service, limits a user's request, such as a relocation, to the settings it needs.
 pub(super) fn reduce_request(pacemaker: &PacemakerState, request: &Request, group: &mut DesiredGroup) {
     let cib = &pacemaker.cib;
     group.adopted = cib.is_adopted(group.id.as_str());

@@ -126,7 +126,7 @@ fn failed(spec: &Spec, name: &ServiceName, failure: &FailedOperation) -> Step {
     )
 }
 
-/// Whether the program of the failed resource is not installed, and the spec can name its package but does not.
+/// Whether a resource failed as "not installed" and could list `packages` in the spec, but lists none.
 fn lacks_package(service: &Service, name: &ServiceName, failure: &FailedOperation) -> bool {
     let members = pacemaker_ids::members(name, service);
     let failed = members.iter().zip(&service.resources).find(|(id, _)| **id == failure.resource);

@@ -1,4 +1,4 @@
-//! Splits a change of the configuration in two if there is a new service whose volume or database is not ready.
+//! Splits a change of Pacemaker's configuration in two stages if a new service's volume or database is not ready.
 //!
 //! Creating them takes seconds and may be blocked. The first stage configures everything else in the meantime.
 //!
@@ -18,28 +18,27 @@ use crate::tools::xml::Element;
 
 /// One transaction that changes Pacemaker's configuration.
 pub(super) struct Stage {
-    /// The configuration before the transaction.
+    /// Pacemaker's configuration before this CIB transaction.
     pub(super) before: Element,
-    /// The configuration after the transaction.
+    /// Pacemaker's configuration after this CIB transaction.
     pub(super) candidate: Element,
-    /// What the transaction changes. Never empty.
+    /// The CIB objects that this transaction changes. Never empty.
     pub(super) changes: Vec<ObjectChange>,
-    /// The services that only the second stage adds.
+    /// The new services left to a second CIB transaction, because their volume or database is not ready.
     pub(super) postponed: BTreeSet<ServiceName>,
-    /// Whether this is the second stage, which only adds the postponed services.
+    /// Whether this is the second CIB transaction, which adds the services whose volume or database was not ready.
     pub(super) is_second: bool,
-    /// The conditions that the volumes of the added services are usable, unless they are met.
+    /// One "volume is usable" condition for each volume that the added services still wait for.
     pub(super) awaited_volumes: Vec<Condition>,
 }
 
 impl Stage {
-    /// Whether the configuration matches the spec after this stage.
+    /// Whether Pacemaker's configuration matches the spec after this transaction.
     pub(super) fn is_last(&self) -> bool {
         self.postponed.is_empty()
     }
 
-    /// The verb in this transaction's step ID. The last stage always uses `Configure`, so its ID is stable across
-    /// plans.
+    /// The verb in this CIB transaction's step ID. The last uses `Configure`, so that its ID is stable across plans.
     pub(super) fn verb(&self) -> Verb {
         if self.is_last() { Verb::Configure } else { Verb::FirstConfigure }
     }
@@ -84,8 +83,8 @@ impl Stage {
     }
 }
 
-/// The new services whose volume or database is not ready. Services that Pacemaker has stay in every stage, or the
-/// stage would remove them.
+/// The new services whose volume or database is not ready. Services already in the CIB are never postponed, because a
+/// transaction without them would remove them.
 fn later_services(
     cx: &PlanContext<'_>,
     pacemaker: Option<&PacemakerState>,
@@ -98,8 +97,8 @@ fn later_services(
     names.filter(|name| !is_there(name) && !is_ready(*name)).cloned().collect()
 }
 
-/// The conditions that the volumes of a service are usable, as far as they are planned or unknown. The service must
-/// wait for them, because Pacemaker does not retry a mount that has failed.
+/// A "volume is usable" condition for each volume of `service` that the plan has yet to make usable, or whose state is
+/// unknown. The service must wait for them, because Pacemaker does not retry a failed mount.
 fn awaited_volumes(cx: &PlanContext<'_>, service: &ServiceName, found: &Assessment) -> Vec<Condition> {
     let usable = cx.spec.services[service].volumes(cx.spec).map(|(name, _)| conditions::volume_usable(name));
     usable.filter(|condition| found.is_planned(condition) || found.unknown.contains_key(condition)).collect()

@@ -1,4 +1,4 @@
-//! Heal gates of services: when their rules are added, and the steps that wait for a gate to open.
+//! Plans when to add the heal gate constraints that keep services off stale replicas, and the waits for gates to open.
 
 use std::collections::BTreeMap;
 
@@ -48,8 +48,8 @@ pub(super) fn wait_for_opening(cluster: &RunningCluster<'_>, found: &mut Assessm
     }
 }
 
-/// Waits for the gate of a service's volume on one node. None if it cannot open by itself: its rule is not configured
-/// yet, the node takes no services, or another node with a brick is missing.
+/// The step that waits for a volume's heal gate to open on `node`. `None` if it cannot open by itself: its constraint
+/// is not configured yet, the node cannot run services, or another node with a brick is missing.
 pub(super) fn wait_for_gate(
     cluster: &RunningCluster<'_>,
     (service, volume): (&ServiceName, &VolumeName),
@@ -67,7 +67,8 @@ pub(super) fn wait_for_gate(
     opens.then(|| if found.is_planned(&healed) { wait.requires(healed) } else { wait })
 }
 
-/// The step for a service whose gate is closed. It is blocked if the user has to bring back a node with a replica.
+/// The step that waits for a service kept from starting by a closed heal gate. It is blocked if the user has to bring
+/// back a node with a replica.
 pub(super) fn wait_for_service(name: &ServiceName, ClosedGate { because, hint }: ClosedGate) -> Step {
     let subject = subjects::service(name);
     match hint {

@@ -56,7 +56,7 @@ pub(super) fn predict(
     (risk, impact)
 }
 
-/// The only node on which a service may run after the change, if there are more now.
+/// The only node left to run `service`, if the `candidate` CIB configuration takes away its ability to fail over.
 fn loses_failover<'a>(
     cluster: &'a RunningCluster<'_>,
     candidate: &Element,
@@ -125,7 +125,7 @@ fn of_service(cluster: &RunningCluster<'_>, service: &ServiceName, actions: &[&P
     }
 }
 
-/// Whether the spec (by a domain that fails back) or the request asks for the move.
+/// Whether a move of `service` is intended: the user relocates it, or its ordered failover domain has failback.
 fn is_move_requested(cluster: &RunningCluster<'_>, service: &ServiceName) -> bool {
     let is_requested = matches!(&cluster.cx.intent.request, Some(Request::Relocate(name, _)) if name == service);
     let desired = cluster.cx.spec.services.get(service);

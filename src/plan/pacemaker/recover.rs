@@ -1,5 +1,5 @@
 //! Plans `service recover`: a service starts from the replicas on one node, because all others are lost for good. This
-//! is the only way to start a service whose heal gate is closed.
+//! is the only way past the heal gate, which keeps a service from starting on a replica that may be stale.
 //!
 //! If a service started from a stale replica and another replica came back later, the volume would be in split-brain.
 //! So the lost bricks are removed from the volume before the service starts, and return only after they were emptied.
@@ -20,7 +20,7 @@ use crate::plan::planner_trait::Assessment;
 use crate::plan::{heal_gate_agent, split_brain_guard};
 use crate::tools::{gluster, pacemaker};
 
-/// A volume of the service, with its lost bricks.
+/// A volume of the service being recovered, with the bricks that `service recover` discards.
 struct LostReplicas<'a> {
     name: &'a VolumeName,
     volume: &'a Volume,
@@ -171,7 +171,7 @@ fn remove_bricks(
     step
 }
 
-/// Updates the heal gates for the bricks that are left, and starts the service.
+/// Plans to reconfigure the stale-replica checks (heal gates) for the remaining bricks, and to start the service.
 fn start(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, wait: Step, found: &mut Assessment) {
     let spec = cluster.cx.spec;
     let pacemaker = cluster.pacemaker;

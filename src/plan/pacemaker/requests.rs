@@ -199,8 +199,8 @@ fn forget(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessme
     }
 }
 
-/// Finds another service with a heal gate, which prevents `service forget`. The agents of the gates and the split-brain
-/// guard cover only services that bricklayer manages.
+/// Finds another service with a heal gate if `name` has one too. That prevents `service forget`: the shared heal gate
+/// agents and split-brain guard protect only services that bricklayer manages.
 fn shares_protection<'a>(spec: &'a Spec, name: &ServiceName) -> Option<&'a ServiceName> {
     let is_gated = |service| strict_volumes(spec, service).next().is_some();
     spec.services.get(name).filter(|service| is_gated(service))?;

@@ -17,12 +17,12 @@ pub(super) struct RunningCluster<'a> {
 }
 
 impl RunningCluster<'_> {
-    /// The member that runs commands: the one that reported the state.
+    /// Where Pacemaker commands run: on the node that reported the cluster state.
     pub(super) fn place(&self) -> Place {
         Place::On(self.pacemaker.node.clone())
     }
 
-    /// Adds a step, unless it has succeeded in this run.
+    /// Adds a step to the plan, unless it already succeeded in this run of the reconcile loop.
     pub(super) fn add_once(&self, step: Step, found: &mut Assessment) {
         if !self.cx.intent.ran.contains(&step.id) {
             found.add_step(step);

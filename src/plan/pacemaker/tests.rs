@@ -1,4 +1,4 @@
-//! Tests in how many transactions Pacemaker is configured, with made-up answers.
+//! Tests how the Pacemaker planner splits its changes into CIB transactions, using fake nodes.
 
 use jiff::Timestamp;
 
@@ -14,7 +14,7 @@ const FOREIGN: &str = "foreign\t-\t-\tno";
 struct FakeNodes {
     /// What the bricks have at the path of the data directory.
     bricks: &'static str,
-    /// The current configuration. None while Pacemaker runs nowhere.
+    /// The CIB configuration that the fake nodes report. `None` if Pacemaker runs on neither.
     configuration: Option<String>,
 }
 
@@ -76,7 +76,7 @@ impl FakeNodes {
     }
 }
 
-/// The configuration that a transaction applies, and the epoch that it expects.
+/// The XML configuration that a step writes to the CIB, and the CIB epoch that the step expects.
 fn pushed(step: &Step) -> (&str, &str) {
     let Work::Run(run) = &step.work else { panic!("{step:?}") };
     let Stdin::Text(text) = &run.command.stdin else { panic!("{step:?}") };
@@ -91,7 +91,7 @@ fn service() -> ServiceName {
     ServiceName::new("service01").unwrap()
 }
 
-/// Whether a transaction requires the database of the service or its files.
+/// Whether a CIB update waits until the test service's database or its configuration files exist.
 fn waits_for_database(step: &Step) -> bool {
     let is_of_database = |need: &Condition| {
         *need == conditions::database_made(&service()) || need.subject.name.starts_with("/etc/bricklayer/postgresql")

@@ -13,8 +13,8 @@ use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 
-/// The step that pushes a stage's configuration to the CIB. It fails unless `epochs` (`admin_epoch`, `epoch`) still
-/// match.
+/// The step that pushes one transaction to the CIB. It fails if the CIB's version is no longer `epochs` (`admin_epoch`,
+/// `epoch`).
 pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u64, u64)) -> Step {
     let objects: Vec<&ObjectChange> = stage.changes.iter().filter(|change| !is_bookkeeping(change)).collect();
     let adopts = adopted_objects(&stage.changes);
@@ -61,7 +61,7 @@ fn is_bookkeeping(change: &ObjectChange) -> bool {
         || (change.object == pacemaker::MEASURED && notes())
 }
 
-/// Whether a stage adds or changes fence devices, and nothing else.
+/// Whether a CIB transaction only adds or changes fence devices, apart from bricklayer's own metadata.
 fn configures_only_fencing(stage: &Stage) -> bool {
     let primitives = stage.candidate.child("resources").into_iter().flat_map(|resources| resources.each("primitive"));
     let devices: Vec<&Element> = primitives.filter(|primitive| pacemaker::is_fence_device(primitive)).collect();
@@ -94,7 +94,7 @@ fn differences(change: &ObjectChange) -> Vec<Difference> {
 }
 
 impl RunningCluster<'_> {
-    /// Adds a step for each CIB transaction in `stages`. The first gets a dry run; later ones are provisional.
+    /// Adds a step for each CIB transaction. The first gets a dry run now; later ones are re-planned before they run.
     pub(super) fn apply(&self, stages: &[Stage], found: &mut Assessment) {
         let Some((next, others)) = stages.split_first() else {
             return found.met(conditions::pacemaker_configured(self.cx.spec));

@@ -28,7 +28,7 @@ pub(super) fn obstacle(cx: &PlanContext<'_>, a: &NodeName, b: &NodeName) -> Opti
     obstacles.into_iter().flatten().next()
 }
 
-/// A storage name that `viewer` cannot resolve.
+/// Why `viewer` cannot peer, if it cannot resolve some node's host name on the storage network.
 fn names(cx: &PlanContext<'_>, viewer: &NodeName) -> Option<PeeringObstacle> {
     if cx.spec.hosts == Hosts::Managed {
         return None;
@@ -43,7 +43,7 @@ fn names(cx: &PlanContext<'_>, viewer: &NodeName) -> Option<PeeringObstacle> {
     })
 }
 
-/// A storage port of `node` that `viewer` cannot reach.
+/// Why the nodes cannot peer, if `viewer` cannot reach the glusterd port or the first brick port of `node`.
 pub(super) fn ports(cx: &PlanContext<'_>, viewer: &NodeName, node: &NodeName) -> Option<PeeringObstacle> {
     let target = |port: u16| {
         let address = cx.spec.storage_of(node);

@@ -18,7 +18,7 @@ pub(super) struct RunningServer<'a> {
     pub(super) database: &'a Database<'a>,
     pub(super) node: &'a NodeName,
     pub(super) programs: &'a ServerPrograms,
-    /// Whether the server has read its files, and the files are up to date.
+    /// Whether the `PostgreSQL` configuration files are up to date, and the running server has loaded them.
     pub(super) is_current: bool,
 }
 

@@ -41,17 +41,17 @@ struct FakeServers {
     failed: Vec<&'static str>,
     /// The contents of the files on the fake nodes, by path.
     files: BTreeMap<String, String>,
-    /// The output of `query-server`.
+    /// The fake output of `query-server`: whether `PostgreSQL` runs and has read its configuration files.
     server_state: &'static str,
-    /// The output of `query-catalog`.
+    /// The fake output of `query-catalog`: `PostgreSQL`'s settings, roles and databases.
     catalog: &'static str,
     has_volume: bool,
-    /// The identifier of the database in Pacemaker's configuration. None while Pacemaker is off.
+    /// The `PostgreSQL` system identifier saved in the fake CIB. `None` means that Pacemaker is off.
     saved: Option<&'static str>,
 }
 
 impl FakeServers {
-    /// Nodes with packages and a volume, but no database.
+    /// Fake nodes with `PostgreSQL` installed and a volume, but no database.
     fn new() -> Self {
         Self {
             bricks: [("node01", Some(ABSENT)), ("node02", Some(ABSENT))].into(),
@@ -173,7 +173,7 @@ impl Assessed {
         self.found.steps.iter().find(|step| step.id.0 == id)
     }
 
-    /// Why the database is blocked, if it is.
+    /// Why the planner has blocked changes to the test database, if it has.
     fn blocked(&self) -> Option<String> {
         match &self.step("database/service01/look")?.work {
             Work::Blocked(blocked) => Some(blocked.because.clone()),

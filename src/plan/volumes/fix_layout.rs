@@ -12,10 +12,10 @@ use crate::observed::pool::unreachable_but_connected;
 use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::gluster::{self, FixLayoutStatus, LAYOUT};
 
-/// The value of the layout marker (a `user.*` volume option) while a fix-layout is due.
+/// The value of the `user.*` volume option that tracks `rebalance fix-layout`, while that is still due.
 const PENDING: &str = "owed";
 
-/// The value of the layout marker after the fix-layout. glusterd cannot reset a single `user.*` option.
+/// The value of the `user.*` option that tracks fix-layout, once done. glusterd cannot reset a single such option.
 const DONE: &str = "done";
 
 fn set_mark(volume: &VolumePlanner<'_>, value: &str) -> Command {

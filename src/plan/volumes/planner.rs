@@ -21,7 +21,7 @@ use crate::tools::node::BrickDir;
 /// changed meanwhile, and start it again (measured: 6 s, once 12 s).
 const BRICKS_START: f64 = 15.0;
 
-/// How long until entries to heal are counted again.
+/// The polling interval while waiting for a volume's self-heal to finish.
 const HEAL_POLL: Duration = Duration::from_secs(2);
 
 /// The free space below which self-heal cannot write to a full brick. Until then it uses the reserved space.
@@ -247,7 +247,7 @@ impl VolumePlanner<'_> {
         Some((node, self.gluster.brick_dir(node, &brick.path)?))
     }
 
-    /// How many more bricks must be served for clients to use the volume.
+    /// How many more brick processes must run before clients can use the volume.
     fn missing_brick_count(&self, there: &gluster::VolumeInfo) -> usize {
         let served = |brick: &&gluster::BrickInfo| self.brick_dir(brick).is_some_and(|(_, dir)| dir.process.is_some());
         let shape = volume_shape::of_existing(there);

@@ -21,7 +21,7 @@ pub(in crate::plan) enum BrickSetChange<'a> {
 }
 
 impl BrickSetChange<'_> {
-    /// Why the volume differs from the spec in more than the paths of bricks on `node` and bricks to add.
+    /// Why the bricks of `node` cannot be replaced: the spec also changes the volume in a way other than adding bricks.
     pub(in crate::plan) fn obstacle_to_replace(self, node: &NodeName) -> Option<String> {
         match self {
             Self::None | Self::Add { .. } => None,
@@ -35,7 +35,7 @@ impl BrickSetChange<'_> {
 /// Where a brick is: its node, if the spec has it, and its path.
 type BrickLocation<'a> = (Option<&'a NodeName>, &'a str);
 
-/// Compares the shape of the spec with that of the existing volume.
+/// Determines which bricks to add or move so that the existing volume matches the spec, or why that is impossible.
 pub(in crate::plan) fn change<'a>(
     desired: &'a Volume,
     volume: &gluster::VolumeInfo,
@@ -50,7 +50,7 @@ pub(in crate::plan) fn change<'a>(
     }
 }
 
-/// The change for a volume whose sets have the size of the spec. It can get more sets.
+/// The bricks to add or move when a volume's replica, arbiter and disperse counts already match the spec.
 fn change_with_same_shape<'a>(
     desired: &'a Volume,
     volume: &gluster::VolumeInfo,
@@ -71,7 +71,7 @@ fn change_with_same_shape<'a>(
     }
 }
 
-/// The change for a volume whose sets have the size `existing`, and not that of the spec. Only replicas can be added.
+/// The bricks to add to raise a volume's replica count to the spec's. Any other change of volume type is impossible.
 fn raise_replica_count<'a>(
     desired: &'a Volume,
     existing: VolumeShape,
@@ -100,7 +100,7 @@ fn raise_replica_count<'a>(
     BrickSetChange::Add { bricks: new, raise: true }
 }
 
-/// Whether all bricks of an existing set are replicas with data in a set of the spec.
+/// Whether the desired replica set keeps every brick of the existing one as a data brick, not as an arbiter.
 fn has_replicas(shape: VolumeShape, desired: &[Brick], existing: &[BrickLocation<'_>]) -> bool {
     let arbiters = usize::try_from(shape.arbiter).unwrap_or(0);
     let with_data = &desired[..desired.len() - arbiters.min(desired.len())];
@@ -111,7 +111,7 @@ fn location(brick: &Brick) -> BrickLocation<'_> {
     (Some(&brick.node), brick.path.as_str())
 }
 
-/// The change for a volume that has as many bricks as the spec, but some on another node or path.
+/// Checks whether a volume's bricks can move to where the spec has them. Only paths on a single node may change.
 fn relocation<'a>(
     desired: &'a Volume,
     volume: &gluster::VolumeInfo,
@@ -141,8 +141,8 @@ fn sets<'a>(shape: VolumeShape, bricks: &[BrickLocation<'a>]) -> Vec<Vec<BrickLo
     bricks.chunks(set_size(shape)).map(|set| sorted_replicas(shape, set)).collect()
 }
 
-/// A set in a form that can be compared: the order of replicas does not matter. An arbiter is the last brick, and in a
-/// dispersed set each brick has its place.
+/// Sorts the data bricks of a replica set for comparison. Arbiters and dispersed bricks stay, as their position
+/// matters.
 fn sorted_replicas<'a>(shape: VolumeShape, set: &[BrickLocation<'a>]) -> Vec<BrickLocation<'a>> {
     let mut set = set.to_vec();
     let arbiters = usize::try_from(shape.arbiter).unwrap_or(0);

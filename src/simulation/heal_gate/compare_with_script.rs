@@ -68,7 +68,7 @@ impl AgentEnvironment {
         }
     }
 
-    /// Advances the clock by some seconds and changes random parts of the agent's environment.
+    /// Advances the clock by some seconds and randomly changes the cluster state that the heal gate agent observes.
     fn pass(&mut self, rng: &mut Rng) {
         use BrickConnection::{Answers, Closed, JustSilent, Silent};
         self.clock_s += 1 + rng.below(8) as u64;
@@ -157,7 +157,7 @@ fn attribute(world: &mut World, name: &str, attribute: &str) -> String {
     attributes(world, name).get(attribute).map_or("none", String::as_str).to_owned()
 }
 
-/// Changes attributes like the sibling's agent, or like a crash of Pacemaker's attribute daemon, which loses them.
+/// Randomly changes node attributes, as the other node's heal gate agent or a crash of `pacemaker-attrd` would.
 fn change_attributes(world: &mut World, state: &AgentEnvironment, rng: &mut Rng) {
     match rng.below(20) {
         0 => drop(attributes(world, ME).remove(GATE)),
@@ -188,7 +188,7 @@ fn decision(world: &mut World) -> String {
     format!("gate {gate}, sibling's gate {sibling_gate}, view {count}, notes {existing_notes}")
 }
 
-/// The events of a seed with the decisions of the simulated agent. If `without` is set, the agent lacks this rule.
+/// Random events from `seed` with the simulated heal gate agent's decisions. `without` disables one of its rules.
 pub fn simulate(without: Option<GateRule>, seed: u64) -> Vec<GateDecision> {
     let mut rng = Rng::new(seed);
     let mut state = AgentEnvironment::new();

@@ -1,4 +1,4 @@
-//! Injects random faults into the test cluster of the heal gate, and repairs them.
+//! Injects and repairs random faults in a simulated cluster, to test that no service starts on a stale replica.
 
 use std::sync::Mutex;
 use std::time::Duration;
@@ -11,8 +11,8 @@ use crate::simulation::node;
 use crate::simulation::seeds::Rng;
 use crate::transport::simulated::{Fault, FenceMode, Schedule, Simulated, World};
 
-/// The longest time until the heal gate agents detect that the storage network is down, in milliseconds. It includes
-/// the brick's silence timeout, one monitor interval, and the intervals between checks.
+/// The longest time, in milliseconds, until the resource agents that check for stale replicas detect a storage network
+/// failure. It includes the brick's silence timeout, one monitor interval, and the intervals between checks.
 const DETECTION_MS: u64 = 9000;
 
 /// Injects a random fault, repairs something, or runs an `apply` that may crash. Fails if that `apply` is unsafe.
@@ -34,12 +34,12 @@ pub fn inject(run: &mut FaultRun<'_>, rng: &mut Rng) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether the storage network has just been cut, while the cluster network works, so that the agents may not have
-/// noticed.
+/// Whether only the storage network is cut, and so recently that the stale-replica check (heal gate) may not have
+/// detected it.
 ///
-/// If Corosync or the cluster network also fails now, the heal gate cannot know that a node will write alone. It counts
-/// the time from the moment at which the cluster loses the node, but clients count from the moment at which the storage
-/// network fails. The heal gate does not protect against this, so the tests do not cause it.
+/// If Corosync or the cluster network also fails now, a node may write alone sooner than the heal gate expects. Its
+/// timer starts when the cluster loses the node, but the timers of Gluster clients start when the storage network
+/// fails. The heal gate does not protect against this, so the tests do not cause it.
 fn is_only_storage_cut(world: &World) -> bool {
     let [first, second] = NODES.map(node);
     let cut = |network| world.cut_on(&first, &second, Some(network));
@@ -191,8 +191,7 @@ pub fn repair(run: &mut FaultRun<'_>) {
     }
 }
 
-/// Starts Pacemaker like a user if it does not run. The start fails while Pacemaker cannot run yet. Then it stays
-/// stopped, and the test goes on.
+/// Starts a stopped Pacemaker on a simulated node by hand. Ignores failure, because an injected fault may prevent it.
 fn start_pacemaker(sim: &Simulated, name: &str) {
     let is_running = simulator::runs_pacemaker(&sim.world(), &node(name));
     if !is_running {

@@ -88,8 +88,8 @@ impl Fixture {
         timing::ping_timeout(&self.spec, self.volume(), &timing::FenceTimes::new()).as_secs()
     }
 
-    /// For how long after the start of fencing the client on the lost node certainly waits for the other brick, in
-    /// milliseconds. If fencing takes longer, the client may have written alone.
+    /// How long fencing may take, in milliseconds. After that, the Gluster client on the isolated node may stop waiting
+    /// for the remote brick and write only to its own, which risks a split-brain.
     pub fn fencing_deadline_ms(&self) -> u64 {
         let deadline = timing::fencing_deadline(&self.spec, self.volume(), &timing::FenceTimes::new(), None)
             .expect("the nodes are fenced");

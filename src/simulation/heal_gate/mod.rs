@@ -26,7 +26,7 @@ use super::seeds::{self, check_seeds, check_seeds_up_to};
 use crate::model::{Request, ServiceName, Verdict};
 use crate::transport::simulated::{GateRule, Simulated};
 
-/// Runs random faults. If `removed` is set, the heal gate lacks this rule.
+/// Injects random faults into a simulated cluster. `removed` disables one rule of the heal gate.
 fn run_faults(fixture: &Fixture, removed: Option<GateRule>, fencing: FencingMode, seed: u64) -> Result<(), String> {
     let mut world = fixture.world.clone();
     world.gate_without = removed;
@@ -35,12 +35,12 @@ fn run_faults(fixture: &Fixture, removed: Option<GateRule>, fencing: FencingMode
     run.execute(seed).map_err(|message| run.failure(&message))
 }
 
-/// Parts of the failure messages that say that stale data was served, or that a healthy service was stopped.
+/// Substrings of the test failures for a service that ran on a stale replica, or was stopped although healthy.
 const HARM: [&str; 2] = ["a stale replica", "the heal gate stops the service"];
-/// A part of the failure message that says that the heal gate stays closed without a reason.
+/// A substring of the test failure for a heal gate that needlessly keeps the service from running.
 const OUTAGE: [&str; 1] = ["no node runs the service"];
 
-/// Whether random faults cause a failure with one of the `expected` messages within the first 2000 seeds.
+/// Whether random faults fail the simulation with one of the `expected` messages within the first 2000 seeds.
 fn causes(fixture: &Fixture, removed: Option<GateRule>, expected: &[&str]) -> bool {
     let mut failures = (0..2000).filter_map(|seed| run_faults(fixture, removed, FencingMode::Reliable, seed).err());
     failures.any(|message| expected.iter().any(|part| message.contains(part)))

@@ -16,7 +16,7 @@ const FAULT_ROUNDS: usize = 14;
 const SIMULTANEOUS_FAULTS: usize = 3;
 /// How long a complete recovery may take after the last fault: the boot, the heal and the failback. In seconds.
 const RECOVERY_S: u64 = 240;
-/// How long the service may continue after its gate must close, in seconds.
+/// How many seconds the test gives the heal gate to stop a service that runs on a stale replica.
 const STOP_S: u64 = 30;
 /// How long the start of the service takes, in seconds. If the last up-to-date replica becomes unreachable during the
 /// start, that counts as a fault of a running service.
@@ -37,7 +37,7 @@ pub enum FencingMode {
     FalseSuccess,
 }
 
-/// A run with random faults.
+/// One simulation test of the heal gate under random faults: the cluster, and the history that its checks need.
 pub struct FaultRun<'a> {
     pub sim: Simulated,
     pub fixture: &'a Fixture,
@@ -50,7 +50,8 @@ pub struct FaultRun<'a> {
     client: SimulatedClient,
     /// The nodes that run the service.
     active: BTreeSet<&'static str>,
-    /// Since when the other brick has had pending heals for each replica with both nodes in the cluster, in seconds.
+    /// Since when each node could detect that its replica is stale, in seconds: the other node is in its cluster and
+    /// has pending heals for it.
     blamed_since: BTreeMap<&'static str, u64>,
     /// When each node could last reach an up-to-date replica, in seconds.
     last_up_to_date: BTreeMap<&'static str, u64>,
@@ -251,8 +252,8 @@ fn active_nodes(world: &World) -> BTreeSet<&'static str> {
     NODES.iter().filter(is_active).copied().collect()
 }
 
-/// Since when the other brick has had pending heals for each replica with both nodes in the cluster. `before` is the
-/// result from one second earlier.
+/// Since when each node could detect that its replica is stale: the other node is in its cluster and has pending heals
+/// for it. `before` is the result from one second earlier.
 fn blamed_since(world: &World, before: &BTreeMap<&'static str, u64>) -> BTreeMap<&'static str, u64> {
     let now = world.clock_ms / 1000;
     let knows_blame = |name: &&&str| sees_other(world, name) && is_blamed(world, name);

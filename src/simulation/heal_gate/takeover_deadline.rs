@@ -1,7 +1,7 @@
-//! Checks that the heal gate does not cause an outage.
+//! Checks in simulation tests that the heal gate, which keeps services off stale replicas, does not cause an outage.
 //!
-//! A gate that is always closed would keep all data safe, but also keep the service down. So this calculates when a
-//! node must have taken over the service.
+//! Blocking every node would keep all data safe, but also keep the service down. So this calculates when a node must
+//! have taken over the service.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,26 +12,26 @@ use crate::transport::simulated::World;
 
 /// How long a failover may take, in seconds. This includes the start of the service and the intervals between checks.
 const FAILOVER_S: u64 = 30;
-/// The interval at which the test checks the cluster, in milliseconds. A fencing counts as in time only if it ends this
-/// long before its deadline.
+/// How often the test checks the simulated cluster, in milliseconds. It expects a failover only if fencing ends at
+/// least this long before its deadline.
 const CHECK_INTERVAL_MS: u64 = 1000;
 
-/// How long a brick must be silent before the agents notice it, in milliseconds.
+/// How long a brick must be unreachable before the simulated heal gate agents notice it, in milliseconds.
 const SILENCE_MS: u64 = 2000;
-/// How long the other node must be back in the cluster before its reports have certainly arrived, in seconds.
+/// How many seconds after a node rejoins its peer has certainly received its reports on the state of the replicas.
 const REPORT_S: u64 = 20;
 
 /// Records which nodes could run the service while none does.
 pub struct Takeover {
-    /// How long fencing may take before a lost node can have written alone, in milliseconds.
+    /// How many milliseconds fencing may take before an isolated node may have written to its own replica only.
     fencing_deadline_ms: u64,
-    /// Since when each node has not had reports from the other node, in milliseconds.
+    /// The simulated time since which each node lacks its peer's reports on the replicas, in milliseconds.
     separated_since_ms: BTreeMap<&'static str, u64>,
     /// Since when the other node has been in the same cluster, in seconds.
     together_since: BTreeMap<&'static str, u64>,
-    /// The nodes whose agent knows that their replica is up to date, with the start time of their Pacemaker.
+    /// The nodes whose heal gate agent has confirmed the local replica as up to date, with Pacemaker's start time.
     up_to_date: BTreeMap<&'static str, u64>,
-    /// Since when each node could run the service, in seconds.
+    /// The simulated time since which each node could have taken over the stopped service, in seconds.
     possible_since: BTreeMap<&'static str, u64>,
 }
 
@@ -41,8 +41,8 @@ impl Takeover {
         Self { fencing_deadline_ms, separated_since_ms, together_since, up_to_date, possible_since }
     }
 
-    /// Updates which nodes could take over the service. Call it every simulated second. The replicas in `confirmed`
-    /// have been up to date long enough for the heal gate agents to detect it.
+    /// Updates which nodes could take over the service. Call it every simulated second. `active` nodes run the service.
+    /// `confirmed` nodes have had an up-to-date replica long enough for the cluster to detect it.
     pub fn update(&mut self, world: &World, active: &BTreeSet<&'static str>, confirmed: &BTreeSet<&'static str>) {
         for name in NODES {
             self.update_separation(world, name);
@@ -65,8 +65,8 @@ impl Takeover {
         }
     }
 
-    /// Updates whether the agent of a node knows that its replica is up to date. It learns this from the other node,
-    /// and forgets it when Pacemaker ends.
+    /// Tracks whether a node's heal gate agent has confirmed the local replica as up to date. The confirmation comes
+    /// from the other node, and is lost when Pacemaker stops.
     fn update_replica(&mut self, world: &World, name: &'static str, is_up_to_date: bool) {
         let started_ms = world.nodes[&node(name)].pacemaker.daemon.as_ref().map(|daemon| daemon.started_ms);
         // While this brick does not answer the client on the other node, that client may continue without it at any
@@ -80,7 +80,7 @@ impl Takeover {
         }
     }
 
-    /// A node that should run the service by now.
+    /// A node that has been able to take over the stopped service for longer than a failover may take.
     pub fn overdue_node(&self, now: u64) -> Option<&'static str> {
         self.possible_since.iter().find(|(_, since)| now > **since + FAILOVER_S).map(|(name, _)| *name)
     }
@@ -92,7 +92,7 @@ impl Takeover {
             && has_no_failures(world, name)
     }
 
-    /// Whether the other node was fenced before its client can have written alone.
+    /// Whether the peer of `name` was fenced before its Gluster client could write without the replica on `name`.
     fn was_other_fenced_in_time(&self, world: &World, name: &'static str) -> bool {
         let Some(&separated_ms) = self.separated_since_ms.get(name) else { return false };
         let Some(cib) = cib_of(world, name) else { return false };

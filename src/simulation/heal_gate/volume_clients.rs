@@ -1,7 +1,7 @@
 //! Simulates the clients of a volume, and records which replicas miss acknowledged writes.
 //!
-//! A client writes one row per second through each node that runs the service. The tests judge by this record. The heal
-//! gate cannot: it only has the lists of stale entries that the bricks keep.
+//! A client writes one row per second through each node that runs the service. Tests use this record to check the heal
+//! gate, which must keep services off stale replicas but sees only the bricks' lists of pending heals.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use crate::transport::simulated::World;
 
 #[derive(Default)]
 pub struct SimulatedClient {
-    /// How many acknowledged rows each stale replica misses.
+    /// How many acknowledged writes of the simulated client each stale replica lacks.
     missing_rows: BTreeMap<&'static str, u64>,
     /// Since when the client on one node cannot reach the brick on another, in seconds.
     unreachable_since: BTreeMap<(&'static str, &'static str), u64>,
@@ -39,7 +39,7 @@ impl SimulatedClient {
         self.missing_rows.contains_key(name)
     }
 
-    /// Whether every replica misses rows.
+    /// Whether every replica lacks acknowledged writes of the simulated client.
     pub fn are_all_stale(&self) -> bool {
         self.missing_rows.len() == NODES.len()
     }
@@ -91,13 +91,13 @@ impl SimulatedClient {
         }
     }
 
-    /// Removes healed replicas from the record of stale replicas.
+    /// Forgets the missed writes of each simulated replica that has been healed.
     pub fn update_healed(&mut self, world: &World) {
         self.missing_rows.retain(|name, _| is_blamed(world, name));
     }
 }
 
-/// Whether the agent of the heal gate has closed the connections to a brick because its node was fenced.
+/// Whether the `healgate` resource agent has disconnected a client from a brick because the brick's node was fenced.
 fn is_disconnected_by_gate(world: &World, client: &str, brick: &str, since: u64) -> bool {
     let client = &world.nodes[&node(client)];
     let has_agent = client.resources.values().any(|resource| resource.agent == "healgate");

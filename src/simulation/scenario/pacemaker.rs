@@ -13,7 +13,7 @@ use crate::simulation::pacemaker_gen::{self, Damage, Edit, SpecTemplate};
 use crate::simulation::seeds::Rng;
 use crate::transport::simulated::{Simulated, World};
 
-/// The time limit of a run. It is longer than anything that the operator waits for.
+/// The time limit of one simulated `apply`. It is longer than anything that the operator waits for.
 const LIMIT: Duration = Duration::from_secs(200);
 
 impl Scenario {

@@ -29,7 +29,7 @@ fn findings_in(text: &str) -> Vec<String> {
     others.map(|located| format!("{} @ {}", located.finding.code, &text[located.at.start..located.at.end])).collect()
 }
 
-/// Asserts which findings a replacement in the spec causes.
+/// Asserts the validation findings for `postgres-ha.yaml` with the text `from` replaced by `to`.
 #[track_caller]
 fn assert_findings_after(from: &str, to: &str, expected: &[&str]) {
     let text = postgres_ha_with(&[(from, to)]);
@@ -46,7 +46,7 @@ fn message(replacements: &[(&str, &str)], code: &str) -> String {
     format!("{} ({})", finding.message, finding.hint.unwrap_or_default())
 }
 
-/// Whether a replacement causes an error, so that the spec cannot be used.
+/// Whether `postgres-ha.yaml` becomes invalid when the text `from` is replaced by `to`.
 #[track_caller]
 fn is_rejected(from: &str, to: &str) -> bool {
     from_bytes("test.yaml", postgres_ha_with(&[(from, to)]).into_bytes()).spec.is_none()
@@ -56,7 +56,7 @@ const TWO_NODES: &str =
     "  node02: {id: 2, addresses: {management: 192.168.8.12, cluster: node02h, storage: node02m}}\n";
 const PLUGS: &str = "plugs: {node01: RHCSvm01-gluster, node02: RHCSvm02-gluster}";
 
-/// The spec with `count` nodes, all of them in the fence device.
+/// The text of `postgres-ha.yaml` extended to `count` nodes, each with a plug in the fence device.
 fn with_nodes(count: usize) -> String {
     let mut nodes = TWO_NODES.to_owned();
     let mut plugs = PLUGS.trim_end_matches('}').to_owned();

@@ -40,7 +40,7 @@ pub struct QuorumDeviceSection<'a> {
     pub algorithm: &'static str,
     /// The TLS mode for the connection to corosync-qnetd: `off`, `on` or `required`.
     pub tls: &'static str,
-    /// The votes of the device. `None` for Corosync's default.
+    /// The number of votes of the quorum device. `None` for Corosync's default.
     pub votes: Option<usize>,
 }
 

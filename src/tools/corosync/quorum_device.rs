@@ -5,25 +5,25 @@
 use crate::model::{Command, Output, Program, Query, ReadError};
 use crate::tools::succeeded;
 
-/// The name of the daemon, its package and its unit (without `.service`).
+/// The name of the quorum device's client daemon, its package and its systemd unit (without `.service`).
 pub const QDEVICE: &str = "corosync-qdevice";
-/// The NSS database with the certificates of the daemon.
+/// The NSS database with the TLS certificates of corosync-qdevice.
 const CERTIFICATES: &str = "/etc/corosync/qdevice/net/nssdb";
 /// The nickname of the cluster's certificate in the NSS database.
 const CLUSTER_CERTIFICATE: &str = "Cluster Cert";
 
-/// The active settings and the connection of corosync-qdevice.
+/// The settings that a running corosync-qdevice uses, and the state of its connection to the quorum device.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuorumDeviceState {
     /// The host of the quorum device.
     pub host: String,
-    /// The algorithm, with its name in `corosync.conf`.
+    /// The algorithm by which the quorum device picks the partition to vote for, as named in `corosync.conf`.
     pub algorithm: String,
-    /// The TLS setting, with its value in `corosync.conf`.
+    /// Whether the connection to the quorum device uses TLS, as written in `corosync.conf`.
     pub tls: String,
     /// The state of the connection to corosync-qnetd, such as `Connected` or `Connect failed`.
     pub connection: String,
-    /// Whether the device votes for this node.
+    /// Whether the quorum device gives its vote to this node.
     pub votes: bool,
 }
 

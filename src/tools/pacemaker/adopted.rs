@@ -260,7 +260,7 @@ pub fn needed_stickiness<'a>(
     }
 }
 
-/// The nodes to which a service moves from `node` as soon as they are available.
+/// The nodes to which a service fails back from `node`: their location score exceeds its score plus the stickiness.
 #[must_use]
 pub fn preferred_to<'a>(configuration: &'a Element, group: &str, node: &str) -> Vec<&'a str> {
     let preferences = preferences(configuration, group);

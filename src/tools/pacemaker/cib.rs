@@ -27,7 +27,7 @@ pub struct Cib {
     pub epoch: u64,
     /// Whether the partition has quorum.
     pub quorate: bool,
-    /// The element `configuration`.
+    /// The CIB's `<configuration>` element: cluster properties, nodes, resources and constraints.
     pub configuration: Element,
     /// The attributes of each node. Transient attributes, which a reboot clears, override permanent ones.
     pub attributes: BTreeMap<String, BTreeMap<String, String>>,
@@ -78,7 +78,7 @@ fn attributes(root: Node<'_, '_>) -> BTreeMap<String, BTreeMap<String, String>> 
 }
 
 impl Cib {
-    /// Whether a node attribute that gates services, such as `healgate-VOLUME`, allows them on `node`: it is 1 or more.
+    /// Whether a node attribute that services require, such as `healgate-VOLUME`, lets them run on `node` (1 or more).
     #[must_use]
     pub fn is_open(&self, node: &str, attribute: &str) -> bool {
         let value = self.attributes.get(node).and_then(|attributes| attributes.get(attribute));

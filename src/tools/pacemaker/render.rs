@@ -24,8 +24,8 @@ const PREFERRED: &str = "200000";
 /// The meta attributes with which users control an existing service.
 const USER_CONTROLLED: [&str; 3] = ["target-role", "maintenance", "is-managed"];
 
-/// Merges the desired `config` into a copy of the current CIB configuration `live`. Frozen services do not change. In
-/// adopted objects, only the settings that the spec can express change.
+/// Merges the desired `config` into a copy of the current CIB configuration `live`. Services under `service freeze` do
+/// not change. In adopted (pre-existing) resources, only the settings that the spec can express change.
 #[must_use]
 pub fn candidate(live: &Element, config: &PacemakerConfig) -> Element {
     let mut new = live.clone();
@@ -59,7 +59,8 @@ fn objects_in(live: &Element, section: &str) -> impl Iterator<Item = Element> {
     live.child(section).into_iter().flat_map(|section| &section.children).cloned()
 }
 
-/// The fence devices, monitors and services that bricklayer manages. Frozen services are copied from `live`.
+/// The CIB elements of the managed fence devices, monitoring clones and services. Services under `service freeze` are
+/// copied from the current configuration `live`.
 fn desired_resources(live: &Element, config: &PacemakerConfig) -> Vec<Element> {
     config
         .fencers
@@ -73,7 +74,7 @@ fn desired_resources(live: &Element, config: &PacemakerConfig) -> Vec<Element> {
         .collect()
 }
 
-/// Replaces the constraints of all services that are not frozen, and adds the managed IDs to `owned`.
+/// Replaces the CIB constraints of all services not under `service freeze`, and adds the managed IDs to `owned`.
 fn replace_constraints(
     section: &mut Element,
     live: &Element,
@@ -214,7 +215,7 @@ pub fn without_service(live: &Element, service: &str, saved_services: Option<&st
     new
 }
 
-/// The IDs of a service, of its constraints, and of the monitors that no other service uses.
+/// The CIB IDs of a service, its constraints, and the monitoring clones (such as `healgate`) that only it uses.
 fn used_only_by(live: &Element, service: &str) -> BTreeSet<String> {
     let constraints = || live.child("constraints").into_iter().flat_map(|constraints| &constraints.children);
     let is_own = |constraint: &&Element| ["rsc", "then"].iter().any(|end| constraint.get(end) == Some(service));
@@ -247,8 +248,8 @@ fn find<'a>(configuration: &'a Element, id: &str) -> Option<&'a Element> {
     configuration.child("resources")?.children.iter().find(|resource| resource.id() == id)
 }
 
-/// Replaces the objects that bricklayer manages in a section with `desired`, and adds their IDs to `owned`. Objects
-/// with the same ID keep their position. Objects in `owned_before` that are no longer desired are removed.
+/// Replaces the managed elements of a CIB section with `desired`, and adds their IDs to `owned`. Elements with the same
+/// ID keep their position. Elements in `owned_before` that are no longer desired are removed.
 fn replace_owned(
     section: &mut Element,
     desired: Vec<Element>,
@@ -303,7 +304,7 @@ fn set_own_properties<'a>(section: &mut Element, properties: impl Iterator<Item 
     }
 }
 
-/// Stores the IDs of objects in a tag.
+/// Replaces the CIB `tag` element `id` with one that references `objects`, or removes it if there are none.
 fn set_tag(configuration: &mut Element, id: &str, objects: &BTreeSet<String>) {
     let tags = configuration.child_mut("tags");
     tags.children.retain(|tag| tag.id() != id);

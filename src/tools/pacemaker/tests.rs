@@ -221,7 +221,7 @@ fn parses_the_parameters_of_a_fence_agent() {
     assert_eq!(metadata.parameters.get("ipaddr"), Some(&false), "deprecated names are not required");
 }
 
-/// The configuration of [`config`] after a user has replaced the `target-role` of its service with `attribute`.
+/// The test's CIB configuration after a user has replaced the `target-role` of its service with `attribute`.
 fn edited_by_hand(attribute: Option<(&str, &str)>) -> Element {
     let mut configuration = candidate(&Element::new("configuration"), &config());
     let pairs = &mut configuration.child_mut("resources").child_mut("group").child_mut("meta_attributes").children;

@@ -26,9 +26,9 @@ pub struct Catalog {
 /// A setting that the server reads only when it starts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StartSetting {
-    /// The current value.
+    /// The value that the running server uses for the setting.
     pub in_force: String,
-    /// The value after a restart, if it is different.
+    /// The value that the setting will have after a server restart, if it differs.
     pub waiting: Option<String>,
 }
 

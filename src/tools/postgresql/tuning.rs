@@ -31,7 +31,7 @@ const SIZE_RULES: [SizeRule; 5] = [
     SizeRule { name: "min_wal_size", divisor: 64, min: 80, max: 512 },
 ];
 
-/// The facts from which the settings of one database are derived.
+/// The inputs for tuning one `PostgreSQL` server: its share of memory, and whether `pg_prewarm` is available.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tuning {
     /// The node on which the database has the smallest share of memory.

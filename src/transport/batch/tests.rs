@@ -1,4 +1,4 @@
-//! Runs batches in real shells.
+//! Tests the scripts that bundle several commands into one round trip, by running them in real shells.
 #![allow(clippy::disallowed_methods)] // these tests run real shells
 
 use std::io::Write as _;

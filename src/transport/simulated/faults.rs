@@ -23,7 +23,7 @@ pub enum Fault {
     TimeoutAfter,
     /// The connection is lost after the command has had its full effect.
     Lost,
-    /// The output is garbage.
+    /// The simulated command's output is replaced with garbage.
     Garbage,
     /// The second half of the output is missing.
     Truncated,

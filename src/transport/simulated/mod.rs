@@ -42,7 +42,7 @@ pub struct Simulated {
 /// The simulated cluster and its clock, shared by all simulated bricklayer processes that connect to it.
 struct SharedWorld {
     world: Mutex<World>,
-    /// The file that contains the cluster. If there is one, `world` stays empty.
+    /// The file that stores the simulated cluster, if any. The in-memory state in `world` then stays empty.
     store: Option<Store>,
     /// The time on tokio's clock until which the cluster has advanced, if it follows this clock.
     synced_until: Mutex<Option<Instant>>,
@@ -107,7 +107,7 @@ impl Simulated {
         Self::with(World::default(), Some(Store::new(path)))
     }
 
-    /// From now on, the time of the cluster also advances with tokio's clock.
+    /// Makes simulated time follow tokio's clock, so that the simulated cluster advances while a test sleeps.
     #[cfg(test)]
     #[must_use]
     pub(crate) fn follow_time(self) -> Self {
@@ -215,7 +215,7 @@ impl Simulated {
         operator.restore(&mut self.world());
     }
 
-    /// Runs all commands. Also returns how long the caller has to wait on tokio's clock.
+    /// Runs commands on a simulated node. Also returns how long the caller must sleep to simulate their duration.
     fn run_all(&self, node: &NodeName, commands: &[Command], lease: Option<&Lease>) -> (Vec<Outcome>, Duration) {
         let mut operator = lock(&self.operator);
         let ran = self.change(|world| {
@@ -415,8 +415,8 @@ impl TracedOutcome {
     }
 }
 
-/// Runs a command, if the operator has the lease that it needs. Also returns for how many milliseconds it waits beyond
-/// its usual time.
+/// Simulates a command, but refuses a change if the owner of `lease` does not hold the node's lease. Also returns the
+/// command's delay beyond its usual run time, in milliseconds.
 fn perform(world: &mut World, node: &Machine, command: &Command, lease: Option<&Lease>) -> (Outcome, u64) {
     let changes = command.effect == Effect::Changes;
     if let Some(lease) = lease.filter(|_| changes) {
@@ -451,7 +451,7 @@ impl From<&NodeName> for Machine {
     }
 }
 
-/// Applies the faults that damage the output.
+/// Garbles or truncates the standard output of a simulated command, if `faults` includes such a fault.
 fn damaged(mut output: Output, faults: &[Fault]) -> Output {
     if faults.contains(&Fault::Garbage) {
         output.stdout.replace_range(.., "\u{fffd}\u{fffd}<\u{1}?xm");

@@ -9,7 +9,7 @@ use crate::model::{
     Difference, NodeName, Place, Plan, PlannedStep, Risk, Run, Stdin, Step, Subject, SubjectKind, Verb, Work,
 };
 
-/// The placeholder for the node names in the text of a line.
+/// The placeholder for node names in a line of `plan` output, so that lines that differ only by node can merge.
 const NODES: &str = "\u{0}";
 
 /// A heading of the plan overview. The variants are in the order in which a cluster is built.
@@ -48,7 +48,7 @@ pub(super) struct OverviewLine {
     /// The text of the line, with the placeholder [`NODES`] instead of the node names.
     template: String,
     nodes: BTreeSet<String>,
-    /// The setting that the line is about, instead of a text.
+    /// A changed setting that `plan` prints in place of this line's text.
     pub setting: Option<Difference>,
     pub risk: Risk,
     pub provisional: bool,
@@ -117,7 +117,7 @@ impl OverviewLine {
     }
 }
 
-/// The lines for all steps that can run, by group. `services` are the names in the spec.
+/// The lines of the short `plan` output for all steps that can run, by section. `services` are the names in the spec.
 pub(super) fn of(plan: &Plan, services: &[&str]) -> Vec<OverviewLine> {
     let mut lines: Vec<OverviewLine> = Vec::new();
     for step in plan.changes() {
@@ -308,8 +308,8 @@ fn is_bookkeeping(change: &Difference) -> bool {
     change.field.starts_with("user.bricklayer.")
 }
 
-/// Whether a difference is a setting with an old value. The summary of a step already says which file it writes and
-/// which unit it starts.
+/// Whether a difference changes an existing setting. Files and systemd units do not count, because the step's summary
+/// already names them.
 fn is_changed_setting(Difference { field, from, to: _ }: &Difference) -> bool {
     let is_file = field.starts_with('/');
     let is_unit = field.contains(".service") || field.contains(".mount") || field.ends_with("at boot");
@@ -361,7 +361,7 @@ fn cib_lines(changes: &[Difference], services: &[&str]) -> Vec<OverviewLine> {
     lines
 }
 
-/// The section of the service that the changed object belongs to, or else that of the cluster.
+/// The `plan` output section for a changed CIB object: that of its service, or else that of the cluster.
 fn section_of_cib_change(change: &Difference, services: &[&str]) -> OverviewSection {
     let object = change.field.split(' ').next().unwrap_or_default();
     let is_of =

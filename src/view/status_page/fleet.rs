@@ -13,7 +13,7 @@ use super::{ClusterView, StatusPage};
 use crate::model::Status;
 use crate::view::count;
 
-/// How many reasons a row shows. The page of the cluster has all of them.
+/// How many problems the start page lists for a cluster. The cluster's own page has all of them.
 const MAX_REASONS: usize = 3;
 
 #[must_use]

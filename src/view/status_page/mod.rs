@@ -31,12 +31,12 @@ pub const ASSETS: [(&str, &str, &str); 3] = [
     ("/icon.svg", "image/svg+xml", include_str!("icon.svg")),
 ];
 
-/// Everything that the pages show about one cluster.
+/// Everything that the HTML status pages show about one cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct ClusterView<'a> {
     pub name: &'a ClusterName,
     pub is_simulated: bool,
-    /// The spec file, if its current version cannot be used.
+    /// The path of the cluster's spec file, set only while that file is invalid.
     pub invalid_spec: Option<&'a Path>,
     /// The last observed status and pending changes. `None` before the first reconcile, and after one that could not
     /// observe the nodes.

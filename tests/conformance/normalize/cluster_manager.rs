@@ -57,7 +57,7 @@ pub fn stderr(command: &Command, text: &str) -> String {
     text.lines().filter(|line| !late(line)).fold(String::new(), |text, line| text + line + "\n")
 }
 
-/// The column that contains a random value, and the word that replaces it.
+/// The column of the command's output that differs in each run, and the placeholder that masks it.
 pub fn random_column(command: &Command) -> Option<(usize, &'static str)> {
     match command.program.name() {
         "query-authkey" => Some((0, "DIGEST")),
@@ -114,7 +114,7 @@ fn mask_time(name: &str, value: &str) -> Option<String> {
     (TIME_ATTRIBUTES.contains(&name) && !value.is_empty()).then(|| "TIME".to_owned())
 }
 
-/// Masks message counters and the group ID of this machine.
+/// Masks message counters and the machine-specific Unix group ID in a line of `corosync-cmapctl` output.
 fn cmap_line(line: &str) -> String {
     match line.split_once(" (").and_then(|(key, rest)| Some((key, rest.split_once(" = ")?.0))) {
         Some((key, kind)) if matches!(key.rsplit('.').next(), Some("rx" | "tx")) => format!("{key} ({kind} = COUNT"),
@@ -123,7 +123,7 @@ fn cmap_line(line: &str) -> String {
     }
 }
 
-/// Masks the index and name of the network interface.
+/// Masks the machine-specific interface index and name in a line of `ip address` output.
 fn interface_line(line: &str) -> String {
     let mut words = line.splitn(3, ' ').skip(1);
     match (words.next(), words.next()) {
@@ -132,7 +132,7 @@ fn interface_line(line: &str) -> String {
     }
 }
 
-/// Masks the user's numeric IDs.
+/// Masks the UID and GID of the database server's user, which differ between machines.
 fn server_line(line: &str) -> String {
     match line.split_once('\t') {
         Some(("user", ids)) if ids != "-" => "user\tUID:GID".to_owned(),

@@ -6,13 +6,13 @@ use std::time::Duration;
 use crate::lab::harness::Lab;
 use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy};
 
-/// With this edit, a node joins the cluster as soon as it boots, so only the heal gate keeps the service off it.
+/// A spec edit that lets a node join before it is healed, so only the stale-replica check keeps the service off it.
 pub const JOIN_AT_BOOT: (&str, &str) = ("token: 3s, start: afterHeal", "token: 3s");
 /// Options that enable automatic healing.
 const SELF_HEAL_OPTIONS: [&str; 4] = ["self-heal-daemon", "data-self-heal", "entry-self-heal", "metadata-self-heal"];
 /// Daemons that start when a node boots.
 pub const DAEMONS: &str = "glusterd corosync pacemaker";
-/// The heal gate's agents detect and report a change within this time.
+/// The heal gate's resource agents report within this time that a replica has become stale or up to date.
 pub const GATE_UPDATE_TIME: Duration = Duration::from_secs(15);
 
 fn set_self_heal(lab: &Lab, how: &str) {
@@ -32,7 +32,7 @@ pub fn assert_service_waits(lab: &Lab, spec: &str, on: &str, sentence: &str) {
     lab.bricklayer(&["status", spec]).exits(2).prints(sentence);
 }
 
-/// Asks node `on` whether the heal gate of `node` is open, so that services may start from its replica.
+/// Asks node `on` whether Pacemaker's attributes mark the replica of `node` as safe to start services from.
 fn gate_is_open(lab: &Lab, on: &str, node: &str) -> bool {
     lab.sh(on, &format!("attrd_updater -n healgate-data00 -N {node} -Q")).contains("value=\"1\"")
 }

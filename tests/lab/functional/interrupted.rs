@@ -76,7 +76,7 @@ fn sigterm_and_ctrl_c_let_the_running_step_finish_and_the_next_apply_continues()
     lab.assert_pair_is_up();
 }
 
-/// Waits until this many steps have started.
+/// Waits until bricklayer's journal shows that `apply` has started this many steps.
 #[track_caller]
 fn wait_for_step(lab: &Lab, run: &mut Running, steps: u64) {
     while started_steps(lab) < steps {

@@ -17,7 +17,7 @@ fn quorum_status(lab: &Lab, node: &str) -> String {
     lab.try_sh(node, "corosync-quorumtool -s").stdout
 }
 
-/// Whether a line starts with `key`, followed by `value`.
+/// Whether the quorum status in `printed` has a line that starts with `key`, followed by `value`.
 fn has_line(printed: &str, key: &str, value: &str) -> bool {
     printed.lines().any(|line| line.strip_prefix(key).is_some_and(|rest| rest.trim().starts_with(value)))
 }

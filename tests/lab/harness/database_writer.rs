@@ -45,7 +45,7 @@ pub struct Log {
 pub struct Outage {
     /// When the last row before the outage was acknowledged.
     pub start: SystemTime,
-    /// The time until the next acknowledgement.
+    /// The length of the outage: the time until the database acknowledged the next row.
     pub duration: Duration,
 }
 

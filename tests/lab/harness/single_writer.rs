@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use super::{Lab, SCRIPT, report};
 
-/// Prints 0 if the node has mounted a volume or runs a `PostgreSQL` server. The mount of bricklayer's guard only
-/// inspects other replicas and does not count.
+/// Prints 0 if the node has mounted a volume or runs a `PostgreSQL` server. The mount for bricklayer's split-brain
+/// check only inspects other replicas and does not count.
 const CAN_WRITE_TO_VOLUME: &str =
     "grep ' fuse.glusterfs ' /proc/mounts | grep -qv ' /run/bricklayer-guard' || pgrep -x postgres >/dev/null; echo $?";
 /// A shell loop that prints ten times a second whether the node has a volume mounted or runs `PostgreSQL`: `yes` or
@@ -32,7 +32,7 @@ const WATCH_CAN_WRITE_TO_VOLUME: &str = r#"while :; do
   echo "$owner"
   sleep 0.1
 done"#;
-/// How long to wait for a node that is off before it is watched again.
+/// How long to wait before checking again whether a node that was off can write to the volume.
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 /// Firewall rules that block only the hypervisor's sshd, which runs on the admin host.
 const DROP_HYPERVISOR_TRAFFIC: &str = "add table ip lab; add chain ip lab out { type filter hook output priority 0; }; \

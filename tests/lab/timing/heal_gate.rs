@@ -10,8 +10,8 @@ use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy};
 
 /// Counts the entries that a brick lists as stale on the other replica.
 const COUNT_STALE_ENTRIES: &str = "find /glvol00/brick/.glusterfs/indices/xattrop -type f ! -name 'xattrop-*' | wc -l";
-/// The longest allowed interruption during the disturbances. Killing a brick interrupts clients for a moment; stopping
-/// the service would take longer.
+/// The longest allowed client outage while the test kills a brick and breaks the heal gate's agent. Killing a brick
+/// interrupts clients for a moment; stopping the service would take longer.
 const MAX_PAUSE: Duration = Duration::from_secs(3);
 
 #[test]

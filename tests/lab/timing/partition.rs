@@ -82,7 +82,8 @@ fn no_rows_are_lost_if_the_active_node_is_fenced_in_a_partition() {
     log.assert_no_rows_lost(&lab, VIP);
 }
 
-/// How long the heal gate assumes that the clients of a lost node wait for the other replica, in milliseconds.
+/// Reads the heal gate's fencing deadline in milliseconds. After it, an isolated node may have written to its own
+/// replica only, so a failover is unsafe.
 fn configured_fencing_deadline_ms(lab: &Lab) -> u64 {
     let patience = lab.sh("node01", "crm_resource --resource healgate-data00 --get-parameter patience");
     patience.trim().parse().expect("a number of milliseconds")
@@ -143,8 +144,8 @@ fn in_a_partition_a_service_does_not_fail_over_if_fencing_hangs_or_finishes_too_
     log.assert_no_rows_lost(&lab, VIP);
 }
 
-/// Limits Pacemaker to one action at a time, as on nodes with a high load. It then notifies the heal gate's agent of a
-/// lost node only after that node was fenced.
+/// Limits Pacemaker to one action at a time, as under high load. The heal gate agent, which blocks failover to a stale
+/// replica, is then notified of a lost node only after that node was fenced.
 #[track_caller]
 fn limit_to_one_action(lab: &Lab) {
     lab.sh("node01", "crm_attribute --name batch-limit --update 1");

@@ -19,7 +19,7 @@ pub enum Nodes {
     Empty,
 }
 
-/// Answers all queries of the planner, one wave after the other.
+/// Answers the planner's queries with generated output, and plans again until it has no more queries.
 pub fn facts(spec: &Spec, nodes: Nodes) -> Facts {
     let mut facts = Facts::default();
     let converged = ConvergedAnswers::new(spec);

@@ -18,11 +18,11 @@ pub struct Config {
     pub locations: Vec<Location>,
 }
 
-/// A `node` element.
+/// A cluster node as configured in the CIB's `nodes` section.
 #[derive(Clone, Debug, Default)]
 pub struct ConfiguredNode {
     pub id: String,
-    /// Permanent attributes, such as `standby`.
+    /// The node's permanent Pacemaker attributes, such as `standby`.
     pub attributes: BTreeMap<String, String>,
 }
 
@@ -35,7 +35,7 @@ pub struct CibResource {
     pub clone: bool,
     /// Meta attributes of the group, clone or primitive itself.
     pub meta: BTreeMap<String, String>,
-    /// Members in start order. A primitive is its own only member.
+    /// The primitives of a group or clone, in start order. For a standalone primitive, only that primitive.
     pub members: Vec<CibPrimitive>,
 }
 
@@ -103,7 +103,7 @@ impl Config {
         self.options.get(option).map_or(default, |value| is_true(value))
     }
 
-    /// The duration of an option; `default` if it is not set or invalid.
+    /// A Pacemaker cluster option as a duration in milliseconds; `default` if it is not set or invalid.
     #[must_use]
     pub fn duration_ms(&self, option: &str, default: u64) -> u64 {
         self.options.get(option).and_then(|value| duration_ms(value)).unwrap_or(default)
@@ -182,7 +182,7 @@ impl CibPrimitive {
         format!("{}:{provider}{}", self.class, self.kind)
     }
 
-    /// Computes the digest, once agent and parameters are set.
+    /// Stores a hash of the resource agent and its parameters, to detect changes that need a restart. Set both first.
     #[must_use]
     pub fn with_digest(self) -> Self {
         let text = self.parameters.iter().fold(self.agent(), |text, (name, value)| format!("{text}\n{name}={value}"));

@@ -99,7 +99,7 @@ fn receives_over(
     corosync_a.key == corosync_b.key && reaches(a, b, links_of_a) && reaches(b, a, links_of_b)
 }
 
-/// The links of `at` to each node, according to its own node list. Empty if that does not contain `at`.
+/// The Corosync links from node `at` to each node in its active node list. Empty if the list omits `at` itself.
 fn links<'w>(world: &'w World, at: &NodeName) -> Links<'w> {
     let entries = running_daemon(world, at).map_or(&[][..], |corosync| corosync.conf.nodes());
     let node_links = |entry: &NodeEntry| {
@@ -110,7 +110,7 @@ fn links<'w>(world: &'w World, at: &NodeName) -> Links<'w> {
     if links.contains_key(at) { links } else { Links::new() }
 }
 
-/// The entry of `other` in a node list, with host names resolved on `at`.
+/// The entry for node `other` in the node list of a `corosync.conf`, with host names resolved on node `at`.
 #[must_use]
 pub(crate) fn entry_of<'a>(
     world: &World,
@@ -123,7 +123,7 @@ pub(crate) fn entry_of<'a>(
     conf.nodes().iter().find(is_other)
 }
 
-/// Whether the partition of `at` has quorum.
+/// Whether node `at` is in a Corosync partition that has quorum.
 #[must_use]
 pub fn has_votes(world: &World, at: &NodeName) -> bool {
     running_daemon(world, at).is_some_and(|corosync| {
@@ -262,7 +262,7 @@ fn merge_partitions(world: &mut World, names: &[NodeName], connected: &BTreeSet<
     }
 }
 
-/// The members of both partitions, if `a` and `b` are in different ones.
+/// The members of both Corosync partitions, if nodes `a` and `b` are in different ones.
 fn separate_partitions(
     world: &World,
     a: &NodeName,

@@ -43,7 +43,7 @@ pub struct CorosyncConf {
 /// A node in the `nodelist` section.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeEntry {
-    /// Position in the list.
+    /// The index of the node in the `nodelist` section of `corosync.conf`.
     pub position: usize,
     pub name: String,
     pub id: u32,

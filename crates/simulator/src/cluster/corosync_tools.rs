@@ -12,7 +12,7 @@ use crate::world::World;
 use crate::{NodeName, Output};
 
 const RELOADING: &str = "Reloading corosync.conf...\n";
-/// Entries of the configuration map that are the same in every cluster.
+/// The lines of `corosync-cmapctl` output that are the same in every cluster.
 const CONSTANT_ENTRIES: &str = include_str!("corosync.cmap.txt");
 const SERVICES: [&str; 8] = ["cmap", "cfg", "cpg", "quorum", "pload", "votequorum", "mon", "wd"];
 

@@ -243,7 +243,7 @@ fn add_state(
         .with_children(nodes)
 }
 
-/// The attributes that `crm_mon` does not show elsewhere.
+/// The `node_attributes` element of `crm_mon`, without standby, failure and built-in attributes.
 fn node_attributes(cluster: &ClusterState) -> Option<Element> {
     let hidden = ["standby", "fail-count-", "last-failure-", "#"];
     let shown = |name: &str| !hidden.iter().any(|prefix| name.starts_with(prefix));

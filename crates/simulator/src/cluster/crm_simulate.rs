@@ -46,7 +46,7 @@ pub fn simulate(cib: &CibCopy, quorate: bool, dc: Option<&NodeName>, now_ms: u64
         .with_children([status, actions, transition, revised, crm_mon::status(0, "OK", &[])])
 }
 
-/// Splits the placement of a clone into one for each node, so that the actions on each node are shown.
+/// Splits the scheduler's placement of a cloned resource by node, so that `crm_simulate` shows each node's actions.
 fn split_clone(cluster: &ClusterState, placement: &Placement) -> Vec<(Placement, ClusterState)> {
     let [member] = placement.members.as_slice() else { return vec![(placement.clone(), cluster.clone())] };
     let running = cluster.running(&member.id).map(|instance| &instance.node);
@@ -63,7 +63,7 @@ fn split_clone(cluster: &ClusterState, placement: &Placement) -> Vec<(Placement,
     nodes.iter().map(for_node).collect()
 }
 
-/// Adds the actions and operations that a placement requires.
+/// Adds to the `crm_simulate` output the actions and operations that bring a resource to its scheduled nodes.
 fn add_actions(
     cluster: &ClusterState,
     placement: &Placement,
@@ -124,7 +124,7 @@ fn action(task: &str) -> Element {
     Element::new("rsc_action").with("action", task)
 }
 
-/// Changes the state of the cluster as if a placement had been carried out.
+/// Updates `cluster` as if a resource had been stopped and started where the simulated scheduler placed it.
 fn apply_placement(cluster: &mut ClusterState, placement: &Placement, startable: bool) {
     for member in placement.members.iter().filter(|member| member.managed) {
         let must_stop = scheduler::required_stops(cluster, placement).iter().any(|(id, _)| *id == member.id);

@@ -11,7 +11,7 @@ use super::xml_element::Element;
 /// Exit status for an invalid configuration (`CRM_EX_CONFIG`).
 pub const INVALID: i32 = 78;
 
-/// The attributes that the schema allows for an element.
+/// The attributes that the CIB's XML schema allows, by element.
 const ATTRIBUTES: [(&str, &[&str]); 12] = [
     ("primitive", &["id", "class", "provider", "type", "template", "description"]),
     ("group", &["id", "description"]),
@@ -42,7 +42,7 @@ const ATTRIBUTES: [(&str, &[&str]); 12] = [
     ("fencing-level", &["id", "target", "target-pattern", "target-attribute", "target-value", "index", "devices"]),
     ("node", &["id", "uname", "type", "description", "score"]),
 ];
-/// The attributes that the schema requires.
+/// The attributes that the CIB's XML schema requires, by element.
 const REQUIRED: [(&str, &[&str]); 7] = [
     ("primitive", &["id", "class", "type"]),
     ("group", &["id"]),
@@ -52,7 +52,7 @@ const REQUIRED: [(&str, &[&str]); 7] = [
     ("obj_ref", &["id"]),
     ("fencing-level", &["id", "index", "devices"]),
 ];
-/// Attributes with the ID of another element.
+/// The CIB attributes that refer to another element by its ID, as `(element, attribute)`.
 const REFERENCES: [(&str, &str); 6] = [
     ("rsc_location", "rsc"),
     ("rsc_order", "first"),
@@ -83,7 +83,7 @@ pub fn verify(configuration: &Element, text: &str, orphans: bool) -> (i32, Vec<S
     (INVALID, messages)
 }
 
-/// Violations of the schema. Line numbers include the `cib` element, which is the line above the configuration.
+/// Violations of the CIB's XML schema. Line numbers count the `cib` element, which is the line above `text`.
 #[must_use]
 pub fn schema(text: &str) -> Vec<String> {
     let Ok(document) = Document::parse(text) else { return Vec::new() };
@@ -122,7 +122,7 @@ pub fn schema(text: &str) -> Vec<String> {
     messages
 }
 
-/// The errors that an invalid element causes in the elements around it.
+/// The follow-up schema errors that an invalid CIB element causes in its enclosing `primitive` and `resources`.
 fn errors_above(element: &Node<'_, '_>, place: &impl Fn(&Node<'_, '_>) -> String) -> Vec<String> {
     let mut messages = Vec::new();
     let part =
@@ -140,7 +140,7 @@ fn errors_above(element: &Node<'_, '_>, place: &impl Fn(&Node<'_, '_>) -> String
     messages
 }
 
-/// The invalid or missing attributes of an element.
+/// The schema errors for unknown or missing attributes of a CIB element.
 fn attribute_errors(element: &Node<'_, '_>) -> Vec<String> {
     let name = element.tag_name().name();
     let listed = |list: &[(&str, &'static [&'static str])]| {
@@ -159,7 +159,7 @@ fn attribute_errors(element: &Node<'_, '_>) -> Vec<String> {
     errors
 }
 
-/// Errors that the schema does not find.
+/// Errors in Pacemaker's configuration that XML schema validation misses, such as fencing without a fence device.
 fn semantic_errors(config: &Config) -> Vec<String> {
     let mut messages = Vec::new();
     let known: BTreeSet<&str> = ["true", "false", "on", "off", "yes", "no", "y", "n", "1", "0"].into();

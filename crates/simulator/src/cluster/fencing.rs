@@ -26,7 +26,7 @@ pub(super) enum FenceError {
     NoDevice,
     /// The agent of the device is not installed.
     NoAgent(String),
-    /// The error of the device.
+    /// The error message of the fence device, or "Not connected" if Pacemaker is unavailable on the requesting node.
     Refused(String),
 }
 
@@ -181,8 +181,8 @@ fn fence_mode(world: &World, config: &Config, target: &NodeName) -> Option<Fence
     device_for(config, target).map(|device| world.fence_modes.get(&device.id).copied().unwrap_or_default())
 }
 
-/// What the device for `target` reports if `by` uses it: how it behaves, or the reason of the failure. The reason
-/// is empty if there is no device.
+/// How the simulated fence device for `target` behaves when node `by` uses it, or the error message if it fails. The
+/// message is empty if there is no device.
 fn use_device(world: &World, by: &NodeName, config: &Config, target: &NodeName) -> Result<FenceMode, String> {
     let Some(device) = device_for(config, target) else { return Err(String::new()) };
     if let Some(error) = missing_agent(&world.nodes[by], &device.kind) {

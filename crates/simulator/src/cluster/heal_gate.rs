@@ -16,13 +16,13 @@ use crate::{NodeName, mounts};
 
 pub const AGENT: &str = "healgate";
 
-/// Interval of the agent's monitor.
+/// The monitor interval of the heal gate agent.
 const ROUND_MS: u64 = 5000;
 /// For how long after its start the heal gate agent checks continuously instead of once per monitor interval.
 const BURST_MS: u64 = 6000;
-/// How long changed gates wait for others before they are written to the CIB (`attrd_updater -d 1`).
+/// How long heal gate changes are collected before they are written to the CIB together (`attrd_updater -d 1`).
 const DAMPENING_MS: u64 = 1000;
-/// How long the brick of a sibling must be silent before the sibling's gate is closed.
+/// How long another node's brick must be unresponsive before that node's heal gate is closed.
 const SILENCE_MS: u64 = 2000;
 
 /// A safety rule of the heal gate agent. The simulation tests disable each rule and expect data loss or an outage.
@@ -32,17 +32,18 @@ pub enum GateRule {
     Blame,
     /// A heal gate opens only after every node with another replica has reported.
     AllReports,
-    /// If a node that ran the service was fenced so late that it may have written alone, no other gate opens.
+    /// If the service's node was fenced so late that it may have written only to its own replica, the heal gates of the
+    /// other nodes stay closed.
     FencingDeadline,
-    /// If a brick does not answer the client of the node that runs the service, the gate of the brick's node is closed
-    /// before that client continues without it.
+    /// If a brick stops answering the service's client, the heal gate of the brick's node closes before the client
+    /// writes without that brick.
     Silence,
-    /// After a lost sibling was fenced in time, the replica counts as up to date again if it did before, whatever a
-    /// monitor has recorded in between.
+    /// If a lost node was fenced before it could write alone, the other replicas count as up to date again if they did
+    /// before, whatever a monitor has recorded in between.
     Return,
-    /// After a lost sibling was fenced in time, the gates that were closed because of it open again.
+    /// If a lost node was fenced before it could write alone, the heal gates that its loss closed open again.
     Reopening,
-    /// The monitor also checks for lost siblings, because a busy Pacemaker sends notifications too late.
+    /// The heal gate's monitor also detects lost nodes, because a busy Pacemaker sends fencing notifications too late.
     MonitorDetectsLoss,
 }
 
@@ -61,11 +62,11 @@ impl GateRule {
 /// Why Pacemaker runs the heal gate agent.
 #[derive(Clone, Copy, Debug)]
 pub enum GateEvent {
-    /// The recurring monitor.
+    /// Pacemaker's recurring `monitor` operation.
     Monitor,
-    /// The notification that a sibling is about to be fenced.
+    /// Pacemaker's notification that a node with another replica is about to be fenced.
     Fencing,
-    /// The notification that a sibling was fenced.
+    /// Pacemaker's notification that a node with another replica was fenced.
     Fenced,
 }
 
@@ -74,7 +75,7 @@ pub enum GateEvent {
 enum ReplicaState {
     UpToDate,
     Stale,
-    /// A sibling has not reported, so the gate stays as it is.
+    /// A node with another replica has not reported its pending heals, so the heal gate stays as it is.
     Unknown,
 }
 
@@ -86,12 +87,12 @@ fn replica_sets(primitive: &CibPrimitive) -> Vec<Vec<NodeAndPath<'_>>> {
     sets.split(' ').map(|set| set.split(',').filter_map(|brick| brick.split_once(':')).collect()).collect()
 }
 
-/// The node attribute that opens or closes the gate.
+/// The name of the node attribute that says whether a node's heal gate is open: `healgate-VOLUME`.
 pub(super) fn gate_attribute(primitive: &CibPrimitive) -> String {
     format!("healgate-{}", primitive.parameters.get("volume").map_or("", String::as_str))
 }
 
-/// A file that exists while the replica on a node is up to date.
+/// The path of the heal gate agent's marker file, which exists while the node's replica is up to date.
 fn up_to_date_marker(attribute: &str) -> String {
     format!("/run/bricklayer/{attribute}.right")
 }
@@ -115,24 +116,24 @@ pub(super) fn siblings(primitive: &CibPrimitive, name: &NodeName) -> BTreeSet<No
     nodes.filter(|node| node != name).collect()
 }
 
-/// The path of a file that exists while a node runs the service. It simulates the heal gate's permanent node attribute,
-/// which counts while the transient attribute is missing.
+/// The path of a file that exists while a node runs the service. It simulates the permanent node attribute that keeps
+/// the heal gate open while the transient attribute is missing.
 fn serving_marker(attribute: &str) -> String {
     format!("/run/bricklayer/{attribute}.serves")
 }
 
-/// The file with the last report of a sibling and the time when it arrived, or `-` for the first report.
+/// The file with the last pending-heal report from node `sibling` and its arrival time (`-` for the first report).
 fn report_file(attribute: &str, sibling: &NodeName) -> String {
     format!("/run/bricklayer/{attribute}.heard-{sibling}")
 }
 
-/// The attribute in which a node reports on a sibling: `VALUE@TIME`, followed by the report of the round before. The
-/// value is `1` if the node blames the sibling, `0` if not, and `-` if it is unknown.
+/// The node attribute that reports pending heals for the bricks of `sibling`: `VALUE@TIME`, then the previous report.
+/// The value is `1` if heals are pending, `0` if not, and `-` if that is unknown.
 fn report_attribute(attribute: &str, sibling: &NodeName) -> String {
     format!("{attribute}.view-{sibling}")
 }
 
-/// Runs the monitor of a gate agent if it is due, and publishes the gates. Other resources are ignored.
+/// Runs a heal gate agent's monitor if it is due, and writes changed gates to the CIB. Ignores other resources.
 pub(super) fn run_gate_monitor(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) {
     heal_gate_lost_replica::record_membership_change(world, name);
     let now = world.clock_ms;
@@ -151,7 +152,7 @@ pub(super) fn run_gate_monitor(world: &mut World, dc: &NodeName, name: &NodeName
     publish_gates(world, dc, &gate_attribute(primitive));
 }
 
-/// Runs the agent on a node for one event only. A test compares its decisions with those of the real script.
+/// Runs the simulated heal gate agent for one event, so that a test can compare it with the real script.
 pub fn run_gate_agent(world: &mut World, name: &NodeName, sibling: &NodeName, event: GateEvent) {
     let config = resource_operations::config_of(world, name);
     match event {
@@ -187,7 +188,7 @@ fn run_gate_round(world: &mut World, dc: &NodeName, name: &NodeName, primitive: 
     }
 }
 
-/// Whether the gate of a node opens, on a volume without client quorum.
+/// Whether a node's heal gate opens, allowing the service to run there, on a volume without client quorum.
 fn gate_opens(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) -> bool {
     let attribute = gate_attribute(primitive);
     let state = reported_replica_state(world, dc, name, primitive);
@@ -210,7 +211,7 @@ fn gate_opens(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &Cib
     open
 }
 
-/// Whether a running service may continue: an up-to-date replica can be reached, or could be until this round.
+/// Whether a running service may continue: an up-to-date replica is reachable, or was at the previous monitor run.
 fn service_may_continue(world: &mut World, name: &NodeName, primitive: &CibPrimitive, bricks_run: bool) -> bool {
     let attribute = gate_attribute(primitive);
     let unreachable_marker = format!("/run/bricklayer/{attribute}.lost");
@@ -228,7 +229,7 @@ fn service_may_continue(world: &mut World, name: &NodeName, primitive: &CibPrimi
     true
 }
 
-/// The gates of a node that returns to a partition, before its agents have run again.
+/// The heal gate attributes that a node brings along when it rejoins a partition, before its agents run again.
 pub(super) fn gates_of_returning_node(world: &World, dc: &NodeName, name: &NodeName) -> Vec<(String, String)> {
     let config = resource_operations::config_of(world, dc);
     let kept_gate = |agent: &CibPrimitive| {
@@ -257,8 +258,7 @@ pub(super) fn set_gate(world: &mut World, name: &NodeName, attribute: &str, open
     set_attribute(world, name, attribute, if open { "1" } else { "0" }.to_owned());
 }
 
-/// Writes the changed gates of a partition to its CIB. It waits some time after the first change, so that gates
-/// that change together are written together.
+/// Writes a partition's changed heal gate attributes to its CIB, after a delay that batches simultaneous changes.
 fn publish_gates(world: &mut World, dc: &NodeName, attribute: &str) {
     let Some(cib) = &world.nodes[dc].pacemaker.cib else { return };
     let changed: Vec<(NodeName, String)> = pacemaker::pacemaker_peers(world, dc)
@@ -286,8 +286,8 @@ fn publish_gates(world: &mut World, dc: &NodeName, attribute: &str) {
     cib.record_status_change();
 }
 
-/// Reports to a sibling whether the node blames it. Closes the sibling's gate if it is blamed or silent, unless it
-/// may run the service.
+/// Reports whether the node has pending heals for the bricks of `sibling`. Closes the heal gate of `sibling` if so, or
+/// if its brick is unresponsive, unless it may be running the service.
 fn report_on_sibling(world: &mut World, dc: &NodeName, name: &NodeName, sibling: &NodeName, primitive: &CibPrimitive) {
     let blamed = blames_sibling(world, name, sibling, primitive);
     let silent = blamed == Some(false) && is_silent_for_client(world, name, sibling, primitive);
@@ -312,8 +312,8 @@ fn can_exchange_reports(world: &World, one: &NodeName, other: &NodeName) -> bool
     one == other || corosync::receives_from(world, one, other)
 }
 
-/// Whether the client of a node that runs the service has had no answer from a brick of `other` for so long that
-/// its agent notices. This matters only where the client can continue with a brick of its own node.
+/// Whether a brick of `other` has not answered the service's client on `name` for so long that the heal gate agent
+/// notices. This matters only where the client can continue with a brick of its own node.
 fn is_silent_for_client(world: &World, name: &NodeName, other: &NodeName, primitive: &CibPrimitive) -> bool {
     let has_silent_brick = |set: &Vec<NodeAndPath<'_>>| {
         let has_own_brick =
@@ -384,8 +384,7 @@ pub(super) fn has_volume_mounted(world: &World, name: &NodeName, primitive: &Cib
         .any(|(_, path)| world.nodes[name].mounts.get(path).is_some_and(|mount| mount.fstype == "fuse.glusterfs"))
 }
 
-/// Whether a client on the node can reach a brick in one of the node's replica sets that the node's own bricks do
-/// not blame.
+/// Whether the node's client can reach another node's replica for which the node's own bricks have no pending heals.
 fn reaches_other_up_to_date_brick(world: &World, name: &NodeName, primitive: &CibPrimitive) -> bool {
     let sets = replica_sets(primitive);
     let own_sets = sets.iter().filter(|set| set.iter().any(|(node, _)| *node == name.as_str()));
@@ -452,15 +451,14 @@ pub(super) fn report_from(
     (is_recent && value != "-").then_some(value == "1")
 }
 
-/// The latest report that has arrived. If two agents report at the same moment, neither has the other's report yet.
+/// The latest pending-heal report that has arrived from another node. A report sent at this instant has not.
 fn arrived_report(world: &World, reports: &str) -> Option<String> {
     let (last, before) = reports.split_once(' ')?;
     let is_new = last.ends_with(&format!("@{}", world.clock_ms));
     Some(if is_new { before } else { last }.to_owned()).filter(|report| !report.is_empty())
 }
 
-/// Whether a brick of the node blames a brick of the sibling in the same replica set. `None` if a brick cannot be
-/// read.
+/// Whether a brick of the node has pending heals for its replica on `sibling`. `None` if a brick cannot be read.
 fn blames_sibling(world: &World, name: &NodeName, sibling: &NodeName, primitive: &CibPrimitive) -> Option<bool> {
     let mut blames_any = false;
     for set in replica_sets(primitive) {

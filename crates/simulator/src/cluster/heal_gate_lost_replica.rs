@@ -12,16 +12,16 @@ use crate::world::World;
 
 /// Stands for `/var/lib/corosync/ringid_*`, which Corosync writes when the membership changes.
 const RING_ID_FILE: &str = "/run/bricklayer/ringid";
-/// Replaces the time in the [`last_seen_file`] once the sibling is fenced.
+/// Replaces the time in a lost node's [`last_seen_file`] once that node is fenced.
 const FENCED: &str = "off";
 
-/// The file with the time at which a sibling was last a member.
+/// The file in which the heal gate agent records when node `sibling` was last a cluster member.
 fn last_seen_file(attribute: &str, sibling: &NodeName) -> String {
     format!("/run/bricklayer/{attribute}.seen-{sibling}")
 }
 
-/// The file that exists while a lost sibling may have written alone. It has the time of the loss and the gate's value
-/// before.
+/// The file that exists while the lost node `sibling` may have writes that no other replica has. It contains the time
+/// of the loss and the heal gate's previous value.
 fn lost_file(attribute: &str, sibling: &NodeName) -> String {
     format!("/run/bricklayer/{attribute}.lost-{sibling}")
 }
@@ -39,8 +39,7 @@ fn gate_agents(config: &Config) -> impl Iterator<Item = &CibPrimitive> {
         .filter(|primitive| primitive.kind == heal_gate::AGENT && !heal_gate::has_client_quorum(primitive))
 }
 
-/// A node is about to be fenced. If it is lost and may run the service, its siblings close their gates until it is
-/// off.
+/// Before a lost node that may be running the service is fenced, closes the heal gates of the other replicas' nodes.
 pub(super) fn notify_gates_before_fencing(world: &mut World, dc: &NodeName, config: &Config, lost: &NodeName) {
     if pacemaker::pacemaker_peers(world, dc).contains(lost) {
         return;
@@ -52,7 +51,7 @@ pub(super) fn notify_gates_before_fencing(world: &mut World, dc: &NodeName, conf
     }
 }
 
-/// Closes the gate of a node because a sibling is lost that may run the service.
+/// Closes the heal gate of `name` if the `lost` node may still be running the service and writing to its own replica.
 fn close_gate_until_fenced(world: &mut World, dc: &NodeName, name: &NodeName, agent: &CibPrimitive, lost: &NodeName) {
     let attribute = heal_gate::gate_attribute(agent);
     let note = lost_file(&attribute, lost);
@@ -113,7 +112,7 @@ pub(super) fn check_for_lost_siblings(world: &mut World, dc: &NodeName, name: &N
     }
 }
 
-/// A node was fenced. If it cannot have written alone before that, the gates of its siblings are restored.
+/// Restores the other nodes' heal gates if `lost` was fenced before it could write to its own replica alone.
 pub(super) fn notify_gates_after_fencing(world: &mut World, dc: &NodeName, config: &Config, lost: &NodeName) {
     for agent in gate_agents(config) {
         for name in siblings_with_agent(world, dc, agent, lost) {
@@ -137,7 +136,7 @@ fn restore_gate(world: &mut World, name: &NodeName, agent: &CibPrimitive, lost: 
     }
 }
 
-/// Whether a sibling that may have written alone has not reported since.
+/// Whether a lost node that may have newer data has yet to report its pending heals.
 pub(super) fn awaits_lost_sibling(world: &mut World, dc: &NodeName, name: &NodeName, agent: &CibPrimitive) -> bool {
     let attribute = heal_gate::gate_attribute(agent);
     let mut awaits = false;
@@ -160,7 +159,7 @@ fn read_note(world: &World, name: &NodeName, note: &str) -> Option<(u64, bool)> 
     Some((since_ms.parse().ok()?, was == "1"))
 }
 
-/// The siblings of a lost node on which the agent runs.
+/// The cluster members that share a replica set with `lost` and run the heal gate agent.
 fn siblings_with_agent(world: &World, dc: &NodeName, agent: &CibPrimitive, lost: &NodeName) -> Vec<NodeName> {
     let siblings = heal_gate::siblings(agent, lost);
     let has_agent = |node: &NodeName| siblings.contains(node) && world.nodes[node].resources.contains_key(&agent.id);

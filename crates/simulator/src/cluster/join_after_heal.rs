@@ -39,8 +39,8 @@ pub(super) fn continue_joining(world: &mut World) {
     }
 }
 
-/// The arguments `SETTLE PATIENCE VOLUME...` in the unit file: how many seconds to wait if no other node runs
-/// Pacemaker, how many to wait for healing, and for which volumes.
+/// Parses the arguments of `bricklayer-join.service`: how many seconds to wait if no other node runs Pacemaker, how
+/// many to wait for self-heal, and for which volumes.
 fn join_arguments(world: &World, at: &NodeName) -> Option<(u64, u64, Vec<String>)> {
     let text = &world.nodes[at].files.get(UNIT_FILE)?.text;
     let line = text.lines().find_map(|line| line.strip_prefix("ExecStart="))?;

@@ -291,7 +291,7 @@ fn probe_all(
     history
 }
 
-/// Probes a resource on a node. If `known` is still correct, it is returned unchanged.
+/// Simulates Pacemaker's probe of whether a resource runs on a node. Keeps the history `known` if it is still correct.
 pub(super) fn probe(
     world: &mut World,
     name: &NodeName,

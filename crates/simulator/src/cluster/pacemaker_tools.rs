@@ -142,8 +142,8 @@ pub fn crm_resource(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     }
 }
 
-/// Simulates `crm_resource --restart`: changes the recorded digest of each running member, so that the scheduler
-/// restarts it.
+/// Simulates `crm_resource --restart`: changes the recorded parameter digest of each running resource in `members`, so
+/// that the scheduler restarts it.
 fn restart(world: &mut World, at: &NodeName, id: &str, members: &[CibPrimitive]) -> Output {
     let Some(dc) = pacemaker::dc_of(world, at) else {
         return failed(TIMED_OUT, "Error performing operation: Timeout occurred\n");

@@ -10,7 +10,7 @@ use crate::{NodeName, Output};
 
 /// The settings of `PostgreSQL` 15 that need a restart to change, as its `initdb` leaves them.
 const SETTINGS: &str = include_str!("postgresql.settings.tsv");
-/// The sizes that `query-catalog` reports, with their defaults.
+/// The `PostgreSQL` memory and WAL size settings that `query-catalog` reports, with their defaults.
 const SIZES: [(&str, &str); 5] = [
     ("effective_cache_size", "4GB"),
     ("maintenance_work_mem", "64MB"),

@@ -21,7 +21,7 @@ const CERTIFICATES: &str = "/etc/corosync/qdevice/net/nssdb/cert9.db";
 pub struct Qdevice {
     /// The host of the `corosync-qnetd` server.
     pub host: String,
-    /// The algorithm by which the server gives the votes.
+    /// The algorithm by which `corosync-qnetd` chooses the partition that gets the quorum device's votes.
     pub algorithm: String,
     /// The TLS mode: `on`, `off` or `required`.
     pub tls: String,
@@ -53,7 +53,7 @@ pub(in super::super) fn end_qdevice(world: &mut World, at: &NodeName, state: Act
     }
 }
 
-/// How many votes of the device the partition of `at` has: all or none.
+/// How many of the quorum device's votes the partition of node `at` has: all or none.
 #[must_use]
 pub(crate) fn device_votes(world: &World, at: &NodeName) -> usize {
     let Some(corosync) = corosync::running_daemon(world, at).filter(|corosync| corosync.qdevice.is_some()) else {

@@ -9,7 +9,7 @@ use crate::node::Active;
 use crate::world::World;
 use crate::{NodeName, mounts, systemd};
 
-/// The OCF exit status of an agent, and the reason of a failure.
+/// The OCF exit status of a simulated resource or fence agent, and the reason for a failure.
 pub type AgentResult = (u8, String);
 
 /// How long an operation takes. Measured: 0.1 s for an address, 0.2 to 1 s for a mount, 0.7 s for a fence device.

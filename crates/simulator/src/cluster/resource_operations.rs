@@ -247,7 +247,7 @@ fn schedule(world: &mut World, dc: &NodeName) {
     }
 }
 
-/// The nodes on which a gate agent is starting.
+/// The simulated nodes that are starting a heal gate agent, which keeps services off stale replicas.
 fn starting_gates(world: &World, config: &Config, steps: &[ScheduledAction]) -> BTreeSet<NodeName> {
     let is_gate =
         |id: &str| config.primitives().any(|primitive| primitive.id == id && primitive.kind == heal_gate::AGENT);
@@ -330,7 +330,7 @@ pub fn kill_resource(world: &mut World, at: &NodeName, id: &str) {
     }
 }
 
-/// Whether a resource starts after the gate agents: all do except those agents and fence devices.
+/// Whether a simulated resource waits for the heal gate agents to start. Only they and fence devices do not.
 fn waits_for_gates(config: &Config, id: &str) -> bool {
     config
         .primitives()

@@ -10,10 +10,10 @@ use super::cib_config::{CibPrimitive, CibResource, Config, INFINITY, add_scores,
 use super::scheduler_input::ClusterState;
 use crate::NodeName;
 
-/// Where the members of a resource should run.
+/// The nodes on which the primitives of a Pacemaker resource, such as a group, should run.
 #[derive(Clone, Debug)]
 pub struct Placement {
-    /// The placement of each member, in start order.
+    /// Where each primitive of the resource should run, in start order.
     pub members: Vec<MemberPlacement>,
 }
 
@@ -132,7 +132,7 @@ fn in_maintenance(cluster: &ClusterState, resource: &str) -> bool {
     cluster.running(resource).any(|instance| cluster.nodes.get(&instance.node).is_some_and(|node| node.maintenance))
 }
 
-/// The best node for a resource, and how many of its members can run there.
+/// The best node for a Pacemaker resource, and how many of its primitives can run there.
 fn best_node(
     config: &Config,
     cluster: &ClusterState,
@@ -159,7 +159,7 @@ fn best_node(
     None
 }
 
-/// The score of a node for the first `count` members of a resource; `None` if they must not run there.
+/// A node's placement score for the first `count` primitives of a resource; `None` if they must not run there.
 fn node_score(
     config: &Config,
     cluster: &ClusterState,
@@ -196,7 +196,7 @@ trait FirstMax: Iterator + Sized {
 }
 impl<I: Iterator> FirstMax for I {}
 
-/// The operations that can begin now: stops from the end of a group, then starts from its beginning.
+/// The resource operations that can begin now. A group stops in reverse order, then starts in order.
 #[must_use]
 pub fn next_steps(config: &Config, cluster: &ClusterState, placements: &[Placement]) -> Vec<ScheduledAction> {
     let mut steps = Vec::new();
@@ -222,7 +222,7 @@ pub fn next_steps(config: &Config, cluster: &ClusterState, placements: &[Placeme
     steps
 }
 
-/// The members that must stop where they run, in start order.
+/// The primitives of a resource that must stop, each with its current node, in start order.
 #[must_use]
 pub fn required_stops(cluster: &ClusterState, placement: &Placement) -> Vec<(String, NodeName)> {
     let mut list = Vec::new();
@@ -251,7 +251,7 @@ pub fn required_stops(cluster: &ClusterState, placement: &Placement) -> Vec<(Str
     list
 }
 
-/// The next member that can start.
+/// The start action for the next primitive of a resource, if one can start now.
 fn next_start(cluster: &ClusterState, placement: &Placement) -> Option<ScheduledAction> {
     for member in &placement.members {
         if cluster.running(&member.id).any(|instance| instance.stuck) {

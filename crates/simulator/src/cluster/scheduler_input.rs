@@ -11,7 +11,7 @@ pub struct ClusterState {
     /// Whether the partition has quorum.
     pub quorate: bool,
     pub nodes: BTreeMap<NodeName, CrmMonNode>,
-    /// Each resource on every node where it runs or was last tried.
+    /// By resource ID, the resource's state on each node where it runs or Pacemaker last tried to run it.
     pub instances: BTreeMap<String, Vec<Instance>>,
     /// Running resources that are not configured any more, with their agents.
     pub orphans: BTreeMap<String, String>,
@@ -34,7 +34,7 @@ pub struct CrmMonNode {
     pub maintenance: bool,
     /// Whether Pacemaker expects the node to be a member.
     pub expected: bool,
-    /// Permanent and transient attributes.
+    /// The permanent and transient node attributes from the CIB.
     pub attributes: BTreeMap<String, String>,
 }
 
@@ -45,7 +45,7 @@ impl CrmMonNode {
     }
 }
 
-/// A resource on a node.
+/// The state of a Pacemaker resource on one simulated node.
 #[derive(Clone, Debug)]
 pub struct Instance {
     pub node: NodeName,
@@ -55,7 +55,7 @@ pub struct Instance {
     pub failed: bool,
     /// Whether the resource failed to stop.
     pub stuck: bool,
-    /// The running operation.
+    /// The resource operation in progress, such as a start or stop.
     pub pending: Option<OperationKind>,
     /// Digest of the parameters with which the resource was started.
     pub digest: String,

@@ -10,7 +10,7 @@ use crate::node::Active;
 use crate::world::World;
 use crate::{NodeName, Output};
 
-/// Simulates `query-authkey`.
+/// Simulates the script `query-authkey`, which prints the hash, mode and owner of Corosync's key file.
 pub fn query_authkey(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     printed(match world.nodes[at].files.get(KEY) {
         Some(file) => format!("{}\t{}\t{}\n", super::digest(&file.text), file.mode, file.owner),
@@ -18,7 +18,7 @@ pub fn query_authkey(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     })
 }
 
-/// Simulates `make-authkey`.
+/// Simulates the script `make-authkey`, which creates Corosync's key unless the node has one.
 pub fn make_authkey(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     if !world.nodes[at].files.contains_key(KEY) {
         if !world.nodes[at].is_directory("/etc/corosync") {
@@ -33,12 +33,12 @@ pub fn make_authkey(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     silent()
 }
 
-/// Simulates `query-cib-folder`.
+/// Simulates the script `query-cib-folder`, which prints whether the node already has a CIB on disk.
 pub fn query_cib_folder(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     printed(if world.nodes[at].pacemaker.cib.is_some() { "used\n" } else { "empty\n" })
 }
 
-/// Simulates `seed-cib SECONDS`.
+/// Simulates the script `seed-cib SECONDS`, which writes a node's first CIB with `dc-deadtime` set to `SECONDS`.
 pub fn seed_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [seconds] = call.args else { return failed(2, "seed-cib: SECONDS\n") };
     let node = world.node_mut(at);
@@ -64,7 +64,7 @@ pub fn seed_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     silent()
 }
 
-/// Simulates `write-secret PATH MODE [base64]`.
+/// Simulates the script `write-secret PATH MODE [base64]`, which writes a secret from standard input to a file.
 pub fn write_secret(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path, mode, encoding @ ..] = call.args else { return failed(2, "write-secret: PATH MODE\n") };
     let text = match encoding {
@@ -81,7 +81,7 @@ pub fn write_secret(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     files::write_file(world, at, &Call { args: &[path, mode], stdin: &text })
 }
 
-/// Simulates `check-secret PATH MODE`.
+/// Simulates the script `check-secret PATH MODE`, which compares a file with the secret on standard input.
 pub fn check_secret(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path, mode, encoding @ ..] = call.args else { return failed(2, "check-secret: PATH MODE\n") };
     let expected = if encoding.is_empty() { Some(call.stdin.to_owned()) } else { decoded(call.stdin) };

@@ -11,11 +11,11 @@ use super::qdevice::Qdevice;
 use super::xml_element::Element;
 use crate::NodeName;
 
-/// A running Corosync.
+/// The in-memory state of a simulated Corosync daemon.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CorosyncDaemon {
-    /// The configuration in force. The file may have changed since.
+    /// The `corosync.conf` that the daemon has loaded. The file may have changed since.
     pub conf: CorosyncConf,
     /// The authkey that encrypts Corosync's messages. Empty if the configuration needs no key.
     pub key: String,
@@ -62,7 +62,7 @@ pub struct PacemakerDaemon {
     pub joined_ms: Option<u64>,
     /// Running operations by resource.
     pub jobs: BTreeMap<String, Job>,
-    /// Number of the last operation (call ID).
+    /// The sequence number (call ID) of the last resource operation on this node.
     pub calls: u32,
     /// Node attributes in the memory of `pacemaker-attrd`.
     #[serde(default)]
@@ -85,7 +85,7 @@ pub enum OperationKind {
     Stop,
     /// The recurring monitor.
     Monitor,
-    /// A single monitor that finds out whether the resource runs.
+    /// A one-time monitor operation with which Pacemaker finds out whether the resource runs.
     Probe,
 }
 
@@ -116,7 +116,7 @@ pub struct CibCopy {
     /// The user who last changed the configuration.
     pub user: String,
     pub configuration: CibConfiguration,
-    /// The `node_state` of each node that has been seen.
+    /// The CIB's status section: a `node_state` for each node that Pacemaker has seen.
     pub status: BTreeMap<NodeName, CibNodeState>,
     /// The fencing history, oldest first.
     pub fencing: Vec<FencingEntry>,
@@ -148,7 +148,7 @@ impl CibCopy {
         user.clone_into(&mut self.user);
     }
 
-    /// Records a patch by root. The patch itself raises the epoch, and the CIB daemon raises it once more.
+    /// Records a CIB patch by root with `cibadmin`. The epoch rises twice: by the patch and by the CIB daemon.
     pub(crate) fn record_patch(&mut self, now_ms: u64, origin: &NodeName) {
         self.record_config_change(now_ms, origin, "cibadmin", "root");
         self.version.1 += 1;
@@ -275,9 +275,9 @@ pub enum FenceMode {
     Works,
     /// Reports an error.
     Fails,
-    /// Never answers.
+    /// The fence agent hangs until it times out.
     Hangs,
-    /// Reports success but does nothing.
+    /// The fence agent reports success but leaves the node running.
     FalseSuccess,
     /// Turns the node off and does not turn it on again.
     OnlyOff,
@@ -292,9 +292,9 @@ pub struct StartedResource {
     /// The parameters with which the resource was started.
     pub parameters: BTreeMap<String, String>,
     pub since_ms: u64,
-    /// When the resource's process last read its configuration. For a heal gate agent, when it last checked.
+    /// When the resource last read its configuration or, for the heal gate agent, last checked for stale replicas.
     pub read_ms: u64,
-    /// The configuration file of a database server, as it was at the start.
+    /// The text of a database server's configuration file when the server started.
     #[serde(default)]
     pub config: String,
 }
@@ -305,7 +305,7 @@ pub struct StartedResource {
 pub struct DataDirectory {
     /// Major version, such as `15`.
     pub version: String,
-    /// The system identifier, which is unique.
+    /// The unique system identifier that `initdb` gives to the database.
     pub identifier: String,
     /// The lines that were appended to the `postgresql.conf` in the data directory.
     #[serde(default)]

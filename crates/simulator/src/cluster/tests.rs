@@ -63,7 +63,7 @@ fn empty() -> TestWorld {
     sim
 }
 
-/// Two nodes with the recorded configuration and its service started.
+/// Two simulated nodes with the CIB recorded from a real cluster, and its service started.
 fn started() -> TestWorld {
     let sim = empty();
     push(
@@ -107,7 +107,7 @@ fn change(sim: &TestWorld, at: &str, from: &str, to: &str) {
     push(sim, at, &cib.child("configuration").unwrap().print());
 }
 
-/// Role and node of each member of the group, according to `crm_mon` on `at`.
+/// The role and node of each resource of the test service, according to `crm_mon` on `at`.
 fn group_places(sim: &TestWorld, at: &str) -> Vec<String> {
     let state = Element::parse(&run_ok(sim, at, "crm_mon", &["-1", "--output-as=xml"]).stdout).unwrap();
     let mut found = Vec::new();
@@ -124,7 +124,7 @@ fn on(name: &str) -> Vec<String> {
     vec![format!("Started {name}"); 3]
 }
 
-/// The members of the group that actually run on each node, whatever Pacemaker reports.
+/// The resources of the test service that actually run on each node, whatever Pacemaker reports.
 fn started_members(sim: &TestWorld) -> Vec<Vec<String>> {
     let is_member = |resource: &String| GROUP.contains(&resource.as_str());
     sim.world()

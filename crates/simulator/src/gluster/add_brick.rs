@@ -18,11 +18,11 @@ const FORCE: &str = "use 'force' at the end of the command if you want to overri
 /// How long after a new brick was added to an existing set its full self-heal crawl starts.
 const CRAWL_DELAY_MS: u64 = 500;
 
-/// The transaction for which [`stage`] checks bricks.
+/// The simulated glusterd transaction in which new bricks are validated and created.
 pub struct Staging<'a> {
     /// The node on which the command runs.
     pub at: &'a NodeName,
-    /// All nodes that take part.
+    /// The members of the trusted pool that take part in the transaction.
     pub members: &'a [NodeName],
     pub volume_id: &'a str,
     pub force: bool,
@@ -224,7 +224,7 @@ fn check_brick_count(volume: &Volume, arguments: &BrickArguments<'_>) -> Result<
     }
 }
 
-/// Combines old and new bricks in the order of the extended volume: set by set.
+/// The brick order after `add-brick`. New bricks go last, or at the end of each replica set if the replica count rises.
 fn combine_bricks<T: Clone>(old: &[T], new: &[T], volume: &Volume, replica: Option<usize>) -> Vec<T> {
     let added_to_each_set = replica.map_or(0, |replica| replica - volume.replica);
     if added_to_each_set == 0 {

@@ -12,7 +12,7 @@ const USAGE: &str = "\nUsage:\nvolume create <NEW-VOLNAME> [[replica <COUNT> [ar
     1]] [disperse [<COUNT>]] [disperse-data <COUNT>] [redundancy <COUNT>] [transport <tcp|rdma|tcp,rdma>] <NEW-BRICK> \
     <TA-BRICK>... [force]\n\n";
 
-/// The parsed arguments after the name of the volume.
+/// The layout and bricks in the arguments of `gluster volume create` or `add-brick`.
 pub struct BrickArguments<'a> {
     pub replica: Option<usize>,
     pub arbiter: usize,
@@ -150,7 +150,7 @@ fn new_volume(name: &str, id: String, arguments: &BrickArguments<'_>, bricks: Ve
     }
 }
 
-/// The output of a successful command that ends with the volume's name and ID.
+/// The XML output of a successful `gluster` command, with the volume's name and ID in the element `tag`.
 pub fn accepted_volume(tag: &str, volume: &Volume) -> Output {
     accepted(|xml| {
         xml.element(tag, |xml| {

@@ -17,7 +17,7 @@ const NOT_CONNECTED: &str = "Transport endpoint is not connected";
 
 /// Simulates `volume heal VOLUME [full]`.
 ///
-/// Self-heal also works without this command. Only the entries in [`World::left_behind`] need it.
+/// Self-heal also runs without this command, but skips the pending heals in [`World::left_behind`].
 pub fn launch(world: &mut World, at: &NodeName, name: &str, kind: &str) -> Output {
     let operation = format!("Launching heal operation to perform {kind} self heal on volume {name} has been");
     let refused = |why: &str| failed(1, format!("{operation} unsuccessful:\n{why}\n"));

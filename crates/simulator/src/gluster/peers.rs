@@ -153,7 +153,7 @@ pub fn detach(world: &mut World, at: &NodeName, host: &str) -> Output {
     accepted(|xml| xml.leaf("output", "success"))
 }
 
-/// Simulates `adopt-peer UUID PEER=HOST...`.
+/// Simulates the script `adopt-peer UUID PEER=HOST...`, which gives a new glusterd the identity of a lost peer.
 pub fn adopt_peer(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let Some((uuid, peers)) = call.args.split_first() else { return failed(1, "adopt-peer: UUID PEER=HOST...\n") };
     let pairs: Vec<(&str, &str)> = peers.iter().filter_map(|peer| peer.split_once('=')).collect();

@@ -46,9 +46,9 @@ pub fn reset_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
     finish(0, "reset-brick commit force operation successful")
 }
 
-/// A transaction that changes one brick.
+/// A simulated glusterd transaction that resets or replaces one brick.
 pub struct BrickChange {
-    /// All nodes that take part.
+    /// The nodes that take part in the glusterd transaction.
     pub members: Vec<NodeName>,
     pub volume: Volume,
     pub brick: BrickRef,

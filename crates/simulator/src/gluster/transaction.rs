@@ -12,7 +12,7 @@ const LOCK_TIMEOUT_MS: u64 = 180_000;
 /// The `opErrno` if another transaction has locked the volume.
 const LOCKED: i32 = 30802;
 
-/// Why a transaction did not begin.
+/// Why the simulated glusterd could not begin a transaction on a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BeginError {
     /// Another transaction is in progress.
@@ -52,10 +52,10 @@ pub(crate) fn commit(world: &mut World, members: &[NodeName], volume: &str, mut 
     }
 }
 
-/// The output of a command whose transaction did not begin.
+/// The output of a `gluster` command for which glusterd could not begin a transaction.
 ///
-/// Some commands include the `volume` in the error. Some also print an `operation`: its name and a message. If the
-/// given message is empty, they print the error instead.
+/// Pass `volume` if the real command names it in the error. Pass `operation` if it also prints an operation name and a
+/// message; an empty message is replaced by the error.
 pub fn begin_failed(error: BeginError, volume: Option<&str>, operation: Option<(&str, &str)>) -> Output {
     if error == BeginError::TimedOut {
         return Output { status: 1, stdout: "Error : Request timed out\n".to_owned(), stderr: String::new() };

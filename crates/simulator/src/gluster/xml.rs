@@ -82,7 +82,7 @@ pub fn escape(value: &str) -> String {
     value.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
-/// The usual output of a command. The exit status is 0 even if the command failed.
+/// The usual output of a simulated `gluster --xml` command. The exit status is 0 even if the command failed.
 pub fn answer(ret: i32, errno: i32, error: &str, write_content: impl FnOnce(&mut Xml)) -> Output {
     let stdout = Xml::document(|xml| {
         xml.op_result(ret, errno, error);

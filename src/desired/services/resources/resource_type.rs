@@ -136,7 +136,7 @@ pub(super) trait SpecForm<T> {
     fn write(settings: OutputMap) -> OutputValue;
 }
 
-/// Every resource can be written as a map.
+/// The default form of a service resource in a spec: a YAML map of its settings, which needs no conversion.
 impl<T> SpecForm<T> for T {
     fn read(self) -> T {
         self
@@ -160,10 +160,10 @@ impl<T> SpecForm<T> for WordOr<T> {
     }
 }
 
-/// A resource that can be created from a single word.
+/// A service resource whose settings a spec can shorten to one word, as in `systemd: nginx`.
 pub(super) trait FromWord: Sized {
     type Word: JsonSchema;
-    /// What a valid value is, for messages.
+    /// Describes the values that a spec may give for this resource type, for error messages.
     const EXPECTED: &'static str;
     fn from_word(word: &str) -> Result<Self, String>;
 }

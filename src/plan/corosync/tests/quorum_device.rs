@@ -11,7 +11,7 @@ fn with_device(tls: &str) -> String {
     format!("{FILE}quorumDevice: {{host: qd1, algorithm: ffsplit, tls: {tls}}}\n")
 }
 
-/// Two members with a quorum device that uses TLS as `tls` says.
+/// A running two-node test cluster with a quorum device. `tls` is the device's TLS setting in the spec.
 fn running(tls: &str) -> TestCluster {
     TestCluster::running(&with_device(tls)).with_all(|node| {
         node.device = Some((IN_CLEAR, true));

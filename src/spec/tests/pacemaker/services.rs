@@ -7,10 +7,10 @@ const MOUNT: &str = "- mount: gldata00";
 const DATA: &str = "dataDir: /gldata00/pgsql";
 const ACCESS: &str = "access: [host all all 192.168.7.0/24 scram-sha-256]";
 const RECOVERY: &str = "autostart: false";
-/// The end of the list of resources.
+/// The text that ends the service's `resources` in the test spec. Tests insert more lines after it.
 const END: &str = "scram-sha-256]\n";
 
-/// The spec with a second service.
+/// The PostgreSQL test spec, plus a second service with these `resources`.
 fn with_second_service(resources: &str) -> String {
     format!("{POSTGRES_HA}  service02: {{resources: [{resources}]}}\n")
 }

@@ -38,7 +38,7 @@ fn recorded_output(name: &str) -> String {
     comparable_lines(&sample(name))
 }
 
-/// The output without lines that differ from run to run.
+/// The quorum status output without the lines that vary between runs: date, ring ID and node ID.
 fn comparable_lines(printed: &str) -> String {
     let changing = ["Date:", "Ring ID:", "Node ID:"];
     let lines = printed.lines().filter(|line| !changing.iter().any(|key| line.starts_with(key)));
