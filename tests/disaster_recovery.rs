@@ -1,7 +1,7 @@
 //! Tests disaster recovery on the embedded simulated cluster: all nodes lose power, one does not come back, and an
 //! administrator continues with the other. `tests/lab/functional/disaster_recovery.rs` does the same with real daemons.
 
-use crate::run_binary::{quickstart_arguments, run_quickstart};
+use crate::cli_helpers::{quickstart_arguments, run_quickstart};
 
 #[test]
 fn service_recover_starts_a_service_from_the_only_remaining_replica() {

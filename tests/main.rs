@@ -1,20 +1,20 @@
 //! All integration tests, compiled into one binary because each further binary would link the whole crate again.
 #![allow(clippy::disallowed_methods, clippy::print_stderr, clippy::unwrap_used, missing_docs)] // tests run programs
 
+mod alerts_and_dashboard;
 mod apply_shipped_specs;
+mod cli_helpers;
 mod conformance;
 mod disaster_recovery;
 mod docs;
 mod failure_messages;
-mod import;
+mod import_and_render;
 mod lab;
 mod layers;
 mod maintenance;
-mod monitoring;
+mod operate_rgmanager_cluster;
 mod outage_history;
 mod postgresql;
-mod rgmanager;
-mod run_binary;
 mod scripts;
 mod secrets;
 mod ssh;

@@ -5,7 +5,7 @@ mod failures;
 mod refused_volume_changes;
 mod replace;
 
-use crate::run_binary::{quickstart_arguments, run_quickstart};
+use crate::cli_helpers::{quickstart_arguments, run_quickstart};
 
 #[test]
 fn a_drained_node_is_left_alone_until_it_is_resumed() {

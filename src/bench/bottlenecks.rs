@@ -1,6 +1,6 @@
 //! Finds the bottleneck of each benchmark workload, and suggests changes to the spec that would help.
 
-use super::setup::BenchSetup;
+use super::choose_parameters::BenchSetup;
 use crate::desired::Volume;
 use crate::model::{Bottleneck, Comparison, Spread, Workload, WriteLatency};
 use crate::tools::bench::Sample;

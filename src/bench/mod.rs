@@ -4,11 +4,11 @@
 //! need the lease of the node and are written to the journal.
 
 mod bottlenecks;
+mod choose_data_size;
+mod choose_parameters;
 mod error;
 mod runner;
-mod setup;
-mod size;
 
+pub(crate) use choose_parameters::{BenchOptions, BenchSetup, testbed};
 pub(crate) use error::BenchError;
 pub(crate) use runner::{BenchEvent, BenchRunner};
-pub(crate) use setup::{BenchOptions, BenchSetup, testbed};

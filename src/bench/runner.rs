@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::bottlenecks;
+use super::choose_parameters::BenchSetup;
 use super::error::BenchError;
-use super::setup::BenchSetup;
 use crate::model::{
     Allow, Benchmark, Command, Facts, Failure, Intent, NodeName, Outcome, Report, Request, Risk, Side, StepId, Verdict,
     Work, Workload,

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, ValueEnum};
 
-use super::command_hints::shell_word;
+use super::complete_suggested_commands::shell_word;
 use super::for_each_spec::{ApplyRun, Cluster, read_with_secrets, single_spec};
 use super::open_cluster::for_each_cluster;
 use super::plan::{self, PlanArgs, caption};
@@ -19,7 +19,7 @@ use crate::model::{Allow, Approval, Plan, Report, Risk, Subject, SubjectKind, Ve
 use crate::spec;
 use crate::view::compare_saved_plan::{SavedPlan, compare};
 use crate::view::json::Document;
-use crate::view::{RunView, StepStream, Ui, count, outage_history, plan_text, report};
+use crate::view::{RunView, StepStream, Ui, apply_report, count, outage_history, plan_text};
 
 /// If `apply` had to wait for a node, it also prints the outages that ended at most this long before the run.
 const RECENT: Duration = Duration::from_secs(120);
@@ -240,7 +240,7 @@ async fn suggest_experiments(ui: &mut Ui, cluster: &mut dyn Cluster) {
             (format!("Switch {node} on again:"), command(&format!("simulate boot {node}"))),
         ],
     };
-    ui.message(&format!("\n{}", report::suggestions(&suggestions, ui.message_style())));
+    ui.message(&format!("\n{}", apply_report::suggestions(&suggestions, ui.message_style())));
 }
 
 /// Prints when a node was lost, fenced, healed and a member again, if that was recent.
@@ -296,7 +296,7 @@ fn print_report(
     label: Option<&'static str>,
 ) -> Result<(), CliError> {
     let text = match output {
-        OutputFormat::Human => report::report(report, label, ui.data_style()),
+        OutputFormat::Human => apply_report::report(report, label, ui.data_style()),
         OutputFormat::Json => Document::new(report, label).text(),
     };
     Ok(ui.data(&text)?)

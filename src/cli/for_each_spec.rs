@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::LocalBoxFuture;
 use tokio::sync::watch;
 
-use super::command_hints::{SpecArguments, shell_word};
+use super::complete_suggested_commands::{SpecArguments, shell_word};
 use super::{CliError, Exit, secret_checks};
 use crate::desired::Spec;
 use crate::model::{

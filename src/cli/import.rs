@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::command_hints::SpecArguments;
+use super::complete_suggested_commands::SpecArguments;
 use super::for_each_spec::show_errors;
 use super::{CliError, Exit, OutputFormat};
 use crate::desired::{Spec, SshSpec};

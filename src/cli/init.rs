@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::command_hints::SpecArguments;
+use super::complete_suggested_commands::SpecArguments;
 use super::{CliError, Exit};
 use crate::model::ClusterName;
 use crate::spec;

@@ -5,12 +5,12 @@
 
 mod apply;
 mod bench;
-mod command_hints;
+mod complete_suggested_commands;
 mod completions;
 mod error;
 mod exit_code;
-mod explain;
-mod fence;
+mod explain_spec_key;
+mod fence_test_command;
 mod for_each_spec;
 mod import;
 mod init;
@@ -23,6 +23,8 @@ mod node;
 mod one_time_request;
 mod open_cluster;
 mod plan;
+#[cfg(feature = "simulator")]
+mod prepare_simulated_cluster;
 mod render_cluster_conf;
 mod runbook;
 mod schema;
@@ -31,8 +33,6 @@ mod service;
 mod shared_options;
 #[cfg(feature = "simulator")]
 mod simulate;
-#[cfg(feature = "simulator")]
-mod simulated_cluster;
 mod spec_argument;
 mod status;
 mod validate;
@@ -95,12 +95,12 @@ enum CliCommand {
     Service(service::ServiceArgs),
     Volume(volume::VolumeArgs),
     Node(node::NodeArgs),
-    Fence(fence::FenceArgs),
+    Fence(fence_test_command::FenceArgs),
     Bench(bench::BenchArgs),
     Runbook(runbook::RunbookArgs),
     #[cfg(feature = "simulator")]
     Simulate(simulate::SimulateArgs),
-    Explain(explain::ExplainArgs),
+    Explain(explain_spec_key::ExplainArgs),
     Schema(schema::SchemaArgs),
     Completions(completions::CompletionsArgs),
     Man(man::ManArgs),
@@ -150,12 +150,12 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
         CliCommand::Service(args) => block_on(service::run(&args, &mut ui, global)),
         CliCommand::Volume(args) => block_on(volume::run(&args, &mut ui, global)),
         CliCommand::Node(args) => block_on(node::run(&args, &mut ui, global)),
-        CliCommand::Fence(args) => block_on(fence::run(&args, &mut ui, global)),
+        CliCommand::Fence(args) => block_on(fence_test_command::run(&args, &mut ui, global)),
         CliCommand::Bench(args) => block_on(bench::run(&args, &mut ui, global)),
         CliCommand::Runbook(args) => runbook::run(&args, &mut ui),
         #[cfg(feature = "simulator")]
         CliCommand::Simulate(args) => simulate::run(&args, &mut ui, global),
-        CliCommand::Explain(args) => explain::run(&args, &mut ui),
+        CliCommand::Explain(args) => explain_spec_key::run(&args, &mut ui),
         CliCommand::Schema(args) => schema::run(&args, &mut ui),
         CliCommand::Completions(args) => completions::run(&args, &mut ui, &Cli::command()),
         CliCommand::Man(args) => man::run(&args, &mut ui, Cli::command()),

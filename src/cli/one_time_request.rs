@@ -11,7 +11,7 @@ use super::open_cluster::open;
 use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::model::{Allow, NodeName, Report, Request, Risk, Verdict, did_you_mean};
-use crate::view::{RunView, StepStream, Ui, report};
+use crate::view::{RunView, StepStream, Ui, apply_report};
 
 /// The arguments of all requests.
 #[derive(Debug, Args)]
@@ -103,8 +103,8 @@ fn confirm_node(
 /// Prints `success` if the request was completed, or else the report of the run.
 pub fn print_result(ui: &mut Ui, cluster: &dyn Cluster, report: &Report, success: &str) -> Result<Exit, CliError> {
     let text = match report.verdict {
-        Verdict::UpToDate => report::result(success, ui.data_style()),
-        _ => report::report(report, cluster.label(), ui.data_style()),
+        Verdict::UpToDate => apply_report::result(success, ui.data_style()),
+        _ => apply_report::report(report, cluster.label(), ui.data_style()),
     };
     ui.data(&text)?;
     Ok(exit_for(report.verdict))

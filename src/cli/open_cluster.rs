@@ -13,7 +13,7 @@ use futures::future::LocalBoxFuture;
 use jiff::Timestamp;
 use tokio::sync::watch;
 
-use super::command_hints::SpecArguments;
+use super::complete_suggested_commands::SpecArguments;
 use super::for_each_spec::{ApplyRun, Cluster, for_each_spec, read, state_folder};
 use super::{CliError, Exit, GlobalOptions, lease_owner};
 use crate::desired::{Spec, SshSpec, TransportSpec};
@@ -78,7 +78,7 @@ fn open_transport(spec: &Spec, spec_folder: &Path, state_folder: &Path) -> io::R
         TransportSpec::Local => Box::new(Local),
         #[cfg(feature = "simulator")]
         TransportSpec::Simulated => {
-            Box::new(super::simulated_cluster::open(spec, state_folder).map_err(io::Error::other)?)
+            Box::new(super::prepare_simulated_cluster::open(spec, state_folder).map_err(io::Error::other)?)
         }
         #[cfg(not(feature = "simulator"))]
         TransportSpec::Simulated => {

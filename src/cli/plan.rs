@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 
-use super::command_hints::shell_word;
+use super::complete_suggested_commands::shell_word;
 use super::for_each_spec::{Cluster, read, single_spec};
 use super::open_cluster::for_each_cluster;
 use super::spec_argument::SpecFileArg;

@@ -11,7 +11,7 @@ use super::for_each_spec::{read, single_spec, state_folder};
 use super::one_time_request::find_by_name;
 use super::open_cluster::create_private_folder;
 use super::spec_argument::SpecFileArg;
-use super::{CliError, Exit, GlobalOptions, completions, simulated_cluster};
+use super::{CliError, Exit, GlobalOptions, completions, prepare_simulated_cluster};
 use crate::desired::TransportSpec;
 use crate::model::NodeName;
 use crate::transport::simulated::{Machine, World, WorldFileError};
@@ -121,7 +121,7 @@ fn change_world(
     create_private_folder(&state_folder)
         .map_err(|error| CliError::new(format!("{}: {error}", state_folder.display())))?;
     let failed = |error: WorldFileError| CliError::new(error.to_string());
-    let cluster = simulated_cluster::open(&spec, &state_folder).map_err(failed)?;
+    let cluster = prepare_simulated_cluster::open(&spec, &state_folder).map_err(failed)?;
     let nodes: Vec<NodeName> = spec.nodes.keys().cloned().collect();
     let message = cluster.change(|world| change(world, &nodes)).map_err(failed)??;
     ui.message(&format!("{} (simulated): {message}\n", spec.cluster));

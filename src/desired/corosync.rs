@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::yaml_output::{OutputMap, OutputValue, choice, word};
+use super::yaml_formatter::{OutputMap, OutputValue, choice, word};
 use crate::model::{Address, Interval};
 
 /// When an unreachable node counts as lost, and when a node joins the cluster after a reboot.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::yaml_output::OutputMap;
+use super::yaml_formatter::OutputMap;
 use crate::model::NodeName;
 
 /// A failover domain: the nodes on which a service may run, and which of them it prefers. The keys have the same

@@ -10,7 +10,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 use super::free_form_options_schema;
-use super::yaml_output::{self, OutputMap};
+use super::yaml_formatter::{self, OutputMap};
 use crate::model::{AgentName, FenceDeviceName, NodeName, SecretRef};
 
 /// A device that can switch nodes off and on, such as a hypervisor, a management controller or a power switch.
@@ -88,15 +88,15 @@ impl FenceDevice {
         let Self { agent, options, secrets, plugs, per_node } = self;
         let secrets = secrets
             .iter()
-            .fold(OutputMap::default(), |map, (name, secret)| map.with(name, yaml_output::secret(secret)));
+            .fold(OutputMap::default(), |map, (name, secret)| map.with(name, yaml_formatter::secret(secret)));
         let per_node = per_node
             .iter()
-            .fold(OutputMap::default(), |map, (node, options)| map.with(node, yaml_output::options(options)));
+            .fold(OutputMap::default(), |map, (node, options)| map.with(node, yaml_formatter::options(options)));
         OutputMap::default()
             .with("agent", agent.as_str())
-            .with_any("options", yaml_output::options(options))
+            .with_any("options", yaml_formatter::options(options))
             .with_any("secrets", secrets)
-            .with_any("plugs", yaml_output::options(plugs))
+            .with_any("plugs", yaml_formatter::options(plugs))
             .with_any("perNode", per_node)
     }
 

@@ -3,6 +3,7 @@
 //! The code here never queries a node, so that observation and planning can both use it.
 
 mod absent;
+mod api_version_transport_hosts;
 pub(crate) mod conditions;
 mod corosync;
 pub(crate) mod corosync_conf;
@@ -20,18 +21,17 @@ pub(crate) mod pacemaker_ids;
 pub(crate) mod packages;
 mod rule_exceptions;
 mod rules;
-pub(crate) mod saved_spec;
 mod section_lookups;
 pub(crate) mod section_reader;
 mod services;
+pub(crate) mod spec_saved_in_cib;
 pub(crate) mod subjects;
 mod target_role;
 pub mod timing;
-mod version_and_transport;
 pub(crate) mod volume_shape;
 mod volumes;
 mod word_or_map;
-pub(crate) mod yaml_output;
+pub(crate) mod yaml_formatter;
 
 use std::collections::BTreeMap;
 
@@ -39,9 +39,10 @@ use absent::{OrAbsent, removed, with_absent};
 use schemars::JsonSchema;
 use section_reader::SectionReader;
 use serde::{Deserialize, Serialize};
-use yaml_output::{OutputMap, OutputValue, choice, names, objects};
+use yaml_formatter::{OutputMap, OutputValue, choice, names, objects};
 
 pub use absent::Absent;
+pub use api_version_transport_hosts::{ApiVersion, Hosts, SshSpec, TransportSpec};
 pub use corosync::{Algorithm, Corosync, QuorumDevice, Start, Tls};
 pub use failover_domains::FailoverDomain;
 pub use fencing::{FenceDevice, FenceLevels, Fencing};
@@ -55,7 +56,6 @@ pub use services::{
     Cidr, HealGate, Ip, Lsb, MountResource, Ocf, Operations, Postgresql, Recovery, Resource, Service, ServiceState,
     SqlDatabase, SqlRole, Systemd, Timeouts,
 };
-pub use version_and_transport::{ApiVersion, Hosts, SshSpec, TransportSpec};
 pub use volumes::{Brick, Filesystem, Profile, Volume, VolumeState};
 
 use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName, NodeName, ServiceName, VolumeName};

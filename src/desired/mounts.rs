@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::yaml_output::{OutputMap, choice, names};
+use super::yaml_formatter::{OutputMap, choice, names};
 use crate::model::{AbsPath, NodeName, VolumeName};
 
 /// A mount of a volume. If a service lists the mount, Pacemaker mounts it, and only on the node on which the service

@@ -9,7 +9,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::word_or_map::{MapReader, word_or_map};
-use super::yaml_output::{OutputMap, OutputValue};
+use super::yaml_formatter::{OutputMap, OutputValue};
 use crate::model::{Address, NodeName};
 
 /// A node of the cluster.

@@ -6,7 +6,7 @@ use super::{Filesystem, Resource, Spec, databases};
 use crate::model::{NodeName, PackageName};
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::postgresql::{self, ServerPrograms};
-use crate::tools::{corosync, fence_agents, gluster};
+use crate::tools::{corosync, fence_agent_catalog, gluster};
 
 /// The packages that GlusterFS may need, over all families of distributions.
 pub(crate) const GLUSTER: &[&str] =
@@ -68,8 +68,10 @@ fn pacemaker_needed(spec: &Spec, node: &NodeFacts) -> Vec<&'static str> {
         return Vec::new();
     }
     let debian = (node.family == Family::Debian).then_some("pacemaker-cli-utils");
-    let agents =
-        spec.fence_devices.values().map(|device| fence_agents::package(device.agent.as_str(), node.family, &node.os));
+    let agents = spec
+        .fence_devices
+        .values()
+        .map(|device| fence_agent_catalog::package(device.agent.as_str(), node.family, &node.os));
     pacemaker_common(spec)
         .chain(debian.filter(|_| spec.has_manager()))
         .chain(agents)
@@ -81,7 +83,7 @@ fn pacemaker_needed(spec: &Spec, node: &NodeFacts) -> Vec<&'static str> {
 /// All packages that Corosync, Pacemaker and the fence agents may need, in any distribution and release.
 pub(crate) fn pacemaker_candidates(spec: &Spec) -> Vec<&'static str> {
     let debian = spec.has_manager().then_some("pacemaker-cli-utils");
-    let agents = spec.fence_devices.values().flat_map(|device| fence_agents::packages(device.agent.as_str()));
+    let agents = spec.fence_devices.values().flat_map(|device| fence_agent_catalog::packages(device.agent.as_str()));
     pacemaker_common(spec).chain(debian).chain(agents).collect::<BTreeSet<_>>().into_iter().collect()
 }
 

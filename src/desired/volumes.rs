@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::free_form_options_schema;
 use super::word_or_map::{MapReader, word_or_map};
-use super::yaml_output::{self, OutputMap, OutputValue, choice, word};
+use super::yaml_formatter::{self, OutputMap, OutputValue, choice, word};
 use crate::model::{AbsPath, NodeName};
 use crate::tools::gluster_options;
 
@@ -83,7 +83,7 @@ impl Volume {
             .with_some("redundancy", *redundancy)
             .with_any("bricks", bricks.iter().map(Brick::to_yaml).collect::<OutputValue>())
             .with_some("profile", profile.as_ref().map(word))
-            .with_any("options", yaml_output::options(options))
+            .with_any("options", yaml_formatter::options(options))
             .with_some("allowRootPartition", allow_root_partition.then_some(true))
             .with_some("state", choice(state))
     }

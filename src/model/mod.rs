@@ -4,8 +4,9 @@
 //! tests build every value by hand. It imports no other module of this crate.
 
 mod approved_plan;
-mod benchmark;
+mod benchmark_report;
 mod command;
+mod desired_pacemaker_config;
 mod did_you_mean;
 mod finding;
 mod import_report;
@@ -13,13 +14,12 @@ mod key_explanation;
 mod names;
 mod node_answers;
 mod outage_history;
-mod pacemaker_config;
 mod plan;
 mod run_report;
 mod runbook;
 pub(crate) mod secret_masking;
 mod secret_ref;
-mod size;
+mod size_format;
 mod spec_duration;
 mod status;
 mod status_phases;
@@ -27,8 +27,11 @@ mod step;
 mod step_vocabulary;
 
 pub use approved_plan::Approval;
-pub use benchmark::{Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency};
+pub use benchmark_report::{Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency};
 pub use command::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Program, Query, ReadError, Script, Stdin};
+pub use desired_pacemaker_config::{
+    Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
+};
 pub use did_you_mean::{did_you_mean, nearest};
 pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPath};
 pub use import_report::{ImportReport, ImportResult, ImportedElement, Suggestion};
@@ -39,14 +42,11 @@ pub use names::{
 };
 pub use node_answers::{Answer, Facts, Observed, PendingQueries, UnknownReason};
 pub use outage_history::{Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, Reason};
-pub use pacemaker_config::{
-    Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
-};
 pub use plan::{Allow, Intent, Plan, PlannedStep, Request, StepState};
 pub use run_report::{Done, Failed, Report, RunEvent, Verdict};
 pub use runbook::{Chapter, Instruction, Runbook};
 pub use secret_ref::{SecretError, SecretRef};
-pub use size::human_size;
+pub use size_format::human_size;
 pub use spec_duration::{Interval, InvalidDuration};
 pub use status::{
     BrickStatus, FencedStatus, FencingStatus, Health, Installed, ManagerStatus, MemberStatus, MountStatus, NodeStatus,

@@ -2,7 +2,7 @@
 //!
 //! Plans and `status` share it. Nothing here creates steps or runs commands.
 
-pub(crate) mod bricks;
+pub(crate) mod brick_health;
 pub(crate) mod corosync;
 pub(crate) mod databases;
 pub(crate) mod drain_messages;

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use super::PlanContext;
 use super::pacemaker::PacemakerState;
-use crate::desired::saved_spec::SavedSpec;
+use crate::desired::spec_saved_in_cib::SavedSpec;
 use crate::desired::{FailoverDomain, Mount, MountState, Spec, check_all, mount_unit, pacemaker_ids};
 use crate::model::{
     AbsPath, Address, DomainName, FenceDeviceName, Finding, Findings, MountName, NodeName, Observed, ServiceName,

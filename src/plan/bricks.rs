@@ -12,7 +12,7 @@ use crate::model::{
     AbsPath, Cause, Difference, NodeName, Observed, Place, Risk, SpecPath, Step, SubjectState, Verb, VolumeName,
 };
 use crate::observed::PlanContext;
-use crate::observed::bricks::{full_message, is_blank, nearly_full_message};
+use crate::observed::brick_health::{full_message, is_blank, nearly_full_message};
 use crate::observed::gluster::GlusterState;
 use crate::tools::node::{self, BlockDevice, BrickDir, DeviceContent, PathKind};
 use crate::tools::{gluster, systemd};

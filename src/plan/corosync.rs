@@ -3,7 +3,7 @@
 //! Every node gets the same `corosync.conf` and key. If the spec has no section for the cluster, both programs are left
 //! alone.
 
-mod adopted;
+mod check_adopted;
 mod conditions;
 mod files;
 mod quorum_device;
@@ -13,7 +13,7 @@ mod start_members;
 #[cfg(test)]
 mod tests;
 
-use super::every_section_has_a_planner::HasPlanner;
+use super::has_planner_trait::HasPlanner;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::{Corosync, QuorumDevice};
 use crate::observed::PlanContext;
@@ -28,7 +28,7 @@ impl Planner for ClusterMembership {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         if let Some(state) = CorosyncState::observed(cx) {
             if state.is_adopted() {
-                return adopted::assess(&state, found);
+                return check_adopted::assess(&state, found);
             }
             files::assess(&state, found);
             reload_or_restart::assess(&state, found);

@@ -7,7 +7,7 @@
 mod drain;
 mod drain_obstacles;
 mod rejoin_conditions;
-mod replace;
+mod replace_node;
 mod resume;
 
 use super::planner_trait::{Assessment, Planner};
@@ -27,7 +27,7 @@ impl Planner for Maintenance {
                 resume::assess(cx, node, found);
             }
             Some(Request::Recover(..)) => resume::after_recovery(cx, found),
-            Some(Request::Replace(node)) => replace::assess(cx, node, found),
+            Some(Request::Replace(node)) => replace_node::assess(cx, node, found),
             _ => {}
         }
     }

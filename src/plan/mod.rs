@@ -7,9 +7,10 @@
 mod bricks;
 mod corosync;
 mod ensure_file;
-mod every_section_has_a_planner;
 mod fence_secret_files;
+mod has_planner_trait;
 mod heal_gate_agent;
+mod install_split_brain_guard;
 mod maintenance;
 mod mounts;
 #[cfg(test)]
@@ -21,10 +22,9 @@ mod pacemaker;
 mod planner_trait;
 mod pool;
 mod postgresql;
-mod request_filter;
 mod rgmanager;
 mod safety;
-mod split_brain_guard;
+mod steps_for_user_request;
 mod volumes;
 
 use std::borrow::Cow;
@@ -42,7 +42,7 @@ static PLANNERS: &[&dyn Planner] = &[
     &pool::Peers,
     &bricks::Bricks,
     &volumes::Volumes,
-    &split_brain_guard::SplitBrainGuard,
+    &install_split_brain_guard::SplitBrainGuard,
     &mounts::Mounts,
     &fence_secret_files::Secrets,
     &postgresql::Databases,
@@ -97,7 +97,7 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
     if let Some(rgmanager) = Rgmanager::observed(&cx) {
         rgmanager::assess(&cx, &rgmanager, &mut found);
     } else if let Some(request) = &intent.request {
-        request_filter::remove_unrelated_steps(&cx, request, &mut found);
+        steps_for_user_request::remove_unrelated_steps(&cx, request, &mut found);
     }
     #[cfg(test)]
     mutation_hooks::remove_dependency(&cx, &mut found);

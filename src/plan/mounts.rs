@@ -1,16 +1,16 @@
 //! Plans mounts of volumes: by a systemd unit on each node, or by Pacemaker where a service uses the mount.
 
-mod mount_point;
+mod immutable_mount_points;
 mod unit;
 
-use super::every_section_has_a_planner::HasPlanner;
+use super::has_planner_trait::HasPlanner;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::{Mount, MountState};
 use crate::observed::services::adopted_mounts;
 use crate::observed::{PlanContext, systemd_units};
 use unit::MountPlanner;
 
-pub(super) use mount_point::mount_points_sealed;
+pub(super) use immutable_mount_points::mount_points_sealed;
 
 pub(super) struct Mounts;
 
@@ -26,7 +26,7 @@ impl Planner for Mounts {
                 let Some(observed) = planner.observe(&units[node], found) else { continue };
                 match mount.state {
                     MountState::Mounted if cx.spec.is_managed(name) => {
-                        mount_point::assess(&planner, &observed, found);
+                        immutable_mount_points::assess(&planner, &observed, found);
                     }
                     MountState::Mounted => planner.mount(&observed, found),
                     MountState::Absent => planner.unmount(&observed, found),

@@ -4,9 +4,9 @@ mod hosts;
 
 use std::collections::BTreeMap;
 
-use super::every_section_has_a_planner::HasPlanner;
+use super::has_planner_trait::HasPlanner;
 use super::planner_trait::{Assessment, POLL, Planner};
-use super::{postgresql, split_brain_guard};
+use super::{install_split_brain_guard, postgresql};
 use crate::desired::{Hosts, Node, conditions, packages, subjects};
 use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, SpecPath, Step, UnknownReason, Verb};
 use crate::observed::pacemaker::is_standby;
@@ -176,7 +176,7 @@ fn glusterd(cx: &PlanContext<'_>, name: &NodeName, units: &Units, found: &mut As
     if unit.active() && unit.enabled {
         return;
     }
-    if let Some(blocked) = split_brain_guard::why_not_started(cx, name).filter(|_| !unit.active()) {
+    if let Some(blocked) = install_split_brain_guard::why_not_started(cx, name).filter(|_| !unit.active()) {
         return found.add_step(blocked.provides(condition));
     }
     let verb = if unit.active() { "enable" } else { "start" };

@@ -15,7 +15,7 @@ mod desired_services;
 mod drain_checks;
 mod heal_gate_steps;
 mod impact;
-mod recover;
+mod recover_from_one_replica;
 mod requests;
 mod running_cluster;
 #[cfg(test)]
@@ -24,7 +24,7 @@ mod transaction;
 
 use std::collections::BTreeSet;
 
-use super::every_section_has_a_planner::HasPlanner;
+use super::has_planner_trait::HasPlanner;
 use super::maintenance;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::{

@@ -9,7 +9,7 @@ mod data_directory;
 mod disable_default_server;
 mod reload_or_restart;
 mod roles_and_databases;
-mod same_version;
+mod same_versions_and_uid;
 #[cfg(test)]
 mod tests;
 

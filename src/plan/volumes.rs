@@ -6,7 +6,7 @@ mod planner;
 mod reshape;
 mod steps;
 
-use super::every_section_has_a_planner::HasPlanner;
+use super::has_planner_trait::HasPlanner;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::Volume;
 use crate::model::{Observed, Place, VolumeName};

@@ -13,7 +13,7 @@ use crate::observed::omitted_from_spec::OmittedObjects;
 use crate::observed::pacemaker::is_standby;
 use crate::observed::rgmanager::Rgmanager;
 use crate::observed::systemd_units::{self, Units};
-use crate::observed::{PlanContext, bricks, databases, drain_messages};
+use crate::observed::{PlanContext, brick_health, databases, drain_messages};
 use crate::tools::gluster::{self, PeerState, Pool};
 use crate::tools::mounts;
 
@@ -113,7 +113,7 @@ fn brick_statuses(
             volume: volume.clone(),
             node: brick.node.clone(),
             path: brick.path.clone(),
-            online: served.map(|dir| dir.process.is_some() && !bricks::is_unresponsive(cx, &brick.node, dir)),
+            online: served.map(|dir| dir.process.is_some() && !brick_health::is_unresponsive(cx, &brick.node, dir)),
             pid: served.and_then(|dir| dir.process),
             pending: served.and_then(|dir| dir.pending),
             free: filesystem.map(|dir| dir.free_kib * 1024),
@@ -154,7 +154,7 @@ fn volume_status(
         },
         state,
         heal_pending,
-        split_brain: checked.and_then(|pending| bricks::split_brain_entries(cx, gluster, name, pending)),
+        split_brain: checked.and_then(|pending| brick_health::split_brain_entries(cx, gluster, name, pending)),
     }
 }
 
@@ -223,7 +223,7 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
         }
         if let Some(pending) = volume.heal_pending.filter(|pending| *pending > 0) {
             degraded.push(format!("volume {} has {pending} entries to heal", volume.name));
-            degraded.extend(bricks::split_brain_message(&volume.name, volume.split_brain));
+            degraded.extend(brick_health::split_brain_message(&volume.name, volume.split_brain));
             let desired = &cx.spec.volumes[&volume.name];
             let own: Vec<&BrickStatus> = status.bricks.iter().filter(|brick| brick.volume == volume.name).collect();
             if let Some(split_brain) = mutual_staleness(&volume.name, desired, &own) {
@@ -277,8 +277,8 @@ fn add_brick_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut 
             _ => {}
         }
         if let Some(dir) = gluster.brick_dir(node, path.as_str()) {
-            degraded.extend(bricks::full_message(node, path.as_str(), dir));
-            status.notices.extend(bricks::nearly_full_message(node, path.as_str(), dir));
+            degraded.extend(brick_health::full_message(node, path.as_str(), dir));
+            status.notices.extend(brick_health::nearly_full_message(node, path.as_str(), dir));
         }
     }
 }
@@ -289,7 +289,7 @@ fn unwritable(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeName) -
     let desired = &cx.spec.volumes[name];
     let has_room = |brick: &&Brick| {
         let dir = gluster.brick_dir(&brick.node, brick.path.as_str());
-        dir.is_none_or(|dir| bricks::full_message(&brick.node, brick.path.as_str(), dir).is_none())
+        dir.is_none_or(|dir| brick_health::full_message(&brick.node, brick.path.as_str(), dir).is_none())
     };
     let needed = desired.client_quorum().unwrap_or(1);
     let mut sets = gluster.bricks(name, desired).chunks(desired.set_size());

@@ -14,16 +14,16 @@
 //! `cargo test` runs a few seeds of each test, `tests/gate` runs 2,000, and `tests/soak/simulation` runs any number.
 
 mod adoption;
-mod approval;
 pub(crate) mod cluster_gen;
 mod command_safety;
 mod compare_clusters;
 mod deleted_spec_lines;
 pub(crate) mod harness;
 mod heal_gate;
-mod maintenance;
 mod mutants;
+mod node_drain_and_replace;
 mod omitted_from_spec;
+mod only_approved_steps_run;
 mod pacemaker_gen;
 mod scenario;
 mod seeds;

@@ -5,7 +5,7 @@
 
 pub mod bench;
 pub mod corosync;
-pub mod fence_agents;
+pub mod fence_agent_catalog;
 pub mod gluster;
 pub mod gluster_options;
 pub mod heal_gate;

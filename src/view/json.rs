@@ -104,7 +104,7 @@ fn text(value: &impl Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{benchmark, import, outage_history, plan_text, report, status};
+    use super::super::{apply_report, benchmark, import, outage_history, plan_text, status};
     use super::*;
     use crate::model::ServicePhase;
 
@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn the_report_schema_is_up_to_date() {
-        let document = Document::new(report::tests::sample_report(), None);
+        let document = Document::new(apply_report::tests::sample_report(), None);
         assert_schema("report", &report_schema(), &document.text());
     }
 

@@ -3,6 +3,7 @@
 //! Data goes to standard output. Progress, questions and errors go to standard error. The text view and the JSON view
 //! of a value are made from the same value, so they have the same content.
 
+pub mod apply_report;
 pub mod benchmark;
 pub mod compare_saved_plan;
 pub mod diagnostics;
@@ -17,7 +18,6 @@ mod plan_overview;
 mod plan_symbols;
 pub mod plan_text;
 mod progress;
-pub mod report;
 pub mod runbook;
 pub mod status;
 pub mod status_page;

@@ -7,7 +7,7 @@
 //! `BRICKLAYER_RECORD=1 cargo test conformance:: -- --ignored`.
 
 mod clusters;
-mod command_list;
+mod command_list_parser;
 mod normalize;
 mod transcript;
 
@@ -18,7 +18,7 @@ use std::process::{Command as Process, Stdio};
 use bricklayer::tools::scripts;
 
 use self::clusters::{LAB, LabCluster, SimulatedCluster};
-use self::command_list::{CLUSTER_MANAGER, CommandList, ListLine, STORAGE};
+use self::command_list_parser::{CLUSTER_MANAGER, CommandList, ListLine, STORAGE};
 
 /// The environment variable with the directory of the lab (real test nodes). The test sets it when it reruns itself on
 /// the host that manages those nodes.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bricklayer::model::{Command, Lease, NodeName, Outcome, Output, Program};
 
 use super::clusters::ComparedCluster;
-use super::command_list::{EPOCH, LineAction, ListLine};
+use super::command_list_parser::{EPOCH, LineAction, ListLine};
 use super::normalize::OutputNormalizer;
 
 /// How many times a wait in a conformance test polls before it gives up, at intervals of [`ATTEMPT_INTERVAL`].

@@ -14,6 +14,9 @@ readonly MASKED_UNITS=(nftables.service pcsd.service libvirtd.service virtlogd.s
   apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer
   man-db.timer)
 
+# For sshd. Its default key exchange took a twentieth of the processor time of all tests.
+readonly KEY_EXCHANGE='KexAlgorithms curve25519-sha256'
+
 node_dir() { printf '%s/nodes/%s' "$LAB_DIR" "$1"; }
 node_machine() { printf '%s-%s' "$LAB_NAME" "$1"; }
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::run_binary::{QUICKSTART, quickstart_arguments, run, run_quickstart, stdout_on_one_line};
+use crate::cli_helpers::{QUICKSTART, quickstart_arguments, run, run_quickstart, stdout_on_one_line};
 
 const RECOVER: [&str; 7] = ["service", "recover", "db", "--from", "node01", "--off", "node02"];
 

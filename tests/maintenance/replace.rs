@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use crate::run_binary::run;
+use crate::cli_helpers::run;
 
 /// A simulated cluster whose spec the test edits.
 pub(super) struct EditableCluster {

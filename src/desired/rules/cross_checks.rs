@@ -4,9 +4,9 @@
 //! A violation loses data or causes an unnecessary outage, so the messages show the calculation.
 
 mod database_volume;
-mod timeouts;
+mod operation_timeouts;
 
-use super::exceptions;
+use super::downgrade_excepted_errors;
 use crate::desired::timing::{self, FenceTimes, MAX_PING_TIMEOUT, Seconds};
 use crate::desired::{FailoverDomain, HealGate, Resource, Service, Spec, Start, Volume};
 use crate::model::{DomainName, Finding, Findings, ServiceName, SpecPath, VolumeName};
@@ -35,7 +35,7 @@ pub(crate) fn check_measured(spec: &Spec, times: &FenceTimes, findings: &mut Fin
     let is_known =
         |finding: &Finding| by_default.0.iter().any(|other| (other.code, &other.path) == (finding.code, &finding.path));
     measured.0.retain(|finding| !is_known(finding));
-    exceptions::apply(spec, &mut measured);
+    downgrade_excepted_errors::apply(spec, &mut measured);
     findings.0.append(&mut measured.0);
 }
 
@@ -46,7 +46,7 @@ fn check_times(spec: &Spec, times: &FenceTimes, findings: &mut Findings) {
     }
     check_token(spec, times, findings);
     for (name, service) in spec.present_services() {
-        timeouts::check(spec, (name, service), times, &SpecPath::of(["services"]).at(name), findings);
+        operation_timeouts::check(spec, (name, service), times, &SpecPath::of(["services"]).at(name), findings);
     }
 }
 

@@ -9,7 +9,7 @@ use super::nodes;
 use crate::desired::timing::{self, Seconds};
 use crate::desired::{FenceDevice, Spec};
 use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath, did_you_mean};
-use crate::tools::fence_agents;
+use crate::tools::fence_agent_catalog;
 
 /// Fence device options that a spec must not set, because bricklayer or Pacemaker sets them.
 const RESERVED_OPTIONS: &[&str] =
@@ -47,7 +47,7 @@ pub(super) fn check(spec: &Spec, (name, device): (&FenceDeviceName, &FenceDevice
     check_plugs(spec, device, path, findings);
     check_per_node(spec, device, path, findings);
     check_location(spec, device, path, findings);
-    if let Some(metadata) = fence_agents::metadata(device.agent.as_str()) {
+    if let Some(metadata) = fence_agent_catalog::metadata(device.agent.as_str()) {
         let mut of_agent = Findings::default();
         check_fence_options(name, device, &metadata, &mut of_agent);
         // An invalid option is reported only once.
@@ -60,8 +60,9 @@ pub(super) fn check(spec: &Spec, (name, device): (&FenceDeviceName, &FenceDevice
 fn check_agent(agent: &str, path: SpecPath, findings: &mut Findings) {
     let is_word = |rest: &str| !rest.is_empty() && rest.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
     if agent.strip_prefix("fence_").is_some_and(is_word) {
-        if !fence_agents::names().any(|known| known == agent) {
-            let hint = did_you_mean(agent, fence_agents::names(), "`ls /usr/sbin/fence_*` on a node lists all agents");
+        if !fence_agent_catalog::names().any(|known| known == agent) {
+            let hint =
+                did_you_mean(agent, fence_agent_catalog::names(), "`ls /usr/sbin/fence_*` on a node lists all agents");
             findings.warn(path, "unknown-fence-agent", format!("Debian 12 and 13 have no fence agent `{agent}`"), hint);
         }
         return;

@@ -5,7 +5,7 @@
 pub(super) mod agent_options;
 mod corosync;
 mod cross_checks;
-mod exceptions;
+mod downgrade_excepted_errors;
 mod failover_domains;
 mod fence_device;
 mod fence_options;
@@ -56,6 +56,6 @@ pub fn check_all(spec: &Spec) -> Findings {
     for check in RULES {
         check(spec, &mut findings);
     }
-    exceptions::apply(spec, &mut findings);
+    downgrade_excepted_errors::apply(spec, &mut findings);
     findings
 }

@@ -7,7 +7,7 @@ use crate::model::{Difference, NodeName, Place, Step, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::systemd_units;
 use crate::plan::planner_trait::Assessment;
-use crate::plan::{ensure_file, split_brain_guard};
+use crate::plan::{ensure_file, install_split_brain_guard};
 use crate::tools::join_after_heal::{self, JoinUnit, SCRIPT_FILE, UNIT, UNIT_FILE};
 use crate::tools::{node, systemd};
 
@@ -58,7 +58,7 @@ fn enable(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
         found.add_step(step);
     }
     let unit = membership.unit(UNIT);
-    if unit.enabled && (!unit.needs_reload || split_brain_guard::reloads_systemd(node, found)) {
+    if unit.enabled && (!unit.needs_reload || install_split_brain_guard::reloads_systemd(node, found)) {
         return;
     }
     let summary = format!("enable {UNIT} on {node}");

@@ -10,8 +10,8 @@ use crate::model::{
     Cause, Condition, Difference, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::corosync::waiting_for_all;
+use crate::plan::install_split_brain_guard;
 use crate::plan::planner_trait::Assessment;
-use crate::plan::split_brain_guard;
 use crate::tools::corosync::stop_waiting;
 use crate::tools::pacemaker;
 
@@ -47,9 +47,9 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut 
                 .provides(conditions::member_joined(cluster.cx.spec, waiter)),
         );
     }
-    let alone = split_brain_guard::nodes_waiting_for(cluster.cx, node);
+    let alone = install_split_brain_guard::nodes_waiting_for(cluster.cx, node);
     for waiter in &alone {
-        let step = split_brain_guard::serve_without(waiter, node);
+        let step = install_split_brain_guard::serve_without(waiter, node);
         found.add_step(
             step.at_risk(Risk::Destructive, format!("changes that only {node} has are missing")).provides(off(node)),
         );

@@ -1,7 +1,7 @@
 //! The configuration that Pacemaker should have according to the spec.
 
 use super::{adopted, desired_fencing, desired_services};
-use crate::desired::saved_spec::SavedSpec;
+use crate::desired::spec_saved_in_cib::SavedSpec;
 use crate::model::PacemakerConfig;
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use super::defer_new_services::Stage;
 use super::running_cluster::{POLL, RunningCluster};
-use super::{await_resources, confirm_off, desired_services, heal_gate_steps, recover};
+use super::{await_resources, confirm_off, desired_services, heal_gate_steps, recover_from_one_replica};
 use crate::desired::heal_gates::strict_volumes;
-use crate::desired::saved_spec::SavedSpec;
+use crate::desired::spec_saved_in_cib::SavedSpec;
 use crate::desired::{Spec, conditions, subjects, timing};
 use crate::model::{
     Cause, Difference, Hazard, Lane, NodeName, Place, Request, Risk, ServiceName, Step, Subject, SubjectKind, Verb,
@@ -24,7 +24,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
     match request {
         Request::Fence(node, since) => return fence(cluster, node, since.as_deref(), found),
         Request::ConfirmOff(node) => return confirm_off::assess(cluster, node, found),
-        Request::Recover(name, from) => return recover::assess(cluster, name, from, found),
+        Request::Recover(name, from) => return recover_from_one_replica::assess(cluster, name, from, found),
         Request::Measured(node, ms) => return save_fence_time(cluster, node, *ms, found),
         Request::Forget(name) => return forget(cluster, name, found),
         // `maintenance` plans these, with their steps for Pacemaker.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::same_version;
+use super::same_versions_and_uid;
 use crate::desired::{Brick, Mount, Volume, conditions, subjects};
 use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Step, UnknownReason, Verb};
 use crate::observed::databases::{DataOnBricks, Database, data_on_bricks};
@@ -17,7 +17,7 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
     let Some(volume) = database.cx.spec.volumes.get(&mount.volume) else { return };
     // All queries first, so that they need one round trip.
     let (data, saved) = (data_on_bricks(database.cx, volume, below), database.saved_identifier());
-    let difference = same_version::difference(database);
+    let difference = same_versions_and_uid::difference(database);
     let (data, saved) = match (data, saved) {
         (Some(data), Ok(saved)) => (data, saved),
         (_, Err(why)) if why != UnknownReason::NotAsked => {

@@ -10,7 +10,7 @@ use crate::desired::{Brick, VolumeState, conditions, volume_shape};
 use crate::model::{
     Cause, Difference, Hazard, NodeName, Observed, Request, Risk, Step, SubjectState, UnknownReason, Verb,
 };
-use crate::observed::bricks;
+use crate::observed::brick_health;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units;
 use crate::plan::planner_trait::{Assessment, POLL};
@@ -209,7 +209,7 @@ impl VolumePlanner<'_> {
         let dead: Vec<&Brick> = self
             .existing_bricks()
             .filter(|b| self.gluster.brick_dir(&b.node, b.path.as_str()).is_some_and(|dir| dir.process.is_none()))
-            .filter(|b| !bricks::needs_filling(self.cx, self.gluster, b))
+            .filter(|b| !brick_health::needs_filling(self.cx, self.gluster, b))
             .collect();
         let missing = self.missing_brick_count(there);
         if missing == 0 {
@@ -280,13 +280,14 @@ impl VolumePlanner<'_> {
         let pending = volume_shape::entries_to_heal(volume_shape::of_existing(there), &counts);
         let all_served = dirs.iter().all(|dir| dir.is_some_and(|dir| dir.process.is_some()));
         let whole = pending == 0 && all_served && bricks.len() == there.bricks.len();
-        if whole && !bricks.iter().any(|brick| bricks::awaits_heal_list(self.cx, self.gluster, self.name, brick)) {
+        if whole && !bricks.iter().any(|brick| brick_health::awaits_heal_list(self.cx, self.gluster, self.name, brick))
+        {
             return found.met(conditions::volume_healed(self.name));
         }
         let summary = format!("volume {} to heal", self.name);
         let split_brain =
-            all_served.then(|| bricks::split_brain_entries(self.cx, self.gluster, self.name, pending)).flatten();
-        if let Some(because) = bricks::split_brain_message(self.name, split_brain) {
+            all_served.then(|| brick_health::split_brain_entries(self.cx, self.gluster, self.name, pending)).flatten();
+        if let Some(because) = brick_health::split_brain_message(self.name, split_brain) {
             let hint = format!("resolve them first: `gluster volume heal {} info split-brain` lists them", self.name);
             let step = Step::blocked(&self.subject(), Verb::Heal, summary, Cause::Refused, because, hint);
             return found.add_step(step.provides(conditions::volume_healed(self.name)));
@@ -322,11 +323,11 @@ impl VolumePlanner<'_> {
         sets.flatten().filter(|brick| !lists(brick)).find_map(|brick| {
             let (node, dir) = self.brick_dir(brick)?;
             let path = brick.path.as_str();
-            if let Some(because) = bricks::full_message(node, path, dir).filter(|_| dir.free_kib < HEALABLE_KIB) {
+            if let Some(because) = brick_health::full_message(node, path, dir).filter(|_| dir.free_kib < HEALABLE_KIB) {
                 let hint = "free space on its file system, or grow it; the heal then continues automatically";
                 return Some((Cause::Refused, because, hint.to_owned()));
             }
-            let process = dir.process.filter(|_| bricks::is_unresponsive(self.cx, node, dir))?;
+            let process = dir.process.filter(|_| brick_health::is_unresponsive(self.cx, node, dir))?;
             let hint = format!("run `kill -9 {process}` on {node}, then `bricklayer apply` to start the brick again");
             // A busy brick may only be slow to accept a connection, so this is checked again.
             Some((Cause::Unknown, format!("brick {node}:{path} does not answer"), hint))

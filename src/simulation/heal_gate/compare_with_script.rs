@@ -9,7 +9,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use super::fixture::{BRICK, Fixture, GATE, MOUNT_POINT, NODES, STORAGE_NETWORK};
-use super::run::cib_of;
+use super::random_fault_run::cib_of;
 use crate::simulation::node;
 use crate::simulation::seeds::Rng;
 use crate::tools::scripts::HEALGATE;

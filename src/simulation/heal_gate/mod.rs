@@ -12,14 +12,14 @@
 mod compare_with_script;
 mod faults;
 mod fixture;
-mod run;
+mod random_fault_run;
+mod simulated_clients;
 mod takeover_deadline;
-mod volume_clients;
 
 use std::sync::Mutex;
 
 use fixture::Fixture;
-use run::{FaultRun, FencingMode};
+use random_fault_run::{FaultRun, FencingMode};
 
 use super::harness;
 use super::seeds::{self, check_seeds, check_seeds_up_to};
@@ -84,7 +84,7 @@ fn the_comparison_with_the_script_covers_every_rule_of_the_heal_gate() {
 /// The agent's parameter `patience`: the deadline for fencing, after which a lost node may have written alone.
 fn fencing_deadline_ms(sim: &Simulated) -> u64 {
     let world = sim.world();
-    let config = run::cib_of(&world, fixture::NODES[0]).expect("Pacemaker runs").configuration.config();
+    let config = random_fault_run::cib_of(&world, fixture::NODES[0]).expect("Pacemaker runs").configuration.config();
     let agent =
         config.primitives().find(|primitive| primitive.id == fixture::GATE).expect("the heal gate is configured");
     agent.parameters["patience"].parse().expect("the value is a number")

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::fixture::{NODES, STORAGE_NETWORK, other};
-use super::run::{cib_of, has_joined, sees_other};
+use super::random_fault_run::{cib_of, has_joined, sees_other};
 use crate::simulation::node;
 use crate::transport::simulated::World;
 

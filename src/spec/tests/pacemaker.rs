@@ -2,9 +2,9 @@
 //! the findings.
 
 mod cross_checks;
+mod derived_timeouts;
 mod fencing;
 mod services;
-mod timing;
 
 use super::*;
 

@@ -2,7 +2,7 @@
 //! Only two of them run at a time.
 
 pub mod failover;
-pub mod heal_gate;
+pub mod heal_gate_edge_cases;
 pub mod maintenance;
 pub mod partition;
 pub mod power_cuts;

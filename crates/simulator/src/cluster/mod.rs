@@ -13,7 +13,6 @@ mod crm_attribute;
 mod crm_mon;
 mod crm_simulate;
 mod crm_verify;
-mod database;
 mod fencing;
 mod heal_gate;
 mod heal_gate_lost_replica;
@@ -22,6 +21,7 @@ mod join_after_heal;
 mod pacemaker;
 mod pacemaker_tools;
 mod postgresql_catalog;
+mod postgresql_data_dir;
 mod qdevice;
 mod resource_agents;
 mod resource_operations;
@@ -78,16 +78,16 @@ pub fn program(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "seed-cib" => (setup_scripts::seed_cib, None),
         "write-secret" => (setup_scripts::write_secret, None),
         "check-secret" => (setup_scripts::check_secret, None),
-        "query-database" => (database::query_database, None),
-        "query-control" => (database::query_control, None),
-        "make-database" => (database::make_database, None),
-        "query-server" => (database::query_server, None),
+        "query-database" => (postgresql_data_dir::query_database, None),
+        "query-control" => (postgresql_data_dir::query_control, None),
+        "make-database" => (postgresql_data_dir::make_database, None),
+        "query-server" => (postgresql_data_dir::query_server, None),
         "query-catalog" => (postgresql_catalog::query_catalog, None),
         "check-settings" => (postgresql_catalog::check_settings, None),
         "check-password" => (postgresql_catalog::check_password, None),
         "set-role-password" => (postgresql_catalog::set_role_password, None),
         "set-database-owner" => (postgresql_catalog::set_database_owner, None),
-        "runuser" => (database::runuser, None),
+        "runuser" => (postgresql_data_dir::runuser, None),
         "ip" => (ip_command::ip, None),
         _ => return None,
     })

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::database;
+use super::postgresql_data_dir;
 use super::state::{DataDirectory, StartedResource};
 use crate::call_and_output::{Call, failed, printed, silent};
 use crate::world::World;
@@ -26,7 +26,7 @@ pub fn query_catalog(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     };
     let Some(server) = server(world, at, port) else { return refused(port) };
     let text = world.nodes[at].files.get(*file).map_or("", |file| file.text.as_str());
-    let database = server.parameters.get("pgdata").and_then(|data| database::database_at(world, at, data));
+    let database = server.parameters.get("pgdata").and_then(|data| postgresql_data_dir::database_at(world, at, data));
     let included = database.map_or("", |database| &database.config);
     let [started, now] = [&server.config, text].map(|text| settings(&[included, text].concat()));
     let line = |(name, default): (&str, &str)| {
@@ -78,7 +78,7 @@ pub fn check_settings(_: &mut World, _: &NodeName, call: &Call<'_>) -> Output {
 pub fn check_password(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [_user, _bin, port, role] = call.args else { return failed(2, "check-password: USER BIN PORT ROLE\n") };
     let Some(server) = server(world, at, port) else { return refused(port) };
-    let database = server.parameters.get("pgdata").and_then(|data| database::database_at(world, at, data));
+    let database = server.parameters.get("pgdata").and_then(|data| postgresql_data_dir::database_at(world, at, data));
     let stored = database.and_then(|database| database.roles.get(*role));
     printed(if stored.map(String::as_str) == Some(call.stdin.trim_end()) { "same\n" } else { "differs\n" })
 }
@@ -99,7 +99,7 @@ pub fn set_database_owner(world: &mut World, at: &NodeName, call: &Call<'_>) -> 
         return failed(2, "set-database-owner: USER BIN PORT DATABASE OWNER\n");
     };
     let data = server(world, at, port).and_then(|server| server.parameters.get("pgdata"));
-    let database = data.and_then(|data| database::database_at(world, at, data));
+    let database = data.and_then(|data| postgresql_data_dir::database_at(world, at, data));
     if database.is_some_and(|database| !database.roles.contains_key(*owner)) {
         return failed(3, format!("ERROR:  role \"{owner}\" does not exist\n"));
     }
@@ -110,7 +110,10 @@ pub fn set_database_owner(world: &mut World, at: &NodeName, call: &Call<'_>) -> 
 fn change(world: &mut World, at: &NodeName, port: &str, change: impl FnOnce(&mut DataDirectory)) -> Output {
     let data = server(world, at, port).and_then(|server| server.parameters.get("pgdata"));
     let location = data.and_then(|data| {
-        Some((database::volume_at(world, at, data)?, database::database_at(world, at, data)?.clone()))
+        Some((
+            postgresql_data_dir::volume_at(world, at, data)?,
+            postgresql_data_dir::database_at(world, at, data)?.clone(),
+        ))
     });
     let Some(((name, below), before)) = location else { return refused(port) };
     let mut after = before.clone();
@@ -120,7 +123,7 @@ fn change(world: &mut World, at: &NodeName, port: &str, change: impl FnOnce(&mut
         if world.write_files(&name, 1).is_err() {
             return failed(3, "ERROR:  could not write to file: Read-only file system\n");
         }
-        database::store_database(world, at, &volume, &below, &after);
+        postgresql_data_dir::store_database(world, at, &volume, &below, &after);
     }
     silent()
 }
@@ -131,7 +134,7 @@ fn server<'a>(world: &'a World, at: &NodeName, port: &str) -> Option<&'a Started
         resource.agent == "pgsql" && resource.parameters.get("pgport").map_or("5432", String::as_str) == port
     };
     let server = world.nodes[at].resources.values().find(listens)?;
-    database::volume_at(world, at, server.parameters.get("pgdata")?)?;
+    postgresql_data_dir::volume_at(world, at, server.parameters.get("pgdata")?)?;
     Some(server)
 }
 

@@ -1,8 +1,8 @@
 //! Simulates what resource and fence agents do on a node: they start and stop addresses, mounts, databases and units.
 
 use super::cib_config::CibPrimitive;
-use super::database;
 use super::fencing::missing_agent;
+use super::postgresql_data_dir;
 use super::state::{OperationKind, StartedResource, rc};
 use crate::disks::{ActiveMount, is_below};
 use crate::node::Active;
@@ -102,7 +102,10 @@ pub fn is_running(world: &World, at: &NodeName, primitive: &CibPrimitive) -> boo
         ("ocf", "pgsql") => {
             // Without its volume, the server process exists but does not answer.
             node.resources.get(&primitive.id).is_some_and(|resource| {
-                resource.parameters.get("pgdata").is_some_and(|data| database::volume_at(world, at, data).is_some())
+                resource
+                    .parameters
+                    .get("pgdata")
+                    .is_some_and(|data| postgresql_data_dir::volume_at(world, at, data).is_some())
             })
         }
         ("systemd", unit) => {
@@ -148,11 +151,13 @@ fn database(world: &World, at: &NodeName, primitive: &CibPrimitive) -> AgentResu
     let get = |name: &str| primitive.parameters.get(name).cloned();
     let pgctl = get("pgctl").unwrap_or_else(|| "/usr/bin/pg_ctl".to_owned());
     let is_our_wrapper = pgctl.starts_with("/usr/local/");
-    if database::postgresql(world, at).is_none() || (is_our_wrapper && !world.nodes[at].files.contains_key(&pgctl)) {
+    if postgresql_data_dir::postgresql(world, at).is_none()
+        || (is_our_wrapper && !world.nodes[at].files.contains_key(&pgctl))
+    {
         return (rc::INSTALLED, format!("Setup problem: couldn't find command: {pgctl}"));
     }
     let data = get("pgdata").unwrap_or_else(|| "/var/lib/pgsql/data".to_owned());
-    if database::database_at(world, at, &data).is_none() {
+    if postgresql_data_dir::database_at(world, at, &data).is_none() {
         return (rc::INSTALLED, format!("Configuration file {data}/postgresql.conf doesn't exist"));
     }
     // PostgreSQL's packaged unit uses the same port.

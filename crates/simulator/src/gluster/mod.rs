@@ -13,7 +13,7 @@ mod rebalance;
 mod remove_brick;
 mod replace_brick;
 mod reset_brick;
-mod start_stop;
+mod start_stop_delete;
 mod status;
 mod transaction;
 mod xml;
@@ -71,13 +71,13 @@ fn volume(world: &mut World, at: &NodeName, verb: &str, rest: &[&str]) -> Option
         ("remove-brick", words) => remove_brick::remove_brick(world, at, words),
         ("reset-brick", words) => reset_brick::reset_brick(world, at, words),
         ("replace-brick", words) => replace_brick::replace_brick(world, at, words),
-        ("start", [volume]) => start_stop::start(world, at, volume, false),
-        ("start", [volume, "force"]) => start_stop::start(world, at, volume, true),
-        ("stop", [volume]) => start_stop::stop(world, at, volume, false),
-        ("stop", [volume, "force"]) => start_stop::stop(world, at, volume, true),
+        ("start", [volume]) => start_stop_delete::start(world, at, volume, false),
+        ("start", [volume, "force"]) => start_stop_delete::start(world, at, volume, true),
+        ("stop", [volume]) => start_stop_delete::stop(world, at, volume, false),
+        ("stop", [volume, "force"]) => start_stop_delete::stop(world, at, volume, true),
         ("rebalance", [volume, "fix-layout", "start"]) => rebalance::fix_layout(world, at, volume),
         ("rebalance", [volume, "status"]) => rebalance::status(world, at, volume),
-        ("delete", [volume]) => start_stop::delete(world, at, volume),
+        ("delete", [volume]) => start_stop_delete::delete(world, at, volume),
         ("set", [volume, "group", group]) => options::set_group(world, at, volume, group),
         ("set", [volume, pairs @ ..]) => options::set(world, at, volume, pairs),
         ("reset", [volume]) => options::reset(world, at, volume, None),

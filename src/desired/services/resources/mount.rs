@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
-use crate::desired::yaml_output::OutputMap;
+use crate::desired::yaml_formatter::OutputMap;
 use crate::model::{Agent, MountName, NodeName, ResourceId, ServiceName};
 use crate::tools::mounts::BACKUP_SERVERS;
 use crate::tools::xml::Element;

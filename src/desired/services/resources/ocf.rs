@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts};
 use crate::desired::free_form_options_schema;
 use crate::desired::rules::agent_options;
-use crate::desired::yaml_output::{self, OutputMap};
+use crate::desired::yaml_formatter::{self, OutputMap};
 use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
 use crate::tools::rgmanager_mappings::counterpart_of_agent;
 use crate::tools::xml::Element;
@@ -82,7 +82,7 @@ impl ResourceType for Ocf {
     fn to_yaml(&self) -> OutputMap {
         OutputMap::default()
             .with("agent", self.agent.as_str())
-            .with_any("parameters", yaml_output::options(&self.parameters))
+            .with_any("parameters", yaml_formatter::options(&self.parameters))
     }
 
     fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {

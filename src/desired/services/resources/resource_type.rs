@@ -9,7 +9,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::desired::word_or_map::{MapReader, word_or_map};
-use crate::desired::yaml_output::{OutputMap, OutputValue};
+use crate::desired::yaml_formatter::{OutputMap, OutputValue};
 use crate::desired::{Mount, Node, Volume};
 use crate::model::{
     Agent, AgentName, Findings, Interval, MountName, NodeName, PackageName, ServiceName, SpecPath, VolumeName,

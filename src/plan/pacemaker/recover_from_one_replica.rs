@@ -17,7 +17,7 @@ use crate::model::{
 use crate::observed::gluster::GlusterState;
 use crate::observed::{databases, heal_gate_state};
 use crate::plan::planner_trait::Assessment;
-use crate::plan::{heal_gate_agent, split_brain_guard};
+use crate::plan::{heal_gate_agent, install_split_brain_guard};
 use crate::tools::{gluster, pacemaker};
 
 /// A volume of the service being recovered, with the bricks that `service recover` discards.
@@ -89,7 +89,7 @@ fn lost_bricks<'a>(
     for set in gluster.bricks(name, volume).chunks(volume.set_size()) {
         let (kept, lost): (Vec<&Brick>, Vec<&Brick>) = set.iter().partition(|brick| brick.node == *from);
         for brick in lost.into_iter().filter(|brick| gluster.has_brick(name, brick)) {
-            let has_diverged = kept.iter().any(|kept| split_brain_guard::have_diverged(gluster, brick, kept));
+            let has_diverged = kept.iter().any(|kept| install_split_brain_guard::have_diverged(gluster, brick, kept));
             bricks.push(LostBrick { brick, has_diverged });
         }
     }

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::faults;
 use super::fixture::{Fixture, GATE, MOUNT_POINT, NODES, VOLUME, other};
+use super::simulated_clients::{SimulatedClient, is_blamed, reachable_bricks};
 use super::takeover_deadline::Takeover;
-use super::volume_clients::{SimulatedClient, is_blamed, reachable_bricks};
 use crate::simulation::node;
 use crate::simulation::seeds::Rng;
 use crate::transport::simulated::{CibCopy, Simulated, World};

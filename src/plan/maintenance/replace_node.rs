@@ -17,7 +17,7 @@ use crate::model::{
     UnknownReason, Verb, VolumeName,
 };
 use crate::observed::PlanContext;
-use crate::observed::bricks::{awaits_heal_list, needs_filling};
+use crate::observed::brick_health::{awaits_heal_list, needs_filling};
 use crate::observed::gluster::GlusterState;
 use crate::plan::planner_trait::Assessment;
 use crate::plan::volumes;

@@ -1,7 +1,7 @@
 //! Decides from the observed state where a benchmark runs, with which workloads and how much data.
 
+use super::choose_data_size;
 use super::error::BenchError;
-use super::size;
 use crate::desired::{Mount, Resource, Spec, databases};
 use crate::model::{Effort, NodeName, Observed, ServiceName, UnknownReason, VolumeName, Workload};
 use crate::observed::PlanContext;
@@ -48,7 +48,7 @@ impl BenchSetup {
         if testbed.server.is_some() && u64::from(options.effort.clients) > free / 2 {
             return Err(BenchError::TooManyClients(free));
         }
-        let size_mib = size::choose(options.size_mib, &testbed.capacity, options.effort.seconds)?;
+        let size_mib = choose_data_size::choose(options.size_mib, &testbed.capacity, options.effort.seconds)?;
         Ok(Self {
             service: service.clone(),
             volume: measured_mount(cx.spec, service)?.volume.clone(),
@@ -109,7 +109,7 @@ fn workloads(testbed: &Testbed, options: BenchOptions) -> Vec<Workload> {
 
 fn notes(Testbed { server, capacity, .. }: &Testbed, options: BenchOptions, size_mib: u64) -> Vec<String> {
     let mut notes = Vec::new();
-    let default = size::default(capacity);
+    let default = choose_data_size::default(capacity);
     if options.size_mib.is_none() && size_mib < default {
         notes.push(format!("the node has too little free space or memory for the default size of {default} MiB"));
     }

@@ -8,7 +8,7 @@ use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::word_or_map::{MapReader, word_or_map};
-use super::yaml_output::{OutputMap, OutputValue};
+use super::yaml_formatter::{OutputMap, OutputValue};
 use crate::model::{Findings, SpecPath};
 
 /// The version of the spec format.

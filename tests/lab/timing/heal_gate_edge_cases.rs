@@ -4,7 +4,9 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::lab::functional::heal_gate::{DAEMONS, GATE_UPDATE_TIME, JOIN_AT_BOOT, assert_service_waits};
+use crate::lab::functional::stale_replica_blocks_service::{
+    DAEMONS, GATE_UPDATE_TIME, JOIN_AT_BOOT, assert_service_waits,
+};
 use crate::lab::harness::{Client, report};
 use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy};
 

@@ -35,7 +35,7 @@ fn has_single_package(os: &str) -> bool {
 /// The fence agents of Debian 12 and 13, as `tests/lab/record-names` has recorded them. Each line has the name of an
 /// agent, its package in Debian 13, and its options. Required options end with `!`. The first line has the options that
 /// `*` stands for in the others.
-const AGENTS: &str = include_str!("fence_agents/agents.txt");
+const AGENTS: &str = include_str!("fence_agent_catalog/agents.txt");
 
 /// The names of all known agents.
 pub fn names() -> impl Iterator<Item = &'static str> {

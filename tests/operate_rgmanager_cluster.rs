@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::run_binary::{run, stdout_on_one_line};
+use crate::cli_helpers::{run, stdout_on_one_line};
 
 /// Turns the simulated machines into RHEL 6 nodes with rgmanager. `site` is the state of the service of that name.
 fn install_rgmanager(world: &Path, site: &Value) {
@@ -22,7 +22,7 @@ fn install_rgmanager(world: &Path, site: &Value) {
 /// Imports a `cluster.conf` into `folder`, as the spec of a simulated cluster.
 fn import(folder: &TempDir) -> PathBuf {
     let (spec, conf) = (folder.path().join("web.yaml"), folder.path().join("cluster.conf"));
-    fs::write(&conf, crate::import::CLUSTER_CONF).unwrap();
+    fs::write(&conf, crate::import_and_render::CLUSTER_CONF).unwrap();
     let import = ["import", conf.to_str().unwrap(), "--out", spec.to_str().unwrap()];
     let output = std::process::Command::new(env!("CARGO_BIN_EXE_bricklayer")).args(import).output().unwrap();
     assert_eq!(output.status.code(), Some(2), "{output:?}");
