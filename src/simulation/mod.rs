@@ -94,6 +94,12 @@ fn apply_converges_on_a_damaged_pacemaker_cluster() {
 }
 
 #[test]
+fn apply_creates_the_roles_of_a_database_that_starts_between_two_queries() {
+    let scenario = Scenario::damaged_with_pacemaker(932);
+    assert_eq!(harness::with_paused_clock(scenario.converge(&Interference::None)).err(), None);
+}
+
+#[test]
 fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
     check_seeds(25, "the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run", |seed| {
         let scenario = Scenario::random(seed);

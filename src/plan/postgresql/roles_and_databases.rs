@@ -59,7 +59,20 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
         && let Some((node, programs)) = database.nodes.iter().find_map(|node| Some((*node, database.programs(node)?)))
     {
         DatabaseServer { database, node, programs: &programs, catalog: None }.assess(found);
+    } else if pacemaker.is_some_and(|pacemaker| has_just_started(database, &pacemaker)) {
+        let summary = format!("the database of service {id} to report its roles");
+        let wait = Step::wait(&Subject::new(SubjectKind::Role, id), Verb::Set, summary, POLL);
+        found.add_step(wait.requires(conditions::pacemaker_configured(database.cx.spec)));
     }
+}
+
+/// Whether Pacemaker reports a service as started, although its node reported no server. Queries do not all run at the
+/// same moment, so the server may have started in between. If it has crashed instead, Pacemaker notices that soon.
+fn has_just_started(database: &Database<'_>, pacemaker: &PacemakerState) -> bool {
+    let id = database.name.as_str();
+    let is_monitored = !pacemaker.cib.is_frozen(id) && !pacemaker.state.maintenance;
+    let owner = database.nodes.iter().find(|node| pacemaker.state.owner(id) == Some(node.as_str()));
+    is_monitored && owner.is_some_and(|node| database.server(node).is_some())
 }
 
 impl DatabaseServer<'_> {
