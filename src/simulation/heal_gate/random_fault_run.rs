@@ -21,6 +21,9 @@ const STOP_S: u64 = 30;
 /// How long the start of the service takes, in seconds. If the last up-to-date replica becomes unreachable during the
 /// start, that counts as a fault of a running service.
 const START_S: u64 = 10;
+/// Like [`START_S`], for a database that Pacemaker restarts while its volume stays mounted. The heal gate treats that as
+/// a running service, and closes only at the second monitor that finds no up-to-date replica.
+const RESTART_S: u64 = START_S + 2 * MONITOR_INTERVAL_MS / 1000;
 /// The heal gate's agents need up to this time, in seconds, to detect that the replica of a node is up to date. During
 /// this time, both nodes must be in the cluster.
 const CONFIRMATION_S: u64 = 30;
@@ -50,6 +53,8 @@ pub struct FaultRun<'a> {
     client: SimulatedClient,
     /// The nodes that run the service.
     active: BTreeSet<&'static str>,
+    /// The nodes that have run the service, and have not unmounted its volume since.
+    still_mounted: BTreeSet<&'static str>,
     /// Since when each node could detect that its replica is stale, in seconds: the other node is in its cluster and
     /// has pending heals for it.
     blamed_since: BTreeMap<&'static str, u64>,
@@ -76,7 +81,9 @@ struct UpToDateReplicas {
 impl UpToDateReplicas {
     fn update(&mut self, world: &World, name: &'static str, is_up_to_date: bool) {
         let now = world.clock_ms / 1000;
-        if !is_up_to_date || (!sees_other(world, name) && !self.confirmed.contains(name)) {
+        // A node runs its agent only after it has joined Pacemaker. Being a member of Corosync is not enough.
+        let has_reports = sees_other(world, name) && has_joined(world, other(name));
+        if !is_up_to_date || (!has_reports && !self.confirmed.contains(name)) {
             self.since.remove(name);
             self.confirmed.remove(name);
         } else if now > *self.since.entry(name).or_insert(now) + CONFIRMATION_S {
@@ -97,6 +104,7 @@ impl<'a> FaultRun<'a> {
             ping_timeout_s: fixture.ping_timeout_s(),
             client: SimulatedClient::default(),
             active: BTreeSet::new(),
+            still_mounted: BTreeSet::new(),
             blamed_since: BTreeMap::new(),
             last_up_to_date: BTreeMap::new(),
             replicas: UpToDateReplicas::default(),
@@ -151,6 +159,8 @@ impl<'a> FaultRun<'a> {
         }
         self.takeover.update(&world, &active, &self.replicas.confirmed);
         self.check(&world, &active)?;
+        self.still_mounted.extend(&active);
+        self.still_mounted.retain(|name| world.nodes[&node(name)].mounts.contains_key(MOUNT_POINT));
         drop(world);
         self.record_active(active);
         Ok(())
@@ -176,7 +186,8 @@ impl<'a> FaultRun<'a> {
         }
         for name in active.difference(&self.active) {
             let reachable = reachable_bricks(world, name);
-            let was_starting = self.last_up_to_date.get(name).is_some_and(|then| now <= then + START_S);
+            let limit = if self.still_mounted.contains(name) { RESTART_S } else { START_S };
+            let was_starting = self.last_up_to_date.get(name).is_some_and(|then| now <= then + limit);
             if !reachable.is_empty() && !was_starting && reachable.iter().all(|brick| self.is_stale(world, brick)) {
                 return Err(format!("the service starts on {name} from a stale replica: {reachable:?}"));
             }
