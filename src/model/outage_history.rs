@@ -88,7 +88,7 @@ pub enum AbsenceCause {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FenceAttempt {
-    /// When the attempt ended.
+    /// When the attempt to fence the node ended.
     #[schemars(with = "String")]
     pub at: Timestamp,
     /// The fencing action: `reboot` or `off`.

@@ -4,9 +4,9 @@
 //! bytes ─load→ tree ─read→ Spec ─check→ findings with positions
 //! ```
 //!
-//! `write` does the opposite. Only `yaml_parser` depends on the YAML crate. `tree_to_spec` and `yaml_deserializer` convert
-//! each entry to its type in `desired`, and `check` runs the rules of `desired` on the whole spec. A rule does not know
-//! line numbers; it reports a path of keys.
+//! `write` does the opposite. Only `yaml_parser` depends on the YAML crate. `tree_to_spec` and `yaml_deserializer`
+//! convert each entry to its type in `desired`, and `check` runs the rules of `desired` on the whole spec. A rule does
+//! not know line numbers; it reports a path of keys.
 
 mod check;
 mod explain;

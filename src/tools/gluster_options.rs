@@ -178,7 +178,7 @@ pub fn default(name: &str) -> Option<&'static str> {
     }
 }
 
-/// All volume options, sorted by name.
+/// The built-in catalog of Gluster volume options and their defaults, sorted by name.
 #[must_use]
 pub fn all() -> &'static [KnownOption] {
     table::KNOWN

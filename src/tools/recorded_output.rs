@@ -4,8 +4,7 @@ use std::path::Path;
 
 use crate::model::Output;
 
-/// Reads a recording. It contains the command line, `# exit N`, and then standard output and standard error, each after
-/// a heading.
+/// The exit code, standard output and standard error that are recorded in `tests/samples/NAME`.
 pub(crate) fn read(name: &str) -> Output {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples").join(name);
     let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));

@@ -114,8 +114,8 @@ impl Requests {
         Self(mpsc::channel(1).1)
     }
 
-    /// Accepts requests at `address` until the returned value is dropped. Also returns the address with its actual port,
-    /// which differs if the port is 0.
+    /// Accepts requests at `address` until the returned value is dropped. Also returns the address with its actual
+    /// port, which differs if the port is 0.
     ///
     /// # Errors
     /// If the address cannot be used.

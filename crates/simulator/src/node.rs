@@ -105,7 +105,7 @@ pub struct Node {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Alias {
-    /// The host name of this address in DNS.
+    /// The DNS name of this IP address of a simulated node, if it has one.
     pub name: Option<String>,
     pub ip: String,
 }

@@ -58,7 +58,7 @@ pub struct World {
     /// Whether the quorum device's host is unreachable.
     #[serde(default)]
     pub qnetd_off: bool,
-    /// By volume, how many pending entries of each brick self-heal skips until someone runs `gluster volume heal`.
+    /// For each volume, how many entries the simulated self-heal leaves pending until `gluster volume heal` runs.
     #[serde(default)]
     pub left_behind: BTreeMap<String, u64>,
     /// The simulated time of the last `gluster volume heal`, by volume.

@@ -1,4 +1,4 @@
-//! Tests of settings that must match although different programs read them.
+//! Tests the validation of settings that depend on each other, such as the ping-timeout and the fencing time.
 
 use super::*;
 
