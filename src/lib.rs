@@ -6,11 +6,11 @@
 mod bench;
 pub mod cli;
 pub mod desired;
+mod export_rgmanager;
 mod import;
 pub mod model;
 pub mod observed;
 pub mod plan;
-mod render;
 pub mod report;
 mod run;
 #[cfg(test)]

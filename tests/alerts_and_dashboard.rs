@@ -9,8 +9,8 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 
-use crate::cli_helpers::run_quickstart;
 use crate::docs::{anchor, page, root};
+use crate::run_binary_helpers::run_quickstart;
 use crate::watch::{BackgroundProcess, get, start_listening, wait_for};
 
 const RULES: &str = "contrib/prometheus/rules.yml";

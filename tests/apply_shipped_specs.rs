@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use crate::cli_helpers::{run, stdout_on_one_line};
+use crate::run_binary_helpers::{run, stdout_on_one_line};
 
 #[test]
 fn every_shipped_spec_can_be_applied() {

@@ -3,9 +3,7 @@
 
 mod alerts_and_dashboard;
 mod apply_shipped_specs;
-mod cli_helpers;
 mod conformance;
-mod disaster_recovery;
 mod docs;
 mod failure_messages;
 mod import_and_render;
@@ -15,6 +13,8 @@ mod maintenance;
 mod operate_rgmanager_cluster;
 mod outage_history;
 mod postgresql;
+mod recover_from_last_replica;
+mod run_binary_helpers;
 mod scripts;
 mod secrets;
 mod ssh;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::cli_helpers::{run, stdout_on_one_line};
+use crate::run_binary_helpers::{run, stdout_on_one_line};
 
 /// Turns the simulated machines into RHEL 6 nodes with rgmanager. `site` is the state of the service of that name.
 fn install_rgmanager(world: &Path, site: &Value) {

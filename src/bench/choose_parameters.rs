@@ -2,7 +2,7 @@
 
 use super::choose_data_size;
 use super::error::BenchError;
-use crate::desired::{Mount, Resource, Spec, databases};
+use crate::desired::{Mount, Resource, Spec, database_lookups};
 use crate::model::{Effort, NodeName, Observed, ServiceName, UnknownReason, VolumeName, Workload};
 use crate::observed::PlanContext;
 use crate::observed::databases::Database;
@@ -91,7 +91,8 @@ fn known<T>(observed: &Observed<T>) -> Result<&T, BenchError> {
 /// The mount to benchmark: the one that holds the service's database, or else the service's first mount.
 fn measured_mount<'a>(spec: &'a Spec, name: &ServiceName) -> Result<&'a Mount, BenchError> {
     let service = &spec.services[name];
-    let with_database = databases::of_service(service).and_then(|database| databases::data_mount(spec, database));
+    let with_database =
+        database_lookups::of_service(service).and_then(|database| database_lookups::data_mount(spec, database));
     let first = || service.mounts(&spec.mounts).next().map(|(_, mount)| mount);
     let mount = with_database.map(|(mount, _)| mount).or_else(first);
     mount.filter(|mount| spec.volumes.contains_key(&mount.volume)).ok_or_else(|| BenchError::NoVolume(name.clone()))

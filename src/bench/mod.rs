@@ -3,7 +3,7 @@
 //! A benchmark has no desired state, so it is a fixed sequence of commands and not a plan. Like steps, these commands
 //! need the lease of the node and are written to the journal.
 
-mod bottlenecks;
+mod bottlenecks_and_advice;
 mod choose_data_size;
 mod choose_parameters;
 mod error;

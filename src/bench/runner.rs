@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::bottlenecks;
+use super::bottlenecks_and_advice;
 use super::choose_parameters::BenchSetup;
 use super::error::BenchError;
 use crate::model::{
@@ -60,7 +60,7 @@ impl<'a> BenchRunner<'a> {
         let samples = self.measure_all(setup, events).await?;
         let compare = |&workload: &Workload| {
             let [on_volume, on_disk] = [Side::Replicated, Side::Local].map(|side| &samples[&(workload, side)]);
-            bottlenecks::compare(workload, on_volume, on_disk, write_latency)
+            bottlenecks_and_advice::compare(workload, on_volume, on_disk, write_latency)
         };
         let results: Vec<_> = setup.workloads.iter().map(compare).collect();
         Ok(Benchmark {
@@ -73,7 +73,7 @@ impl<'a> BenchRunner<'a> {
             effort: setup.effort,
             write_latency,
             notes: setup.notes.iter().cloned().chain(connection_note).collect(),
-            advice: bottlenecks::advice(setup, volume, &results),
+            advice: bottlenecks_and_advice::advice(setup, volume, &results),
             results,
         })
     }

@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, ValueEnum};
 
+use super::cluster_session::for_each_cluster;
 use super::complete_suggested_commands::shell_word;
 use super::for_each_spec::{ApplyRun, Cluster, read_with_secrets, single_spec};
-use super::open_cluster::for_each_cluster;
 use super::plan::{self, PlanArgs, caption};
-use super::spec_argument::SpecFileArg;
+use super::spec_path_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::model::{Allow, Approval, Plan, Report, Risk, Subject, SubjectKind, Verb, Verdict, Work};
 use crate::spec;

@@ -1,7 +1,7 @@
 //! `import`: creates a spec from the configuration of an existing cluster.
 
-mod live;
-mod write_files;
+mod query_live_nodes;
+mod write_spec_and_secrets;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -59,14 +59,14 @@ pub struct ImportArgs {
 }
 
 pub async fn run(args: &ImportArgs, ui: &mut Ui) -> Result<Exit, CliError> {
-    write_files::refuse_existing(&args.out)?;
-    let secrets = SecretFiles::new(write_files::secrets_folder(&args.out));
+    write_spec_and_secrets::refuse_existing(&args.out)?;
+    let secrets = SecretFiles::new(write_spec_and_secrets::secrets_folder(&args.out));
     let draft = if args.live.is_empty() {
         let sources = args.sources.iter().map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
         import::from_files(&sources, secrets)?
     } else {
         let ssh = login(args)?;
-        import::live::from_nodes(&live::observe(&args.live, &ssh).await?, ssh, secrets)?
+        import::live::from_nodes(&query_live_nodes::observe(&args.live, &ssh).await?, ssh, secrets)?
     };
     finish(draft, args, ui)
 }
@@ -85,17 +85,17 @@ fn login(args: &ImportArgs) -> Result<SshSpec, CliError> {
 fn finish(draft: Draft, args: &ImportArgs, ui: &mut Ui) -> Result<Exit, CliError> {
     let text = spec::write(&draft.spec, &draft.comments);
     check(&draft, &args.out, &text, ui)?;
-    let secrets = write_files::create(&args.out, &text, &draft.secrets)?;
+    let secrets = write_spec_and_secrets::create(&args.out, &text, &draft.secrets)?;
     let Draft { spec, is_adoption, elements, suggestions, .. } = draft;
     let report = ImportReport { spec: args.out.display().to_string(), secrets, elements, suggestions };
     let exit = if report.is_complete() { Exit::Success } else { Exit::Differs };
     match args.output {
-        OutputFormat::Json => ui.data(&view::import::json(report))?,
+        OutputFormat::Json => ui.data(&view::import_report::json(report))?,
         OutputFormat::Human => {
             if is_adoption {
                 ui.data(&found(&spec))?;
             }
-            ui.data(&view::import::text(&report, ui.data_style()))?;
+            ui.data(&view::import_report::text(&report, ui.data_style()))?;
             ui.hint(
                 &SpecArguments::of(&args.out, None)
                     .complete("run `bricklayer validate` to see what to check in the spec"),

@@ -5,6 +5,7 @@
 
 mod apply;
 mod bench;
+mod cluster_session;
 mod complete_suggested_commands;
 mod completions;
 mod error;
@@ -21,7 +22,6 @@ mod logging;
 mod man;
 mod node;
 mod one_time_request;
-mod open_cluster;
 mod plan;
 #[cfg(feature = "simulator")]
 mod prepare_simulated_cluster;
@@ -32,11 +32,11 @@ mod secret_checks;
 mod service;
 mod shared_options;
 #[cfg(feature = "simulator")]
-mod simulate;
-mod spec_argument;
+mod simulate_node_faults;
+mod spec_path_argument;
 mod status;
 mod validate;
-mod volume;
+mod volume_heal;
 mod watch;
 
 use std::ffi::OsString;
@@ -93,13 +93,13 @@ enum CliCommand {
     Watch(watch::WatchArgs),
     Status(status::StatusArgs),
     Service(service::ServiceArgs),
-    Volume(volume::VolumeArgs),
+    Volume(volume_heal::VolumeArgs),
     Node(node::NodeArgs),
     Fence(fence_test_command::FenceArgs),
     Bench(bench::BenchArgs),
     Runbook(runbook::RunbookArgs),
     #[cfg(feature = "simulator")]
-    Simulate(simulate::SimulateArgs),
+    Simulate(simulate_node_faults::SimulateArgs),
     Explain(explain_spec_key::ExplainArgs),
     Schema(schema::SchemaArgs),
     Completions(completions::CompletionsArgs),
@@ -148,13 +148,13 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
         CliCommand::Watch(args) => block_on(watch::run(&args, global)),
         CliCommand::Status(args) => block_on(status::run(&args, &mut ui, global)),
         CliCommand::Service(args) => block_on(service::run(&args, &mut ui, global)),
-        CliCommand::Volume(args) => block_on(volume::run(&args, &mut ui, global)),
+        CliCommand::Volume(args) => block_on(volume_heal::run(&args, &mut ui, global)),
         CliCommand::Node(args) => block_on(node::run(&args, &mut ui, global)),
         CliCommand::Fence(args) => block_on(fence_test_command::run(&args, &mut ui, global)),
         CliCommand::Bench(args) => block_on(bench::run(&args, &mut ui, global)),
         CliCommand::Runbook(args) => runbook::run(&args, &mut ui),
         #[cfg(feature = "simulator")]
-        CliCommand::Simulate(args) => simulate::run(&args, &mut ui, global),
+        CliCommand::Simulate(args) => simulate_node_faults::run(&args, &mut ui, global),
         CliCommand::Explain(args) => explain_spec_key::run(&args, &mut ui),
         CliCommand::Schema(args) => schema::run(&args, &mut ui),
         CliCommand::Completions(args) => completions::run(&args, &mut ui, &Cli::command()),

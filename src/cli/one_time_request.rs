@@ -6,9 +6,9 @@ use std::time::Duration;
 use clap::Args;
 
 use super::apply::{apply_with_progress, exit_for, parse_duration, require_answer};
+use super::cluster_session::open;
 use super::for_each_spec::{Cluster, single_spec};
-use super::open_cluster::open;
-use super::spec_argument::SpecFileArg;
+use super::spec_path_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::model::{Allow, NodeName, Report, Request, Risk, Verdict, did_you_mean};
 use crate::view::{RunView, StepStream, Ui, apply_report};

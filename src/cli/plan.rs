@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 
+use super::cluster_session::for_each_cluster;
 use super::complete_suggested_commands::shell_word;
 use super::for_each_spec::{Cluster, read, single_spec};
-use super::open_cluster::for_each_cluster;
-use super::spec_argument::SpecFileArg;
+use super::spec_path_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::model::{Allow, Plan, ServiceName};
 use crate::view::json::Document;

@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 
 use super::for_each_spec::{read, single_spec};
-use super::spec_argument::SpecFileArg;
+use super::spec_path_argument::SpecFileArg;
 use super::{CliError, Exit};
+use crate::export_rgmanager::{self, RenderedClusterConf};
 use crate::import;
 use crate::model::secret_masking::MASK;
 use crate::model::{SecretError, SecretRef, Source};
-use crate::render::{self, RenderedClusterConf};
 use crate::transport::read_secret;
 use crate::view::Ui;
 
@@ -65,7 +65,7 @@ pub fn run(args: &RenderArgs, ui: &mut Ui) -> Result<Exit, CliError> {
         Some(_) => read_secret(secret, folder).map(|text| text.trim_end_matches(['\r', '\n']).to_owned()),
         None => Ok(MASK.to_owned()),
     };
-    let rendered = render::cluster_conf(&spec, version, &secret);
+    let rendered = export_rgmanager::cluster_conf(&spec, version, &secret);
     let RenderedClusterConf { text, findings } = rendered.map_err(|error: SecretError| CliError::new(error))?;
     for finding in &findings.0 {
         ui.warning(&format!("{}: {}", finding.path, finding.message));

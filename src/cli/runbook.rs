@@ -3,7 +3,7 @@
 use clap::Args;
 
 use super::for_each_spec::{read, single_spec};
-use super::spec_argument::SpecFileArg;
+use super::spec_path_argument::SpecFileArg;
 use super::{CliError, Exit};
 use crate::report;
 use crate::view::{Ui, runbook};

@@ -6,10 +6,10 @@ mod recover_prompt;
 use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
+use super::cluster_session::for_each_cluster;
 use super::for_each_spec::{Cluster, read};
 use super::one_time_request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
-use super::open_cluster::for_each_cluster;
-use super::spec_argument::SpecFileArg;
+use super::spec_path_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, OutputFormat, completions};
 use crate::desired::Spec;
 use crate::model::{MemberPhase, NodeName, Request, ServiceList, ServiceName, ServicePhase, Status};

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 
+use super::cluster_session::for_each_cluster;
 use super::for_each_spec::{Cluster, read, single_spec};
-use super::open_cluster::for_each_cluster;
-use super::spec_argument::SpecFileArg;
+use super::spec_path_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::model::{Allow, Health};
 use crate::view::json::Document;

@@ -10,9 +10,9 @@ use futures::future::LocalBoxFuture;
 use jiff::Timestamp;
 
 use super::apply::{AllowedRisk, allow, parse_duration};
+use super::cluster_session::{OpenCluster, random};
 use super::for_each_spec::{ApplyRun, Cluster};
-use super::open_cluster::{OpenCluster, random};
-use super::spec_argument::SpecFileArg;
+use super::spec_path_argument::SpecFileArg;
 use super::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::desired::Spec;
 use crate::model::{Allow, History, Plan, Report, SecretRef, Status};

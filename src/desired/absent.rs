@@ -11,7 +11,7 @@ use std::marker::PhantomData;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
 use super::section_reader::SectionReader;
-use super::yaml_formatter::{self, OutputMap, OutputValue};
+use super::values_to_yaml::{self, OutputMap, OutputValue};
 use crate::model::{DomainName, FenceDeviceName, MountName, NodeName};
 
 /// The names of the objects to remove.
@@ -58,7 +58,7 @@ pub(super) fn with_absent<Name: Display, T, V: Into<OutputValue>>(
     written: impl Fn(&T) -> V,
     absent: &BTreeSet<Name>,
 ) -> OutputMap {
-    let present = yaml_formatter::objects(objects, written);
+    let present = values_to_yaml::objects(objects, written);
     absent.iter().fold(present, |map, name| map.with(name, removed()))
 }
 

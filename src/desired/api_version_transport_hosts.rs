@@ -7,8 +7,8 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::values_to_yaml::{OutputMap, OutputValue};
 use super::word_or_map::{MapReader, word_or_map};
-use super::yaml_formatter::{OutputMap, OutputValue};
 use crate::model::{Findings, SpecPath};
 
 /// The version of the spec format.

@@ -5,18 +5,18 @@
 mod absent;
 mod api_version_transport_hosts;
 pub(crate) mod conditions;
-mod corosync;
 pub(crate) mod corosync_conf;
+mod corosync_sections;
 mod corosync_timeouts;
-pub(crate) mod databases;
-mod failover_domains;
+pub(crate) mod database_lookups;
+mod failover_domains_section;
 pub(crate) mod fence_resource_names;
-mod fencing;
+mod fencing_sections;
 mod free_form_options_schema;
 pub(crate) mod heal_gates;
 pub(crate) mod mount_unit;
-mod mounts;
-mod nodes;
+mod mounts_section;
+mod nodes_section;
 pub(crate) mod pacemaker_ids;
 pub(crate) mod packages;
 mod rule_exceptions;
@@ -28,10 +28,10 @@ pub(crate) mod spec_saved_in_cib;
 pub(crate) mod subjects;
 mod target_role;
 pub mod timing;
+pub(crate) mod values_to_yaml;
 pub(crate) mod volume_shape;
-mod volumes;
+mod volumes_section;
 mod word_or_map;
-pub(crate) mod yaml_formatter;
 
 use std::collections::BTreeMap;
 
@@ -39,15 +39,15 @@ use absent::{OrAbsent, removed, with_absent};
 use schemars::JsonSchema;
 use section_reader::SectionReader;
 use serde::{Deserialize, Serialize};
-use yaml_formatter::{OutputMap, OutputValue, choice, names, objects};
+use values_to_yaml::{OutputMap, OutputValue, choice, names, objects};
 
 pub use absent::Absent;
 pub use api_version_transport_hosts::{ApiVersion, Hosts, SshSpec, TransportSpec};
-pub use corosync::{Algorithm, Corosync, QuorumDevice, Start, Tls};
-pub use failover_domains::FailoverDomain;
-pub use fencing::{FenceDevice, FenceLevels, Fencing};
-pub use mounts::{Mount, MountState};
-pub use nodes::{Addresses, NetworkAddress, Node};
+pub use corosync_sections::{Algorithm, Corosync, QuorumDevice, Start, Tls};
+pub use failover_domains_section::FailoverDomain;
+pub use fencing_sections::{FenceDevice, FenceLevels, Fencing};
+pub use mounts_section::{Mount, MountState};
+pub use nodes_section::{Addresses, NetworkAddress, Node};
 pub use rule_exceptions::{Exception, Exceptions};
 pub use rules::check_all;
 pub(crate) use rules::{check_fence_options, check_measured, is_mitigated, secrets};
@@ -56,7 +56,7 @@ pub use services::{
     Cidr, HealGate, Ip, Lsb, MountResource, Ocf, Operations, Postgresql, Recovery, Resource, Service, ServiceState,
     SqlDatabase, SqlRole, Systemd, Timeouts,
 };
-pub use volumes::{Brick, Filesystem, Profile, Volume, VolumeState};
+pub use volumes_section::{Brick, Filesystem, Profile, Volume, VolumeState};
 
 use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName, NodeName, ServiceName, VolumeName};
 

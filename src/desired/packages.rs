@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Filesystem, Resource, Spec, databases};
+use super::{Filesystem, Resource, Spec, database_lookups};
 use crate::model::{NodeName, PackageName};
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::postgresql::{self, ServerPrograms};
@@ -94,14 +94,14 @@ fn pacemaker_common(spec: &Spec) -> impl Iterator<Item = &'static str> {
 
 /// The PostgreSQL packages for the databases that may run on the node. Skips servers whose version is unknown.
 fn postgresql_needed(spec: &Spec, name: &NodeName, node: &NodeFacts) -> Vec<&'static str> {
-    let here = databases::all(spec).filter(|(_, service, _)| spec.eligible_nodes(service).contains(&name));
+    let here = database_lookups::all(spec).filter(|(_, service, _)| spec.eligible_nodes(service).contains(&name));
     here.filter_map(|(.., database)| Some(ServerPrograms::of(node, database.version)?.package)).collect()
 }
 
 /// The packages of all database servers, and those whose version must be the same on every node.
 fn postgresql_candidates(spec: &Spec) -> Vec<&'static str> {
     let mut all: Vec<&str> =
-        databases::all(spec).flat_map(|(.., database)| postgresql::packages(database.version)).collect();
+        database_lookups::all(spec).flat_map(|(.., database)| postgresql::packages(database.version)).collect();
     if !all.is_empty() {
         all.extend(postgresql::ORDERING_PACKAGES);
     }

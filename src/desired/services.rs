@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Mount;
-use super::yaml_formatter::{OutputMap, OutputValue, choice, word};
+use super::values_to_yaml::{OutputMap, OutputValue, choice, word};
 use crate::model::{DomainName, Interval, MountName};
 
 pub use resources::{

@@ -1,6 +1,6 @@
 //! The part of the spec that each apply saves in the CIB, so that a service keeps running if a later spec omits it.
 //!
-//! `observed/omitted_from_spec.rs` restores the omitted objects from this saved copy.
+//! `observed/restore_omitted_objects.rs` restores the omitted objects from this saved copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 

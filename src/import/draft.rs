@@ -1,6 +1,6 @@
 //! The result of an import from any source, before it is written: the spec, its secret files and the report.
 
-use super::secrets::SecretFiles;
+use super::password_files::SecretFiles;
 use crate::desired::Spec;
 use crate::model::{ImportedElement, Suggestion};
 use crate::spec::Comments;

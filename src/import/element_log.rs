@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use roxmltree::{Node, NodeId};
 
-use super::xml_file::SourceFile;
+use super::parse_and_classify_xml::SourceFile;
 use crate::model::{ImportResult, ImportedElement, SpecPath, Suggestion};
 use crate::spec::Comments;
 

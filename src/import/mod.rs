@@ -8,15 +8,15 @@ mod element_log;
 mod existing;
 pub mod live;
 mod names;
-mod secrets;
-mod xml_file;
+mod parse_and_classify_xml;
+mod password_files;
 
 pub use draft::Draft;
-pub use secrets::SecretFiles;
-pub use xml_file::ImportError;
+pub use parse_and_classify_xml::ImportError;
+pub use password_files::SecretFiles;
 
 use existing::Observations;
-use xml_file::{SourceFile, SourceKind};
+use parse_and_classify_xml::{SourceFile, SourceKind};
 
 use crate::model::Source;
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanContext;
 use super::pacemaker::PacemakerState;
-use crate::desired::databases::{self, access_file, settings_file};
+use crate::desired::database_lookups::{self, access_file, settings_file};
 use crate::desired::{Brick, Mount, Postgresql, Resource, Volume, pacemaker_ids};
 use crate::model::{Difference, NodeName, Observed, Query, ServiceName, UnknownReason, VolumeName};
 use crate::tools::pacemaker;
@@ -23,7 +23,7 @@ pub(crate) struct Database<'a> {
 
 impl<'a> Database<'a> {
     pub(crate) fn all(cx: &'a PlanContext<'a>) -> impl Iterator<Item = Self> {
-        let databases = databases::all(cx.spec);
+        let databases = database_lookups::all(cx.spec);
         databases.map(move |(name, service, desired)| Self {
             cx,
             name,
@@ -52,7 +52,7 @@ impl<'a> Database<'a> {
 
     /// The mount that holds the data directory, and the rest of the path below it.
     pub(crate) fn mount(&self) -> Option<(&'a Mount, &'a str)> {
-        databases::data_mount(self.cx.spec, self.desired)
+        database_lookups::data_mount(self.cx.spec, self.desired)
     }
 
     /// The state of the `PostgreSQL` server on `node`, if known.

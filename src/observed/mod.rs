@@ -5,16 +5,16 @@
 pub(crate) mod brick_health;
 pub(crate) mod corosync;
 pub(crate) mod databases;
-pub(crate) mod drain_messages;
-pub(crate) mod fence_secrets;
+pub(crate) mod drained_node_messages;
 pub(crate) mod gluster;
 pub(crate) mod heal_gate_state;
-pub(crate) mod omitted_from_spec;
 pub(crate) mod pacemaker;
 pub(crate) mod plan_context;
 pub(crate) mod pool;
+pub(crate) mod required_fence_secrets;
+pub(crate) mod restore_omitted_objects;
 pub(crate) mod rgmanager;
-pub(crate) mod services;
+pub(crate) mod service_failures_and_mounts;
 pub(crate) mod systemd_units;
 
 pub use plan_context::PlanContext;

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanContext;
-use crate::desired::{Spec, databases};
+use crate::desired::{Spec, database_lookups};
 use crate::model::{NodeName, Observed, Query};
 use crate::tools::systemd::{self, Unit};
 use crate::tools::{gluster, join_after_heal};
@@ -44,7 +44,7 @@ pub(crate) fn of_node(cx: &PlanContext<'_>, node: &NodeName) -> Units {
 
 fn query(spec: &Spec, mounts: &BTreeSet<String>) -> Query<BTreeMap<String, Unit>> {
     let cluster = if spec.has_manager() { &[COROSYNC, QDEVICE, PACEMAKER, join_after_heal::UNIT][..] } else { &[] };
-    let has_database = databases::all(spec).next().is_some();
+    let has_database = database_lookups::all(spec).next().is_some();
     let databases = if has_database { &[POSTGRESQL, POSTGRESQL_INSTANCES][..] } else { &[] };
     let mounts = mounts.iter().map(String::as_str);
     systemd::units(

@@ -13,7 +13,7 @@ mod start_members;
 #[cfg(test)]
 mod tests;
 
-use super::has_planner_trait::HasPlanner;
+use super::assert_sections_have_planners::HasPlanner;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::{Corosync, QuorumDevice};
 use crate::observed::PlanContext;

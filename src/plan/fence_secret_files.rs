@@ -6,14 +6,14 @@ use crate::model::{
     Cause, Condition, Difference, Failure, NodeName, Observed, Place, SecretError, SecretRef, Step, Subject,
     SubjectKind, SubjectState, UnknownReason, Verb,
 };
-use crate::observed::{PlanContext, fence_secrets};
+use crate::observed::{PlanContext, required_fence_secrets};
 use crate::tools::secret_files::{self, SecretFileState};
 
 pub(super) struct Secrets;
 
 impl Planner for Secrets {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
-        for (path, secret) in fence_secrets::in_files(cx) {
+        for (path, secret) in required_fence_secrets::in_files(cx) {
             for node in cx.spec.nodes.keys() {
                 place(cx, node, &path, secret, found);
             }
@@ -27,7 +27,7 @@ pub(super) fn secrets_in_place(cx: &PlanContext<'_>) -> Vec<Condition> {
     let answering: Vec<&NodeName> = cx.spec.nodes.keys().filter(|node| cx.answers(node)).collect();
     let on_nodes =
         |(path, _): (String, _)| answering.iter().map(move |node| subject(&path, node).is(SubjectState::Placed));
-    fence_secrets::in_files(cx).into_iter().flat_map(on_nodes).collect()
+    required_fence_secrets::in_files(cx).into_iter().flat_map(on_nodes).collect()
 }
 
 fn subject(path: &str, node: &NodeName) -> Subject {

@@ -16,7 +16,7 @@ use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::tools::heal_gate::{self, HealGateConfig};
-use crate::tools::mounts::clients;
+use crate::tools::mount_queries::clients;
 use crate::tools::node;
 
 /// The monitor interval of the heal gate agent. The agent treats older results as outdated.

@@ -13,7 +13,7 @@ use crate::model::{Cause, Difference, NodeName, Observed, Place, Step, Subject, 
 use crate::observed::gluster::GlusterState;
 use crate::observed::{PlanContext, systemd_units};
 use crate::tools::node::BrickDir;
-use crate::tools::split_brain_guard::{self, GuardedPair, SCRIPT_FILE, UNIT_FILE};
+use crate::tools::split_brain_guard_unit::{self, GuardedPair, SCRIPT_FILE, UNIT_FILE};
 use crate::tools::{gluster, node, systemd};
 
 pub(super) struct SplitBrainGuard;
@@ -36,8 +36,8 @@ impl Planner for SplitBrainGuard {
                 continue;
             }
             let replicas: Vec<GuardedPair<'_>> = pairs.iter().map(|pair| pair.parameters(cx.spec, &gluster)).collect();
-            let text = split_brain_guard::unit(&owner, &replicas);
-            ensure_file::ensure_text(cx, (SCRIPT_FILE, name), split_brain_guard::script(), node::write, found);
+            let text = split_brain_guard_unit::unit(&owner, &replicas);
+            ensure_file::ensure_text(cx, (SCRIPT_FILE, name), split_brain_guard_unit::script(), node::write, found);
             // Without the script, the unit would keep glusterd from starting.
             let unit = cx.query(name, &node::text_of(UNIT_FILE));
             let unit = ensure_file::compare((UNIT_FILE, name), &unit, &text, node::write(UNIT_FILE, &text), found);
@@ -196,6 +196,6 @@ pub(super) fn serve_without(name: &NodeName, lost: &NodeName) -> Step {
         Verb::ServeAlone,
         summary,
         Place::On(name.clone()),
-        split_brain_guard::start_without_peers(),
+        split_brain_guard_unit::start_without_peers(),
     )
 }

@@ -4,7 +4,7 @@
 //! standby is visible while the node is off. Both survive a reboot. `apply` treats a marked node as unreachable (see
 //! `observed/plan_context.rs`), so it does not restart the daemons there.
 
-mod drain;
+mod drain_and_stop_node;
 mod drain_obstacles;
 mod rejoin_conditions;
 mod replace_node;
@@ -21,7 +21,7 @@ pub(super) struct Maintenance;
 impl Planner for Maintenance {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         match &cx.intent.request {
-            Some(Request::Drain(node)) => drain::assess(cx, node, found),
+            Some(Request::Drain(node)) => drain_and_stop_node::assess(cx, node, found),
             Some(Request::Resume(node)) => {
                 rejoin_conditions::explain_stale_replicas(cx, node, found);
                 resume::assess(cx, node, found);

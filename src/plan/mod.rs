@@ -4,17 +4,18 @@
 //! may run, and `order` sorts the steps. A required condition counts as met only if it was observed to be met. That no
 //! step provides it is no evidence.
 
+mod assert_sections_have_planners;
 mod bricks;
 mod corosync;
 mod ensure_file;
 mod fence_secret_files;
-mod has_planner_trait;
 mod heal_gate_agent;
 mod install_split_brain_guard;
 mod maintenance;
 mod mounts;
 #[cfg(test)]
 pub(crate) mod mutation_hooks;
+mod narrow_to_user_request;
 mod nodes;
 mod omission_conflicts;
 mod order;
@@ -22,9 +23,8 @@ mod pacemaker;
 mod planner_trait;
 mod pool;
 mod postgresql;
-mod rgmanager;
+mod rgmanager_service_requests;
 mod safety;
-mod steps_for_user_request;
 mod volumes;
 
 use std::borrow::Cow;
@@ -32,7 +32,7 @@ use std::borrow::Cow;
 use crate::desired::Spec;
 use crate::model::{Blocked, Cause, Facts, Intent, PendingQueries, Plan, Risk, Step, Work};
 use crate::observed::PlanContext;
-use crate::observed::omitted_from_spec::OmittedObjects;
+use crate::observed::restore_omitted_objects::OmittedObjects;
 use crate::observed::rgmanager::Rgmanager;
 use planner_trait::{Assessment, Planner};
 
@@ -95,9 +95,9 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
         planner.assess(&cx, &mut found);
     }
     if let Some(rgmanager) = Rgmanager::observed(&cx) {
-        rgmanager::assess(&cx, &rgmanager, &mut found);
+        rgmanager_service_requests::assess(&cx, &rgmanager, &mut found);
     } else if let Some(request) = &intent.request {
-        steps_for_user_request::remove_unrelated_steps(&cx, request, &mut found);
+        narrow_to_user_request::remove_unrelated_steps(&cx, request, &mut found);
     }
     #[cfg(test)]
     mutation_hooks::remove_dependency(&cx, &mut found);

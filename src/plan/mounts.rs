@@ -3,10 +3,10 @@
 mod immutable_mount_points;
 mod unit;
 
-use super::has_planner_trait::HasPlanner;
+use super::assert_sections_have_planners::HasPlanner;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::{Mount, MountState};
-use crate::observed::services::adopted_mounts;
+use crate::observed::service_failures_and_mounts::adopted_mounts;
 use crate::observed::{PlanContext, systemd_units};
 use unit::MountPlanner;
 

@@ -1,4 +1,4 @@
-//! Removes one dependency or one safety rule from the planner, for the mutation tests (`simulation/mutants.rs`).
+//! Removes one dependency or one safety rule from the planner, for the mutation tests (`simulation/planner_mutation_tests.rs`).
 //!
 //! The removed part is set for each thread, so that tests can run in parallel.
 

@@ -4,14 +4,14 @@ mod hosts;
 
 use std::collections::BTreeMap;
 
-use super::has_planner_trait::HasPlanner;
+use super::assert_sections_have_planners::HasPlanner;
 use super::planner_trait::{Assessment, POLL, Planner};
 use super::{install_split_brain_guard, postgresql};
 use crate::desired::{Hosts, Node, conditions, packages, subjects};
 use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, SpecPath, Step, UnknownReason, Verb};
 use crate::observed::pacemaker::is_standby;
 use crate::observed::systemd_units::{self, Units};
-use crate::observed::{PlanContext, drain_messages};
+use crate::observed::{PlanContext, drained_node_messages};
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::{corosync, gluster, node, systemd};
 
@@ -50,10 +50,11 @@ impl Planner for NodeBasics {
 fn no_answer(cx: &PlanContext<'_>, name: &NodeName, why: &UnknownReason, found: &mut Assessment) {
     let spec = cx.spec;
     let (because, hint) = match why {
-        UnknownReason::Drained(_) => (why.to_string(), drain_messages::resume_hint(name)),
-        UnknownReason::NoAnswer(_, failure) if is_standby(cx, name) => {
-            (failure.to_string(), format!("it is in standby; once it is on, {}", drain_messages::resume_hint(name)))
-        }
+        UnknownReason::Drained(_) => (why.to_string(), drained_node_messages::resume_hint(name)),
+        UnknownReason::NoAnswer(_, failure) if is_standby(cx, name) => (
+            failure.to_string(),
+            format!("it is in standby; once it is on, {}", drained_node_messages::resume_hint(name)),
+        ),
         other => {
             let hint = format!("make {name} reachable again; until then, nothing is changed on it");
             let because = match other {

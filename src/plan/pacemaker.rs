@@ -4,27 +4,27 @@
 //! node before its group exists, and fail on all of them. Only a new service whose database does not exist yet needs a
 //! second transaction (see `defer_new_services`).
 
-mod adopted;
-mod await_resources;
+mod await_or_retry_start;
 mod check_fence_options;
 mod confirm_off;
 mod defer_new_services;
 mod desired_config;
 mod desired_fencing;
 mod desired_services;
-mod drain_checks;
+mod drain_checks_and_waits;
 mod heal_gate_steps;
 mod impact;
+mod limit_changes_to_adopted;
 mod recover_from_one_replica;
 mod requests;
-mod running_cluster;
+mod running_cluster_context;
 #[cfg(test)]
 mod tests;
 mod transaction;
 
 use std::collections::BTreeSet;
 
-use super::has_planner_trait::HasPlanner;
+use super::assert_sections_have_planners::HasPlanner;
 use super::maintenance;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::{
@@ -34,15 +34,15 @@ use crate::model::{
     Cause, NodeName, Observed, Place, Request, ServiceName, SpecPath, Step, Subject, UnknownReason, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, drain_messages, omitted_from_spec};
+use crate::observed::{PlanContext, drained_node_messages, restore_omitted_objects};
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 use defer_new_services::Stage;
 use desired_config::desired_config;
-use running_cluster::{POLL, RunningCluster, wait_for_election};
+use running_cluster_context::{POLL, RunningCluster, wait_for_election};
 use transaction::push;
 
-pub(super) use drain_checks::{wait_for_services, why_only_on};
+pub(super) use drain_checks_and_waits::{wait_for_services, why_only_on};
 
 pub(super) struct PacemakerPlanner;
 
@@ -93,7 +93,7 @@ fn request_without_pacemaker(cx: &PlanContext<'_>) -> Step {
     }
     let because = "Pacemaker is not running on any node that answers";
     let drained = cx.spec.nodes.keys().find(|node| cx.is_drained(node) == Some(true));
-    let hint = drained.map_or_else(|| "run `bricklayer apply` to start it".to_owned(), drain_messages::message);
+    let hint = drained.map_or_else(|| "run `bricklayer apply` to start it".to_owned(), drained_node_messages::message);
     Step::blocked(&subjects::cib(cx.spec), Verb::Observe, "query Pacemaker", Cause::Unsafe, because, hint)
 }
 
@@ -160,10 +160,10 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     }
     warn_of_stray_constraints(cluster, found);
     check_measured(spec, &pacemaker.fence_times(), &mut found.findings);
-    if let Some((what, section)) = omitted_from_spec::object_without_definition(spec, &pacemaker.cib) {
+    if let Some((what, section)) = restore_omitted_objects::object_without_definition(spec, &pacemaker.cib) {
         return found.add_step(block_object_without_definition(cluster, &what, section));
     }
-    if let Some(conflict) = adopted::conflict(cluster) {
+    if let Some(conflict) = limit_changes_to_adopted::conflict(cluster) {
         return found.add_step(conflict.provides(conditions::pacemaker_configured(spec)));
     }
     let mut config = desired_config(cx, Some(pacemaker), found);
@@ -181,14 +181,14 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     }
     cluster.apply(&stages, found);
     if stages.iter().all(|stage| stage.is_second) {
-        await_resources::retry_failed_devices(cluster, &config.fencers, found);
+        await_or_retry_start::retry_failed_devices(cluster, &config.fencers, found);
     }
     // In maintenance mode Pacemaker runs no monitors, so no gate changes until that ends.
     if stages.is_empty() && !pacemaker.state.maintenance {
         heal_gate_steps::wait_for_opening(cluster, found);
     }
     for group in &config.services {
-        await_resources::assess_service(cluster, group, stages.is_empty(), found);
+        await_or_retry_start::assess_service(cluster, group, stages.is_empty(), found);
     }
 }
 

@@ -4,7 +4,6 @@
 //! has it. It does not exist only if every brick was checked and every replica is up to date. Pacemaker's configuration
 //! also keeps the identifier of each database, so that a lost one is never replaced by an empty one.
 
-mod config;
 mod data_directory;
 mod disable_default_server;
 mod reload_or_restart;
@@ -12,10 +11,11 @@ mod roles_and_databases;
 mod same_versions_and_uid;
 #[cfg(test)]
 mod tests;
+mod write_config_files;
 
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::conditions;
-use crate::desired::databases::{access_file, settings_file};
+use crate::desired::database_lookups::{access_file, settings_file};
 use crate::model::{NodeName, ServiceName, Step};
 use crate::observed::PlanContext;
 use crate::observed::databases::Database;
@@ -28,9 +28,9 @@ pub(super) struct Databases;
 impl Planner for Databases {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         disable_default_server::assess(cx, found);
-        config::control_program(cx, found);
+        write_config_files::control_program(cx, found);
         for database in Database::all(cx) {
-            config::assess(&database, found);
+            write_config_files::assess(&database, found);
             data_directory::assess(&database, found);
             roles_and_databases::assess(&database, found);
         }

@@ -6,7 +6,7 @@ mod planner;
 mod reshape;
 mod steps;
 
-use super::has_planner_trait::HasPlanner;
+use super::assert_sections_have_planners::HasPlanner;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::Volume;
 use crate::model::{Observed, Place, VolumeName};

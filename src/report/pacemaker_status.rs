@@ -7,7 +7,7 @@ use crate::model::{
 };
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, corosync, fence_secrets, heal_gate_state, services};
+use crate::observed::{PlanContext, corosync, heal_gate_state, required_fence_secrets, service_failures_and_mounts};
 use crate::tools::pacemaker::{FencingRecord, MemberState};
 
 pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: &mut Vec<String>) -> ManagerStatus {
@@ -80,7 +80,7 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
     };
     let id = name.as_str();
     let members: Vec<_> = pacemaker.state.group(id).collect();
-    status.failure = pacemaker.state.failures_of(id).next().map(services::describe_failure);
+    status.failure = pacemaker.state.failures_of(id).next().map(service_failures_and_mounts::describe_failure);
     let owner = pacemaker.state.owner(id);
     status.owner = owner.map(str::to_owned).or_else(|| members.iter().find_map(|member| member.on.first().cloned()));
     let target_role = pacemaker.cib.meta(id, "target-role").unwrap_or(Role::Started.word());
@@ -93,7 +93,9 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
         _ if pacemaker.cib.resource(id).is_none() => ServicePhase::NotConfigured,
         _ if pacemaker.cib.is_frozen(id) => ServicePhase::Frozen,
         Some(_) if should_run => ServicePhase::Started,
-        None if should_run && services::final_failure(pacemaker, spec, name).is_some() => ServicePhase::Failed,
+        None if should_run && service_failures_and_mounts::final_failure(pacemaker, spec, name).is_some() => {
+            ServicePhase::Failed
+        }
         None if status.waits_for.is_some() => ServicePhase::Waiting,
         None if should_run => ServicePhase::Starting,
         None if is_stopped => ServicePhase::Stopped,
@@ -142,8 +144,8 @@ fn idle_devices(cx: &PlanContext<'_>, pacemaker: &PacemakerState, degraded: &mut
                 continue;
             }
             let failure = pacemaker.state.failures.iter().find(|failure| failure.resource == id);
-            let failure = failure.map(services::describe_failure);
-            let why = fence_secrets::unreadable(cx, name, device).or(failure);
+            let failure = failure.map(service_failures_and_mounts::describe_failure);
+            let why = required_fence_secrets::unreadable(cx, name, device).or(failure);
             let why = why.map(|why| format!(": {why}")).unwrap_or_default();
             degraded.push(format!("fence device {id} does not run{why}"));
         }
@@ -192,8 +194,11 @@ fn add_reasons(
             }
             // A secret that cannot be read blocks the whole configuration.
             (Some(ServicePhase::NotConfigured), _) => {
-                let secret =
-                    cx.spec.fence_devices.iter().find_map(|(name, it)| fence_secrets::unreadable(cx, name, it));
+                let secret = cx
+                    .spec
+                    .fence_devices
+                    .iter()
+                    .find_map(|(name, it)| required_fence_secrets::unreadable(cx, name, it));
                 let why = secret.unwrap_or_else(|| "run `bricklayer apply`".to_owned());
                 degraded.push(format!("service {name} is not configured: {why}"));
             }

@@ -9,13 +9,13 @@ use crate::model::{
     VolumeName, VolumePhase, VolumeStatus,
 };
 use crate::observed::gluster::GlusterState;
-use crate::observed::omitted_from_spec::OmittedObjects;
 use crate::observed::pacemaker::is_standby;
+use crate::observed::restore_omitted_objects::OmittedObjects;
 use crate::observed::rgmanager::Rgmanager;
 use crate::observed::systemd_units::{self, Units};
-use crate::observed::{PlanContext, brick_health, databases, drain_messages};
+use crate::observed::{PlanContext, brick_health, databases, drained_node_messages};
 use crate::tools::gluster::{self, PeerState, Pool};
-use crate::tools::mounts;
+use crate::tools::mount_queries;
 
 /// Builds the report for `bricklayer status` from the query results that planning has collected.
 #[must_use]
@@ -165,7 +165,7 @@ fn mounts(cx: &PlanContext<'_>) -> Vec<MountStatus> {
             continue;
         }
         for node in mount.on(cx.spec) {
-            let mounted = cx.query(node, &mounts::gluster_mounts());
+            let mounted = cx.query(node, &mount_queries::gluster_mounts());
             let mounted =
                 mounted.known().map(|mounts: &BTreeMap<String, String>| mounts.contains_key(mount.path.as_str()));
             found.push(MountStatus {
@@ -186,9 +186,9 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
     let mut unknown = Vec::new();
     for node in &status.nodes {
         if node.drained == Some(true) {
-            degraded.push(drain_messages::message(&node.name));
+            degraded.push(drained_node_messages::message(&node.name));
         } else if !node.reachable && is_standby(cx, &node.name) {
-            let hint = drain_messages::resume_hint(&node.name);
+            let hint = drained_node_messages::resume_hint(&node.name);
             degraded.push(format!("{} does not answer and is in standby: once it is on, {hint}", node.name));
         } else if !node.reachable {
             unknown.push(format!("{} does not answer", node.name));

@@ -17,16 +17,16 @@ mod adoption;
 pub(crate) mod cluster_gen;
 mod command_safety;
 mod compare_clusters;
-mod deleted_spec_lines;
 pub(crate) mod harness;
 mod heal_gate;
-mod mutants;
 mod node_drain_and_replace;
-mod omitted_from_spec;
+mod omission_removes_nothing;
 mod only_approved_steps_run;
 mod pacemaker_gen;
+mod planner_mutation_tests;
 mod scenario;
 mod seeds;
+mod services_survive_spec_deletions;
 mod spec_gen;
 
 use harness::Interference;
@@ -142,7 +142,7 @@ fn a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps() {
 #[test]
 #[ignore = "takes minutes; `tests/gate` runs it"]
 fn every_dependency_and_safety_rule_of_the_planner_is_needed() {
-    if let Err(message) = mutants::check_all_detected(280, 56) {
+    if let Err(message) = planner_mutation_tests::check_all_detected(280, 56) {
         panic!("{message}");
     }
 }

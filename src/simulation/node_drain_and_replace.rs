@@ -12,7 +12,7 @@ use super::{cluster_gen, node};
 use crate::desired::Spec;
 use crate::model::{Allow, Effect, Facts, Intent, Plan, Request, ServiceName, Verdict, Work};
 use crate::run::observe::observe;
-use crate::tools::split_brain_guard;
+use crate::tools::split_brain_guard_unit;
 use crate::transport::simulated::{Fault, Schedule, Simulated, TraceEntry, World};
 
 /// A cluster of three nodes, of which two have replicas of the data. Any two nodes have quorum.
@@ -266,7 +266,7 @@ fn is_configured_at(sim: &Simulated, path: &str) -> bool {
     let guard_ends_with = |name: &str, args: &str| {
         sim.world().nodes[&node(name)]
             .files
-            .get(split_brain_guard::UNIT_FILE)
+            .get(split_brain_guard_unit::UNIT_FILE)
             .is_some_and(|file| file.text.ends_with(args))
     };
     cib_contains_sets("node01") && guard_ends_with("node01", &first) && guard_ends_with("node02", &second)

@@ -1,6 +1,6 @@
 //! Runs scenarios, each a spec with the initial state of its cluster, and compares the results of different runs.
 
-mod pacemaker;
+mod pacemaker_scenarios;
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -17,7 +17,7 @@ use crate::model::{Allow, Approval, Command, Effect, Facts, Intent, Plan, Report
 use crate::plan;
 use crate::run::observe::observe;
 use crate::transport::simulated::{Fault, Node, Schedule, Simulated, TraceEntry, World};
-pub use pacemaker::NewCluster;
+pub use pacemaker_scenarios::NewCluster;
 
 /// The most `apply` runs with injected faults that a test makes before its final, fault-free run.
 const FAULTY_RUNS_MAX: usize = 300;

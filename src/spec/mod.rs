@@ -5,13 +5,13 @@
 //! ```
 //!
 //! `write` does the opposite. Only `yaml_parser` depends on the YAML crate. `tree_to_spec` and `yaml_deserializer`
-//! convert each entry to its type in `desired`, and `check` runs the rules of `desired` on the whole spec. A rule does
-//! not know line numbers; it reports a path of keys.
+//! convert each entry to its type in `desired`, and `validate_and_locate` runs the rules of `desired` on the whole
+//! spec. A rule does not know line numbers; it reports a path of keys.
 
-mod check;
 mod explain;
 mod schema;
 mod tree_to_spec;
+mod validate_and_locate;
 mod write;
 mod yaml_deserializer;
 mod yaml_parser;
@@ -173,7 +173,7 @@ fn from_text(text: &str) -> (Option<Spec>, Vec<Located>) {
         match tree_to_spec::read(&root) {
             Ok(mut parsed) => {
                 findings.append(&mut parsed.findings);
-                findings.extend(check::check(&parsed, &root));
+                findings.extend(validate_and_locate::check(&parsed, &root));
                 spec = parsed.invalid.is_empty().then_some(parsed.spec);
             }
             Err(finding) => findings.push(*finding),

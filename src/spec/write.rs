@@ -1,7 +1,7 @@
 //! Writes a spec as YAML, in the short forms that a person would use and without values that are the default.
 
 use crate::desired::Spec;
-use crate::desired::yaml_formatter::{OutputValue, PlacedComment};
+use crate::desired::values_to_yaml::{OutputValue, PlacedComment};
 use crate::model::SpecPath;
 
 /// Comments for the text of a spec, each with the position above which it is written.

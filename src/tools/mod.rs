@@ -10,7 +10,7 @@ pub mod gluster;
 pub mod gluster_options;
 pub mod heal_gate;
 pub mod join_after_heal;
-pub mod mounts;
+pub mod mount_queries;
 pub mod network;
 pub mod node;
 pub mod outage_logs;
@@ -23,7 +23,7 @@ pub mod rgmanager;
 pub mod rgmanager_mappings;
 pub mod scripts;
 pub mod secret_files;
-pub mod split_brain_guard;
+pub mod split_brain_guard_unit;
 pub mod systemd;
 pub mod xml;
 

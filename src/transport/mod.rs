@@ -9,7 +9,7 @@ mod batch;
 mod local;
 mod postgresql_password;
 mod quote;
-mod secrets_to_stdin;
+mod resolve_secret_references;
 mod shell_process;
 mod ssh;
 
@@ -26,8 +26,8 @@ use tracing::field::Empty;
 
 pub use local::Local;
 pub(crate) use quote::quoted;
-pub(crate) use secrets_to_stdin::check_secret;
-pub use secrets_to_stdin::{WithSecrets, read_secret};
+pub(crate) use resolve_secret_references::check_secret;
+pub use resolve_secret_references::{WithSecrets, read_secret};
 pub use ssh::{Login, Ssh};
 
 use crate::model::{Command, Effect, Lease, NodeName, Outcome};

@@ -104,12 +104,12 @@ fn text(value: &impl Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{apply_report, benchmark, import, outage_history, plan_text, status};
+    use super::super::{apply_report, benchmark, import_report, outage_history, plan_text, status};
     use super::*;
     use crate::model::ServicePhase;
 
-    /// Checks that the schema in `schemas/` is up to date. `crates/checks` validates the snapshot of `document` against
-    /// it.
+    /// Checks that the schema in `schemas/` is up to date. `crates/schema-and-browser-tests` validates the snapshot of
+    /// `document` against it.
     #[track_caller]
     fn assert_schema(name: &str, schema: &str, document: &str) {
         let path = format!("{}/schemas/{name}.json", env!("CARGO_MANIFEST_DIR"));
@@ -151,7 +151,7 @@ mod tests {
 
     #[test]
     fn the_import_schema_is_up_to_date() {
-        let document = Document::new(import::tests::sample_report(), None);
+        let document = Document::new(import_report::tests::sample_report(), None);
         assert_schema("import", &import_schema(), &document.text());
     }
 

@@ -9,7 +9,7 @@ pub mod compare_saved_plan;
 pub mod diagnostics;
 pub mod dot;
 pub mod explain;
-pub mod import;
+pub mod import_report;
 pub mod json;
 pub mod metrics;
 pub mod outage_history;

@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use crate::cli_helpers::run;
+use crate::run_binary_helpers::run;
 
 /// A simulated cluster whose spec the test edits.
 pub(super) struct EditableCluster {

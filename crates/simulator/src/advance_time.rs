@@ -1,8 +1,8 @@
 //! Advances the simulated time, and with it self-heals, boots, restarts and the synchronization of glusterds.
 
-use super::node::{Active, BrickRef, Power, STARTED, Volume};
+use super::node_state::{Active, BrickRef, Power, STARTED, Volume};
 use super::world::{PeerConnection, World};
-use super::{journald, split_brain_guard, systemd};
+use super::{glusterd_start_guard, outage_logs, systemd};
 use crate::{NodeName, cluster};
 
 /// How many entries a self-heal daemon heals in a second. Measured with small files: 40 to 80.
@@ -36,7 +36,7 @@ fn step(world: &mut World, ms: u64) {
     let mut asked = std::mem::take(&mut world.asked);
     asked.retain(|(from, to)| !world.reaches(from, to));
     world.asked = asked;
-    split_brain_guard::retry_guards(world);
+    glusterd_start_guard::retry_guards(world);
     sync_glusterds(world);
     cluster::run_cluster(world);
     start_full_crawls(world);
@@ -64,7 +64,7 @@ fn boot_and_restart(world: &mut World) {
         .map(|(name, unit, _)| (name.clone(), unit.clone()))
         .collect();
     for (node, unit) in restarting {
-        if unit == super::split_brain_guard::UNIT && split_brain_guard::guard_delays_restart(world, &node) {
+        if unit == super::glusterd_start_guard::UNIT && glusterd_start_guard::guard_delays_restart(world, &node) {
             continue;
         }
         // If it fails, the state of the unit shows that.
@@ -133,10 +133,10 @@ fn start_brick(world: &mut World, name: &NodeName, volume_id: &str, path: &str) 
     let port = 49_152 + u16::try_from(world.next_random() % 11_000).unwrap_or(0);
     let Some(node) = world.nodes.get_mut(name) else { return };
     let pid = node.new_pid();
-    let has_id = |directory: &&mut super::disks::Directory| directory.volume_id.as_deref() == Some(volume_id);
+    let has_id = |directory: &&mut super::disk_state::Directory| directory.volume_id.as_deref() == Some(volume_id);
     if let Some(directory) = node.directory_mut(path).filter(has_id) {
         directory.indexed = true;
-        directory.process.get_or_insert(super::disks::Process { pid, port, hangs: false });
+        directory.process.get_or_insert(super::disk_state::Process { pid, port, hangs: false });
     }
 }
 
@@ -193,7 +193,7 @@ fn heal_pair(
     let Some(key) = world.brick_key(&target.uuid, &target.path) else { return };
     let remaining = pending.saturating_sub(entries).max(left_behind.min(pending));
     if let Some(healer) = world.node_with(&source.uuid).cloned().filter(|_| remaining < pending) {
-        journald::log_heal(world, &healer, volume, pending - remaining);
+        outage_logs::log_heal(world, &healer, volume, pending - remaining);
     }
     on_brick(world, source, |directory| {
         if remaining == 0 {
@@ -244,7 +244,7 @@ fn known_volumes(world: &World) -> Vec<Volume> {
 }
 
 /// Changes the directory of a brick, if it exists.
-pub(crate) fn on_brick(world: &mut World, brick: &BrickRef, change: impl FnOnce(&mut super::disks::Directory)) {
+pub(crate) fn on_brick(world: &mut World, brick: &BrickRef, change: impl FnOnce(&mut super::disk_state::Directory)) {
     let Some(node) = world.node_with(&brick.uuid).cloned() else { return };
     if let Some(directory) = world.nodes.get_mut(&node).and_then(|node| node.directory_mut(&brick.path)) {
         change(directory);

@@ -3,8 +3,8 @@
 use super::call_and_output::{self, Call, Fake};
 use super::world::World;
 use super::{
-    brick_scripts, cluster, files, gluster, journald, lease, mounts, packages, query_scripts, rgmanager,
-    split_brain_guard, systemd,
+    brick_preparation_scripts, cluster, files, findmnt_and_volume_access, gluster, glusterd_start_guard, lease,
+    outage_logs, package_installation, query_scripts, rgmanager, systemd,
 };
 use crate::{NodeName, Output};
 
@@ -34,7 +34,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
     Some(match name {
         "gluster" if has("glusterfs-cli") => gluster::gluster,
         "systemctl" => systemd::systemctl,
-        "findmnt" => mounts::findmnt,
+        "findmnt" => findmnt_and_volume_access::findmnt,
         "cat" => files::cat,
         "grep" => files::grep,
         "query-node" => query_scripts::query_node,
@@ -44,25 +44,25 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "query-devices" => query_scripts::query_devices,
         "query-names" => query_scripts::query_names,
         "query-ports" => query_scripts::query_ports,
-        "query-history" => journald::query_history,
+        "query-history" => outage_logs::query_history,
         "write-file" => files::write_file,
         "remove-file" => files::remove_file,
         "write-hosts" => files::write_hosts,
-        "install-packages" => packages::install,
-        "release-hold" => packages::release_hold,
+        "install-packages" => package_installation::install,
+        "release-hold" => package_installation::release_hold,
         "stop-gluster" => systemd::stop_gluster,
-        "make-brick" => brick_scripts::make_brick,
-        "release-brick" => brick_scripts::release_brick,
+        "make-brick" => brick_preparation_scripts::make_brick,
+        "release-brick" => brick_preparation_scripts::release_brick,
         "adopt-peer" => gluster::adopt_peer,
-        "format-device" => brick_scripts::format_device,
+        "format-device" => brick_preparation_scripts::format_device,
         "replace-mount" => files::replace_mount,
         "base64" => files::base64,
         "write-config" => files::write_config,
         "set-key" => files::set_key,
         "query-mount-points" => files::query_mount_points,
-        "query-clients" => mounts::query_clients,
+        "query-clients" => findmnt_and_volume_access::query_clients,
         "make-mount-point" => files::make_mount_point,
-        "go-on-alone" => |world, node, _| split_brain_guard::go_on_alone(world, node),
+        "go-on-alone" => |world, node, _| glusterd_start_guard::go_on_alone(world, node),
         "lease" => lease::lease,
         _ => {
             let (fake, package) = cluster::program(name)?;

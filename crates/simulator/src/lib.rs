@@ -9,23 +9,23 @@
 //! which several processes can use at the same time.
 
 mod advance_time;
-mod brick_scripts;
+mod brick_preparation_scripts;
 mod call_and_output;
 mod cluster;
-mod disks;
+mod disk_state;
 mod dispatch;
-mod fault_injection;
+mod external_events;
 mod files;
+mod findmnt_and_volume_access;
 mod gluster;
-mod journald;
+mod glusterd_start_guard;
 mod lease;
 mod memo;
-mod mounts;
-mod node;
-mod packages;
+mod node_state;
+mod outage_logs;
+mod package_installation;
 mod query_scripts;
 mod rgmanager;
-mod split_brain_guard;
 mod systemd;
 mod world;
 mod world_file;
@@ -39,9 +39,9 @@ pub use cluster::{
     CibCopy, Element, FenceMode, GateEvent, GateRule, dc_of, has_pending_fencing, has_votes, kill_corosync,
     kill_resource, pacemaker_peers, run_gate_agent, runs_pacemaker, would_disturb, would_lose_quorum,
 };
-pub use disks::{ActiveMount, Directory, LocalFilesystem};
+pub use disk_state::{ActiveMount, Directory, LocalFilesystem};
+pub use findmnt_and_volume_access::{brick_answers, can_mount};
 pub use lease::lease_holder;
-pub use mounts::{brick_answers, can_mount};
-pub use node::{Active, Alias, BrickRef, File, Node, NodeName, Peer, Volume};
+pub use node_state::{Active, Alias, BrickRef, File, Node, NodeName, Peer, Volume};
 pub use world::{Cut, World, WorldFileError, mix};
 pub use world_file::Store;

@@ -3,9 +3,9 @@
 //! `src/tools/scripts/README.md` describes the output of the scripts.
 
 use super::call_and_output::{Call, failed, printed, silent};
-use super::disks::{Process, is_below};
-use super::node::BrickRef;
-use super::packages::is_held;
+use super::disk_state::{Process, is_below};
+use super::node_state::BrickRef;
+use super::package_installation::is_held;
 use super::rgmanager;
 use super::world::World;
 use crate::{NodeName, Output};

@@ -2,10 +2,10 @@
 
 use super::call_and_output::{Call, failed, printed, silent};
 use super::cluster::{COROSYNC, JOIN, PACEMAKER, QDEVICE};
-use super::disks::ActiveMount;
-use super::node::{Active, Unit};
+use super::disk_state::ActiveMount;
+use super::node_state::{Active, Unit};
 use super::world::World;
-use super::{advance_time, mounts, split_brain_guard};
+use super::{advance_time, findmnt_and_volume_access, glusterd_start_guard};
 use crate::{NodeName, Output, cluster};
 
 const UNIT_FOLDER: &str = "/etc/systemd/system/";
@@ -153,8 +153,8 @@ fn unit_file<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w str>
 
 /// The text of a unit file in `/etc`, or for glusterd the text of bricklayer's drop-in.
 fn text_on_disk<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w str> {
-    let drop_in = || world.nodes[at].files.get(split_brain_guard::UNIT_FILE).map(|file| file.text.as_str());
-    if unit == split_brain_guard::UNIT { drop_in() } else { unit_file(world, at, unit) }
+    let drop_in = || world.nodes[at].files.get(glusterd_start_guard::UNIT_FILE).map(|file| file.text.as_str());
+    if unit == glusterd_start_guard::UNIT { drop_in() } else { unit_file(world, at, unit) }
 }
 
 /// The unit file as systemd uses it. While the unit is in use, this is the text that systemd last read.
@@ -178,7 +178,7 @@ fn is_stale(world: &World, at: &NodeName, unit: &str) -> bool {
     let in_use = unit_state(world, at, unit).filter(|unit| unit.active != Active::Inactive);
     // glusterd can run without having read any file in `/etc`, if it was started before the drop-in existed.
     let read =
-        in_use.map(|in_use| in_use.read.as_deref()).filter(|read| unit == split_brain_guard::UNIT || read.is_some());
+        in_use.map(|in_use| in_use.read.as_deref()).filter(|read| unit == glusterd_start_guard::UNIT || read.is_some());
     read.is_some_and(|read| text_on_disk(world, at, unit).is_some_and(|text| Some(text) != read))
 }
 
@@ -206,7 +206,7 @@ pub(crate) fn start_unit(world: &mut World, at: &NodeName, unit: &str) -> Result
         "bad-setting" => return Err(UnitError::BadSetting),
         _ if active(world, at, unit) == Active::Active => return Ok(()),
         // systemd skips a unit if its `ExecCondition` fails, and reports no error.
-        _ if unit == split_brain_guard::UNIT && !split_brain_guard::may_serve_bricks(world, at) => return Ok(()),
+        _ if unit == glusterd_start_guard::UNIT && !glusterd_start_guard::may_serve_bricks(world, at) => return Ok(()),
         _ => {}
     }
     let text = unit_text(world, at, unit);
@@ -300,14 +300,14 @@ fn mount_by_unit(world: &mut World, at: &NodeName, text: Option<&str>) -> bool {
     let options = setting(text, "Options").unwrap_or_default();
     let device = world.nodes[at].devices.get(what).and_then(Option::as_ref);
     let fstype = match fstype {
-        "glusterfs" if mounts::can_mount(world, at, what, options) => "fuse.glusterfs",
+        "glusterfs" if findmnt_and_volume_access::can_mount(world, at, what, options) => "fuse.glusterfs",
         "xfs" | "ext4" if device.is_some_and(|device| device.kind == fstype) => fstype,
         _ => return false,
     };
     let mount = ActiveMount {
         source: what.to_owned(),
         fstype: fstype.to_owned(),
-        tcp_timeout: mounts::tcp_timeout(world, what),
+        tcp_timeout: findmnt_and_volume_access::tcp_timeout(world, what),
     };
     let node = world.node_mut(at);
     node.make_directories(path);

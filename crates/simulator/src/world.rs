@@ -12,8 +12,8 @@ use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde::{Deserialize, Serialize};
 
 use super::cluster::{FenceMode, GateRule};
-use super::disks::{ActiveMount, Directory, LocalFilesystem};
-use super::node::{Active, Alias, BrickRef, Node, Peer, Power, Unit, Volume};
+use super::disk_state::{ActiveMount, Directory, LocalFilesystem};
+use super::node_state::{Active, Alias, BrickRef, Node, Peer, Power, Unit, Volume};
 use super::rgmanager::ClusterConfService;
 use crate::NodeName;
 

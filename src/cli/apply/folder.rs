@@ -9,8 +9,8 @@ use std::time::Instant;
 use futures::stream::{self, Stream, StreamExt};
 
 use super::{ApplyArgs, Consent, allow, apply_with, ask, caption, report_without_run};
+use crate::cli::cluster_session::OpenCluster;
 use crate::cli::for_each_spec::{Cluster, read_with_secrets, refuse_duplicate};
-use crate::cli::open_cluster::OpenCluster;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::model::Approval;
 use crate::view::{OutputBlock, Ui, count, plan_text};

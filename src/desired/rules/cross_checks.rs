@@ -3,7 +3,7 @@
 //!
 //! A violation loses data or causes an unnecessary outage, so the messages show the calculation.
 
-mod database_volume;
+mod database_volume_options;
 mod operation_timeouts;
 
 use super::downgrade_excepted_errors;
@@ -20,7 +20,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, service) in spec.present_services() {
         let path = SpecPath::of(["services"]).at(name);
         check_places(spec, name, service, &path, findings);
-        database_volume::check(spec, service, findings);
+        database_volume_options::check(spec, service, findings);
     }
     for (name, domain) in &spec.failover_domains {
         check_failback(spec, name, domain, findings);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use super::agent_options;
+use super::agent_option_syntax;
 use super::fence_options::check_fence_options;
 use super::nodes;
 use crate::desired::timing::{self, Seconds};
@@ -82,7 +82,7 @@ fn check_options(
 ) {
     for (name, value) in options {
         let path = path.at(name);
-        if !agent_options::check(name, value, &path, findings) {
+        if !agent_option_syntax::check(name, value, &path, findings) {
             continue;
         }
         let is_plug = matches!(name.as_str(), "port" | "plug") && !device.plugs.is_empty();
@@ -91,7 +91,7 @@ fn check_options(
             findings.error(path, "reserved-option", message, "remove it, and list the nodes in `plugs` or `perNode`");
         } else if matches!(name.as_str(), "port" | "plug") && !is_safe_plug(value) {
             report_invalid_plug(value, path, findings);
-        } else if agent_options::is_secret(name) {
+        } else if agent_option_syntax::is_secret(name) {
             let message = format!("`{name}` is a secret, and must not be in the spec");
             let hint = format!(
                 "write the value to a file, and refer to it below `secrets:` with `{name}: {{file: ./{name}.secret}}`"
@@ -130,13 +130,13 @@ fn check_secrets(device: &FenceDevice, path: &SpecPath, findings: &mut Findings)
         let path = path.at("secrets").at(name);
         let has_option = |options: &BTreeMap<String, String>| options.contains_key(name);
         let is_duplicate = has_option(&device.options) || device.per_node.values().any(has_option);
-        if !agent_options::check_name(name, &path, findings) {
+        if !agent_option_syntax::check_name(name, &path, findings) {
             continue;
         }
         if is_duplicate {
             let message = format!("`{name}` is also in `options` or `perNode`");
             findings.error(path, "secret-twice", message, "keep it only in `secrets`");
-        } else if agent_options::is_secret(name) && !agent_options::has_script(name) {
+        } else if agent_option_syntax::is_secret(name) && !agent_option_syntax::has_script(name) {
             let message =
                 format!("fence agents accept `{name}` only as a plain value, which everyone in the cluster could read");
             let hint = "use an option that accepts a file, or a password, which agents can read from a script";

@@ -2,7 +2,7 @@
 //!
 //! A rule never queries a node. Only [`check_measured`] needs more than the spec: how long it took to fence each node.
 
-pub(super) mod agent_options;
+pub(super) mod agent_option_syntax;
 mod corosync;
 mod cross_checks;
 mod downgrade_excepted_errors;

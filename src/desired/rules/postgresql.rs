@@ -1,19 +1,19 @@
 //! Checks PostgreSQL servers: where their data is, on which addresses they listen, and settings that can lose data.
 
 mod access;
-mod roles;
+mod roles_and_databases;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use super::agent_options;
+use super::agent_option_syntax;
 use super::nodes;
 use super::services::{ServiceResource, all_resources};
 use crate::desired::{Mount, Postgresql, Resource, Service, Spec};
 use crate::model::{AbsPath, Findings, ServiceName, SpecPath, did_you_mean};
 use crate::tools::postgresql::settings;
 use access::check_access;
-use roles::check_roles;
+use roles_and_databases::check_roles;
 
 /// The oldest supported PostgreSQL version: the first whose major version is a single number.
 const OLDEST_VERSION: u32 = 10;
@@ -152,7 +152,7 @@ fn check_settings(server: &Postgresql, path: &SpecPath, findings: &mut Findings)
             );
             continue;
         }
-        if !agent_options::is_one_line(value) {
+        if !agent_option_syntax::is_one_line(value) {
             let message = format!("`{}` is not a valid value for `{name}`", value.escape_debug());
             findings.error(path, "setting-value", message, "write a single line of text");
             continue;

@@ -16,8 +16,8 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
 
+use crate::desired::values_to_yaml::{self, OutputMap, OutputValue};
 use crate::desired::word_or_map::{MapReader, word_or_map};
-use crate::desired::yaml_formatter::{self, OutputMap, OutputValue};
 use crate::model::ResourceId;
 
 pub use ip::{Cidr, Ip};
@@ -108,7 +108,7 @@ impl Resource {
         let all = settings
             .to_yaml()
             .with_some("id", self.id().map(ResourceId::as_str))
-            .with_any("packages", yaml_formatter::names(settings.packages()))
+            .with_any("packages", values_to_yaml::names(settings.packages()))
             .with_any("timeouts", self.timeouts().to_yaml());
         OutputMap::default().with(self.key(), self.write(all))
     }

@@ -1,6 +1,6 @@
 //! Converts rgmanager's application resources, such as Apache, to the equivalent OCF agents of Pacemaker.
 
-use super::attributes::text;
+use super::attributes_and_secrets::text;
 use super::resources::{Parameters, ResourceElement, check_attributes, ocf};
 use crate::desired::Resource;
 use crate::import::element_log::ElementLog;

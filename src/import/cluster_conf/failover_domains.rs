@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use roxmltree::Node as Xml;
 
-use super::attributes::{flag, text};
-use super::nodes::ImportedNodes;
+use super::attributes_and_secrets::{flag, text};
+use super::nodes_and_corosync::ImportedNodes;
 use crate::desired::FailoverDomain;
 use crate::import::element_log::ElementLog;
 use crate::import::names::free_name;

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use roxmltree::{Node as Xml, NodeId};
 
-use super::attributes::{take_secrets, text};
-use super::nodes::ImportedNodes;
+use super::attributes_and_secrets::{take_secrets, text};
+use super::nodes_and_corosync::ImportedNodes;
 use crate::desired::{FenceDevice, FenceLevels};
 use crate::import::element_log::ElementLog;
 use crate::import::names::free_name;
-use crate::import::secrets::SecretFiles;
+use crate::import::password_files::SecretFiles;
 use crate::model::secret_masking::is_secret;
 use crate::model::{AgentName, FenceDeviceName, NodeName, SpecPath};
 use crate::tools::rgmanager_mappings::current_option;

@@ -1,11 +1,11 @@
 //! Converts the `cluster.conf` of rgmanager to a spec for Pacemaker.
 
 mod applications;
-mod attributes;
+mod attributes_and_secrets;
 mod failover_domains;
 mod fencing;
 mod make_valid;
-mod nodes;
+mod nodes_and_corosync;
 mod resources;
 mod services;
 #[cfg(test)]
@@ -15,17 +15,17 @@ use std::collections::BTreeSet;
 
 use roxmltree::Node as Xml;
 
-use attributes::text;
+use attributes_and_secrets::text;
 use failover_domains::ImportedDomains;
 use fencing::FenceDevices;
-use nodes::ImportedNodes;
+use nodes_and_corosync::ImportedNodes;
 use services::ImportedServices;
 
 use super::draft::Draft;
 use super::element_log::{ElementLog, Notes};
 use super::names::free_name;
-use super::secrets::SecretFiles;
-use super::xml_file::{ImportError, SourceFile};
+use super::parse_and_classify_xml::{ImportError, SourceFile};
+use super::password_files::SecretFiles;
 use crate::desired::{Spec, SshSpec, TransportSpec};
 use crate::model::{ClusterName, SpecPath};
 use crate::spec;
@@ -37,7 +37,7 @@ pub(super) fn import(file: &SourceFile<'_>, mut secrets: SecretFiles) -> Result<
     if nodes.by_name.is_empty() {
         return Err(file.error(root, "the cluster has no nodes", "import the complete `cluster.conf`"));
     }
-    let corosync = nodes::corosync(root, &nodes, &mut log);
+    let corosync = nodes_and_corosync::corosync(root, &nodes, &mut log);
     // Fence devices and services share the ids of Pacemaker.
     let mut taken = BTreeSet::from(["bricklayer".to_owned()]);
     let fencing = FenceDevices::read(root, &nodes, &mut taken, &mut secrets, &mut log);

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use roxmltree::Node as Xml;
 
 use super::applications;
-use super::attributes::{flag, text};
+use super::attributes_and_secrets::{flag, text};
 use crate::desired::{Cidr, Ip, Lsb, Ocf, Resource, Timeouts};
 use crate::import::element_log::ElementLog;
-use crate::import::secrets::may_have_secret;
+use crate::import::password_files::may_have_secret;
 use crate::model::{AgentName, SpecPath};
 
 /// The XML elements that describe one resource of an rgmanager service.

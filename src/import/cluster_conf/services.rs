@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use roxmltree::{Node as Xml, NodeId};
 
-use super::attributes::{flag, text};
+use super::attributes_and_secrets::{flag, text};
 use super::failover_domains::ImportedDomains;
 use super::resources::{self, ResourceElement};
 use crate::desired::{HealGate, Lsb, Recovery, Resource, Service};

@@ -6,7 +6,7 @@ use crate::desired::{Lsb, Ocf, Resource};
 use crate::import::{Draft, SecretFiles, from_files};
 use crate::model::{ImportReport, ImportResult, Source};
 use crate::spec;
-use crate::view::{TextStyle, import::text};
+use crate::view::{TextStyle, import_report::text};
 
 const INIT_SCRIPTS: &str = include_str!("fixtures/init-scripts.conf");
 const POWER_SWITCHES: &str = include_str!("fixtures/power-switches.conf");

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::SpecBuilder;
 use super::services::parameters;
 use crate::desired::{FenceDevice, Fencing};
-use crate::import::secrets::may_have_secret;
+use crate::import::password_files::may_have_secret;
 use crate::model::secret_masking::is_secret;
 use crate::model::{AgentName, FenceDeviceName, NodeName};
 use crate::tools::pacemaker::{boolean, is_fence_device, plugs};

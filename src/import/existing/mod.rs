@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use roxmltree::Node as XmlNode;
 
 use super::names::free_name;
-use super::xml_file::SourceFile;
+use super::parse_and_classify_xml::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
 use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
 use crate::model::{ClusterName, NodeName};

@@ -6,9 +6,9 @@ use super::SpecBuilder;
 use crate::desired::{
     Cidr, HealGate, Ip, Lsb, Mount, MountResource, MountState, Ocf, Recovery, Resource, Service, Systemd, Timeouts,
 };
-use crate::import::secrets::may_have_secret;
+use crate::import::password_files::may_have_secret;
 use crate::model::{AbsPath, AgentName, Interval, ResourceId, ServiceName, VolumeName};
-use crate::tools::mounts::{BACKUP_SERVERS, client_options};
+use crate::tools::mount_queries::{BACKUP_SERVERS, client_options};
 use crate::tools::pacemaker::{is_fence_device, meta, pacemaker_duration, stops_after_failures, timeout};
 use crate::tools::xml::Element;
 

@@ -8,7 +8,7 @@ use crate::model::{Blocked, Cause, NodeName, Observed, ServiceName, Step, Unknow
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units::{self, Units};
-use crate::observed::{PlanContext, corosync, drain_messages};
+use crate::observed::{PlanContext, corosync, drained_node_messages};
 use crate::plan::pacemaker::{wait_for_services, why_only_on};
 use crate::plan::planner_trait::Assessment;
 use crate::tools::corosync::cmap;
@@ -269,7 +269,7 @@ impl<'a> DrainCandidate<'a> {
         let dirs = self.gluster.brick_dirs.get(holder);
         if let Some(Observed::Unknown(why)) = dirs {
             let why = match why {
-                UnknownReason::Drained(node) => drain_messages::message(node),
+                UnknownReason::Drained(node) => drained_node_messages::message(node),
                 other => other.to_string(),
             };
             return Err(unknown(format!("the state of brick {called} of volume {volume} is unknown: {why}")));

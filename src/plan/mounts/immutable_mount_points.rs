@@ -10,9 +10,9 @@ use crate::model::{
     SubjectState, UnknownReason, Verb,
 };
 use crate::observed::PlanContext;
-use crate::observed::services::adopted_mounts;
+use crate::observed::service_failures_and_mounts::adopted_mounts;
 use crate::plan::planner_trait::Assessment;
-use crate::tools::mounts::{self, MountPointState};
+use crate::tools::mount_queries::{self, MountPointState};
 
 /// The condition that the mount point `path` on `node` is immutable (`chattr +i`) while nothing is mounted.
 fn is_sealed(path: &AbsPath, node: &NodeName) -> Condition {
@@ -37,7 +37,7 @@ pub(in crate::plan) fn mount_points_sealed(cx: &PlanContext<'_>) -> Vec<Conditio
 pub(super) fn assess(planner: &MountPlanner<'_>, now: &ObservedMount, found: &mut Assessment) {
     let (path, node) = (&planner.mount.path, planner.node);
     let sealed = is_sealed(path, node);
-    let query = mounts::mount_points(points(planner.cx, node));
+    let query = mount_queries::mount_points(points(planner.cx, node));
     let point = match planner.cx.query(node, &query) {
         Observed::Known(points) => points.get(path.as_str()).copied(),
         Observed::Pending(_) => None,
@@ -67,7 +67,7 @@ pub(super) fn assess(planner: &MountPlanner<'_>, now: &ObservedMount, found: &mu
         }
     };
     let summary = format!("make the empty mount point {path} read-only on {node}");
-    let command = mounts::make_mount_point(path);
+    let command = mount_queries::make_mount_point(path);
     let step = Step::run(&planner.subject(), Verb::Seal, summary, Place::On(node.clone()), command).because(why);
     let step = if by_unit { step.requires(planner.subject().is(SubjectState::Unmounted)) } else { step };
     found.add_step(step.provides(sealed));

@@ -4,7 +4,7 @@
 //! The other nodes wait to protect the data. After a power loss of all nodes, the missing node may have newer data. As
 //! long as it was not fenced, it may still write. Only somebody who has checked that it has no power can rule that out.
 
-use super::running_cluster::RunningCluster;
+use super::running_cluster_context::RunningCluster;
 use crate::desired::conditions;
 use crate::model::{
     Cause, Condition, Difference, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,

@@ -1,6 +1,6 @@
 //! The configuration that Pacemaker should have according to the spec.
 
-use super::{adopted, desired_fencing, desired_services};
+use super::{desired_fencing, desired_services, limit_changes_to_adopted};
 use crate::desired::spec_saved_in_cib::SavedSpec;
 use crate::model::PacemakerConfig;
 use crate::observed::PlanContext;
@@ -17,7 +17,7 @@ pub(super) fn desired_config(
     desired_fencing::add(cx, pacemaker, &mut config);
     desired_services::add(cx, pacemaker, &mut config, found);
     if let Some(pacemaker) = pacemaker {
-        adopted::reduce(cx.spec, pacemaker, &mut config);
+        limit_changes_to_adopted::reduce(cx.spec, pacemaker, &mut config);
     }
     config
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{adopted, heal_gate_steps};
+use super::{heal_gate_steps, limit_changes_to_adopted};
 use crate::desired::heal_gates::agent_installed;
 use crate::desired::timing::{self, FenceTimes};
 use crate::desired::{
@@ -105,7 +105,7 @@ pub(super) fn requested(cx: &PlanContext<'_>, pacemaker: &PacemakerState, reques
     };
     let service = cx.spec.services.get(name)?;
     let mut group = DesiredGroup { role: None, ..group(cx, &pacemaker.fence_times(), name, service) };
-    adopted::reduce_request(pacemaker, request, &mut group);
+    limit_changes_to_adopted::reduce_request(pacemaker, request, &mut group);
     match request {
         Request::Enable(_) => group.role = Some(Role::Started),
         Request::Disable(_) => group.role = Some(Role::Stopped),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::running_cluster::{POLL, RunningCluster};
+use super::running_cluster_context::{POLL, RunningCluster};
 use crate::desired::{Service, conditions, heal_gates, subjects};
 use crate::model::{Cause, Gate, GateStrength, NodeName, ServiceName, Step, Subject, SubjectKind, Verb, VolumeName};
 use crate::observed::PlanContext;

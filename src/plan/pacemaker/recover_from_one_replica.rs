@@ -7,8 +7,8 @@
 use std::collections::BTreeSet;
 
 use super::defer_new_services::Stage;
-use super::running_cluster::{POLL, RunningCluster};
-use super::{await_resources, confirm_off, desired_services};
+use super::running_cluster_context::{POLL, RunningCluster};
+use super::{await_or_retry_start, confirm_off, desired_services};
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::model::{
     Cause, Condition, DesiredGroup, Difference, Lane, NodeName, Place, Risk, Role, ServiceName, Step, Subject,
@@ -183,11 +183,11 @@ fn start(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, wait
     let watching = pacemaker::with_monitors(configuration, &heal_gate_agent::agents(cluster.cx, &times));
     let stages = Stage::single(configuration, pacemaker::with_request(&watching, &group));
     cluster.apply(&stages, found);
-    await_resources::clear_failures(cluster, name, found);
+    await_or_retry_start::clear_failures(cluster, name, found);
     let is_stopped = pacemaker.state.is_group_stopped(name.as_str());
     if is_stopped && heal_gate_state::volume_with_closed_gate(pacemaker, spec, service, from.as_str()).is_some() {
         let wait = if stages.is_empty() { wait } else { wait.requires(conditions::pacemaker_configured(spec)) };
         return found.add_step(wait);
     }
-    await_resources::assess_service(cluster, &group, stages.is_empty(), found);
+    await_or_retry_start::assess_service(cluster, &group, stages.is_empty(), found);
 }

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::defer_new_services::Stage;
-use super::running_cluster::{POLL, RunningCluster};
-use super::{await_resources, confirm_off, desired_services, heal_gate_steps, recover_from_one_replica};
+use super::running_cluster_context::{POLL, RunningCluster};
+use super::{await_or_retry_start, confirm_off, desired_services, heal_gate_steps, recover_from_one_replica};
 use crate::desired::heal_gates::strict_volumes;
 use crate::desired::spec_saved_in_cib::SavedSpec;
 use crate::desired::{Spec, conditions, subjects, timing};
@@ -34,7 +34,9 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
             update_heal_gates(cluster, found);
             return heal_gate_steps::wait_for_opening(cluster, found);
         }
-        Request::Enable(name) | Request::Relocate(name, _) => await_resources::clear_failures(cluster, name, found),
+        Request::Enable(name) | Request::Relocate(name, _) => {
+            await_or_retry_start::clear_failures(cluster, name, found);
+        }
         _ => {}
     }
     let Some(group) = desired_services::requested(cluster.cx, cluster.pacemaker, request) else { return };
@@ -78,7 +80,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
             cluster.add_once(step, found);
         }
         Request::Freeze(_) | Request::Unfreeze(_) => {}
-        _ => await_resources::assess_service(cluster, &group, stages.is_empty(), found),
+        _ => await_or_retry_start::assess_service(cluster, &group, stages.is_empty(), found),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The steps that change Pacemaker's configuration, each in one transaction after a dry run.
 
 use super::defer_new_services::Stage;
-use super::running_cluster::RunningCluster;
+use super::running_cluster_context::RunningCluster;
 use super::{desired_services, impact};
 use crate::desired::{conditions, subjects};
 use crate::model::{

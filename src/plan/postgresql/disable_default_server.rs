@@ -1,6 +1,6 @@
 //! Keeps the packages from creating a default database, and makes sure that only Pacemaker starts servers.
 
-use crate::desired::{Spec, databases};
+use crate::desired::{Spec, database_lookups};
 use crate::model::{
     Cause, Condition, Difference, NodeName, Observed, Place, Step, Subject, SubjectKind, SubjectState, UnknownReason,
     Verb,
@@ -23,7 +23,7 @@ fn creates_no_database(node: &NodeName) -> Condition {
 
 /// The condition to meet before installing packages on a Debian database node: no default database gets created.
 pub(in crate::plan) fn before_install(spec: &Spec, name: &NodeName, node: &NodeFacts) -> Option<Condition> {
-    (node.family == Family::Debian && databases::nodes(spec).contains(name)).then(|| creates_no_database(name))
+    (node.family == Family::Debian && database_lookups::nodes(spec).contains(name)).then(|| creates_no_database(name))
 }
 
 /// The condition that `postgresql.service` is disabled on `node`, so that only Pacemaker starts `PostgreSQL`.
@@ -32,7 +32,7 @@ pub(super) fn unit_disabled(node: &NodeName) -> Condition {
 }
 
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
-    for name in databases::nodes(cx.spec) {
+    for name in database_lookups::nodes(cx.spec) {
         let units = systemd_units::of_node(cx, name);
         let config = cx.query(name, &node::text_of(CREATECLUSTER));
         let seen = cx.node_facts(name);

@@ -1,7 +1,7 @@
 //! Applies changed settings to a running `PostgreSQL` server, by a reload or by a restart that interrupts the service.
 
 use super::roles_and_databases;
-use crate::desired::databases::{access_file, settings_file};
+use crate::desired::database_lookups::{access_file, settings_file};
 use crate::desired::{conditions, pacemaker_ids, timing};
 use crate::model::{
     Cause, Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind,

@@ -10,7 +10,7 @@
 //! gate, and with heal gates that each lack one rule.
 
 mod compare_with_script;
-mod faults;
+mod fault_injector;
 mod fixture;
 mod random_fault_run;
 mod simulated_clients;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::faults;
+use super::fault_injector;
 use super::fixture::{Fixture, GATE, MOUNT_POINT, NODES, VOLUME, other};
 use super::simulated_clients::{SimulatedClient, is_blamed, reachable_bricks};
 use super::takeover_deadline::Takeover;
@@ -119,7 +119,7 @@ impl<'a> FaultRun<'a> {
         let mut rng = Rng::new(seed);
         for _ in 0..FAULT_ROUNDS {
             for _ in 0..=rng.below(SIMULTANEOUS_FAULTS) {
-                faults::inject(self, &mut rng)?;
+                fault_injector::inject(self, &mut rng)?;
             }
             for _ in 0..=rng.below(40) {
                 self.advance_second()?;
@@ -128,7 +128,7 @@ impl<'a> FaultRun<'a> {
                 }
             }
         }
-        faults::repair(self);
+        fault_injector::repair(self);
         self.check_recovery()
     }
 

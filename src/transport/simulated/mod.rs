@@ -7,7 +7,7 @@
 //! The cluster has its own time. Each command takes some of it, and [`Simulated::advance`] adds more. A cluster that is
 //! stored in a file also follows real time. After a call of `follow_time`, a cluster in memory follows tokio's clock.
 
-mod faults;
+mod fault_schedule;
 
 #[cfg(test)]
 mod tests;
@@ -22,7 +22,7 @@ use futures::future::BoxFuture;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-pub use faults::{Fault, Schedule};
+pub use fault_schedule::{Fault, Schedule};
 use simulator::Store;
 pub use simulator::{
     Active, ActiveMount, Alias, BrickRef, CibCopy, Cut, Directory, Element, FenceMode, File, GateEvent, GateRule,

@@ -1,7 +1,7 @@
 //! Tests that take too long to run for every change. The scripts in `tests/soak` run them.
 
 mod database_benchmarks;
-mod failover;
+mod ping_timeout_data_loss;
 mod power_cuts;
 mod replace_node;
-mod short_ping_timeout;
+mod slow_failover_cases;

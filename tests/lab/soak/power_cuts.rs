@@ -1,6 +1,6 @@
 //! Tests twenty consecutive power cuts at random moments under load.
 
-use crate::lab::timing::power_cuts::consecutive_power_cuts;
+use crate::lab::timing::consecutive_power_cuts::consecutive_power_cuts;
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]

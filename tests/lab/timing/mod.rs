@@ -1,8 +1,8 @@
 //! Tests whose result depends on timing: how long a service is unavailable, and which node is considered lost first.
 //! Only two of them run at a time.
 
+pub mod consecutive_power_cuts;
+pub mod drain_loses_no_rows;
 pub mod failover;
 pub mod heal_gate_edge_cases;
-pub mod maintenance;
-pub mod partition;
-pub mod power_cuts;
+pub mod partition_safety;

@@ -6,20 +6,20 @@
 //! asserts that the plan for a cluster that matches its spec is empty, and that the plan for an empty cluster has more
 //! steps than objects.
 
-mod answers;
-mod cluster;
+mod fake_command_output;
+mod spec_gen;
 
 use std::hint::black_box;
 
-use answers::{Nodes, facts};
 use bricklayer::desired::Spec;
 use bricklayer::desired::check_all;
 use bricklayer::model::{Allow, Facts, Intent};
 use bricklayer::observed::PlanContext;
 use bricklayer::report::status;
 use bricklayer::{plan, spec};
-use cluster::Shape;
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
+use fake_command_output::{Nodes, facts};
+use spec_gen::Shape;
 
 /// The benchmarked cluster sizes, from a test cluster to a large site.
 const SIZES: [Shape; 3] =

@@ -5,9 +5,9 @@ use std::fmt::Write;
 
 use super::corosync_conf::CorosyncConf;
 use super::state::CorosyncDaemon;
-use super::{corosync, qdevice};
+use super::{corosync_membership, qdevice};
 use crate::call_and_output::{Call, failed, printed};
-use crate::node::Active;
+use crate::node_state::Active;
 use crate::world::World;
 use crate::{NodeName, Output};
 
@@ -19,7 +19,7 @@ const SERVICES: [&str; 8] = ["cmap", "cfg", "cpg", "quorum", "pload", "votequoru
 /// `corosync-cmapctl`, `corosync-cmapctl -g KEY`, and `-s` for `quorum.cancel_wait_for_all`, the only key that can be
 /// set.
 pub fn cmapctl(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let Some(corosync) = corosync::running_daemon(world, at) else {
+    let Some(corosync) = corosync_membership::running_daemon(world, at) else {
         return failed(1, "Failed to initialize the cmap API. Error CS_ERR_LIBRARY\n");
     };
     let entries = map_entries(world, at, corosync);
@@ -60,7 +60,7 @@ fn map_entries(world: &World, at: &NodeName, corosync: &CorosyncDaemon) -> BTree
         map.add("config.totemconfig_reload_in_progress".to_owned(), "u8", 0);
     }
     runtime(conf, &mut map);
-    let own_entry = corosync::own_entry(world, at, conf);
+    let own_entry = corosync_membership::own_entry(world, at, conf);
     if let Some(own_entry) = &own_entry {
         map.add("nodelist.local_node_pos".to_owned(), "u32", own_entry.position);
         // A reload removes the addresses of the links from the map and keeps the ping times of the old token timeout.
@@ -76,7 +76,10 @@ fn map_entries(world: &World, at: &NodeName, corosync: &CorosyncDaemon) -> BTree
         map.add("runtime.votequorum.this_node_id".to_owned(), "u32", own_entry.id);
     }
     for entry in conf.nodes() {
-        let member = world.nodes.keys().find(|name| corosync::entry_of(world, at, name, conf).as_ref() == Some(&entry));
+        let member = world
+            .nodes
+            .keys()
+            .find(|name| corosync_membership::entry_of(world, at, name, conf).as_ref() == Some(&entry));
         let Some((member, joins)) = member.and_then(|member| corosync.joins.get_key_value(member)) else { continue };
         let ips: Vec<String> =
             entry.addresses.iter().map(|(link, address)| format!("r({link}) ip({})", ip(world, at, address))).collect();
@@ -87,9 +90,12 @@ fn map_entries(world: &World, at: &NodeName, corosync: &CorosyncDaemon) -> BTree
         let joined = corosync.members.contains_key(member);
         map.add(format!("{members}.status"), "str", if joined { "joined" } else { "left" });
     }
-    let ids =
-        corosync.members.keys().filter_map(|member| corosync::entry_of(world, at, member, conf)).map(|entry| entry.id);
-    let ids: Vec<u32> = ids.filter(|_| corosync::has_votes(world, at)).collect();
+    let ids = corosync
+        .members
+        .keys()
+        .filter_map(|member| corosync_membership::entry_of(world, at, member, conf))
+        .map(|entry| entry.id);
+    let ids: Vec<u32> = ids.filter(|_| corosync_membership::has_votes(world, at)).collect();
     for (name, id) in [("highest", ids.iter().max()), ("lowest", ids.iter().min())] {
         if let Some(id) = id {
             map.add(format!("runtime.votequorum.{name}_node_id"), "u32", id);
@@ -167,7 +173,7 @@ fn ip(world: &World, at: &NodeName, address: &str) -> String {
 /// Simulates `corosync-cfgtool -R`, which makes every member reload its own `corosync.conf`, and `-s`, which prints the
 /// status of the links.
 pub fn cfgtool(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let Some(corosync) = corosync::running_daemon(world, at) else {
+    let Some(corosync) = corosync_membership::running_daemon(world, at) else {
         let (stdout, error) = if call.args == ["-R"] { (RELOADING, "CS_ERR_LIBRARY") } else { ("", "2") };
         let stderr = format!("Could not initialize corosync configuration API error {error}\n");
         return Output { status: 1, stdout: stdout.to_owned(), stderr };
@@ -183,13 +189,13 @@ pub fn cfgtool(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 }
 
 fn reload(world: &mut World, at: &NodeName, members: &[NodeName]) -> Output {
-    if corosync::corosync_conf(world, at).is_none() {
+    if corosync_membership::corosync_conf(world, at).is_none() {
         let stderr = "Could not reload configuration. Error CS_ERR_INVALID_PARAM\n".to_owned();
         return Output { status: 7, stdout: RELOADING.to_owned(), stderr };
     }
     for member in members {
         // A member whose own file is invalid keeps its configuration.
-        let Some(conf) = corosync::corosync_conf(world, member) else { continue };
+        let Some(conf) = corosync_membership::corosync_conf(world, member) else { continue };
         if let Some(corosync) = &mut world.node_mut(member).corosync {
             corosync.reloaded = Some(corosync.conf.token_ms());
             corosync.conf.reload(&conf);
@@ -203,16 +209,18 @@ fn reload(world: &mut World, at: &NodeName, members: &[NodeName]) -> Output {
 
 fn link_status(world: &World, at: &NodeName, corosync: &CorosyncDaemon) -> Output {
     let conf = &corosync.conf;
-    let Some(own) = corosync::own_entry(world, at, conf) else { return failed(1, "") };
+    let Some(own) = corosync_membership::own_entry(world, at, conf) else { return failed(1, "") };
     let mut text = format!("Local node ID {}, transport {}\n", own.id, conf.get("totem.transport").unwrap_or("knet"));
     for (link, address) in &own.addresses {
         _ = write!(text, "LINK ID {link} udp\n\taddr\t= {}\n\tstatus:\n", ip(world, at, address));
         for entry in conf.nodes() {
-            let other =
-                world.nodes.keys().find(|name| corosync::entry_of(world, at, name, conf).as_ref() == Some(&entry));
+            let other = world
+                .nodes
+                .keys()
+                .find(|name| corosync_membership::entry_of(world, at, name, conf).as_ref() == Some(&entry));
             let connected = other.is_some_and(|other| {
                 let network = entry.addresses.get(link).and_then(|address| world.network_of(at, address));
-                corosync::running_daemon(world, other).is_some() && world.reaches_over(at, other, network)
+                corosync_membership::running_daemon(world, other).is_some() && world.reaches_over(at, other, network)
             });
             let state = match (entry == own, connected) {
                 (true, _) => "localhost",
@@ -227,28 +235,29 @@ fn link_status(world: &World, at: &NodeName, corosync: &CorosyncDaemon) -> Outpu
 
 /// Simulates `corosync-quorumtool -s -p`.
 pub fn quorumtool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
-    let Some(corosync) = corosync::running_daemon(world, at) else {
+    let Some(corosync) = corosync_membership::running_daemon(world, at) else {
         return failed(1, "Cannot initialize CMAP service\n");
     };
     let conf = &corosync.conf;
-    let quorate = corosync::has_votes(world, at);
-    let own = corosync::own_entry(world, at, conf).map_or(0, |entry| entry.id);
+    let quorate = corosync_membership::has_votes(world, at);
+    let own = corosync_membership::own_entry(world, at, conf).map_or(0, |entry| entry.id);
     let (nodes, device) = (corosync.members.len(), qdevice::device_votes(world, at));
     let votes = nodes + device;
     let expected = conf.nodes().len() + conf.device_votes();
-    let has_qdevice =
-        |name: &NodeName| corosync::running_daemon(world, name).is_some_and(|corosync| corosync.qdevice.is_some());
+    let has_qdevice = |name: &NodeName| {
+        corosync_membership::running_daemon(world, name).is_some_and(|corosync| corosync.qdevice.is_some())
+    };
     let blocked = if quorate { " " } else { "Activity blocked" };
     let flag = |on: bool, name: &str| if on { format!("{name} ") } else { String::new() };
     let flags = flag(conf.two_node(), "2Node")
         + &flag(quorate, "Quorate")
         + &flag(conf.wait_for_all(), "WaitForAll")
         + &flag(has_qdevice(at), "Qdevice");
-    let date = super::time_formats::long(world, at, world.clock_ms);
+    let date = super::format_timestamps::long(world, at, world.clock_ms);
     let lowest = corosync
         .members
         .keys()
-        .filter_map(|name| corosync::entry_of(world, at, name, conf))
+        .filter_map(|name| corosync_membership::entry_of(world, at, name, conf))
         .map(|entry| entry.id)
         .min();
     let ring = corosync.members.values().max().copied().unwrap_or(0) / 1000 + 1;
@@ -263,7 +272,7 @@ pub fn quorumtool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
         conf.quorum(),
     );
     for member in corosync.members.keys() {
-        let Some(entry) = corosync::entry_of(world, at, member, conf) else { continue };
+        let Some(entry) = corosync_membership::entry_of(world, at, member, conf) else { continue };
         let local = if member == at { " (local)" } else { "" };
         let registered = match (has_qdevice(member), qdevice::device_votes(world, member)) {
             (false, _) => "NR",

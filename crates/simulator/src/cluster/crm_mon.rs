@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::cib_config::{CibPrimitive, CibResource, Config, INFINITY, is_true};
-use super::scheduler_input::ClusterState;
 use super::state::{CibCopy, FencingEntry, Op, OperationHistory, OperationKind, rc};
+use super::state_from_cib_status::ClusterState;
 use super::xml_element::Element;
-use super::{corosync, pacemaker, time_formats};
+use super::{corosync_membership, format_timestamps, pacemaker_daemons};
 use crate::call_and_output::Call;
-use crate::node::Active;
+use crate::node_state::Active;
 use crate::world::World;
 use crate::{NodeName, Output};
 
@@ -17,10 +17,10 @@ pub fn crm_mon(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let root = Element::new("pacemaker-result").with("api-version", "2.25").with("request", request);
     let result = |root: Element, status: i32| Output { status, stdout: root.print(), stderr: String::new() };
     let daemon = Element::new("pacemakerd").with("sys_from", "pacemakerd").with("state", "running");
-    let daemon = daemon.with("last_updated", time_formats::short(world, at, world.clock_ms));
-    let Some(cib) = pacemaker::cib(world, at) else {
+    let daemon = daemon.with("last_updated", format_timestamps::short(world, at, world.clock_ms));
+    let Some(cib) = pacemaker_daemons::cib(world, at) else {
         // Corosync was killed, but Pacemaker's unit is still active: its CIB manager does not answer.
-        let unit = world.nodes[at].units.get(pacemaker::UNIT);
+        let unit = world.nodes[at].units.get(pacemaker_daemons::UNIT);
         if unit.is_some_and(|unit| unit.active == Active::Active) {
             let error = "Could not connect to the CIB: Transport endpoint is not connected";
             return result(root.with_children([daemon, status(0, "OK", &[error])]), 0);
@@ -32,9 +32,9 @@ pub fn crm_mon(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         return result(root.with_children([status(102, "Not connected", &errors)]), 102);
     };
     let config = cib.configuration.config();
-    let quorate = corosync::has_votes(world, at);
+    let quorate = corosync_membership::has_votes(world, at);
     let cluster = ClusterState::from_cib(cib, &config, quorate, world.clock_ms);
-    let dc = pacemaker::dc_of(world, at).filter(|_| !cib.status.is_empty());
+    let dc = pacemaker_daemons::dc_of(world, at).filter(|_| !cib.status.is_empty());
     let mut parts = vec![daemon, summary(world, at, cib, &config, &cluster, dc.as_ref())];
     parts.push(nodes(&cluster, dc.as_ref()));
     parts.extend(resources(&config, &cluster));
@@ -77,9 +77,9 @@ fn summary(
             .with("with_quorum", cluster.quorate)
             .with("mixed_version", cluster.nodes.values().any(|node| node.online && node.pending)),
     };
-    let update = Element::new("last_update").with("time", time_formats::long(world, at, world.clock_ms));
+    let update = Element::new("last_update").with("time", format_timestamps::long(world, at, world.clock_ms));
     let change = Element::new("last_change")
-        .with("time", cib.written_ms.map_or(String::new(), |ms| time_formats::long(world, at, ms)))
+        .with("time", cib.written_ms.map_or(String::new(), |ms| format_timestamps::long(world, at, ms)))
         .with("user", &cib.user)
         .with("client", &cib.client)
         .with("origin", &cib.origin);
@@ -270,7 +270,7 @@ fn node_history(world: &World, at: &NodeName, cib: &CibCopy, config: &Config) ->
             .history
             .iter()
             .filter_map(|(id, history)| {
-                let failures = super::scheduler_input::fail_count(&state.attributes, id);
+                let failures = super::state_from_cib_status::fail_count(&state.attributes, id);
                 resource_history(world, at, config, id, history, failures)
             })
             .collect();
@@ -300,7 +300,7 @@ fn resource_history(
     ops.sort_by_key(|op| (op.rc.is_none(), op.call));
     let threshold = primitive.and_then(|primitive| primitive.meta_score("migration-threshold")).unwrap_or(INFINITY);
     let last_failure =
-        history.failed().filter(|_| failures > 0).map(|op| time_formats::long(world, at, op.at_ms + op.took_ms));
+        history.failed().filter(|_| failures > 0).map(|op| format_timestamps::long(world, at, op.at_ms + op.took_ms));
     let element = Element::new("resource_history")
         .with("id", id)
         .with("orphan", primitive.is_none())
@@ -319,7 +319,7 @@ fn operation(world: &World, at: &NodeName, op: &Op) -> Element {
         .with("rc", op.rc.unwrap_or(193))
         .with("rc_text", op.rc.map_or("unknown", rc_text))
         .with_optional("interval", (op.interval_ms > 0).then(|| format!("{}ms", op.interval_ms)))
-        .with("last-rc-change", time_formats::long(world, at, op.at_ms))
+        .with("last-rc-change", format_timestamps::long(world, at, op.at_ms))
         .with("exec-time", format!("{}ms", op.took_ms))
         .with("queue-time", "0ms")
 }
@@ -350,7 +350,7 @@ fn failures(world: &World, at: &NodeName, cib: &CibCopy) -> Option<Element> {
                 .with("exitcode", op.rc.unwrap_or(193))
                 .with("call", op.call)
                 .with("status", op.execution().1)
-                .with("last-rc-change", time_formats::short(world, at, op.at_ms))
+                .with("last-rc-change", format_timestamps::short(world, at, op.at_ms))
                 .with("queued", 0)
                 .with("exec", op.took_ms)
                 .with("interval", op.interval_ms)
@@ -380,7 +380,7 @@ pub fn fencings(world: &World, at: &NodeName, all: &[FencingEntry], only_success
                 .with("target", &fencing.target)
                 .with("client", &fencing.client)
                 .with("origin", &fencing.by);
-            let completed = || time_formats::short(world, at, fencing.until_ms);
+            let completed = || format_timestamps::short(world, at, fencing.until_ms);
             match fencing.success {
                 None => event.with("status", "pending").with("extended-status", 1),
                 Some(true) => {

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::crm_mon;
 use super::scheduler::{self, MemberPlacement, Placement};
-use super::scheduler_input::{ClusterState, Instance};
 use super::state::CibCopy;
+use super::state_from_cib_status::{ClusterState, Instance};
 use super::xml_element::Element;
 use crate::NodeName;
 

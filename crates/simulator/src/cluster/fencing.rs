@@ -1,12 +1,12 @@
 //! Simulates fencing: which device fences a node, how long that takes, and how the cluster reacts to the result.
 
 use super::cib_config::{CibPrimitive, Config, duration_ms};
-use super::scheduler_input::ClusterState;
 use super::state::{CibNodeState, FenceMode, FencingEntry, NO_SUCH_FILE};
-use super::{corosync, heal_gate_lost_replica, pacemaker, resource_operations};
+use super::state_from_cib_status::ClusterState;
+use super::{corosync_membership, heal_gate_lost_replica, pacemaker_daemons, resource_operations};
 use crate::NodeName;
-use crate::journald;
-use crate::node::{Active, Node};
+use crate::node_state::{Active, Node};
+use crate::outage_logs;
 use crate::world::World;
 
 /// How long a fence device takes. Measured with `fence_virsh`: 2 to 4 s.
@@ -45,11 +45,12 @@ pub(super) fn fence(world: &mut World, dc: &NodeName, config: &Config, cluster: 
     if must_wait {
         return;
     }
-    let client = format!("pacemaker-controld.{}", 200 + pacemaker::id_of(world, dc, dc));
+    let client = format!("pacemaker-controld.{}", 200 + pacemaker_daemons::id_of(world, dc, dc));
     let delay_ms = delay_ms(world, dc, config, cluster, target);
     // The DC executes the fencing. If it is itself the target, another node does, if there is one.
-    let other =
-        pacemaker::pacemaker_peers(world, dc).into_iter().find(|peer| peer != target && (dc != target || peer != dc));
+    let other = pacemaker_daemons::pacemaker_peers(world, dc)
+        .into_iter()
+        .find(|peer| peer != target && (dc != target || peer != dc));
     let by = if dc == target { other.unwrap_or_else(|| dc.clone()) } else { dc.clone() };
     let fencing = new_fencing(world, &by, config, target, client, delay_ms);
     if let Some(cib) = &mut world.node_mut(dc).pacemaker.cib {
@@ -61,7 +62,7 @@ pub(super) fn fence(world: &mut World, dc: &NodeName, config: &Config, cluster: 
 /// How long to delay a fencing (`priority-fencing-delay`). Only a partition without a majority waits, and only before
 /// it fences the node with the highest resource priority.
 fn delay_ms(world: &World, dc: &NodeName, config: &Config, cluster: &ClusterState, target: &NodeName) -> u64 {
-    let members = corosync::running_daemon(world, dc).map_or(0, |corosync| corosync.members.len());
+    let members = corosync_membership::running_daemon(world, dc).map_or(0, |corosync| corosync.members.len());
     let has_no_majority = members * 2 <= cluster.nodes.len();
     let priority = |node: &NodeName| -> i64 {
         let runs_there =
@@ -111,11 +112,11 @@ pub(super) fn finish_fencing(world: &mut World, dc: &NodeName) {
     let config = cib.configuration.config();
     let running = cib.fencing.iter().enumerate().filter(|(_, fencing)| fencing.success.is_none());
     let due: Vec<(usize, FencingEntry)> = running
-        .filter(|(_, fencing)| fencing.until_ms <= now || !pacemaker::runs_pacemaker(world, &fencing.by))
+        .filter(|(_, fencing)| fencing.until_ms <= now || !pacemaker_daemons::runs_pacemaker(world, &fencing.by))
         .map(|(index, fencing)| (index, fencing.clone()))
         .collect();
     for (index, fencing) in due {
-        let result = if pacemaker::runs_pacemaker(world, &fencing.by) {
+        let result = if pacemaker_daemons::runs_pacemaker(world, &fencing.by) {
             use_device(world, &fencing.by, &config, &fencing.target)
         } else {
             Err("Node executing the fencing was lost".to_owned())
@@ -137,8 +138,8 @@ pub(super) fn finish_fencing(world: &mut World, dc: &NodeName) {
 fn log_fencing(world: &mut World, dc: &NodeName, fencing: &FencingEntry, action: &str, outcome: &str) {
     let FencingEntry { target, by, client, .. } = fencing;
     let text = format!("Operation '{action}' targeting {target} by {by} for {client}@{dc}: {outcome}");
-    for member in pacemaker::pacemaker_peers(world, dc) {
-        journald::log(world, &member, journald::FENCER, text.clone());
+    for member in pacemaker_daemons::pacemaker_peers(world, dc) {
+        outage_logs::log(world, &member, outage_logs::FENCER, text.clone());
     }
 }
 
@@ -154,8 +155,8 @@ fn record_fencing_result(world: &mut World, dc: &NodeName, target: &NodeName, su
         }
         cib.record_status_change();
     }
-    pacemaker::replicate(world, dc);
-    if success && pacemaker::pacemaker_peers(world, dc).contains(target) {
+    pacemaker_daemons::replicate(world, dc);
+    if success && pacemaker_daemons::pacemaker_peers(world, dc).contains(target) {
         exit_pacemaker(world, target);
     }
 }
@@ -163,8 +164,8 @@ fn record_fencing_result(world: &mut World, dc: &NodeName, target: &NodeName, su
 /// Pacemaker exits on a node that is notified of its own fencing, and leaves all resources running. systemd does
 /// not restart it, because its unit has `RestartPreventExitStatus=100`.
 fn exit_pacemaker(world: &mut World, at: &NodeName) {
-    pacemaker::end_pacemaker(world, at);
-    if let Some(unit) = world.node_mut(at).units.get_mut(pacemaker::UNIT) {
+    pacemaker_daemons::end_pacemaker(world, at);
+    if let Some(unit) = world.node_mut(at).units.get_mut(pacemaker_daemons::UNIT) {
         unit.active = Active::Failed;
     }
 }
@@ -209,7 +210,7 @@ fn operate_fence_device(world: &mut World, mode: FenceMode, target: &NodeName) {
 fn power_cycle(world: &mut World, target: &NodeName, back_after_ms: Option<u64>) {
     world.cut_power(target, back_after_ms);
     let back = back_after_ms.map(|after| world.clock_ms + after);
-    if let crate::node::Power::Off { back_ms, .. } = &mut world.node_mut(target).power {
+    if let crate::node_state::Power::Off { back_ms, .. } = &mut world.node_mut(target).power {
         *back_ms = back;
     }
 }
@@ -218,11 +219,11 @@ fn power_cycle(world: &mut World, target: &NodeName, back_after_ms: Option<u64>)
 /// using a device.
 pub(super) fn confirm_off(world: &mut World, at: &NodeName, target: &NodeName) {
     let now = world.clock_ms;
-    let dc = pacemaker::dc_of(world, at).unwrap_or_else(|| at.clone());
+    let dc = pacemaker_daemons::dc_of(world, at).unwrap_or_else(|| at.clone());
     let fencing = FencingEntry {
         target: target.clone(),
         by: at.clone(),
-        client: format!("stonith_admin.{}", 500 + pacemaker::id_of(world, at, at)),
+        client: format!("stonith_admin.{}", 500 + pacemaker_daemons::id_of(world, at, at)),
         since_ms: now,
         until_ms: now,
         success: Some(true),
@@ -237,13 +238,15 @@ pub(super) fn confirm_off(world: &mut World, at: &NodeName, target: &NodeName) {
 
 /// `stonith_admin --reboot`. Returns how long the fencing takes.
 pub(super) fn fence_on_request(world: &mut World, at: &NodeName, target: &NodeName) -> Result<u64, FenceError> {
-    let Some(cib) = pacemaker::cib(world, at) else { return Err(FenceError::Refused("Not connected".to_owned())) };
+    let Some(cib) = pacemaker_daemons::cib(world, at) else {
+        return Err(FenceError::Refused("Not connected".to_owned()));
+    };
     let config = cib.configuration.config();
-    let client = format!("stonith_admin.{}", 500 + pacemaker::id_of(world, at, at));
+    let client = format!("stonith_admin.{}", 500 + pacemaker_daemons::id_of(world, at, at));
     let attempt = new_fencing(world, at, &config, target, client, 0);
     let takes_ms = attempt.until_ms - attempt.since_ms;
     let result = use_device(world, at, &config, target);
-    let dc = pacemaker::dc_of(world, at).unwrap_or_else(|| at.clone());
+    let dc = pacemaker_daemons::dc_of(world, at).unwrap_or_else(|| at.clone());
     log_fencing(world, &dc, &attempt, "reboot", result.as_ref().err().map_or("OK (complete)", String::as_str));
     if let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib {
         let reason = result.as_ref().err().cloned().unwrap_or_default();

@@ -9,10 +9,10 @@ use std::collections::BTreeSet;
 
 use super::cib_config::CibPrimitive;
 use super::state::{OperationHistory, StartedResource};
-use super::{corosync, heal_gate_lost_replica, pacemaker, resource_operations};
-use crate::node::Power;
+use super::{corosync_membership, heal_gate_lost_replica, pacemaker_daemons, resource_operations};
+use crate::node_state::Power;
 use crate::world::World;
-use crate::{NodeName, mounts};
+use crate::{NodeName, findmnt_and_volume_access};
 
 pub const AGENT: &str = "healgate";
 
@@ -170,7 +170,8 @@ fn run_gate_round(world: &mut World, dc: &NodeName, name: &NodeName, primitive: 
     let attribute = gate_attribute(primitive);
     let is_mounted = has_volume_mounted(world, name, primitive);
     let open = if has_client_quorum(primitive) {
-        is_mounted || world.volume(volume).is_some_and(|volume| mounts::has_quorum(world, name, volume))
+        is_mounted
+            || world.volume(volume).is_some_and(|volume| findmnt_and_volume_access::has_quorum(world, name, volume))
     } else {
         if !is_mounted {
             heal_gate_lost_replica::check_for_lost_siblings(world, dc, name, primitive);
@@ -261,7 +262,7 @@ pub(super) fn set_gate(world: &mut World, name: &NodeName, attribute: &str, open
 /// Writes a partition's changed heal gate attributes to its CIB, after a delay that batches simultaneous changes.
 fn publish_gates(world: &mut World, dc: &NodeName, attribute: &str) {
     let Some(cib) = &world.nodes[dc].pacemaker.cib else { return };
-    let changed: Vec<(NodeName, String)> = pacemaker::pacemaker_peers(world, dc)
+    let changed: Vec<(NodeName, String)> = pacemaker_daemons::pacemaker_peers(world, dc)
         .into_iter()
         .filter(|name| can_exchange_reports(world, dc, name))
         .filter_map(|name| Some((name.clone(), attribute_of(world, &name, attribute)?.to_owned())))
@@ -309,7 +310,7 @@ fn report_on_sibling(world: &mut World, dc: &NodeName, name: &NodeName, sibling:
 
 /// Whether a report of one node reaches the other now. Corosync reports a lost node only later.
 fn can_exchange_reports(world: &World, one: &NodeName, other: &NodeName) -> bool {
-    one == other || corosync::receives_from(world, one, other)
+    one == other || corosync_membership::receives_from(world, one, other)
 }
 
 /// Whether a brick of `other` has not answered the service's client on `name` for so long that the heal gate agent
@@ -332,7 +333,7 @@ fn seems_to_answer(world: &World, name: &NodeName, other: &NodeName, path: &str)
         (Power::Off { since_ms, .. }, _) => Some(since_ms),
         (Power::On, cut) => cut.map(|cut| cut.since_ms),
     };
-    mounts::brick_answers(world, name, &world.nodes[other].glusterd.uuid, path)
+    findmnt_and_volume_access::brick_answers(world, name, &world.nodes[other].glusterd.uuid, path)
         || since_ms.is_some_and(|since_ms| world.clock_ms < since_ms + SILENCE_MS)
 }
 
@@ -429,8 +430,8 @@ pub(super) fn report_from(
     let recorded = world.nodes[of].files.get(&note).map(|file| file.text.clone());
     let report =
         attribute_of(world, from, &report_attribute(&attribute, of)).and_then(|text| arrived_report(world, text));
-    let can_report =
-        pacemaker::pacemaker_peers(world, dc).contains(from) && world.nodes[from].resources.contains_key(&agent.id);
+    let can_report = pacemaker_daemons::pacemaker_peers(world, dc).contains(from)
+        && world.nodes[from].resources.contains_key(&agent.id);
     let Some(report) = report.filter(|_| can_report) else {
         world.node_mut(of).files.remove(&note);
         return None;

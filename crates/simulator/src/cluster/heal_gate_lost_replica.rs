@@ -6,7 +6,7 @@
 
 use super::cib_config::{CibPrimitive, Config};
 use super::heal_gate::{self, GateRule};
-use super::pacemaker;
+use super::pacemaker_daemons;
 use crate::NodeName;
 use crate::world::World;
 
@@ -41,7 +41,7 @@ fn gate_agents(config: &Config) -> impl Iterator<Item = &CibPrimitive> {
 
 /// Before a lost node that may be running the service is fenced, closes the heal gates of the other replicas' nodes.
 pub(super) fn notify_gates_before_fencing(world: &mut World, dc: &NodeName, config: &Config, lost: &NodeName) {
-    if pacemaker::pacemaker_peers(world, dc).contains(lost) {
+    if pacemaker_daemons::pacemaker_peers(world, dc).contains(lost) {
         return;
     }
     for agent in gate_agents(config) {
@@ -77,7 +77,8 @@ fn lost_since_ms(world: &World, name: &NodeName, last_seen_file: &str) -> u64 {
 
 /// Updates the simulated Corosync ring ID file of a node if its membership has changed.
 pub(super) fn record_membership_change(world: &mut World, name: &NodeName) {
-    let members = pacemaker::pacemaker_peers(world, name).iter().map(NodeName::as_str).collect::<Vec<_>>().join(" ");
+    let members =
+        pacemaker_daemons::pacemaker_peers(world, name).iter().map(NodeName::as_str).collect::<Vec<_>>().join(" ");
     let recorded = world.nodes[name].files.get(RING_ID_FILE).and_then(|file| file.text.split_once(' '));
     if recorded.is_none_or(|(_, recorded)| recorded != members) {
         let text = format!("{} {members}", world.clock_ms);
@@ -94,7 +95,7 @@ pub(super) fn check_for_lost_siblings(world: &mut World, dc: &NodeName, name: &N
     let attribute = heal_gate::gate_attribute(agent);
     for sibling in heal_gate::siblings(agent, name) {
         let seen = last_seen_file(&attribute, &sibling);
-        if pacemaker::pacemaker_peers(world, name).contains(&sibling) {
+        if pacemaker_daemons::pacemaker_peers(world, name).contains(&sibling) {
             let now = world.clock_ms.to_string();
             world.node_mut(name).put(&seen, &now, "0644");
             continue;
@@ -163,5 +164,5 @@ fn read_note(world: &World, name: &NodeName, note: &str) -> Option<(u64, bool)> 
 fn siblings_with_agent(world: &World, dc: &NodeName, agent: &CibPrimitive, lost: &NodeName) -> Vec<NodeName> {
     let siblings = heal_gate::siblings(agent, lost);
     let has_agent = |node: &NodeName| siblings.contains(node) && world.nodes[node].resources.contains_key(&agent.id);
-    pacemaker::pacemaker_peers(world, dc).into_iter().filter(|node| node != lost && has_agent(node)).collect()
+    pacemaker_daemons::pacemaker_peers(world, dc).into_iter().filter(|node| node != lost && has_agent(node)).collect()
 }

@@ -1,16 +1,16 @@
 //! Simulates `bricklayer-join`, bricklayer's unit that starts Pacemaker on a node only after its volumes are healed.
 
-use super::{corosync, pacemaker};
-use crate::node::Active;
+use super::{corosync_membership, pacemaker_daemons};
+use crate::node_state::Active;
 use crate::world::World;
-use crate::{NodeName, mounts, systemd};
+use crate::{NodeName, findmnt_and_volume_access, systemd};
 
 pub const UNIT: &str = "bricklayer-join.service";
 const UNIT_FILE: &str = "/etc/systemd/system/bricklayer-join.service";
 
 /// Starts the script of `bricklayer-join.service`. It starts Corosync at once and Pacemaker later.
 pub(in super::super) fn start_joining(world: &mut World, at: &NodeName) -> bool {
-    systemd::start_unit(world, at, corosync::UNIT).is_ok()
+    systemd::start_unit(world, at, corosync_membership::UNIT).is_ok()
 }
 
 /// Starts Pacemaker on the nodes whose join script has waited long enough.
@@ -24,14 +24,14 @@ pub(super) fn continue_joining(world: &mut World) {
         };
         let Some((settle, heal_timeout, volumes)) = join_arguments(world, &name) else { continue };
         let waited_ms = now.saturating_sub(since_ms);
-        let has_peer = corosync::running_daemon(world, &name)
-            .is_some_and(|own| own.members.keys().any(|member| pacemaker::runs_pacemaker(world, member)));
+        let has_peer = corosync_membership::running_daemon(world, &name)
+            .is_some_and(|own| own.members.keys().any(|member| pacemaker_daemons::runs_pacemaker(world, member)));
         let all_healed = || volumes.iter().all(|volume| is_volume_healed(world, &name, volume));
         let is_due =
             if has_peer { all_healed() || waited_ms >= heal_timeout * 1000 } else { waited_ms >= settle * 1000 };
         if is_due {
             // The script ends with this start, whether it succeeds or not.
-            let _ = systemd::start_unit(world, &name, pacemaker::UNIT);
+            let _ = systemd::start_unit(world, &name, pacemaker_daemons::UNIT);
             if let Some(unit) = world.node_mut(&name).units.get_mut(UNIT) {
                 unit.active = Active::Inactive;
             }
@@ -54,7 +54,7 @@ fn is_volume_healed(world: &World, at: &NodeName, volume: &str) -> bool {
     world.volume(volume).is_some_and(|volume| {
         volume.bricks.iter().all(|brick| {
             let pending = world.brick(&brick.uuid, &brick.path).map(|(_, directory)| directory.pending());
-            mounts::brick_answers(world, at, &brick.uuid, &brick.path) && pending == Some(0)
+            findmnt_and_volume_access::brick_answers(world, at, &brick.uuid, &brick.path) && pending == Some(0)
         })
     })
 }

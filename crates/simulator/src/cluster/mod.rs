@@ -5,43 +5,43 @@
 
 mod cib_config;
 mod cib_config_cache;
-mod cib_text;
-mod corosync;
 mod corosync_conf;
+mod corosync_membership;
 mod corosync_tools;
-mod crm_attribute;
 mod crm_mon;
 mod crm_simulate;
 mod crm_verify;
 mod fencing;
+mod format_timestamps;
 mod heal_gate;
 mod heal_gate_lost_replica;
 mod ip_command;
 mod join_after_heal;
-mod pacemaker;
+mod pacemaker_daemons;
 mod pacemaker_tools;
+mod permanent_node_attributes;
 mod postgresql_catalog;
 mod postgresql_data_dir;
 mod qdevice;
+mod render_cib;
 mod resource_agents;
 mod resource_operations;
 mod scheduler;
-mod scheduler_input;
 mod setup_scripts;
 mod state;
+mod state_from_cib_status;
 #[cfg(test)]
 mod tests;
-mod time_formats;
 mod xml_element;
 
-pub use corosync::{UNIT as COROSYNC, has_votes, kill_corosync, would_lose_quorum};
-pub(crate) use corosync::{end_corosync, start_corosync};
+pub use corosync_membership::{UNIT as COROSYNC, has_votes, kill_corosync, would_lose_quorum};
+pub(crate) use corosync_membership::{end_corosync, start_corosync};
 pub use fencing::has_pending_fencing;
 pub use heal_gate::{GateEvent, GateRule, run_gate_agent};
 pub use join_after_heal::UNIT as JOIN;
 pub(crate) use join_after_heal::start_joining;
-pub use pacemaker::{UNIT as PACEMAKER, dc_of, pacemaker_peers, runs_pacemaker};
-pub(crate) use pacemaker::{start_corosync_for, start_pacemaker, stop_pacemaker};
+pub use pacemaker_daemons::{UNIT as PACEMAKER, dc_of, pacemaker_peers, runs_pacemaker};
+pub(crate) use pacemaker_daemons::{start_corosync_for, start_pacemaker, stop_pacemaker};
 pub use pacemaker_tools::would_disturb;
 pub use qdevice::UNIT as QDEVICE;
 pub(crate) use qdevice::{end_qdevice, start_qdevice};
@@ -66,7 +66,7 @@ pub fn program(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "certutil" => (qdevice::certutil, Some("corosync-qdevice")),
         "cibadmin" => (pacemaker_tools::cibadmin, package),
         "crm_mon" => (crm_mon::crm_mon, package),
-        "crm_attribute" => (crm_attribute::crm_attribute, package),
+        "crm_attribute" => (permanent_node_attributes::crm_attribute, package),
         "crm_resource" => (pacemaker_tools::crm_resource, package),
         "stonith_admin" => (pacemaker_tools::stonith_admin, package),
         "check-cib" => (pacemaker_tools::check_cib, None),

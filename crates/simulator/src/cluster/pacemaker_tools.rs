@@ -1,11 +1,11 @@
 //! Simulates `cibadmin`, `crm_resource`, `stonith_admin`, and bricklayer's scripts that test and apply a configuration.
 
 use super::cib_config::{CibPrimitive, CibResource};
-use super::cib_text;
 use super::fencing::{self, FenceError};
-use super::scheduler_input::ClusterState;
+use super::render_cib;
+use super::state_from_cib_status::ClusterState;
 use super::xml_element::Element;
-use super::{corosync, crm_mon, crm_simulate, crm_verify, pacemaker, resource_operations};
+use super::{corosync_membership, crm_mon, crm_simulate, crm_verify, pacemaker_daemons, resource_operations};
 use crate::call_and_output::{Call, failed, printed, silent};
 use crate::world::World;
 use crate::{NodeName, Output};
@@ -25,15 +25,15 @@ pub fn cibadmin(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     if !matches!(call.args, ["-Q" | "--query"]) {
         return failed(64, "cibadmin: the simulator supports only queries\n");
     }
-    match pacemaker::cib(world, at) {
-        Some(cib) => printed(cib_text::document(world, at, cib).print()),
+    match pacemaker_daemons::cib(world, at) {
+        Some(cib) => printed(render_cib::document(world, at, cib).print()),
         None => failed(DISCONNECTED, NOT_CONNECTED),
     }
 }
 
 /// Simulates `check-cib`, with a configuration on standard input.
 pub fn check_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let Some(cib) = pacemaker::cib(world, at) else { return failed(DISCONNECTED, NOT_CONNECTED) };
+    let Some(cib) = pacemaker_daemons::cib(world, at) else { return failed(DISCONNECTED, NOT_CONNECTED) };
     let head = |verify: i32, simulate: i32| format!("{}\t{}\t{verify}\t{simulate}\n", cib.version.0, cib.version.1);
     let lines = |messages: &[String]| messages.iter().fold(String::new(), |text, line| text + "! " + line + "\n");
     let configuration = match Element::parse(call.stdin) {
@@ -55,9 +55,10 @@ pub fn check_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
     let mut text = head(status, 0) + &lines(&messages) + "--\n";
     if status == 0 {
-        let dc = pacemaker::dc_of(world, at);
+        let dc = pacemaker_daemons::dc_of(world, at);
         text +=
-            &crm_simulate::simulate(&candidate, corosync::has_votes(world, at), dc.as_ref(), world.clock_ms).print();
+            &crm_simulate::simulate(&candidate, corosync_membership::has_votes(world, at), dc.as_ref(), world.clock_ms)
+                .print();
     }
     printed(text)
 }
@@ -65,7 +66,7 @@ pub fn check_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 /// Simulates `push-cib ADMIN_EPOCH EPOCH`, with a configuration on standard input.
 pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [admin_epoch, epoch] = call.args else { return failed(2, "push-cib: ADMIN_EPOCH EPOCH\n") };
-    let Some(cib) = pacemaker::cib(world, at) else { return failed(DISCONNECTED, NOT_CONNECTED) };
+    let Some(cib) = pacemaker_daemons::cib(world, at) else { return failed(DISCONNECTED, NOT_CONNECTED) };
     let now = format!("{}.{}", cib.version.0, cib.version.1);
     let planned = format!("{admin_epoch}.{epoch}");
     if now != planned {
@@ -77,11 +78,11 @@ pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         refused.record_patch(world.clock_ms, at);
         return Output {
             status: crm_verify::INVALID,
-            stdout: cib_text::document(world, at, &refused).print(),
+            stdout: render_cib::document(world, at, &refused).print(),
             stderr: "Call cib_apply_diff failed: Update does not conform to the configured schema\n".to_owned(),
         };
     }
-    let Some(dc) = pacemaker::dc_of(world, at) else {
+    let Some(dc) = pacemaker_daemons::dc_of(world, at) else {
         world.hang_ms = world.hang_ms.max(WAIT_MS);
         return failed(TIMED_OUT, "Call cib_apply_diff failed: Timer expired\n");
     };
@@ -95,7 +96,7 @@ pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
             cib.record_patch(now_ms, at);
         }
     }
-    pacemaker::replicate(world, &dc);
+    pacemaker_daemons::replicate(world, &dc);
     silent()
 }
 
@@ -103,7 +104,7 @@ pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 pub fn crm_resource(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let value = |name: &str| call.args.iter().skip_while(|arg| **arg != name).nth(1).copied();
     let Some(id) = value("--resource") else { return failed(64, "crm_resource: no resource\n") };
-    let Some(cib) = pacemaker::cib(world, at) else {
+    let Some(cib) = pacemaker_daemons::cib(world, at) else {
         let error = "crm_resource: Could not connect to the CIB: Transport endpoint is not connected\n\
                     Error performing operation: Not connected\n";
         return failed(DISCONNECTED, error);
@@ -145,7 +146,7 @@ pub fn crm_resource(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
 /// Simulates `crm_resource --restart`: changes the recorded parameter digest of each running resource in `members`, so
 /// that the scheduler restarts it.
 fn restart(world: &mut World, at: &NodeName, id: &str, members: &[CibPrimitive]) -> Output {
-    let Some(dc) = pacemaker::dc_of(world, at) else {
+    let Some(dc) = pacemaker_daemons::dc_of(world, at) else {
         return failed(TIMED_OUT, "Error performing operation: Timeout occurred\n");
     };
     let now_ms = world.clock_ms;
@@ -169,7 +170,7 @@ fn restart(world: &mut World, at: &NodeName, id: &str, members: &[CibPrimitive])
     for _ in 0..2 {
         cib.record_config_change(now_ms, at, "crm_resource", "root");
     }
-    pacemaker::replicate(world, &dc);
+    pacemaker_daemons::replicate(world, &dc);
     world.hang_ms += takes_ms + 2000;
     let list = members.iter().fold(String::new(), |text, member| text + " * " + &member.id + "\n");
     let count = members.len();
@@ -200,7 +201,7 @@ pub fn stonith_admin(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     let request = ["stonith_admin"].iter().chain(call.args).copied().collect::<Vec<_>>().join(" ");
     let root = Element::new("pacemaker-result").with("api-version", "2.25").with("request", request);
     let xml = |root: Element, status: i32| Output { status, stdout: root.print(), stderr: String::new() };
-    let Some(cib) = pacemaker::cib(world, at) else {
+    let Some(cib) = pacemaker_daemons::cib(world, at) else {
         if let Some(target) = value("--reboot") {
             return not_fenced(DISCONNECTED, target, "Transport endpoint is not connected");
         }
@@ -253,11 +254,11 @@ pub fn query_agent(_: &mut World, _: &NodeName, call: &Call<'_>) -> Output {
 /// Whether a configuration would stop, move or restart a running resource.
 #[must_use]
 pub fn would_disturb(world: &World, at: &NodeName, configuration: &str) -> bool {
-    let (Some(cib), Ok(configuration)) = (pacemaker::cib(world, at), Element::parse(configuration)) else {
+    let (Some(cib), Ok(configuration)) = (pacemaker_daemons::cib(world, at), Element::parse(configuration)) else {
         return false;
     };
     let candidate = super::state::CibCopy { configuration: configuration.into(), ..cib.clone() };
-    let document = crm_simulate::simulate(&candidate, corosync::has_votes(world, at), None, world.clock_ms);
+    let document = crm_simulate::simulate(&candidate, corosync_membership::has_votes(world, at), None, world.clock_ms);
     let actions = document.child("actions").map(|actions| actions.children.as_slice()).unwrap_or_default();
     actions.iter().any(|action| action.get("action") != Some("start"))
 }

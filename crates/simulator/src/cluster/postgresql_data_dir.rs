@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use super::format_timestamps;
 use super::state::{DataDirectory, StartedResource};
-use super::time_formats;
 use crate::call_and_output::{Call, failed, printed, silent};
-use crate::disks::{Directory, is_below};
-use crate::node::{Active, BrickRef, Volume};
+use crate::disk_state::{Directory, is_below};
+use crate::node_state::{Active, BrickRef, Volume};
 use crate::world::World;
-use crate::{NodeName, Output, advance_time, mounts};
+use crate::{NodeName, Output, advance_time, findmnt_and_volume_access};
 
 /// How long `make-database` takes. Measured: 7.8 s, including the sync to disk.
 const MAKE_MS: u64 = 7800;
@@ -27,7 +27,7 @@ pub(crate) fn volume_at(world: &World, at: &NodeName, path: &str) -> Option<(Str
     let name = mount.source.split_once(':')?.1.trim_start_matches('/').to_owned();
     let volume = world.volume(&name)?;
     let below = path.strip_prefix(point)?.trim_start_matches('/').to_owned();
-    (volume.started() && mounts::has_quorum(world, at, volume)).then_some((name, below))
+    (volume.started() && findmnt_and_volume_access::has_quorum(world, at, volume)).then_some((name, below))
 }
 
 /// The database at `path`, read through the mount above it.
@@ -41,8 +41,10 @@ pub(crate) fn database_at<'w>(world: &'w World, at: &NodeName, path: &str) -> Op
 /// stale.
 fn database_on<'w>(world: &'w World, at: &NodeName, volume: &Volume, below: &str) -> Option<&'w DataDirectory> {
     volume.bricks.chunks(volume.set_size()).find_map(|set| {
-        let up: Vec<&BrickRef> =
-            set.iter().filter(|brick| mounts::brick_answers(world, at, &brick.uuid, &brick.path)).collect();
+        let up: Vec<&BrickRef> = set
+            .iter()
+            .filter(|brick| findmnt_and_volume_access::brick_answers(world, at, &brick.uuid, &brick.path))
+            .collect();
         let is_stale = |brick: &&&BrickRef| {
             let key = world.brick_key(&brick.uuid, &brick.path).unwrap_or_default();
             up.iter()
@@ -57,8 +59,9 @@ fn database_on<'w>(world: &'w World, at: &NodeName, volume: &Volume, below: &str
 /// Writes a database to each replica that a client on `at` can reach.
 pub(crate) fn store_database(world: &mut World, at: &NodeName, volume: &Volume, below: &str, database: &DataDirectory) {
     let first_set = volume.bricks.iter().take(volume.set_size());
-    let up: Vec<&BrickRef> =
-        first_set.filter(|brick| mounts::brick_answers(world, at, &brick.uuid, &brick.path)).collect();
+    let up: Vec<&BrickRef> = first_set
+        .filter(|brick| findmnt_and_volume_access::brick_answers(world, at, &brick.uuid, &brick.path))
+        .collect();
     for brick in up {
         advance_time::on_brick(world, brick, |directory| {
             _ = directory.databases.insert(below.to_owned(), database.clone());
@@ -108,7 +111,7 @@ pub fn query_control(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     let line = |path: &str| {
         let found = brick_above(world, at, path).filter(|(brick, below)| brick.databases.contains_key(*below));
         let Some((brick, _)) = found else { return format!("{path}\t-\t-\t-\n") };
-        let written = time_formats::short(world, at, brick.written_ms).replace(' ', "T");
+        let written = format_timestamps::short(world, at, brick.written_ms).replace(' ', "T");
         format!("{path}\t0/{:X}\t{written}\t{written}\n", 0x0100_0000 + brick.files * 0x1000)
     };
     printed(call.args.iter().skip(1).map(|path| line(path)).collect::<String>())
@@ -120,7 +123,7 @@ pub fn make_database(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     let Some(version) = postgresql(world, at) else {
         return failed(127, format!("{bin}/initdb: No such file or directory\n"));
     };
-    if !mounts::can_mount(world, at, &format!("localhost:/{volume}"), "") {
+    if !findmnt_and_volume_access::can_mount(world, at, &format!("localhost:/{volume}"), "") {
         return failed(1, "Mounting glusterfs on /run/bricklayer/make-database/volume failed.\n");
     }
     let Some(found) = world.volume(volume).cloned() else { return failed(1, "no such volume\n") };

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{corosync, pacemaker};
+use super::{corosync_membership, pacemaker_daemons};
 use crate::call_and_output::{Call, failed, printed};
-use crate::node::Active;
+use crate::node_state::Active;
 use crate::world::World;
 use crate::{NodeName, Output};
 
@@ -29,7 +29,7 @@ pub struct Qdevice {
 
 /// Starts `corosync-qdevice`. Returns false if Corosync has no quorum device or if TLS lacks certificates.
 pub(in super::super) fn start_qdevice(world: &mut World, at: &NodeName) -> bool {
-    if !pacemaker::start_corosync_for(world, at) {
+    if !pacemaker_daemons::start_corosync_for(world, at) {
         return false;
     }
     let has_certificates = world.nodes[at].files.contains_key(CERTIFICATES);
@@ -56,7 +56,8 @@ pub(in super::super) fn end_qdevice(world: &mut World, at: &NodeName, state: Act
 /// How many of the quorum device's votes the partition of node `at` has: all or none.
 #[must_use]
 pub(crate) fn device_votes(world: &World, at: &NodeName) -> usize {
-    let Some(corosync) = corosync::running_daemon(world, at).filter(|corosync| corosync.qdevice.is_some()) else {
+    let Some(corosync) = corosync_membership::running_daemon(world, at).filter(|corosync| corosync.qdevice.is_some())
+    else {
         return 0;
     };
     let partitions: BTreeSet<Vec<&NodeName>> =
@@ -69,18 +70,20 @@ pub(crate) fn device_votes(world: &World, at: &NodeName) -> usize {
 
 /// The members of a node's partition, if the node runs `corosync-qdevice`.
 fn qdevice_partition<'w>(world: &'w World, at: &NodeName) -> Option<Vec<&'w NodeName>> {
-    let corosync = corosync::running_daemon(world, at).filter(|corosync| corosync.qdevice.is_some())?;
+    let corosync = corosync_membership::running_daemon(world, at).filter(|corosync| corosync.qdevice.is_some())?;
     Some(world.nodes.keys().filter(|name| corosync.members.contains_key(*name)).collect())
 }
 
 /// Simulates `corosync-qdevice-tool -sv`.
 pub fn tool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
-    let daemon = corosync::running_daemon(world, at).and_then(|corosync| Some((corosync, corosync.qdevice.as_ref()?)));
+    let daemon = corosync_membership::running_daemon(world, at)
+        .and_then(|corosync| Some((corosync, corosync.qdevice.as_ref()?)));
     let Some((corosync, Qdevice { host, algorithm, tls })) = daemon else {
         let error = "Can't connect to QDevice socket (is QDevice running?): No such file or directory";
         return failed(3, format!("corosync-qdevice-tool: {error}\n"));
     };
-    let id_of = |name: &NodeName| corosync::entry_of(world, at, name, &corosync.conf).map_or(0, |entry| entry.id);
+    let id_of =
+        |name: &NodeName| corosync_membership::entry_of(world, at, name, &corosync.conf).map_or(0, |entry| entry.id);
     let members: Vec<u32> = corosync.members.keys().map(id_of).collect();
     let all: Vec<u32> = corosync.conf.nodes().iter().map(|entry| entry.id).collect();
     let (own, lowest) = (id_of(at), members.iter().min().copied().unwrap_or_default());
@@ -100,7 +103,7 @@ pub fn tool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
          {}\n\nQdevice-net information\n----------------------\nCluster name:\t\t{}\nQNetd host:\t\t{host}:5403\n\
          Connect timeout:\t8000ms\nHB interval:\t\t8000ms\nVQ vote timer interval:\t5000ms\nTLS:\t\t\t{}\nAlgorithm:\t\t\
          {}\nTie-breaker:\t\tNode with lowest node ID\nPoll timer running:\t{polls}\nState:\t\t\t{}\n",
-        if corosync::has_votes(world, at) { "Yes" } else { "No" },
+        if corosync_membership::has_votes(world, at) { "Yes" } else { "No" },
         all.len() + corosync.conf.device_votes(),
         corosync.conf.cluster(),
         match tls.as_str() {

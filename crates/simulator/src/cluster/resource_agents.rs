@@ -4,10 +4,10 @@ use super::cib_config::CibPrimitive;
 use super::fencing::missing_agent;
 use super::postgresql_data_dir;
 use super::state::{OperationKind, StartedResource, rc};
-use crate::disks::{ActiveMount, is_below};
-use crate::node::Active;
+use crate::disk_state::{ActiveMount, is_below};
+use crate::node_state::Active;
 use crate::world::World;
-use crate::{NodeName, mounts, systemd};
+use crate::{NodeName, findmnt_and_volume_access, systemd};
 
 /// The OCF exit status of a simulated resource or fence agent, and the reason for a failure.
 pub type AgentResult = (u8, String);
@@ -138,10 +138,10 @@ fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentRes
         return (rc::INSTALLED, format!("Couldn't find directory  [{directory}] to use as a mount point"));
     }
     let glusterfs = get("fstype") == "glusterfs";
-    if !glusterfs || !mounts::can_mount(world, at, &device, &options) {
+    if !glusterfs || !findmnt_and_volume_access::can_mount(world, at, &device, &options) {
         return (rc::ERROR, format!("Couldn't mount device [{device}] as {directory}"));
     }
-    let tcp_timeout = mounts::tcp_timeout(world, &device);
+    let tcp_timeout = findmnt_and_volume_access::tcp_timeout(world, &device);
     let mount = ActiveMount { source: device, fstype: "fuse.glusterfs".to_owned(), tcp_timeout };
     world.node_mut(at).mounts.insert(directory, mount);
     (rc::OK, String::new())

@@ -6,29 +6,29 @@ use std::sync::Arc;
 use super::cib_config::{CibPrimitive, Config, INFINITY, add_scores, parse_score};
 use super::resource_agents;
 use super::scheduler::{self, ScheduledAction};
-use super::scheduler_input::ClusterState;
 use super::state::{CibCopy, Job, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
-use super::{corosync, crm_mon, fencing, heal_gate, join_after_heal, pacemaker, time_formats};
+use super::state_from_cib_status::ClusterState;
+use super::{corosync_membership, crm_mon, fencing, format_timestamps, heal_gate, join_after_heal, pacemaker_daemons};
 use crate::NodeName;
-use crate::journald;
+use crate::outage_logs;
 use crate::world::World;
 
 /// Updates Corosync and Pacemaker on all nodes to the current time.
 pub(in super::super) fn run_cluster(world: &mut World) {
-    let idle = |node: &crate::node::Node| node.corosync.is_none() && node.pacemaker.daemon.is_none();
+    let idle = |node: &crate::node_state::Node| node.corosync.is_none() && node.pacemaker.daemon.is_none();
     if world.nodes.values().all(idle) {
         return;
     }
     join_after_heal::continue_joining(world);
-    corosync::update_membership(world);
-    for dc in pacemaker::elect(world) {
-        pacemaker::update_members(world, &dc);
+    corosync_membership::update_membership(world);
+    for dc in pacemaker_daemons::elect(world) {
+        pacemaker_daemons::update_members(world, &dc);
         fencing::finish_fencing(world, &dc);
         finish_jobs(world, &dc);
         run_monitors(world, &dc);
         probe_new_resources(world, &dc);
         schedule(world, &dc);
-        pacemaker::replicate(world, &dc);
+        pacemaker_daemons::replicate(world, &dc);
     }
 }
 
@@ -37,14 +37,14 @@ pub(super) fn config_of(world: &World, dc: &NodeName) -> Arc<Config> {
 }
 
 fn cluster_state(world: &World, dc: &NodeName, cib: &CibCopy, config: &Config) -> ClusterState {
-    ClusterState::from_cib(cib, config, corosync::has_votes(world, dc), world.clock_ms)
+    ClusterState::from_cib(cib, config, corosync_membership::has_votes(world, dc), world.clock_ms)
 }
 
 /// Completes the operations whose time has come.
 fn finish_jobs(world: &mut World, dc: &NodeName) {
     let now = world.clock_ms;
     let config = config_of(world, dc);
-    for name in pacemaker::pacemaker_peers(world, dc) {
+    for name in pacemaker_daemons::pacemaker_peers(world, dc) {
         let Some(daemon) = &mut world.node_mut(&name).pacemaker.daemon else { continue };
         let due: Vec<String> =
             daemon.jobs.iter().filter(|(_, job)| job.until_ms <= now).map(|(id, _)| id.clone()).collect();
@@ -81,7 +81,7 @@ fn finish_operation(world: &mut World, dc: &NodeName, config: &Config, name: &No
 
 fn log_result(world: &mut World, name: &NodeName, task: OperationKind, id: &str, rc: u8) {
     let text = format!("Result of {} operation for {id} on {name}: {}", task.name(), crm_mon::rc_text(rc));
-    journald::log(world, name, journald::CONTROLLER, text);
+    outage_logs::log(world, name, outage_logs::CONTROLLER, text);
 }
 
 /// A resource that is not configured any more, reconstructed from what runs on its node.
@@ -110,7 +110,7 @@ fn next_call_id(world: &mut World, name: &NodeName) -> u32 {
 
 /// Writes an operation into the CIB's status, and counts it if it has failed.
 fn record_operation(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive, op: Op) {
-    let seconds = time_formats::seconds(world, name, op.at_ms + op.took_ms);
+    let seconds = format_timestamps::seconds(world, name, op.at_ms + op.took_ms);
     let Some(cib) = &mut world.node_mut(dc).pacemaker.cib else { return };
     let state = cib.status.entry(name.clone()).or_default();
     let history = state.history.entry(primitive.id.clone()).or_insert_with(OperationHistory::default);
@@ -140,7 +140,7 @@ fn record_operation(world: &mut World, dc: &NodeName, name: &NodeName, primitive
 /// Probes new resources on every node, because they may already be running.
 fn probe_new_resources(world: &mut World, dc: &NodeName) {
     let config = config_of(world, dc);
-    for name in pacemaker::pacemaker_peers(world, dc) {
+    for name in pacemaker_daemons::pacemaker_peers(world, dc) {
         for primitive in config.primitives() {
             let cib = world.nodes[dc].pacemaker.cib.as_ref();
             let Some(state) = cib.and_then(|cib| cib.status.get(&name)).filter(|state| state.member) else {
@@ -149,7 +149,7 @@ fn probe_new_resources(world: &mut World, dc: &NodeName) {
             if state.history.contains_key(&primitive.id) {
                 continue;
             }
-            let history = pacemaker::probe(world, &name, primitive, None);
+            let history = pacemaker_daemons::probe(world, &name, primitive, None);
             if let Some(cib) = &mut world.node_mut(dc).pacemaker.cib {
                 cib.status.entry(name.clone()).or_default().history.insert(primitive.id.clone(), history);
                 cib.record_status_change();
@@ -165,7 +165,7 @@ fn run_monitors(world: &mut World, dc: &NodeName) {
         return;
     }
     let now = world.clock_ms;
-    for name in pacemaker::pacemaker_peers(world, dc) {
+    for name in pacemaker_daemons::pacemaker_peers(world, dc) {
         for primitive in config.primitives() {
             let cib = world.nodes[dc].pacemaker.cib.as_ref();
             let history = cib.and_then(|cib| cib.status.get(&name)?.history.get(&primitive.id));
@@ -282,8 +282,8 @@ fn start_operation(world: &mut World, dc: &NodeName, config: &Config, task: Oper
 /// Deletes the failures of resources on all nodes and probes these resources again. Returns the number of failures.
 pub(super) fn clean_up(world: &mut World, at: &NodeName, primitives: &[CibPrimitive]) -> usize {
     let mut count = 0;
-    let Some(dc) = pacemaker::dc_of(world, at) else { return count };
-    for name in pacemaker::pacemaker_peers(world, &dc) {
+    let Some(dc) = pacemaker_daemons::dc_of(world, at) else { return count };
+    for name in pacemaker_daemons::pacemaker_peers(world, &dc) {
         for primitive in primitives {
             let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib else { return count };
             let state = cib.status.entry(name.clone()).or_default();
@@ -300,22 +300,22 @@ pub(super) fn clean_up(world: &mut World, at: &NodeName, primitives: &[CibPrimit
             if failed {
                 count += 1;
                 record_refresh(world, &dc, &name);
-                let history = pacemaker::probe(world, &name, primitive, None);
+                let history = pacemaker_daemons::probe(world, &name, primitive, None);
                 if let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib {
                     cib.status.entry(name.clone()).or_default().history.insert(primitive.id.clone(), history);
                 }
             }
         }
     }
-    pacemaker::replicate(world, &dc);
+    pacemaker_daemons::replicate(world, &dc);
     count
 }
 
 /// Sets `last-lrm-refresh`, as a node's controller does after it has deleted operations from the history.
 fn record_refresh(world: &mut World, dc: &NodeName, name: &NodeName) {
-    let (now_ms, seconds) = (world.clock_ms, time_formats::seconds(world, name, world.clock_ms));
+    let (now_ms, seconds) = (world.clock_ms, format_timestamps::seconds(world, name, world.clock_ms));
     if let Some(cib) = &mut world.node_mut(dc).pacemaker.cib {
-        super::pacemaker::set_option(cib, "last-lrm-refresh", &seconds.to_string());
+        super::pacemaker_daemons::set_option(cib, "last-lrm-refresh", &seconds.to_string());
         cib.record_config_change(now_ms, name, "crmd", "hacluster");
     }
 }

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::cib_config::{CibPrimitive, CibResource, Config, INFINITY, add_scores, is_true};
-use super::scheduler_input::ClusterState;
+use super::state_from_cib_status::ClusterState;
 use crate::NodeName;
 
 /// The nodes on which the primitives of a Pacemaker resource, such as a group, should run.

@@ -1,12 +1,12 @@
 //! Simulates bricklayer's scripts for keys, secrets and the first CIB. `src/tools/scripts/README.md` describes their
 //! output.
 
-use super::corosync::KEY;
+use super::corosync_membership::KEY;
 use super::state::CibCopy;
 use super::xml_element::Element;
 use crate::call_and_output::{Call, failed, printed, silent};
 use crate::files;
-use crate::node::Active;
+use crate::node_state::Active;
 use crate::world::World;
 use crate::{NodeName, Output};
 
@@ -44,7 +44,7 @@ pub fn seed_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let node = world.node_mut(at);
     let stopped = node
         .units
-        .get(super::pacemaker::UNIT)
+        .get(super::pacemaker_daemons::UNIT)
         .is_none_or(|unit| matches!(unit.active, Active::Inactive | Active::Failed));
     if !stopped || node.pacemaker.cib.is_some() {
         return silent();

@@ -6,8 +6,8 @@ use super::create::{BrickArguments, SAME_SERVER, parse};
 use super::transaction::{self, begin_failed};
 use super::xml::{accepted_operation, refused_operation};
 use crate::call_and_output::failed;
-use crate::disks::{Directory, is_below};
-use crate::node::{BrickRef, Volume};
+use crate::disk_state::{Directory, is_below};
+use crate::node_state::{BrickRef, Volume};
 use crate::world::{PeerConnection, World};
 use crate::{NodeName, Output, advance_time};
 

@@ -4,7 +4,7 @@ use super::add_brick::{Staging, shares_a_node, stage};
 use super::transaction::{self, begin_failed};
 use super::xml::{accepted, answer, refused};
 use crate::call_and_output::failed;
-use crate::node::{BrickRef, Volume};
+use crate::node_state::{BrickRef, Volume};
 use crate::world::World;
 use crate::{NodeName, Output};
 

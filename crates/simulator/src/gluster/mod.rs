@@ -5,8 +5,8 @@
 
 mod add_brick;
 mod create;
-mod heal;
-mod info;
+mod heal_command;
+mod info_and_get;
 mod options;
 mod peers;
 mod rebalance;
@@ -57,15 +57,15 @@ pub fn gluster(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 /// Runs `gluster volume`. Returns `None` if the command does not exist.
 fn volume(world: &mut World, at: &NodeName, verb: &str, rest: &[&str]) -> Option<Output> {
     Some(match (verb, rest) {
-        ("info", [] | ["all"]) => info::info(world, at, None),
-        ("info", [volume]) => info::info(world, at, Some(volume)),
-        ("get", [volume, option]) => info::get(world, at, volume, option),
+        ("info", [] | ["all"]) => info_and_get::info(world, at, None),
+        ("info", [volume]) => info_and_get::info(world, at, Some(volume)),
+        ("get", [volume, option]) => info_and_get::get(world, at, volume, option),
         ("status", [] | ["all"]) => status::status(world, at, None),
         ("status", [volume]) => status::status(world, at, Some(volume)),
-        ("heal", [volume]) => heal::launch(world, at, volume, "index"),
-        ("heal", [volume, "full"]) => heal::launch(world, at, volume, "full"),
-        ("heal", [volume, "info"]) => heal::info(world, at, volume, false),
-        ("heal", [volume, "info", "summary"]) => heal::info(world, at, volume, true),
+        ("heal", [volume]) => heal_command::launch(world, at, volume, "index"),
+        ("heal", [volume, "full"]) => heal_command::launch(world, at, volume, "full"),
+        ("heal", [volume, "info"]) => heal_command::info(world, at, volume, false),
+        ("heal", [volume, "info", "summary"]) => heal_command::info(world, at, volume, true),
         ("create", words) => create::create(world, at, words),
         ("add-brick", words) => add_brick::add_brick(world, at, words),
         ("remove-brick", words) => remove_brick::remove_brick(world, at, words),

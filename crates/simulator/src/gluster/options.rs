@@ -3,7 +3,7 @@
 use super::transaction::{self, begin_failed, no_such_volume};
 use super::xml::{accepted_operation, refused_operation};
 use crate::call_and_output::failed;
-use crate::node::Volume;
+use crate::node_state::Volume;
 use crate::world::World;
 use crate::{NodeName, Output};
 

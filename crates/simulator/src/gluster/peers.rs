@@ -2,7 +2,7 @@
 
 use super::xml::{Xml, accepted, answer};
 use crate::call_and_output::{Call, failed};
-use crate::node::Peer;
+use crate::node_state::Peer;
 use crate::systemd::run_job;
 use crate::world::{PeerConnection, World};
 use crate::{NodeName, Output};

@@ -5,7 +5,7 @@
 use super::transaction::{self, begin_failed};
 use super::xml::{Xml, answer};
 use crate::call_and_output::failed;
-use crate::node::{BrickRef, Volume};
+use crate::node_state::{BrickRef, Volume};
 use crate::world::World;
 use crate::{NodeName, Output, advance_time};
 

@@ -7,7 +7,7 @@ use super::add_brick::{Staging, check_overlap, mark_stale, member, shown_name, s
 use super::reset_brick::{BrickChange, begin_brick_change, finish};
 use super::transaction;
 use crate::call_and_output::failed;
-use crate::node::{BrickRef, Volume};
+use crate::node_state::{BrickRef, Volume};
 use crate::world::World;
 use crate::{NodeName, Output, advance_time};
 

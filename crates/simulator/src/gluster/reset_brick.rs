@@ -6,7 +6,7 @@ use super::add_brick::{mark_stale, shown_name};
 use super::transaction::{self, begin_failed, no_such_volume};
 use super::xml::answer;
 use crate::call_and_output::failed;
-use crate::node::{BrickRef, Volume};
+use crate::node_state::{BrickRef, Volume};
 use crate::world::World;
 use crate::{NodeName, Output, advance_time};
 

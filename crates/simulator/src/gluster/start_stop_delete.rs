@@ -4,7 +4,7 @@ use super::add_brick::shown_name;
 use super::create::accepted_volume;
 use super::transaction::{self, begin_failed, no_such_volume};
 use super::xml::refused;
-use crate::node::{STARTED, Volume};
+use crate::node_state::{STARTED, Volume};
 use crate::world::World;
 use crate::{NodeName, Output, advance_time};
 

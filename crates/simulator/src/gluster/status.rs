@@ -2,7 +2,7 @@
 
 use super::transaction::{self, begin_failed, no_such_volume};
 use super::xml::{Xml, accepted, refused_operation};
-use crate::node::Volume;
+use crate::node_state::Volume;
 use crate::world::World;
 use crate::{NodeName, Output};
 

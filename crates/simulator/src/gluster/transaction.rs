@@ -1,7 +1,7 @@
 //! Simulates the transactions with which glusterd changes a volume on all connected members of the pool.
 
 use super::xml::{Xml, answer, refused_operation};
-use crate::node::Volume;
+use crate::node_state::Volume;
 use crate::world::{PeerConnection, World};
 use crate::{NodeName, Output};
 

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use crate::desired::rules::agent_options;
+use crate::desired::rules::agent_option_syntax;
 use crate::desired::{Cidr, Postgresql};
 use crate::model::{Findings, SpecPath};
 
@@ -57,7 +57,8 @@ fn check_entry(entry: &HbaRule, path: SpecPath, findings: &mut Findings) {
         let hint = "write `scram-sha-256`, and add a role with a password to `roles`";
         findings.warn(path.clone(), "trust-beyond-loopback", message, hint);
     }
-    let is_secret = |option: &String| option.split_once('=').is_some_and(|(name, _)| agent_options::is_secret(name));
+    let is_secret =
+        |option: &String| option.split_once('=').is_some_and(|(name, _)| agent_option_syntax::is_secret(name));
     if let Some((name, _)) = entry.options.iter().find(|option| is_secret(option)).and_then(|o| o.split_once('=')) {
         let message = format!("`{name}` is a secret, and must not be in the spec");
         findings.error(path, "inline-secret", message, "use an authentication method that needs no secret here");
@@ -78,7 +79,7 @@ fn is_loopback(address: &str) -> bool {
 
 /// Parses a `pg_hba.conf` line as PostgreSQL does.
 fn parse(line: &str) -> Result<HbaRule, String> {
-    if !agent_options::is_one_line(line) && line.contains(|c: char| c != '\t' && c.is_control()) {
+    if !agent_option_syntax::is_one_line(line) && line.contains(|c: char| c != '\t' && c.is_control()) {
         return Err(format!("`{}` is not a single line", line.escape_debug()));
     }
     let fields = fields(line)?;

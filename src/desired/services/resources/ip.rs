@@ -8,7 +8,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
-use crate::desired::yaml_formatter::OutputMap;
+use crate::desired::values_to_yaml::OutputMap;
 use crate::model::{Agent, AgentName, ResourceId, ServiceName};
 use crate::tools::xml::Element;
 

@@ -6,9 +6,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
-use crate::desired::yaml_formatter::OutputMap;
+use crate::desired::values_to_yaml::OutputMap;
 use crate::model::{Agent, MountName, NodeName, ResourceId, ServiceName};
-use crate::tools::mounts::BACKUP_SERVERS;
+use crate::tools::mount_queries::BACKUP_SERVERS;
 use crate::tools::xml::Element;
 
 /// A mount from the section `mounts`. Pacemaker mounts it only on the node on which the service runs. To set timeouts,

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts};
 use crate::desired::free_form_options_schema;
-use crate::desired::rules::agent_options;
-use crate::desired::yaml_formatter::{self, OutputMap};
+use crate::desired::rules::agent_option_syntax;
+use crate::desired::values_to_yaml::{self, OutputMap};
 use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
 use crate::tools::rgmanager_mappings::counterpart_of_agent;
 use crate::tools::xml::Element;
@@ -71,7 +71,7 @@ impl ResourceType for Ocf {
         }
         for (name, value) in &self.parameters {
             let path = path.at("parameters").at(name);
-            if agent_options::check(name, value, &path, findings) && agent_options::is_secret(name) {
+            if agent_option_syntax::check(name, value, &path, findings) && agent_option_syntax::is_secret(name) {
                 let message = format!("`{name}` is a secret, but everyone in the cluster could read it here");
                 let hint = "if the agent can read it from a file on the nodes, use that parameter instead";
                 findings.error(path, "inline-secret", message, hint);
@@ -82,7 +82,7 @@ impl ResourceType for Ocf {
     fn to_yaml(&self) -> OutputMap {
         OutputMap::default()
             .with("agent", self.agent.as_str())
-            .with_any("parameters", yaml_formatter::options(&self.parameters))
+            .with_any("parameters", values_to_yaml::options(&self.parameters))
     }
 
     fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {

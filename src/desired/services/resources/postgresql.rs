@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
 use crate::desired::free_form_options_schema;
-use crate::desired::yaml_formatter::{self, OutputMap};
+use crate::desired::values_to_yaml::{self, OutputMap};
 use crate::model::{AbsPath, Agent, ResourceId, SecretRef, ServiceName, SqlName};
 use crate::tools::postgresql::{self, CONTROL_FILE, SOCKETS, USER};
 use crate::tools::xml::Element;
@@ -130,7 +130,7 @@ impl ResourceType for Postgresql {
 
     fn to_yaml(&self) -> OutputMap {
         let roles = self.roles.iter().fold(OutputMap::default(), |map, (name, SqlRole { password })| {
-            map.with(name, OutputMap::default().with("password", yaml_formatter::secret(password)))
+            map.with(name, OutputMap::default().with("password", values_to_yaml::secret(password)))
         });
         let databases = self.databases.iter().fold(OutputMap::default(), |map, (name, SqlDatabase { owner })| {
             map.with(name, OutputMap::default().with("owner", owner.as_str()))
@@ -140,8 +140,8 @@ impl ResourceType for Postgresql {
             .with_some("version", self.version)
             .with_some("listen", (self.listen != default_listen()).then_some(self.listen.as_str()))
             .with_some("port", (self.port != default_port()).then_some(u32::from(self.port)))
-            .with_any("settings", yaml_formatter::options(&self.settings))
-            .with_any("access", yaml_formatter::names(&self.access))
+            .with_any("settings", values_to_yaml::options(&self.settings))
+            .with_any("access", values_to_yaml::names(&self.access))
             .with_any("roles", roles)
             .with_any("databases", databases)
     }

@@ -8,8 +8,8 @@ use serde::de::MapAccess;
 use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
+use crate::desired::values_to_yaml::{OutputMap, OutputValue};
 use crate::desired::word_or_map::{MapReader, word_or_map};
-use crate::desired::yaml_formatter::{OutputMap, OutputValue};
 use crate::desired::{Mount, Node, Volume};
 use crate::model::{
     Agent, AgentName, Findings, Interval, MountName, NodeName, PackageName, ServiceName, SpecPath, VolumeName,

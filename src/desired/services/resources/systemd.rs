@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, StorageSections, Timeouts, init_script};
-use crate::desired::yaml_formatter::OutputMap;
+use crate::desired::values_to_yaml::OutputMap;
 use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
 use crate::tools::xml::Element;
 

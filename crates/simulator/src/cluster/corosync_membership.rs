@@ -1,0 +1,298 @@
+//! Simulates Corosync 3.1: membership and quorum.
+//!
+//! Nodes do not pass a token. A member is lost once it has been silent for the token and consensus timeouts, or at once
+//! if it leaves or its Corosync was restarted. Partitions that can reach each other merge.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::corosync_conf::{CorosyncConf, NodeEntry, PATH};
+use super::state::CorosyncDaemon;
+use super::{pacemaker_daemons, qdevice};
+use crate::NodeName;
+use crate::node_state::Active;
+use crate::outage_logs;
+use crate::world::World;
+
+pub const UNIT: &str = "corosync.service";
+pub const KEY: &str = "/etc/corosync/authkey";
+/// How long two partitions need to merge. Measured: 1 to 2 s.
+const MERGE_MS: u64 = 1500;
+
+/// For each node in a node list, the network of each of its links.
+type Links<'a> = BTreeMap<&'a NodeName, Vec<Option<usize>>>;
+
+/// Starts Corosync. Returns false if its configuration or key is missing or invalid.
+pub(in super::super) fn start_corosync(world: &mut World, at: &NodeName) -> bool {
+    let Some(conf) = corosync_conf(world, at) else { return false };
+    let key = world.nodes[at].files.get(KEY).map(|file| file.text.clone());
+    if own_entry(world, at, &conf).is_none() || (conf.needs_key() && key.is_none()) {
+        return false;
+    }
+    let started_ms = world.clock_ms;
+    world.node_mut(at).corosync = Some(CorosyncDaemon {
+        key: if conf.needs_key() { key.unwrap_or_default() } else { String::new() },
+        conf,
+        started_ms,
+        members: BTreeMap::from([(at.clone(), started_ms)]),
+        joins: BTreeMap::from([(at.clone(), 1)]),
+        ..CorosyncDaemon::default()
+    });
+    true
+}
+
+/// Stops Corosync. If it `leaves` the cluster properly, the other members drop it at once.
+pub(in super::super) fn end_corosync(world: &mut World, at: &NodeName, leaves: bool) {
+    if world.node_mut(at).corosync.take().is_none() {
+        return;
+    }
+    if leaves {
+        let is_reachable = |other: &&NodeName| *other != at && world.cut_between(at, other).is_none();
+        let others: Vec<NodeName> = world.nodes.keys().filter(is_reachable).cloned().collect();
+        for other in others {
+            let Some(corosync) = &mut world.node_mut(&other).corosync else { continue };
+            corosync.unreachable.remove(at);
+            if corosync.members.remove(at).is_some() {
+                log_member(world, &other, at, "lost");
+            }
+        }
+    }
+}
+
+/// The configuration in the node's file. A running Corosync may not have read it yet.
+#[must_use]
+pub(crate) fn corosync_conf(world: &World, at: &NodeName) -> Option<CorosyncConf> {
+    CorosyncConf::parse(&world.nodes[at].files.get(PATH)?.text).ok()
+}
+
+/// The node's own entry in the node list: the one with an address of this machine.
+#[must_use]
+pub(crate) fn own_entry<'a>(world: &World, at: &NodeName, conf: &'a CorosyncConf) -> Option<&'a NodeEntry> {
+    let is_own_address = |address: &String| world.node_called(at, address) == Some(at);
+    conf.nodes().iter().find(|entry| entry.addresses.values().any(is_own_address))
+}
+
+/// The node's Corosync, if it runs.
+#[must_use]
+pub(crate) fn running_daemon<'w>(world: &'w World, at: &NodeName) -> Option<&'w CorosyncDaemon> {
+    let node = &world.nodes[at];
+    node.corosync.as_ref().filter(|_| node.is_on())
+}
+
+/// Whether Corosync on `a` and `b` can exchange messages over any link. With the knet transport, only the key
+/// decides who belongs to a cluster: the cluster's name merely determines a multicast address (corosync.conf(5)).
+#[must_use]
+pub(crate) fn receives_from(world: &World, a: &NodeName, b: &NodeName) -> bool {
+    receives_over(world, (a, &links(world, a)), (b, &links(world, b)))
+}
+
+fn receives_over(
+    world: &World,
+    (a, links_of_a): (&NodeName, &Links<'_>),
+    (b, links_of_b): (&NodeName, &Links<'_>),
+) -> bool {
+    let (Some(corosync_a), Some(corosync_b)) = (running_daemon(world, a), running_daemon(world, b)) else {
+        return false;
+    };
+    let reaches = |from, to, links: &Links<'_>| {
+        links.get(to).is_some_and(|networks| networks.iter().any(|network| world.reaches_over(from, to, *network)))
+    };
+    corosync_a.key == corosync_b.key && reaches(a, b, links_of_a) && reaches(b, a, links_of_b)
+}
+
+/// The Corosync links from node `at` to each node in its active node list. Empty if the list omits `at` itself.
+fn links<'w>(world: &'w World, at: &NodeName) -> Links<'w> {
+    let entries = running_daemon(world, at).map_or(&[][..], |corosync| corosync.conf.nodes());
+    let node_links = |entry: &NodeEntry| {
+        let node = entry.addresses.values().find_map(|address| world.node_called(at, address))?;
+        Some((node, entry.addresses.values().map(|address| world.network_of(at, address)).collect()))
+    };
+    let links: Links<'_> = entries.iter().filter_map(node_links).collect();
+    if links.contains_key(at) { links } else { Links::new() }
+}
+
+/// The entry for node `other` in the node list of a `corosync.conf`, with host names resolved on node `at`.
+#[must_use]
+pub(crate) fn entry_of<'a>(
+    world: &World,
+    at: &NodeName,
+    other: &NodeName,
+    conf: &'a CorosyncConf,
+) -> Option<&'a NodeEntry> {
+    let is_other =
+        |entry: &&NodeEntry| entry.addresses.values().any(|address| world.node_called(at, address) == Some(other));
+    conf.nodes().iter().find(is_other)
+}
+
+/// Whether node `at` is in a Corosync partition that has quorum.
+#[must_use]
+pub fn has_votes(world: &World, at: &NodeName) -> bool {
+    running_daemon(world, at).is_some_and(|corosync| {
+        let waits = corosync.conf.wait_for_all() && !corosync.saw_all;
+        corosync.members.len() + qdevice::device_votes(world, at) >= corosync.conf.quorum() && !waits
+    })
+}
+
+/// Whether a partition that has quorum would lose it if its members reloaded their `corosync.conf` now.
+#[must_use]
+pub fn would_lose_quorum(world: &World, at: &NodeName) -> bool {
+    let Some(corosync) = running_daemon(world, at).filter(|_| has_votes(world, at)) else { return false };
+    let new_quorum = corosync.members.keys().filter_map(|member| Some(corosync_conf(world, member)?.quorum())).max();
+    new_quorum.is_some_and(|new_quorum| corosync.members.len() < new_quorum)
+}
+
+/// Updates the membership of every node to the current time.
+pub(super) fn update_membership(world: &mut World) {
+    let names: Vec<NodeName> =
+        world.nodes.keys().filter(|name| running_daemon(world, name).is_some()).cloned().collect();
+    let links: Vec<(&NodeName, Links<'_>)> = names.iter().map(|name| (name, links(world, name))).collect();
+    let mut connected = BTreeSet::new();
+    for (a, links_of_a) in &links {
+        for (b, links_of_b) in links.iter().filter(|(b, _)| a != b) {
+            if receives_over(world, (a, links_of_a), (b, links_of_b)) {
+                connected.insert(((*a).clone(), (*b).clone()));
+            }
+        }
+    }
+    for name in &names {
+        drop_lost_members(world, name, &connected);
+    }
+    drop_one_sided_members(world, &names);
+    merge_partitions(world, &names, &connected);
+    for name in &names {
+        update_wait_for_all(world, name);
+    }
+}
+
+/// Logs a membership change as Pacemaker's controller does, if Pacemaker runs on `at`.
+fn log_member(world: &mut World, at: &NodeName, member: &NodeName, state: &str) {
+    if world.nodes[at].pacemaker.daemon.is_some() {
+        outage_logs::log(world, at, outage_logs::CONTROLLER, format!("Node {member} state is now {state}"));
+    }
+}
+
+/// Removes members that were silent for too long or whose Corosync was restarted.
+fn drop_lost_members(world: &mut World, at: &NodeName, connected: &BTreeSet<(NodeName, NodeName)>) {
+    let now = world.clock_ms;
+    let started: BTreeMap<NodeName, u64> = world
+        .nodes
+        .iter()
+        .filter_map(|(name, node)| Some((name.clone(), node.corosync.as_ref()?.started_ms)))
+        .collect();
+    let Some(corosync) = &mut world.node_mut(at).corosync else { return };
+    let timeout_ms = corosync.conf.token_ms() + corosync.conf.consensus_ms();
+    let mut lost = Vec::new();
+    for (member, known_started_ms) in corosync.members.iter().filter(|(member, _)| *member != at) {
+        if connected.contains(&(at.clone(), member.clone())) {
+            corosync.unreachable.remove(member);
+            if started.get(member) != Some(known_started_ms) {
+                lost.push(member.clone());
+            }
+            continue;
+        }
+        let since_ms = *corosync.unreachable.entry(member.clone()).or_insert(now);
+        if now >= since_ms + timeout_ms {
+            lost.push(member.clone());
+        }
+    }
+    for member in &lost {
+        corosync.members.remove(member);
+        corosync.unreachable.remove(member);
+    }
+    for member in &lost {
+        log_member(world, at, member, "lost");
+    }
+}
+
+/// Membership is mutual: removes each member that does not have the node as its own member.
+fn drop_one_sided_members(world: &mut World, names: &[NodeName]) {
+    for name in names {
+        let Some(corosync) = &world.nodes[name].corosync else { continue };
+        let lacks_this_node = |member: &&NodeName| {
+            let other = world.nodes[*member].corosync.as_ref();
+            *member != name && !other.is_some_and(|other| other.members.contains_key(name))
+        };
+        // A silent member stays until its timeout, so only reachable members are removed here.
+        let one_sided: Vec<NodeName> = corosync
+            .members
+            .keys()
+            .filter(lacks_this_node)
+            .filter(|member| running_daemon(world, member).is_some() && !corosync.unreachable.contains_key(*member))
+            .cloned()
+            .collect();
+        if let Some(corosync) = &mut world.node_mut(name).corosync {
+            corosync.members.retain(|member, _| !one_sided.contains(member));
+        }
+        for member in &one_sided {
+            log_member(world, name, member, "lost");
+        }
+    }
+}
+
+/// Merges partitions whose members have all been able to reach each other for `MERGE_MS`.
+fn merge_partitions(world: &mut World, names: &[NodeName], connected: &BTreeSet<(NodeName, NodeName)>) {
+    let now = world.clock_ms;
+    for a in names {
+        for b in names.iter().filter(|b| a < *b) {
+            let Some((left, right)) = separate_partitions(world, a, b) else { continue };
+            let all_connected = left.keys().all(|l| right.keys().all(|r| connected.contains(&(l.clone(), r.clone()))));
+            let Some(corosync) = &mut world.node_mut(a).corosync else { continue };
+            if !all_connected {
+                corosync.found.remove(b);
+                continue;
+            }
+            let since_ms = *corosync.found.entry(b.clone()).or_insert(now);
+            if now < since_ms + MERGE_MS {
+                continue;
+            }
+            corosync.found.remove(b);
+            let merged: BTreeMap<NodeName, u64> = left.into_iter().chain(right).collect();
+            for member in merged.keys() {
+                let Some(corosync) = &mut world.node_mut(member).corosync else { continue };
+                let new: Vec<&NodeName> =
+                    merged.keys().filter(|other| !corosync.members.contains_key(*other)).collect();
+                for other in &new {
+                    *corosync.joins.entry((*other).clone()).or_default() += 1;
+                }
+                corosync.members.clone_from(&merged);
+                for other in new {
+                    log_member(world, member, other, "member");
+                }
+            }
+        }
+    }
+}
+
+/// The members of both Corosync partitions, if nodes `a` and `b` are in different ones.
+fn separate_partitions(
+    world: &World,
+    a: &NodeName,
+    b: &NodeName,
+) -> Option<(BTreeMap<NodeName, u64>, BTreeMap<NodeName, u64>)> {
+    let (corosync_a, corosync_b) = (running_daemon(world, a)?, running_daemon(world, b)?);
+    let are_separate = !corosync_a.members.contains_key(b) && !corosync_b.members.contains_key(a);
+    are_separate.then(|| (corosync_a.members.clone(), corosync_b.members.clone()))
+}
+
+/// Records whether `wait_for_all` is satisfied: all votes are present, or have been present for another member.
+fn update_wait_for_all(world: &mut World, at: &NodeName) {
+    let Some(corosync) = running_daemon(world, at) else { return };
+    let saw_all = corosync.members.len() + qdevice::device_votes(world, at) >= corosync.conf.wait_for_all_votes()
+        || corosync.members.keys().any(|member| running_daemon(world, member).is_some_and(|other| other.saw_all));
+    if saw_all && let Some(corosync) = &mut world.node_mut(at).corosync {
+        corosync.saw_all = true;
+    }
+}
+
+/// Kills Corosync, and with it Pacemaker's daemons. Resources keep running, and the Pacemaker unit still counts as
+/// active.
+pub fn kill_corosync(world: &mut World, at: &NodeName) {
+    if running_daemon(world, at).is_none() {
+        return;
+    }
+    qdevice::end_qdevice(world, at, Active::Failed);
+    end_corosync(world, at, false);
+    pacemaker_daemons::end_pacemaker(world, at);
+    if let Some(unit) = world.node_mut(at).units.get_mut(UNIT) {
+        unit.active = Active::Failed;
+    }
+}

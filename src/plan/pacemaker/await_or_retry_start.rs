@@ -1,0 +1,188 @@
+//! The steps for services and fence devices that do not run yet: wait for them, retry them, or report their failure.
+
+use super::heal_gate_steps;
+use super::running_cluster_context::{POLL, RunningCluster};
+use crate::desired::{Resource, Service, Spec, conditions, pacemaker_ids, subjects};
+use crate::model::{
+    Cause, DesiredGroup, Fencer, Hazard, Lane, Role, Score, ServiceName, Step, Subject, SubjectKind, Verb,
+};
+use crate::observed::heal_gate_state;
+use crate::observed::service_failures_and_mounts::{describe_failure, final_failure};
+use crate::plan::planner_trait::Assessment;
+use crate::tools::pacemaker::{self, FailedOperation};
+
+/// Adds the step for a service that is not in its desired state yet. `is_configured` says whether Pacemaker already has
+/// the configuration of `group`.
+pub(super) fn assess_service(
+    cluster: &RunningCluster<'_>,
+    group: &DesiredGroup,
+    is_configured: bool,
+    found: &mut Assessment,
+) {
+    if let Some(step) = next_step(cluster, group) {
+        let configured = conditions::pacemaker_configured(cluster.cx.spec);
+        found.add_step(if is_configured { step } else { step.requires(configured) });
+    }
+}
+
+/// Waits for inactive fence devices to start, and cleans up a failed one once per run. The cause may have been fixed,
+/// and Pacemaker does not retry by itself.
+pub(super) fn retry_failed_devices(cluster: &RunningCluster<'_>, devices: &[Fencer], found: &mut Assessment) {
+    let state = &cluster.pacemaker.state;
+    // A restart of Pacemaker clears its failures and retries the devices.
+    if found.steps.iter().any(|step| step.hazards.contains(&Hazard::Quorum)) {
+        return;
+    }
+    for Fencer { id, .. } in devices {
+        let Some(resource) = state.resources.iter().find(|resource| resource.id == *id) else { continue };
+        if resource.active || state.maintenance || !resource.managed {
+            continue;
+        }
+        let subject = Subject::new(SubjectKind::FenceDevice, id);
+        let Some(failure) = state.failures.iter().find(|failure| failure.resource == *id) else {
+            let wait = Step::wait(&subject, Verb::Start, format!("fence device {id} to start"), POLL);
+            found.add_step(wait.requires(conditions::has_dc(cluster.cx.spec)));
+            continue;
+        };
+        let summary = format!("retry fence device {id}");
+        let retry =
+            Step::run(&subject, Verb::Cleanup, summary, cluster.place(), pacemaker::cleanup(id)).in_lane(Lane::Cib);
+        if cluster.cx.intent.ran.contains(&retry.id) {
+            let summary = format!("start fence device {id}");
+            let hint = "fix the cause: without fencing, services do not fail over when a node is lost";
+            found.add_step(Step::blocked(
+                &subject,
+                Verb::Start,
+                summary,
+                Cause::Failed,
+                describe_failure(failure),
+                hint,
+            ));
+        } else {
+            found.add_step(retry.endangers(Hazard::Fencing));
+        }
+    }
+}
+
+fn next_step(cluster: &RunningCluster<'_>, group: &DesiredGroup) -> Option<Step> {
+    let name = &group.id;
+    let pacemaker = cluster.pacemaker;
+    let role = group.role.map(Role::word).or_else(|| pacemaker.cib.meta(name.as_str(), "target-role"));
+    let exists = pacemaker.cib.resource(name.as_str()).is_some();
+    let should_run =
+        if exists { role.unwrap_or("Started") == "Started" } else { cluster.cx.spec.services[name].should_run(role) };
+    if pacemaker.cib.is_frozen(name.as_str()) || pacemaker.state.maintenance {
+        // A user controls the service by hand now.
+        return None;
+    }
+    let owner = pacemaker.state.owner(name.as_str());
+    let target = group.node_scores.iter().find(|(_, score)| **score == Score::Always).map(|(node, _)| node.as_str());
+    match (should_run, owner) {
+        (true, Some(owner)) if target.is_none_or(|node| node == owner) => None,
+        (true, _) => Some(wait_for_start(cluster, group, target)),
+        (false, _) if exists && !pacemaker.state.is_group_stopped(name.as_str()) => {
+            Some(Step::wait(&subjects::service(name), Verb::Stop, format!("service {name} to stop"), POLL))
+        }
+        (false, _) => None,
+    }
+}
+
+/// Waits for Pacemaker to start a service on the right node, or reports why it cannot.
+fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Option<&str>) -> Step {
+    let name = &group.id;
+    let state = &cluster.pacemaker.state;
+    if let Some(failure) = final_failure(cluster.pacemaker, cluster.cx.spec, name) {
+        return failed(cluster.cx.spec, name, failure);
+    }
+    if state.is_group_stopped(name.as_str())
+        && let Some(closed) = heal_gate_state::why_closed(cluster.pacemaker, cluster.cx.spec, name)
+    {
+        return heal_gate_steps::wait_for_service(name, closed);
+    }
+    let missing = state.group(name.as_str()).filter(|member| !(member.active && member.role == "Started")).count();
+    let where_to = target.map(|node| format!(" on {node}")).unwrap_or_default();
+    let wait = Step::wait(&subjects::service(name), Verb::Start, format!("service {name} to start{where_to}"), POLL);
+    // Without a DC, nothing starts.
+    let wait = wait.requires(conditions::has_dc(cluster.cx.spec));
+    wait.remaining(u64::try_from(missing).unwrap_or(0), "resources")
+}
+
+fn failed(spec: &Spec, name: &ServiceName, failure: &FailedOperation) -> Step {
+    let hint = if lacks_package(&spec.services[name], name, failure) {
+        format!(
+            "add its package to the resource in the spec (`packages: [NAME]`), run `bricklayer apply`, and then \
+             `bricklayer service enable {name}`"
+        )
+    } else {
+        format!("fix the cause, then run `bricklayer service enable {name}`")
+    };
+    Step::blocked(
+        &subjects::service(name),
+        Verb::Start,
+        format!("start service {name}"),
+        Cause::Failed,
+        describe_failure(failure),
+        hint,
+    )
+}
+
+/// Whether a resource failed as "not installed" and could list `packages` in the spec, but lists none.
+fn lacks_package(service: &Service, name: &ServiceName, failure: &FailedOperation) -> bool {
+    let members = pacemaker_ids::members(name, service);
+    let failed = members.iter().zip(&service.resources).find(|(id, _)| **id == failure.resource);
+    failed.is_some_and(|(_, resource)| {
+        let can_have_packages = matches!(resource, Resource::Systemd(_) | Resource::Lsb(_) | Resource::Ocf(_));
+        can_have_packages && resource.settings().packages().is_empty() && failure.status == "not installed"
+    })
+}
+
+/// Clears the failures of a service, so that Pacemaker retries it.
+pub(super) fn clear_failures(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessment) {
+    let state = &cluster.pacemaker.state;
+    if state.failures_of(name.as_str()).next().is_some() {
+        let summary = format!("clear the failures of service {name}");
+        let command = pacemaker::cleanup(name.as_str());
+        let step = Step::run(&subjects::service(name), Verb::Cleanup, summary, cluster.place(), command);
+        cluster.add_once(step.in_lane(Lane::Cib), found);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+
+    use super::*;
+    use crate::model::{Answer, Facts, Intent, NodeName, Observed, Work};
+    use crate::observed::PlanContext;
+    use crate::observed::pacemaker::PacemakerState;
+    use crate::plan::pacemaker::desired_config::desired_config;
+    use crate::tools::recorded_output;
+
+    #[test]
+    fn a_service_that_failed_on_all_nodes_of_its_domain_has_failed_although_there_is_another_node() {
+        let file =
+            include_str!("../../../specs/postgres-ha.yaml").replace("\nnodes:\n", "\nnodes:\n  node03: {id: 3}\n");
+        let file = file.replace("plugs: {", "plugs: {node03: node03, ");
+        let spec = crate::spec::from_bytes("postgres-ha.yaml", file.into()).spec.unwrap();
+        let mut state = recorded_output::read("84-resource-cannot-start/crm_mon.txt");
+        let first = state.stdout.lines().find(|line| line.contains("<node name=\"node01\" id=\"1\" online")).unwrap();
+        let third = first.replace("node01", "node03").replace("id=\"1\"", "id=\"3\"");
+        state.stdout = state.stdout.replacen(first, &format!("{first}\n{third}"), 1);
+        let mut facts = Facts::default();
+        for node in ["node01", "node02"].map(|name| NodeName::new(name).unwrap()) {
+            let cib = recorded_output::read("84-resource-cannot-start/cibadmin-Q.txt");
+            for (command, output) in [(pacemaker::cib().command, cib), (pacemaker::state().command, state.clone())] {
+                facts.record(&node, command, Answer::new(Ok(output), Timestamp::UNIX_EPOCH));
+            }
+        }
+        let intent = Intent::default();
+        let cx = PlanContext::new(&spec, &facts, &intent);
+        let Observed::Known(pacemaker) = PacemakerState::observed(&cx) else { panic!("it answers") };
+        assert!(pacemaker.state.members.iter().any(|member| member.name == "node03" && member.takes_services()));
+        let mut found = Assessment::default();
+        let config = desired_config(&cx, Some(&pacemaker), &mut found);
+        assess_service(&RunningCluster { cx: &cx, pacemaker: &pacemaker }, &config.services[0], true, &mut found);
+        let failed = |step: &Step| matches!(&step.work, Work::Blocked(blocked) if blocked.cause == Cause::Failed);
+        assert!(found.steps.iter().any(failed), "{:?}", found.steps);
+    }
+}

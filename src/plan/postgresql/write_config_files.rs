@@ -1,0 +1,90 @@
+//! Plans `postgresql.conf` and `pg_hba.conf` on every node that may run a database. They are outside the data
+//! directory, so that they can be read and fixed while nothing is mounted.
+
+use super::reload_or_restart::RunningServer;
+use crate::desired::conditions;
+use crate::desired::database_lookups::{self, access_file, settings_file};
+use crate::model::{Cause, NodeName, Step, Verb};
+use crate::observed::PlanContext;
+use crate::observed::databases::Database;
+use crate::plan::ensure_file;
+use crate::plan::planner_trait::Assessment;
+use crate::tools::node;
+use crate::tools::postgresql::{self, PortOwner, ServerPrograms, ServerSettings};
+
+pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
+    let texts = texts(database);
+    for name in &database.nodes {
+        let seen = texts.each_ref().map(|(path, _)| database.cx.query(name, &node::text_of(path)));
+        let Some(programs) = database.programs(name) else { continue };
+        let server = database.server(name);
+        let old = seen[0].known().and_then(Option::as_deref);
+        let settings = old.map(|old| postgresql::setting_changes(old, &texts[0].1)).unwrap_or_default();
+        let mut differ = false;
+        for ((path, text), seen) in texts.iter().zip(&seen) {
+            let Some(mut step) = ensure_file::compare((path, name), seen, text, postgresql::write(path, text), found)
+            else {
+                continue;
+            };
+            differ = true;
+            if *path == texts[0].0 {
+                if !settings.is_empty() {
+                    step.why.clone_from(&settings);
+                }
+                step = block_if_rejected(database, name, &programs, text, step);
+            }
+            found.add_step(step.requires(conditions::package_installed(name, programs.package)));
+        }
+        if let Some(server) = server.filter(|server| server.runs == PortOwner::Ours) {
+            let is_current = !differ && server.has_read != Some(false);
+            RunningServer { database, node: name, programs: &programs, is_current }.assess(&settings, found);
+        }
+    }
+}
+
+/// Installs bricklayer's script that starts and stops `PostgreSQL`, on all nodes that may run a database.
+pub(super) fn control_program(cx: &PlanContext<'_>, found: &mut Assessment) {
+    let (path, text) = (postgresql::CONTROL_FILE, postgresql::control());
+    for name in database_lookups::nodes(cx.spec) {
+        ensure_file::ensure_text(cx, (path, name), text, node::write_program, found);
+    }
+}
+
+/// The path and desired text of `postgresql.conf` and `pg_hba.conf`, in that order.
+fn texts(database: &Database<'_>) -> [(String, String); 2] {
+    let access_file = access_file(database.name);
+    let owner = format!("service {} of cluster {}", database.name, database.cx.spec.cluster);
+    let settings = ServerSettings {
+        owner: &owner,
+        data: &database.desired.data_dir,
+        listen: &database.desired.listen,
+        port: database.desired.port,
+        access_file: &access_file,
+        others: &database.desired.settings,
+    };
+    let settings = (settings_file(database.name), settings.text());
+    let access = postgresql::access(&owner, &database.desired.access);
+    [settings, (access_file, access)]
+}
+
+/// Blocks the step that writes the settings if `PostgreSQL` would not start with them. The server continues with the
+/// settings that it has read, so the mistake would show only when it has to start on another node.
+fn block_if_rejected(
+    database: &Database<'_>,
+    node: &NodeName,
+    programs: &ServerPrograms,
+    text: &str,
+    step: Step,
+) -> Step {
+    let is_installed =
+        database.cx.node_facts(node).known().is_some_and(|facts| facts.packages.contains_key(programs.package));
+    if !is_installed {
+        return step;
+    }
+    let seen = database.cx.query(node, &postgresql::settings_error(programs, text));
+    let Some(reason) = seen.known().and_then(Option::as_ref) else { return step };
+    let because = format!("PostgreSQL rejects the settings of service {}: {reason}", database.name);
+    let hint = "correct `settings` in the spec; until then, the database keeps its current settings";
+    let blocked = Step::blocked(&step.subject, Verb::Write, step.summary, Cause::Refused, because, hint);
+    Step { why: step.why, provides: step.provides, ..blocked }
+}
