@@ -13,7 +13,7 @@ use super::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::model::{Allow, NodeName, Report, Request, Risk, Verdict, did_you_mean};
 use crate::view::{RunView, StepStream, Ui, apply_report};
 
-/// The arguments of all requests.
+/// The command-line options shared by one-time commands such as `node drain` and `volume heal`.
 #[derive(Debug, Args)]
 pub struct RequestArgs {
     /// Start no more steps after this time

@@ -54,7 +54,7 @@ pub struct DesiredGroup {
     pub adopted: bool,
     /// The meta attributes of the Pacemaker resource group, except `target-role`.
     pub meta: BTreeMap<&'static str, String>,
-    /// The `target-role` of the service when it is created. Later, the service keeps the role that it was last given.
+    /// The `target-role` of a new group, derived from `autostart`. Ignored if the group exists or `role` is set.
     pub initial_role: Role,
     /// The `target-role` that the spec requires, if any.
     pub role: Option<Role>,

@@ -95,7 +95,7 @@ pub enum MountPointState {
     Absent,
     /// An empty directory with the immutable attribute, so that nothing can be written to it.
     Sealed,
-    /// An empty directory that can be written to.
+    /// Nothing is mounted, and the mount point is empty but not immutable, so writes would go to the local disk.
     Open,
     /// A directory that is not empty.
     Used,

@@ -13,7 +13,7 @@ pub mod import_report;
 pub mod json;
 pub mod metrics;
 pub mod outage_history;
-mod per_cluster_output;
+mod per_cluster_output_buffer;
 mod plan_overview;
 mod plan_symbols;
 pub mod plan_text;
@@ -25,9 +25,9 @@ mod wrap_and_colour;
 
 use std::io::{self, BufRead, BufReader, ErrorKind, IsTerminal, Write};
 
-use per_cluster_output::Target;
+use per_cluster_output_buffer::Target;
 
-pub use per_cluster_output::OutputBlock;
+pub use per_cluster_output_buffer::OutputBlock;
 pub use progress::{RunView, StepStream};
 pub use wrap_and_colour::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
 

@@ -132,7 +132,7 @@ impl AgentEnvironment {
         world
     }
 
-    /// Formats the agent's environment as input for `script.sh`.
+    /// Formats the cluster state that the heal gate agent observes, as input for the test driver `script.sh`.
     fn line(&self) -> String {
         let Self { clock_s, mounted, brick_runs, sibling_is_member, sibling_may_serve, sibling_is_off, .. } = self;
         let index = self.index.map_or("unreadable".to_owned(), |entries| entries.to_string());

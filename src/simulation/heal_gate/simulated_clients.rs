@@ -44,7 +44,8 @@ impl SimulatedClient {
         self.missing_rows.len() == NODES.len()
     }
 
-    /// Writes one row from each node that runs the service, unless the write has to wait.
+    /// Simulates one write to the volume from each node that runs the service. There is none in a split-brain, or while
+    /// the node waits for an unreachable brick.
     pub fn write(&mut self, world: &mut World, active: &BTreeSet<&'static str>, ping_timeout_s: u64) {
         for client in active {
             let reachable = reachable_bricks(world, client);
