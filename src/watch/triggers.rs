@@ -8,12 +8,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use notify_debouncer_full::notify::{self, EventKind, RecommendedWatcher, RecursiveMode};
-use notify_debouncer_full::{DebounceEventResult, Debouncer, NoCache, new_debouncer_opt};
+use notify::{Event, RecommendedWatcher, RecursiveMode, Watcher};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep_until};
 
-/// How long a file must be unchanged before an event is reported. An editor's write and rename then count as one event.
+/// How long after a file event `watch` is woken. An editor's write and rename then count as one change.
 const DEBOUNCE: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,8 +33,10 @@ pub trait Triggers {
 /// The triggers from outside of the process: the file system and signals.
 pub struct SystemTriggers {
     changed: mpsc::Receiver<()>,
+    /// When the file events that have arrived become a trigger.
+    due: Option<Instant>,
     hangup: Signal,
-    _watcher: Option<Debouncer<RecommendedWatcher, NoCache>>,
+    _watcher: Option<RecommendedWatcher>,
 }
 
 impl SystemTriggers {
@@ -54,35 +56,39 @@ impl SystemTriggers {
                 );
             })
             .ok();
-        Ok(Self { changed, hangup: signal(SignalKind::hangup())?, _watcher: watcher })
+        Ok(Self { changed, due: None, hangup: signal(SignalKind::hangup())?, _watcher: watcher })
     }
 }
 
 impl Triggers for SystemTriggers {
     async fn next(&mut self) -> Trigger {
-        tokio::select! {
-            Some(()) = self.changed.recv() => Trigger::Files,
-            Some(()) = self.hangup.recv() => Trigger::Reload,
-            else => std::future::pending().await,
+        loop {
+            tokio::select! {
+                Some(()) = self.changed.recv() => self.due = self.due.or(Some(Instant::now() + DEBOUNCE)),
+                () = sleep_until(self.due.unwrap_or_else(Instant::now)), if self.due.is_some() => {
+                    self.due = None;
+                    return Trigger::Files;
+                }
+                Some(()) = self.hangup.recv() => return Trigger::Reload,
+                else => return std::future::pending().await,
+            }
         }
     }
 }
 
-fn watch_files(path: &Path, changed: mpsc::Sender<()>) -> notify::Result<Debouncer<RecommendedWatcher, NoCache>> {
-    let on_events = move |events: DebounceEventResult| {
+fn watch_files(path: &Path, changed: mpsc::Sender<()>) -> notify::Result<RecommendedWatcher> {
+    let on_event = move |event: notify::Result<Event>| {
         // Reading a file also causes events, and bricklayer itself reads these files.
-        let is_read = |kind: &EventKind| matches!(kind, EventKind::Access(_));
-        if events.is_err() || events.is_ok_and(|events| !events.iter().all(|event| is_read(&event.kind))) {
+        if !event.is_ok_and(|event| event.kind.is_access()) {
             // If the channel is full, a trigger is already waiting, and one is enough.
             let _ = changed.try_send(());
         }
     };
-    let config = notify::Config::default();
-    let mut debouncer = new_debouncer_opt::<_, RecommendedWatcher, _>(DEBOUNCE, None, on_events, NoCache, config)?;
+    let mut watcher = notify::recommended_watcher(on_event)?;
     for folder in folders(path) {
-        debouncer.watch(folder, RecursiveMode::NonRecursive)?;
+        watcher.watch(&folder, RecursiveMode::NonRecursive)?;
     }
-    Ok(debouncer)
+    Ok(watcher)
 }
 
 /// The folders to watch for changes of `path`: its own folder and, if it is a symbolic link, the folder of its target.
@@ -128,6 +134,16 @@ mod tests {
         assert!(is_triggered(&mut triggers).await, "deleted");
         fs::write(&file, "five").unwrap();
         assert!(is_triggered(&mut triggers).await, "created again");
+    }
+
+    /// `watch` may have read the file in between.
+    #[tokio::test]
+    async fn a_file_that_is_created_and_deleted_at_once_triggers() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("a.yaml");
+        let mut triggers = SystemTriggers::of(folder.path()).unwrap();
+        fs::write(&file, "").and_then(|()| fs::remove_file(&file)).unwrap();
+        assert!(is_triggered(&mut triggers).await);
     }
 
     #[tokio::test]
