@@ -70,9 +70,12 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
 /// same moment, so the server may have started in between. If it has crashed instead, Pacemaker notices that soon.
 fn has_just_started(database: &Database<'_>, pacemaker: &PacemakerState) -> bool {
     let id = database.name.as_str();
-    let is_monitored = !pacemaker.cib.is_frozen(id) && !pacemaker.state.maintenance;
+    let operations = pacemaker.cib.resource(&database.resource_id()).and_then(|server| server.child("operations"));
+    let has_monitor = operations.is_some_and(|all| all.each("op").any(|op| op.get("name") == Some("monitor")));
+    let is_managed = !pacemaker.state.maintenance && pacemaker.state.group(id).all(|member| member.managed);
     let owner = database.nodes.iter().find(|node| pacemaker.state.owner(id) == Some(node.as_str()));
-    is_monitored && owner.is_some_and(|node| database.server(node).is_some())
+    let server = owner.and_then(|node| database.server(node));
+    has_monitor && is_managed && server.is_some_and(|server| server.runs == PortOwner::Unavailable)
 }
 
 impl DatabaseServer<'_> {
