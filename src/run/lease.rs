@@ -57,8 +57,7 @@ impl Leases {
     }
 
     /// How often the leases must be renewed.
-    #[must_use]
-    pub fn renewal_interval(&self) -> Duration {
+    fn renewal_interval(&self) -> Duration {
         self.lease.ttl / 3
     }
 
@@ -121,7 +120,7 @@ impl Leases {
 
     /// Renews the leases of this run. If a node does not answer, its lease expires at the old time. After that, the
     /// node refuses changes.
-    pub async fn renew(&mut self, transport: &dyn Transport) {
+    async fn renew(&mut self, transport: &dyn Transport) {
         let since = transport.now();
         let renewed = join_all(self.renewed.keys().map(async |node| match self.take_one(transport, node).await {
             Ok(()) => Some(node.clone()),

@@ -10,6 +10,7 @@ use crate::observed::databases::Database;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::fence_secret_files;
 use crate::plan::planner_trait::{Assessment, POLL};
+use crate::tools::pacemaker::timeout;
 use crate::tools::postgresql::{self, Catalog, PortOwner, ServerPrograms};
 
 /// Plans the roles and databases of one `PostgreSQL` server.
@@ -70,8 +71,8 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
 /// same moment, so the server may have started in between. If it has crashed instead, Pacemaker notices that soon.
 fn has_just_started(database: &Database<'_>, pacemaker: &PacemakerState) -> bool {
     let id = database.name.as_str();
-    let operations = pacemaker.cib.resource(&database.resource_id()).and_then(|server| server.child("operations"));
-    let has_monitor = operations.is_some_and(|all| all.each("op").any(|op| op.get("name") == Some("monitor")));
+    let monitor_timeout = |server| timeout(&pacemaker.cib.configuration, server, "monitor");
+    let has_monitor = pacemaker.cib.resource(&database.resource_id()).and_then(monitor_timeout).is_some();
     let is_managed = !pacemaker.state.maintenance && pacemaker.state.group(id).all(|member| member.managed);
     let owner = database.nodes.iter().find(|node| pacemaker.state.owner(id) == Some(node.as_str()));
     let server = owner.and_then(|node| database.server(node));

@@ -166,8 +166,8 @@ fn lines_of(step: &Step, plan: &Plan, services: &[&str]) -> Vec<OverviewLine> {
     lines
 }
 
-/// Adds the risk and the impact of a step to the overview lines that cause them. One step can change several services,
-/// of which only some are interrupted.
+/// Adds the risk and the impact of a step to the overview lines that cause them. One step can change several services
+/// and interrupt only some of them.
 fn mark_risk(lines: &mut [OverviewLine], run: &Run) {
     let is_about = |line: &OverviewLine, impact: &str| impact.contains(&format!("{} ", line.group));
     let is_cause = |line: &OverviewLine| !line.is_operation && run.impact.iter().any(|impact| is_about(line, impact));
