@@ -28,13 +28,15 @@ case $family in
   redhat) known=$(rpm -q --qf 'ii |%{NAME}|%{EVR}\n' -- "$@" || :) ;;
   *) known= ;;
 esac
+# Unlike `read`, word splitting needs no system call for each byte.
+set -f
+IFS='
+'
 for name; do
   version=-
-  while IFS='|' read -r state package found; do
+  for line in $known; do
     # The second letter is the current state, `i` for installed. A third letter reports an error.
-    case $state in ?'i ') if [ "$package" = "$name" ]; then version=$found; fi ;; esac
-  done <<KNOWN
-$known
-KNOWN
+    case $line in ?"i |$name|"*) version=${line##*|} ;; esac
+  done
   printf 'package\t%s\t%s\n' "$name" "$version"
 done
