@@ -10,7 +10,7 @@ use crate::model::AbsPath;
 use crate::tools::gluster::LAYOUT;
 use crate::tools::gluster_options;
 use crate::tools::systemd::mount_unit_name;
-use crate::transport::simulated::{Active, Directory, LocalFilesystem, Machine, Node, Volume, World};
+use crate::transport::simulated::{Active, Directory, File, LocalFilesystem, Machine, Node, Volume, World};
 
 /// The state of a cluster as text lines, without what differs between equivalent clusters.
 pub type NormalizedState = BTreeSet<String>;
@@ -20,14 +20,22 @@ pub fn normalize(world: &World, spec: &Spec) -> NormalizedState {
     let normalizer = StateNormalizer { world, spec };
     let resources = world.nodes.values().filter(|node| node.is_on()).flat_map(|node| node.resources.keys());
     let resources = resources.map(|id| format!("the cluster runs {id}"));
-    world.nodes.iter().flat_map(|(name, node)| normalizer.node(name, node)).chain(resources).collect()
+    world
+        .nodes
+        .iter()
+        .flat_map(|(name, node)| normalizer.node(name, node).into_iter().chain(file_lines(name, node)))
+        .chain(resources)
+        .collect()
 }
 
 /// Whether two states of one cluster are the same, including their transient parts. `changed` is the node that most
 /// likely differs. It is compared first, which saves time.
 pub fn is_same(before: &World, after: &World, spec: &Spec, changed: &Machine) -> bool {
-    let lines = |world| StateNormalizer { world, spec }.node(changed, &world.nodes[changed]);
-    lines(before) == lines(after)
+    let (old, new) = (&before.nodes[changed], &after.nodes[changed]);
+    let lines = |world, node| StateNormalizer { world, spec }.node(changed, node);
+    // Most commands change one node, so the cheap comparisons come first.
+    lines(before, old) == lines(after, new)
+        && file_lines(changed, old) == file_lines(changed, new)
         && normalize(before, spec) == normalize(after, spec)
         && transient_state(before) == transient_state(after)
 }
@@ -112,9 +120,22 @@ fn without_history(line: &str) -> String {
 /// The lines that are only in `a` (`-`) and only in `b` (`+`).
 pub fn diff(a: &NormalizedState, b: &NormalizedState) -> String {
     let only_in = |sign: &str, a: &NormalizedState, b: &NormalizedState| {
-        a.difference(b).fold(String::new(), |text, line| text + sign + line + "\n")
+        a.difference(b).fold(String::new(), |text, line| text + sign + &line.replace('\n', "\\n") + "\n")
     };
     only_in("- ", a, b) + &only_in("+ ", b, a)
+}
+
+/// The files and the CIB of a node, which are the largest part of its state.
+fn file_lines(name: &Machine, node: &Node) -> Vec<String> {
+    let file_line = |(path, file): (&String, &File)| match path.as_str() {
+        "/etc/corosync/authkey" => format!("{name} file {path} {}", file.mode),
+        _ => format!("{name} file {path} {}", file.text),
+    };
+    let files = node.files.iter().filter(|(path, _)| !path.starts_with("/run/")).map(file_line);
+    let cib = node.pacemaker.cib.as_ref().map(|cib| cib.configuration.print()).unwrap_or_default();
+    // The identifier of a database differs each time it is created.
+    let cib = cib.lines().filter(|line| !line.contains("bricklayer-database"));
+    files.chain(cib.map(|line| format!("{name} cib {line}"))).collect()
 }
 
 struct StateNormalizer<'a> {
@@ -123,6 +144,7 @@ struct StateNormalizer<'a> {
 }
 
 impl StateNormalizer<'_> {
+    /// The state of a node without its [`file_lines`].
     fn node(&self, name: &Machine, node: &Node) -> Vec<String> {
         let foreign = self.foreign_mount_units(node);
         let mut lines = Vec::new();
@@ -136,13 +158,6 @@ impl StateNormalizer<'_> {
             let active = if state.active == Active::Failed { Active::Inactive } else { state.active };
             line(format!("unit {unit} {at_boot} {active:?}"));
         }
-        if let Some(cib) = &node.pacemaker.cib {
-            // The identifier of a database differs each time it is created.
-            let text = cib.configuration.print();
-            text.lines()
-                .filter(|text| !text.contains("bricklayer-database"))
-                .for_each(|text| line(format!("cib {text}")));
-        }
         if let Some(corosync) = node.corosync.as_ref().map(|corosync| &corosync.conf) {
             corosync.keys.iter().for_each(|(key, value)| line(format!("corosync {key}={value}")));
         }
@@ -150,13 +165,6 @@ impl StateNormalizer<'_> {
         // Pacemaker chooses the node of a service, so its mounts may be on any node.
         let service_mounts = node.resources.values().filter_map(|resource| resource.parameters.get("directory"));
         let service_mounts: Vec<&String> = service_mounts.collect();
-        for (path, file) in node.files.iter().filter(|(path, _)| !path.starts_with("/run/")) {
-            if path == "/etc/corosync/authkey" {
-                line(format!("file {path} {}", file.mode));
-                continue;
-            }
-            line(format!("file {path} {}", file.text.replace('\n', "\\n")));
-        }
         let is_ignored = |path: &String| foreign.values().any(|at| at == path) || service_mounts.contains(&path);
         for (path, mount) in node.mounts.iter().filter(|(path, _)| !is_ignored(path)) {
             line(format!("mount {path} {} {}", mount.source, mount.fstype));

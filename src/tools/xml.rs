@@ -3,6 +3,7 @@
 //!
 //! [`Element`] has no text and no comments. Pacemaker's documents have no text between their tags.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -141,7 +142,7 @@ impl Element {
     fn write(&self, f: &mut fmt::Formatter<'_>, depth: usize) -> fmt::Result {
         write!(f, "{:depth$}<{}", "", self.name, depth = depth * 2)?;
         for (name, value) in &self.attributes {
-            write!(f, " {name}=\"{}\"", escaped(value))?;
+            [" ", name, "=\"", &escaped(value), "\""].into_iter().try_for_each(|part| f.write_str(part))?;
         }
         if self.children.is_empty() {
             return f.write_str("/>\n");
@@ -162,7 +163,10 @@ impl fmt::Display for Element {
 }
 
 /// Escapes the value of an attribute. XML parsers would replace an unescaped line break or tab with a space.
-fn escaped(value: &str) -> String {
+fn escaped(value: &str) -> Cow<'_, str> {
+    if !value.bytes().any(|byte| matches!(byte, b'&' | b'<' | b'>' | b'"' | b'\n' | b'\r' | b'\t')) {
+        return value.into();
+    }
     let mut text = String::with_capacity(value.len());
     for c in value.chars() {
         match c {
@@ -176,7 +180,7 @@ fn escaped(value: &str) -> String {
             c => text.push(c),
         }
     }
-    text
+    text.into()
 }
 
 #[cfg(test)]

@@ -214,8 +214,9 @@ fn heal_pair(
 /// While the brick `source` heals `target`: its number of files, and the number of entries left to heal.
 #[must_use]
 pub(crate) fn heals_now(world: &World, source: &BrickRef, target: &BrickRef) -> Option<(u64, u64)> {
+    let (source_node, source_directory) =
+        world.brick(&source.uuid, &source.path).filter(|(_, directory)| !directory.blames.is_empty())?;
     let target_key = world.brick_key(&target.uuid, &target.path)?;
-    let (source_node, source_directory) = world.brick(&source.uuid, &source.path)?;
     let pending = *source_directory.blames.get(&target_key)?;
     let (target_node, target_directory) = world.brick(&target.uuid, &target.path)?;
     let up = world.brick_is_up(&source.uuid, &source.path) && world.takes_writes(target);

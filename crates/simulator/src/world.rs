@@ -332,6 +332,10 @@ impl World {
     /// because they need answers.
     #[must_use]
     pub(crate) fn cut_between(&self, a: &NodeName, b: &NodeName) -> Option<&Cut> {
+        if self.cuts.is_empty() {
+            // Most simulations have no cut, and finding the network is slow.
+            return None;
+        }
         self.cut_on(a, b, self.glusterd_network(a, b))
     }
 

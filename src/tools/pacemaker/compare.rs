@@ -26,6 +26,9 @@ type Objects<'a> = BTreeMap<&'a str, BTreeMap<String, String>>;
 /// The changes that turn the configuration `from` into `to`, with secret values masked.
 #[must_use]
 pub fn changes(from: &Element, to: &Element) -> Vec<ObjectChange> {
+    if from == to {
+        return Vec::new();
+    }
     let (from, to) = (objects(from), objects(to));
     let ids: BTreeSet<&str> = from.keys().chain(to.keys()).copied().collect();
     let change = |id: &str| {

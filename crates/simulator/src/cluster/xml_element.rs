@@ -3,7 +3,9 @@
 //!
 //! Elements of the CIB have no text. In the output of programs, an element has either text or children.
 
+use std::borrow::Cow;
 use std::fmt::Display;
+use std::iter::repeat_n;
 
 use serde::{Deserialize, Serialize};
 
@@ -114,15 +116,13 @@ impl Element {
     }
 
     fn print_indented(&self, depth: usize, text: &mut String) {
-        let indent = "  ".repeat(depth);
-        *text += &indent;
-        *text += "<";
-        *text += &self.name;
+        let indent = || repeat_n("  ", depth);
+        text.extend(indent().chain(["<", &self.name]));
         for (name, value) in &self.attributes {
-            *text += &[" ", name, "=\"", &escape(value), "\""].concat();
+            text.extend([" ", name, "=\"", &escape(value), "\""]);
         }
         if let Some(inner) = &self.text {
-            *text += &[">", &escape(inner), "</", &self.name, ">\n"].concat();
+            text.extend([">", &escape(inner), "</", &self.name, ">\n"]);
             return;
         }
         if self.children.is_empty() {
@@ -133,10 +133,13 @@ impl Element {
         for child in &self.children {
             child.print_indented(depth + 1, text);
         }
-        *text += &[&indent, "</", &self.name, ">\n"].concat();
+        text.extend(indent().chain(["</", &self.name, ">\n"]));
     }
 }
 
-fn escape(value: &str) -> String {
-    value.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+fn escape(value: &str) -> Cow<'_, str> {
+    if !value.bytes().any(|byte| matches!(byte, b'&' | b'<' | b'>' | b'"')) {
+        return value.into();
+    }
+    value.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;").into()
 }
