@@ -1,5 +1,5 @@
 //! Tests whose result depends on timing: how long a service is unavailable, and which node is considered lost first.
-//! Only two of them run at a time.
+//! The gate runs them one at a time.
 
 pub mod consecutive_power_cuts;
 pub mod drain_loses_no_rows;
