@@ -12,7 +12,10 @@ readonly MASKED_UNITS=(nftables.service pcsd.service libvirtd.service virtlogd.s
   containerd.service networking.service systemd-networkd.service systemd-resolved.service
   NetworkManager.service systemd-timesyncd.service cron.service unattended-upgrades.service
   apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer
-  man-db.timer)
+  man-db.timer e2scrub_reap.service logd.service console-getty.service)
+# systemd would run these generators at each boot and reload. They find nothing to do on a node.
+readonly MASKED_GENERATORS=(cryptsetup debug getty gpt-auto hibernate-resume integritysetup rc-local run
+  system-update veritysetup)
 
 # For sshd. Its default key exchange took a twentieth of the processor time of all tests.
 readonly KEY_EXCHANGE='KexAlgorithms curve25519-sha256'
@@ -97,18 +100,24 @@ node_forget() {
   # On other systems, geo-replication is a separate package. With it, each start of glusterd runs a dozen Python
   # programs, which took a third of the lab's processor time.
   rm -f "$root"/usr/lib/*/glusterfs/gsyncd
+  # With this file, each change of a package rebuilds the index of all manual pages.
+  rm -f "$root/var/lib/man-db/auto-update"
   # This file is read at every SSH login. This machine's values have no meaning on a node.
   : >"$root/etc/environment"
   : >"$root/etc/resolv.conf"
 }
 
 node_units() {
-  local root=$1 unit
+  local root=$1 unit generator
   # `systemctl disable` would start several programs for each unit that also has an init script.
   for unit in "${STOPPED_UNITS[@]}"; do
     SYSTEMCTL_SKIP_SYSV=1 systemctl --root="$root" --quiet disable "$unit.service" 2>/dev/null || true
   done
   systemctl --root="$root" --quiet mask "${MASKED_UNITS[@]}" 2>/dev/null
+  mkdir -p "$root/etc/systemd/system-generators"
+  for generator in "${MASKED_GENERATORS[@]}"; do
+    : >"$root/etc/systemd/system-generators/systemd-$generator-generator"
+  done
   systemctl --root="$root" --quiet enable ssh.service 2>/dev/null
   systemctl --root="$root" --quiet set-default multi-user.target 2>/dev/null
 }

@@ -5,8 +5,6 @@ use std::time::Duration;
 
 use crate::lab::harness::{Lab, PAIR, Running, random_number, report, seed};
 
-/// How many times the test kills an `apply`. The rounds run in parallel, each on its own nodes.
-const ROUNDS: u64 = 3;
 /// A lease that is not renewed expires after this time.
 const LEASE_SECONDS: f64 = 60.0;
 /// A first deployment has at least this many steps.
@@ -15,17 +13,11 @@ const STEPS: u64 = 10;
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn after_a_sigkill_at_any_step_the_next_apply_completes_the_deployment() {
-    let seed = seed();
-    thread::scope(|scope| {
-        let rounds: Vec<_> =
-            (0..ROUNDS).map(|round| scope.spawn(move || kill_and_reapply(random_number(seed + round)))).collect();
-        for round in rounds {
-            round.join().unwrap_or_else(|cause| std::panic::resume_unwind(cause));
-        }
-    });
+    kill_and_reapply(random_number(seed()));
 }
 
-fn kill_and_reapply(random: u64) {
+/// Kills a first `apply` at a moment that `random` selects, and asserts that the next one completes its work.
+pub fn kill_and_reapply(random: u64) {
     let lab = Lab::up(&["node01", "node02"]);
     let spec = lab.spec(&["node01", "node02"], PAIR);
     let (step, pause) = (1 + random % STEPS, Duration::from_millis((random >> 32) % 400));

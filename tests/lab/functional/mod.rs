@@ -11,7 +11,7 @@ mod etc_hosts;
 mod first_apply;
 pub mod form_and_reconfigure_cluster;
 mod install_glusterfs;
-mod interrupted;
+pub mod interrupted;
 mod migrate_from_rgmanager;
 mod node_off;
 mod postgres_ha_walkthrough;

@@ -1,6 +1,7 @@
 //! Tests that take too long to run for every change. The scripts in `tests/soak` run them.
 
 mod database_benchmarks;
+mod killed_applies;
 mod ping_timeout_data_loss;
 mod power_cuts;
 mod replace_node;
