@@ -33,7 +33,6 @@ pub fn normalize(world: &World, spec: &Spec) -> NormalizedState {
 pub fn is_same(before: &World, after: &World, spec: &Spec, changed: &Machine) -> bool {
     let (old, new) = (&before.nodes[changed], &after.nodes[changed]);
     let lines = |world, node| StateNormalizer { world, spec }.node(changed, node);
-    // Most commands change one node, so the cheap comparisons come first.
     lines(before, old) == lines(after, new)
         && file_lines(changed, old) == file_lines(changed, new)
         && normalize(before, spec) == normalize(after, spec)
