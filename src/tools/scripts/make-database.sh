@@ -28,7 +28,10 @@ mount -t proc proc /proc
 mount -t tmpfs -o mode=0755,size=1g tmpfs "$place"
 mkdir -- "$place/volume" "$place/new"
 log=/var/log/glusterfs/bricklayer-make-database.log
-mount -t glusterfs -o "log-level=WARNING,log-file=$log" "localhost:/$volume" "$place/volume"
+# By default, a client marks a written file as clean only a second later. This client has ended by then, and the last
+# files would be listed as pending heal.
+no_delay='xlator-option=*replicate*.post-op-delay-secs=0'
+mount -t glusterfs -o "log-level=WARNING,log-file=$log,$no_delay" "localhost:/$volume" "$place/volume"
 mounted=$(findmnt -rno FSTYPE,SOURCE -M "$place/volume") || mounted=nothing
 case $mounted in
   "fuse.glusterfs localhost:/$volume" | "fuse.glusterfs localhost:$volume") ;;
