@@ -10,7 +10,7 @@ use crate::model::AbsPath;
 use crate::tools::gluster::LAYOUT;
 use crate::tools::gluster_options;
 use crate::tools::systemd::mount_unit_name;
-use crate::transport::simulated::{Active, Directory, File, LocalFilesystem, Machine, Node, Volume, World};
+use crate::transport::simulated::{Active, Directory, LocalFilesystem, Machine, Node, Volume, World};
 
 /// The state of a cluster as text lines, without what differs between equivalent clusters.
 pub type NormalizedState = BTreeSet<String>;
@@ -33,7 +33,8 @@ pub fn normalize(world: &World, spec: &Spec) -> NormalizedState {
 pub fn is_same(before: &World, after: &World, spec: &Spec, changed: &Machine) -> bool {
     let (old, new) = (&before.nodes[changed], &after.nodes[changed]);
     let lines = |world, node| StateNormalizer { world, spec }.node(changed, node);
-    lines(before, old) == lines(after, new)
+    lasting_files(old).eq(lasting_files(new))
+        && lines(before, old) == lines(after, new)
         && file_lines(changed, old) == file_lines(changed, new)
         && normalize(before, spec) == normalize(after, spec)
         && transient_state(before) == transient_state(after)
@@ -124,13 +125,15 @@ pub fn diff(a: &NormalizedState, b: &NormalizedState) -> String {
     only_in("- ", a, b) + &only_in("+ ", b, a)
 }
 
+/// The path and text of each file that survives a reboot. Corosync's key is random, so its mode stands for it.
+fn lasting_files(node: &Node) -> impl Iterator<Item = (&String, &String)> {
+    let files = node.files.iter().filter(|(path, _)| !path.starts_with("/run/"));
+    files.map(|(path, file)| (path, if path == "/etc/corosync/authkey" { &file.mode } else { &file.text }))
+}
+
 /// The files and the CIB of a node, which are the largest part of its state.
 fn file_lines(name: &Machine, node: &Node) -> Vec<String> {
-    let file_line = |(path, file): (&String, &File)| match path.as_str() {
-        "/etc/corosync/authkey" => format!("{name} file {path} {}", file.mode),
-        _ => format!("{name} file {path} {}", file.text),
-    };
-    let files = node.files.iter().filter(|(path, _)| !path.starts_with("/run/")).map(file_line);
+    let files = lasting_files(node).map(|(path, content)| format!("{name} file {path} {content}"));
     let cib = node.pacemaker.cib.as_ref().map(|cib| cib.configuration.print()).unwrap_or_default();
     // The identifier of a database differs each time it is created.
     let cib = cib.lines().filter(|line| !line.contains("bricklayer-database"));

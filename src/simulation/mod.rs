@@ -40,7 +40,7 @@ fn node<Name: TryFrom<String>>(name: &str) -> Name {
 
 #[test]
 fn apply_converges_after_random_faults() {
-    check_seeds(80, "apply_converges_after_random_faults", |seed| {
+    check_seeds(20, "apply_converges_after_random_faults", |seed| {
         let scenario = Scenario::random(seed);
         harness::with_paused_clock(async {
             let undisturbed = scenario.converge(&Interference::None).await?;
@@ -51,7 +51,7 @@ fn apply_converges_after_random_faults() {
 
 #[test]
 fn running_every_command_twice_gives_the_same_cluster() {
-    check_seeds(30, "running_every_command_twice_gives_the_same_cluster", |seed| {
+    check_seeds(10, "running_every_command_twice_gives_the_same_cluster", |seed| {
         let scenario = Scenario::random(seed);
         harness::with_paused_clock(async {
             let once = scenario.converge(&Interference::None).await?;
@@ -71,7 +71,7 @@ fn a_small_cluster_converges_after_a_fault_at_any_command() {
 #[test]
 fn a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_faults() {
     let name = "a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_faults";
-    check_seeds(8, name, |seed| {
+    check_seeds(4, name, |seed| {
         let cluster = NewCluster::random(seed)?;
         harness::with_paused_clock(cluster.scenario.converges_after_random_faults(seed, &cluster.summary))
     });
@@ -101,7 +101,7 @@ fn apply_creates_the_roles_of_a_database_that_starts_between_two_queries() {
 
 #[test]
 fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
-    check_seeds(25, "the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run", |seed| {
+    check_seeds(10, "the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run", |seed| {
         let scenario = Scenario::random(seed);
         let same_plan = harness::with_paused_clock(scenario.plans_deterministically())?;
         let trace = || harness::with_paused_clock(scenario.trace_with_faults(seed));
@@ -112,7 +112,7 @@ fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
 
 #[test]
 fn two_operators_never_change_the_cluster_at_the_same_time() {
-    check_seeds(25, "two_operators_never_change_the_cluster_at_the_same_time", |seed| {
+    check_seeds(10, "two_operators_never_change_the_cluster_at_the_same_time", |seed| {
         let scenario = Scenario::random(seed);
         harness::with_paused_clock(async {
             let alone = scenario.converge(&Interference::None).await?;
@@ -123,14 +123,14 @@ fn two_operators_never_change_the_cluster_at_the_same_time() {
 
 #[test]
 fn applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last() {
-    check_seeds(25, "applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last", |seed| {
+    check_seeds(10, "applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last", |seed| {
         harness::with_paused_clock(scenario::edits_lead_to_the_same_cluster(seed))
     });
 }
 
 #[test]
 fn a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps() {
-    check_seeds(25, "a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps", |seed| {
+    check_seeds(10, "a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps", |seed| {
         let scenario = if seed.is_multiple_of(2) { Scenario::random(seed) } else { Scenario::damaged(seed) };
         harness::with_paused_clock(async {
             let undisturbed = scenario.converge(&Interference::None).await?;

@@ -103,8 +103,9 @@ fn is_detected(mutation: &Mutation, effective: &[Effective], baseline: &BTreeMap
             .flat_map(rejections)
             .any(|interference| changes_result(mutation, &baseline[number].0, &interference))
     };
-    let fails_with_any_interference = |(number, _): &Effective| {
-        let (scenario, summary) = &baseline[number];
+    let mut shortest_first: Vec<_> = effective.iter().map(|(number, _)| &baseline[number]).collect();
+    shortest_first.sort_by_key(|(_, summary)| summary.change_count);
+    let fails_with_any_interference = |(scenario, summary): &(Scenario, RunSummary)| {
         let rejections = (0..summary.change_count).map(Interference::RejectNth);
         let garbled = summary.queries.iter().cloned().map(Interference::GarbleReplies);
         rejections.chain(garbled).any(|interference| changes_result(mutation, scenario, &interference))
@@ -114,7 +115,7 @@ fn is_detected(mutation: &Mutation, effective: &[Effective], baseline: &BTreeMap
     first.iter().any(|scenario| fails_undisturbed(scenario) || fails_with_targeted_rejection(scenario))
         || others.iter().any(fails_undisturbed)
         || others.iter().any(fails_with_targeted_rejection)
-        || effective.iter().any(fails_with_any_interference)
+        || shortest_first.into_iter().any(fails_with_any_interference)
 }
 
 /// Whether the mutated and the original planner end differently when commands are rejected or replies are garbled.

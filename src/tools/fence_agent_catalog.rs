@@ -4,6 +4,7 @@
 //! dependencies, mostly for clouds that a cluster does not use.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use super::node::Family;
 use super::pacemaker::Metadata;
@@ -62,8 +63,9 @@ pub fn metadata(agent: &str) -> Option<Metadata> {
 
 /// The package and then the options of a fence agent, from its line in `agents.txt`.
 fn words_of(agent: &str) -> Option<impl Iterator<Item = &'static str>> {
-    let line = AGENTS.lines().skip(1).find_map(|line| line.strip_prefix(agent)?.strip_prefix(' '))?;
-    Some(line.split(' '))
+    static LINES: LazyLock<BTreeMap<&str, &str>> =
+        LazyLock::new(|| AGENTS.lines().skip(1).filter_map(|line| line.split_once(' ')).collect());
+    Some(LINES.get(agent)?.split(' '))
 }
 
 #[cfg(test)]
