@@ -10,10 +10,10 @@ use super::normalize::OutputNormalizer;
 use super::simulated_and_lab_drivers::ComparedCluster;
 
 /// How many times a wait in a conformance test polls before it gives up, at intervals of [`ATTEMPT_INTERVAL`].
-const MAX_ATTEMPTS: u32 = 240;
+const MAX_ATTEMPTS: u32 = 120;
 /// A conformance test considers Pacemaker idle once its state is unchanged for this many polls in a row.
-const SETTLED_AFTER: u32 = 12;
-const ATTEMPT_INTERVAL: Duration = Duration::from_millis(250);
+const SETTLED_AFTER: u32 = 6;
+const ATTEMPT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Runs a conformance test's command list, and returns one transcript block for each line.
 pub fn record(cluster: &impl ComparedCluster, steps: &[ListLine]) -> Vec<String> {

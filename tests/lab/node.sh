@@ -13,6 +13,9 @@ readonly MASKED_UNITS=(nftables.service pcsd.service libvirtd.service virtlogd.s
   NetworkManager.service systemd-timesyncd.service cron.service unattended-upgrades.service
   apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer
   man-db.timer e2scrub_reap.service logd.service console-getty.service)
+# A node has no kernel of its own and no desktop sessions. Without these units, it boots and accepts logins faster.
+readonly UNUSED_UNITS=(modprobe@.service systemd-modules-load.service dev-hugepages.mount sys-kernel-debug.mount
+  sys-kernel-tracing.mount systemd-logind.service)
 # systemd would run these generators at each boot and reload. They find nothing to do on a node.
 readonly MASKED_GENERATORS=(cryptsetup debug getty gpt-auto hibernate-resume integritysetup rc-local run
   system-update veritysetup)
@@ -40,6 +43,7 @@ node_up() {
     node_forget "$dir/root"
     node_brick_mount "$dir/root"
     node_units "$dir/root"
+    node_limit_corosync "$dir/root"
     [[ $(<"$dir/bare") == no ]] || node_purge_packages "$dir/root" >>"$dir/console.log" 2>&1
     touch "$dir/prepared"
   fi
@@ -113,13 +117,24 @@ node_units() {
   for unit in "${STOPPED_UNITS[@]}"; do
     SYSTEMCTL_SKIP_SYSV=1 systemctl --root="$root" --quiet disable "$unit.service" 2>/dev/null || true
   done
-  systemctl --root="$root" --quiet mask "${MASKED_UNITS[@]}" 2>/dev/null
+  systemctl --root="$root" --quiet mask "${MASKED_UNITS[@]}" "${UNUSED_UNITS[@]}" 2>/dev/null
+  sed -i '/pam_systemd\|pam_motd/d' "$root/etc/pam.d/"{common-session,runuser-l,sshd}
   mkdir -p "$root/etc/systemd/system-generators"
   for generator in "${MASKED_GENERATORS[@]}"; do
     : >"$root/etc/systemd/system-generators/systemd-$generator-generator"
   done
-  systemctl --root="$root" --quiet enable ssh.service 2>/dev/null
+  SYSTEMCTL_SKIP_SYSV=1 systemctl --root="$root" --quiet enable ssh.service 2>/dev/null
   systemctl --root="$root" --quiet set-default multi-user.target 2>/dev/null
+}
+
+# Corosync expects to have a machine for itself. With real-time priority, it spins on locks and stops all other nodes on
+# its processor. It falls back to the highest normal priority. Locking its memory would fill pages that it never uses.
+node_limit_corosync() {
+  install -D -m 644 /dev/stdin "$1/etc/systemd/system/corosync.service.d/lab.conf" <<UNIT
+[Service]
+RestrictRealtime=yes
+SystemCallFilter=~mlockall:EPERM
+UNIT
 }
 
 node_purge_packages() {

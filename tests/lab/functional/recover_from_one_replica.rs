@@ -4,14 +4,14 @@
 use std::time::{Duration, Instant};
 
 use crate::lab::harness::report;
-use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy};
+use crate::lab::timing::failover::{SERVICE, VIP, deploy};
 
 const COUNT: &str = "SELECT count(*) FROM kept";
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_service_is_recovered_on_a_drained_node_after_the_loss_of_the_other_node() {
-    let (lab, spec) = deploy(&NODES, &[]);
+    let (lab, spec) = deploy(&[]);
     lab.psql(VIP, "CREATE TABLE kept AS SELECT generate_series(1, 1000) AS n");
     lab.bricklayer(&["node", "drain", "node01", &spec]).exits(0);
     lab.run(&["cut", "node02"]).exits(0);
@@ -24,7 +24,7 @@ fn a_service_is_recovered_on_a_drained_node_after_the_loss_of_the_other_node() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn after_a_total_power_loss_the_service_is_recovered_without_the_lost_node() {
-    let (lab, spec) = deploy(&NODES, &[]);
+    let (lab, spec) = deploy(&[]);
     lab.psql(VIP, "CREATE TABLE kept AS SELECT generate_series(1, 1000) AS n");
     lab.run(&["cut", "node01", "node02"]).exits(0);
     lab.set_hypervisor_mode("refuses");

@@ -4,7 +4,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::harness::Lab;
-use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy};
+use crate::lab::timing::failover::{SERVICE, VIP, deploy};
 
 /// A spec edit that lets a node join before it is healed, so only the stale-replica check keeps the service off it.
 pub const JOIN_AT_BOOT: (&str, &str) = ("token: 3s, start: afterHeal", "token: 3s");
@@ -40,7 +40,7 @@ fn gate_is_open(lab: &Lab, on: &str, node: &str) -> bool {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_service_never_starts_on_a_stale_replica() {
-    let (lab, spec) = deploy(&NODES, &[JOIN_AT_BOOT]);
+    let (lab, spec) = deploy(&[JOIN_AT_BOOT]);
     assert!(gate_is_open(&lab, "node02", "node01") && gate_is_open(&lab, "node02", "node02"));
     set_self_heal(&lab, "off");
     // node01 boots within seconds. Its brick must stay off until the rows are written.

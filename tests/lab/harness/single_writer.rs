@@ -15,23 +15,17 @@ use super::{Lab, SCRIPT, report};
 /// check only inspects other replicas and does not count.
 const CAN_WRITE_TO_VOLUME: &str =
     "grep ' fuse.glusterfs ' /proc/mounts | grep -qv ' /run/bricklayer-guard' || pgrep -x postgres >/dev/null; echo $?";
-/// A shell loop that prints ten times a second whether the node has a volume mounted or runs `PostgreSQL`: `yes` or
-/// `no`. A service takes longer than that to move. The loop starts no process but `sleep`, so that it does not slow
-/// down the node.
-const WATCH_CAN_WRITE_TO_VOLUME: &str = r#"while :; do
-  owner=no
-  while read -r _ path type _; do
-    case $type:$path in
-      fuse.glusterfs:/run/bricklayer-guard*) ;;
-      fuse.glusterfs:*) owner=yes ;;
-    esac
-  done </proc/mounts
-  for process in /proc/[0-9]*; do
-    { read -r name <"$process/comm"; } 2>/dev/null && [ "$name" = postgres ] && owner=yes
-  done
-  echo "$owner"
-  sleep 0.1
-done"#;
+/// A Perl program that prints ten times a second whether the node has a volume mounted or runs `PostgreSQL`: `yes` or
+/// `no`. A service takes longer than that to move. A shell would slow down the node, because it reads byte by byte.
+const WATCH_CAN_WRITE_TO_VOLUME: &str = r#"
+sub lines { open(my $file, "<", shift) or return; <$file> }
+$| = 1;
+while (1) {
+  my $mounts = grep { / fuse\.glusterfs / && !m{ /run/bricklayer-guard} } lines("/proc/mounts");
+  my $servers = grep { $_ eq "postgres\n" } map { lines("$_/comm") } glob("/proc/[0-9]*");
+  print($mounts || $servers ? "yes\n" : "no\n") or exit;
+  select(undef, undef, undef, 0.1);
+}"#;
 /// How long to wait before checking again whether a node that was off can write to the volume.
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 /// Firewall rules that block only the hypervisor's sshd, which runs on the admin host.
@@ -74,6 +68,7 @@ impl Lab {
         let Owners { samples: [none, one, several], .. } = owners.into_inner().expect("no thread panics with it");
         report(&format!("nodes that could write at each sample: none {none}, one {one}, several {several}"));
         assert!(none + one > 10, "too few samples for a meaningful result");
+        assert!(one > 0, "the check never found the node that runs the service");
         assert_eq!(several, 0, "two nodes could write to the files of one database");
         result
     }
@@ -84,7 +79,7 @@ impl Lab {
         while !over.load(Ordering::Relaxed) {
             let mut watch = self.command(SCRIPT);
             watch
-                .args(["in", node, "sh", "-c", WATCH_CAN_WRITE_TO_VOLUME])
+                .args(["in", node, "perl", "-e", WATCH_CAN_WRITE_TO_VOLUME])
                 .stdout(Stdio::piped())
                 .stderr(Stdio::null());
             let mut watch = watch.spawn().expect("the lab's script exists");

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::lab::harness::{Lab, report};
-use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy};
+use crate::lab::timing::failover::{SERVICE, VIP, deploy};
 
 #[track_caller]
 fn pgbench(lab: &Lab, node: &str, options: &str) -> String {
@@ -13,14 +13,14 @@ fn pgbench(lab: &Lab, node: &str, options: &str) -> String {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn compared_with_a_local_disk() {
-    let (lab, spec) = deploy(&NODES, &[]);
+    let (lab, spec) = deploy(&[]);
     lab.bricklayer(&["bench", SERVICE, &spec, "--yes", "--size=150MB", "--time=6s"]).exits(0);
 }
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_database_fills_its_cache_after_a_failover() {
-    let (lab, _) = deploy(&NODES, &[("failback: true", "failback: false")]);
+    let (lab, _) = deploy(&[("failback: true", "failback: false")]);
     pgbench(&lab, "node01", "-i -q -s 50");
     lab.psql(VIP, "create extension pg_prewarm");
     let pages = lab.psql(VIP, "select pg_prewarm('pgbench_accounts') + pg_prewarm('pgbench_accounts_pkey')");

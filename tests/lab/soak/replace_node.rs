@@ -5,7 +5,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use crate::lab::harness::{Client, Lab, report};
-use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP, deploy};
+use crate::lab::timing::failover::{SERVICE, STEADY_TIME, VIP, deploy};
 
 /// The longest allowed interruption. Replacing the other node must not affect the service.
 const MAX_PAUSE: Duration = Duration::from_secs(3);
@@ -54,7 +54,7 @@ fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn replacing_a_lost_node_under_load_loses_no_rows() {
-    let (lab, spec) = deploy(&NODES, &[]);
+    let (lab, spec) = deploy(&[]);
     let client = reinstall_node02_under_load(&lab);
 
     let plan = lab.bricklayer(&["apply", "--yes", "--timeout", "20s", &spec]);
@@ -76,7 +76,7 @@ const NEW_BRICK_PATH: (&str, &str) = ("node02:/glvol00/brick", "node02:/glvol00/
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn replacing_a_lost_node_with_new_brick_paths_under_load_loses_no_rows() {
-    let (lab, _) = deploy(&NODES, &[]);
+    let (lab, _) = deploy(&[]);
     let client = reinstall_node02_under_load(&lab);
 
     let spec = lab.spec_from("postgres-ha-tuned.yaml", &[NEW_BRICK_PATH]);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::lab::harness::{Client, Lab};
 use crate::lab::timing::failover::{
-    NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load, deploy,
+    SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load, deploy, deploy_on,
 };
 
 /// How long it may take until Pacemaker reports failed fencing. The agent also waits for a node that does not power on
@@ -16,7 +16,7 @@ const FENCING_FAILURE_TIMEOUT: Duration = Duration::from_secs(400);
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn failover_from_a_node_that_stays_off_requires_fencing_within_the_ping_timeout() {
-    let (lab, spec) = deploy(&NODES, &[]);
+    let (lab, spec) = deploy(&[]);
     lab.set_hypervisor_mode("only-off");
     cut_power_under_load(&lab, "node02", "ping-timeout + 3 s", |_| lab.wait_until_fenced("node01", "node02"));
     assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
@@ -55,7 +55,7 @@ const LONG_PING_TIMEOUT: (&str, &str) =
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_service_does_not_fail_over_while_fencing_fails() {
-    let (lab, spec) = deploy(&NODES, &[]);
+    let (lab, spec) = deploy(&[]);
     let client = Client::start(&lab, VIP);
     lab.set_hypervisor_mode("refuses");
     lab.sh("node01", "kill -9 $(pgrep -x corosync)");
@@ -90,7 +90,7 @@ const THIRD_NODE: [(&str, &str); 3] = [
 
 /// Deploys `postgres-ha-tuned.yaml` with a third brick and these edits.
 fn deploy_on_three_nodes(edits: &[(&str, &str)]) -> (Lab, String) {
-    deploy(&["node01", "node02", "node03"], &[&THIRD_NODE[..], edits].concat())
+    deploy_on(Lab::up(&["node01", "node02", "node03"]), &[&THIRD_NODE[..], edits].concat())
 }
 
 #[test]

@@ -21,7 +21,7 @@ struct PowerCut {
 #[track_caller]
 pub fn consecutive_power_cuts(count: usize) {
     let seed = seed();
-    let (lab, spec) = deploy(&NODES, &[]);
+    let (lab, spec) = deploy(&[]);
     let client = Client::start(&lab, VIP);
     let cuts = NODES.iter().cycle().take(count).zip(0..).map(|(node, round)| {
         sleep(Duration::from_millis(random_number(seed + round) % MAX_DELAY_MS));

@@ -5,7 +5,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use crate::lab::harness::{Client, Lab, now, report};
-use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, STEADY_TIME, VIP, deploy};
+use crate::lab::timing::failover::{MAX_OUTAGE, SERVICE, STEADY_TIME, VIP, deploy};
 
 /// The longest allowed interruption while the node that does not run the service is drained and resumed.
 const MAX_PAUSE: Duration = Duration::from_secs(2);
@@ -25,7 +25,7 @@ fn run_node_command(lab: &Lab, verb: &str, node: &str, spec: &str, expected: &st
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn draining_and_resuming_each_node_under_load_loses_no_rows() {
-    let (lab, spec) = deploy(&NODES, &[]);
+    let (lab, spec) = deploy(&[]);
     let client = Client::start(&lab, VIP);
     sleep(STEADY_TIME);
 

@@ -15,12 +15,13 @@ pub const STEADY_TIME: Duration = Duration::from_secs(3);
 /// miss them.
 pub const MAX_OUTAGE: Duration = Duration::from_secs(60);
 
-/// Deploys `postgres-ha-tuned.yaml` with these edits on new nodes and waits until its service runs on node01.
-pub fn deploy(nodes: &[&str], edits: &[(&str, &str)]) -> (Lab, String) {
-    deploy_on(Lab::up(nodes), edits)
+/// Like [`deploy_on`], on two new nodes that already have the volume and the database.
+pub fn deploy(edits: &[(&str, &str)]) -> (Lab, String) {
+    deploy_on(Lab::up_with_database(), edits)
 }
 
-fn deploy_on(lab: Lab, edits: &[(&str, &str)]) -> (Lab, String) {
+/// Deploys `postgres-ha-tuned.yaml` with these edits and waits until its service runs on node01.
+pub fn deploy_on(lab: Lab, edits: &[(&str, &str)]) -> (Lab, String) {
     let spec = lab.spec_from("postgres-ha-tuned.yaml", edits);
     lab.apply(&spec).exits(0);
     lab.wait_for_service_on("node01", SERVICE);
@@ -103,7 +104,7 @@ fn survives_a_power_cut(lab: Lab) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_power_cut_of_the_standby_node_loses_no_rows_and_does_not_move_the_service() {
-    let (lab, spec) = deploy(&NODES, &[]);
+    let (lab, spec) = deploy(&[]);
     for node in ["node02", "node01"] {
         lab.bricklayer(&["fence", "test", node, "--yes", &spec]).exits(0).prints("and is back");
         apply_and_assert_recovered(&lab, &spec);

@@ -8,7 +8,7 @@ use crate::lab::functional::stale_replica_blocks_service::{
     DAEMONS, GATE_UPDATE_TIME, JOIN_AT_BOOT, assert_service_waits,
 };
 use crate::lab::harness::{Client, report};
-use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy};
+use crate::lab::timing::failover::{SERVICE, VIP, deploy};
 
 /// Counts the entries that a brick lists as stale on the other replica.
 const COUNT_STALE_ENTRIES: &str = "find /glvol00/brick/.glusterfs/indices/xattrop -type f ! -name 'xattrop-*' | wc -l";
@@ -19,7 +19,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(3);
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn no_service_starts_on_a_replica_that_missed_writes_while_its_storage_link_was_down() {
-    let (lab, spec) = deploy(&NODES, &[JOIN_AT_BOOT]);
+    let (lab, spec) = deploy(&[JOIN_AT_BOOT]);
     let client = Client::start(&lab, VIP);
     sleep(Duration::from_secs(3));
     // Corosync does not notice: only the storage network is cut.
@@ -51,7 +51,7 @@ fn no_service_starts_on_a_replica_that_missed_writes_while_its_storage_link_was_
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn failures_of_the_heal_gate_do_not_disturb_a_running_service() {
-    let (lab, spec) = deploy(&NODES, &[JOIN_AT_BOOT]);
+    let (lab, spec) = deploy(&[JOIN_AT_BOOT]);
     let database_start_time = || lab.psql(VIP, "SELECT pg_postmaster_start_time()");
     let since = database_start_time();
     let client = Client::start(&lab, VIP);

@@ -6,7 +6,7 @@ use std::thread::sleep;
 use std::time::{Duration, SystemTime};
 
 use crate::lab::harness::{Client, Lab, Log, Phases, now, report};
-use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy};
+use crate::lab::timing::failover::{SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy};
 
 /// How long a fenced node is observed after it has booted while the network is still partitioned.
 const OBSERVATION_TIME: Duration = Duration::from_secs(8);
@@ -59,7 +59,7 @@ fn assert_waits_alone(lab: &Lab, node: &str, other: &str) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn in_a_partition_the_active_node_wins_the_fencing_race_and_keeps_its_service() {
-    let (lab, spec) = deploy(&NODES, &[]);
+    let (lab, spec) = deploy(&[]);
     let since = database_start_time(&lab);
     let log = partition_under_load(&lab, "node01", |_| lab.wait_until_fenced("node01", "node02"));
     log.assert_no_rows_lost(&lab, VIP);
@@ -72,7 +72,7 @@ fn in_a_partition_the_active_node_wins_the_fencing_race_and_keeps_its_service() 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn no_rows_are_lost_if_the_active_node_is_fenced_in_a_partition() {
-    let (lab, spec) = deploy(&NODES, &[]);
+    let (lab, spec) = deploy(&[]);
     lab.block_hypervisor("node01");
     let log = partition_under_load(&lab, "node02", |_| lab.wait_for_service_on("node02", SERVICE));
     log.assert_no_rows_lost(&lab, VIP);
@@ -92,7 +92,7 @@ fn configured_fencing_deadline_ms(lab: &Lab) -> u64 {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_service_still_fails_over_if_fencing_takes_ten_seconds_longer_than_tested() {
-    let (lab, _) = deploy(&NODES, &[SHORT_PING_TIMEOUT]);
+    let (lab, _) = deploy(&[SHORT_PING_TIMEOUT]);
     let short = configured_fencing_deadline_ms(&lab);
     // The mounted volume keeps the short ping-timeout until the service restarts.
     let spec = lab.spec_from("postgres-ha-tuned.yaml", &[]);
@@ -111,7 +111,7 @@ fn a_service_still_fails_over_if_fencing_takes_ten_seconds_longer_than_tested() 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn in_a_partition_a_service_does_not_fail_over_if_fencing_hangs_or_finishes_too_late() {
-    let (lab, spec) = deploy(&NODES, &[SHORT_PING_TIMEOUT]);
+    let (lab, spec) = deploy(&[SHORT_PING_TIMEOUT]);
     limit_to_one_action(&lab);
     let since = database_start_time(&lab);
     // The active node wins long after the ping-timeout. It must not have lost any row.

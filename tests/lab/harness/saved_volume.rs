@@ -1,0 +1,60 @@
+//! Gives nodes a copy of a volume that already contains a new database. Creating the database takes half of the
+//! processor time of a deployment, so tests that are about later failures do not repeat it.
+
+use std::fs::{self, File};
+use std::path::Path;
+
+use super::run_and_assert_output::run_command;
+use super::{Lab, SCRIPT};
+
+/// `GlusterFS` keeps the state of each file in extended attributes.
+const TAR: [&str; 4] = ["tar", "--directory=/", "--xattrs", "--xattrs-include=*"];
+/// The pool, the definition of the volume, and the brick.
+const PATHS: [&str; 2] = ["var/lib/glusterd", "glvol00/brick"];
+const NODES: [&str; 2] = ["node01", "node02"];
+
+impl Lab {
+    /// Boots two nodes whose disks have the volume of `postgres-ha-tuned.yaml` and its database, which has never run.
+    /// No daemon runs, and nothing else is configured.
+    #[track_caller]
+    pub fn up_with_database() -> Self {
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("saved-volume");
+        save_if_outdated(&folder);
+        let lab = Self::up(&NODES);
+        for node in NODES {
+            let archive = File::open(folder.join(node)).expect("the volume was saved");
+            let mut tar = lab.command(SCRIPT);
+            tar.args(["in", node]).args(TAR).arg("--extract").stdin(archive);
+            run_command(&mut tar, &format!("restore the volume on {node}")).exits(0);
+        }
+        lab
+    }
+}
+
+/// Creates and saves the volume once for each build of bricklayer. Other tests wait meanwhile, also in other processes.
+#[track_caller]
+fn save_if_outdated(folder: &Path) {
+    fs::create_dir_all(folder).expect("the target folder is writable");
+    let lock = File::open(folder).expect("the folder exists");
+    lock.lock().expect("the file system supports locks");
+    let complete = folder.join("complete");
+    let modified = |path: &Path| fs::metadata(path).and_then(|file| file.modified()).ok();
+    let sources =
+        [env!("CARGO_BIN_EXE_bricklayer"), concat!(env!("CARGO_MANIFEST_DIR"), "/specs/postgres-ha-tuned.yaml")];
+    if sources.iter().all(|source| modified(Path::new(source)) < modified(&complete)) {
+        return;
+    }
+    let lab = Lab::up(&NODES);
+    let stopped = ("failoverDomain: dom01", "failoverDomain: dom01\n    autostart: false");
+    lab.apply(&lab.spec_from("postgres-ha-tuned.yaml", &[stopped])).exits(0);
+    lab.assert_healed("data00");
+    for node in NODES {
+        let archive = File::create(folder.join(node)).expect("the target folder is writable");
+        let mut tar = lab.command(SCRIPT);
+        // A running brick writes to a file for its health check, which would fail `tar`.
+        lab.sh(node, "kill -STOP $(pgrep -x glusterfsd)");
+        tar.args(["in", node]).args(TAR).arg("--create").args(PATHS).stdout(archive);
+        run_command(&mut tar, &format!("save the volume of {node}")).exits(0);
+    }
+    File::create(complete).expect("the target folder is writable");
+}
