@@ -8,7 +8,6 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use pbkdf2::hmac::{Hmac, KeyInit, Mac};
 use pbkdf2::pbkdf2_hmac;
-use rustix::rand::{GetRandomFlags, getrandom};
 use sha2::{Digest, Sha256};
 
 /// The default SCRAM iteration count of `PostgreSQL`.
@@ -37,7 +36,7 @@ fn parse(stored: &str) -> Option<(u32, Vec<u8>)> {
 
 fn new_salt() -> Vec<u8> {
     let mut salt = vec![0; 16];
-    getrandom(&mut salt[..], GetRandomFlags::empty()).expect("up to 256 bytes never fail (getrandom(2))");
+    getrandom::fill(&mut salt).expect("up to 256 bytes never fail (getrandom(2))");
     salt
 }
 

@@ -15,8 +15,8 @@ pub fn bricklayer(folder: &Path) -> Command {
     static BUILD: Once = Once::new();
     BUILD.call_once(|| {
         let mut cargo = Command::new(env!("CARGO"));
-        // `tests/timed` sets this variable, with which Cargo would compile everything again.
-        cargo.arg("build").current_dir("../..").env_remove("RUSTC_BOOTSTRAP");
+        // `tests/gate` sets these variables, with which Cargo would compile everything again.
+        cargo.arg("build").current_dir("../..").env_remove("RUSTC_BOOTSTRAP").env_remove("RUSTC_WORKSPACE_WRAPPER");
         assert!(cargo.status().expect("Cargo starts").success());
     });
     let test = std::env::current_exe().expect("the test has a path");
