@@ -6,10 +6,11 @@ use roxmltree::NodeId;
 
 use crate::desired::{Exception, FenceDevice, Spec, check_all};
 use crate::import::element_log::ElementLog;
-use crate::model::{FenceDeviceName, Finding, ServiceName, Severity, SpecPath};
+use crate::model::{FenceDeviceName, Finding, NodeName, ServiceName, Severity, SpecPath};
 
-/// The source XML elements of fence devices and services, so that the report can show which ones were dropped.
+/// The source XML elements of nodes, fence devices and services, so that the report can show what was dropped.
 pub(super) struct RemovableElements {
+    pub nodes: BTreeMap<NodeName, NodeId>,
     pub devices: BTreeMap<FenceDeviceName, NodeId>,
     /// The source XML element of each service, and those of its resources.
     pub services: BTreeMap<ServiceName, (NodeId, Vec<NodeId>)>,
@@ -38,7 +39,7 @@ pub(super) fn repair(spec: &mut Spec, mut elements: RemovableElements, log: &mut
                 ["fenceDevices"] => {
                     accept(spec, Exception::UnfencedNode, "cluster.conf has no usable fence device for a node");
                 }
-                ["fenceLevels", node, ..] => _ = spec.fence_levels.remove(*node),
+                ["fenceLevels", node, ..] => remove_levels(spec, node, error, &elements, log),
                 _ => {}
             }
         }
@@ -52,6 +53,17 @@ pub(super) fn repair(spec: &mut Spec, mut elements: RemovableElements, log: &mut
 /// Adds an exception to the spec, so that the broken rule causes only a warning.
 fn accept(spec: &mut Spec, exception: Exception, reason: &str) {
     spec.exceptions.entry(exception).or_insert_with(|| reason.to_owned());
+}
+
+fn remove_levels(spec: &mut Spec, node: &str, error: &Finding, elements: &RemovableElements, log: &mut ElementLog<'_>) {
+    let element = elements.nodes.get(node).and_then(|element| log.file.document.get_node(*element));
+    let (Some(_), Some(element)) = (spec.fence_levels.remove(node), element) else { return };
+    // With two power supplies, one device leaves the node running.
+    let reason = format!(
+        "{}; until you add `fenceLevels` for {node}, Pacemaker uses only one device to fence it",
+        error.message
+    );
+    log.changed(element, &SpecPath::of(["nodes", node]), reason);
 }
 
 fn remove_resource(

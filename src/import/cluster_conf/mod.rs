@@ -61,7 +61,11 @@ pub(super) fn import(file: &SourceFile<'_>, mut secrets: SecretFiles) -> Result<
     if spec::write(&spec, log.comments()).len() > spec::MAX_SIZE {
         return Err(file.error(root, "the spec would be larger than 1 MiB, which is too large for one cluster", ""));
     }
-    let elements = make_valid::RemovableElements { devices: fencing.elements, services: services.elements };
+    let elements = make_valid::RemovableElements {
+        nodes: nodes.elements.iter().map(|(name, element)| (name.clone(), element.id())).collect(),
+        devices: fencing.elements,
+        services: services.elements,
+    };
     make_valid::repair(&mut spec, elements, &mut log);
     let Notes { elements, suggestions, comments } = log.finish();
     Ok(Draft { spec, is_adoption: false, comments, secrets, elements, suggestions })

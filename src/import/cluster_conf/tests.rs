@@ -110,3 +110,11 @@ fn names_with_a_meaning_in_yaml_give_a_valid_spec() {
     let (draft, _) = import(&INIT_SCRIPTS.replace("service01", "null").replace("node02h", "a&#13;b: c"));
     assert!(draft.spec.services.contains_key("null") && draft.spec.nodes.contains_key("a-b--c"));
 }
+
+#[test]
+fn fence_levels_that_cannot_be_imported_are_reported() {
+    let (draft, written) = import(&POWER_SWITCHES.replace("shop1.example.com", "1st.example.com"));
+    assert_eq!(draft.spec.fence_levels.len(), 1, "{written}");
+    assert!(report(&draft).contains("until you add `fenceLevels` for 1st"), "{}", report(&draft));
+    assert!(written.contains("`fenceLevels`"), "{written}");
+}
