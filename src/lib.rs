@@ -4,7 +4,7 @@
 //! them may use which. A module is public only if the integration tests or the benchmarks use it.
 
 // `tests/gate` optimises the simulation tests, and leaves out the modules that they do not use.
-#![cfg_attr(engine_only, allow(unused, reason = "the modules that are left out use it"))]
+#![cfg_attr(engine_only, allow(unused, reason = "only the excluded modules use these items"))]
 
 #[cfg(not(engine_only))]
 mod bench;

@@ -413,6 +413,7 @@ fn heals(logs: &ClusterLogs) -> Vec<Heal> {
     heals
 }
 
+// These tests use `view`.
 #[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests {

@@ -33,7 +33,7 @@ pub fn normalize(world: &World, spec: &Spec) -> NormalizedState {
 pub fn is_same(before: &World, after: &World, spec: &Spec, changed: &Machine) -> bool {
     let (old, new) = (&before.nodes[changed], &after.nodes[changed]);
     let lines = |world, node| StateNormalizer { world, spec }.node(changed, node);
-    lasting_files(old).eq(lasting_files(new))
+    persistent_files(old).eq(persistent_files(new))
         && lines(before, old) == lines(after, new)
         && file_lines(changed, old) == file_lines(changed, new)
         && normalize(before, spec) == normalize(after, spec)
@@ -125,15 +125,15 @@ pub fn diff(a: &NormalizedState, b: &NormalizedState) -> String {
     only_in("- ", a, b) + &only_in("+ ", b, a)
 }
 
-/// The path and text of each file that survives a reboot. Corosync's key is random, so its mode stands for it.
-fn lasting_files(node: &Node) -> impl Iterator<Item = (&String, &String)> {
+/// The path and text of each file that survives a reboot. Corosync's key is random, so only its mode is compared.
+fn persistent_files(node: &Node) -> impl Iterator<Item = (&String, &String)> {
     let files = node.files.iter().filter(|(path, _)| !path.starts_with("/run/"));
     files.map(|(path, file)| (path, if path == "/etc/corosync/authkey" { &file.mode } else { &file.text }))
 }
 
 /// The files and the CIB of a node, which are the largest part of its state.
 fn file_lines(name: &Machine, node: &Node) -> Vec<String> {
-    let files = lasting_files(node).map(|(path, content)| format!("{name} file {path} {content}"));
+    let files = persistent_files(node).map(|(path, content)| format!("{name} file {path} {content}"));
     let cib = node.pacemaker.cib.as_ref().map(|cib| cib.configuration.print()).unwrap_or_default();
     // The identifier of a database differs each time it is created.
     let cib = cib.lines().filter(|line| !line.contains("bricklayer-database"));

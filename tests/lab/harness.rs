@@ -30,7 +30,7 @@ const COMMAND_TIMEOUT: &str = "300";
 /// How long [`Lab::wait_until`] waits.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often a lab's state is checked while a test waits. Each check starts about a dozen processes.
-const POLL_INTERVAL: Duration = Duration::from_millis(700);
+const POLL_INTERVAL: Duration = Duration::from_millis(400);
 /// How long a file may be listed as pending heal because it is being written, as during a checkpoint.
 const CHECKPOINT_TIME: Duration = Duration::from_secs(10);
 

@@ -127,8 +127,8 @@ node_units() {
   systemctl --root="$root" --quiet set-default multi-user.target 2>/dev/null
 }
 
-# Corosync expects to have a machine for itself. With real-time priority, it spins on locks and stops all other nodes on
-# its processor. It falls back to the highest normal priority. Locking its memory would fill pages that it never uses.
+# With real-time priority, Corosync spins on locks and stops all other nodes on its processor. Without it, Corosync uses
+# the highest normal priority. Locking its memory would fill pages that it never uses.
 node_limit_corosync() {
   install -D -m 644 /dev/stdin "$1/etc/systemd/system/corosync.service.d/lab.conf" <<UNIT
 [Service]

@@ -40,12 +40,12 @@ const HARM: [&str; 2] = ["a stale replica", "the heal gate stops the service"];
 /// A substring of the test failure for a heal gate that needlessly keeps the service from running.
 const OUTAGE: [&str; 1] = ["no node runs the service"];
 
-/// Seeds that needed a rule which few other seeds need. They are tried first, which only saves time.
-const RARE_FAULTS: [u64; 2] = [292, 763];
+/// Seeds that detect the removal of `FencingDeadline` and `MonitorDetectsLoss`. Trying them first only saves time.
+const RARE_SEEDS: [u64; 2] = [292, 763];
 
 /// Whether random faults fail the simulation with one of the `expected` messages within the first 2000 seeds.
 fn causes(fixture: &Fixture, removed: Option<GateRule>, expected: &[&str]) -> bool {
-    let seeds = RARE_FAULTS.into_iter().chain(0..2000);
+    let seeds = RARE_SEEDS.into_iter().chain(0..2000);
     let mut failures = seeds.filter_map(|seed| run_faults(fixture, removed, FencingMode::Reliable, seed).err());
     failures.any(|message| expected.iter().any(|part| message.contains(part)))
 }

@@ -28,7 +28,7 @@ mount -t proc proc /proc
 mount -t tmpfs -o mode=0755,size=1g tmpfs "$place"
 mkdir -- "$place/volume" "$place/new"
 log=/var/log/glusterfs/bricklayer-make-database.log
-# By default, a client marks a written file as clean only a second later. This client has ended by then, and the last
+# By default, a client marks a written file as clean after a delay of one second. This client exits sooner, so the last
 # files would be listed as pending heal.
 no_delay='xlator-option=*replicate*.post-op-delay-secs=0'
 mount -t glusterfs -o "log-level=WARNING,log-file=$log,$no_delay" "localhost:/$volume" "$place/volume"

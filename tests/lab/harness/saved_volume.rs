@@ -12,6 +12,9 @@ const TAR: [&str; 4] = ["tar", "--directory=/", "--xattrs", "--xattrs-include=*"
 /// The pool, the definition of the volume, and the brick.
 const PATHS: [&str; 2] = ["var/lib/glusterd", "glvol00/brick"];
 const NODES: [&str; 2] = ["node01", "node02"];
+const SPEC: &str = "postgres-ha-tuned.yaml";
+/// This file is written after the archives.
+const COMPLETE: &str = "complete";
 
 impl Lab {
     /// Boots two nodes whose disks have the volume of `postgres-ha-tuned.yaml` and its database, which has never run.
@@ -19,8 +22,14 @@ impl Lab {
     #[track_caller]
     pub fn up_with_database() -> Self {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("saved-volume");
-        save_if_outdated(&folder);
         let lab = Self::up(&NODES);
+        fs::create_dir_all(&folder).expect("the target folder is writable");
+        // Tests in other processes use the same archives.
+        let lock = File::open(&folder).expect("the folder exists");
+        lock.lock().expect("the file system supports locks");
+        if is_outdated(&folder) {
+            save(&folder);
+        }
         for node in NODES {
             let archive = File::open(folder.join(node)).expect("the volume was saved");
             let mut tar = lab.command(SCRIPT);
@@ -31,22 +40,22 @@ impl Lab {
     }
 }
 
-/// Creates and saves the volume once for each build of bricklayer. Other tests wait meanwhile, also in other processes.
-#[track_caller]
-fn save_if_outdated(folder: &Path) {
-    fs::create_dir_all(folder).expect("the target folder is writable");
-    let lock = File::open(folder).expect("the folder exists");
-    lock.lock().expect("the file system supports locks");
-    let complete = folder.join("complete");
+/// Whether the archives are missing, or older than the tests, the spec or the installed packages.
+fn is_outdated(folder: &Path) -> bool {
     let modified = |path: &Path| fs::metadata(path).and_then(|file| file.modified()).ok();
-    let sources =
-        [env!("CARGO_BIN_EXE_bricklayer"), concat!(env!("CARGO_MANIFEST_DIR"), "/specs/postgres-ha-tuned.yaml")];
-    if sources.iter().all(|source| modified(Path::new(source)) < modified(&complete)) {
-        return;
-    }
+    let tests = std::env::current_exe().expect("the test has a path");
+    let spec = Path::new(env!("CARGO_MANIFEST_DIR")).join("specs").join(SPEC);
+    let saved = modified(&folder.join(COMPLETE));
+    [tests, spec, "/var/lib/dpkg/status".into()].iter().any(|source| modified(source) >= saved)
+}
+
+/// Creates the volume and the database in another lab, and writes an archive for each node.
+#[track_caller]
+fn save(folder: &Path) {
     let lab = Lab::up(&NODES);
     let stopped = ("failoverDomain: dom01", "failoverDomain: dom01\n    autostart: false");
-    lab.apply(&lab.spec_from("postgres-ha-tuned.yaml", &[stopped])).exits(0);
+    lab.apply(&lab.spec_from(SPEC, &[stopped])).exits(0);
+    // Only this check shows that creating a database leaves no pending heals. A running database would hide them.
     lab.assert_healed("data00");
     for node in NODES {
         let archive = File::create(folder.join(node)).expect("the target folder is writable");
@@ -56,5 +65,5 @@ fn save_if_outdated(folder: &Path) {
         tar.args(["in", node]).args(TAR).arg("--create").args(PATHS).stdout(archive);
         run_command(&mut tar, &format!("save the volume of {node}")).exits(0);
     }
-    File::create(complete).expect("the target folder is writable");
+    File::create(folder.join(COMPLETE)).expect("the target folder is writable");
 }

@@ -76,6 +76,7 @@ impl Lab {
     /// Records whether a node can write to the volume until `over` is set. A node that is off cannot.
     fn watch_owner<'a>(&self, node: &'a str, owners: &Mutex<Owners<'a>>, over: &AtomicBool) {
         let record = |is_owner| owners.lock().expect("no thread panics with it").record(node, is_owner);
+        let mut has_answered = false;
         while !over.load(Ordering::Relaxed) {
             let mut watch = self.command(SCRIPT);
             watch
@@ -84,15 +85,16 @@ impl Lab {
                 .stderr(Stdio::null());
             let mut watch = watch.spawn().expect("the lab's script exists");
             let lines = BufReader::new(watch.stdout.take().expect("it is piped")).lines();
-            lines
-                .map_while(Result::ok)
-                .take_while(|_| !over.load(Ordering::Relaxed))
-                .for_each(|line| record(line == "yes"));
+            lines.map_while(Result::ok).take_while(|_| !over.load(Ordering::Relaxed)).for_each(|line| {
+                has_answered = true;
+                record(line == "yes");
+            });
             record(false);
             // The loop on the node ends because nobody reads its output any more.
             watch.kill().and_then(|()| watch.wait()).expect("it is a child process");
             sleep(RETRY_AFTER);
         }
+        assert!(has_answered, "the check never ran on {node}");
     }
 
     /// Whether a node has mounted a volume or runs a database server. A node that is off has neither.
