@@ -128,8 +128,8 @@ end_processes() {
   for signal in TERM KILL; do
     for pid in $left; do kill "-$signal" "$pid" 2>/dev/null || true; done
     for _ in {1..20}; do
-      # A zombie has no /proc/PID/exe. The init process of a container may take seconds to reap it.
-      left=$(for pid in $left; do [[ ! -e /proc/$pid/exe ]] || printf '%s ' "$pid"; done)
+      # A zombie has ended. The init process of a container may take seconds to reap it.
+      left=$(for pid in $left; do ! grep -qsP '^State:\t[^Z]' "/proc/$pid/status" || printf '%s ' "$pid"; done)
       [[ -n $left ]] || return 0
       sleep 0.1
     done
