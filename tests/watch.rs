@@ -32,9 +32,14 @@ fn start(folder: &Path, args: &[&str]) -> (BackgroundProcess, PathBuf) {
 /// Starts `watch` with `--listen`, and returns the address that it listens at.
 pub fn start_listening(folder: &Path, args: &[&str]) -> (BackgroundProcess, String) {
     let (watch, log) = start(folder, args);
-    let text = wait_for("/metrics", || logged(&log));
+    (watch, listening_address(&log))
+}
+
+/// Waits until `watch` has logged the address that it listens at, and returns it.
+pub fn listening_address(log: &Path) -> String {
+    let text = wait_for("/metrics", || logged(log));
     let address = text.split("http://").nth(1).and_then(|rest| rest.split('/').next()).expect("an address");
-    (watch, address.replace("0.0.0.0", "127.0.0.1"))
+    address.replace("0.0.0.0", "127.0.0.1")
 }
 
 /// Calls `read` until its text contains `part`, and returns that text. Panics after a minute.

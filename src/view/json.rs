@@ -108,7 +108,7 @@ mod tests {
     use super::*;
     use crate::model::ServicePhase;
 
-    /// Checks that the schema in `schemas/` is up to date. `crates/schema-and-browser-tests` validates the snapshot of
+    /// Checks that the schema in `schemas/` is up to date. `tests/schemas` validates the snapshot of
     /// `document` against it.
     #[track_caller]
     fn assert_schema(name: &str, schema: &str, document: &str) {

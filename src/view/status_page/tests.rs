@@ -1,4 +1,4 @@
-//! Tests the content of the status page. `crates/schema-and-browser-tests` tests it in a browser.
+//! Tests the content of the status page. `tests/status_page` tests it in a browser.
 
 use serde_json::Value;
 
