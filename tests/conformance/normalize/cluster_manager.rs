@@ -101,9 +101,12 @@ fn cib_line(line: &str) -> String {
 
 fn mon_line(line: &str) -> String {
     let failure = line.trim_start().starts_with("<failure ");
+    let last_change = line.trim_start().starts_with("<last_change ");
     map_attributes(line, |name, value| match name {
         "call" if value != "-1" => Some("CALL".to_owned()),
         "queued" if failure => Some("TIME".to_owned()),
+        // When a node joins, Pacemaker sometimes records the copying of the CIB as the last change.
+        "user" | "client" if last_change => Some("ANY".to_owned()),
         // The client that requested the fencing ends with its PID.
         "client" => value.rsplit_once('.').map(|(client, _)| format!("{client}.PID")),
         _ => mask_time(name, value),
