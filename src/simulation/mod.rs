@@ -30,8 +30,8 @@ mod services_survive_spec_deletions;
 mod spec_gen;
 
 use harness::Interference;
-use scenario::{NewCluster, Scenario};
-use seeds::{check_seeds, check_seeds_up_to};
+use scenario::{NewCluster, Scenario, SingleFault};
+use seeds::check_seeds;
 
 /// Parses a node name, either of the operator or of the simulator.
 fn node<Name: TryFrom<String>>(name: &str) -> Name {
@@ -63,8 +63,9 @@ fn running_every_command_twice_gives_the_same_cluster() {
 
 #[test]
 fn a_small_cluster_converges_after_a_fault_at_any_command() {
-    check_seeds_up_to(1, 6, "a_small_cluster_converges_after_a_fault_at_any_command", |seed| {
-        harness::with_paused_clock(Scenario::small(seed).converges_after_each_single_fault())
+    let first_cluster = SingleFault::all_of_cluster(0).unwrap_or_else(|message| panic!("{message}"));
+    check_seeds(first_cluster.len() as u64, "a_small_cluster_converges_after_a_fault_at_any_command", |seed| {
+        harness::with_paused_clock(SingleFault::of_seed(seed)?.converges())
     });
 }
 
@@ -79,7 +80,7 @@ fn a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_fau
 
 #[test]
 fn the_first_plan_contains_every_step_to_create_a_cluster() {
-    check_seeds_up_to(10, 400, "the_first_plan_contains_every_step_to_create_a_cluster", |seed| {
+    check_seeds(10, "the_first_plan_contains_every_step_to_create_a_cluster", |seed| {
         let scenario = if seed.is_multiple_of(2) { Scenario::with_pacemaker(seed) } else { Scenario::small(seed) };
         harness::with_paused_clock(scenario.first_plan_is_complete())
     });

@@ -1,6 +1,7 @@
 //! Runs scenarios, each a spec with the initial state of its cluster, and compares the results of different runs.
 
 mod pacemaker_scenarios;
+mod single_faults;
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -18,6 +19,7 @@ use crate::plan;
 use crate::run::observe::observe;
 use crate::transport::simulated::{Fault, Node, Schedule, Simulated, TraceEntry, World};
 pub use pacemaker_scenarios::NewCluster;
+pub use single_faults::SingleFault;
 
 /// The most `apply` runs with injected faults that a test makes before its final, fault-free run.
 const FAULTY_RUNS_MAX: usize = 300;
@@ -278,31 +280,6 @@ impl Scenario {
         }
         let not_allowed = run.risky_changes.iter().find(|(risk, _)| !self.allow.permits(*risk));
         not_allowed.map_or(Ok(()), |(risk, change)| fail(&format!("this {risk} change was not allowed: {change}")))
-    }
-
-    /// Injects each kind of fault at each changing command, and a crash at each query. All runs must end like the
-    /// undisturbed one.
-    pub async fn converges_after_each_single_fault(self) -> Result<(), String> {
-        let undisturbed = self.converge(&Interference::None).await?;
-        let faults_of_changes = [
-            Fault::CrashBefore,
-            Fault::CrashAfter,
-            Fault::TimeoutBefore,
-            Fault::TimeoutAfter,
-            Fault::Lost,
-            Fault::Garbage,
-            Fault::Truncated,
-            Fault::Busy,
-        ];
-        for (number, effect) in (0..).zip(&undisturbed.effects) {
-            let faults = if *effect == Effect::Changes { &faults_of_changes[..] } else { &faults_of_changes[1..2] };
-            for fault in faults {
-                let summary = self.apply_with_faults(Schedule::none().and(number, fault.clone()), number + 1).await;
-                let with_fault = |message| format!("{fault:?} at command {number}: {message}");
-                self.expect_same_result(&undisturbed, &summary.map_err(with_fault)?).map_err(with_fault)?;
-            }
-        }
-        Ok(())
     }
 
     /// Checks two concurrent `apply` runs, of which the second may crash: their changes never overlap, and the result

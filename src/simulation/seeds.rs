@@ -83,14 +83,9 @@ pub fn for_each_number(count: u64, work: impl Fn(u64) + Sync) {
 /// Checks `property` for `quick` seeds, or as many as `BRICKLAYER_SEEDS` says. `name` is the test's name, for the
 /// replay command in a failure.
 pub fn check_seeds(quick: u64, name: &str, property: fn(u64) -> Result<(), String>) {
-    check_seeds_up_to(quick, u64::MAX, name, property);
-}
-
-/// Like [`check_seeds`], but for at most `most` seeds, because each takes a long time.
-pub fn check_seeds_up_to(quick: u64, most: u64, name: &str, property: fn(u64) -> Result<(), String>) {
     let (first, count) = match number_from_env("BRICKLAYER_SEED") {
         Some(seed) => (seed, 1),
-        None => (0, number_from_env("BRICKLAYER_SEEDS").map_or(quick, |count| count.min(most))),
+        None => (0, number_from_env("BRICKLAYER_SEEDS").unwrap_or(quick)),
     };
     let failures = Mutex::new(BTreeMap::new());
     for_each_number(count, |number| {

@@ -22,7 +22,7 @@ use fixture::Fixture;
 use random_fault_run::{FaultRun, FencingMode};
 
 use super::harness;
-use super::seeds::{self, check_seeds, check_seeds_up_to};
+use super::seeds::{self, check_seeds};
 use crate::model::{Request, ServiceName, Verdict};
 use crate::transport::simulated::{GateRule, Simulated};
 
@@ -68,12 +68,7 @@ fn with_false_success_of_fencing_no_service_starts_from_a_replica_that_is_known_
 #[test]
 fn the_simulated_agent_makes_the_same_decisions_as_the_script() {
     // Each seed has 25 events.
-    check_seeds_up_to(
-        20,
-        500,
-        "the_simulated_agent_makes_the_same_decisions_as_the_script",
-        compare_with_script::check_decisions,
-    );
+    check_seeds(20, "the_simulated_agent_makes_the_same_decisions_as_the_script", compare_with_script::check_decisions);
 }
 
 #[test]

@@ -47,6 +47,11 @@ rm() {
   if [ -e "$3" ]; then command rm "$@"; fi
 }
 
+# The agent renames only files of one line. Nothing reads the source afterwards.
+mv() {
+  read -r line <"$3" && printf '%s\n' "$line" >"$4"
+}
+
 my_view=none
 OCF_RESKEY_CRM_meta_interval=5000
 OCF_RESKEY_CRM_meta_notify_operation=stop
