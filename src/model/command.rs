@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -122,7 +123,7 @@ pub struct Command {
     /// The program to run.
     pub program: Program,
     /// The arguments. Each one is passed as it is; no shell interprets it.
-    pub args: Vec<String>,
+    pub args: Arc<[String]>,
     /// The standard input.
     pub stdin: Stdin,
     /// The time limit, in whole seconds. The node ends the command after this time.
@@ -236,7 +237,7 @@ impl fmt::Display for Command {
     /// The command as a user would type it in a shell. This text is only for display and never runs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.program.name())?;
-        for arg in &self.args {
+        for arg in self.args.iter() {
             let needs_no_quotes = |b: u8| b.is_ascii_alphanumeric() || b"-_./:=,+@%".contains(&b);
             if !arg.is_empty() && arg.bytes().all(needs_no_quotes) {
                 write!(f, " {arg}")?;

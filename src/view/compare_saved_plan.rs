@@ -180,7 +180,7 @@ mod tests {
         assert_eq!(changes(add), ["+ start glusterd on node01 (unit/glusterd/node09/start)"]);
         let alter = |plan: &mut Plan| {
             let Work::Run(run) = &mut plan.steps[0].work else { panic!("the first step runs") };
-            run.command.args.push("--force".into());
+            run.command.args = [&run.command.args[..], &["--force".into()]].concat().into();
             run.risk = Risk::Destructive;
         };
         assert_eq!(changes(alter), ["~ start glusterd on node01 (unit/glusterd/node01/start): changed command, risk"]);

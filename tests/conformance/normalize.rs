@@ -23,7 +23,7 @@ impl OutputNormalizer {
             "query-control" => by_line(&output.stdout, control_line),
             "query-bricks" => by_line(&output.stdout, brick_line),
             "systemctl" => by_line(&output.stdout, unit_line),
-            "cat" if command.args == ["/run/bricklayer/lease"] => by_line(&output.stdout, lease_line),
+            "cat" if *command.args == ["/run/bricklayer/lease"] => by_line(&output.stdout, lease_line),
             _ => cluster_manager::stdout(command, &output.stdout),
         };
         let stdout = match cluster_manager::random_column(command) {

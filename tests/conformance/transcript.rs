@@ -82,7 +82,7 @@ fn record_commands(
     let mut commands: Vec<Command> = part.iter().filter_map(|step| step.command().cloned()).collect();
     if part[0].needs_epoch() {
         let now = epoch(cluster, node);
-        commands[0].args.iter_mut().filter(|arg| *arg == EPOCH).for_each(|arg| arg.clone_from(&now));
+        commands[0].args = commands[0].args.iter().map(|arg| if arg == EPOCH { &now } else { arg }).cloned().collect();
     }
     let lease = owner.map(|owner| Lease { owner: owner.to_owned(), ttl: Duration::from_secs(600) });
     let outcomes = cluster.run(node, &commands, lease.as_ref());

@@ -51,7 +51,7 @@ fn failure(status: i32, stderr: &str) -> Output {
 fn query_node(command: &Command, version: &str) -> Output {
     let mut output =
         String::from("os\tdebian 12\nfamily\tdebian\nhostname\tn\nclock\t0.0\nuptime\t86400.00\nmemory\t1\nhold\tno\n");
-    for package in &command.args {
+    for package in command.args.iter() {
         let _ = writeln!(output, "package\t{package}\t{version}");
     }
     success(output)
@@ -69,7 +69,7 @@ fn empty(command: &Command) -> Output {
         "gluster" | "cibadmin" => failure(127, ""),
         "systemctl" => units(&command.args[2..], |_| "LoadState=not-found\nActiveState=inactive\nUnitFileState=\n"),
         "findmnt" | "grep" => failure(1, ""),
-        "cat" if command.args == ["/etc/hosts"] => success("127.0.0.1 localhost\n"),
+        "cat" if *command.args == ["/etc/hosts"] => success("127.0.0.1 localhost\n"),
         "cat" => failure(1, "cat: No such file or directory"),
         other => panic!("there is no answer for {other}"),
     }
