@@ -18,8 +18,8 @@ use crate::tools::xml::Element;
 
 /// One transaction that changes Pacemaker's configuration.
 pub(super) struct Stage {
-    /// Pacemaker's configuration before this CIB transaction.
-    pub(super) before: Element,
+    /// Pacemaker's configuration before this CIB transaction, as XML.
+    pub(super) before: String,
     /// Pacemaker's configuration after this CIB transaction.
     pub(super) candidate: Element,
     /// The CIB objects that this transaction changes. Never empty.
@@ -61,25 +61,26 @@ impl Stage {
         config.services.retain(|group| !later.contains(&group.id));
         let first = pacemaker::candidate(current, &config);
         let awaited_volumes = later.iter().flat_map(|service| awaited_volumes(cx, service, found)).collect();
-        let second = Self { is_second: true, awaited_volumes, ..Self::between(&first, whole) };
-        let first = Self { postponed: later, ..Self::between(current, first) };
-        [first, second].into_iter().filter(|stage| !stage.changes.is_empty()).collect()
+        let second = Self::between(&first, whole).map(|stage| Self { is_second: true, awaited_volumes, ..stage });
+        let first = Self::between(current, first).map(|stage| Self { postponed: later, ..stage });
+        first.into_iter().chain(second).collect()
     }
 
     /// One CIB transaction from `current` to `candidate`, or none if they are equal.
     pub(super) fn single(current: &Element, candidate: Element) -> Vec<Self> {
-        [Self::between(current, candidate)].into_iter().filter(|stage| !stage.changes.is_empty()).collect()
+        Self::between(current, candidate).into_iter().collect()
     }
 
-    fn between(before: &Element, candidate: Element) -> Self {
-        Self {
-            before: before.clone(),
-            changes: pacemaker::changes(before, &candidate),
+    fn between(before: &Element, candidate: Element) -> Option<Self> {
+        let changes = pacemaker::changes(before, &candidate);
+        (!changes.is_empty()).then(|| Self {
+            before: before.to_string(),
+            changes,
             candidate,
             postponed: BTreeSet::new(),
             is_second: false,
             awaited_volumes: Vec::new(),
-        }
+        })
     }
 }
 

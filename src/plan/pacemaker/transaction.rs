@@ -34,7 +34,7 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
     };
     let command = pacemaker::push(&stage.candidate, epochs);
     let step = Step::run(&subjects::cib(cx.spec), stage.verb(), summary, place, command)
-        .replacing(Some(stage.before.to_string()))
+        .replacing(Some(stage.before.clone()))
         .in_lane(Lane::Cib)
         .endangers(if configures_only_fencing(stage) { Hazard::Fencing } else { Hazard::Cluster });
     let step = stage.awaited_volumes.iter().cloned().fold(step, Step::requires);
