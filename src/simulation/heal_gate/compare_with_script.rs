@@ -229,8 +229,6 @@ fn run_script(simulated: &[GateDecision]) -> Vec<String> {
         .envs(agent.parameters.iter().map(|(name, value)| (format!("OCF_RESKEY_{name}"), value)))
         .envs([("OCF_RESKEY_CRM_meta_on_node", ME), ("SIBLING", SIBLING)])
         .env("FOLDER", folder.path())
-        // With the allocator that `tests/gate` preloads, each of the script's many subshells would copy huge pages.
-        .env_remove("LD_PRELOAD")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
