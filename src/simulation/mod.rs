@@ -63,8 +63,9 @@ fn running_every_command_twice_gives_the_same_cluster() {
 
 #[test]
 fn a_small_cluster_converges_after_a_fault_at_any_command() {
-    let first_cluster = SingleFault::all_of_cluster(0).unwrap_or_else(|message| panic!("{message}"));
-    check_seeds(first_cluster.len() as u64, "a_small_cluster_converges_after_a_fault_at_any_command", |seed| {
+    // If the first cluster fails even without a fault, seed 0 reports that.
+    let quick = SingleFault::all_of_cluster(0).map_or(1, |faults| faults.len() as u64);
+    check_seeds(quick, "a_small_cluster_converges_after_a_fault_at_any_command", |seed| {
         harness::with_paused_clock(SingleFault::of_seed(seed)?.converges())
     });
 }
