@@ -322,13 +322,18 @@ impl Lab {
         }
     }
 
-    /// Prints failed units and logs of all nodes after a failure.
+    /// Prints failed units, logs and pending heals of all nodes after a failure.
     fn print_diagnostics(&self) {
         for node in &self.nodes {
             self.try_sh(node, "systemctl --failed --no-legend; journalctl -q --no-pager -p warning -n 15; tail -n 15 /var/log/glusterfs/glusterd.log");
             self.try_sh(
                 node,
-                "grep -E 'controld|schedulerd|attrd' /var/log/pacemaker/pacemaker.log | grep -v ' info: ' | tail -n 80",
+                "journalctl -q --no-pager -u bricklayer-join -n 15; tail -n 15 /var/log/glusterfs/glustershd.log",
+            );
+            self.try_sh(node, "for volume in $(gluster volume list); do timeout 20 gluster volume heal $volume info | head -n 30; done");
+            self.try_sh(
+                node,
+                "grep -E 'controld|schedulerd|attrd' /var/log/pacemaker/pacemaker.log | grep -vE '\\sinfo: |healview' | tail -n 80",
             );
         }
     }

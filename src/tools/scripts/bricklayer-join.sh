@@ -34,6 +34,10 @@ is_whole() {
 are_whole() {
   for volume; do is_whole "$volume" || return 1; done
 }
+# heal_now VOLUME...: self-heal skips entries that are locked, and by itself tries again only after ten minutes.
+heal_now() {
+  for volume; do timeout 60 gluster --mode=script volume heal "$volume" || :; done
+}
 
 systemctl start corosync.service
 clock
@@ -43,9 +47,14 @@ until has_company; do
   if [ "$((now - began))" -ge "$settle" ]; then join 'nobody else is in the cluster'; fi
   sleep 1
 done
+last_heal=$now
 until are_whole "$@"; do
   clock
   if [ "$((now - began))" -ge "$patience" ]; then join "not healed after $patience s"; fi
+  if [ "$((now - last_heal))" -ge 10 ]; then
+    heal_now "$@"
+    last_heal=$now
+  fi
   sleep 2
 done
 join 'the bricks are healed'

@@ -6,6 +6,10 @@ use std::time::Instant;
 use crate::lab::harness::{Lab, report};
 
 pub const NODES: [&str; 2] = ["node01", "node02"];
+/// Leaves a file on a brick as a power cut during a write does: no replica blames the other, but the file needs a heal.
+const MARK_AS_BEING_WRITTEN: &str = "\
+file=/glvol00/brick/while-away-1 && setfattr -n trusted.afr.dirty -v 0x000000010000000000000000 $file &&
+cd /glvol00/brick/.glusterfs && gfid=$(basename $(find . -samefile $file)) && touch indices/dirty/$gfid";
 
 /// The spec of a two-node cluster without fencing. `rest` is appended to it.
 pub fn cluster_spec(lab: &Lab, name: &str, corosync: &str, rest: &str) -> String {
@@ -168,6 +172,13 @@ fn a_node_joins_only_after_its_bricks_have_healed_and_both_join_after_a_total_po
     lab.gluster("volume heal data00");
     assert_members(&lab);
     lab.sh("node02", "journalctl -u bricklayer-join -o cat --no-pager | grep -q 'the bricks are healed'");
+
+    // Self-heal skips an entry that is locked. The node must not wait ten minutes for the next heal.
+    lab.sh("node02", "systemctl stop pacemaker");
+    lab.sh("node02", MARK_AS_BEING_WRITTEN);
+    lab.sh("node02", "gluster volume heal data00 info | grep -q while-away-1");
+    lab.sh("node02", "systemctl start bricklayer-join");
+    assert_members(&lab);
 
     lab.run(&["cut", "node01", "node02"]).exits(0);
     let start = Instant::now();
