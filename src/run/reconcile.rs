@@ -175,6 +175,7 @@ impl Session<'_> {
         let mut last = None;
         loop {
             events(RunEvent::Observing);
+            let began = self.now();
             let Some(plan) = self.observe().await else {
                 let partial = || crate::plan::plan(self.reconciler.spec, &self.facts, &self.intent);
                 return (last.unwrap_or_else(partial), RunEnd::DuringObservation);
@@ -192,7 +193,7 @@ impl Session<'_> {
                 self.unknown_retries = 0;
                 self.idle_since = None;
                 self.run_tasks(&plan, tasks, events).await;
-            } else if let Some(next) = self.next_observation(&plan, now) {
+            } else if let Some(next) = self.next_observation(&plan, now, now - began) {
                 let on = plan.waiting().map(|step| (step.id.clone(), remaining(step))).collect();
                 events(RunEvent::Waiting { on });
                 // The pause before another try of a step does not count as waiting.
@@ -387,11 +388,11 @@ impl Session<'_> {
     }
 
     /// When to observe the nodes again if no step can run now: after the first pause, or when a wait may be over. The
-    /// longer the run has waited, the less often it observes, because that costs the nodes processor time.
-    fn next_observation(&mut self, plan: &Plan, now: Instant) -> Option<Instant> {
+    /// last observation `took` this long.
+    fn next_observation(&mut self, plan: &Plan, now: Instant, took: Duration) -> Option<Instant> {
         let idle_since = *self.idle_since.get_or_insert(now);
         let pauses = plan.ready().filter_map(|step| Some(self.tries.get(&step.id)?.not_before));
-        let slower = ((now - idle_since) / 8).min(MAX_POLL_INTERVAL);
+        let slower = poll_interval(now - idle_since, took);
         let polls = plan.waiting().filter_map(|step| match &step.work {
             Work::Wait(wait) => Some(now + wait.poll.max(slower)),
             Work::Run(_) | Work::Blocked(_) => None,
@@ -419,6 +420,14 @@ impl Session<'_> {
     }
 }
 
+/// The shortest pause between two observations after the run has `waited` and the last observation `took` this long.
+///
+/// Observations cost the nodes processor time. Busy nodes answer slowly, and observing them all the time would delay
+/// the start or the heal that the run waits for.
+fn poll_interval(waited: Duration, took: Duration) -> Duration {
+    (waited / 8).max(took * 3).min(MAX_POLL_INTERVAL)
+}
+
 /// Returns when the user interrupts the run. Never returns if the sender is gone.
 async fn stopped(stop: &mut watch::Receiver<bool>) {
     if stop.wait_for(|stop| *stop).await.is_err() {
@@ -444,4 +453,16 @@ fn progress(step: &PlannedStep) -> Option<&Progress> {
 /// Describes what is left of a wait: `12 entries left`. Empty if its progress cannot be measured.
 fn remaining(step: &PlannedStep) -> String {
     progress(step).map(|Progress { left, unit }| format!("{left} {unit} left")).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_waits_and_slow_nodes_are_observed_less_often_but_at_least_every_two_seconds() {
+        let pause = |waited, took| poll_interval(Duration::from_secs(waited), Duration::from_millis(took)).as_millis();
+        assert_eq!([pause(0, 50), pause(8, 50), pause(60, 50)], [150, 1000, 2000]);
+        assert_eq!([pause(0, 500), pause(0, 10_000)], [1500, 2000]);
+    }
 }
