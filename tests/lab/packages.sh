@@ -39,10 +39,19 @@ release_root() {
   [[ -n $LAB_RELEASE ]] && printf '%s/%s' "$RELEASES" "$LAB_RELEASE" || printf '/'
 }
 
+# Whether the nodes' system is installed. Waits for an installation that is in progress.
+release_is_installed() {
+  [[ -d $(release_root) ]] && return
+  [[ -d $RELEASES ]] && flock --shared "$RELEASES" test -d "$(release_root)"
+}
+
 # Installs another release next to this machine's own, unless it exists. Nodes run it with this machine's kernel.
 release_install() {
   local root names
   root=$(release_root)
+  mkdir -p "$RELEASES"
+  exec 7<"$RELEASES"
+  flock 7
   [[ ! -d $root ]] || return 0
   [[ -n $(type -P mmdebstrap) ]] || apt install mmdebstrap
   # The package without a version is the release's own PostgreSQL. The full set of fence agents would install hundreds
@@ -51,7 +60,6 @@ release_install() {
   names=("${names[@]/%fence-agents/fence-agents-virsh}")
   names=("${names[@]/corosync-qnetd/}")
   say "installing Debian $LAB_RELEASE in $root"
-  mkdir -p "$RELEASES"
   rm -rf --one-file-system "$root.new"
   mmdebstrap --quiet --variant=minbase --include="udev ${names[*]}" "$LAB_RELEASE" "$root.new" "$(mirror)"
   mv "$root.new" "$root"
