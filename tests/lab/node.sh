@@ -18,7 +18,7 @@ readonly UNUSED_UNITS=(modprobe@.service systemd-modules-load.service dev-hugepa
   sys-kernel-tracing.mount systemd-logind.service)
 # systemd would run these generators at each boot and reload. They find nothing to do on a node.
 readonly MASKED_GENERATORS=(cryptsetup debug getty gpt-auto hibernate-resume integritysetup rc-local run
-  system-update veritysetup)
+  system-update sysv veritysetup)
 
 # For sshd. Its default key exchange took a twentieth of the processor time of all tests.
 readonly KEY_EXCHANGE='KexAlgorithms curve25519-sha256'
@@ -42,6 +42,7 @@ node_up() {
     node_identity "$node" "$dir/root"
     node_forget "$dir/root"
     node_brick_mount "$dir/root"
+    node_limit_memory "$dir/root"
     node_units "$dir/root"
     node_limit_corosync "$dir/root"
     [[ $(<"$dir/bare") == no ]] || node_purge_packages "$dir/root" >>"$dir/console.log" 2>&1
@@ -50,6 +51,22 @@ node_up() {
   root_mount "$dir"
   node_network "$node"
   node_boot "$node"
+}
+
+# bricklayer sizes the cache of a database by the node's memory, and PostgreSQL takes long to set up a large cache.
+node_limit_memory() {
+  local root=$1
+  awk -v most="$((LAB_MEMORY_MIB * 1024))" '$1 ~ /^Mem/ && $2 > most { $2 = most } 1' /proc/meminfo >"$root/etc/meminfo"
+  cat >"$root/etc/systemd/system/proc-meminfo.mount" <<UNIT
+[Mount]
+What=/etc/meminfo
+Where=/proc/meminfo
+Options=bind
+
+[Install]
+WantedBy=local-fs.target
+UNIT
+  systemctl --root="$root" --quiet enable proc-meminfo.mount 2>/dev/null
 }
 
 # Gives the node its host name, host keys and machine ID.

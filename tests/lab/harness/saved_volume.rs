@@ -21,7 +21,9 @@ impl Lab {
     /// No daemon runs, and nothing else is configured.
     #[track_caller]
     pub fn up_with_database() -> Self {
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("saved-volume");
+        // The settings of a new database depend on the memory of its nodes.
+        let memory = std::env::var("LAB_MEMORY_MIB").unwrap_or_default();
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("saved-volume{memory}"));
         let lab = Self::up(&NODES);
         fs::create_dir_all(&folder).expect("the target folder is writable");
         // Tests in other processes use the same archives.
