@@ -16,9 +16,15 @@ struct FakeNodes {
     bricks: &'static str,
     /// The CIB configuration that the fake nodes report. `None` if Pacemaker runs on neither.
     configuration: Option<String>,
+    /// The recorded output of `crm_mon` if Pacemaker runs.
+    status: &'static str,
 }
 
 impl FakeNodes {
+    fn new(bricks: &'static str, configuration: Option<String>) -> Self {
+        Self { bricks, configuration, status: "74-empty/crm_mon.txt" }
+    }
+
     fn answer(&self, command: &Command) -> Output {
         let say = |status: i32, stdout: String, stderr: &str| Output { status, stdout, stderr: stderr.to_owned() };
         let args: Vec<&str> = command.args.iter().map(String::as_str).collect();
@@ -38,7 +44,7 @@ impl FakeNodes {
                 let cib = "<cib epoch=\"7\" admin_epoch=\"0\" have-quorum=\"1\">".to_owned();
                 say(0, cib + configuration + "</cib>", "")
             }
-            ("crm_mon", Some(_)) => recorded_output::read("74-empty/crm_mon.txt"),
+            ("crm_mon", Some(_)) => recorded_output::read(self.status),
             ("cibadmin" | "crm_mon", None) => recorded_output::read("71-configured-off/cibadmin-Q.txt"),
             ("check-cib", _) => say(0, "0\t7\t0\t0\n--\n<pacemaker-result/>\n".to_owned(), ""),
             _ => say(1, String::new(), "nobody knows"),
@@ -108,7 +114,7 @@ const GROUP: &str = "<group id=\"service01\"";
 fn objects_without_a_database_do_not_wait_for_one() {
     for configuration in [None, Some(EMPTY.to_owned())] {
         let runs = configuration.is_some();
-        let transactions = FakeNodes { bricks: ABSENT, configuration }.transactions();
+        let transactions = FakeNodes::new(ABSENT, configuration).transactions();
         assert_eq!(ids(&transactions), [FIRST, LAST]);
         let [first, then] = &transactions[..] else { unreachable!() };
         assert!(!waits_for_database(first) && waits_for_database(then));
@@ -123,11 +129,19 @@ fn objects_without_a_database_do_not_wait_for_one() {
 }
 
 #[test]
+fn a_transaction_is_provisional_and_has_no_dry_run_until_there_is_a_dc() {
+    let electing = FakeNodes { status: "73-no-dc-yet/crm_mon.txt", ..FakeNodes::new(THERE, Some(EMPTY.to_owned())) };
+    let (found, dry_runs) = electing.assess();
+    let transaction = found.steps.iter().find(|step| step.id.0 == LAST).unwrap();
+    assert_eq!((transaction.provisional, dry_runs), (true, 0));
+}
+
+#[test]
 fn one_transaction_is_enough_once_the_database_exists() {
-    let first = FakeNodes { bricks: ABSENT, configuration: Some(EMPTY.to_owned()) }.transactions().remove(0);
+    let first = FakeNodes::new(ABSENT, Some(EMPTY.to_owned())).transactions().remove(0);
     let prepared = pushed(&first).0;
     for configuration in [EMPTY, prepared] {
-        let transactions = FakeNodes { bricks: THERE, configuration: Some(configuration.to_owned()) }.transactions();
+        let transactions = FakeNodes::new(THERE, Some(configuration.to_owned())).transactions();
         assert_eq!(ids(&transactions), [LAST]);
         assert!(!transactions[0].provisional && waits_for_database(&transactions[0]));
         let (after, epoch) = pushed(&transactions[0]);
@@ -137,8 +151,8 @@ fn one_transaction_is_enough_once_the_database_exists() {
         assert!(new("service01") && new("kvmhost01") == (configuration == EMPTY));
     }
     // A service that is configured stays in every transaction, even if its database is unknown.
-    let whole = FakeNodes { bricks: THERE, configuration: Some(prepared.to_owned()) }.transactions().remove(0);
-    let lost = FakeNodes { bricks: ABSENT, configuration: Some(pushed(&whole).0.replace("IPaddr2", "IPaddr")) };
+    let whole = FakeNodes::new(THERE, Some(prepared.to_owned())).transactions().remove(0);
+    let lost = FakeNodes::new(ABSENT, Some(pushed(&whole).0.replace("IPaddr2", "IPaddr")));
     let transactions = lost.transactions();
     assert_eq!(ids(&transactions), [LAST]);
     assert!(pushed(&transactions[0]).0.contains(GROUP) && waits_for_database(&transactions[0]));
@@ -146,7 +160,7 @@ fn one_transaction_is_enough_once_the_database_exists() {
 
 #[test]
 fn a_database_that_cannot_be_made_blocks_only_its_service() {
-    let blocked = |configuration: &str| FakeNodes { bricks: FOREIGN, configuration: Some(configuration.to_owned()) };
+    let blocked = |configuration: &str| FakeNodes::new(FOREIGN, Some(configuration.to_owned()));
     let transactions = blocked(EMPTY).transactions();
     assert_eq!(ids(&transactions), [FIRST, LAST]);
     let [first, then] = &transactions[..] else { unreachable!() };

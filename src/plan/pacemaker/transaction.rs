@@ -93,6 +93,11 @@ fn differences(change: &ObjectChange) -> Vec<Difference> {
     }
 }
 
+/// Marks a step whose dry run is not possible yet. It is planned again before it runs.
+fn before_dry_run(step: Step) -> Step {
+    step.at_risk(Risk::Safe, "a dry run comes first").provisional_if(true)
+}
+
 impl RunningCluster<'_> {
     /// Adds a step for each CIB transaction. The first gets a dry run now; later ones are re-planned before they run.
     pub(super) fn apply(&self, stages: &[Stage], found: &mut Assessment) {
@@ -124,6 +129,10 @@ impl RunningCluster<'_> {
             // The missing answers may still change the configuration, so it is too early for a dry run.
             return found.add_step(step);
         }
+        if self.pacemaker.state.dc.is_none() {
+            // The step waits for the election, which changes the state that a dry run would start from.
+            return found.add_step(before_dry_run(step));
+        }
         match self.cx.query(&self.pacemaker.node, &pacemaker::dry_run(&stage.candidate)) {
             Observed::Known(trial) if trial.errors.is_empty() => {
                 let (risk, impact) = impact::predict(self, &stage.candidate, &trial.actions);
@@ -135,9 +144,7 @@ impl RunningCluster<'_> {
                 found.add_step(Step { why: step.why, ..self.blocked(stage, Cause::Refused, because, hint) });
             }
             // Nothing is pushed without a dry run. The cluster will answer soon, and is observed again.
-            Observed::Pending(_) => {
-                found.add_step(step.at_risk(Risk::Safe, "a dry run comes first").provisional_if(true));
-            }
+            Observed::Pending(_) => found.add_step(before_dry_run(step)),
             Observed::Unknown(UnknownReason::NotAsked) => found.add_step(step),
             Observed::Unknown(why) => {
                 found.add_step(self.blocked(stage, Cause::Unknown, format!("the dry run has no result: {why}"), ""));
