@@ -145,7 +145,7 @@ fn build_by_hand(lab: &Lab) {
         lab.place_fence_key(node);
         lab.sh(node, &format!("cat >/etc/corosync/corosync.conf <<'END'\n{COROSYNC_CONF}END"));
     }
-    let initdb = "su postgres -c '/usr/lib/postgresql/15/bin/initdb -D /srv/db/pg'";
+    let initdb = "su postgres -c '/usr/lib/postgresql/15/bin/initdb --no-sync -D /srv/db/pg'";
     lab.sh(
         "node01",
         &format!("mount -t glusterfs localhost:/data /srv/db && install -d -o postgres -m 700 /srv/db/pg && {initdb}"),

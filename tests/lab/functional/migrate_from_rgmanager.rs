@@ -88,7 +88,7 @@ fn install_service(lab: &Lab) {
     lab.gluster("volume set data00 network.ping-timeout 10");
     lab.gluster("volume start data00");
     let create = "/etc/init.d/glmount start && install -d -o postgres -m 700 /gldata00/pgsql && \
-                  su postgres -c '/usr/lib/postgresql/15/bin/initdb -D /gldata00/pgsql'";
+                  su postgres -c '/usr/lib/postgresql/15/bin/initdb --no-sync -D /gldata00/pgsql'";
     lab.sh("node01", create);
     // Clients log in without a password. The lab's network is isolated.
     let settings = "cd /gldata00/pgsql && echo \"listen_addresses = '*'\" >>postgresql.conf && \
