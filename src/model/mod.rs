@@ -11,6 +11,7 @@ mod did_you_mean;
 mod finding;
 mod import_report;
 mod key_explanation;
+mod memo;
 mod names;
 mod node_answers;
 mod outage_history;
@@ -36,6 +37,7 @@ pub use did_you_mean::{did_you_mean, nearest};
 pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPath};
 pub use import_report::{ImportReport, ImportResult, ImportedElement, Suggestion};
 pub use key_explanation::Explanation;
+pub use memo::Memo;
 pub use names::{
     AbsPath, Address, AgentName, ClusterName, DomainName, FenceDeviceName, InvalidName, MountName, NodeName,
     PackageName, ResourceId, ServiceName, SqlName, VolumeName,

@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::{Command, Condition, Failure, NodeName, Outcome, Output, Query, ReadError};
+use super::{Command, Condition, Failure, Memo, NodeName, Outcome, Output, Query, ReadError};
 
 /// The result of one command on one node.
 #[derive(Clone, Debug, Serialize)]
@@ -67,9 +67,16 @@ pub struct Facts {
     outdated: AnswersByNode,
     /// The node queries of the previous reconcile run, to repeat up front. Cleared when the first new result arrives.
     earlier_queries: PendingQueries,
+    memo: Memo,
 }
 
 impl Facts {
+    /// The cache for slow calculations that consecutive plans repeat.
+    #[must_use]
+    pub fn memo(&self) -> &Memo {
+        &self.memo
+    }
+
     #[must_use]
     pub fn get(&self, node: &NodeName, command: &Command) -> Option<&Answer> {
         let answer = self.answers.get(node)?.get(command)?;

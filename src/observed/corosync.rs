@@ -1,6 +1,7 @@
 //! The state of Corosync on each node, and whether a change would cost the cluster its quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::PlanContext;
 use super::systemd_units::{self, COROSYNC, PACEMAKER, Units};
@@ -15,7 +16,7 @@ pub(crate) struct CorosyncState<'a> {
     /// The text of `corosync.conf` that every node should have.
     pub(crate) text: String,
     /// The settings of the desired `corosync.conf`, by key.
-    pub(crate) desired: Keys,
+    pub(crate) desired: Arc<Keys>,
     pub(crate) nodes: BTreeMap<&'a NodeName, NodeMembership>,
 }
 
@@ -85,7 +86,7 @@ impl<'a> CorosyncState<'a> {
             nodes.insert(name, membership);
         }
         let text = corosync_conf::text(spec);
-        let desired = corosync::keys(&text);
+        let desired = cx.memo().call(|text: &String| corosync::keys(text), text.clone());
         Some(Self { cx, text, desired, nodes })
     }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::desired::{Spec, conditions, packages};
-use crate::model::{Facts, Intent, NodeName, Observed, PendingQueries, Query, ReadError, Request, UnknownReason};
+use crate::model::{Facts, Intent, Memo, NodeName, Observed, PendingQueries, Query, ReadError, Request, UnknownReason};
 use crate::tools::node::{self, NodeFacts};
 
 /// The input of all planners: the spec, the request, and the query results so far. Reading a missing result does no
@@ -53,6 +53,11 @@ impl<'a> PlanContext<'a> {
         let value = Rc::new(derive(self));
         self.cache.borrow_mut().insert(TypeId::of::<T>(), Rc::<T>::clone(&value));
         value
+    }
+
+    /// Unlike [`Self::cached`], this cache lasts from one plan to the next.
+    pub(crate) fn memo(&self) -> &'a Memo {
+        self.facts.memo()
     }
 
     /// The operating system, packages and clock of `node`.

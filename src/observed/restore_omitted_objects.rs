@@ -49,10 +49,12 @@ impl<'a> OmittedObjects<'a> {
     pub(crate) fn observed(cx: &PlanContext<'a>) -> Self {
         let mut completion = CompletedSpec { spec: Cow::Borrowed(cx.spec), findings: Findings::default() };
         let cib = cib(cx);
-        let saved = cib.as_ref().and_then(|cib| SavedSpec::read(cib.saved_services()?));
+        let text = cib.as_ref().and_then(|cib| cib.saved_services()).map(str::to_owned);
+        let saved = cx.memo().call(|text: &Option<String>| SavedSpec::read(text.as_deref()?), text);
         // A spec without a cluster manager may share its nodes with one that has it.
-        let saved = saved.filter(|saved| cx.spec.has_manager() || saved.cluster.as_ref() == Some(&cx.spec.cluster));
-        let conflict = cib.zip(saved).and_then(|(cib, saved)| completion.add(&saved, &cib).err());
+        let saved = Option::as_ref(&saved)
+            .filter(|saved| cx.spec.has_manager() || saved.cluster.as_ref() == Some(&cx.spec.cluster));
+        let conflict = cib.zip(saved).and_then(|(cib, saved)| completion.add(saved, &cib).err());
         completion.mounts(cx);
         completion.volumes(cx);
         completion.peers(cx);

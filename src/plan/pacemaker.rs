@@ -23,6 +23,7 @@ mod tests;
 mod transaction;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::assert_sections_have_planners::HasPlanner;
 use super::maintenance;
@@ -99,17 +100,17 @@ fn request_without_pacemaker(cx: &PlanContext<'_>) -> Step {
 
 /// Plans Pacemaker's first configuration before Pacemaker runs. The steps run once it has started.
 fn configure_new(cx: &PlanContext<'_>, found: &mut Assessment) {
-    let config = desired_config(cx, None, found);
+    let config = Arc::new(desired_config(cx, None, found));
     let wait = wait_for_election(cx.spec).provisional_if(true);
     found.add_step(
         cx.spec.nodes.keys().fold(wait, |step, node| step.requires(conditions::member_joined(cx.spec, node))),
     );
-    let stages = Stage::split(cx, None, &Element::new("configuration"), &config, found);
+    let stages = Stage::split(cx, None, &Arc::new(Element::new("configuration")), &config, found);
     if stages.is_empty() {
         return found.met(conditions::pacemaker_configured(cx.spec));
     }
     let answering = cx.spec.nodes.keys().find(|node| cx.answers(node));
-    for stage in &stages {
+    for stage in stages.iter() {
         if let Some(node) = answering {
             check_fence_options::check_options(cx, node, &stage.changes, found);
         }
@@ -175,8 +176,9 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
         let candidate = pacemaker::candidate(current, &config);
         warn_of_frozen(&pacemaker::changes(&candidate, &unfrozen), &config.frozen, found);
     }
+    let config = Arc::new(config);
     let stages = Stage::split(cx, Some(pacemaker), current, &config, found);
-    for stage in &stages {
+    for stage in stages.iter() {
         check_fence_options::check_options(cx, &pacemaker.node, &stage.changes, found);
     }
     cluster.apply(&stages, found);

@@ -6,6 +6,7 @@
 //! by then, its changes are applied together with the service.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use crate::desired::conditions;
 use crate::model::{Condition, PacemakerConfig, ServiceName, Verb};
@@ -20,6 +21,8 @@ use crate::tools::xml::Element;
 pub(super) struct Stage {
     /// Pacemaker's configuration before this CIB transaction, as XML.
     pub(super) before: String,
+    /// The same as `candidate`, as XML.
+    pub(super) after: String,
     /// Pacemaker's configuration after this CIB transaction.
     pub(super) candidate: Element,
     /// The CIB objects that this transaction changes. Never empty.
@@ -30,6 +33,16 @@ pub(super) struct Stage {
     pub(super) is_second: bool,
     /// One "volume is usable" condition for each volume that the added services still wait for.
     pub(super) awaited_volumes: Vec<Condition>,
+}
+
+/// Everything that the CIB transactions depend on. It rarely changes from one plan to the next.
+#[derive(PartialEq, Eq)]
+struct SplitInput {
+    current: Arc<Element>,
+    config: Arc<PacemakerConfig>,
+    /// The services for the second transaction.
+    later: BTreeSet<ServiceName>,
+    awaited_volumes: Vec<Condition>,
 }
 
 impl Stage {
@@ -48,21 +61,27 @@ impl Stage {
     pub(super) fn split(
         cx: &PlanContext<'_>,
         pacemaker: Option<&PacemakerState>,
-        current: &Element,
-        config: &PacemakerConfig,
+        current: &Arc<Element>,
+        config: &Arc<PacemakerConfig>,
         found: &Assessment,
-    ) -> Vec<Self> {
+    ) -> Arc<Vec<Self>> {
         let later = later_services(cx, pacemaker, found);
+        let awaited_volumes = later.iter().flat_map(|service| awaited_volumes(cx, service, found)).collect();
+        let input = SplitInput { current: Arc::clone(current), config: Arc::clone(config), later, awaited_volumes };
+        cx.memo().call(Self::split_uncached, input)
+    }
+
+    fn split_uncached(SplitInput { current, config, later, awaited_volumes }: &SplitInput) -> Vec<Self> {
         let whole = pacemaker::candidate(current, config);
         if later.is_empty() {
             return Self::single(current, whole);
         }
-        let mut config = config.clone();
+        let mut config = PacemakerConfig::clone(config);
         config.services.retain(|group| !later.contains(&group.id));
         let first = pacemaker::candidate(current, &config);
-        let awaited_volumes = later.iter().flat_map(|service| awaited_volumes(cx, service, found)).collect();
+        let awaited_volumes = awaited_volumes.clone();
         let second = Self::between(&first, whole).map(|stage| Self { is_second: true, awaited_volumes, ..stage });
-        let first = Self::between(current, first).map(|stage| Self { postponed: later, ..stage });
+        let first = Self::between(current, first).map(|stage| Self { postponed: later.clone(), ..stage });
         first.into_iter().chain(second).collect()
     }
 
@@ -75,6 +94,7 @@ impl Stage {
         let changes = pacemaker::changes(before, &candidate);
         (!changes.is_empty()).then(|| Self {
             before: before.to_string(),
+            after: candidate.to_string(),
             changes,
             candidate,
             postponed: BTreeSet::new(),

@@ -32,7 +32,7 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
         [one] => format!("configure {} in Pacemaker", one.object),
         _ => format!("configure {} objects in Pacemaker", objects.len()),
     };
-    let command = pacemaker::push(&stage.candidate, epochs);
+    let command = pacemaker::push(&stage.after, epochs);
     let step = Step::run(&subjects::cib(cx.spec), stage.verb(), summary, place, command)
         .replacing(Some(stage.before.clone()))
         .in_lane(Lane::Cib)
@@ -133,7 +133,7 @@ impl RunningCluster<'_> {
             // The step waits for the election, which changes the state that a dry run would start from.
             return found.add_step(before_dry_run(step));
         }
-        match self.cx.query(&self.pacemaker.node, &pacemaker::dry_run(&stage.candidate)) {
+        match self.cx.query(&self.pacemaker.node, &pacemaker::dry_run(&stage.after)) {
             Observed::Known(trial) if trial.errors.is_empty() => {
                 let (risk, impact) = impact::predict(self, &stage.candidate, &trial.actions);
                 found.add_step(impact.into_iter().fold(step, |step, sentence| step.at_risk(risk, sentence)));

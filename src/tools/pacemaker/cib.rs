@@ -1,6 +1,7 @@
 //! Reads the CIB: its epochs, the configuration and the node attributes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use roxmltree::{Document, Node};
 
@@ -28,7 +29,7 @@ pub struct Cib {
     /// Whether the partition has quorum.
     pub quorate: bool,
     /// The CIB's `<configuration>` element: cluster properties, nodes, resources and constraints.
-    pub configuration: Element,
+    pub configuration: Arc<Element>,
     /// The attributes of each node. Transient attributes, which a reboot clears, override permanent ones.
     pub attributes: BTreeMap<String, BTreeMap<String, String>>,
 }
@@ -52,7 +53,7 @@ fn read_cib(output: &Output) -> Result<Cib, ReadError> {
             epoch: number("epoch")?,
             quorate: root.attribute("have-quorum") == Some("1"),
             configuration: configuration
-                .map(|node: Node<'_, '_>| Element::of(node))
+                .map(|node: Node<'_, '_>| Arc::new(Element::of(node)))
                 .ok_or_else(|| missing("configuration"))?,
             attributes: attributes(root),
         })

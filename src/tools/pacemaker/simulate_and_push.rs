@@ -3,7 +3,7 @@
 use super::{DEADLINE, check_status};
 use crate::model::{Command, Output, Program, Query, ReadError};
 use crate::tools::scripts;
-use crate::tools::xml::{self, Element};
+use crate::tools::xml;
 
 /// The result of a dry run with `crm_verify` and `crm_simulate`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,18 +41,16 @@ pub enum ActionKind {
 
 /// Tests a new CIB `configuration` with `crm_verify` and `crm_simulate`, without applying it.
 #[must_use]
-pub fn dry_run(configuration: &Element) -> Query<DryRun> {
+pub fn dry_run(configuration: &str) -> Query<DryRun> {
     let command = Command::reads(Program::Script(scripts::CHECK_CIB), [""; 0]).within(DEADLINE * 2);
-    Query { command: command.with_input(configuration.to_string()), read }
+    Query { command: command.with_input(configuration), read }
 }
 
 /// Applies `configuration`. This fails if the CIB no longer has these epochs, because somebody else has changed it.
 #[must_use]
-pub fn push(configuration: &Element, (admin_epoch, epoch): (u64, u64)) -> Command {
+pub fn push(configuration: &str, (admin_epoch, epoch): (u64, u64)) -> Command {
     let args = [admin_epoch.to_string(), epoch.to_string()];
-    Command::changes(Program::Script(scripts::PUSH_CIB), args)
-        .within(DEADLINE * 3)
-        .with_input(configuration.to_string())
+    Command::changes(Program::Script(scripts::PUSH_CIB), args).within(DEADLINE * 3).with_input(configuration)
 }
 
 fn read(output: &Output) -> Result<DryRun, ReadError> {

@@ -176,7 +176,7 @@ fn a_new_service_gets_its_initial_role_and_keeps_later_changes() {
             admin_epoch: 0,
             epoch: 1,
             quorate: true,
-            configuration: configuration.clone(),
+            configuration: configuration.clone().into(),
             attributes: BTreeMap::new(),
         };
         cib.meta("service01", "target-role").map(str::to_owned)
@@ -242,7 +242,7 @@ fn a_service_is_frozen_by_any_spelling_of_a_boolean() {
     for (name, value, is_frozen) in
         [("maintenance", "on", true), ("is-managed", "No", true), ("maintenance", "0", false)]
     {
-        cib.configuration = edited_by_hand(Some((name, value)));
+        cib.configuration = edited_by_hand(Some((name, value))).into();
         assert_eq!(cib.is_frozen("service01"), is_frozen, "{name}={value}");
     }
 }
