@@ -19,7 +19,19 @@ pub struct PlanContext<'a> {
     unanswered: RefCell<PendingQueries>,
     drained: Query<bool>,
     node_facts: Query<NodeFacts>,
+    /// The results of `drained` and `node_facts`, which planners read many times for each node.
+    drained_by_node: ResultsByNode<bool>,
+    facts_by_node: ResultsByNode<NodeFacts>,
     cache: RefCell<BTreeMap<TypeId, Rc<dyn Any>>>,
+}
+
+/// The results of one query on the nodes for which a planner has read it.
+struct ResultsByNode<T>(RefCell<BTreeMap<NodeName, Observed<T>>>);
+
+impl<T> ResultsByNode<T> {
+    fn get_or_query(&self, node: &NodeName, query: impl FnOnce() -> Observed<T>) -> Observed<T> {
+        self.0.borrow_mut().entry(node.clone()).or_insert_with(query).clone()
+    }
 }
 
 impl<'a> PlanContext<'a> {
@@ -32,6 +44,8 @@ impl<'a> PlanContext<'a> {
             unanswered: RefCell::default(),
             drained: node::drained(),
             node_facts: node::facts(&packages::candidates(spec)),
+            drained_by_node: ResultsByNode(RefCell::default()),
+            facts_by_node: ResultsByNode(RefCell::default()),
             cache: RefCell::default(),
         }
     }
@@ -62,7 +76,7 @@ impl<'a> PlanContext<'a> {
 
     /// The operating system, packages and clock of `node`.
     pub(crate) fn node_facts(&self, node: &NodeName) -> Observed<NodeFacts> {
-        self.query(node, &self.node_facts)
+        self.facts_by_node.get_or_query(node, || self.query(node, &self.node_facts))
     }
 
     /// When `node` answered [`Self::node_facts`], by the operator's clock.
@@ -78,7 +92,7 @@ impl<'a> PlanContext<'a> {
         if self.intent.request.as_ref().is_some_and(|request| request.uses_answers_of(node)) {
             return self.query_even_if_drained(node, query);
         }
-        match self.query_even_if_drained(node, &self.drained) {
+        match self.drained(node) {
             Observed::Known(drained) if *drained => Observed::Unknown(UnknownReason::Drained(node.clone())),
             // It is unknown whether the node is drained, and unknown does not mean "no".
             Observed::Unknown(why) if why != UnknownReason::NotAsked => Observed::Unknown(why),
@@ -119,9 +133,13 @@ impl<'a> PlanContext<'a> {
         is_answered
     }
 
+    fn drained(&self, node: &NodeName) -> Observed<bool> {
+        self.drained_by_node.get_or_query(node, || self.query_even_if_drained(node, &self.drained))
+    }
+
     /// Whether `node` is drained. `None` if that is unknown.
     pub(crate) fn is_drained(&self, node: &NodeName) -> Option<bool> {
-        self.query_even_if_drained(node, &self.drained).known().copied()
+        self.drained(node).known().copied()
     }
 
     /// Whether the request is to replace `node`: it is then a new machine that takes the place of a lost one.

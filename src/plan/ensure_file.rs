@@ -15,7 +15,7 @@ pub(super) fn ensure_text(
     found: &mut Assessment,
 ) {
     let seen = cx.query(node, &tools::node::text_of(path));
-    let step = compare((path, node), &seen, text, write(path, text), found);
+    let step = compare((path, node), &seen, text, write, found);
     found.steps.extend(step);
 }
 
@@ -25,7 +25,7 @@ pub(super) fn compare(
     (path, node): (&str, &NodeName),
     seen: &Observed<Option<String>>,
     text: &str,
-    write: Command,
+    write: fn(&str, &str) -> Command,
     found: &mut Assessment,
 ) -> Option<Step> {
     let seen = match seen {
@@ -46,7 +46,7 @@ pub(super) fn compare(
         None => Difference::new(path, "current version"),
     };
     let summary = format!("write {path} on {node}");
-    let step = Step::run(&subjects::file(path, node), Verb::Write, summary, Place::On(node.clone()), write);
+    let step = Step::run(&subjects::file(path, node), Verb::Write, summary, Place::On(node.clone()), write(path, text));
     let step = step.replacing((**seen).clone());
     Some(step.because(why).provides(conditions::file_written(path, node)))
 }

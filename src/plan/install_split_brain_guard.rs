@@ -40,7 +40,7 @@ impl Planner for SplitBrainGuard {
             ensure_file::ensure_text(cx, (SCRIPT_FILE, name), split_brain_guard_unit::script(), node::write, found);
             // Without the script, the unit would keep glusterd from starting.
             let unit = cx.query(name, &node::text_of(UNIT_FILE));
-            let unit = ensure_file::compare((UNIT_FILE, name), &unit, &text, node::write(UNIT_FILE, &text), found);
+            let unit = ensure_file::compare((UNIT_FILE, name), &unit, &text, node::write, found);
             let is_written = unit.is_some();
             found.steps.extend(unit.map(|step| step.requires(conditions::file_written(SCRIPT_FILE, name))));
             found.steps.extend(reload_systemd(cx, name, is_written));

@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
+use std::iter::repeat_n;
 
 use roxmltree::Document;
 
@@ -140,7 +141,8 @@ impl Element {
     }
 
     fn write(&self, f: &mut fmt::Formatter<'_>, depth: usize) -> fmt::Result {
-        write!(f, "{:depth$}<{}", "", self.name, depth = depth * 2)?;
+        let indent = || repeat_n("  ", depth);
+        indent().chain(["<", &self.name]).try_for_each(|part| f.write_str(part))?;
         for (name, value) in &self.attributes {
             [" ", name, "=\"", &escaped(value), "\""].into_iter().try_for_each(|part| f.write_str(part))?;
         }
@@ -151,7 +153,7 @@ impl Element {
         for child in &self.children {
             child.write(f, depth + 1)?;
         }
-        writeln!(f, "{:depth$}</{}>", "", self.name, depth = depth * 2)
+        indent().chain(["</", &self.name, ">\n"]).try_for_each(|part| f.write_str(part))
     }
 }
 

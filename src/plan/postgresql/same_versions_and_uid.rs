@@ -35,6 +35,9 @@ fn different<'a>(what: &str, of: impl Iterator<Item = (&'a NodeName, Option<Stri
             values.entry(value).or_default().push(node.as_str());
         }
     }
-    let list: Vec<String> = values.iter().map(|(value, nodes)| format!("{value} on {}", nodes.join(", "))).collect();
-    (list.len() > 1).then(|| format!("{what} differs: {}", list.join("; ")))
+    (values.len() > 1).then(|| {
+        let list: Vec<String> =
+            values.iter().map(|(value, nodes)| format!("{value} on {}", nodes.join(", "))).collect();
+        format!("{what} differs: {}", list.join("; "))
+    })
 }

@@ -18,12 +18,11 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
         let seen = texts.each_ref().map(|(path, _)| database.cx.query(name, &node::text_of(path)));
         let Some(programs) = database.programs(name) else { continue };
         let server = database.server(name);
-        let old = seen[0].known().and_then(Option::as_deref);
+        let old = seen[0].known().and_then(Option::as_deref).filter(|old| *old != texts[0].1);
         let settings = old.map(|old| postgresql::setting_changes(old, &texts[0].1)).unwrap_or_default();
         let mut differ = false;
         for ((path, text), seen) in texts.iter().zip(&seen) {
-            let Some(mut step) = ensure_file::compare((path, name), seen, text, postgresql::write(path, text), found)
-            else {
+            let Some(mut step) = ensure_file::compare((path, name), seen, text, postgresql::write, found) else {
                 continue;
             };
             differ = true;

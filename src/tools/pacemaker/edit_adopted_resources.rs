@@ -16,7 +16,7 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The CIB element of an adopted (pre-existing) fence device, updated to match the spec. `None` if it is not adopted.
 pub(super) fn fencer(live: &Element, device: &Fencer) -> Option<Element> {
-    let mut new = existing(live, &device.id).filter(|_| device.adopted)?;
+    let mut new = existing(live, &device.id).filter(|_| device.adopted)?.clone();
     new.attributes.insert("type".to_owned(), device.agent.clone());
     set_parameters(&mut new, &device.parameters);
     Some(new)
@@ -24,7 +24,7 @@ pub(super) fn fencer(live: &Element, device: &Fencer) -> Option<Element> {
 
 /// The CIB element of an adopted (pre-existing) resource group, updated to match the spec. `None` if it is not adopted.
 pub(super) fn group(live: &Element, group: &DesiredGroup) -> Option<Element> {
-    let mut new = existing(live, group.id.as_str()).filter(|_| group.adopted)?;
+    let mut new = existing(live, group.id.as_str()).filter(|_| group.adopted)?.clone();
     let id = group.id.as_str();
     let role = group.role.filter(|role| meta(&new, "target-role").unwrap_or(Role::Started.word()) != role.word());
     let changed = group.meta.iter().filter(|(name, value)| !is_same_meta(name, meta(&new, name), value));
@@ -42,8 +42,8 @@ pub(super) fn group(live: &Element, group: &DesiredGroup) -> Option<Element> {
     Some(new)
 }
 
-fn existing(live: &Element, id: &str) -> Option<Element> {
-    live.child("resources")?.children.iter().find(|resource| resource.id() == id).cloned()
+fn existing<'a>(live: &'a Element, id: &str) -> Option<&'a Element> {
+    live.child("resources")?.children.iter().find(|resource| resource.id() == id)
 }
 
 /// Applies the spec to one resource of an adopted group. `was_disabling` is whether the group currently has
@@ -276,7 +276,7 @@ fn stickiness(configuration: &Element, group: &str) -> Option<i64> {
     let element = existing(configuration, group)?;
     let defaults = configuration.child("rsc_defaults").into_iter().flat_map(|all| &all.children);
     let default = || defaults.into_iter().find_map(|set| nvpair(set, "resource-stickiness"));
-    let own = match meta(&element, "resource-stickiness").or_else(default).and_then(score) {
+    let own = match meta(element, "resource-stickiness").or_else(default).and_then(score) {
         Some(Score::Always) => return None,
         Some(Score::Points(points)) => i64::from(points),
         Some(Score::Never) | None => 0,

@@ -54,9 +54,9 @@ fn unfrozen_services(config: &PacemakerConfig) -> impl Iterator<Item = &DesiredG
     config.services.iter().filter(|group| !is_frozen(config, group.id.as_str()))
 }
 
-/// Copies of the objects in a section of the configuration, such as `resources`.
-fn objects_in(live: &Element, section: &str) -> impl Iterator<Item = Element> {
-    live.child(section).into_iter().flat_map(|section| &section.children).cloned()
+/// The objects in a section of the configuration, such as `resources`.
+fn objects_in<'a>(live: &'a Element, section: &str) -> impl Iterator<Item = &'a Element> {
+    live.child(section).into_iter().flat_map(|section| &section.children)
 }
 
 /// The CIB elements of the managed fence devices, monitoring clones and services. Services under `service freeze` are
@@ -71,7 +71,7 @@ fn desired_resources(live: &Element, config: &PacemakerConfig) -> Vec<Element> {
             edit_adopted_resources::group(live, group)
                 .unwrap_or_else(|| self::group(group, find(live, group.id.as_str())))
         }))
-        .chain(objects_in(live, "resources").filter(|resource| is_frozen(config, resource.id())))
+        .chain(objects_in(live, "resources").filter(|resource| is_frozen(config, resource.id())).cloned())
         .collect()
 }
 
@@ -106,8 +106,7 @@ fn replace_constraints(
         .iter()
         .flat_map(|group| gates(group))
         .chain(placing.iter().flat_map(|group| constraints(group)))
-        .chain(locations)
-        .chain(kept)
+        .chain(locations.chain(kept).cloned())
         .collect();
     // The node scores of the spec replace other preferences of an adopted service.
     section.children.retain(|constraint| {
