@@ -1,5 +1,6 @@
 //! Advances the simulated time, and with it self-heals, boots, restarts and the synchronization of glusterds.
 
+use super::disk_state::Directory;
 use super::node_state::{Active, BrickRef, Power, STARTED, Volume};
 use super::world::{PeerConnection, World};
 use super::{glusterd_start_guard, outage_logs, systemd};
@@ -133,7 +134,7 @@ fn start_brick(world: &mut World, name: &NodeName, volume_id: &str, path: &str) 
     let port = 49_152 + u16::try_from(world.next_random() % 11_000).unwrap_or(0);
     let Some(node) = world.nodes.get_mut(name) else { return };
     let pid = node.new_pid();
-    let has_id = |directory: &&mut super::disk_state::Directory| directory.volume_id.as_deref() == Some(volume_id);
+    let has_id = |directory: &&mut Directory| directory.volume_id.as_deref() == Some(volume_id);
     if let Some(directory) = node.directory_mut(path).filter(has_id) {
         directory.indexed = true;
         directory.process.get_or_insert(super::disk_state::Process { pid, port, hangs: false });
@@ -142,6 +143,9 @@ fn start_brick(world: &mut World, name: &NodeName, volume_id: &str, path: &str) 
 
 /// Starts the full self-heal crawl of each new brick for which it is due.
 fn start_full_crawls(world: &mut World) {
+    if !any_directory(world, |directory| directory.crawl_ms.is_some()) {
+        return;
+    }
     let now = world.clock_ms;
     for volume in known_volumes(world) {
         for set in volume.bricks.chunks(volume.set_size()) {
@@ -170,6 +174,9 @@ fn mark_all_pending(world: &mut World, set: &[BrickRef], new: &BrickRef) {
 
 /// Heals up to `entries` from each brick to each other brick of its set, if both are up.
 fn heal(world: &mut World, entries: u64) {
+    if !any_directory(world, |directory| !directory.blames.is_empty()) {
+        return;
+    }
     for volume in known_volumes(world).into_iter().filter(Volume::started) {
         let left_behind = world.left_behind.get(&volume.name).copied().unwrap_or_default();
         for set in volume.bricks.chunks(volume.set_size()) {
@@ -231,6 +238,12 @@ pub(crate) fn heals_now(world: &World, source: &BrickRef, target: &BrickRef) -> 
     healing.then_some((source_directory.files, pending))
 }
 
+/// Whether any node has a directory that `matches`. This is much faster than visiting the bricks of all volumes.
+fn any_directory(world: &World, matches: fn(&Directory) -> bool) -> bool {
+    let filesystems = world.nodes.values().flat_map(|node| node.devices.values().flatten().chain([&node.root]));
+    filesystems.flat_map(|filesystem| filesystem.directories.values()).any(matches)
+}
+
 /// The newest configuration of every volume.
 fn known_volumes(world: &World) -> Vec<Volume> {
     let mut found: Vec<&Volume> = Vec::new();
@@ -245,7 +258,7 @@ fn known_volumes(world: &World) -> Vec<Volume> {
 }
 
 /// Changes the directory of a brick, if it exists.
-pub(crate) fn on_brick(world: &mut World, brick: &BrickRef, change: impl FnOnce(&mut super::disk_state::Directory)) {
+pub(crate) fn on_brick(world: &mut World, brick: &BrickRef, change: impl FnOnce(&mut Directory)) {
     let Some(node) = world.node_with(&brick.uuid).cloned() else { return };
     if let Some(directory) = world.nodes.get_mut(&node).and_then(|node| node.directory_mut(&brick.path)) {
         change(directory);

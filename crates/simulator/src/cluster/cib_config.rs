@@ -244,7 +244,7 @@ fn configured_node(node: &Element) -> Option<(NodeName, ConfiguredNode)> {
 fn resource(element: &Element) -> Option<CibResource> {
     let (meta, id) = (nvpairs(element, "meta_attributes"), element.id().to_owned());
     let (group, clone) = (element.name == "group", element.name == "clone");
-    let members: Vec<CibPrimitive> = match element.name.as_str() {
+    let members: Vec<CibPrimitive> = match element.name.as_ref() {
         "primitive" => vec![primitive(element, &BTreeMap::new())],
         "group" => element.children_named("primitive").map(|member| primitive(member, &meta)).collect(),
         // Only clones of a primitive are simulated, and no bundles.
@@ -293,7 +293,7 @@ fn location(element: &Element) -> Option<Location> {
 
 /// Whether a location rule matches a node.
 fn rule_matches(rule: &Element, node: &NodeName, attributes: &BTreeMap<String, String>) -> bool {
-    let mut parts = rule.children.iter().map(|part| match part.name.as_str() {
+    let mut parts = rule.children.iter().map(|part| match part.name.as_ref() {
         "rule" => rule_matches(part, node, attributes),
         _ => expression_matches(part, node, attributes),
     });

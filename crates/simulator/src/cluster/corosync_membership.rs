@@ -18,8 +18,8 @@ pub const KEY: &str = "/etc/corosync/authkey";
 /// How long two partitions need to merge. Measured: 1 to 2 s.
 const MERGE_MS: u64 = 1500;
 
-/// For each node in a node list, the network of each of its links.
-type Links<'a> = BTreeMap<&'a NodeName, Vec<Option<usize>>>;
+/// For each node in a node list, the entry with the addresses of its links.
+type Links<'a> = BTreeMap<&'a NodeName, &'a NodeEntry>;
 
 /// Starts Corosync. Returns false if its configuration or key is missing or invalid.
 pub(in super::super) fn start_corosync(world: &mut World, at: &NodeName) -> bool {
@@ -94,7 +94,10 @@ fn receives_over(
         return false;
     };
     let reaches = |from, to, links: &Links<'_>| {
-        links.get(to).is_some_and(|networks| networks.iter().any(|network| world.reaches_over(from, to, *network)))
+        // Without a cut, the network does not matter, and finding it is slow.
+        let works =
+            |address: &String| world.cuts.is_empty() || world.reaches_over(from, to, world.network_of(from, address));
+        links.get(to).is_some_and(|entry| entry.addresses.values().any(works))
     };
     corosync_a.key == corosync_b.key && reaches(a, b, links_of_a) && reaches(b, a, links_of_b)
 }
@@ -102,9 +105,9 @@ fn receives_over(
 /// The Corosync links from node `at` to each node in its active node list. Empty if the list omits `at` itself.
 fn links<'w>(world: &'w World, at: &NodeName) -> Links<'w> {
     let entries = running_daemon(world, at).map_or(&[][..], |corosync| corosync.conf.nodes());
-    let node_links = |entry: &NodeEntry| {
+    let node_links = |entry: &'w NodeEntry| {
         let node = entry.addresses.values().find_map(|address| world.node_called(at, address))?;
-        Some((node, entry.addresses.values().map(|address| world.network_of(at, address)).collect()))
+        Some((node, entry))
     };
     let links: Links<'_> = entries.iter().filter_map(node_links).collect();
     if links.contains_key(at) { links } else { Links::new() }

@@ -15,7 +15,7 @@ pub fn simulate(cib: &CibCopy, quorate: bool, dc: Option<&NodeName>, now_ms: u64
     let mut cluster = ClusterState::from_cib(cib, &config, quorate, now_ms);
     let fenced = scheduler::to_fence(&config, &cluster);
     let placements = scheduler::place_resources(&config, &cluster);
-    let status_element = |name: &str, cluster: &ClusterState| {
+    let status_element = |name: &'static str, cluster: &ClusterState| {
         let parts = std::iter::once(crm_mon::nodes(cluster, dc)).chain(crm_mon::resources(&config, cluster));
         Element::new(name).with_children(parts)
     };

@@ -154,18 +154,18 @@ fn without_changing_values(text: &str) -> String {
     ];
     fn hide_changing_values(element: &mut Element) {
         for (name, value) in &mut element.attributes {
-            if CHANGING.contains(&name.as_str()) && !value.is_empty() {
+            if CHANGING.contains(&name.as_ref()) && !value.is_empty() {
                 "...".clone_into(value);
             }
         }
         element.children.iter_mut().for_each(hide_changing_values);
         // It is random which of two nodes becomes DC if they start together.
         if element.name == "current_dc" {
-            element.attributes.retain(|(name, _)| !matches!(name.as_str(), "name" | "id"));
+            element.attributes.retain(|(name, _)| !matches!(name.as_ref(), "name" | "id"));
         }
         element.attributes.retain(|(name, _)| name != "is_dc");
         // On a real node, the order of the history depends on when each resource was added.
-        if matches!(element.name.as_str(), "node") {
+        if matches!(element.name.as_ref(), "node") {
             element.children.sort_by(|a, b| a.id().cmp(b.id()));
         }
         element.children.retain(|child| child.name != "node_history");

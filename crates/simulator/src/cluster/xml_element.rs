@@ -9,11 +9,14 @@ use std::iter::repeat_n;
 
 use serde::{Deserialize, Serialize};
 
+/// The name of an element or attribute. Only parsed names are allocated.
+type Name = Cow<'static, str>;
+
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Element {
-    pub name: String,
+    pub name: Name,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub attributes: Vec<(String, String)>,
+    pub attributes: Vec<(Name, String)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub children: Vec<Element>,
     /// The element's text content. Only for output: [`Element::parse`] ignores text.
@@ -23,24 +26,24 @@ pub struct Element {
 
 impl Element {
     #[must_use]
-    pub fn new(name: &str) -> Self {
-        Self { name: name.to_owned(), ..Self::default() }
+    pub fn new(name: &'static str) -> Self {
+        Self { name: name.into(), ..Self::default() }
     }
 
     #[must_use]
-    pub fn text(name: &str, text: &str) -> Self {
+    pub fn text(name: &'static str, text: &str) -> Self {
         Self { text: Some(text.to_owned()), ..Self::new(name) }
     }
 
     #[must_use]
     #[allow(clippy::needless_pass_by_value, reason = "callers pass temporary values")]
-    pub fn with(mut self, name: &str, value: impl Display) -> Self {
-        self.attributes.push((name.to_owned(), value.to_string()));
+    pub fn with(mut self, name: &'static str, value: impl Display) -> Self {
+        self.attributes.push((name.into(), value.to_string()));
         self
     }
 
     #[must_use]
-    pub fn with_optional(self, name: &str, value: Option<impl Display>) -> Self {
+    pub fn with_optional(self, name: &'static str, value: Option<impl Display>) -> Self {
         match value {
             Some(value) => self.with(name, value),
             None => self,
@@ -74,7 +77,7 @@ impl Element {
     }
 
     /// The first child with this name, which is added if there is none.
-    pub fn child_mut(&mut self, name: &str) -> &mut Self {
+    pub fn child_mut(&mut self, name: &'static str) -> &mut Self {
         let place = self.children.iter().position(|child| child.name == name).unwrap_or_else(|| {
             self.children.push(Self::new(name));
             self.children.len() - 1
@@ -101,8 +104,8 @@ impl Element {
 
     fn from_node(node: roxmltree::Node<'_, '_>) -> Self {
         Self {
-            name: node.tag_name().name().to_owned(),
-            attributes: node.attributes().map(|at| (at.name().to_owned(), at.value().to_owned())).collect(),
+            name: node.tag_name().name().to_owned().into(),
+            attributes: node.attributes().map(|at| (at.name().to_owned().into(), at.value().to_owned())).collect(),
             children: node.children().filter(roxmltree::Node::is_element).map(Self::from_node).collect(),
             text: None,
         }

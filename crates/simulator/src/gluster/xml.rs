@@ -1,6 +1,6 @@
 //! Writes the XML output of `gluster --xml`.
 
-use std::fmt::Display;
+use std::fmt::{Display, Write};
 
 use crate::Output;
 
@@ -29,17 +29,17 @@ impl Xml {
     pub fn element_with(&mut self, name: &str, attributes: &str, write_children: impl FnOnce(&mut Self)) {
         self.indent();
         let start = self.text.len();
-        self.text += &["<", name, attributes, ">\n"].concat();
+        self.text.extend(["<", name, attributes, ">\n"]);
         let content_start = self.text.len();
         self.depth += 1;
         write_children(self);
         self.depth -= 1;
         if self.text.len() == content_start {
             self.text.truncate(start);
-            self.text += &["<", name, attributes, "/>\n"].concat();
+            self.text.extend(["<", name, attributes, "/>\n"]);
         } else {
             self.indent();
-            self.text += &["</", name, ">\n"].concat();
+            self.text.extend(["</", name, ">\n"]);
         }
     }
 
@@ -50,11 +50,19 @@ impl Xml {
 
     /// Writes an element with attributes that contains only text.
     pub fn leaf_with(&mut self, name: &str, attributes: &str, value: impl Display) {
-        let value = escape(&value.to_string());
-        if value.is_empty() {
-            self.line(&format!("<{name}{attributes}/>"));
+        self.indent();
+        self.text.extend(["<", name, attributes, ">"]);
+        let start = self.text.len();
+        _ = write!(self.text, "{value}");
+        if self.text[start..].bytes().any(|byte| matches!(byte, b'&' | b'<' | b'>')) {
+            let value = self.text.split_off(start);
+            self.text += &escape(&value);
+        }
+        if self.text.len() == start {
+            self.text.pop();
+            self.text += "/>\n";
         } else {
-            self.line(&format!("<{name}{attributes}>{value}</{name}>"));
+            self.text.extend(["</", name, ">\n"]);
         }
     }
 
