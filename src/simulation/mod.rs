@@ -41,23 +41,17 @@ fn node<Name: TryFrom<String>>(name: &str) -> Name {
 #[test]
 fn apply_converges_after_random_faults() {
     check_seeds(20, "apply_converges_after_random_faults", |seed| {
-        let scenario = Scenario::random(seed);
-        harness::with_paused_clock(async {
-            let undisturbed = scenario.converge(&Interference::None).await?;
-            scenario.converges_after_random_faults(seed, &undisturbed).await
-        })
+        let (scenario, undisturbed) = Scenario::random_and_undisturbed(seed)?;
+        harness::with_paused_clock(scenario.converges_after_random_faults(seed, &undisturbed))
     });
 }
 
 #[test]
 fn running_every_command_twice_gives_the_same_cluster() {
     check_seeds(10, "running_every_command_twice_gives_the_same_cluster", |seed| {
-        let scenario = Scenario::random(seed);
-        harness::with_paused_clock(async {
-            let once = scenario.converge(&Interference::None).await?;
-            let twice = scenario.converge(&Interference::RunTwice).await?;
-            scenario.expect_same_result(&once, &twice)
-        })
+        let (scenario, once) = Scenario::random_and_undisturbed(seed)?;
+        let twice = harness::with_paused_clock(scenario.converge(&Interference::RunTwice))?;
+        scenario.expect_same_result(&once, &twice)
     });
 }
 
@@ -83,7 +77,7 @@ fn a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_fau
 fn the_first_plan_contains_every_step_to_create_a_cluster() {
     check_seeds(10, "the_first_plan_contains_every_step_to_create_a_cluster", |seed| {
         let scenario = if seed.is_multiple_of(2) { Scenario::with_pacemaker(seed) } else { Scenario::small(seed) };
-        harness::with_paused_clock(scenario.first_plan_is_complete())
+        scenario.first_plan_is_complete()
     });
 }
 
@@ -115,11 +109,8 @@ fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
 #[test]
 fn two_operators_never_change_the_cluster_at_the_same_time() {
     check_seeds(10, "two_operators_never_change_the_cluster_at_the_same_time", |seed| {
-        let scenario = Scenario::random(seed);
-        harness::with_paused_clock(async {
-            let alone = scenario.converge(&Interference::None).await?;
-            scenario.converges_with_a_second_operator(seed, &alone).await
-        })
+        let (scenario, alone) = Scenario::random_and_undisturbed(seed)?;
+        harness::with_paused_clock(scenario.converges_with_a_second_operator(seed, &alone))
     });
 }
 
@@ -133,11 +124,14 @@ fn applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last
 #[test]
 fn a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps() {
     check_seeds(10, "a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps", |seed| {
-        let scenario = if seed.is_multiple_of(2) { Scenario::random(seed) } else { Scenario::damaged(seed) };
-        harness::with_paused_clock(async {
-            let undisturbed = scenario.converge(&Interference::None).await?;
-            scenario.blocks_only_dependent_steps(seed, &undisturbed).await
-        })
+        let (scenario, undisturbed) = if seed.is_multiple_of(2) {
+            Scenario::random_and_undisturbed(seed)?
+        } else {
+            let scenario = Scenario::damaged(seed);
+            let undisturbed = harness::with_paused_clock(scenario.converge(&Interference::None))?;
+            (scenario, undisturbed.into())
+        };
+        harness::with_paused_clock(scenario.blocks_only_dependent_steps(seed, &undisturbed))
     });
 }
 

@@ -1,6 +1,7 @@
 //! Runs scenarios, each a spec with the initial state of its cluster, and compares the results of different runs.
 
 mod pacemaker_scenarios;
+mod shared_results;
 mod single_faults;
 
 use std::collections::BTreeSet;
@@ -10,7 +11,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::compare_clusters::{self, NormalizedState, diff, normalize};
-use super::harness::{ApplyOptions, Interference, RecordingTransport, WorldClock, apply};
+use super::harness::{ApplyOptions, Interference, RecordingTransport, WorldClock, apply, with_paused_clock};
 use super::seeds::Rng;
 use super::{cluster_gen, command_safety, spec_gen};
 use crate::desired::{Hosts, Spec, VolumeState};
@@ -19,6 +20,7 @@ use crate::plan;
 use crate::run::observe::observe;
 use crate::transport::simulated::{Fault, Node, Schedule, Simulated, TraceEntry, World};
 pub use pacemaker_scenarios::NewCluster;
+use shared_results::SharedResults;
 pub use single_faults::SingleFault;
 
 /// The most `apply` runs with injected faults that a test makes before its final, fault-free run.
@@ -326,8 +328,14 @@ impl Scenario {
         self.expect_same_result(alone, &RunSummary { risky_changes: alone.risky_changes.clone(), ..summary })
     }
 
-    /// Checks that `apply` converges when it may run only the steps of the first plan.
-    pub async fn first_plan_is_complete(&self) -> Result<(), String> {
+    /// Checks that `apply` creates the cluster when it may run only the steps of the first plan. The machines must be
+    /// blank, so that the result depends only on the spec, which many seeds share.
+    pub fn first_plan_is_complete(&self) -> Result<(), String> {
+        static RESULTS: SharedResults<String, Result<(), String>> = SharedResults::new();
+        RESULTS.get_or_run(format!("{:?}", self.spec), || with_paused_clock(self.apply_only_first_plan()))
+    }
+
+    async fn apply_only_first_plan(&self) -> Result<(), String> {
         let sim = self.simulate();
         let intent = Intent { allow: self.allow.clone(), ..Intent::default() };
         let transport = RecordingTransport::new(&sim, &self.spec);

@@ -1,10 +1,9 @@
 //! Scenarios with Pacemaker: new clusters, and clusters that were created from an earlier spec and damaged since.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use super::{RunSummary, Scenario};
+use super::{RunSummary, Scenario, SharedResults};
 use crate::desired::{Resource, Spec};
 use crate::model::{Allow, Verdict};
 use crate::simulation::cluster_gen;
@@ -78,9 +77,6 @@ pub struct NewCluster {
     world: World,
 }
 
-/// A cache of created clusters by spec template and node count, because many seeds need the same cluster.
-type NewClusters = BTreeMap<(SpecTemplate, usize), Arc<OnceLock<Result<Arc<NewCluster>, String>>>>;
-
 impl NewCluster {
     pub fn random(seed: u64) -> Result<Arc<Self>, String> {
         let template = SpecTemplate::random(&mut Rng::new(seed), Edit::None);
@@ -90,10 +86,8 @@ impl NewCluster {
     /// Creates a cluster, unless another seed has created it before. There are machines for all nodes of `later`, which
     /// will be applied next.
     fn create(template: &SpecTemplate, later: &Spec) -> Result<Arc<Self>, String> {
-        static CLUSTERS: Mutex<NewClusters> = Mutex::new(NewClusters::new());
-        let mut clusters = CLUSTERS.lock().expect("no thread panics while it holds the lock");
-        let cluster = Arc::clone(clusters.entry((template.clone(), later.nodes.len())).or_default());
-        drop(clusters);
+        // Many seeds need the same cluster.
+        static CLUSTERS: SharedResults<(SpecTemplate, usize), Result<Arc<NewCluster>, String>> = SharedResults::new();
         let create = || {
             let spec = template.spec();
             let world = cluster_gen::blank([&spec, later]);
@@ -104,6 +98,6 @@ impl NewCluster {
             }
             Ok(Arc::new(Self { scenario, summary, world }))
         };
-        cluster.get_or_init(create).clone()
+        CLUSTERS.get_or_run((template.clone(), later.nodes.len()), create)
     }
 }
