@@ -18,6 +18,7 @@ mod limit_changes_to_adopted;
 mod recover_from_one_replica;
 mod requests;
 mod running_cluster_context;
+#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests;
 mod transaction;

@@ -329,6 +329,7 @@ fn disconnected(peer: &PeerStatus) -> &str {
     if peer.connected { &peer.state } else { "disconnected" }
 }
 
+#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests {
     use super::*;

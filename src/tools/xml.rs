@@ -185,6 +185,7 @@ fn escaped(value: &str) -> Cow<'_, str> {
     text.into()
 }
 
+#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -269,5 +269,6 @@ fn call(index: usize, command: &Command, function: &str) -> String {
     }
 }
 
+#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests;

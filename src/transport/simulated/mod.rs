@@ -9,6 +9,7 @@
 
 mod fault_schedule;
 
+#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests;
 
