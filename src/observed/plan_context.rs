@@ -26,10 +26,14 @@ pub struct PlanContext<'a> {
 }
 
 /// The results of one query on the nodes for which a planner has read it.
-struct ResultsByNode<T>(RefCell<BTreeMap<NodeName, Observed<T>>>);
+pub(super) struct ResultsByNode<T>(RefCell<BTreeMap<NodeName, Observed<T>>>);
 
 impl<T> ResultsByNode<T> {
-    fn get_or_query(&self, node: &NodeName, query: impl FnOnce() -> Observed<T>) -> Observed<T> {
+    pub(super) fn new() -> Self {
+        Self(RefCell::default())
+    }
+
+    pub(super) fn get_or_query(&self, node: &NodeName, query: impl FnOnce() -> Observed<T>) -> Observed<T> {
         self.0.borrow_mut().entry(node.clone()).or_insert_with(query).clone()
     }
 }
@@ -44,8 +48,8 @@ impl<'a> PlanContext<'a> {
             unanswered: RefCell::default(),
             drained: node::drained(),
             node_facts: node::facts(&packages::candidates(spec)),
-            drained_by_node: ResultsByNode(RefCell::default()),
-            facts_by_node: ResultsByNode(RefCell::default()),
+            drained_by_node: ResultsByNode::new(),
+            facts_by_node: ResultsByNode::new(),
             cache: RefCell::default(),
         }
     }

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanContext;
+use super::plan_context::ResultsByNode;
 use crate::desired::{Spec, database_lookups};
 use crate::model::{NodeName, Observed, Query};
 use crate::tools::systemd::{self, Unit};
@@ -26,20 +27,14 @@ const POSTGRESQL_INSTANCES: &str = "postgresql@*.service";
 pub(crate) type Units = Observed<BTreeMap<String, Unit>>;
 
 pub(crate) fn by_node<'a>(cx: &PlanContext<'a>) -> BTreeMap<&'a NodeName, Units> {
-    let mut names: BTreeMap<&NodeName, BTreeSet<String>> =
-        cx.spec.nodes.keys().map(|node| (node, BTreeSet::new())).collect();
-    for mount in cx.spec.mounts.values() {
-        let unit = systemd::mount_unit_name(&mount.path);
-        for node in mount.on(cx.spec) {
-            names.entry(node).or_default().insert(unit.clone());
-        }
-    }
-    names.into_iter().map(|(node, mounts)| (node, cx.query(node, &query(cx.spec, &mounts)))).collect()
+    cx.spec.nodes.keys().map(|node| (node, of_node(cx, node))).collect()
 }
 
 pub(crate) fn of_node(cx: &PlanContext<'_>, node: &NodeName) -> Units {
-    let here = cx.spec.mounts.values().filter(|mount| mount.is_on(node));
-    cx.query(node, &query(cx.spec, &here.map(|mount| systemd::mount_unit_name(&mount.path)).collect()))
+    cx.cached(|_| ResultsByNode::new()).get_or_query(node, || {
+        let here = cx.spec.mounts.values().filter(|mount| mount.is_on(node));
+        cx.query(node, &query(cx.spec, &here.map(|mount| systemd::mount_unit_name(&mount.path)).collect()))
+    })
 }
 
 fn query(spec: &Spec, mounts: &BTreeSet<String>) -> Query<BTreeMap<String, Unit>> {

@@ -14,10 +14,11 @@ use crate::model::{
 pub(super) fn arrange(found: Assessment, approval: Option<&Approval>) -> Vec<PlannedStep> {
     let Assessment { mut steps, met, unknown, findings: _ } = found;
     let unmet = unmet(&steps, &met);
-    let ids: BTreeSet<StepId> = steps.iter().map(|step| step.id.clone()).collect();
+    let about_nodes = steps.iter().filter(|step| step.subject.kind == SubjectKind::Node);
+    let node_steps: BTreeSet<StepId> = about_nodes.map(|step| step.id.clone()).collect();
     let mut silent: Vec<BTreeSet<StepId>> = Vec::with_capacity(steps.len());
     for (step, unmet) in steps.iter_mut().zip(&unmet) {
-        silent.push(block_unprovided(step, &unmet.unprovided, &unknown, &ids));
+        silent.push(block_unprovided(step, &unmet.unprovided, &unknown, &node_steps));
     }
     let mut planned: Vec<Option<PlannedStep>> = vec![None; steps.len()];
     let mut order = sorted(&unmet);
@@ -88,7 +89,7 @@ fn block_unprovided(
     step: &mut Step,
     unprovided: &[Condition],
     unknown: &BTreeMap<Condition, UnknownReason>,
-    ids: &BTreeSet<StepId>,
+    node_steps: &BTreeSet<StepId>,
 ) -> BTreeSet<StepId> {
     let mut silent = BTreeSet::new();
     for condition in unprovided {
@@ -96,7 +97,7 @@ fn block_unprovided(
         let look = why
             .and_then(UnknownReason::missing_node)
             .map(|node| Subject::new(SubjectKind::Node, node).step_id(Verb::Observe));
-        match look.filter(|look| ids.contains(look)) {
+        match look.filter(|look| node_steps.contains(look)) {
             Some(look) => {
                 silent.insert(look);
             }

@@ -105,6 +105,6 @@ fn differences<'k>(
     };
     let keys: BTreeSet<&String> = desired.keys().chain(now.keys().filter(is_removed)).collect();
     let values = |key: &'k String| (now.get(key).map(String::as_str), desired.get(key).map(String::as_str));
-    let all = keys.into_iter().filter(|key| corosync::class(key) == class).map(|key| (key.as_str(), values(key)));
-    all.filter(|(_, (now, desired))| now != desired).collect()
+    let changed = keys.into_iter().map(|key| (key.as_str(), values(key))).filter(|(_, (now, desired))| now != desired);
+    changed.filter(|(key, _)| corosync::class(key) == class).collect()
 }
