@@ -23,18 +23,27 @@ pub fn normalize(world: &World, spec: &Spec) -> NormalizedState {
     world
         .nodes
         .iter()
-        .flat_map(|(name, node)| normalizer.node(name, node).into_iter().chain(file_lines(name, node)))
+        .flat_map(|(name, node)| {
+            let lines = normalizer.node(node).into_iter().map(move |line| format!("{name} {line}"));
+            lines.chain(file_lines(name, node))
+        })
         .chain(resources)
         .collect()
 }
 
 /// Whether two states of one cluster are the same, including their transient parts. `changed` is the node that most
 /// likely differs. It is compared first, which saves time.
-pub fn is_same(before: &World, after: &World, spec: &Spec, changed: &Machine) -> bool {
+pub fn is_same<'a>(before: &'a World, after: &'a World, spec: &'a Spec, changed: &Machine) -> bool {
     let (old, new) = (&before.nodes[changed], &after.nodes[changed]);
-    let lines = |world, node| StateNormalizer { world, spec }.node(changed, node);
+    let is_same_in = |lines: fn(&StateNormalizer<'a>, &Node) -> Vec<String>| {
+        lines(&StateNormalizer { world: before, spec }, old) == lines(&StateNormalizer { world: after, spec }, new)
+    };
+    // Most commands change one part of the node. Formatting only the parts whose data differs finds that part quickly.
     persistent_files(old).eq(persistent_files(new))
-        && lines(before, old) == lines(after, new)
+        && (old.glusterd == new.glusterd || is_same_in(StateNormalizer::glusterd))
+        && (old.packages == new.packages && old.units == new.units || is_same_in(StateNormalizer::software))
+        && (old.root == new.root && old.devices == new.devices || is_same_in(StateNormalizer::storage))
+        && is_same_in(StateNormalizer::node)
         && file_lines(changed, old) == file_lines(changed, new)
         && normalize(before, spec) == normalize(after, spec)
         && transient_state(before) == transient_state(after)
@@ -147,10 +156,15 @@ struct StateNormalizer<'a> {
 
 impl StateNormalizer<'_> {
     /// The state of a node without its [`file_lines`].
-    fn node(&self, name: &Machine, node: &Node) -> Vec<String> {
+    fn node(&self, node: &Node) -> Vec<String> {
+        [Self::software, Self::storage, Self::glusterd].iter().flat_map(|part| part(self, node)).collect()
+    }
+
+    /// The power, packages, units and Corosync settings of a node.
+    fn software(&self, node: &Node) -> Vec<String> {
         let foreign = self.foreign_mount_units(node);
         let mut lines = Vec::new();
-        let mut line = |text: String| lines.push(format!("{name} {text}"));
+        let mut line = |text: String| lines.push(text);
         line(format!("power {}", node.is_on()));
         node.packages.keys().for_each(|package| line(format!("package {package}")));
         // If the spec has no volumes, bricklayer does not manage glusterd.
@@ -163,6 +177,14 @@ impl StateNormalizer<'_> {
         if let Some(corosync) = node.corosync.as_ref().map(|corosync| &corosync.conf) {
             corosync.keys.iter().for_each(|(key, value)| line(format!("corosync {key}={value}")));
         }
+        lines
+    }
+
+    /// The mounts, devices and directories of a node.
+    fn storage(&self, node: &Node) -> Vec<String> {
+        let foreign = self.foreign_mount_units(node);
+        let mut lines = Vec::new();
+        let mut line = |text: String| lines.push(text);
         node.sealed.iter().for_each(|path| line(format!("sealed {path}")));
         // Pacemaker chooses the node of a service, so its mounts may be on any node.
         let service_mounts = node.resources.values().filter_map(|resource| resource.parameters.get("directory"));
@@ -178,7 +200,6 @@ impl StateNormalizer<'_> {
                 self.directories(filesystem).into_iter().for_each(&mut line);
             }
         }
-        self.glusterd(node).into_iter().for_each(line);
         lines
     }
 
