@@ -20,6 +20,20 @@ const SERVICES: [(&str, &str); 6] = [
 ];
 /// The units whose Debian packages also contain a `SysV` init script.
 const SYSV_UNITS: [&str; 4] = ["corosync.service", "pacemaker.service", "postgresql.service", "ssh.service"];
+/// The properties that `systemctl show` prints for a mount unit, before the common ones.
+const MOUNT_PROPERTIES: [&str; 4] = ["Where", "What", "Options", "Type"];
+/// The properties of all units, in the order in which `systemctl show` prints them.
+const COMMON_PROPERTIES: [&str; 9] = [
+    "Id",
+    "Description",
+    "LoadState",
+    "ActiveState",
+    "SubState",
+    "FragmentPath",
+    "UnitFileState",
+    "ActiveEnterTimestampMonotonic",
+    "NeedDaemonReload",
+];
 const CHANGED_ON_DISK: &str = "changed on disk. Run 'systemctl daemon-reload' to reload units.\n";
 const NO_INSTALL: &str = "The unit files have no installation config (WantedBy=, RequiredBy=, Also=,\nAlias= settings in \
     the [Install] section, and DefaultInstance= for template\nunits). This means they are not meant to be enabled using \
@@ -148,7 +162,7 @@ fn active(world: &World, at: &NodeName, unit: &str) -> Active {
 
 /// The text of a unit file in `/etc`.
 fn unit_file<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w str> {
-    world.nodes[at].files.get(&format!("{UNIT_FOLDER}{unit}")).map(|file| file.text.as_str())
+    world.nodes[at].files.get(&[UNIT_FOLDER, unit].concat()).map(|file| file.text.as_str())
 }
 
 /// The text of a unit file in `/etc`, or for glusterd the text of bricklayer's drop-in.
@@ -446,56 +460,40 @@ fn states(active: Active, unit: &str) -> (&'static str, &'static str) {
 }
 
 fn show(world: &World, at: &NodeName, wanted: &[&str], units: &[String]) -> Output {
-    let blocks: Vec<String> = units
-        .iter()
-        .map(|unit| {
-            let all = properties(world, at, unit);
-            let shown = all.iter().filter(|(name, _)| wanted.is_empty() || wanted.contains(name));
-            shown.fold(String::new(), |text, (name, value)| text + name + "=" + value + "\n")
-        })
-        .collect();
+    let block = |unit: &String| {
+        let specific = if is_mount(unit) { &MOUNT_PROPERTIES[..] } else { &["MainPID"] };
+        let shown = specific.iter().chain(&COMMON_PROPERTIES).filter(|name| wanted.is_empty() || wanted.contains(name));
+        shown.fold(String::new(), |text, name| text + name + "=" + &property(world, at, unit, name) + "\n")
+    };
+    let blocks: Vec<String> = units.iter().map(block).collect();
     printed(blocks.join("\n"))
 }
 
-/// A unit's properties, in the order in which `systemctl show` prints them.
-fn properties(world: &World, at: &NodeName, unit: &str) -> Vec<(&'static str, String)> {
-    let text = unit_text(world, at, unit).unwrap_or_default();
-    let active = active(world, at, unit);
-    let (active_state, sub_state) = states(active, unit);
-    let pid = unit_state(world, at, unit).filter(|_| active == Active::Active).map_or(0, |unit| unit.pid);
-    let booted_ms = world.nodes.get(at).map_or(0, |node| node.booted_ms);
-    // 0 means that the unit is not active, so a unit that starts at boot gets 1.
-    let since_us = unit_state(world, at, unit)
-        .filter(|_| active == Active::Active)
-        .map_or(0, |unit| unit.since_ms.saturating_sub(booted_ms) * 1000 + 1);
-    let from_file = |key: &str| setting(&text, key).unwrap_or_default().to_owned();
-    let specific = if is_mount(unit) {
-        vec![
-            ("Where", from_file("Where")),
-            ("What", from_file("What")),
-            ("Options", from_file("Options")),
-            ("Type", from_file("Type")),
-        ]
-    } else {
-        vec![("MainPID", pid.to_string())]
-    };
-    let description = SERVICES.iter().find(|(name, _)| *name == unit).map(|(_, description)| (*description).to_owned());
-    let fragment = match unit_file(world, at, unit) {
-        Some(_) => format!("{UNIT_FOLDER}{unit}"),
-        None if has_file(world, at, unit) => format!("/lib/systemd/system/{unit}"),
-        None => String::new(),
-    };
-    let stale = if is_stale(world, at, unit) { "yes" } else { "no" };
-    let common = [
-        ("Id", unit.to_owned()),
-        ("Description", description.unwrap_or_else(|| setting(&text, "Description").unwrap_or(unit).to_owned())),
-        ("LoadState", load_state(world, at, unit).to_owned()),
-        ("ActiveState", active_state.to_owned()),
-        ("SubState", sub_state.to_owned()),
-        ("FragmentPath", fragment),
-        ("UnitFileState", file_state(world, at, unit).to_owned()),
-        ("ActiveEnterTimestampMonotonic", since_us.to_string()),
-        ("NeedDaemonReload", stale.to_owned()),
-    ];
-    specific.into_iter().chain(common).collect()
+/// The value of one of the [`COMMON_PROPERTIES`] or [`MOUNT_PROPERTIES`] of a unit, or of `MainPID`.
+fn property(world: &World, at: &NodeName, unit: &str, name: &str) -> String {
+    let if_active = || unit_state(world, at, unit).filter(|unit| unit.active == Active::Active);
+    let from_file = || setting(&unit_text(world, at, unit)?, name).map(str::to_owned);
+    match name {
+        "MainPID" => if_active().map_or(0, |unit| unit.pid).to_string(),
+        "Id" => unit.to_owned(),
+        "Description" => match SERVICES.iter().find(|(name, _)| *name == unit) {
+            Some((_, description)) => (*description).to_owned(),
+            None => from_file().unwrap_or_else(|| unit.to_owned()),
+        },
+        "LoadState" => load_state(world, at, unit).to_owned(),
+        "ActiveState" => states(active(world, at, unit), unit).0.to_owned(),
+        "SubState" => states(active(world, at, unit), unit).1.to_owned(),
+        "FragmentPath" => match unit_file(world, at, unit) {
+            Some(_) => format!("{UNIT_FOLDER}{unit}"),
+            None if has_file(world, at, unit) => format!("/lib/systemd/system/{unit}"),
+            None => String::new(),
+        },
+        "UnitFileState" => file_state(world, at, unit).to_owned(),
+        // 0 means that the unit is not active, so a unit that starts at boot gets 1.
+        "ActiveEnterTimestampMonotonic" => {
+            if_active().map_or(0, |unit| unit.since_ms.saturating_sub(world.nodes[at].booted_ms) * 1000 + 1).to_string()
+        }
+        "NeedDaemonReload" => if is_stale(world, at, unit) { "yes" } else { "no" }.to_owned(),
+        _ => from_file().unwrap_or_default(),
+    }
 }

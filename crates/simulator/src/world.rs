@@ -276,27 +276,27 @@ impl World {
     /// Resolves a host name on the node `at`: from `/etc/hosts` or else from DNS.
     #[must_use]
     pub(crate) fn resolve(&self, at: &NodeName, name: &str) -> Vec<String> {
-        self.addresses(at, name).into_iter().map(Cow::into_owned).collect()
+        self.addresses(at, name).map(Cow::into_owned).collect()
     }
 
     /// Like [`resolve`](Self::resolve), without a copy of each address.
-    fn addresses<'a>(&'a self, at: &NodeName, name: &'a str) -> Vec<Cow<'a, str>> {
-        match name.parse::<IpAddr>() {
-            Ok(IpAddr::V4(_)) => return vec![name.into()],
-            Ok(IpAddr::V6(ip)) => return vec![ip.to_string().into()],
-            Err(_) => {}
-        }
-        let hosts = self.nodes.get(at).and_then(|node| node.files.get("/etc/hosts"));
-        match hosts.and_then(|hosts| hosts.addresses_of(name)) {
-            Some(addresses) => addresses.iter().map(|address| address.as_str().into()).collect(),
-            None => self.dns.get(name).map(|address| address.as_str().into()).into_iter().collect(),
-        }
+    fn addresses<'a>(&'a self, at: &NodeName, name: &'a str) -> impl Iterator<Item = Cow<'a, str>> + Clone + use<'a> {
+        let in_hosts = || self.nodes.get(at)?.files.get("/etc/hosts")?.addresses_of(name);
+        let (single, listed) = match name.parse::<IpAddr>() {
+            Ok(IpAddr::V4(_)) => (Some(name.into()), None),
+            Ok(IpAddr::V6(ip)) => (Some(ip.to_string().into()), None),
+            Err(_) => match in_hosts() {
+                Some(addresses) => (None, Some(addresses)),
+                None => (self.dns.get(name).map(Cow::from), None),
+            },
+        };
+        single.into_iter().chain(listed.into_iter().flatten().map(Cow::from))
     }
 
     /// The node to which a host name or address refers on the node `at`.
     #[must_use]
     pub(crate) fn node_called(&self, at: &NodeName, name: &str) -> Option<&NodeName> {
-        let address = self.addresses(at, name).into_iter().next()?;
+        let address = self.addresses(at, name).next()?;
         if address.starts_with("127.") || address == "::1" {
             return self.nodes.get_key_value(at).map(|(name, _)| name);
         }
@@ -359,7 +359,7 @@ impl World {
     #[must_use]
     pub(crate) fn network_of(&self, at: &NodeName, name: &str) -> Option<usize> {
         let addresses = self.addresses(at, name);
-        let matches = |alias: &Alias| addresses.iter().any(|address| *address == alias.ip);
+        let matches = |alias: &Alias| addresses.clone().any(|address| address == alias.ip);
         self.nodes.values().find_map(|node| node.aliases.iter().position(matches))
     }
 

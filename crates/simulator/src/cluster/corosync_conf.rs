@@ -38,6 +38,9 @@ pub struct CorosyncConf {
     pub keys: BTreeMap<String, String>,
     #[serde(skip)]
     nodes: Memo<Vec<NodeEntry>>,
+    /// Caches the lines of `corosync-cmapctl` that follow from `keys`.
+    #[serde(skip)]
+    pub(super) cmap: Memo<BTreeMap<String, String>>,
 }
 
 /// A node in the `nodelist` section.
@@ -81,7 +84,7 @@ impl CorosyncConf {
         if !path.is_empty() {
             return Err(format!("parser error: {PATH}: Missing closing brace"));
         }
-        let conf = Self { keys, nodes: Memo::default() };
+        let conf = Self { keys, ..Self::default() };
         conf.check()?;
         Ok(conf)
     }
@@ -209,7 +212,7 @@ impl CorosyncConf {
                 None => self.keys.remove(&key),
             };
         }
-        self.nodes = Memo::default();
+        (self.nodes, self.cmap) = (Memo::default(), Memo::default());
     }
 }
 

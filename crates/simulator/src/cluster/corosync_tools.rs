@@ -22,7 +22,11 @@ pub fn cmapctl(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let Some(corosync) = corosync_membership::running_daemon(world, at) else {
         return failed(1, "Failed to initialize the cmap API. Error CS_ERR_LIBRARY\n");
     };
-    let entries = map_entries(world, at, corosync);
+    let current = current_entries(world, at, corosync);
+    let configured = corosync.conf.cmap.get_or_derive(|| configured_entries(&corosync.conf));
+    // Of two entries with the same key, the later one counts.
+    let entries: BTreeMap<&str, &str> =
+        configured.iter().chain(&current).map(|(key, line)| (key.as_str(), line.as_str())).collect();
     match call.args {
         ["-s", "quorum.cancel_wait_for_all", "u8", "1"] => {
             if let Some(corosync) = &mut world.node_mut(at).corosync {
@@ -39,9 +43,8 @@ pub fn cmapctl(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
 }
 
-/// The lines of `corosync-cmapctl`, by key.
-fn map_entries(world: &World, at: &NodeName, corosync: &CorosyncDaemon) -> BTreeMap<String, String> {
-    let conf = &corosync.conf;
+/// The lines of `corosync-cmapctl` that depend only on the configuration, by key.
+fn configured_entries(conf: &CorosyncConf) -> BTreeMap<String, String> {
     let mut map = CmapListing(BTreeMap::new());
     for (number, service) in SERVICES.iter().enumerate() {
         map.add(format!("internal_configuration.service.{number}.name"), "str", format!("corosync_{service}"));
@@ -53,13 +56,20 @@ fn map_entries(world: &World, at: &NodeName, corosync: &CorosyncDaemon) -> BTree
     for (key, value) in &conf.keys {
         map.add(key.clone(), kind(key), value);
     }
+    runtime(conf, &mut map);
+    map.0
+}
+
+/// The lines of `corosync-cmapctl` that depend on the state of the daemon, by key.
+fn current_entries(world: &World, at: &NodeName, corosync: &CorosyncDaemon) -> BTreeMap<String, String> {
+    let conf = &corosync.conf;
+    let mut map = CmapListing(BTreeMap::new());
     if corosync.reloaded.is_some() {
         map.add("runtime.votequorum.atb_type".to_owned(), "u32", 0);
         map.add("config.reload_in_progress".to_owned(), "u8", 0);
         map.add("config.reload_status".to_owned(), "i32", 1);
         map.add("config.totemconfig_reload_in_progress".to_owned(), "u8", 0);
     }
-    runtime(conf, &mut map);
     let own_entry = corosync_membership::own_entry(world, at, conf);
     if let Some(own_entry) = &own_entry {
         map.add("nodelist.local_node_pos".to_owned(), "u32", own_entry.position);
