@@ -52,6 +52,11 @@ mv() {
   read -r line <"$3" && printf '%s\n' "$line" >"$4"
 }
 
+# The agent reads only files of one line with `cat`.
+cat() {
+  read -r line <"$2" && printf '%s\n' "$line"
+}
+
 my_view=none
 OCF_RESKEY_CRM_meta_interval=5000
 OCF_RESKEY_CRM_meta_notify_operation=stop
