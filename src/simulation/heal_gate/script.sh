@@ -7,7 +7,7 @@ state=$FOLDER/healgate-$volume
 : >"$state"
 
 uptime_now() { now=$clock_s.00; }
-list_of() { [ "$index" != unreadable ] && echo "$index"; }
+list_of() { [ "$index" != unreadable ] && count=$index; }
 is_served() { $brick_runs; }
 is_mounted() { $is_mounted_here; }
 is_member() { $sibling_is_member; }
@@ -18,17 +18,18 @@ membership_age() { :; }
 sleep() { :; }
 
 answering() {
-  if [ "$connection" = answers ]; then echo 1; else echo 0; fi
+  if [ "$connection" = answers ]; then answers=1; else answers=0; fi
 }
 
 told() {
+  says=
   if [ "$2" != "$me" ] && ! $sibling_is_member; then return; fi
   case $1@$2 in
     "healgate-$volume@$me") attribute=$my_gate ;;
     "healgate-$volume@$SIBLING") attribute=$sibling_gate ;;
     "healview-$volume-$me@$SIBLING") attribute=$sibling_view ;;
   esac
-  if [ "$attribute" != none ]; then echo "$attribute"; fi
+  if [ "$attribute" != none ]; then says=$attribute; fi
 }
 
 tell() {

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Checks the bricks of this node. This part is shared by the scripts that are installed on the nodes.
 
-# list_of BRICK: prints how many entries the brick lists as stale on other replicas. Fails if the brick does not exist.
+# list_of BRICK: sets count, to the number of entries that the brick lists as stale on other replicas. Fails if the
+# brick does not exist.
 list_of() {
   count=0
   index=$1/.glusterfs/indices/xattrop
@@ -9,7 +10,6 @@ list_of() {
   for entry in $entries; do
     case $entry in xattrop-*) ;; *) count=$((count + 1)) ;; esac
   done
-  echo "$count"
 }
 
 # is_served VOLUME BRICK: whether the brick's process is running. It keeps running when glusterd restarts. The name of

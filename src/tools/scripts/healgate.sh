@@ -129,7 +129,7 @@ blames() {
   for set in $sets; do
     own_brick "$set" || continue
     case ,$set in *",$1:"*) ;; *) continue ;; esac
-    if ! count=$(list_of "$own"); then
+    if ! list_of "$own"; then
       blamed=-
       return
     fi
@@ -151,7 +151,7 @@ serves_copies() {
   for set in $sets; do
     own_brick "$set" || continue
     any=true
-    list_of "$own" >/dev/null && is_served "$volume" "$own" || return 1
+    list_of "$own" && is_served "$volume" "$own" || return 1
   done
   $any
 }
@@ -199,10 +199,11 @@ tell() {
   timeout 10 attrd_updater -n "$name" -N "$node" -U "$value" "$@" >/dev/null 2>&1
 }
 
-# told NAME NODE: prints the value of an attribute of NODE, or nothing if it is not set.
+# told NAME NODE: sets says, to the value of an attribute of NODE, or to nothing if it is not set.
 told() {
+  says=''
   answer=$(timeout 10 attrd_updater -n "$1" -N "$2" -Q 2>/dev/null)
-  case $answer in *' value="'*) answer=${answer##*' value="'} && printf '%s\n' "${answer%%'"'*}" ;; esac
+  case $answer in *' value="'*) answer=${answer##*' value="'} && says=${answer%%'"'*} ;; esac
 }
 
 # hears SIBLING NODE: sets heard, to the number of entries for which the sibling blames the node, or to `-` if the
@@ -210,7 +211,7 @@ told() {
 hears() {
   heard=-
   notes=$state.$1.$2
-  says=$(told "healview-$volume-$2" "$1")
+  told "healview-$volume-$2" "$1"
   seen='' since=''
   if [ -f "$notes" ]; then read -r seen since <"$notes"; fi
   if [ -z "$says" ]; then
@@ -263,9 +264,9 @@ is_client() {
   return 1
 }
 
-# answering NODE: prints to how many bricks of NODE the client on this node has a connection that is not silent. On a
-# silent connection, data is retransmitted repeatedly, and nothing has come back for some seconds. The client waits for
-# such a brick until the ping-timeout. Fails if the connections cannot be read.
+# answering NODE: sets answers, to the number of bricks of NODE to which the client on this node has a connection that
+# is not silent. On a silent connection, data is retransmitted repeatedly, and nothing has come back for some seconds.
+# The client waits for such a brick until the ping-timeout. Fails if the connections cannot be read.
 answering() {
   lines=$(connections "$1") || return
   pids=$(printf '%s\n' "$lines" | awk -v most="$((quiet * 1000))" '
@@ -280,15 +281,14 @@ answering() {
       }
       if (pid != "" && !(open > 0 && again > 1 && since >= most)) print pid
     }')
-  count=0
+  answers=0
   for pid in $pids; do
-    if is_client "$pid"; then count=$((count + 1)); fi
+    if is_client "$pid"; then answers=$((answers + 1)); fi
   done
-  echo "$count"
 }
 
-# written_without NODE: prints how many bricks of NODE share a replica set with a running brick of this node. If they
-# are silent, the client on this node will write without them.
+# written_without NODE: sets count, to the number of bricks of NODE that share a replica set with a running brick of
+# this node. If they are silent, the client on this node will write without them.
 written_without() {
   count=0
   for set in $sets; do
@@ -299,18 +299,18 @@ written_without() {
       if [ "$node" = "$1" ]; then count=$((count + 1)); fi
     done
   done
-  echo "$count"
 }
 
 # silence NODE: sets silent, to whether there are silent bricks on NODE that the client on this node will write without,
 # or to `-` if this is unknown.
 silence() {
   silent=false
-  if ! answers=$(answering "$1"); then
+  if ! answering "$1"; then
     silent=-
-  elif [ "$answers" -lt "$(written_without "$1")" ]; then
-    silent=true
+    return
   fi
+  written_without "$1"
+  if [ "$answers" -lt "$count" ]; then silent=true; fi
 }
 
 # reaches NODE: whether a client on this node is connected to a brick of NODE.
@@ -327,7 +327,7 @@ has_other_copy() {
   for sibling in $siblings; do
     blames "$sibling"
     case $blamed in 0 | -) ;; *) continue ;; esac
-    if ! answers=$(answering "$sibling") || [ "$answers" -gt 0 ]; then return 0; fi
+    if ! answering "$sibling" || [ "$answers" -gt 0 ]; then return 0; fi
   done
   [ -z "$siblings" ]
 }
@@ -376,10 +376,10 @@ is_member() {
   esac
 }
 
-# milliseconds_now: prints the uptime in milliseconds.
+# milliseconds_now: sets now_ms, to the uptime in milliseconds.
 milliseconds_now() {
   uptime_now
-  printf '%s\n' "${now%.*}${now#*.}0"
+  now_ms=${now%.*}${now#*.}0
 }
 
 # membership_age: prints how many milliseconds ago the membership of the cluster changed. Corosync writes this file
@@ -393,7 +393,8 @@ membership_age() {
 # second after the membership changed. The notification can come later, because a busy Pacemaker runs one action at a
 # time. If the time of the change is unknown, use the last round in which the node was a member.
 lost_since() {
-  now_ms=$(milliseconds_now) since=0
+  milliseconds_now
+  since=0
   { read -r since <"$state.seen-$1"; } 2>/dev/null
   case $since in '' | *[!0-9]*) since=0 ;; esac
   age=$(membership_age)
@@ -409,8 +410,8 @@ to_be_fenced() {
   case "$siblings " in *" $1 "*) ;; *) return ;; esac
   if is_mounted || ! may_serve "$1"; then return; fi
   lost_since "$1"
-  was=$(told "healgate-$volume" "$me")
-  printf '%s %s\n' "$since" "${was:-0}" >"$note"
+  told "healgate-$volume" "$me"
+  printf '%s %s\n' "$since" "${says:-0}" >"$note"
   gate 0
 }
 
@@ -428,7 +429,8 @@ reopen() {
   note=$state.lost-$1
   if [ ! -f "$note" ]; then return; fi
   read -r since was <"$note"
-  if [ "$(($(milliseconds_now) - since))" -lt "$patience" ]; then
+  milliseconds_now
+  if [ "$((now_ms - since))" -lt "$patience" ]; then
     rm -f -- "$note"
     gate "$was"
     # The replica also counts as up to date again, if it did before. A monitor may have stored something else meanwhile,
@@ -461,7 +463,7 @@ follow_siblings() {
     seen=$state.seen-$sibling
     is_member "$sibling"
     case $? in
-      0) milliseconds_now >"$seen" ;;
+      0) milliseconds_now && echo "$now_ms" >"$seen" ;;
       1)
         if [ "$(cat -- "$seen" 2>/dev/null)" = off ]; then continue; fi
         to_be_fenced "$sibling"
@@ -522,7 +524,7 @@ listen() {
       *) open=0 ;;
     esac
   done <<JUDGEMENTS
-$(judgements)
+$reports
 JUDGEMENTS
 }
 
@@ -567,7 +569,8 @@ round_of_copies() {
   elif ! $served || is_in_doubt; then
     open=0
   else
-    was=$(told "healgate-$volume" "$me")
+    told "healgate-$volume" "$me"
+    was=$says
     # A sibling that closes this gate reports the reason first. It may have done both since the reports were read, so
     # read them again before opening the gate.
     if [ "$open" = 1 ] && [ "$was" != 1 ]; then listen; fi
@@ -612,7 +615,10 @@ start() {
   mkdir -p -- "${state%/*}" && : >"$state" || return "$ERROR"
   starting=true
   # On its first start, the agent trusts the current value of the gate.
-  if [ ! -f "$state.right" ]; then note_right "$(told "healgate-$volume" "$me")"; fi
+  if [ ! -f "$state.right" ]; then
+    told "healgate-$volume" "$me"
+    note_right "$says"
+  fi
   while look && ! $settled && [ "$burst" -gt 0 ]; do
     burst=$((burst - 1)) starting=false
     sleep 0.5
@@ -655,6 +661,7 @@ notify() {
 
 me=${OCF_RESKEY_CRM_meta_on_node:-$(crm_node -n 2>/dev/null || uname -n)}
 find_siblings
+reports=$(judgements)
 case ${1-} in
   start) start ;;
   stop) stop ;;
