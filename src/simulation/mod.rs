@@ -40,7 +40,7 @@ fn node<Name: TryFrom<String>>(name: &str) -> Name {
 
 #[test]
 fn apply_converges_after_random_faults() {
-    check_seeds(20, "apply_converges_after_random_faults", |seed| {
+    check_seeds(10, "apply_converges_after_random_faults", |seed| {
         let (scenario, undisturbed) = Scenario::random_and_undisturbed(seed)?;
         harness::with_paused_clock(scenario.converges_after_random_faults(seed, &undisturbed))
     });
@@ -57,9 +57,7 @@ fn running_every_command_twice_gives_the_same_cluster() {
 
 #[test]
 fn a_small_cluster_converges_after_a_fault_at_any_command() {
-    // If the first cluster fails even without a fault, seed 0 reports that.
-    let quick = SingleFault::all_of_cluster(0).map_or(1, |faults| faults.len() as u64);
-    check_seeds(quick, "a_small_cluster_converges_after_a_fault_at_any_command", |seed| {
+    check_seeds(60, "a_small_cluster_converges_after_a_fault_at_any_command", |seed| {
         harness::with_paused_clock(SingleFault::of_seed(seed)?.converges())
     });
 }

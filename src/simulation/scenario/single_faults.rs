@@ -43,7 +43,7 @@ impl SingleFault {
     }
 
     /// Each kind of fault at each changing command, and a crash at each query.
-    pub fn all_of_cluster(number: u64) -> Result<Vec<Self>, String> {
+    fn all_of_cluster(number: u64) -> Result<Vec<Self>, String> {
         let scenario = Scenario::small(number);
         let summary = with_paused_clock(scenario.converge(&Interference::None))?;
         let undisturbed = Arc::new((scenario, summary));
