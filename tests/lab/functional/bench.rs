@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::lab::harness::Lab;
-use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy_on};
+use crate::lab::timing::failover::{SERVICE, VIP, deploy};
 
 /// Runs the shortest possible benchmark, and returns its result and the names of its workloads.
 #[track_caller]
@@ -27,7 +27,7 @@ fn assert_nothing_is_left(lab: &Lab) {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_benchmark_of_a_database_leaves_nothing_behind_even_if_it_is_interrupted() {
     let archive = "settings: {archive_mode: on, archive_command: 'true'}\n          access:";
-    let (lab, spec) = deploy_on(Lab::up(&NODES), &[("access:", archive)]);
+    let (lab, spec) = deploy(&[("access:", archive)]);
     assert_eq!(lab.psql(VIP, "show shared_preload_libraries").trim(), "pg_prewarm");
     assert!(!lab.bricklayer(&["status", &spec]).stdout.contains("not tuned"));
     let databases = lab.databases(VIP);
