@@ -21,18 +21,18 @@ answering() {
   if [ "$connection" = answers ]; then answers=1; else answers=0; fi
 }
 
-told() {
-  says=
+get_attribute() {
+  attribute=
   if [ "$2" != "$me" ] && ! $sibling_is_member; then return; fi
   case $1@$2 in
     "healgate-$volume@$me") attribute=$my_gate ;;
     "healgate-$volume@$SIBLING") attribute=$sibling_gate ;;
     "healview-$volume-$me@$SIBLING") attribute=$sibling_view ;;
   esac
-  if [ "$attribute" != none ]; then says=$attribute; fi
+  if [ "$attribute" = none ]; then attribute=; fi
 }
 
-tell() {
+set_attribute() {
   case $1@$2 in
     "healview-$volume-$SIBLING@$me") my_view=${3%@*} ;;
     "healgate-$volume@$me") my_gate=$3 ;;

@@ -192,18 +192,18 @@ judgements() {
   done | sort -u
 }
 
-# tell NAME NODE VALUE [OPTION...]: sets an attribute of NODE. If this fails, the next round tries again.
-tell() {
+# set_attribute NAME NODE VALUE [OPTION...]: sets an attribute of NODE. If this fails, the next round tries again.
+set_attribute() {
   name=$1 node=$2 value=$3
   shift 3
   timeout 10 attrd_updater -n "$name" -N "$node" -U "$value" "$@" >/dev/null 2>&1
 }
 
-# told NAME NODE: sets says, to the value of an attribute of NODE, or to nothing if it is not set.
-told() {
-  says=''
+# get_attribute NAME NODE: reads an attribute of NODE into `attribute`, which is empty if it is not set.
+get_attribute() {
+  attribute=''
   answer=$(timeout 10 attrd_updater -n "$1" -N "$2" -Q 2>/dev/null)
-  case $answer in *' value="'*) answer=${answer##*' value="'} && says=${answer%%'"'*} ;; esac
+  case $answer in *' value="'*) answer=${answer##*' value="'} && attribute=${answer%%'"'*} ;; esac
 }
 
 # hears SIBLING NODE: sets heard, to the number of entries for which the sibling blames the node, or to `-` if the
@@ -211,21 +211,21 @@ told() {
 hears() {
   heard=-
   notes=$state.$1.$2
-  told "healview-$volume-$2" "$1"
+  get_attribute "healview-$volume-$2" "$1"
   seen='' since=''
   if [ -f "$notes" ]; then read -r seen since <"$notes"; fi
-  if [ -z "$says" ]; then
+  if [ -z "$attribute" ]; then
     rm -f -- "$notes"
     return
   fi
-  if [ "$says" != "$seen" ]; then
+  if [ "$attribute" != "$seen" ]; then
     # The first report that this agent reads can be old.
     if [ -n "$seen" ]; then since=${now%.*}; else since=-; fi
-    printf '%s %s\n' "$says" "$since" >"$notes.new" && mv -f -- "$notes.new" "$notes"
+    printf '%s %s\n' "$attribute" "$since" >"$notes.new" && mv -f -- "$notes.new" "$notes"
   fi
   case $since in
     '' | *[!0-9]*) ;;
-    *) if [ "$((${now%.*} - since))" -le "$((3 * interval))" ]; then heard=${says%%@*}; fi ;;
+    *) if [ "$((${now%.*} - since))" -le "$((3 * interval))" ]; then heard=${attribute%%@*}; fi ;;
   esac
 }
 
@@ -363,7 +363,7 @@ keep() {
 
 # gate VALUE: opens (1) or closes (0) the gate of this node.
 gate() {
-  tell "healgate-$volume" "$me" "$1" -d 1
+  set_attribute "healgate-$volume" "$me" "$1" -d 1
 }
 
 # is_member NODE: whether the node is a member of the cluster. Returns 2 if this is unknown.
@@ -410,8 +410,8 @@ to_be_fenced() {
   case "$siblings " in *" $1 "*) ;; *) return ;; esac
   if is_mounted || ! may_serve "$1"; then return; fi
   lost_since "$1"
-  told "healgate-$volume" "$me"
-  printf '%s %s\n' "$since" "${says:-0}" >"$note"
+  get_attribute "healgate-$volume" "$me"
+  printf '%s %s\n' "$since" "${attribute:-0}" >"$note"
   gate 0
 }
 
@@ -504,8 +504,8 @@ blame() {
       *) blaming=true shut=true ;;
     esac
     uptime_now
-    tell "healview-$volume-$sibling" "$me" "$blamed@$now" -p
-    if $shut && ! may_serve "$sibling"; then tell "healgate-$volume" "$sibling" 0 -d 1; fi
+    set_attribute "healview-$volume-$sibling" "$me" "$blamed@$now" -p
+    if $shut && ! may_serve "$sibling"; then set_attribute "healgate-$volume" "$sibling" 0 -d 1; fi
   done
 }
 
@@ -569,8 +569,8 @@ round_of_copies() {
   elif ! $served || is_in_doubt; then
     open=0
   else
-    told "healgate-$volume" "$me"
-    was=$says
+    get_attribute "healgate-$volume" "$me"
+    was=$attribute
     # A sibling that closes this gate reports the reason first. It may have done both since the reports were read, so
     # read them again before opening the gate.
     if [ "$open" = 1 ] && [ "$was" != 1 ]; then listen; fi
@@ -616,8 +616,8 @@ start() {
   starting=true
   # On its first start, the agent trusts the current value of the gate.
   if [ ! -f "$state.right" ]; then
-    told "healgate-$volume" "$me"
-    note_right "$says"
+    get_attribute "healgate-$volume" "$me"
+    note_right "$attribute"
   fi
   while look && ! $settled && [ "$burst" -gt 0 ]; do
     burst=$((burst - 1)) starting=false
