@@ -57,16 +57,7 @@ node_up() {
 node_limit_memory() {
   local root=$1
   awk -v most="$((LAB_MEMORY_MIB * 1024))" '$1 ~ /^Mem/ && $2 > most { $2 = most } 1' /proc/meminfo >"$root/etc/meminfo"
-  cat >"$root/etc/systemd/system/proc-meminfo.mount" <<UNIT
-[Mount]
-What=/etc/meminfo
-Where=/proc/meminfo
-Options=bind
-
-[Install]
-WantedBy=local-fs.target
-UNIT
-  systemctl --root="$root" --quiet enable proc-meminfo.mount 2>/dev/null
+  node_mount_at_boot "$root" proc-meminfo.mount What=/etc/meminfo Where=/proc/meminfo Options=bind
 }
 
 # Gives the node its host name, host keys and machine ID.
@@ -88,19 +79,14 @@ node_identity() {
 node_brick_mount() {
   local root=$1
   mkdir -p "$root/glvol00"
-  cat >"$root/etc/systemd/system/glvol00.mount" <<UNIT
-[Unit]
-Description=The file system of this node's bricks
+  node_mount_at_boot "$root" glvol00.mount What=/dev/vdb Where=/glvol00 Type=xfs
+}
 
-[Mount]
-What=/dev/vdb
-Where=/glvol00
-Type=xfs
-
-[Install]
-WantedBy=local-fs.target
-UNIT
-  systemctl --root="$root" --quiet enable glvol00.mount 2>/dev/null
+# Writes and enables a mount unit. The remaining arguments are the lines of its section [Mount].
+node_mount_at_boot() {
+  local root=$1 unit=$2
+  printf '%s\n' '[Mount]' "${@:3}" '' '[Install]' WantedBy=local-fs.target >"$root/etc/systemd/system/$unit"
+  systemctl --root="$root" --quiet enable "$unit" 2>/dev/null
 }
 
 # Removes this machine's state. A copied /var/lib/glusterd would give every node the same UUID; its groups and hooks are
