@@ -168,7 +168,8 @@ node_leader() {
     pid=${children[0]-}
     [[ -n $pid ]] || return 1
   done 2>/dev/null
-  printf '%d' "$pid"
+  # While the node boots, the child can be a helper of systemd-nspawn, which still sees the processes of all nodes.
+  [[ ! /proc/$pid/ns/pid -ef /proc/$$/ns/pid ]] && printf '%d' "$pid"
 }
 
 # Booting mounts nothing outside of the node, so it also works inside 'lab admin', where fence devices run it.
@@ -247,11 +248,12 @@ node_answers() {
 }
 
 node_in() {
-  local node=$1
+  local node=$1 leader
   shift
   (($#)) || set -- bash -l
   node_is_running "$node" || die "$node is off; run 'lab boot $node' first"
-  exec nsenter --target "$(node_leader "$node")" --all -- env -i \
+  leader=$(node_leader "$node") || die "$node is powering on or off; try again"
+  exec nsenter --target "$leader" --all -- env -i \
     HOME=/root TERM="${TERM:-dumb}" LANG=C.UTF-8 \
     PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@"
 }
