@@ -494,6 +494,19 @@ fn a_monitor_that_runs_during_fencing_does_not_stop_the_service_that_starts_afte
 }
 
 #[test]
+fn without_notifications_one_monitor_waits_for_slow_fencing_and_opens_the_gate() {
+    let Some(mut cluster) = SandboxPair::started() else { return };
+    cluster.lose_active_node();
+    cluster.nodes[1].environment.push(("OCF_RESKEY_patience", "60000".to_owned()));
+    // On a real node, 24 checks take twelve seconds.
+    let slow_fencing = r#"echo >>/run/checks; [ "$(wc -l </run/checks)" -gt 24 ] && echo ' expected="down"'"#;
+    cluster.node("node02").fake_program("cibadmin", slow_fencing);
+    cluster.node("node02").fake_program("crm_resource", r#"[ -e /run/checks ] || echo 'is running on: node01 '"#);
+    assert_eq!(cluster.run_agent("node02", "monitor"), SUCCESS);
+    assert_eq!(cluster.gates()[1].as_deref(), Some("1"));
+}
+
+#[test]
 fn after_late_fencing_the_gate_stays_closed_until_the_fenced_node_reports_again() {
     let Some(mut cluster) = SandboxPair::started() else { return };
     cluster.lose_active_node();

@@ -15,7 +15,7 @@ may_serve() { $sibling_may_serve; }
 is_off() { $sibling_is_off && ! $sibling_may_serve; }
 lasting() { :; }
 membership_age() { :; }
-sleep() { :; }
+await_fencing() { :; }
 
 answering() {
   if [ "$connection" = answers ]; then answers=1; else answers=0; fi
