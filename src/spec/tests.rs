@@ -443,9 +443,11 @@ fn large_specs_are_checked_quickly() {
         let bricks: Vec<String> = (0..3).map(|i| format!("n{}:/b/v{volume}/d", (volume + i) % 2_000)).collect();
         writeln!(text, "  v{volume}: {{replica: 3, bricks: [{}]}}", bricks.join(", ")).unwrap();
     }
-    let started = std::time::Instant::now();
+    // Processor time does not depend on what else the machine is doing.
+    let processor_seconds = || rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime).tv_sec;
+    let started = processor_seconds();
     assert_findings(&text, &[]);
-    assert!(started.elapsed().as_secs() < 5, "{:?}", started.elapsed());
+    assert!(processor_seconds() - started < 5);
 }
 
 proptest! {
