@@ -501,7 +501,7 @@ fn without_notifications_one_monitor_waits_for_slow_fencing_and_opens_the_gate()
     // On a real node, 24 checks take twelve seconds.
     let slow_fencing = r#"echo >>/run/checks; [ "$(wc -l </run/checks)" -gt 24 ] && echo ' expected="down"'"#;
     cluster.node("node02").fake_program("cibadmin", slow_fencing);
-    cluster.node("node02").fake_program("crm_resource", r#"[ -e /run/checks ] || echo 'is running on: node01 '"#);
+    cluster.node("node02").fake_program("crm_resource", "[ -e /run/checks ] || echo 'is running on: node01 '");
     assert_eq!(cluster.run_agent("node02", "monitor"), SUCCESS);
     assert_eq!(cluster.gates()[1].as_deref(), Some("1"));
 }

@@ -7,13 +7,13 @@ state=$FOLDER/healgate-$volume
 : >"$state"
 
 uptime_now() { now=$clock_s.00; }
-list_of() { [ "$index" != unreadable ] && count=$index; }
+count_pending_heals() { [ "$index" != unreadable ] && count=$index; }
 is_served() { $brick_runs; }
 is_mounted() { $is_mounted_here; }
 is_member() { $sibling_is_member; }
 may_serve() { $sibling_may_serve; }
 is_off() { $sibling_is_off && ! $sibling_may_serve; }
-lasting() { :; }
+change_permanent() { :; }
 membership_age() { :; }
 await_fencing() { :; }
 
@@ -70,7 +70,7 @@ while read -r event clock_s is_mounted_here index brick_runs connection \
     *) OCF_RESKEY_CRM_meta_notify_type=$event && notify ;;
   esac
   notes=-
-  if is_right; then notes=right; fi
+  if is_up_to_date; then notes=right; fi
   for note in serves lost "lost-$SIBLING"; do
     if [ -e "$state.$note" ]; then notes="$notes $note"; else notes="$notes -"; fi
   done

@@ -1,9 +1,9 @@
 #!/bin/sh
 # Checks the bricks of this node. This part is shared by the scripts that are installed on the nodes.
 
-# list_of BRICK: sets count, to the number of entries that the brick lists as stale on other replicas. Fails if the
-# brick does not exist.
-list_of() {
+# count_pending_heals BRICK: sets count, to the number of entries that the brick lists as stale on other replicas. Fails
+# if the brick does not exist.
+count_pending_heals() {
   count=0
   index=$1/.glusterfs/indices/xattrop
   entries=$(timeout 10 ls -A -- "$index" 2>/dev/null) || return 1

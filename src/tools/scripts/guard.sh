@@ -63,7 +63,7 @@ while [ $# -ge 4 ]; do
   shift 4
   if is_served "$volume" "$own"; then continue; fi
   if [ -e "/run/bricklayer/healgate-$volume" ]; then unseen=true; fi
-  if ! list_of "$own" || [ "${count:?}" -eq 0 ]; then continue; fi
+  if ! count_pending_heals "$own" || [ "${count:?}" -eq 0 ]; then continue; fi
   if [ -e "/run/bricklayer/healgate-$volume.serves" ]; then continue; fi
   if asks "$host" "$other"; then
     if [ "$listed" -gt 0 ]; then

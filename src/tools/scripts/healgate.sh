@@ -55,8 +55,8 @@ metadata() {
 <!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd">
 <resource-agent name="healgate" version="1.0">
   <version>1.1</version>
-  <longdesc lang="en">Tells in the node attribute healgate-VOLUME whether this node may serve a GlusterFS volume: 1 while its copy is complete, else 0. It is a clone on every node that has a brick.</longdesc>
-  <shortdesc lang="en">Keeps a database from a stale copy</shortdesc>
+  <longdesc lang="en">Sets the node attribute healgate-VOLUME to 1 if this node may serve a GlusterFS volume, and to 0 if its replica may be stale. Run it as a clone.</longdesc>
+  <shortdesc lang="en">Keeps services away from stale replicas</shortdesc>
   <parameters>
     <parameter name="volume" unique="1" required="1">
       <longdesc lang="en">The volume.</longdesc>
@@ -64,27 +64,27 @@ metadata() {
       <content type="string"/>
     </parameter>
     <parameter name="sets" required="1">
-      <longdesc lang="en">Its sets of copies: bricks NODE:PATH divided by commas, sets by blanks.</longdesc>
-      <shortdesc lang="en">sets of bricks</shortdesc>
+      <longdesc lang="en">The replica sets, separated by spaces. The bricks of a set are NODE:PATH, separated by commas.</longdesc>
+      <shortdesc lang="en">replica sets</shortdesc>
       <content type="string"/>
     </parameter>
     <parameter name="hosts" required="1">
-      <longdesc lang="en">NODE=HOST divided by blanks: the name by which the bricks of each node are reached.</longdesc>
+      <longdesc lang="en">NODE=HOST, separated by spaces: the host name or address of each node's bricks.</longdesc>
       <shortdesc lang="en">storage addresses</shortdesc>
       <content type="string"/>
     </parameter>
     <parameter name="mounts">
-      <longdesc lang="en">RESOURCE=PATH divided by blanks: the resources of the cluster that mount the volume.</longdesc>
+      <longdesc lang="en">RESOURCE=PATH, separated by spaces: the Pacemaker resources that mount the volume.</longdesc>
       <shortdesc lang="en">mounts of the cluster</shortdesc>
       <content type="string"/>
     </parameter>
     <parameter name="quorum">
-      <longdesc lang="en">How many bricks of a set a client must reach; 0 where clients keep no quorum.</longdesc>
+      <longdesc lang="en">How many bricks of a set a client must reach; 0 if clients have no quorum.</longdesc>
       <shortdesc lang="en">client quorum</shortdesc>
       <content type="integer" default="0"/>
     </parameter>
     <parameter name="patience">
-      <longdesc lang="en">For how many milliseconds after a lost node is to be fenced its clients still wait for the bricks of the others. If fencing takes longer, the node may have written alone, and nothing starts on another copy before it is back.</longdesc>
+      <longdesc lang="en">How many milliseconds fencing a lost node may take. After that, the node may have written to its replica alone, so no service starts on another replica until it is back.</longdesc>
       <shortdesc lang="en">how long fencing may take</shortdesc>
       <content type="integer"/>
     </parameter>
@@ -129,7 +129,7 @@ blames() {
   for set in $sets; do
     own_brick "$set" || continue
     case ,$set in *",$1:"*) ;; *) continue ;; esac
-    if ! list_of "$own"; then
+    if ! count_pending_heals "$own"; then
       blamed=-
       return
     fi
@@ -145,13 +145,13 @@ has_bricks() {
   return 1
 }
 
-# serves_copies: whether all bricks of this node can be read and are running, and there is at least one.
-serves_copies() {
+# all_bricks_run: whether all bricks of this node can be read and are running, and there is at least one.
+all_bricks_run() {
   any=false
   for set in $sets; do
     own_brick "$set" || continue
     any=true
-    list_of "$own" && is_served "$volume" "$own" || return 1
+    count_pending_heals "$own" && is_served "$volume" "$own" || return 1
   done
   $any
 }
@@ -176,10 +176,10 @@ find_siblings() {
   done
 }
 
-# judgements: prints which reports determine the gate of this node. `SIBLING NODE` is the report of SIBLING on NODE. On
-# a node with bricks, these are the reports of its siblings on itself. A node without bricks uses the reports of all
-# nodes.
-judgements() {
+# relevant_reports: prints which reports determine the gate of this node. `SIBLING NODE` is the report of SIBLING on
+# NODE. On a node with bricks, these are the reports of its siblings on itself. A node without bricks uses the reports
+# of all nodes.
+relevant_reports() {
   for sibling in $siblings; do printf '%s %s\n' "$sibling" "$me"; done
   if [ -n "$siblings" ]; then return; fi
   for set in $sets; do
@@ -206,10 +206,10 @@ get_attribute() {
   case $answer in *' value="'*) answer=${answer##*' value="'} && attribute=${answer%%'"'*} ;; esac
 }
 
-# hears SIBLING NODE: sets heard, to the number of entries for which the sibling blames the node, or to `-` if the
-# sibling has not reported recently.
-hears() {
-  heard=-
+# read_report SIBLING NODE: sets reported, to the number of entries for which the sibling blames the node, or to `-` if
+# the sibling has not reported recently.
+read_report() {
+  reported=-
   notes=$state.$1.$2
   get_attribute "healview-$volume-$2" "$1"
   seen='' since=''
@@ -225,7 +225,7 @@ hears() {
   fi
   case $since in
     '' | *[!0-9]*) ;;
-    *) if [ "$((${now%.*} - since))" -le "$((3 * interval))" ]; then heard=${attribute%%@*}; fi ;;
+    *) if [ "$((${now%.*} - since))" -le "$((3 * interval))" ]; then reported=${attribute%%@*}; fi ;;
   esac
 }
 
@@ -316,14 +316,14 @@ silence() {
 # reaches NODE: whether a client on this node is connected to a brick of NODE.
 reaches() {
   if [ "$1" = "$me" ]; then
-    serves_copies
+    all_bricks_run
   else
     lines=$(connections "$1") && [ -n "$lines" ]
   fi
 }
 
-# has_other_copy: whether an up-to-date replica of a sibling can be reached, or may be.
-has_other_copy() {
+# has_other_replica: whether an up-to-date replica of a sibling can be reached, or may be.
+has_other_replica() {
   for sibling in $siblings; do
     blames "$sibling"
     case $blamed in 0 | -) ;; *) continue ;; esac
@@ -344,20 +344,21 @@ has_quorum() {
   done
 }
 
-# lasting NODE OPTION...: changes the permanent attribute of NODE.
-lasting() {
+# change_permanent NODE OPTION...: changes the permanent attribute of NODE.
+change_permanent() {
   node=$1
   shift
   timeout 10 crm_attribute -N "$node" -n "healgate-$volume" -l forever "$@" >/dev/null 2>&1
 }
 
-# keep: sets the permanent attribute on this node, and deletes it on the siblings, while the volume is mounted here.
-keep() {
+# update_permanent: sets the permanent attribute on this node, and deletes it on the siblings, while the volume is
+# mounted here.
+update_permanent() {
   if $mounted && [ ! -f "$state.serves" ]; then
-    for sibling in $siblings; do lasting "$sibling" -D || return; done
-    lasting "$me" -v 1 && : >"$state.serves"
+    for sibling in $siblings; do change_permanent "$sibling" -D || return; done
+    change_permanent "$me" -v 1 && : >"$state.serves"
   elif ! $mounted && { $starting || [ -f "$state.serves" ]; }; then
-    lasting "$me" -D && rm -f -- "$state.serves"
+    change_permanent "$me" -D && rm -f -- "$state.serves"
   fi
 }
 
@@ -402,9 +403,9 @@ lost_since() {
   if [ "$since" -gt "$now_ms" ]; then since=$now_ms; fi
 }
 
-# to_be_fenced NODE: closes the gate of this node if the lost node may be running the service, and so may still write.
-# Stores the time of the loss and the value of the gate before.
-to_be_fenced() {
+# close_until_fenced NODE: closes the gate of this node if the lost node may be running the service, and so may still
+# write. Stores the time of the loss and the value of the gate before.
+close_until_fenced() {
   note=$state.lost-$1
   if [ "$quorum" -gt 0 ] || [ -z "$patience" ] || [ -f "$note" ]; then return; fi
   case "$siblings " in *" $1 "*) ;; *) return ;; esac
@@ -421,7 +422,7 @@ fenced() {
   reopen "$1"
   host_of "$1"
   timeout 10 ss -tK dst "$host" >/dev/null 2>&1
-  lasting "$1" -D
+  change_permanent "$1" -D
 }
 
 # reopen NODE: restores the gate's value from before the loss, if the node was fenced before it could write alone.
@@ -435,7 +436,7 @@ reopen() {
     gate "$was"
     # The replica also counts as up to date again, if it did before. A monitor may have stored something else meanwhile,
     # and the service can start before the next monitor.
-    note_right "$was"
+    set_up_to_date "$was"
   fi
 }
 
@@ -470,7 +471,7 @@ follow_siblings() {
       0) milliseconds_now && echo "$now_ms" >"$seen" ;;
       1)
         if [ "$(cat -- "$seen" 2>/dev/null)" = off ]; then continue; fi
-        to_be_fenced "$sibling"
+        close_until_fenced "$sibling"
         await_fencing "$sibling"
         if is_off "$sibling"; then
           reopen "$sibling"
@@ -487,8 +488,8 @@ is_in_doubt() {
   for sibling in $siblings; do
     note=$state.lost-$sibling
     if [ ! -f "$note" ]; then continue; fi
-    hears "$sibling" "$me"
-    if [ "$heard" = - ]; then doubt=true; else rm -f -- "$note"; fi
+    read_report "$sibling" "$me"
+    if [ "$reported" = - ]; then doubt=true; else rm -f -- "$note"; fi
   done
   $doubt
 }
@@ -513,60 +514,61 @@ blame() {
   done
 }
 
-# listen: evaluates the reports of the siblings. Sets open, to 1 if there is no blame, to 0 if there is, and to nothing
-# if a report is missing.
-listen() {
+# read_reports: evaluates the reports of the siblings. Sets open, to 1 if there is no blame, to 0 if there is, and to
+# nothing if a report is missing.
+read_reports() {
   open=1
   while read -r sibling node; do
     # With a single replica, there are no reports.
     if [ -z "$sibling" ]; then continue; fi
     uptime_now
-    hears "$sibling" "$node"
-    case $heard in
+    read_report "$sibling" "$node"
+    case $reported in
       0) ;;
       -) if [ "$open" = 1 ]; then open=; fi ;;
       *) open=0 ;;
     esac
-  done <<JUDGEMENTS
+  done <<REPORTS
 $reports
-JUDGEMENTS
+REPORTS
 }
 
-# note_right VALUE: stores whether the replica of this node is up to date, for the time when no sibling can report it.
-note_right() {
+# set_up_to_date VALUE: stores whether the replica of this node is up to date, for the time when no sibling can report
+# it.
+set_up_to_date() {
   printf '%s\n' "$1" >"$state.right"
 }
 
-is_right() {
+is_up_to_date() {
   right=0
   { read -r right <"$state.right"; } 2>/dev/null
   [ "$right" = 1 ]
 }
 
-# round_of_copies: exchanges reports with the siblings, and sets the gate. Sets settled, to whether all siblings have
-# reported.
-round_of_copies() {
+# round_without_quorum: exchanges reports with the siblings, and sets the gate. Sets settled, to whether all siblings
+# have reported.
+round_without_quorum() {
   settled=true stays=false
   if ! $mounted; then follow_siblings; fi
   blame
-  listen
+  read_reports
   if [ -z "$open" ]; then settled=false; fi
   served=true
-  if has_bricks && ! serves_copies; then served=false; fi
+  if has_bricks && ! all_bricks_run; then served=false; fi
   if $mounted; then
     # A running service continues as long as an up-to-date replica can be reached, here or on a sibling. The gate closes
     # only after two rounds without one, because a brick may just be starting.
     if [ "$open" = 1 ]; then
-      note_right 1
+      set_up_to_date 1
     elif [ "$open" = 0 ] && ! $blaming; then
-      note_right 0
+      set_up_to_date 0
     fi
-    if ! { $served && is_right; } && ! has_other_copy; then
+    if ! { $served && is_up_to_date; } && ! has_other_replica; then
       if [ -f "$state.lost" ]; then open=0; else open=1; fi
       : >"$state.lost"
     else
       # While a brick here is not served, the client writes only to the other replica.
-      if ! $served; then note_right 0; fi
+      if ! $served; then set_up_to_date 0; fi
       rm -f -- "$state.lost"
       open=1
     fi
@@ -577,38 +579,38 @@ round_of_copies() {
     was=$attribute
     # A sibling that closes this gate reports the reason first. It may have done both since the reports were read, so
     # read them again before opening the gate.
-    if [ "$open" = 1 ] && [ "$was" != 1 ]; then listen; fi
+    if [ "$open" = 1 ] && [ "$was" != 1 ]; then read_reports; fi
     # If a report is missing, the gate stays as it is. Do not write an unchanged value again, because a sibling may be
     # closing the gate at this moment.
     open=${open:-$was}
     if [ "$open" = "$was" ] && [ -n "$was" ]; then stays=true; fi
   fi
-  if ! $mounted; then note_right "${open:-0}"; fi
+  if ! $mounted; then set_up_to_date "${open:-0}"; fi
   $stays || gate "${open:-0}"
 }
 
-# round_of_quorum: sets the gate if clients have a quorum. Then no client can write to a single replica, so it is enough
-# to check whether enough bricks can be reached. A node without bricks cannot check this before the volume is mounted
-# there.
-round_of_quorum() {
+# round_with_quorum: sets the gate if clients have a quorum. Then no client can write to a single replica, so it is
+# enough to check whether enough bricks can be reached. A node without bricks cannot check this before the volume is
+# mounted there.
+round_with_quorum() {
   settled=true open=1
   if ! $mounted && [ -n "$siblings" ] && ! has_quorum; then open=0 settled=false; fi
   gate "$open"
 }
 
-look() {
+run_round() {
   mounted=false
   if is_mounted; then mounted=true; fi
-  keep
-  if [ "$quorum" -gt 0 ]; then round_of_quorum; else round_of_copies; fi
+  update_permanent
+  if [ "$quorum" -gt 0 ]; then round_with_quorum; else round_without_quorum; fi
 }
 
 validate() {
   wrong=
-  case $volume in '' | *[!A-Za-z0-9_-]*) wrong='volume is no name' ;; esac
+  case $volume in '' | *[!A-Za-z0-9_-]*) wrong='volume is not a valid name' ;; esac
   if [ -z "$sets" ] || [ -z "$hosts" ]; then wrong='sets and hosts are required'; fi
-  case $quorum in '' | *[!0-9]*) wrong='quorum is no number' ;; esac
-  case $patience in *[!0-9]*) wrong='patience is no number' ;; esac
+  case $quorum in '' | *[!0-9]*) wrong='quorum is not a number' ;; esac
+  case $patience in *[!0-9]*) wrong='patience is not a number' ;; esac
   [ -z "$wrong" ] && return
   echo "$wrong" >&2
   return "$CONFIGURED"
@@ -621,9 +623,9 @@ start() {
   # On its first start, the agent trusts the current value of the gate.
   if [ ! -f "$state.right" ]; then
     get_attribute "healgate-$volume" "$me"
-    note_right "$attribute"
+    set_up_to_date "$attribute"
   fi
-  while look && ! $settled && [ "$burst" -gt 0 ]; do
+  while run_round && ! $settled && [ "$burst" -gt 0 ]; do
     burst=$((burst - 1)) starting=false
     sleep 0.5
   done
@@ -633,12 +635,12 @@ start() {
 monitor() {
   if [ ! -f "$state" ]; then return "$STOPPED"; fi
   if [ "${OCF_RESKEY_CRM_meta_interval:-0}" != 0 ]; then
-    look || :
+    run_round || :
   elif [ -f "$state.serves" ] && ! is_mounted; then
     # This is a probe, which checks only whether the agent is running. The volume was unmounted while Pacemaker was
     # stopped, so no monitor has noticed it. Delete the permanent attribute, because it must not count for the next
     # start.
-    lasting "$me" -D && rm -f -- "$state.serves"
+    change_permanent "$me" -D && rm -f -- "$state.serves"
   fi
   return "$SUCCESS"
 }
@@ -656,7 +658,7 @@ notify() {
   moment=${OCF_RESKEY_CRM_meta_notify_type-} change=${OCF_RESKEY_CRM_meta_notify_operation-}
   for node in ${OCF_RESKEY_CRM_meta_notify_stop_uname-}; do
     case $moment-$change-${OCF_RESKEY_CRM_meta_notify_key_operation-} in
-      pre-stop-*) is_member "$node" || to_be_fenced "$node" ;;
+      pre-stop-*) is_member "$node" || close_until_fenced "$node" ;;
       post-stop-stonith) fenced "$node" ;;
     esac
   done
@@ -665,7 +667,7 @@ notify() {
 
 me=${OCF_RESKEY_CRM_meta_on_node:-$(crm_node -n 2>/dev/null || uname -n)}
 find_siblings
-reports=$(judgements)
+reports=$(relevant_reports)
 case ${1-} in
   start) start ;;
   stop) stop ;;
