@@ -209,8 +209,10 @@ impl World {
     /// [`WorldFileError`] if the file cannot be written.
     pub(crate) fn save(&self, path: &Path) -> Result<String, WorldFileError> {
         let io_error = |source| WorldFileError::Io { path: path.display().to_string(), source };
-        let text = serde_json::to_string(self)
-            .map_err(|source| WorldFileError::Form { path: path.display().to_string(), source })?;
+        // Unlike the generic `serde_json::to_string`, printing a `Value` is optimised in development builds too.
+        let text = serde_json::to_value(self)
+            .map_err(|source| WorldFileError::Form { path: path.display().to_string(), source })?
+            .to_string();
         let temporary = path.with_extension("new");
         std::fs::write(&temporary, &text).map_err(io_error)?;
         replace(&temporary, path).map_err(io_error)?;
