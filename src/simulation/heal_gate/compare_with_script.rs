@@ -223,7 +223,9 @@ pub fn simulate(without: Option<GateRule>, seed: u64) -> Vec<GateDecision> {
 fn run_script(simulated: &[GateDecision]) -> Vec<String> {
     let config = cib_of(&Fixture::with_gate().world, ME).expect("Pacemaker runs").configuration.config();
     let agent = config.primitives().find(|primitive| primitive.id == GATE).expect("the heal gate is configured");
-    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    // The script rewrites its state files all the time. On a disk, that takes longer than the rest of the test.
+    let folder =
+        tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a temporary folder can be created");
     let mut script = Command::new("sh")
         .args(["-c", &format!("{}\n{}", HEALGATE.text, include_str!("script.sh")), "healgate", "validate-all"])
         .envs(agent.parameters.iter().map(|(name, value)| (format!("OCF_RESKEY_{name}"), value)))
