@@ -11,7 +11,8 @@ use std::time::{Duration, SystemTime};
 use super::{Lab, SCRIPT, now, report};
 
 const INSERT_INTERVAL: Duration = Duration::from_millis(20);
-const RECONNECT_DELAY: Duration = Duration::from_millis(50);
+/// Each try starts `psql` and a server process, which would slow down the recovery that the client measures.
+const RECONNECT_DELAY: Duration = Duration::from_millis(200);
 
 /// Opens a session with `psql`. It first checks the port with a short time limit, because `psql` would wait longer. The
 /// session ends after two seconds if the server's host does not respond; if the host responds but the server does not,
