@@ -43,6 +43,7 @@ node_up() {
     node_forget "$dir/root"
     node_brick_mount "$dir/root"
     node_limit_memory "$dir/root"
+    node_hide_load "$dir/root"
     node_units "$dir/root"
     node_limit_corosync "$dir/root"
     [[ $(<"$dir/bare") == no ]] || node_purge_packages "$dir/root" >>"$dir/console.log" 2>&1
@@ -58,6 +59,13 @@ node_limit_memory() {
   local root=$1
   awk -v most="$((LAB_MEMORY_MIB * 1024))" '$1 ~ /^Mem/ && $2 > most { $2 = most } 1' /proc/meminfo >"$root/etc/meminfo"
   node_mount_at_boot "$root" proc-meminfo.mount What=/etc/meminfo Where=/proc/meminfo Options=bind
+}
+
+# Under high load, Pacemaker runs one action at a time. That must not depend on other labs and builds on this machine.
+node_hide_load() {
+  local root=$1
+  printf '0.00 0.00 0.00 1/1 1\n' >"$root/etc/loadavg"
+  node_mount_at_boot "$root" proc-loadavg.mount What=/etc/loadavg Where=/proc/loadavg Options=bind
 }
 
 # Gives the node its host name, host keys and machine ID.
