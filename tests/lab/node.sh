@@ -176,7 +176,7 @@ node_leader() {
     pid=${children[0]-}
     [[ -n $pid ]] || return 1
   done 2>/dev/null
-  # While the node boots, the child can be a helper of systemd-nspawn, which still sees the processes of all nodes.
+  # While the node boots, the child can be a helper of systemd-nspawn, whose /proc lists the processes of all nodes.
   [[ ! /proc/$pid/ns/pid -ef /proc/$$/ns/pid ]] && printf '%d' "$pid"
 }
 

@@ -9,6 +9,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
+use bricklayer::model::Script;
 use bricklayer::tools::scripts::HEALGATE;
 use tempfile::TempDir;
 
@@ -493,17 +494,55 @@ fn a_monitor_that_runs_during_fencing_does_not_stop_the_service_that_starts_afte
     }
 }
 
+/// Runs after the agent's text, with a fake clock in seconds. The active node is lost at 100, without a notification.
+/// Prints the gate after the deadline, and the duration of the longest monitor.
+const MONITORS_DURING_FENCING: &str = r#"
+state=$FOLDER/state clock=$((100 + FIRST_MONITOR)) longest=0 value=1
+echo 100000 >"$state.seen-node01"
+uptime_now() { now=$clock.00; }
+sleep() { clock=$((clock + 1)); }
+is_off() { [ "$clock" -ge "$((100 + FENCED))" ]; }
+is_member() { false; }
+is_mounted() { false; }
+may_serve() { true; }
+membership_age() { :; }
+get_attribute() { attribute=$value; }
+gate() { value=$1; }
+while [ "$clock" -lt 200 ]; do
+  began=$clock
+  follow_siblings
+  if [ "$((clock - began))" -gt "$longest" ]; then longest=$((clock - began)); fi
+  clock=$((clock + interval))
+done
+echo "$value $longest"
+"#;
+
 #[test]
-fn without_notifications_one_monitor_waits_for_slow_fencing_and_opens_the_gate() {
-    let Some(mut cluster) = SandboxPair::started() else { return };
-    cluster.lose_active_node();
-    cluster.nodes[1].environment.push(("OCF_RESKEY_patience", "60000".to_owned()));
-    // On a real node, 24 checks take twelve seconds.
-    let slow_fencing = r#"echo >>/run/checks; [ "$(wc -l </run/checks)" -gt 24 ] && echo ' expected="down"'"#;
-    cluster.node("node02").fake_program("cibadmin", slow_fencing);
-    cluster.node("node02").fake_program("crm_resource", "[ -e /run/checks ] || echo 'is running on: node01 '");
-    assert_eq!(cluster.run_agent("node02", "monitor"), SUCCESS);
-    assert_eq!(cluster.gates()[1].as_deref(), Some("1"));
+fn without_notifications_short_monitors_open_the_gate_if_fencing_ends_before_the_deadline() {
+    let script = Script { name: "monitors", text: [HEALGATE.text, MONITORS_DURING_FENCING].concat().leak() };
+    let run = |deadline: u32, first_monitor: u32, fenced: u32| {
+        let mut sandbox = Sandbox::new();
+        sandbox.environment = vec![
+            ("OCF_RESKEY_CRM_meta_on_node", "node02".to_owned()),
+            ("OCF_RESKEY_volume", "data00".to_owned()),
+            ("OCF_RESKEY_sets", "node01:/brick,node02:/brick".to_owned()),
+            ("OCF_RESKEY_hosts", "node01=node01m node02=node02m".to_owned()),
+            ("OCF_RESKEY_patience", format!("{deadline}000")),
+            ("FOLDER", sandbox.path("")),
+            ("FIRST_MONITOR", first_monitor.to_string()),
+            ("FENCED", fenced.to_string()),
+        ];
+        let output = sandbox.stdout(script, &["validate-all"]);
+        let (gate, longest) = output.trim().split_once(' ').unwrap();
+        assert!(longest.parse::<u32>().unwrap() <= 8, "a monitor delayed notifications for {longest} s");
+        gate.to_owned()
+    };
+    for deadline in [7, 12, 18, 23, 36] {
+        for first_monitor in 0..=5 {
+            assert_eq!(run(deadline, first_monitor, deadline - 1), "1", "{deadline} s, {first_monitor} s");
+        }
+        assert_eq!(run(deadline, 0, deadline), "0", "{deadline} s");
+    }
 }
 
 #[test]

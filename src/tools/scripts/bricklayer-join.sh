@@ -15,7 +15,7 @@ clock() {
   read -r now _ </proc/uptime
   now=${now%.*}
 }
-has_other_member() { corosync-cpgtool -n | grep -q '^crmd'; }
+pacemaker_runs_elsewhere() { corosync-cpgtool -n | grep -q '^crmd'; }
 join() {
   echo "$1: joining"
   exec systemctl start pacemaker.service
@@ -42,7 +42,7 @@ heal_now() {
 systemctl start corosync.service
 clock
 began=$now
-until has_other_member; do
+until pacemaker_runs_elsewhere; do
   clock
   if [ "$((now - began))" -ge "$settle" ]; then join 'no other node runs Pacemaker'; fi
   sleep 1

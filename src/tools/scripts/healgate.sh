@@ -43,10 +43,10 @@ SUCCESS=0 ERROR=1 UNIMPLEMENTED=3 CONFIGURED=6 STOPPED=7
 interval=5 # seconds between two monitors, as in the metadata
 quiet=2    # seconds until a brick counts as silent; with the interval, less than the shortest ping-timeout, 10 s
 burst=12   # how many half seconds a start checks before it leaves the rest to the monitor
-fencing=20 # seconds for which an action may wait for lost nodes to be fenced; its timeout is 30 s
+fencing=8  # seconds that a monitor waits for a lost node to be fenced; must be well above the interval
 
 volume=${OCF_RESKEY_volume-} sets=${OCF_RESKEY_sets-} hosts=${OCF_RESKEY_hosts-} mounts=${OCF_RESKEY_mounts-}
-quorum=${OCF_RESKEY_quorum:-0} patience=${OCF_RESKEY_patience-} starting=false wait_ends=''
+quorum=${OCF_RESKEY_quorum:-0} patience=${OCF_RESKEY_patience-} starting=false
 state=/run/bricklayer/healgate-$volume
 
 metadata() {
@@ -446,16 +446,21 @@ is_off() {
   timeout 10 cibadmin -Q --xpath "//node_state[@uname='$1']" 2>/dev/null | grep -q ' expected="down"' && ! may_serve "$1"
 }
 
-# await_fencing NODE: waits until a lost node is fenced, as long as this can still reopen the gate. There may be no
+# await_fencing NODE: waits while the gate is closed because a lost node is not fenced yet. There may be no
 # notification: closing the gate makes Pacemaker calculate a new transition, and it drops the notifications of the
-# previous one. The next monitor could come after the deadline, although the node was fenced in time.
+# previous one. The wait is short, because it delays notifications that do come, and with them a retry of fencing.
+#
+# Fencing that ends between two monitors is detected only by the next one, which must not come after the deadline. So
+# the last wait ends at the deadline, and earlier ones end long enough before it.
 await_fencing() {
-  if [ -z "$patience" ] || [ ! -f "$state.lost-$1" ]; then return; fi
+  if [ ! -f "$state.lost-$1" ]; then return; fi
   read -r since _ <"$state.lost-$1"
+  case $since in '' | *[!0-9]*) return ;; esac
   milliseconds_now
-  : "${wait_ends:=$((now_ms + fencing * 1000))}"
-  while [ "$((now_ms - since))" -lt "$patience" ] && [ "$now_ms" -lt "$wait_ends" ]; do
-    if is_off "$1" || is_member "$1"; then return; fi
+  ends=$((since + ${patience:-0})) latest=$((now_ms + fencing * 1000))
+  if [ "$ends" -gt "$latest" ]; then ends=$((ends - fencing * 1000)); fi
+  if [ "$ends" -gt "$latest" ]; then ends=$latest; fi
+  while [ "$now_ms" -lt "$ends" ] && ! is_off "$1" && ! is_member "$1"; do
     sleep 0.5
     milliseconds_now
   done

@@ -102,7 +102,7 @@ fn a_service_still_fails_over_if_fencing_takes_ten_seconds_longer_than_tested() 
     lab.apply(&spec).exits(0);
     assert!(configured_fencing_deadline_ms(&lab) >= short + 10_000);
 
-    // Without a notification, the agent's monitor must see the end of fencing in time.
+    // Without a notification, the agent's monitor must detect the end of fencing in time.
     limit_to_one_action(&lab);
     lab.block_hypervisor("node01");
     lab.set_hypervisor_mode("slow");
