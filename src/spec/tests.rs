@@ -443,11 +443,12 @@ fn large_specs_are_checked_quickly() {
         let bricks: Vec<String> = (0..3).map(|i| format!("n{}:/b/v{volume}/d", (volume + i) % 2_000)).collect();
         writeln!(text, "  v{volume}: {{replica: 3, bricks: [{}]}}", bricks.join(", ")).unwrap();
     }
-    // Processor time does not depend on what else the machine is doing.
-    let processor_seconds = || rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime).tv_sec;
-    let started = processor_seconds();
+    // On a busy machine, the time on the clock would include other processes.
+    let processor_time = || rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
+    let started = processor_time();
     assert_findings(&text, &[]);
-    assert!(processor_seconds() - started < 5);
+    let took = processor_time() - started;
+    assert!(took.tv_sec < 5, "{took:?}");
 }
 
 proptest! {

@@ -223,7 +223,7 @@ pub fn simulate(without: Option<GateRule>, seed: u64) -> Vec<GateDecision> {
 fn run_script(simulated: &[GateDecision]) -> Vec<String> {
     let config = cib_of(&Fixture::with_gate().world, ME).expect("Pacemaker runs").configuration.config();
     let agent = config.primitives().find(|primitive| primitive.id == GATE).expect("the heal gate is configured");
-    // The script rewrites its state files all the time. On a disk, that takes longer than the rest of the test.
+    // The script rewrites its state files for every event. On a disk, the test takes almost three times as long.
     let folder =
         tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a temporary folder can be created");
     let mut script = Command::new("sh")
