@@ -425,14 +425,19 @@ fenced() {
   change_permanent "$1" -D
 }
 
+# read_loss NODE: sets since and was, to the values that close_until_fenced has stored. Fails if they are missing or
+# damaged, and the gate then stays closed.
+read_loss() {
+  { read -r since was <"$state.lost-$1"; } 2>/dev/null || return
+  case $since in '' | *[!0-9]*) return 1 ;; esac
+}
+
 # reopen NODE: restores the gate's value from before the loss, if the node was fenced before it could write alone.
 reopen() {
-  note=$state.lost-$1
-  if [ ! -f "$note" ]; then return; fi
-  read -r since was <"$note"
+  if ! read_loss "$1"; then return; fi
   milliseconds_now
   if [ "$((now_ms - since))" -lt "$patience" ]; then
-    rm -f -- "$note"
+    rm -f -- "$state.lost-$1"
     gate "$was"
     # The replica also counts as up to date again, if it did before. A monitor may have stored something else meanwhile,
     # and the service can start before the next monitor.
@@ -453,9 +458,7 @@ is_off() {
 # Fencing that ends between two monitors is detected only by the next one, which must not come after the deadline. So
 # the last wait ends at the deadline, and earlier ones end long enough before it.
 await_fencing() {
-  if [ ! -f "$state.lost-$1" ]; then return; fi
-  read -r since _ <"$state.lost-$1"
-  case $since in '' | *[!0-9]*) return ;; esac
+  if ! read_loss "$1"; then return; fi
   milliseconds_now
   ends=$((since + ${patience:-0})) latest=$((now_ms + fencing * 1000))
   if [ "$ends" -gt "$latest" ]; then ends=$((ends - fencing * 1000)); fi
