@@ -21,9 +21,7 @@ root_create() {
   while IFS= read -r entry; do
     [[ " ${SYSTEM_DIRS[*]} " == *" $entry "* ]] || overlay_hide "$dir/upper/$entry"
   done < <(find / -mindepth 1 -maxdepth 1 -printf '%f\n')
-  for entry in "${EMPTY_DIRS[@]}"; do
-    [[ ! -d /$entry ]] || overlay_empty "$dir/upper" "$entry"
-  done
+  overlay_empty "$dir/upper" "${EMPTY_DIRS[@]}"
 }
 
 # Prepares the upper layer before the overlay is mounted: a character device 0:0 hides a file of the lower layer, an
@@ -31,17 +29,15 @@ root_create() {
 overlay_hide() { mknod "$1" c 0 0; }
 
 overlay_empty() {
-  local upper=$1 path=$2 parent
-  parent=$(dirname "$path")
-  while [[ $parent != . && ! -d $upper/$parent ]]; do
-    mkdir -p "$upper/$parent"
-    chmod --reference="/$parent" "$upper/$parent"
-    parent=$(dirname "$parent")
+  local upper=$1 path paths=() parents=()
+  for path in "${@:2}"; do
+    [[ -d /$path ]] || continue
+    paths+=("$path")
+    while [[ $path == */* ]]; do path=${path%/*} && parents+=("$path"); done
   done
-  mkdir -p "$upper/$path"
-  chmod --reference="/$path" "$upper/$path"
-  chown --reference="/$path" "$upper/$path"
-  setfattr -n trusted.overlay.opaque -v y "$upper/$path"
+  # This copies the owner and the mode of each directory, but not its content.
+  tar --directory=/ --create --no-recursion "${parents[@]}" "${paths[@]}" | tar --directory="$upper" --extract
+  setfattr -n trusted.overlay.opaque -v y "${paths[@]/#/$upper/}"
 }
 
 root_mount() {
