@@ -10,6 +10,7 @@ mod run_and_assert_output;
 mod saved_volume;
 mod seed;
 mod single_writer;
+mod spare_cluster;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -74,6 +75,7 @@ impl Lab {
     #[track_caller]
     fn boot(nodes: &[&str], release: Release, how: &[&str]) -> Self {
         static LABS: AtomicUsize = AtomicUsize::new(0);
+        spare_cluster::remove_spare();
         let name = format!("t{}-{}", std::process::id(), LABS.fetch_add(1, Ordering::Relaxed));
         let folder = tempfile::tempdir().expect("a temporary folder");
         let lab = Self { name, release, nodes: nodes.iter().map(ToString::to_string).collect(), folder };
@@ -202,8 +204,12 @@ impl Lab {
         format!("{{user: root, identityFile: {}, knownHosts: {}}}", key.display(), known_hosts.display())
     }
 
+    fn spec_path(&self) -> String {
+        self.path("lab.yaml")
+    }
+
     fn write_spec(&self, text: &str) -> String {
-        let path = self.path("lab.yaml");
+        let path = self.spec_path();
         std::fs::write(&path, text).expect("the folder is writable");
         report(&format!("--- {path}\n{text}---"));
         path

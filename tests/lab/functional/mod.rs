@@ -18,7 +18,6 @@ mod postgres_ha_walkthrough;
 mod quorum_device;
 mod recover_from_one_replica;
 mod ssh;
-pub mod stale_replica_blocks_service;
 mod state_absent;
 mod volume_types;
 mod watch_repairs_drift;

@@ -18,6 +18,13 @@ impl Lab {
     /// device's key next to it.
     #[track_caller]
     pub fn spec_from(&self, file: &str, edits: &[(&str, &str)]) -> String {
+        std::fs::copy(self.ssh_dir().join("fence_key"), self.path("fence_virsh_key"))
+            .expect("the lab made a fence key");
+        self.write_spec(&self.edited_spec(file, edits))
+    }
+
+    #[track_caller]
+    pub(super) fn edited_spec(&self, file: &str, edits: &[(&str, &str)]) -> String {
         let path = format!("{}/specs/{file}", env!("CARGO_MANIFEST_DIR"));
         let mut text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"));
         let way = self.ssh_login("known_hosts");
@@ -29,10 +36,7 @@ impl Lab {
             text = text.replace(from, to);
         }
         // Clients in the lab log in without a password. Its network is isolated.
-        text = text.replace("scram-sha-256", "trust");
-        std::fs::copy(self.ssh_dir().join("fence_key"), self.path("fence_virsh_key"))
-            .expect("the lab made a fence key");
-        self.write_spec(&text)
+        text.replace("scram-sha-256", "trust")
     }
 
     /// Installs the fence device's SSH key on a node, as an administrator does by hand.

@@ -37,6 +37,7 @@ pub fn consecutive_power_cuts(count: usize) {
         report(&format!("{node} cut: {}", distribution(times.clone())));
         assert!(times.iter().all(|time| *time < MAX_OUTAGE), "{times:?} without service");
     }
+    lab.pass_on();
 }
 
 /// Cuts a node's power, waits for the cluster's reaction, and restores the initial state with bricklayer.

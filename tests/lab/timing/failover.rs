@@ -3,8 +3,9 @@
 use std::thread::sleep;
 use std::time::{Duration, SystemTime};
 
-use crate::lab::harness::{Client, Lab, Phases, Release, now, report};
+use crate::lab::harness::{Client, Lab, Phases, now, report};
 
+const SPEC: &str = "postgres-ha-tuned.yaml";
 pub const NODES: [&str; 2] = ["node01", "node02"];
 /// The floating address of the service.
 pub const VIP: &str = "192.168.7.99";
@@ -15,14 +16,15 @@ pub const STEADY_TIME: Duration = Duration::from_secs(3);
 /// miss them.
 pub const MAX_OUTAGE: Duration = Duration::from_secs(60);
 
-/// Like [`deploy_on`], on two new nodes that already have the volume and the database.
+/// Like [`deploy_on`], on the cluster of the previous test if it has the same spec. Otherwise, this boots two new nodes
+/// that already have the volume and the database.
 pub fn deploy(edits: &[(&str, &str)]) -> (Lab, String) {
-    deploy_on(Lab::up_with_database(), edits)
+    deploy_on(Lab::take_over(SPEC, edits).unwrap_or_else(Lab::up_with_database), edits)
 }
 
 /// Deploys `postgres-ha-tuned.yaml` with these edits and waits until its service runs on node01.
 pub fn deploy_on(lab: Lab, edits: &[(&str, &str)]) -> (Lab, String) {
-    let spec = lab.spec_from("postgres-ha-tuned.yaml", edits);
+    let spec = lab.spec_from(SPEC, edits);
     lab.apply(&spec).exits(0);
     lab.wait_for_service_on("node01", SERVICE);
     (lab, spec)
@@ -48,28 +50,6 @@ pub fn cut_power_under_load(lab: &Lab, node: &str, goal: &str, over: impl Fn(Sys
     outage.duration
 }
 
-/// Asserts that `status --history` reports the power cut of node01 as the client measured it.
-#[track_caller]
-fn assert_history_matches(lab: &Lab, spec: &str, measured: Duration) {
-    report(&lab.bricklayer(&["status", "--history", spec]).exits(0).stdout);
-    let past = lab.bricklayer(&["status", "--history", "-o", "json", spec]).exits(0).stdout.clone();
-    let past: serde_json::Value = serde_json::from_str(&past).expect("the history is JSON");
-    let absence = &past["absences"][0];
-    let moments = ["failedAt", "lostAt", "onAt", "memberAt"].map(|name| absence[name].as_str().unwrap_or_default());
-    assert!(moments.is_sorted() && !moments[0].is_empty(), "{past:#}");
-    let outcome = absence["fencing"][0]["outcome"].as_str().unwrap_or_default();
-    assert!(absence["node"] == "node01" && outcome.starts_with("OK"), "{past:#}");
-    assert!(absence["heals"][0]["entries"].as_u64().is_some_and(|entries| entries > 0), "{past:#}");
-    assert_eq!(absence["takenBack"][0]["to"], "node01");
-    let reported = Duration::from_millis(absence["services"][0]["downMs"].as_u64().expect("the service is up again"));
-    // The history takes the last journal entry as the time of the failure. There is an entry at least every five
-    // seconds.
-    assert!(
-        reported.abs_diff(measured) < Duration::from_secs(7),
-        "the history reports an outage of {reported:?}, the client measured {measured:?}"
-    );
-}
-
 /// Applies the spec and asserts that nothing is left to change or heal and that the service is back on node01.
 #[track_caller]
 pub fn apply_and_assert_recovered(lab: &Lab, spec: &str) {
@@ -78,27 +58,6 @@ pub fn apply_and_assert_recovered(lab: &Lab, spec: &str) {
     lab.wait_for_service_on("node01", SERVICE);
     lab.bricklayer(&["status", spec]).exits(0);
     assert_eq!(lab.plan(spec).code, 0);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_power_cut_of_the_active_node_loses_no_rows_and_the_service_fails_back_after_the_heal() {
-    survives_a_power_cut(Lab::up(&NODES));
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_power_cut_on_debian_13_loses_no_rows_and_the_service_fails_back_after_the_heal() {
-    survives_a_power_cut(Lab::up_with(Release::Trixie, &NODES));
-}
-
-#[track_caller]
-fn survives_a_power_cut(lab: Lab) {
-    let (lab, spec) = deploy_on(lab, &[]);
-    let outage = cut_power_under_load(&lab, "node01", "12 s", |_| lab.wait_for_service_on("node02", SERVICE));
-    lab.wait_until_booted("node01");
-    apply_and_assert_recovered(&lab, &spec);
-    assert_history_matches(&lab, &spec, outage);
 }
 
 #[test]

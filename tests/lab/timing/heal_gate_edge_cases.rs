@@ -4,11 +4,9 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::lab::functional::stale_replica_blocks_service::{
-    DAEMONS, GATE_UPDATE_TIME, JOIN_AT_BOOT, assert_service_waits,
-};
 use crate::lab::harness::{Client, report};
 use crate::lab::timing::failover::{SERVICE, VIP, deploy};
+use crate::lab::timing::heal_gate::{DAEMONS, GATE_UPDATE_TIME, JOIN_AT_BOOT, assert_service_waits};
 
 /// Counts the entries that a brick lists as stale on the other replica.
 const COUNT_STALE_ENTRIES: &str = "find /glvol00/brick/.glusterfs/indices/xattrop -type f ! -name 'xattrop-*' | wc -l";
@@ -81,4 +79,5 @@ fn failures_of_the_heal_gate_do_not_disturb_a_running_service() {
     log.assert_no_rows_lost(&lab, VIP);
     assert!(log.longest_outage().duration < MAX_PAUSE, "an outage of {:?}", log.longest_outage().duration);
     assert_eq!(database_start_time(), since);
+    lab.pass_on();
 }

@@ -1,8 +1,15 @@
 //! Tests whose result depends on timing: how long a service is unavailable, and which node is considered lost first.
-//! The gate runs them one at a time.
+//!
+//! The gate runs them one at a time, in alphabetical order. Tests with the same spec are next to each other in that
+//! order, so that each can pass its cluster on to the next. Another order only takes longer.
 
+pub mod active_node_cut;
+pub mod active_node_partitioned;
 pub mod consecutive_power_cuts;
 pub mod drain_loses_no_rows;
 pub mod failover;
+pub mod heal_gate;
 pub mod heal_gate_edge_cases;
 pub mod partition_safety;
+pub mod slow_fencing;
+pub mod trixie;

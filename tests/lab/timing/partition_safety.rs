@@ -6,12 +6,12 @@ use std::thread::sleep;
 use std::time::{Duration, SystemTime};
 
 use crate::lab::harness::{Client, Lab, Log, Phases, now, report};
-use crate::lab::timing::failover::{SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy};
+use crate::lab::timing::failover::{STEADY_TIME, VIP, apply_and_assert_recovered, deploy};
 
 /// How long a fenced node is observed after it has booted while the network is still partitioned.
-const OBSERVATION_TIME: Duration = Duration::from_secs(8);
+pub const OBSERVATION_TIME: Duration = Duration::from_secs(8);
 /// A short ping-timeout: it leaves no reserve for slow fencing, and the tests need not wait as long.
-const SHORT_PING_TIMEOUT: (&str, &str) =
+pub const SHORT_PING_TIMEOUT: (&str, &str) =
     ("profile: postgresql", "profile: postgresql\n    options: {network.ping-timeout: 12}");
 /// How long fencing hangs: longer than the test's ping-timeout, so the active node writes without the other replica.
 const FENCING_HANG_TIME: Duration = Duration::from_secs(20);
@@ -45,69 +45,6 @@ pub fn reconnect(lab: &Lab, spec: &str, winner: &str) {
 /// The start time of the database. It changes whenever the service moves or restarts.
 pub fn database_start_time(lab: &Lab) -> String {
     lab.psql(VIP, "SELECT pg_postmaster_start_time()")
-}
-
-/// Asserts that a fenced node boots, but neither starts the service nor fences the node that it cannot reach.
-#[track_caller]
-fn assert_waits_alone(lab: &Lab, node: &str, other: &str) {
-    lab.wait_until_booted(node);
-    lab.assert_never_two_owners(|| sleep(OBSERVATION_TIME));
-    assert!(!lab.can_write_to_volume(node), "{node} can write to the volume although it cannot reach the other node");
-    assert_eq!(lab.owner(other, SERVICE).as_deref(), Some(other));
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn in_a_partition_the_active_node_wins_the_fencing_race_and_keeps_its_service() {
-    let (lab, spec) = deploy(&[]);
-    let since = database_start_time(&lab);
-    let log = partition_under_load(&lab, "node01", |_| lab.wait_until_fenced("node01", "node02"));
-    log.assert_no_rows_lost(&lab, VIP);
-    assert_waits_alone(&lab, "node02", "node01");
-    reconnect(&lab, &spec, "node01");
-    assert_eq!(database_start_time(&lab), since);
-    log.assert_no_rows_lost(&lab, VIP);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn no_rows_are_lost_if_the_active_node_is_fenced_in_a_partition() {
-    let (lab, spec) = deploy(&[]);
-    lab.block_hypervisor("node01");
-    let log = partition_under_load(&lab, "node02", |_| lab.wait_for_service_on("node02", SERVICE));
-    log.assert_no_rows_lost(&lab, VIP);
-    assert_waits_alone(&lab, "node01", "node02");
-    lab.unblock_hypervisor("node01");
-    reconnect(&lab, &spec, "node02");
-    log.assert_no_rows_lost(&lab, VIP);
-}
-
-/// Reads the heal gate's fencing deadline in milliseconds. After it, an isolated node may have written to its own
-/// replica only, so a failover is unsafe.
-fn configured_fencing_deadline_ms(lab: &Lab) -> u64 {
-    let patience = lab.sh("node01", "crm_resource --resource healgate-data00 --get-parameter patience");
-    patience.trim().parse().expect("a number of milliseconds")
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_service_still_fails_over_if_fencing_takes_ten_seconds_longer_than_tested() {
-    let (lab, _) = deploy(&[SHORT_PING_TIMEOUT]);
-    let short = configured_fencing_deadline_ms(&lab);
-    // The mounted volume keeps the short ping-timeout until the service restarts.
-    let spec = lab.spec_from("postgres-ha-tuned.yaml", &[]);
-    lab.apply(&spec).exits(0);
-    assert_eq!(configured_fencing_deadline_ms(&lab), short);
-    lab.bricklayer(&["service", "restart", SERVICE, &spec]).exits(0);
-    lab.apply(&spec).exits(0);
-    assert!(configured_fencing_deadline_ms(&lab) >= short + 10_000);
-
-    // Without a notification, the agent's monitor must detect the end of fencing in time.
-    limit_to_one_action(&lab);
-    lab.block_hypervisor("node01");
-    lab.set_hypervisor_mode("slow");
-    let log = partition_under_load(&lab, "node02", |_| lab.wait_for_service_on("node02", SERVICE));
-    log.assert_no_rows_lost(&lab, VIP);
 }
 
 #[test]
@@ -144,12 +81,14 @@ fn in_a_partition_a_service_does_not_fail_over_if_fencing_hangs_or_finishes_too_
     lab.unblock_hypervisor("node01");
     reconnect(&lab, &spec, "node02");
     log.assert_no_rows_lost(&lab, VIP);
+    lab.sh("node01", "crm_attribute --name batch-limit --delete");
+    lab.pass_on();
 }
 
 /// Limits Pacemaker to one action at a time, as under high load. The heal gate agent, which blocks failover to a stale
 /// replica, is then notified of a lost node only after that node was fenced.
 #[track_caller]
-fn limit_to_one_action(lab: &Lab) {
+pub fn limit_to_one_action(lab: &Lab) {
     lab.sh("node01", "crm_attribute --name batch-limit --update 1");
 }
 

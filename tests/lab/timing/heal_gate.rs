@@ -70,4 +70,5 @@ fn a_service_never_starts_on_a_stale_replica() {
     lab.wait_for_service_on("node01", SERVICE);
     lab.assert_healed("data00");
     assert_eq!(lab.psql(VIP, "SELECT count(*) FROM missed").trim(), "1000");
+    lab.pass_on();
 }

@@ -1,0 +1,44 @@
+//! Tests both outcomes of the fencing race in a network partition: the node that runs the service wins, or is fenced.
+
+use std::thread::sleep;
+
+use crate::lab::harness::Lab;
+use crate::lab::timing::failover::{SERVICE, VIP, deploy};
+use crate::lab::timing::partition_safety::{OBSERVATION_TIME, database_start_time, partition_under_load, reconnect};
+
+/// Asserts that a fenced node boots, but neither starts the service nor fences the node that it cannot reach.
+#[track_caller]
+fn assert_waits_alone(lab: &Lab, node: &str, other: &str) {
+    lab.wait_until_booted(node);
+    lab.assert_never_two_owners(|| sleep(OBSERVATION_TIME));
+    assert!(!lab.can_write_to_volume(node), "{node} can write to the volume although it cannot reach the other node");
+    assert_eq!(lab.owner(other, SERVICE).as_deref(), Some(other));
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn in_a_partition_the_active_node_wins_the_fencing_race_and_keeps_its_service() {
+    let (lab, spec) = deploy(&[]);
+    let since = database_start_time(&lab);
+    let log = partition_under_load(&lab, "node01", |_| lab.wait_until_fenced("node01", "node02"));
+    log.assert_no_rows_lost(&lab, VIP);
+    assert_waits_alone(&lab, "node02", "node01");
+    reconnect(&lab, &spec, "node01");
+    assert_eq!(database_start_time(&lab), since);
+    log.assert_no_rows_lost(&lab, VIP);
+    lab.pass_on();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn no_rows_are_lost_if_the_active_node_is_fenced_in_a_partition() {
+    let (lab, spec) = deploy(&[]);
+    lab.block_hypervisor("node01");
+    let log = partition_under_load(&lab, "node02", |_| lab.wait_for_service_on("node02", SERVICE));
+    log.assert_no_rows_lost(&lab, VIP);
+    assert_waits_alone(&lab, "node01", "node02");
+    lab.unblock_hypervisor("node01");
+    reconnect(&lab, &spec, "node02");
+    log.assert_no_rows_lost(&lab, VIP);
+    lab.pass_on();
+}
