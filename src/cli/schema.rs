@@ -4,7 +4,7 @@ use clap::{Args, ValueEnum};
 
 use super::{CliError, Exit};
 use crate::spec;
-use crate::view::{Ui, json};
+use crate::view::Ui;
 
 /// Print the JSON Schema of the spec, for completion and checks in editors
 ///
@@ -38,15 +38,15 @@ enum SchemaFormat {
 }
 
 pub fn run(args: &SchemaArgs, ui: &mut Ui) -> Result<Exit, CliError> {
-    ui.data(&match args.format {
-        SchemaFormat::Cluster => spec::schema(),
-        SchemaFormat::Plan => json::plan_schema(),
-        SchemaFormat::Report => json::report_schema(),
-        SchemaFormat::Status => json::status_schema(),
-        SchemaFormat::History => json::history_schema(),
-        SchemaFormat::Services => json::services_schema(),
-        SchemaFormat::Import => json::import_schema(),
-        SchemaFormat::Bench => json::bench_schema(),
+    ui.data(match args.format {
+        SchemaFormat::Cluster => spec::SCHEMA,
+        SchemaFormat::Plan => include_str!("../../schemas/plan.json"),
+        SchemaFormat::Report => include_str!("../../schemas/report.json"),
+        SchemaFormat::Status => include_str!("../../schemas/status.json"),
+        SchemaFormat::History => include_str!("../../schemas/history.json"),
+        SchemaFormat::Services => include_str!("../../schemas/services.json"),
+        SchemaFormat::Import => include_str!("../../schemas/import.json"),
+        SchemaFormat::Bench => include_str!("../../schemas/bench.json"),
     })?;
     Ok(Exit::Success)
 }

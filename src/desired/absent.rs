@@ -3,11 +3,10 @@
 //! Such an entry needs no other key, so the spec may not say how the object was configured. Volumes, services and
 //! mounts with a `path` keep their `state` in their own types.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
-use std::marker::PhantomData;
 
+#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
 use super::section_reader::SectionReader;
@@ -63,14 +62,16 @@ pub(super) fn with_absent<Name: Display, T, V: Into<OutputValue>>(
 }
 
 /// The schema of an object that can be removed: `T`, or a map with `state: absent`.
-pub(super) struct OrAbsent<T>(PhantomData<T>);
+#[cfg(test)]
+pub(super) struct OrAbsent<T>(std::marker::PhantomData<T>);
 
+#[cfg(test)]
 impl<T: JsonSchema> JsonSchema for OrAbsent<T> {
     fn inline_schema() -> bool {
         true
     }
 
-    fn schema_name() -> Cow<'static, str> {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
         format!("{}OrAbsent", T::schema_name()).into()
     }
 

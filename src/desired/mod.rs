@@ -12,6 +12,7 @@ pub(crate) mod database_lookups;
 mod failover_domains_section;
 pub(crate) mod fence_resource_names;
 mod fencing_sections;
+#[cfg(test)]
 mod free_form_options_schema;
 pub(crate) mod heal_gates;
 pub(crate) mod mount_unit;
@@ -35,8 +36,9 @@ mod word_or_map;
 
 use std::collections::BTreeMap;
 
-use absent::{OrAbsent, removed, with_absent};
-use schemars::JsonSchema;
+#[cfg(test)]
+use absent::OrAbsent;
+use absent::{removed, with_absent};
 use section_reader::SectionReader;
 use serde::{Deserialize, Serialize};
 use values_to_yaml::{OutputMap, OutputValue, choice, names, objects};
@@ -70,7 +72,8 @@ use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName
 ///
 /// Paths of local files are relative to the spec. Durations have a unit: `500ms`, `20s` or `3m`. Unknown and duplicate
 /// keys, anchors, aliases, merge keys and tags are errors.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Spec {
     /// The version of the spec format: `bricklayer/v1`.
@@ -83,30 +86,30 @@ pub struct Spec {
     #[serde(default)]
     pub hosts: Hosts,
     /// The nodes of the cluster, by name.
-    #[schemars(with = "BTreeMap<NodeName, OrAbsent<Node>>")]
+    #[cfg_attr(test, schemars(with = "BTreeMap<NodeName, OrAbsent<Node>>"))]
     pub nodes: BTreeMap<NodeName, Node>,
     /// The GlusterFS volumes, by name.
     #[serde(default)]
     pub volumes: BTreeMap<VolumeName, Volume>,
     /// The mounts of volumes, by name.
     #[serde(default)]
-    #[schemars(with = "BTreeMap<MountName, OrAbsent<Mount>>")]
+    #[cfg_attr(test, schemars(with = "BTreeMap<MountName, OrAbsent<Mount>>"))]
     pub mounts: BTreeMap<MountName, Mount>,
     /// When an unreachable node counts as lost, and when a node joins the cluster after a reboot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub corosync: Option<Corosync>,
     /// A host outside the cluster with an additional vote, for an even number of nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<OrAbsent<QuorumDevice>>")]
+    #[cfg_attr(test, schemars(with = "Option<OrAbsent<QuorumDevice>>"))]
     pub quorum_device: Option<QuorumDevice>,
     /// The fence devices, by name. They switch off lost nodes, so that other nodes can safely take over their services.
     #[serde(default)]
-    #[schemars(with = "BTreeMap<FenceDeviceName, OrAbsent<FenceDevice>>")]
+    #[cfg_attr(test, schemars(with = "BTreeMap<FenceDeviceName, OrAbsent<FenceDevice>>"))]
     pub fence_devices: BTreeMap<FenceDeviceName, FenceDevice>,
     /// The order in which the fence devices of a node are tried, as a list of levels: `{node01: [[bmc], [pdu]]}`.
     /// All devices of a level must succeed. Only needed for nodes with more than one fence device.
     #[serde(default)]
-    #[schemars(with = "BTreeMap<NodeName, OrAbsent<Vec<Vec<FenceDeviceName>>>>")]
+    #[cfg_attr(test, schemars(with = "BTreeMap<NodeName, OrAbsent<Vec<Vec<FenceDeviceName>>>>"))]
     pub fence_levels: FenceLevels,
     /// Turns fencing off, for clusters whose data may be lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -114,7 +117,7 @@ pub struct Spec {
     /// The failover domains, by name. They restrict on which nodes a service may run, and in which order it prefers
     /// them.
     #[serde(default)]
-    #[schemars(with = "BTreeMap<DomainName, OrAbsent<FailoverDomain>>")]
+    #[cfg_attr(test, schemars(with = "BTreeMap<DomainName, OrAbsent<FailoverDomain>>"))]
     pub failover_domains: BTreeMap<DomainName, FailoverDomain>,
     /// The services, by name. Pacemaker runs each service on one node at a time and moves it if that node fails.
     #[serde(default)]

@@ -1,8 +1,8 @@
 //! The section `nodes` of a spec, with the addresses of each node.
 
-use std::borrow::Cow;
 use std::net::IpAddr;
 
+#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::MapAccess;
 use serde::de::value::MapAccessDeserializer;
@@ -23,13 +23,14 @@ use crate::model::{Address, NodeName};
 /// To remove a node from the cluster, stop Pacemaker and Corosync there, set its `state` to `absent`, and run
 /// `bricklayer apply`. Then run `gluster peer detach NODE`. If a member of the cluster is missing from the spec without
 /// `state: absent`, the configuration of Corosync is not changed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Node {
     /// The id of the node in Corosync, from 1. Required if the spec configures Corosync or Pacemaker. Do not change it
     /// later.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1))]
+    #[cfg_attr(test, schemars(range(min = 1)))]
     pub id: Option<u32>,
     /// The addresses of the node. Only needed if the node has several networks, or if its name does not resolve.
     pub addresses: Addresses,
@@ -37,7 +38,8 @@ pub struct Node {
 
 /// The addresses of a node on each network. By default, Corosync uses the storage address, GlusterFS uses the
 /// management address, and bricklayer uses the node's name.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Addresses {
     /// The address to which bricklayer connects. The default is the node's name.
@@ -67,7 +69,8 @@ pub struct NetworkAddress {
 /// ```yaml
 /// storage: {name: node01m, ip: 192.168.9.11}
 /// ```
-#[derive(Deserialize, JsonSchema)]
+#[derive(Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
 #[serde(deny_unknown_fields)]
 struct NetworkAddressMap {
     /// The host name.
@@ -91,8 +94,9 @@ impl<'de> Deserialize<'de> for NetworkAddress {
     }
 }
 
+#[cfg(test)]
 impl JsonSchema for NetworkAddress {
-    fn schema_name() -> Cow<'static, str> {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
         "NetworkAddress".into()
     }
 

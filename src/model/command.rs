@@ -3,12 +3,12 @@
 //! A command is data: a named program with arguments, never a line of shell. Only the transport runs commands. All
 //! other code creates them or parses their output.
 
-use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Serialize;
 
@@ -44,8 +44,9 @@ impl Serialize for Script {
         serializer.serialize_str(self.name)
     }
 }
+#[cfg(test)]
 impl JsonSchema for Script {
-    fn schema_name() -> Cow<'static, str> {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
         "Script".into()
     }
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
@@ -54,7 +55,8 @@ impl JsonSchema for Script {
 }
 
 /// The program that a command runs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub enum Program {
     /// A program that is installed on the node, found through its `PATH`.
@@ -74,7 +76,8 @@ impl Program {
 }
 
 /// The standard input of a command.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub enum Stdin {
     /// No input: `/dev/null`.
@@ -82,7 +85,7 @@ pub enum Stdin {
     /// Literal text as standard input. Secret values in it are masked in all output and in saved plans.
     Text(
         #[serde(serialize_with = "super::secret_masking::serialize")]
-        #[schemars(with = "String")]
+        #[cfg_attr(test, schemars(with = "String"))]
         String,
     ),
     /// A secret. It is read only when the command is sent to the node.
@@ -106,7 +109,8 @@ pub enum Stdin {
 }
 
 /// Whether a command can change the node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub enum Effect {
     /// The command only reads.
@@ -117,7 +121,8 @@ pub enum Effect {
 }
 
 /// A program with its arguments and input, to run on one node.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct Command {
     /// The program to run.

@@ -4,10 +4,10 @@
 //! name can never be an option, a shell word or a second path. Code that receives a [`NodeName`] need not check it
 //! again.
 
-use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
+#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
@@ -83,8 +83,9 @@ macro_rules! name {
             }
         }
 
+        #[cfg(test)]
         impl JsonSchema for $name {
-            fn schema_name() -> Cow<'static, str> {
+            fn schema_name() -> std::borrow::Cow<'static, str> {
                 stringify!($name).into()
             }
             fn json_schema(_: &mut SchemaGenerator) -> Schema {

@@ -5,7 +5,6 @@
 use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut};
 
-use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Approval, Cause, ClusterName, Finding, NodeName, Risk, ServiceName, Step, StepId, VolumeName, Work};
@@ -92,9 +91,10 @@ impl Request {
 }
 
 /// Whether a step can run now.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase", tag = "is", content = "on")]
-#[schemars(rename = "State")]
+#[cfg_attr(test, schemars(rename = "State"))]
 pub enum StepState {
     /// Everything that the step requires is met. It can run now, or it is a wait that is in progress.
     Ready,
@@ -107,7 +107,8 @@ pub enum StepState {
 }
 
 /// One difference between the spec and the cluster, and its place in the plan.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct PlannedStep {
     #[serde(flatten)]
@@ -139,7 +140,8 @@ impl PlannedStep {
 }
 
 /// The steps that make the cluster match its spec.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct Plan {
     /// The name of the cluster.

@@ -1,10 +1,10 @@
 //! Durations in a spec: `20s`, `3m`, `500ms`. The unit is required, because a plain number could mean anything.
 
-use std::borrow::Cow;
 use std::fmt;
 use std::time::Duration;
 
 use jiff::SignedDuration;
+#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
@@ -70,8 +70,9 @@ impl From<Interval> for String {
     }
 }
 
+#[cfg(test)]
 impl JsonSchema for Interval {
-    fn schema_name() -> Cow<'static, str> {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
         "Interval".into()
     }
 

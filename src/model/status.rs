@@ -2,7 +2,6 @@
 //!
 //! `None` means "unknown", never "no", unless the comment of a field says otherwise.
 
-use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -10,7 +9,8 @@ use super::{
 };
 
 /// The observed state of a cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct Status {
     /// The name of the cluster.
@@ -40,7 +40,8 @@ pub struct Status {
 }
 
 /// The observed state of the cluster manager, from the partition with quorum if there is one.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct ManagerStatus {
     /// Whether the services are managed by rgmanager, and not by Pacemaker. Omitted if they are not.
@@ -67,7 +68,8 @@ pub struct ManagerStatus {
 }
 
 /// The connection of one node to the quorum device.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct QuorumDeviceStatus {
     /// The host of the quorum device.
@@ -82,7 +84,8 @@ pub struct QuorumDeviceStatus {
 }
 
 /// A member of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct MemberStatus {
     /// The name of the node.
@@ -94,7 +97,8 @@ pub struct MemberStatus {
 }
 
 /// The services of a cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceList {
     /// The name of the cluster.
@@ -104,7 +108,8 @@ pub struct ServiceList {
 }
 
 /// A service.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceStatus {
     /// The name of the service.
@@ -120,7 +125,8 @@ pub struct ServiceStatus {
 }
 
 /// Whether fencing works for a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct FencingStatus {
     /// The name of the node.
@@ -132,7 +138,8 @@ pub struct FencingStatus {
 }
 
 /// A past fencing action.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct FencedStatus {
     /// The node that was fenced.
@@ -146,7 +153,8 @@ pub struct FencedStatus {
 }
 
 /// The overall health of a cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub enum Health {
     /// Everything works, with full redundancy.
@@ -158,7 +166,8 @@ pub enum Health {
 }
 
 /// The observed state of a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStatus {
     /// The name of the node.
@@ -176,7 +185,8 @@ pub struct NodeStatus {
 }
 
 /// Whether a program is installed on a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub enum Installed {
     /// This version is installed.
@@ -186,7 +196,8 @@ pub enum Installed {
 }
 
 /// The trusted pool of GlusterFS, as one node reports it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct PoolView {
     /// The node that reports this view of the trusted pool.
@@ -196,7 +207,8 @@ pub struct PoolView {
 }
 
 /// A peer in the trusted pool, as another node reports it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct PeerStatus {
     /// The name of the peer in the spec, or its host name if the spec does not contain it.
@@ -208,7 +220,8 @@ pub struct PeerStatus {
 }
 
 /// The observed state of a volume.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct VolumeStatus {
     /// The name of the volume.
@@ -224,7 +237,8 @@ pub struct VolumeStatus {
 }
 
 /// The observed state of a brick.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct BrickStatus {
     /// The volume to which the brick belongs.
@@ -246,7 +260,8 @@ pub struct BrickStatus {
 }
 
 /// The observed state of a mount on one node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct MountStatus {
     /// The name of the mount.

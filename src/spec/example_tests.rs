@@ -1,4 +1,4 @@
-//! Tests that the specs in `specs/`, the examples in the doc comments of `src/desired/` and the JSON Schema are valid.
+//! Tests that the specs in `specs/` and the examples in the doc comments of `src/desired/` are valid.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,13 +13,6 @@ fn specs() -> Vec<PathBuf> {
     let all = files(&project("specs")).unwrap();
     assert!(all.len() >= 4, "{all:?}");
     all
-}
-
-#[test]
-fn the_json_schema_in_the_repository_is_up_to_date() {
-    let stored = fs::read_to_string(project("schemas/cluster.json")).unwrap_or_default();
-    let hint = "schemas/cluster.json is out of date: run `cargo run -- schema > schemas/cluster.json`";
-    assert!(stored == schema(), "{hint}");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::schema::schema;
+use super::schema::SCHEMA;
 use crate::model::{Explanation, did_you_mean};
 
 /// The spec has no such key.
@@ -45,7 +45,7 @@ pub fn explain_all() -> Vec<Explanation> {
 }
 
 fn root() -> Value {
-    serde_json::from_str(&schema()).expect("the schema is JSON")
+    serde_json::from_str(SCHEMA).expect("the schema is JSON")
 }
 
 /// A YAML key of the spec, with its path and its JSON Schema.

@@ -9,7 +9,7 @@
 //! spec. A rule does not know line numbers; it reports a path of keys.
 
 mod explain;
-mod schema;
+pub(crate) mod schema;
 mod tree_to_spec;
 mod validate_and_locate;
 mod write;
@@ -22,7 +22,7 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 pub use explain::{UnknownKey, explain, explain_all};
-pub use schema::schema;
+pub use schema::SCHEMA;
 pub use write::{Comments, write};
 pub use yaml_parser::MAX_SIZE;
 

@@ -1,15 +1,14 @@
-//! The JSON output of all commands, and the JSON Schemas that describe it.
+//! The JSON output of all commands. The tests generate its JSON Schemas.
 //!
 //! A document is a model value with two more fields: the version of the format and the label of the cluster.
 
-use schemars::{JsonSchema, generate::SchemaSettings};
 use serde::Serialize;
 
 use super::wrap_and_colour::is_c1;
-use crate::model::{Benchmark, History, ImportReport, Plan, Report, ServiceList, Status};
 
 /// A model value with the fields that every JSON document has.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct Document<T> {
     /// The version of this format: `bricklayer/v1`.
@@ -37,56 +36,6 @@ impl<T: Serialize> Document<T> {
     }
 }
 
-/// The schema of `plan -o json` and `plan --out`.
-#[must_use]
-pub fn plan_schema() -> String {
-    schema::<Document<Plan>>("Output of `bricklayer plan -o json` and `bricklayer plan --out`")
-}
-
-/// The schema of `apply -o json`.
-#[must_use]
-pub fn report_schema() -> String {
-    schema::<Document<Report>>("Output of `bricklayer apply -o json`")
-}
-
-/// The schema of `status -o json`.
-#[must_use]
-pub fn status_schema() -> String {
-    schema::<Document<Status>>("Output of `bricklayer status -o json`")
-}
-
-/// The schema of `service list -o json`.
-#[must_use]
-pub fn services_schema() -> String {
-    schema::<Document<ServiceList>>("Output of `bricklayer service list -o json`")
-}
-
-/// The schema of `import -o json`.
-#[must_use]
-pub fn import_schema() -> String {
-    schema::<Document<ImportReport>>("Output of `bricklayer import -o json`")
-}
-
-/// The schema of `status --history -o json`.
-#[must_use]
-pub fn history_schema() -> String {
-    schema::<Document<History>>("Output of `bricklayer status --history -o json`")
-}
-
-/// The schema of `bench -o json`.
-#[must_use]
-pub fn bench_schema() -> String {
-    schema::<Document<Benchmark>>("Output of `bricklayer bench -o json`")
-}
-
-fn schema<T: JsonSchema>(title: &str) -> String {
-    let generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
-    let mut schema = generator.into_root_schema_for::<T>();
-    schema.insert("title".into(), title.into());
-    schema.remove("description");
-    text(&schema)
-}
-
 fn text(value: &impl Serialize) -> String {
     let json = serde_json::to_string_pretty(value).expect("documents have string keys");
     let mut text = String::with_capacity(json.len() + 1);
@@ -104,20 +53,24 @@ fn text(value: &impl Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use schemars::JsonSchema;
+    use schemars::generate::SchemaSettings;
+
     use super::super::{apply_report, benchmark, import_report, outage_history, plan_text, status};
     use super::*;
-    use crate::model::ServicePhase;
+    use crate::model::{ServiceList, ServicePhase};
+    use crate::spec::schema::tests::assert_up_to_date;
 
     /// Checks that the schema in `schemas/` is up to date. `tests/schemas` validates the snapshot of
     /// `document` against it.
     #[track_caller]
-    fn assert_schema(name: &str, schema: &str, document: &str) {
-        let path = format!("{}/schemas/{name}.json", env!("CARGO_MANIFEST_DIR"));
-        let saved = std::fs::read_to_string(&path).unwrap_or_default();
-        assert!(
-            saved == schema,
-            "schemas/{name}.json is outdated: run `cargo run -- schema {name} > schemas/{name}.json`"
-        );
+    fn assert_schema<T: JsonSchema + Serialize>(name: &str, title: &str, document: &Document<T>) {
+        let generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
+        let mut schema = generator.into_root_schema_for::<Document<T>>();
+        schema.insert("title".into(), title.into());
+        schema.remove("description");
+        assert_up_to_date(name, &text(&schema));
+        let document = document.text();
         insta::assert_snapshot!(name, document);
     }
 
@@ -129,42 +82,46 @@ mod tests {
     #[test]
     fn the_plan_schema_is_up_to_date() {
         let document = Document::new(plan_text::tests::plan_with_every_step_type(), Some("simulated"));
-        assert_schema("plan", &plan_schema(), &document.text());
+        assert_schema("plan", "Output of `bricklayer plan -o json` and `bricklayer plan --out`", &document);
     }
 
     #[test]
     fn the_report_schema_is_up_to_date() {
         let document = Document::new(apply_report::tests::sample_report(), None);
-        assert_schema("report", &report_schema(), &document.text());
+        assert_schema("report", "Output of `bricklayer apply -o json`", &document);
     }
 
     #[test]
     fn the_history_schema_is_up_to_date() {
         let document = Document::new(outage_history::tests::eventful(), None);
-        assert_schema("history", &history_schema(), &document.text());
+        assert_schema("history", "Output of `bricklayer status --history -o json`", &document);
     }
 
     #[test]
     fn the_bench_schema_is_up_to_date() {
-        assert_schema("bench", &bench_schema(), &Document::new(benchmark::tests::sample_benchmark(), None).text());
+        assert_schema(
+            "bench",
+            "Output of `bricklayer bench -o json`",
+            &Document::new(benchmark::tests::sample_benchmark(), None),
+        );
     }
 
     #[test]
     fn the_import_schema_is_up_to_date() {
         let document = Document::new(import_report::tests::sample_report(), None);
-        assert_schema("import", &import_schema(), &document.text());
+        assert_schema("import", "Output of `bricklayer import -o json`", &document);
     }
 
     #[test]
     fn the_services_schema_is_up_to_date() {
         let services = vec![status::tests::service(Some(ServicePhase::Started)), status::tests::service(None)];
         let list = ServiceList { cluster: status::tests::degraded().cluster, services };
-        assert_schema("services", &services_schema(), &Document::new(list, None).text());
+        assert_schema("services", "Output of `bricklayer service list -o json`", &Document::new(list, None));
     }
 
     #[test]
     fn the_status_schema_is_up_to_date() {
         let document = Document::new(status::tests::degraded(), None);
-        assert_schema("status", &status_schema(), &document.text());
+        assert_schema("status", "Output of `bricklayer status -o json`", &document);
     }
 }

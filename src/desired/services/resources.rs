@@ -10,8 +10,7 @@ mod postgresql;
 mod resource_type;
 mod systemd;
 
-use std::borrow::Cow;
-
+#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -85,6 +84,7 @@ macro_rules! resource_types {
                 }
             }
 
+            #[cfg(test)]
             fn schemas(generator: &mut SchemaGenerator) -> Vec<(&'static str, Schema)> {
                 vec![$(($key, generator.subschema_for::<$written>())),+]
             }
@@ -146,8 +146,9 @@ impl<'de> Deserialize<'de> for Resource {
     }
 }
 
+#[cfg(test)]
 impl JsonSchema for Resource {
-    fn schema_name() -> Cow<'static, str> {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
         "Resource".into()
     }
 

@@ -1,9 +1,9 @@
 //! The resource `ip`: a floating IP address.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,8 @@ use crate::tools::xml::Element;
 /// resources:
 ///   - ip: {address: 192.168.7.99/24, monitorLink: true}
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Ip {
     /// The address: `192.168.7.99/24`. No other machine may use it. Without a prefix length, the one of the network
@@ -145,8 +146,9 @@ impl From<Cidr> for String {
     }
 }
 
+#[cfg(test)]
 impl JsonSchema for Cidr {
-    fn schema_name() -> Cow<'static, str> {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
         "Cidr".into()
     }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, StorageSections, Timeouts, init_script};
@@ -11,7 +10,8 @@ use crate::model::{Agent, AgentName, PackageName, ResourceId, ServiceName};
 use crate::tools::xml::Element;
 
 /// An init script: `lsb: glmount`. To set timeouts, write a map instead of the name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Lsb {
     /// The name of the script in `/etc/init.d`: `glmount`.
@@ -29,6 +29,7 @@ pub struct Lsb {
 }
 
 impl FromWord for Lsb {
+    #[cfg(test)]
     type Word = AgentName;
     const EXPECTED: &'static str = "the name of an init script, or a map with `script`";
     fn from_word(word: &str) -> Result<Self, String> {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
@@ -18,7 +17,8 @@ use crate::tools::xml::Element;
 /// resources:
 ///   - mount: {name: gldata00, timeouts: {start: 2m}}
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct MountResource {
     /// The name of the mount in `mounts`.
@@ -33,6 +33,7 @@ pub struct MountResource {
 }
 
 impl FromWord for MountResource {
+    #[cfg(test)]
     type Word = MountName;
     const EXPECTED: &'static str = "the name of a mount, or a map with `name`";
     fn from_word(word: &str) -> Result<Self, String> {

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts};
+#[cfg(test)]
 use crate::desired::free_form_options_schema;
 use crate::desired::rules::agent_option_syntax;
 use crate::desired::values_to_yaml::{self, OutputMap};
@@ -19,7 +19,8 @@ use crate::tools::xml::Element;
 /// resources:
 ///   - ocf: {agent: heartbeat:apache, parameters: {configfile: /etc/apache2/apache2.conf}}
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Ocf {
     /// The provider and the name of the agent: `heartbeat:apache`. `crm_resource --list-agents ocf:heartbeat` lists the
@@ -28,7 +29,7 @@ pub struct Ocf {
     /// The parameters of the agent. `crm_resource --show-metadata ocf:heartbeat:apache` describes those of
     /// `heartbeat:apache`.
     #[serde(default)]
-    #[schemars(schema_with = "free_form_options_schema::schema")]
+    #[cfg_attr(test, schemars(schema_with = "free_form_options_schema::schema"))]
     pub parameters: BTreeMap<String, String>,
     /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the agent:
     /// `service01-apache`.

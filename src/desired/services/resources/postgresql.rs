@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
+#[cfg(test)]
 use crate::desired::free_form_options_schema;
 use crate::desired::values_to_yaml::{self, OutputMap};
 use crate::model::{AbsPath, Agent, ResourceId, SecretRef, ServiceName, SqlName};
@@ -27,7 +27,8 @@ use crate::tools::xml::Element;
 /// ```
 ///
 /// A setting that needs a restart of the server is a disruptive change. So is a changed password or owner.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Postgresql {
     /// The data directory: a directory below the path of the mount. bricklayer creates the database there once. If the
@@ -35,7 +36,7 @@ pub struct Postgresql {
     pub data_dir: AbsPath,
     /// The major version of PostgreSQL: `15`. By default, the version that the distribution of the nodes provides.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 10))]
+    #[cfg_attr(test, schemars(range(min = 10)))]
     pub version: Option<u32>,
     /// The addresses on which the server listens, as `listen_addresses` accepts them. The default is `*`, all
     /// addresses.
@@ -53,7 +54,7 @@ pub struct Postgresql {
     /// share / 64 (80MB to 512MB). In the Debian family, `pg_prewarm` fills the cache after a failover. bricklayer
     /// never changes these defaults later; `bricklayer status` suggests new values if they no longer fit.
     #[serde(default)]
-    #[schemars(schema_with = "free_form_options_schema::schema")]
+    #[cfg_attr(test, schemars(schema_with = "free_form_options_schema::schema"))]
     pub settings: BTreeMap<String, String>,
     /// Who can log in from where, as lines of `pg_hba.conf`: `host all all 192.168.7.0/24 scram-sha-256`. A line that
     /// lets local users log in under their own name always comes first.
@@ -77,7 +78,8 @@ pub struct Postgresql {
 }
 
 /// A role that logs in with a password.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SqlRole {
     /// A reference to the password: `{file: ./app.password}` or `{env: APP_PASSWORD}`. If the password there changes,
@@ -86,7 +88,8 @@ pub struct SqlRole {
 }
 
 /// A database of a PostgreSQL server.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SqlDatabase {
     /// The owner of the database: a role from `roles`.
