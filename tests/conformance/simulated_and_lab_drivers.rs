@@ -8,7 +8,7 @@ use std::time::Duration;
 use bricklayer::model::{Command, Lease, NodeName, Outcome, Output, Program};
 use bricklayer::transport::simulated::{Machine, Node, Schedule, Simulated, World};
 use bricklayer::transport::{Login, Ssh, Transport, WithSecrets};
-use futures::executor::block_on;
+use pollster::block_on;
 
 use super::command_list_parser::{ManualAction, node_name};
 

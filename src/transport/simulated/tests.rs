@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use futures::executor::block_on;
+use pollster::block_on;
 
 use super::{Fault, Machine, Schedule, Simulated, TracedOutcome, World};
 use crate::model::{Command, Failure, Lease, NodeName, Output, Program, Script};
