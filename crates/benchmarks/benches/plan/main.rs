@@ -17,7 +17,8 @@ use bricklayer::model::{Allow, Facts, Intent};
 use bricklayer::observed::PlanContext;
 use bricklayer::report::status;
 use bricklayer::{plan, spec};
-use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
+use divan::Bencher;
+use divan::counter::BytesCount;
 use fake_command_output::{Nodes, facts};
 use spec_gen::Shape;
 
@@ -28,6 +29,7 @@ const SIZES: [Shape; 3] =
 const MANY_NODES: Shape = Shape::many_volumes(10_000, 500);
 /// A benchmark cluster in which most objects are bricks of one volume.
 const ONE_VOLUME: Shape = Shape::one_volume(10_000, 100);
+const ALL_SHAPES: [Shape; 5] = [SIZES[0], SIZES[1], SIZES[2], MANY_NODES, ONE_VOLUME];
 
 fn intent() -> Intent {
     Intent { allow: Allow::all(), ..Intent::default() }
@@ -47,62 +49,46 @@ fn spec_and_facts(shape: Shape, nodes: Nodes) -> (Spec, Facts) {
     (spec, facts)
 }
 
-fn planning(c: &mut Criterion) {
-    let named = SIZES.map(|shape| (shape.objects().to_string(), shape));
-    let unusual = [("10000, 500 nodes".to_owned(), MANY_NODES), ("10000, one volume".to_owned(), ONE_VOLUME)];
-    for (group, nodes) in [("plan without changes", Nodes::Converged), ("plan for empty nodes", Nodes::Empty)] {
-        let mut group = c.benchmark_group(group);
-        group.sample_size(10);
-        for (name, shape) in named.iter().chain(&unusual) {
-            let (spec, facts) = spec_and_facts(*shape, nodes);
-            group.throughput(Throughput::Elements(shape.objects() as u64));
-            group.bench_function(BenchmarkId::from_parameter(name), |b| {
-                b.iter(|| plan::draft(black_box(&spec), black_box(&facts), &intent()));
-            });
-        }
-        group.finish();
-    }
+fn planning(bencher: Bencher, shape: Shape, nodes: Nodes) {
+    let (spec, facts) = spec_and_facts(shape, nodes);
+    bencher.counter(shape.objects()).bench_local(|| plan::draft(black_box(&spec), black_box(&facts), &intent()));
 }
 
-fn first_queries(c: &mut Criterion) {
-    let mut group = c.benchmark_group("first queries");
-    group.sample_size(10);
-    for shape in SIZES {
-        let spec = shape.spec();
-        group.bench_function(BenchmarkId::from_parameter(shape.objects()), |b| {
-            b.iter(|| plan::draft(black_box(&spec), &Facts::default(), &intent()));
-        });
-    }
-    group.finish();
+#[divan::bench(args = ALL_SHAPES, sample_count = 10)]
+fn plan_without_changes(bencher: Bencher, shape: Shape) {
+    planning(bencher, shape, Nodes::Converged);
 }
 
-fn status_report(c: &mut Criterion) {
-    let mut group = c.benchmark_group("status");
-    group.sample_size(10);
-    for shape in SIZES {
-        let (spec, facts) = spec_and_facts(shape, Nodes::Converged);
-        group.bench_function(BenchmarkId::from_parameter(shape.objects()), |b| {
-            b.iter(|| status(&PlanContext::new(black_box(&spec), black_box(&facts), &Intent::default())));
-        });
-    }
-    group.finish();
+#[divan::bench(args = ALL_SHAPES, sample_count = 10)]
+fn plan_for_empty_nodes(bencher: Bencher, shape: Shape) {
+    planning(bencher, shape, Nodes::Empty);
 }
 
-fn spec_loading(c: &mut Criterion) {
-    let mut group = c.benchmark_group("spec");
-    group.sample_size(10);
-    for shape in SIZES {
-        let text = shape.yaml();
-        let bytes = text.len() as u64;
-        group.throughput(Throughput::Bytes(bytes));
-        group.bench_function(BenchmarkId::new("load", shape.objects()), |b| {
-            b.iter(|| spec::from_bytes("bench.yaml", black_box(&text).clone().into_bytes()));
-        });
-        let spec = shape.spec();
-        group.bench_function(BenchmarkId::new("check", shape.objects()), |b| b.iter(|| check_all(black_box(&spec))));
-    }
-    group.finish();
+#[divan::bench(args = SIZES, sample_count = 10)]
+fn first_queries(bencher: Bencher, shape: Shape) {
+    let spec = shape.spec();
+    bencher.bench_local(|| plan::draft(black_box(&spec), &Facts::default(), &intent()));
 }
 
-criterion_group!(benches, planning, first_queries, status_report, spec_loading);
-criterion_main!(benches);
+#[divan::bench(args = SIZES, sample_count = 10)]
+fn status_report(bencher: Bencher, shape: Shape) {
+    let (spec, facts) = spec_and_facts(shape, Nodes::Converged);
+    bencher.bench_local(|| status(&PlanContext::new(black_box(&spec), black_box(&facts), &Intent::default())));
+}
+
+#[divan::bench(args = SIZES, sample_count = 10)]
+fn load_spec(bencher: Bencher, shape: Shape) {
+    let text = shape.yaml();
+    let bencher = bencher.counter(BytesCount::of_str(&text));
+    bencher.bench_local(|| spec::from_bytes("bench.yaml", black_box(&text).clone().into_bytes()));
+}
+
+#[divan::bench(args = SIZES, sample_count = 10)]
+fn check_spec(bencher: Bencher, shape: Shape) {
+    let spec = shape.spec();
+    bencher.counter(BytesCount::of_str(&shape.yaml())).bench_local(|| check_all(black_box(&spec)));
+}
+
+fn main() {
+    divan::main();
+}

@@ -1,6 +1,6 @@
 //! Generates specs for clusters of any size.
 
-use std::fmt::Write;
+use std::fmt::{self, Write};
 
 use bricklayer::desired::Spec;
 use bricklayer::spec;
@@ -57,5 +57,11 @@ impl Shape {
     pub fn spec(self) -> Spec {
         let loaded = spec::from_bytes("bench.yaml", self.yaml().into_bytes());
         loaded.spec.unwrap_or_else(|| panic!("{:#?}", loaded.findings))
+    }
+}
+
+impl fmt::Display for Shape {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "objects: {}, nodes: {}, volumes: {}", self.objects(), self.nodes, self.volumes)
     }
 }
