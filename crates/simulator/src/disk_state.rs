@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::DataDirectory;
 use super::node_state::Node;
+use super::shared::Shared;
 
 /// The mount point of the root file system.
 const ROOT: &str = "/";
@@ -31,7 +32,7 @@ pub struct LocalFilesystem {
     pub size_kb: u64,
     pub free_kb: u64,
     /// Directories by their absolute path while the file system is mounted.
-    pub directories: BTreeMap<String, Directory>,
+    pub directories: Shared<BTreeMap<String, Directory>>,
 }
 
 impl LocalFilesystem {
@@ -39,7 +40,7 @@ impl LocalFilesystem {
     #[must_use]
     pub fn new(kind: &str) -> Self {
         let (size_kb, free_kb) = (2_086_912, 2_037_624);
-        Self { kind: kind.to_owned(), size_kb, free_kb, directories: BTreeMap::new() }
+        Self { kind: kind.to_owned(), size_kb, free_kb, directories: Shared::default() }
     }
 
     /// Whether bricks refuse writes because less than 1 % of the space is free (`storage.reserve`).

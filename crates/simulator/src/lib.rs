@@ -26,6 +26,7 @@ mod outage_logs;
 mod package_installation;
 mod query_scripts;
 mod rgmanager;
+mod shared;
 mod systemd;
 mod world;
 mod world_file;

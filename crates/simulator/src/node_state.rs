@@ -10,6 +10,7 @@ use super::cluster::{CorosyncDaemon, NodePacemaker, StartedResource};
 use super::disk_state::{ActiveMount, Directory, LocalFilesystem};
 use super::memo::Memo;
 use super::outage_logs::NodeLogs;
+use super::shared::Shared;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct NodeName(Arc<str>);
@@ -56,11 +57,11 @@ pub struct Node {
     /// The node's address on each network.
     pub aliases: Vec<Alias>,
     /// Versions of the installed packages by name.
-    pub packages: BTreeMap<String, String>,
+    pub packages: Shared<BTreeMap<String, String>>,
     /// Systemd units by full name.
-    pub units: BTreeMap<String, Unit>,
+    pub units: Shared<BTreeMap<String, Unit>>,
     /// Regular files by path.
-    pub files: BTreeMap<String, File>,
+    pub files: Shared<BTreeMap<String, File>>,
     pub root: LocalFilesystem,
     /// Block devices by path, each with its file system unless it is blank.
     pub devices: BTreeMap<String, Option<LocalFilesystem>>,
@@ -97,7 +98,7 @@ pub struct Node {
     #[serde(default)]
     pub unstoppable: BTreeMap<String, String>,
     #[serde(default)]
-    pub journal: NodeLogs,
+    pub journal: Shared<NodeLogs>,
     /// The most recently assigned process ID.
     pub next_pid: u32,
 }
@@ -329,9 +330,9 @@ impl Node {
             os: "debian 12".to_owned(),
             family: "debian".to_owned(),
             aliases,
-            packages: BTreeMap::new(),
-            units: BTreeMap::from([("ssh.service".to_owned(), ssh)]),
-            files: BTreeMap::from([("/etc/hosts".to_owned(), File::new("127.0.0.1\tlocalhost\n", "644"))]),
+            packages: Shared::default(),
+            units: BTreeMap::from([("ssh.service".to_owned(), ssh)]).into(),
+            files: BTreeMap::from([("/etc/hosts".to_owned(), File::new("127.0.0.1\tlocalhost\n", "644"))]).into(),
             root,
             devices: BTreeMap::from([("/dev/vdb".to_owned(), None)]),
             mounts: BTreeMap::new(),
@@ -347,7 +348,7 @@ impl Node {
             sealed: BTreeSet::new(),
             broken: BTreeMap::new(),
             unstoppable: BTreeMap::new(),
-            journal: NodeLogs::default(),
+            journal: Shared::default(),
             next_pid: 400,
         }
     }

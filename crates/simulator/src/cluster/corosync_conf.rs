@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::memo::Memo;
+use crate::shared::Shared;
 
 pub const PATH: &str = "/etc/corosync/corosync.conf";
 
@@ -35,7 +36,7 @@ const RESTART_ONLY: [&str; 19] = [
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct CorosyncConf {
-    pub keys: BTreeMap<String, String>,
+    pub keys: Shared<BTreeMap<String, String>>,
     #[serde(skip)]
     nodes: Memo<Vec<NodeEntry>>,
     /// Caches the lines of `corosync-cmapctl` that follow from `keys`.
@@ -84,7 +85,7 @@ impl CorosyncConf {
         if !path.is_empty() {
             return Err(format!("parser error: {PATH}: Missing closing brace"));
         }
-        let conf = Self { keys, ..Self::default() };
+        let conf = Self { keys: keys.into(), ..Self::default() };
         conf.check()?;
         Ok(conf)
     }

@@ -191,7 +191,7 @@ fn become_dc(world: &mut World, dc: &NodeName, group: &[NodeName]) {
     let pacemaker = &mut world.node_mut(dc).pacemaker;
     let own = pacemaker.cib.get_or_insert_with(CibCopy::default);
     if own.version < newest.version {
-        let (status, fencing) = (std::mem::take(&mut own.status), std::mem::take(&mut own.fencing));
+        let (status, fencing) = (std::mem::take(&mut *own.status), std::mem::take(&mut own.fencing));
         *own = newest;
         own.status.extend(status);
         own.fencing.extend(fencing);

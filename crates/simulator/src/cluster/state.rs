@@ -10,6 +10,7 @@ use super::corosync_conf::CorosyncConf;
 use super::qdevice::Qdevice;
 use super::xml_element::Element;
 use crate::NodeName;
+use crate::shared::Shared;
 
 /// The in-memory state of a simulated Corosync daemon.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -117,7 +118,7 @@ pub struct CibCopy {
     pub user: String,
     pub configuration: CibConfiguration,
     /// The CIB's status section: a `node_state` for each node that Pacemaker has seen.
-    pub status: BTreeMap<NodeName, CibNodeState>,
+    pub status: Shared<BTreeMap<NodeName, CibNodeState>>,
     /// The fencing history, oldest first.
     pub fencing: Vec<FencingEntry>,
 }
@@ -132,7 +133,7 @@ impl Default for CibCopy {
             client: String::new(),
             user: String::new(),
             configuration: Element::new("configuration").with_children(sections).into(),
-            status: BTreeMap::new(),
+            status: Shared::default(),
             fencing: Vec::new(),
         }
     }
@@ -161,7 +162,7 @@ impl CibCopy {
     /// Drops the CIB's status and fencing history, which are lost when Pacemaker stops.
     pub(crate) fn close(&mut self) {
         self.version.2 = 0;
-        self.status.clear();
+        self.status = Shared::default();
         self.fencing.clear();
     }
 }
