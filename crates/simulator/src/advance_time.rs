@@ -40,6 +40,9 @@ fn step(world: &mut World, ms: u64) {
     glusterd_start_guard::retry_guards(world);
     sync_glusterds(world);
     cluster::run_cluster(world);
+    if !any_directory(world, |directory| directory.crawl_ms.is_some() || !directory.blames.is_empty()) {
+        return;
+    }
     start_full_crawls(world);
     let healed = now * HEALED_PER_SECOND / 1000 - before * HEALED_PER_SECOND / 1000;
     if healed > 0 {
@@ -75,6 +78,13 @@ fn boot_and_restart(world: &mut World) {
 
 /// Each glusterd adopts newer volume configurations from its connected peers.
 fn sync_glusterds(world: &mut World) {
+    let mut configurations = world.nodes.values().map(|node| {
+        let volumes = node.glusterd.volumes.iter();
+        volumes.map(|volume| (&volume.name, volume.version))
+    });
+    if configurations.next().is_none_or(|first| configurations.all(|other| other.eq(first.clone()))) {
+        return;
+    }
     let names: Vec<NodeName> = world.nodes.keys().cloned().collect();
     for reader in &names {
         if !world.nodes[reader].serves() {

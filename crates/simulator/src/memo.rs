@@ -11,11 +11,22 @@ impl<T> Memo<T> {
     pub fn get_or_derive(&self, derive: impl FnOnce() -> T) -> &Arc<T> {
         self.0.get_or_init(|| Arc::new(derive()))
     }
+
+    /// The cached value, if it has been derived.
+    pub fn get(&self) -> Option<&T> {
+        self.0.get().map(Arc::as_ref)
+    }
 }
 
 impl<T> Default for Memo<T> {
     fn default() -> Self {
         Self(OnceLock::new())
+    }
+}
+
+impl<T> From<T> for Memo<T> {
+    fn from(value: T) -> Self {
+        Self(Arc::new(value).into())
     }
 }
 

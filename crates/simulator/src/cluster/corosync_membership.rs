@@ -3,7 +3,7 @@
 //! Nodes do not pass a token. A member is lost once it has been silent for the token and consensus timeouts, or at once
 //! if it leaves or its Corosync was restarted. Partitions that can reach each other merge.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::corosync_conf::{CorosyncConf, NodeEntry, PATH};
 use super::state::CorosyncDaemon;
@@ -19,7 +19,7 @@ pub const KEY: &str = "/etc/corosync/authkey";
 const MERGE_MS: u64 = 1500;
 
 /// For each node in a node list, the entry with the addresses of its links.
-type Links<'a> = BTreeMap<&'a NodeName, &'a NodeEntry>;
+type Links<'a> = Vec<(&'a NodeName, &'a NodeEntry)>;
 
 /// Starts Corosync. Returns false if its configuration or key is missing or invalid.
 pub(in super::super) fn start_corosync(world: &mut World, at: &NodeName) -> bool {
@@ -93,11 +93,11 @@ fn receives_over(
     let (Some(corosync_a), Some(corosync_b)) = (running_daemon(world, a), running_daemon(world, b)) else {
         return false;
     };
-    let reaches = |from, to, links: &Links<'_>| {
+    let reaches = |from, to: &NodeName, links: &Links<'_>| {
         // Without a cut, the network does not matter, and finding it is slow.
         let works =
             |address: &String| world.cuts.is_empty() || world.reaches_over(from, to, world.network_of(from, address));
-        links.get(to).is_some_and(|entry| entry.addresses.values().any(works))
+        links.iter().rfind(|(node, _)| *node == to).is_some_and(|(_, entry)| entry.addresses.values().any(works))
     };
     corosync_a.key == corosync_b.key && reaches(a, b, links_of_a) && reaches(b, a, links_of_b)
 }
@@ -110,7 +110,7 @@ fn links<'w>(world: &'w World, at: &NodeName) -> Links<'w> {
         Some((node, entry))
     };
     let links: Links<'_> = entries.iter().filter_map(node_links).collect();
-    if links.contains_key(at) { links } else { Links::new() }
+    if links.iter().any(|(node, _)| *node == at) { links } else { Links::new() }
 }
 
 /// The entry for node `other` in the node list of a `corosync.conf`, with host names resolved on node `at`.
@@ -130,7 +130,7 @@ pub(crate) fn entry_of<'a>(
 #[must_use]
 pub fn has_votes(world: &World, at: &NodeName) -> bool {
     running_daemon(world, at).is_some_and(|corosync| {
-        let waits = corosync.conf.wait_for_all() && !corosync.saw_all;
+        let waits = !corosync.saw_all && corosync.conf.wait_for_all();
         corosync.members.len() + qdevice::device_votes(world, at) >= corosync.conf.quorum() && !waits
     })
 }
@@ -148,11 +148,11 @@ pub(super) fn update_membership(world: &mut World) {
     let names: Vec<NodeName> =
         world.nodes.keys().filter(|name| running_daemon(world, name).is_some()).cloned().collect();
     let links: Vec<(&NodeName, Links<'_>)> = names.iter().map(|name| (name, links(world, name))).collect();
-    let mut connected = BTreeSet::new();
+    let mut connected = Vec::new();
     for (a, links_of_a) in &links {
         for (b, links_of_b) in links.iter().filter(|(b, _)| a != b) {
             if receives_over(world, (a, links_of_a), (b, links_of_b)) {
-                connected.insert(((*a).clone(), (*b).clone()));
+                connected.push((*a, *b));
             }
         }
     }
@@ -174,26 +174,25 @@ fn log_member(world: &mut World, at: &NodeName, member: &NodeName, state: &str) 
 }
 
 /// Removes members that were silent for too long or whose Corosync was restarted.
-fn drop_lost_members(world: &mut World, at: &NodeName, connected: &BTreeSet<(NodeName, NodeName)>) {
+fn drop_lost_members(world: &mut World, at: &NodeName, connected: &[(&NodeName, &NodeName)]) {
     let now = world.clock_ms;
-    let started: BTreeMap<NodeName, u64> = world
+    let started: Vec<(NodeName, u64)> = world
         .nodes
         .iter()
         .filter_map(|(name, node)| Some((name.clone(), node.corosync.as_ref()?.started_ms)))
         .collect();
     let Some(corosync) = &mut world.node_mut(at).corosync else { return };
-    let timeout_ms = corosync.conf.token_ms() + corosync.conf.consensus_ms();
     let mut lost = Vec::new();
     for (member, known_started_ms) in corosync.members.iter().filter(|(member, _)| *member != at) {
-        if connected.contains(&(at.clone(), member.clone())) {
+        if connected.contains(&(at, member)) {
             corosync.unreachable.remove(member);
-            if started.get(member) != Some(known_started_ms) {
+            if !started.contains(&(member.clone(), *known_started_ms)) {
                 lost.push(member.clone());
             }
             continue;
         }
         let since_ms = *corosync.unreachable.entry(member.clone()).or_insert(now);
-        if now >= since_ms + timeout_ms {
+        if now >= since_ms + corosync.conf.token_ms() + corosync.conf.consensus_ms() {
             lost.push(member.clone());
         }
     }
@@ -232,12 +231,12 @@ fn drop_one_sided_members(world: &mut World, names: &[NodeName]) {
 }
 
 /// Merges partitions whose members have all been able to reach each other for `MERGE_MS`.
-fn merge_partitions(world: &mut World, names: &[NodeName], connected: &BTreeSet<(NodeName, NodeName)>) {
+fn merge_partitions(world: &mut World, names: &[NodeName], connected: &[(&NodeName, &NodeName)]) {
     let now = world.clock_ms;
     for a in names {
         for b in names.iter().filter(|b| a < *b) {
             let Some((left, right)) = separate_partitions(world, a, b) else { continue };
-            let all_connected = left.keys().all(|l| right.keys().all(|r| connected.contains(&(l.clone(), r.clone()))));
+            let all_connected = left.keys().all(|l| right.keys().all(|r| connected.contains(&(l, r))));
             let Some(corosync) = &mut world.node_mut(a).corosync else { continue };
             if !all_connected {
                 corosync.found.remove(b);
@@ -278,7 +277,7 @@ fn separate_partitions(
 
 /// Records whether `wait_for_all` is satisfied: all votes are present, or have been present for another member.
 fn update_wait_for_all(world: &mut World, at: &NodeName) {
-    let Some(corosync) = running_daemon(world, at) else { return };
+    let Some(corosync) = running_daemon(world, at).filter(|corosync| !corosync.saw_all) else { return };
     let saw_all = corosync.members.len() + qdevice::device_votes(world, at) >= corosync.conf.wait_for_all_votes()
         || corosync.members.keys().any(|member| running_daemon(world, member).is_some_and(|other| other.saw_all));
     if saw_all && let Some(corosync) = &mut world.node_mut(at).corosync {

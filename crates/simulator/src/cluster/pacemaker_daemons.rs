@@ -93,9 +93,8 @@ pub fn runs_pacemaker(world: &World, at: &NodeName) -> bool {
 /// The members of a node's partition that run Pacemaker.
 #[must_use]
 pub fn pacemaker_peers(world: &World, at: &NodeName) -> Vec<NodeName> {
-    let members = corosync_membership::running_daemon(world, at)
-        .map(|corosync| corosync.members.keys().cloned().collect::<Vec<_>>());
-    members.unwrap_or_default().into_iter().filter(|member| runs_pacemaker(world, member)).collect()
+    let members = corosync_membership::running_daemon(world, at).into_iter().flat_map(|own| own.members.keys());
+    members.filter(|member| runs_pacemaker(world, member)).cloned().collect()
 }
 
 /// The DC of a node's partition, if it is still there.
@@ -103,7 +102,8 @@ pub fn pacemaker_peers(world: &World, at: &NodeName) -> Vec<NodeName> {
 pub fn dc_of(world: &World, at: &NodeName) -> Option<NodeName> {
     let dc = world.nodes[at].pacemaker.daemon.as_ref()?.dc.clone()?;
     let is_dc = world.nodes[&dc].pacemaker.daemon.as_ref().is_some_and(|daemon| daemon.dc.as_ref() == Some(&dc));
-    (is_dc && pacemaker_peers(world, at).contains(&dc)).then_some(dc)
+    let is_member = corosync_membership::running_daemon(world, at).is_some_and(|own| own.members.contains_key(&dc));
+    (is_dc && is_member && runs_pacemaker(world, &dc)).then_some(dc)
 }
 
 /// A node's ID in the node list of `at`, or 0 if it has none.
@@ -135,7 +135,8 @@ fn elect_among(world: &mut World, group: &[NodeName]) -> Option<NodeName> {
         (started_ms / 5000, id_of(world, name, name))
     };
     let is_dc = |world: &World, name: &NodeName| dc_of(world, name).as_ref() == Some(name);
-    let current = group.iter().filter(|name| is_dc(world, name)).min_by_key(|name| rank(world, name)).cloned();
+    let current = group.iter().filter(|name| is_dc(world, name)).min_by(|a, b| rank(world, a).cmp(&rank(world, b)));
+    let current = current.cloned();
     if let Some(dc) = current {
         for name in group {
             if let Some(daemon) = &mut world.node_mut(name).pacemaker.daemon

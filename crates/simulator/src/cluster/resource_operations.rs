@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use super::cib_config::{CibPrimitive, Config, INFINITY, add_scores, parse_score};
 use super::resource_agents;
-use super::scheduler::{self, ScheduledAction};
-use super::state::{CibCopy, Job, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
+use super::scheduler::{self, ScheduledAction, SchedulerInput};
+use super::state::{Job, NodePacemaker, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
 use super::state_from_cib_status::ClusterState;
 use super::{corosync_membership, crm_mon, fencing, format_timestamps, heal_gate, join_after_heal, pacemaker_daemons};
 use crate::NodeName;
@@ -34,10 +34,6 @@ pub(in super::super) fn run_cluster(world: &mut World) {
 
 pub(super) fn config_of(world: &World, dc: &NodeName) -> Arc<Config> {
     world.nodes[dc].pacemaker.cib.as_ref().map(|cib| cib.configuration.config()).unwrap_or_default()
-}
-
-fn cluster_state(world: &World, dc: &NodeName, cib: &CibCopy, config: &Config) -> ClusterState {
-    ClusterState::from_cib(cib, config, corosync_membership::has_votes(world, dc), world.clock_ms)
 }
 
 /// Completes the operations whose time has come.
@@ -208,7 +204,10 @@ fn monitor_found_resource(
 
 /// Updates the node attribute in which an `ethmonitor` resource reports the link of its interface.
 fn update_link_attribute(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) {
-    let attribute = primitive.parameters.get("name").filter(|_| primitive.kind == "ethmonitor");
+    if primitive.kind != "ethmonitor" {
+        return;
+    }
+    let attribute = primitive.parameters.get("name");
     let (Some(attribute), Some(interface)) = (attribute, primitive.parameters.get("interface")) else { return };
     let node = &world.nodes[name];
     let link = u8::from(!node.unplugged.contains(interface)).to_string();
@@ -228,13 +227,25 @@ fn update_link_attribute(world: &mut World, dc: &NodeName, name: &NodeName, prim
 /// Starts the operations that are possible now.
 fn schedule(world: &mut World, dc: &NodeName) {
     let config = config_of(world, dc);
-    let Some(cib) = &world.nodes[dc].pacemaker.cib else { return };
-    let cluster = cluster_state(world, dc, cib, &config);
-    for (target, _) in scheduler::to_fence(&config, &cluster) {
-        fencing::fence(world, dc, &config, &cluster, &target);
+    let NodePacemaker { cib: Some(cib), daemon } = &world.nodes[dc].pacemaker else { return };
+    let quorate = corosync_membership::has_votes(world, dc);
+    let input = SchedulerInput::new(cib, quorate, world.clock_ms);
+    if daemon.as_ref().and_then(|daemon| daemon.idle_with.get()) == Some(&input) {
+        return;
+    }
+    let cluster = ClusterState::from_cib(cib, &config, quorate, world.clock_ms);
+    let to_fence = scheduler::to_fence(&config, &cluster);
+    for (target, _) in &to_fence {
+        fencing::fence(world, dc, &config, &cluster, target);
     }
     let placements = scheduler::place_resources(&config, &cluster);
     let steps = scheduler::next_steps(&config, &cluster, &placements);
+    if to_fence.is_empty()
+        && steps.is_empty()
+        && let Some(daemon) = &mut world.node_mut(dc).pacemaker.daemon
+    {
+        daemon.idle_with = input.into();
+    }
     let gates = starting_gates(world, &config, &steps);
     for step in steps {
         let (task, id, node) = match step {

@@ -7,8 +7,30 @@
 use std::collections::BTreeMap;
 
 use super::cib_config::{CibPrimitive, CibResource, Config, INFINITY, add_scores, is_true};
+use super::cib_config_cache::CibConfiguration;
+use super::state::{CibCopy, CibNodeState};
 use super::state_from_cib_status::ClusterState;
 use crate::NodeName;
+use crate::shared::Shared;
+
+/// Everything that the decisions of the scheduler depend on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SchedulerInput {
+    configuration: CibConfiguration,
+    status: Shared<BTreeMap<NodeName, CibNodeState>>,
+    quorate: bool,
+    /// The current time, if a resource has failed. Failures can expire.
+    now_ms: Option<u64>,
+}
+
+impl SchedulerInput {
+    #[must_use]
+    pub fn new(cib: &CibCopy, quorate: bool, now_ms: u64) -> Self {
+        let mut histories = cib.status.values().flat_map(|state| state.history.values());
+        let now_ms = histories.any(|history| history.failed().is_some()).then_some(now_ms);
+        Self { configuration: cib.configuration.clone(), status: cib.status.clone(), quorate, now_ms }
+    }
+}
 
 /// The nodes on which the primitives of a Pacemaker resource, such as a group, should run.
 #[derive(Clone, Debug)]

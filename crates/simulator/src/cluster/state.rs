@@ -8,8 +8,10 @@ use serde::{Deserialize, Serialize};
 use super::cib_config_cache::CibConfiguration;
 use super::corosync_conf::CorosyncConf;
 use super::qdevice::Qdevice;
+use super::scheduler::SchedulerInput;
 use super::xml_element::Element;
 use crate::NodeName;
+use crate::memo::Memo;
 use crate::shared::Shared;
 
 /// The in-memory state of a simulated Corosync daemon.
@@ -68,6 +70,9 @@ pub struct PacemakerDaemon {
     /// Node attributes in the memory of `pacemaker-attrd`.
     #[serde(default)]
     pub attributes: BTreeMap<String, String>,
+    /// The last input for which the scheduler had nothing to do. Like the real one, it runs again only after a change.
+    #[serde(skip)]
+    pub(super) idle_with: Memo<SchedulerInput>,
 }
 
 /// A running operation on a resource.
