@@ -36,7 +36,7 @@ pub fn query_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
     for package in call.args {
         let version = node.packages.get(*package).map_or("-", String::as_str);
-        text += &["package\t", package, "\t", version, "\n"].concat();
+        text.extend(["package\t", package, "\t", version, "\n"]);
     }
     printed(text)
 }

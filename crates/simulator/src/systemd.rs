@@ -1,5 +1,8 @@
 //! Simulates `systemctl` of systemd 252, and the effects of starting and stopping units.
 
+use std::borrow::Cow;
+use std::fmt::Write;
+
 use super::call_and_output::{Call, failed, printed, silent};
 use super::cluster::{COROSYNC, JOIN, PACEMAKER, QDEVICE};
 use super::disk_state::ActiveMount;
@@ -113,16 +116,15 @@ pub fn stop_gluster(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
 #[must_use]
 pub fn mount_unit(path: &str) -> String {
     let is_plain = |b: u8| b.is_ascii_alphanumeric() || b":_.".contains(&b);
-    let escaped: String = path
-        .trim_matches('/')
-        .bytes()
-        .map(|b| match b {
-            b'/' => "-".to_owned(),
-            _ if is_plain(b) => char::from(b).to_string(),
-            _ => format!("\\x{b:02x}"),
-        })
-        .collect();
-    format!("{escaped}.mount")
+    let mut name = String::new();
+    for byte in path.trim_matches('/').bytes() {
+        match byte {
+            b'/' => name.push('-'),
+            _ if is_plain(byte) => name.push(char::from(byte)),
+            _ => _ = write!(name, "\\x{byte:02x}"),
+        }
+    }
+    name + ".mount"
 }
 
 fn full_name(unit: &str) -> String {
@@ -172,9 +174,9 @@ fn text_on_disk<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w s
 }
 
 /// The unit file as systemd uses it. While the unit is in use, this is the text that systemd last read.
-fn unit_text(world: &World, at: &NodeName, unit: &str) -> Option<String> {
+fn unit_text<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w str> {
     let in_use = unit_state(world, at, unit).filter(|unit| unit.active != Active::Inactive);
-    in_use.and_then(|unit| unit.read.clone()).or_else(|| text_on_disk(world, at, unit).map(str::to_owned))
+    in_use.and_then(|unit| unit.read.as_deref()).or_else(|| text_on_disk(world, at, unit))
 }
 
 fn has_file(world: &World, at: &NodeName, unit: &str) -> bool {
@@ -185,7 +187,7 @@ fn has_file(world: &World, at: &NodeName, unit: &str) -> bool {
 fn is_in_fstab(world: &World, at: &NodeName, unit: &str) -> bool {
     let table = world.nodes[at].files.get("/etc/fstab").map_or("", |file| file.text.as_str());
     let mut paths = table.lines().filter_map(|line| line.split_whitespace().nth(1));
-    unit_file(world, at, unit).is_none() && paths.any(|path| mount_unit(path) == unit)
+    paths.any(|path| mount_unit(path) == unit) && unit_file(world, at, unit).is_none()
 }
 
 fn is_stale(world: &World, at: &NodeName, unit: &str) -> bool {
@@ -197,9 +199,8 @@ fn is_stale(world: &World, at: &NodeName, unit: &str) -> bool {
 }
 
 fn load_state(world: &World, at: &NodeName, unit: &str) -> &'static str {
-    let text = unit_text(world, at, unit);
-    let is_misnamed = |text: &String| setting(text, "Where").is_none_or(|path| mount_unit(path) != unit);
-    if is_mount(unit) && text.as_ref().is_some_and(is_misnamed) {
+    let is_misnamed = |text: &str| setting(text, "Where").is_none_or(|path| mount_unit(path) != unit);
+    if is_mount(unit) && unit_text(world, at, unit).is_some_and(is_misnamed) {
         "bad-setting"
     } else if has_file(world, at, unit) || active(world, at, unit) == Active::Active {
         "loaded"
@@ -223,7 +224,7 @@ pub(crate) fn start_unit(world: &mut World, at: &NodeName, unit: &str) -> Result
         _ if unit == glusterd_start_guard::UNIT && !glusterd_start_guard::may_serve_bricks(world, at) => return Ok(()),
         _ => {}
     }
-    let text = unit_text(world, at, unit);
+    let text = unit_text(world, at, unit).map(str::to_owned);
     let started = match unit {
         COROSYNC => cluster::start_corosync(world, at),
         JOIN => cluster::start_joining(world, at),
@@ -271,7 +272,7 @@ fn stop_unit(world: &mut World, at: &NodeName, unit: &str) -> Result<(), UnitErr
     if load_state(world, at, unit) == "not-found" {
         return Err(UnitError::NotFound);
     }
-    let path = unit_text(world, at, unit).and_then(|text| setting(&text, "Where").map(str::to_owned));
+    let path = unit_text(world, at, unit).and_then(|text| setting(text, "Where").map(str::to_owned));
     let node = world.node_mut(at);
     if let Some(path) = path {
         let busy = node.processes().any(|(brick, _)| node.mount_of(brick) == path);
@@ -460,40 +461,46 @@ fn states(active: Active, unit: &str) -> (&'static str, &'static str) {
 }
 
 fn show(world: &World, at: &NodeName, wanted: &[&str], units: &[String]) -> Output {
-    let block = |unit: &String| {
+    let mut text = String::new();
+    for (number, unit) in units.iter().enumerate() {
+        if number > 0 {
+            text.push('\n');
+        }
         let specific = if is_mount(unit) { &MOUNT_PROPERTIES[..] } else { &["MainPID"] };
-        let shown = specific.iter().chain(&COMMON_PROPERTIES).filter(|name| wanted.is_empty() || wanted.contains(name));
-        shown.fold(String::new(), |text, name| text + name + "=" + &property(world, at, unit, name) + "\n")
-    };
-    let blocks: Vec<String> = units.iter().map(block).collect();
-    printed(blocks.join("\n"))
+        for name in specific.iter().chain(&COMMON_PROPERTIES).filter(|name| wanted.is_empty() || wanted.contains(name))
+        {
+            text.extend([name, "=", &property(world, at, unit, name), "\n"]);
+        }
+    }
+    printed(text)
 }
 
 /// The value of one of the [`COMMON_PROPERTIES`] or [`MOUNT_PROPERTIES`] of a unit, or of `MainPID`.
-fn property(world: &World, at: &NodeName, unit: &str, name: &str) -> String {
+fn property<'a>(world: &'a World, at: &NodeName, unit: &'a str, name: &str) -> Cow<'a, str> {
     let if_active = || unit_state(world, at, unit).filter(|unit| unit.active == Active::Active);
-    let from_file = || setting(&unit_text(world, at, unit)?, name).map(str::to_owned);
+    let from_file = || setting(unit_text(world, at, unit)?, name);
     match name {
-        "MainPID" => if_active().map_or(0, |unit| unit.pid).to_string(),
-        "Id" => unit.to_owned(),
+        "MainPID" => if_active().map_or(0, |unit| unit.pid).to_string().into(),
+        "Id" => unit.into(),
         "Description" => match SERVICES.iter().find(|(name, _)| *name == unit) {
-            Some((_, description)) => (*description).to_owned(),
-            None => from_file().unwrap_or_else(|| unit.to_owned()),
+            Some((_, description)) => (*description).into(),
+            None => from_file().unwrap_or(unit).into(),
         },
-        "LoadState" => load_state(world, at, unit).to_owned(),
-        "ActiveState" => states(active(world, at, unit), unit).0.to_owned(),
-        "SubState" => states(active(world, at, unit), unit).1.to_owned(),
+        "LoadState" => load_state(world, at, unit).into(),
+        "ActiveState" => states(active(world, at, unit), unit).0.into(),
+        "SubState" => states(active(world, at, unit), unit).1.into(),
         "FragmentPath" => match unit_file(world, at, unit) {
-            Some(_) => format!("{UNIT_FOLDER}{unit}"),
-            None if has_file(world, at, unit) => format!("/lib/systemd/system/{unit}"),
-            None => String::new(),
+            Some(_) => format!("{UNIT_FOLDER}{unit}").into(),
+            None if has_file(world, at, unit) => format!("/lib/systemd/system/{unit}").into(),
+            None => "".into(),
         },
-        "UnitFileState" => file_state(world, at, unit).to_owned(),
+        "UnitFileState" => file_state(world, at, unit).into(),
         // 0 means that the unit is not active, so a unit that starts at boot gets 1.
         "ActiveEnterTimestampMonotonic" => {
-            if_active().map_or(0, |unit| unit.since_ms.saturating_sub(world.nodes[at].booted_ms) * 1000 + 1).to_string()
+            let since_us = |unit: &Unit| unit.since_ms.saturating_sub(world.nodes[at].booted_ms) * 1000 + 1;
+            if_active().map_or(0, since_us).to_string().into()
         }
-        "NeedDaemonReload" => if is_stale(world, at, unit) { "yes" } else { "no" }.to_owned(),
-        _ => from_file().unwrap_or_default(),
+        "NeedDaemonReload" => if is_stale(world, at, unit) { "yes" } else { "no" }.into(),
+        _ => from_file().unwrap_or_default().into(),
     }
 }

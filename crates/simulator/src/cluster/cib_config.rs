@@ -81,7 +81,8 @@ pub struct Location {
 impl Config {
     #[must_use]
     pub fn from_xml(configuration: &Element) -> Self {
-        let section = |name: &str| configuration.child(name).cloned().unwrap_or_default();
+        let missing = Element::default();
+        let section = |name: &str| configuration.child(name).unwrap_or(&missing);
         let crm_config = section("crm_config");
         // If several sets have the same option, the first one counts.
         let mut options = BTreeMap::new();

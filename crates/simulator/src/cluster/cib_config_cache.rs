@@ -1,4 +1,4 @@
-//! The configuration section of a CIB, with the parsed form cached beside the XML.
+//! The configuration section of a CIB, with the parsed and printed forms cached beside the XML.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
@@ -16,6 +16,8 @@ pub struct CibConfiguration {
     element: Arc<Element>,
     #[serde(skip)]
     config: Memo<Config>,
+    #[serde(skip)]
+    printed: Memo<String>,
 }
 
 impl CibConfiguration {
@@ -23,11 +25,21 @@ impl CibConfiguration {
     pub fn config(&self) -> Arc<Config> {
         Arc::clone(self.config.get_or_derive(|| Config::from_xml(&self.element)))
     }
+
+    /// The section as it is printed within the `cib` element.
+    #[must_use]
+    pub fn printed(&self) -> &str {
+        self.printed.get_or_derive(|| {
+            let mut text = String::new();
+            self.element.print_indented(1, &mut text);
+            text
+        })
+    }
 }
 
 impl From<Element> for CibConfiguration {
     fn from(element: Element) -> Self {
-        Self { element: Arc::new(element), config: Memo::default() }
+        Self { element: Arc::new(element), config: Memo::default(), printed: Memo::default() }
     }
 }
 
@@ -41,7 +53,7 @@ impl Deref for CibConfiguration {
 
 impl DerefMut for CibConfiguration {
     fn deref_mut(&mut self) -> &mut Element {
-        self.config = Memo::default();
+        (self.config, self.printed) = (Memo::default(), Memo::default());
         Arc::make_mut(&mut self.element)
     }
 }

@@ -24,9 +24,6 @@ pub fn cmapctl(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     };
     let current = current_entries(world, at, corosync);
     let configured = corosync.conf.cmap.get_or_derive(|| configured_entries(&corosync.conf));
-    // Of two entries with the same key, the later one counts.
-    let entries: BTreeMap<&str, &str> =
-        configured.iter().chain(&current).map(|(key, line)| (key.as_str(), line.as_str())).collect();
     match call.args {
         ["-s", "quorum.cancel_wait_for_all", "u8", "1"] => {
             if let Some(corosync) = &mut world.node_mut(at).corosync {
@@ -34,13 +31,27 @@ pub fn cmapctl(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
             }
             printed(String::new())
         }
-        [] => printed(entries.values().fold(String::new(), |text, line| text + line + "\n")),
-        ["-g", key] => match entries.get(*key) {
+        [] => printed(merged(configured, &current)),
+        ["-g", key] => match current.get(*key).or_else(|| configured.get(*key)) {
             Some(line) => printed(format!("{line}\n")),
             None => failed(1, format!("Can't get key {key}. Error CS_ERR_NOT_EXIST\n")),
         },
         _ => failed(1, "corosync-cmapctl: invalid option\n"),
     }
+}
+
+/// The lines of both maps in the order of their keys. If both have a key, the line in `current` counts.
+fn merged(configured: &BTreeMap<String, String>, current: &BTreeMap<String, String>) -> String {
+    let mut text = String::new();
+    let mut configured = configured.iter().peekable();
+    for (key, line) in current {
+        while let Some((_, earlier)) = configured.next_if(|(other, _)| *other < key) {
+            text.extend([earlier, "\n"]);
+        }
+        configured.next_if(|(other, _)| *other == key);
+        text.extend([line, "\n"]);
+    }
+    configured.fold(text, |text, (_, line)| text + line + "\n")
 }
 
 /// The lines of `corosync-cmapctl` that depend only on the configuration, by key.

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use roxmltree::{Attribute, Document, Node};
 
 use super::cib_config::Config;
-use super::xml_element::Element;
 
 /// Exit status for an invalid configuration (`CRM_EX_CONFIG`).
 pub const INVALID: i32 = 78;
@@ -67,10 +66,10 @@ const BOOLEANS: [&str; 4] = ["stonith-enabled", "symmetric-cluster", "maintenanc
 /// The exit status and the messages of `crm_verify`, without the file name at the start of each position. `orphans` is
 /// true if a resource runs that is not configured.
 #[must_use]
-pub fn verify(configuration: &Element, text: &str, orphans: bool) -> (i32, Vec<String>) {
+pub fn verify(config: &Config, text: &str, orphans: bool) -> (i32, Vec<String>) {
     let mut messages = schema(text);
     if messages.is_empty() {
-        messages = semantic_errors(&Config::from_xml(configuration));
+        messages = semantic_errors(config);
     } else {
         messages.push("(main) \terror: CIB did not pass schema validation".to_owned());
     }
@@ -111,7 +110,7 @@ pub fn schema(text: &str) -> Vec<String> {
     for (element, (of, attribute)) in
         elements.iter().flat_map(|element| REFERENCES.map(|reference| (element, reference)))
     {
-        let value = element.attribute(attribute).filter(|_| element.has_tag_name(of));
+        let value = element.has_tag_name(of).then(|| element.attribute(attribute)).flatten();
         if let Some(value) = value.filter(|value| !ids.contains(value)) {
             let place = place(element);
             messages.push(format!(

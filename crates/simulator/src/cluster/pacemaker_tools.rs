@@ -26,7 +26,7 @@ pub fn cibadmin(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         return failed(64, "cibadmin: the simulator supports only queries\n");
     }
     match pacemaker_daemons::cib(world, at) {
-        Some(cib) => printed(render_cib::document(world, at, cib).print()),
+        Some(cib) => printed(render_cib::document(world, at, cib)),
         None => failed(DISCONNECTED, NOT_CONNECTED),
     }
 }
@@ -49,7 +49,7 @@ pub fn check_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let candidate = super::state::CibCopy { configuration: configuration.into(), ..cib.clone() };
     let config = candidate.configuration.config();
     let orphans = !ClusterState::from_cib(&candidate, &config, true, world.clock_ms).orphans.is_empty();
-    let (mut status, messages) = crm_verify::verify(&candidate.configuration, call.stdin, orphans);
+    let (mut status, messages) = crm_verify::verify(&config, call.stdin, orphans);
     if messages.iter().any(|line| line.contains("Warnings found")) {
         status = 0;
     }
@@ -78,7 +78,7 @@ pub fn push_cib(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         refused.record_patch(world.clock_ms, at);
         return Output {
             status: crm_verify::INVALID,
-            stdout: render_cib::document(world, at, &refused).print(),
+            stdout: render_cib::document(world, at, &refused),
             stderr: "Call cib_apply_diff failed: Update does not conform to the configured schema\n".to_owned(),
         };
     }

@@ -4,7 +4,7 @@
 //! Elements of the CIB have no text. In the output of programs, an element has either text or children.
 
 use std::borrow::Cow;
-use std::fmt::Display;
+use std::fmt::{Display, Write};
 use std::iter::repeat_n;
 
 use serde::{Deserialize, Serialize};
@@ -118,7 +118,7 @@ impl Element {
         text
     }
 
-    fn print_indented(&self, depth: usize, text: &mut String) {
+    pub(super) fn print_indented(&self, depth: usize, text: &mut String) {
         let indent = || repeat_n("  ", depth);
         text.extend(indent().chain(["<", &self.name]));
         for (name, value) in &self.attributes {
@@ -137,6 +137,51 @@ impl Element {
             child.print_indented(depth + 1, text);
         }
         text.extend(indent().chain(["</", &self.name, ">\n"]));
+    }
+}
+
+/// An attribute that is printed without a copy of its value.
+pub(super) type Attribute<'a> = (&'static str, &'a dyn Display);
+
+/// Prints a large document like [`Element::print`], without building its elements first.
+#[derive(Default)]
+pub(super) struct Printer {
+    pub(super) text: String,
+    depth: usize,
+}
+
+impl Printer {
+    /// Prints an element without children.
+    pub(super) fn leaf(&mut self, name: &str, attributes: &[Attribute<'_>]) {
+        self.element(name, attributes, |_| {});
+    }
+
+    pub(super) fn element(&mut self, name: &str, attributes: &[Attribute<'_>], children: impl FnOnce(&mut Self)) {
+        let indent = repeat_n("  ", self.depth);
+        self.text.extend(indent.clone().chain(["<", name]));
+        for attribute in attributes {
+            self.attribute(attribute);
+        }
+        self.text += ">\n";
+        let content_start = self.text.len();
+        self.depth += 1;
+        children(self);
+        self.depth -= 1;
+        if self.text.len() == content_start {
+            self.text.insert(content_start - ">\n".len(), '/');
+        } else {
+            self.text.extend(indent.chain(["</", name, ">\n"]));
+        }
+    }
+
+    fn attribute(&mut self, (name, value): &Attribute<'_>) {
+        self.text.extend([" ", name, "=\""]);
+        let start = self.text.len();
+        _ = write!(self.text, "{value}");
+        if let Cow::Owned(escaped) = escape(&self.text[start..]) {
+            self.text.replace_range(start.., &escaped);
+        }
+        self.text.push('"');
     }
 }
 
