@@ -43,8 +43,8 @@ pub fn is_same<'a>(before: &'a World, after: &'a World, spec: &'a Spec, changed:
         && (old.glusterd == new.glusterd || is_same_in(StateNormalizer::glusterd))
         && (old.packages == new.packages && old.units == new.units || is_same_in(StateNormalizer::software))
         && (old.root == new.root && old.devices == new.devices || is_same_in(StateNormalizer::storage))
+        && (old.pacemaker.cib == new.pacemaker.cib || cib_lines(old).eq(cib_lines(new)))
         && is_same_in(StateNormalizer::node)
-        && file_lines(changed, old) == file_lines(changed, new)
         && normalize(before, spec) == normalize(after, spec)
         && transient_state(before) == transient_state(after)
 }
@@ -143,10 +143,13 @@ fn persistent_files(node: &Node) -> impl Iterator<Item = (&String, &String)> {
 /// The files and the CIB of a node, which are the largest part of its state.
 fn file_lines(name: &Machine, node: &Node) -> Vec<String> {
     let files = persistent_files(node).map(|(path, content)| format!("{name} file {path} {content}"));
-    let cib = node.pacemaker.cib.as_ref().map(|cib| cib.configuration.print()).unwrap_or_default();
-    // The identifier of a database differs each time it is created.
-    let cib = cib.lines().filter(|line| !line.contains("bricklayer-database"));
-    files.chain(cib.map(|line| format!("{name} cib {line}"))).collect()
+    files.chain(cib_lines(node).map(|line| format!("{name} cib {line}"))).collect()
+}
+
+/// The configuration in the CIB of a node, without the identifiers of databases. They differ with each creation.
+fn cib_lines(node: &Node) -> impl Iterator<Item = &str> {
+    let cib = node.pacemaker.cib.as_ref().map_or("", |cib| cib.configuration.printed());
+    cib.lines().filter(|line| !line.contains("bricklayer-database"))
 }
 
 struct StateNormalizer<'a> {

@@ -1,5 +1,6 @@
 //! Runs the real reconcile loop on a simulated cluster, and checks each command that it runs.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::sync::{Mutex, MutexGuard};
@@ -113,7 +114,9 @@ impl<'a> RecordingTransport<'a> {
     }
 
     async fn run_queries(&self, node: &NodeName, queries: &[Command], lease: Option<&Lease>) -> Vec<Outcome> {
-        let with_secrets: Vec<Command> = queries.iter().map(with_secret).collect();
+        let reads_secret = |query: &Command| matches!(query.stdin, Stdin::Secret(_) | Stdin::Verifier { .. });
+        let with_secrets: Cow<'_, [Command]> =
+            if queries.iter().any(reads_secret) { queries.iter().map(with_secret).collect() } else { queries.into() };
         let mut outcomes = self.sim.run(node, &with_secrets, lease).await;
         if let Interference::GarbleReplies(garbled) = &self.interference {
             let garbled = queries.iter().zip(&mut outcomes).filter(|(query, _)| *query == garbled);

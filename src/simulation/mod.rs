@@ -42,7 +42,7 @@ fn node<Name: TryFrom<String>>(name: &str) -> Name {
 fn apply_converges_after_random_faults() {
     check_seeds(10, "apply_converges_after_random_faults", |seed| {
         let (scenario, undisturbed) = Scenario::random_and_undisturbed(seed)?;
-        harness::with_paused_clock(scenario.converges_after_random_faults(seed, &undisturbed))
+        harness::with_paused_clock(scenario.converges_after_random_faults(seed, &undisturbed.summary))
     });
 }
 
@@ -51,7 +51,7 @@ fn running_every_command_twice_gives_the_same_cluster() {
     check_seeds(10, "running_every_command_twice_gives_the_same_cluster", |seed| {
         let (scenario, once) = Scenario::random_and_undisturbed(seed)?;
         let twice = harness::with_paused_clock(scenario.converge(&Interference::RunTwice))?;
-        scenario.expect_same_result(&once, &twice)
+        scenario.expect_same_result(&once.summary, &twice)
     });
 }
 
@@ -108,7 +108,7 @@ fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
 fn two_operators_never_change_the_cluster_at_the_same_time() {
     check_seeds(10, "two_operators_never_change_the_cluster_at_the_same_time", |seed| {
         let (scenario, alone) = Scenario::random_and_undisturbed(seed)?;
-        harness::with_paused_clock(scenario.converges_with_a_second_operator(seed, &alone))
+        harness::with_paused_clock(scenario.converges_with_a_second_operator(seed, &alone.summary))
     });
 }
 
@@ -126,7 +126,7 @@ fn a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps() {
             Scenario::random_and_undisturbed(seed)?
         } else {
             let scenario = Scenario::damaged(seed);
-            let undisturbed = harness::with_paused_clock(scenario.converge(&Interference::None))?;
+            let undisturbed = harness::with_paused_clock(scenario.undisturbed())?;
             (scenario, undisturbed.into())
         };
         harness::with_paused_clock(scenario.blocks_only_dependent_steps(seed, &undisturbed))

@@ -145,7 +145,7 @@ fn running_on(sim: &Simulated, name: &str) -> BTreeMap<&'static str, bool> {
 
 /// The indices of the commands that change a node, among all commands that `request` runs without faults.
 fn changing_commands(world: &World, request: &Request) -> Vec<u64> {
-    let sim = Simulated::new(world.clone());
+    let sim = Simulated::new(world.clone()).traced();
     assert_eq!(run(&sim, Some(request.clone())), Some(Verdict::UpToDate));
     let if_changing =
         |(number, traced): (u64, TraceEntry)| (traced.command.effect == Effect::Changes).then_some(number);
@@ -241,7 +241,7 @@ fn an_interrupted_node_replace_can_be_repeated() {
     sim.world().write_files("data", 40).expect("all bricks are online");
     let world = reinstall_second_node(sim.world().clone(), self::spec()).world().clone();
     let replace = || Some(Request::Replace(node("node02")));
-    let undisturbed = Simulated::new(world.clone());
+    let undisturbed = Simulated::new(world.clone()).traced();
     assert_eq!(run_with(&spec, &undisturbed, replace()), Some(Verdict::UpToDate));
     let changes = (0..).zip(undisturbed.trace()).filter(|(_, traced)| traced.command.effect == Effect::Changes);
     let changes: Vec<u64> = changes.map(|(number, _)| number).collect();

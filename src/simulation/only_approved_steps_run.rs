@@ -12,7 +12,7 @@ use crate::transport::simulated::Simulated;
 fn a_node_that_comes_back_after_the_approval_is_not_changed() {
     let file = include_str!("../../specs/quickstart.yaml").replace(", identity_file: /etc/cluster/fence_virsh_key", "");
     let spec = crate::spec::from_bytes("quickstart.yaml", file.into()).spec.expect("the spec is valid");
-    let sim = Simulated::new(cluster_gen::blank([&spec])).follow_time().taking_time();
+    let sim = Simulated::new(cluster_gen::blank([&spec])).follow_time().taking_time().traced();
     let run = async |approval| {
         let transport = RecordingTransport::new(&sim, &spec);
         let (allow, limit) = (&Allow::all(), Duration::from_secs(200));

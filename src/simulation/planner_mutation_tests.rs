@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use super::harness::{Interference, with_paused_clock};
-use super::scenario::{RunSummary, Scenario};
+use super::scenario::{Scenario, UndisturbedRun};
 use super::seeds;
 use crate::model::Command;
 use crate::plan::mutation_hooks::{Mutation, record_effects, without};
@@ -41,7 +41,7 @@ struct Baseline {
     /// Each step dependency or safety rule to remove from the planner, with the first test scenarios that needed it.
     mutations: BTreeMap<Mutation, Vec<Effective>>,
     /// The test scenarios that needed a step dependency or safety rule, by number, with the unmutated planner's result.
-    scenarios: BTreeMap<u64, (Scenario, RunSummary)>,
+    scenarios: BTreeMap<u64, (Scenario, UndisturbedRun)>,
 }
 
 /// Fails if a mutation of the planner is not detected by the first `without_pacemaker` scenarios without Pacemaker or
@@ -68,10 +68,10 @@ fn run_baseline(without_pacemaker: u64, with_pacemaker: u64) -> Baseline {
     let baseline = Mutex::new(Baseline::default());
     seeds::for_each_number(without_pacemaker + with_pacemaker, |number| {
         let scenario = scenario(number, without_pacemaker);
-        let (summary, effects) = with_paused_clock(record_effects(scenario.converge(&Interference::None)));
+        let (run, effects) = with_paused_clock(record_effects(scenario.undisturbed()));
         let mut baseline = baseline.lock().expect("no thread panics while it holds the lock");
         // If the complete planner fails here, the other simulation tests report it.
-        let Ok(summary) = summary else { return };
+        let Ok(run) = run else { return };
         let mut is_needed = false;
         for (mutation, effect) in effects {
             let scenarios = baseline.mutations.entry(mutation).or_default();
@@ -81,17 +81,21 @@ fn run_baseline(without_pacemaker: u64, with_pacemaker: u64) -> Baseline {
             }
         }
         if is_needed {
-            baseline.scenarios.insert(number, (scenario, summary));
+            baseline.scenarios.insert(number, (scenario, run));
         }
     });
     baseline.into_inner().expect("no thread panics while it holds the lock")
 }
 
-fn is_detected(mutation: &Mutation, effective: &[Effective], baseline: &BTreeMap<u64, (Scenario, RunSummary)>) -> bool {
+fn is_detected(
+    mutation: &Mutation,
+    effective: &[Effective],
+    baseline: &BTreeMap<u64, (Scenario, UndisturbedRun)>,
+) -> bool {
     let fails_undisturbed = |(number, _): &Effective| {
         let (scenario, expected) = &baseline[number];
         let summary = with_paused_clock(without(mutation, scenario.converge(&Interference::None)));
-        summary.and_then(|summary| scenario.expect_same_result(expected, &summary)).is_err()
+        summary.and_then(|summary| scenario.expect_same_result(&expected.summary, &summary)).is_err()
     };
     // Rejects the commands that were to meet the dependency. Then the steps that depend on them must be blocked.
     let fails_with_targeted_rejection = |(number, commands): &Effective| {
@@ -104,10 +108,10 @@ fn is_detected(mutation: &Mutation, effective: &[Effective], baseline: &BTreeMap
             .any(|interference| changes_result(mutation, &baseline[number].0, &interference))
     };
     let mut shortest_first: Vec<_> = effective.iter().map(|(number, _)| &baseline[number]).collect();
-    shortest_first.sort_by_key(|(_, summary)| summary.change_count);
-    let fails_with_any_interference = |(scenario, summary): &(Scenario, RunSummary)| {
-        let rejections = (0..summary.change_count).map(Interference::RejectNth);
-        let garbled = summary.queries.iter().cloned().map(Interference::GarbleReplies);
+    shortest_first.sort_by_key(|(_, run)| run.summary.change_count);
+    let fails_with_any_interference = |(scenario, run): &(Scenario, UndisturbedRun)| {
+        let rejections = (0..run.summary.change_count).map(Interference::RejectNth);
+        let garbled = run.queries.iter().cloned().map(Interference::GarbleReplies);
         rejections.chain(garbled).any(|interference| changes_result(mutation, scenario, &interference))
     };
     // The fast checks run first.

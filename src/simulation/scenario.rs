@@ -46,12 +46,17 @@ pub struct RunSummary {
     verdict: Verdict,
     state: NormalizedState,
     risky_changes: BTreeSet<(Risk, String)>,
-    /// Whether each command reads or changes the cluster, in order.
-    effects: Vec<Effect>,
     /// The number of changing commands, without those for leases.
     pub change_count: usize,
-    pub queries: BTreeSet<Command>,
     transcript: String,
+}
+
+/// A run without faults, with the commands into which other runs can inject faults.
+pub struct UndisturbedRun {
+    pub summary: RunSummary,
+    /// Whether each command reads or changes the cluster, in order.
+    effects: Vec<Effect>,
+    pub queries: BTreeSet<Command>,
 }
 
 impl Scenario {
@@ -104,8 +109,21 @@ impl Scenario {
     /// Applies the spec without random faults. If nodes or links were down from the start, it then repairs them and
     /// applies the spec again.
     pub async fn converge(&self, interference: &Interference) -> Result<RunSummary, String> {
-        let sim = self.simulate();
-        let transport = RecordingTransport::new(&sim, &self.spec).with_interference(interference.clone());
+        self.converge_on(&self.simulate(), interference).await
+    }
+
+    /// Like [`Self::converge`] without interference, but also records the commands.
+    pub async fn undisturbed(&self) -> Result<UndisturbedRun, String> {
+        let sim = self.simulate().traced();
+        let summary = self.converge_on(&sim, &Interference::None).await?;
+        let trace = sim.trace();
+        let effects = trace.iter().map(|traced| traced.command.effect).collect();
+        let queries = trace.into_iter().map(|t| t.command).filter(|c| c.effect == Effect::Reads).collect();
+        Ok(UndisturbedRun { summary, effects, queries })
+    }
+
+    async fn converge_on(&self, sim: &Simulated, interference: &Interference) -> Result<RunSummary, String> {
+        let transport = RecordingTransport::new(sim, &self.spec).with_interference(interference.clone());
         let mut report = self.apply_until_stable(&transport, interference).await?;
         let has_outage = self.world.nodes.values().any(|node| !node.is_on()) || !self.world.cuts.is_empty();
         if has_outage {
@@ -124,14 +142,11 @@ impl Scenario {
     /// Summarizes a simulated `apply` run. Fails if files were lost or bricklayer did something unsafe.
     fn summarize(&self, transport: &RecordingTransport<'_>, verdict: Verdict) -> Result<RunSummary, String> {
         let log = transport.log();
-        let trace = transport.sim.trace();
         let summary = RunSummary {
             verdict,
             state: normalize(&transport.sim.world(), &self.spec),
             risky_changes: log.risky_changes(),
-            effects: trace.iter().map(|traced| traced.command.effect).collect(),
             change_count: log.changes.len(),
-            queries: trace.into_iter().map(|t| t.command).filter(|c| c.effect == Effect::Reads).collect(),
             transcript: log.transcript(),
         };
         let counts = command_safety::file_counts(&transport.sim.world());
@@ -208,10 +223,10 @@ impl Scenario {
 
     /// Checks that a failure blocks only dependent steps: applies once with a random change rejected, and once with the
     /// replies to a random query garbled.
-    pub async fn blocks_only_dependent_steps(&self, seed: u64, undisturbed: &RunSummary) -> Result<(), String> {
+    pub async fn blocks_only_dependent_steps(&self, seed: u64, undisturbed: &UndisturbedRun) -> Result<(), String> {
         let mut rng = Rng::new(seed ^ 0x44);
-        if undisturbed.change_count > 0 {
-            let rejected = rng.below(undisturbed.change_count);
+        if undisturbed.summary.change_count > 0 {
+            let rejected = rng.below(undisturbed.summary.change_count);
             _ = self.apply_with_interference(&Interference::RejectNth(rejected)).await?;
         }
         let queries: Vec<&Command> = undisturbed.queries.iter().collect();
@@ -351,7 +366,7 @@ impl Scenario {
 
     /// Whether planning twice from the same query results gives identical JSON and leaves the cluster unchanged.
     pub async fn plans_deterministically(&self) -> Result<bool, String> {
-        let sim = self.simulate();
+        let sim = self.simulate().traced();
         let intent = Intent { allow: self.allow.clone(), ..Intent::default() };
         let mut facts = Facts::default();
         let first = observe(&self.spec, &intent, &sim, &WorldClock(&sim), &mut facts).await;
@@ -363,7 +378,7 @@ impl Scenario {
 
     /// The commands that three `apply` runs send to a simulated cluster with random faults.
     pub async fn trace_with_faults(&self, seed: u64) -> Vec<TraceEntry> {
-        let sim = self.simulate().with_faults(Schedule::seeded(seed, 100).until(80));
+        let sim = self.simulate().with_faults(Schedule::seeded(seed, 100).until(80)).traced();
         let transport = RecordingTransport::new(&sim, &self.spec);
         for _ in 0..3 {
             _ = apply(&transport, &self.options("traced"), |_| ()).await;

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
 
-use super::{RunSummary, Scenario};
-use crate::simulation::harness::{Interference, with_paused_clock};
+use super::{Scenario, UndisturbedRun};
+use crate::simulation::harness::with_paused_clock;
 
 /// How many results of each kind are kept. This limits the memory of soak tests.
 const RESULTS_MAX: usize = 5000;
@@ -33,11 +33,11 @@ impl<Key: Ord, T: Clone> SharedResults<Key, T> {
 
 impl Scenario {
     /// The random scenario of `seed`, and the result of applying it without faults.
-    pub fn random_and_undisturbed(seed: u64) -> Result<(Self, Arc<RunSummary>), String> {
-        static SUMMARIES: SharedResults<u64, Result<Arc<RunSummary>, String>> = SharedResults::new();
+    pub fn random_and_undisturbed(seed: u64) -> Result<(Self, Arc<UndisturbedRun>), String> {
+        static RUNS: SharedResults<u64, Result<Arc<UndisturbedRun>, String>> = SharedResults::new();
         let scenario = Self::random(seed);
-        let run = || with_paused_clock(scenario.converge(&Interference::None)).map(Arc::new);
-        let summary = SUMMARIES.get_or_run(seed, run)?;
-        Ok((scenario, summary))
+        let run = || with_paused_clock(scenario.undisturbed()).map(Arc::new);
+        let undisturbed = RUNS.get_or_run(seed, run)?;
+        Ok((scenario, undisturbed))
     }
 }

@@ -3,9 +3,9 @@
 
 use std::sync::{Arc, Mutex};
 
-use super::{RunSummary, Scenario};
+use super::{Scenario, UndisturbedRun};
 use crate::model::Effect;
-use crate::simulation::harness::{Interference, with_paused_clock};
+use crate::simulation::harness::with_paused_clock;
 use crate::transport::simulated::{Fault, Schedule};
 
 const FAULTS_OF_CHANGES: &[Fault] = &[
@@ -23,7 +23,7 @@ const FAULTS_OF_QUERIES: &[Fault] = &[Fault::CrashAfter];
 /// One fault at one command of an `apply`.
 #[derive(Clone)]
 pub struct SingleFault {
-    undisturbed: Arc<(Scenario, RunSummary)>,
+    undisturbed: Arc<(Scenario, UndisturbedRun)>,
     /// The sequence number of the command.
     command: u64,
     fault: &'static Fault,
@@ -45,8 +45,8 @@ impl SingleFault {
     /// Each kind of fault at each changing command, and a crash at each query.
     fn all_of_cluster(number: u64) -> Result<Vec<Self>, String> {
         let scenario = Scenario::small(number);
-        let summary = with_paused_clock(scenario.converge(&Interference::None))?;
-        let undisturbed = Arc::new((scenario, summary));
+        let run = with_paused_clock(scenario.undisturbed())?;
+        let undisturbed = Arc::new((scenario, run));
         let mut all = Vec::new();
         for (command, effect) in (0..).zip(&undisturbed.1.effects) {
             let faults = if *effect == Effect::Changes { FAULTS_OF_CHANGES } else { FAULTS_OF_QUERIES };
@@ -60,7 +60,7 @@ impl SingleFault {
         let Self { undisturbed, command, fault } = self;
         let (scenario, undisturbed) = &**undisturbed;
         let run = scenario.apply_with_faults(Schedule::none().and(*command, (*fault).clone()), command + 1).await;
-        let result = run.and_then(|run| scenario.expect_same_result(undisturbed, &run));
+        let result = run.and_then(|run| scenario.expect_same_result(&undisturbed.summary, &run));
         result.map_err(|message| format!("{fault:?} at command {command}: {message}"))
     }
 }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use simulator::{NodeName, mix};
+use simulator::{NodeName, World, mix};
 
 /// A failure that a test injects into a simulated command, connection or cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -112,8 +112,8 @@ impl Schedule {
         self.until.is_some_and(|until| command >= until)
     }
 
-    /// The faults for the command with this number, which runs on `node`. `nodes` are all nodes of the cluster.
-    pub(super) fn at(&self, command: u64, node: &NodeName, nodes: &[NodeName]) -> Vec<Fault> {
+    /// The faults for the command with this number, which runs on `node`.
+    pub(super) fn at(&self, command: u64, node: &NodeName, world: &World) -> Vec<Fault> {
         if self.is_over(command) {
             return Vec::new();
         }
@@ -122,7 +122,8 @@ impl Schedule {
             // Each command has its own random numbers, so that an additional fault does not change the later ones.
             let mut random = Random(mix(seed ^ mix(command)));
             if random.below(1000) < per_mille {
-                faults.extend(random_fault(&mut random, node, nodes));
+                let nodes: Vec<NodeName> = world.nodes.keys().cloned().collect();
+                faults.extend(random_fault(&mut random, node, &nodes));
             }
         }
         faults

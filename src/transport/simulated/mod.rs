@@ -62,7 +62,8 @@ struct Operator {
     crashed: bool,
     /// The unreachable nodes, each with the sequence number of the command from which it answers again.
     unreachable: BTreeMap<Machine, u64>,
-    trace: Vec<TraceEntry>,
+    /// The commands so far, if a test has asked for them.
+    trace: Option<Vec<TraceEntry>>,
 }
 
 /// One command that ran in the simulated cluster and its result, recorded for tests.
@@ -132,6 +133,13 @@ impl Simulated {
         self
     }
 
+    /// Records all commands from now on, for [`Self::trace`].
+    #[must_use]
+    pub fn traced(self) -> Self {
+        lock(&self.operator).trace = Some(Vec::new());
+        self
+    }
+
     /// Connects another simulated bricklayer process to the same cluster, with its own `schedule` of faults.
     #[must_use]
     pub fn second(&self, schedule: Schedule) -> Self {
@@ -178,10 +186,13 @@ impl Simulated {
         }
     }
 
-    /// All commands that this transport has run, with their results, in order. Empty for a cluster stored in a file.
+    /// All commands that this transport has run, with their results, in order.
+    ///
+    /// # Panics
+    /// Unless the transport is [`Self::traced`].
     #[must_use]
     pub fn trace(&self) -> Vec<TraceEntry> {
-        lock(&self.operator).trace.clone()
+        lock(&self.operator).trace.clone().expect("the transport is traced")
     }
 
     /// The number of commands that this transport has started.
@@ -233,10 +244,6 @@ impl Simulated {
             };
             (outcomes, wait)
         });
-        if self.shared.store.is_some() {
-            // Under `watch`, the trace would grow without end.
-            operator.trace = Vec::new();
-        }
         if operator.crashed {
             self.death.notify_waiters();
         }
@@ -313,7 +320,7 @@ impl Operator {
     ) -> (Vec<Outcome>, u64) {
         let machine = Machine::from(node);
         let mut slowest_ms = 0;
-        let mut outcomes = Vec::new();
+        let mut outcomes = Vec::with_capacity(commands.len());
         for command in commands {
             if self.crashed {
                 outcomes.push(Err(Failure::Lost("the operator has crashed".to_owned())));
@@ -321,8 +328,10 @@ impl Operator {
             }
             let (outcome, ms) = self.run(world, &machine, command, lease);
             slowest_ms = slowest_ms.max(ms);
-            let (at_ms, ended) = (world.clock_ms, TracedOutcome::of(&outcome, self.crashed));
-            self.trace.push(TraceEntry { at_ms, node: node.clone(), command: command.clone(), outcome: ended });
+            if let Some(trace) = &mut self.trace {
+                let (at_ms, ended) = (world.clock_ms, TracedOutcome::of(&outcome, self.crashed));
+                trace.push(TraceEntry { at_ms, node: node.clone(), command: command.clone(), outcome: ended });
+            }
             outcomes.push(outcome);
         }
         world.catch_up();
@@ -337,8 +346,7 @@ impl Operator {
         if self.schedule.is_over(number) && !self.faults_ended {
             self.restore(world);
         }
-        let nodes: Vec<Machine> = world.nodes.keys().cloned().collect();
-        let faults = self.schedule.at(number, node, &nodes);
+        let faults = self.schedule.at(number, node, world);
         for fault in &faults {
             self.inject(world, number, fault);
         }

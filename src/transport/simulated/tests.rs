@@ -59,7 +59,7 @@ fn deploy(sim: &Simulated) {
 
 #[test]
 fn a_volume_can_be_deployed_and_mounted_on_new_machines() {
-    let sim = Simulated::new(new_machines(&["node01", "node02"]));
+    let sim = Simulated::new(new_machines(&["node01", "node02"])).traced();
     deploy(&sim);
     assert!(sim.trace().iter().all(|traced| traced.outcome == TracedOutcome::Exit(0)), "{:#?}", sim.trace());
     for at in ["node01", "node02"] {
@@ -74,7 +74,7 @@ fn a_volume_can_be_deployed_and_mounted_on_new_machines() {
 #[test]
 fn the_same_seed_always_causes_the_same_trace() {
     let trace = |seed| {
-        let sim = Simulated::new(new_machines(&["node01", "node02"])).with_faults(Schedule::seeded(seed, 400));
+        let sim = Simulated::new(new_machines(&["node01", "node02"])).with_faults(Schedule::seeded(seed, 400)).traced();
         for _ in 0..4 {
             deploy(&sim);
             sim.restart();
@@ -183,7 +183,8 @@ fn processes_share_a_cluster_in_a_file() {
     assert!(matches!(enable(&second, "node02"), Err(Failure::Unreachable(_))));
     assert_eq!(enable(&second, "node01"), Ok(()));
     assert!(!first.change(|world| world.nodes[&node("node02")].is_on()).unwrap());
-    assert!(second.trace().is_empty() && second.world().nodes.is_empty(), "the cluster uses memory between commands");
+    let has_trace = super::lock(&second.operator).trace.is_some();
+    assert!(!has_trace && second.world().nodes.is_empty(), "the cluster uses memory between commands");
 
     std::fs::write(&path, "{").unwrap();
     let Err(Failure::Unreachable(why)) = enable(&second, "node01") else { panic!("an invalid file was accepted") };
