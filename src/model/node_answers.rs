@@ -1,6 +1,7 @@
 //! Observed state: the output of commands on the nodes, and values read from it, which are known, pending or unknown.
 
 use std::any::Any;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::{Arc, OnceLock};
@@ -23,12 +24,15 @@ pub struct Answer {
     /// Set once a planner has read this query result. The query is then worth repeating for the next plan.
     #[serde(skip)]
     used: OnceLock<()>,
+    /// Whether this result only remains to save parsing the same output again.
+    #[serde(skip)]
+    is_outdated: bool,
 }
 
 impl Answer {
     #[must_use]
     pub fn new(outcome: Outcome, at: Timestamp) -> Self {
-        Self { outcome, at, parsed: OnceLock::new(), used: OnceLock::new() }
+        Self { outcome, at, parsed: OnceLock::new(), used: OnceLock::new(), is_outdated: false }
     }
 
     /// Parses a query's `output` and caches the parsed value. `output` must be the one stored in `self`.
@@ -45,7 +49,7 @@ impl Answer {
 
 impl PartialEq for Answer {
     fn eq(&self, other: &Self) -> bool {
-        (&self.outcome, self.at) == (&other.outcome, other.at)
+        (&self.outcome, self.at, self.is_outdated) == (&other.outcome, other.at, other.is_outdated)
     }
 }
 
@@ -54,19 +58,18 @@ impl Eq for Answer {}
 /// The queries to run on each node.
 pub type PendingQueries = BTreeMap<NodeName, BTreeSet<Command>>;
 
-type AnswersByNode = BTreeMap<NodeName, BTreeMap<Command, Answer>>;
+/// The queries to run again on each node, without duplicates.
+type RepeatedQueries = BTreeMap<NodeName, Vec<Command>>;
 
 /// The cache of query results, by node and command. A change to the cluster makes earlier results outdated.
 ///
 /// A missing result only means that the command has not run yet. It never means "no" or "absent".
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
-    answers: AnswersByNode,
-    /// Outdated query results that a planner has read. They show which queries to repeat, and save parsing unchanged
-    /// output.
-    outdated: AnswersByNode,
-    /// The node queries of the previous reconcile run, to repeat up front. Cleared when the first new result arrives.
-    earlier_queries: PendingQueries,
+    /// The current query results, and the outdated ones that a planner has read.
+    answers: BTreeMap<NodeName, BTreeMap<Command, Answer>>,
+    /// The queries to repeat before the next plan. Cleared when the first new result arrives.
+    repeated: RepeatedQueries,
     memo: Memo,
 }
 
@@ -79,30 +82,38 @@ impl Facts {
 
     #[must_use]
     pub fn get(&self, node: &NodeName, command: &Command) -> Option<&Answer> {
-        let answer = self.answers.get(node)?.get(command)?;
+        let answer = self.answers.get(node)?.get(command).filter(|answer| !answer.is_outdated)?;
         answer.used.get_or_init(|| ());
         Some(answer)
     }
 
     /// Caches the result of a query on `node`, replacing the previous result of the same command.
     pub fn record(&mut self, node: &NodeName, command: Command, mut answer: Answer) {
-        self.earlier_queries.clear();
-        let outdated = self.outdated.get_mut(node).and_then(|answers| answers.remove(&command));
-        if let Some(same) = outdated.filter(|outdated| outdated.outcome == answer.outcome) {
-            answer.parsed = same.parsed;
+        self.repeated.clear();
+        match self.answers.entry(node.clone()).or_default().entry(command) {
+            Entry::Vacant(entry) => _ = entry.insert(answer),
+            Entry::Occupied(entry) => {
+                let previous = entry.into_mut();
+                if previous.outcome == answer.outcome {
+                    answer.parsed = std::mem::take(&mut previous.parsed);
+                }
+                *previous = answer;
+            }
         }
-        self.answers.entry(node.clone()).or_default().insert(command, answer);
     }
 
     /// Marks each cached query result as outdated unless `is_valid` accepts it.
     pub fn expire(&mut self, is_valid: impl Fn(&Answer) -> bool) {
-        self.outdated.clear();
         for (node, answers) in &mut self.answers {
-            let (valid, mut outdated): (BTreeMap<_, _>, BTreeMap<_, _>) =
-                std::mem::take(answers).into_iter().partition(|(_, answer)| is_valid(answer));
-            *answers = valid;
-            outdated.retain(|_, answer| answer.used.get().is_some());
-            self.outdated.insert(node.clone(), outdated);
+            answers.retain(|_, answer| {
+                if answer.is_outdated {
+                    return false;
+                }
+                answer.is_outdated = !is_valid(answer);
+                !answer.is_outdated || answer.used.get().is_some()
+            });
+            let quick = answers.iter().filter(|(command, answer)| answer.is_outdated && !command.is_slow_query());
+            self.repeated.insert(node.clone(), quick.map(|(command, _)| command.clone()).collect());
         }
     }
 
@@ -110,26 +121,20 @@ impl Facts {
     /// trip to each node for a stable cluster, and little memory in between.
     pub fn keep_only_queries(&mut self) {
         self.expire(|_| false);
-        *self = Self { earlier_queries: self.outdated_queries(), ..Self::default() };
+        *self = Self { repeated: std::mem::take(&mut self.repeated), ..Self::default() };
     }
 
     /// The node queries to repeat before the next plan: planners have read their results, which are now outdated. Slow
     /// queries are left out: planners need them only while the nodes are healthy, and the quick queries would wait for
     /// them.
     #[must_use]
-    pub fn outdated_queries(&self) -> PendingQueries {
-        let quick = |answers: &BTreeMap<Command, Answer>| {
-            answers.keys().filter(|command| !command.is_slow_query()).cloned().collect()
-        };
-        self.outdated
-            .iter()
-            .map(|(node, answers)| (node.clone(), quick(answers)))
-            .chain(self.earlier_queries.clone())
-            .collect()
+    pub fn outdated_queries(&self) -> RepeatedQueries {
+        self.repeated.clone()
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (&NodeName, &Command, &Answer)> {
-        self.answers.iter().flat_map(|(node, answers)| answers.iter().map(move |(c, a)| (node, c, a)))
+        let all = self.answers.iter().flat_map(|(node, answers)| answers.iter().map(move |(c, a)| (node, c, a)));
+        all.filter(|(.., answer)| !answer.is_outdated)
     }
 }
 

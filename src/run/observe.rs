@@ -2,6 +2,8 @@
 //!
 //! An observation never fails as a whole. If a node does not answer, the reason is stored as its answer.
 
+use std::collections::BTreeMap;
+
 use futures::stream::{self, StreamExt};
 use jiff::Timestamp;
 
@@ -50,7 +52,12 @@ pub async fn answered<T>(
 }
 
 /// Runs `queries` on all nodes in parallel, and records the answers.
-pub async fn send_queries(transport: &dyn Transport, clock: &dyn Clock, facts: &mut Facts, queries: PendingQueries) {
+pub async fn send_queries(
+    transport: &dyn Transport,
+    clock: &dyn Clock,
+    facts: &mut Facts,
+    queries: BTreeMap<NodeName, impl IntoIterator<Item = Command>>,
+) {
     let query_node = |(node, commands): (NodeName, Vec<Command>)| async move {
         let outcomes = transport.run(&node, &commands, None).await;
         let at = clock.now();
