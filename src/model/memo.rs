@@ -4,7 +4,7 @@ use std::any::{Any, TypeId};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// The last input and result of each function, by the type of the function.
+/// The last input and result of each function, by the type of the function. Also the last shared value of each type.
 type LastCalls = BTreeMap<TypeId, Arc<dyn Any + Send + Sync>>;
 
 /// A cache that never changes a result. So all caches are equal, and a copy starts empty.
@@ -29,6 +29,18 @@ impl Memo {
         let result = Arc::new(function(&input));
         self.last_calls().insert(TypeId::of::<F>(), Arc::new((input, Arc::clone(&result))));
         result
+    }
+
+    /// A shared copy of `value`, which is the same as last time if the value is equal. As an input of [`Self::call`],
+    /// it is quick to clone and to compare.
+    pub fn share<T: Clone + Eq + Send + Sync + 'static>(&self, value: &T) -> Arc<T> {
+        let mut last_calls = self.last_calls();
+        let last = last_calls.get(&TypeId::of::<T>()).and_then(|last| Arc::clone(last).downcast::<T>().ok());
+        last.filter(|last| **last == *value).unwrap_or_else(|| {
+            let copy = Arc::new(value.clone());
+            last_calls.insert(TypeId::of::<T>(), Arc::<T>::clone(&copy));
+            copy
+        })
     }
 
     fn last_calls(&self) -> MutexGuard<'_, LastCalls> {
@@ -62,5 +74,12 @@ mod tests {
         assert_eq!(*memo.call(square, 3), 9);
         assert!(Arc::ptr_eq(&six, &memo.call(double, 3)));
         assert_eq!(*memo.call(double, 4), 8);
+    }
+
+    #[test]
+    fn a_shared_copy_is_reused_only_for_an_equal_value() {
+        let memo = Memo::default();
+        assert!(Arc::ptr_eq(&memo.share(&3), &memo.share(&3)));
+        assert_eq!(*memo.share(&4), 4);
     }
 }

@@ -14,7 +14,7 @@ use crate::tools::{MARK, node};
 pub(crate) struct CorosyncState<'a> {
     pub(crate) cx: &'a PlanContext<'a>,
     /// The text of `corosync.conf` that every node should have.
-    pub(crate) text: String,
+    pub(crate) text: Arc<String>,
     /// The settings of the desired `corosync.conf`, by key.
     pub(crate) desired: Arc<Keys>,
     pub(crate) nodes: BTreeMap<&'a NodeName, NodeMembership>,
@@ -85,8 +85,8 @@ impl<'a> CorosyncState<'a> {
             };
             nodes.insert(name, membership);
         }
-        let text = corosync_conf::text(spec);
-        let desired = cx.memo().call(|text: &String| corosync::keys(text), text.clone());
+        let text = cx.of_spec(corosync_conf::text);
+        let desired = cx.memo().call(|text: &Arc<String>| corosync::keys(text), Arc::clone(&text));
         Some(Self { cx, text, desired, nodes })
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::PlanContext;
 use super::pacemaker::PacemakerState;
 use crate::desired::database_lookups::{self, access_file, settings_file};
-use crate::desired::{Brick, Mount, Postgresql, Resource, Volume, pacemaker_ids};
+use crate::desired::{Brick, Mount, Postgresql, Resource, Spec, Volume, pacemaker_ids};
 use crate::model::{Difference, NodeName, Observed, Query, ServiceName, UnknownReason, VolumeName};
 use crate::tools::pacemaker;
 use crate::tools::postgresql::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
@@ -129,7 +129,7 @@ pub(crate) fn data_on_bricks(cx: &PlanContext<'_>, volume: &Volume, below: &str)
     let mut dirs = Vec::new();
     let mut unknown = None;
     let mut is_queried = false;
-    let queries = queries(cx);
+    let queries = cx.of_spec(queries);
     for brick in &volume.bricks {
         match cx.query(&brick.node, &queries[&brick.node]) {
             Observed::Known(seen) => match seen.get(&path(brick, below)) {
@@ -154,11 +154,11 @@ fn path(brick: &Brick, below: &str) -> String {
 }
 
 /// For each node, the query that inspects all `PostgreSQL` data directories on its bricks.
-fn queries(cx: &PlanContext<'_>) -> BTreeMap<NodeName, Query<BTreeMap<String, postgresql::DataDir>>> {
+fn queries(spec: &Spec) -> BTreeMap<NodeName, Query<BTreeMap<String, postgresql::DataDir>>> {
     let mut paths: BTreeMap<NodeName, BTreeSet<String>> = BTreeMap::new();
-    for database in Database::all(cx) {
-        let Some((mount, below)) = database.mount() else { continue };
-        for brick in cx.spec.volumes.get(&mount.volume).into_iter().flat_map(|volume| &volume.bricks) {
+    for (.., database) in database_lookups::all(spec) {
+        let Some((mount, below)) = database_lookups::data_mount(spec, database) else { continue };
+        for brick in spec.volumes.get(&mount.volume).into_iter().flat_map(|volume| &volume.bricks) {
             paths.entry(brick.node.clone()).or_default().insert(path(brick, below));
         }
     }

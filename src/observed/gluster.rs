@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::PlanContext;
 use super::pool::TrustedPool;
 use crate::desired::{Brick, Spec, Volume, volume_shape};
-use crate::model::{AbsPath, NodeName, Observed, UnknownReason, VolumeName};
+use crate::model::{AbsPath, NodeName, Observed, Query, UnknownReason, VolumeName};
 use crate::tools::gluster;
 use crate::tools::node::{self, BrickDir};
 
@@ -34,11 +34,8 @@ impl GlusterState {
 
     fn assemble(cx: &PlanContext<'_>) -> Self {
         let pool = TrustedPool::observed(cx);
-        let dirs = by_node(cx.spec).into_iter().map(|(name, bricks)| {
-            let paths: BTreeSet<&AbsPath> = bricks.iter().map(|(_, brick)| &brick.path).collect();
-            (name.clone(), cx.query(name, &node::bricks(paths)))
-        });
-        let brick_dirs = dirs.collect();
+        let queries = cx.of_spec(brick_queries);
+        let brick_dirs = queries.iter().map(|(name, query)| (name.clone(), cx.query(name, query))).collect();
         let by_name = cx.spec.nodes.keys().map(|name| (cx.spec.storage_of(name).to_owned(), name.clone())).collect();
         let volumes = volumes(cx, &pool);
         let by_uuid = pool.by_uuid();
@@ -192,15 +189,13 @@ fn volumes(cx: &PlanContext<'_>, pool: &TrustedPool) -> Observed<BTreeMap<String
     off.map_or_else(|| Observed::Unknown(UnknownReason::Unavailable(reasons.join("; "))), Observed::Pending)
 }
 
-/// The bricks of all volumes that are not to be deleted, by node.
-fn by_node(spec: &Spec) -> BTreeMap<&NodeName, Vec<(&VolumeName, &Brick)>> {
-    let mut by_node: BTreeMap<&NodeName, Vec<_>> = BTreeMap::new();
-    for (name, volume) in spec.present_volumes() {
-        for brick in &volume.bricks {
-            by_node.entry(&brick.node).or_default().push((name, brick));
-        }
+/// For each node, the query for its bricks of all volumes that are not to be deleted.
+fn brick_queries(spec: &Spec) -> Vec<(NodeName, Query<BTreeMap<String, BrickDir>>)> {
+    let mut paths: BTreeMap<&NodeName, BTreeSet<&AbsPath>> = BTreeMap::new();
+    for brick in spec.present_volumes().flat_map(|(_, volume)| &volume.bricks) {
+        paths.entry(&brick.node).or_default().insert(&brick.path);
     }
-    by_node
+    paths.into_iter().map(|(name, paths)| (name.clone(), node::bricks(paths))).collect()
 }
 
 /// Pairs each brick of the spec with the existing brick at its position. `None` if the volume differs from the spec in

@@ -5,6 +5,7 @@ use std::any::{Any, TypeId};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use crate::desired::{Spec, conditions, packages};
 use crate::model::{Facts, Intent, Memo, NodeName, Observed, PendingQueries, Query, ReadError, Request, UnknownReason};
@@ -16,9 +17,11 @@ pub struct PlanContext<'a> {
     pub(crate) spec: &'a Spec,
     pub(crate) intent: &'a Intent,
     facts: &'a Facts,
+    /// A copy of `spec` that lasts from one plan to the next.
+    shared_spec: Arc<Spec>,
     unanswered: RefCell<PendingQueries>,
     drained: Query<bool>,
-    node_facts: Query<NodeFacts>,
+    node_facts: Arc<Query<NodeFacts>>,
     /// The results of `drained` and `node_facts`, which planners read many times for each node.
     drained_by_node: ResultsByNode<bool>,
     facts_by_node: ResultsByNode<NodeFacts>,
@@ -41,13 +44,16 @@ impl<T> ResultsByNode<T> {
 impl<'a> PlanContext<'a> {
     #[must_use]
     pub fn new(spec: &'a Spec, facts: &'a Facts, intent: &'a Intent) -> Self {
+        let shared_spec = facts.memo().share(spec);
+        let node_facts = |spec: &Arc<Spec>| node::facts(&packages::candidates(spec));
         Self {
             spec,
             intent,
             facts,
             unanswered: RefCell::default(),
             drained: node::drained(),
-            node_facts: node::facts(&packages::candidates(spec)),
+            node_facts: facts.memo().call(node_facts, Arc::clone(&shared_spec)),
+            shared_spec,
             drained_by_node: ResultsByNode::new(),
             facts_by_node: ResultsByNode::new(),
             cache: RefCell::default(),
@@ -76,6 +82,11 @@ impl<'a> PlanContext<'a> {
     /// Unlike [`Self::cached`], this cache lasts from one plan to the next.
     pub(crate) fn memo(&self) -> &'a Memo {
         self.facts.memo()
+    }
+
+    /// Returns `derive(spec)`, without calling it again while consecutive plans have the same spec.
+    pub(crate) fn of_spec<T: Send + Sync + 'static>(&self, derive: impl Fn(&Spec) -> T + 'static) -> Arc<T> {
+        self.memo().call(move |spec: &Arc<Spec>| derive(spec), Arc::clone(&self.shared_spec))
     }
 
     /// The operating system, packages and clock of `node`.

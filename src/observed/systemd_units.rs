@@ -31,13 +31,19 @@ pub(crate) fn by_node<'a>(cx: &PlanContext<'a>) -> BTreeMap<&'a NodeName, Units>
 }
 
 pub(crate) fn of_node(cx: &PlanContext<'_>, node: &NodeName) -> Units {
-    cx.cached(|_| ResultsByNode::new()).get_or_query(node, || {
-        let here = cx.spec.mounts.values().filter(|mount| mount.is_on(node));
-        cx.query(node, &query(cx.spec, &here.map(|mount| systemd::mount_unit_name(&mount.path)).collect()))
+    cx.cached(|_| ResultsByNode::new()).get_or_query(node, || match cx.of_spec(queries).get(node) {
+        Some(query) => cx.query(node, query),
+        None => cx.query(node, &query(cx.spec, node)),
     })
 }
 
-fn query(spec: &Spec, mounts: &BTreeSet<String>) -> Query<BTreeMap<String, Unit>> {
+fn queries(spec: &Spec) -> BTreeMap<NodeName, Query<BTreeMap<String, Unit>>> {
+    spec.nodes.keys().map(|node| (node.clone(), query(spec, node))).collect()
+}
+
+fn query(spec: &Spec, node: &NodeName) -> Query<BTreeMap<String, Unit>> {
+    let here = spec.mounts.values().filter(|mount| mount.is_on(node));
+    let mounts: BTreeSet<String> = here.map(|mount| systemd::mount_unit_name(&mount.path)).collect();
     let cluster = if spec.has_manager() { &[COROSYNC, QDEVICE, PACEMAKER, join_after_heal::UNIT][..] } else { &[] };
     let has_database = database_lookups::all(spec).next().is_some();
     let databases = if has_database { &[POSTGRESQL, POSTGRESQL_INSTANCES][..] } else { &[] };

@@ -10,8 +10,8 @@ use std::time::Duration;
 use super::ensure_file;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::timing::{self, FenceTimes, Seconds};
-use crate::desired::{Brick, Volume, heal_gates, pacemaker_ids};
-use crate::model::{Agent, NodeName, Observed, Operation, Primitive, ServiceName, SpecPath, VolumeName};
+use crate::desired::{Brick, Spec, Volume, heal_gates, pacemaker_ids};
+use crate::model::{Agent, NodeName, Observed, Operation, Primitive, Query, ServiceName, SpecPath, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
@@ -155,9 +155,14 @@ struct MountedClients {
 }
 
 impl MountedClients {
+    fn queries(spec: &Spec) -> BTreeMap<VolumeName, Query<BTreeMap<String, Option<Duration>>>> {
+        let query = |volume| clients(heal_gates::mounts(spec, volume).map(|(_, path)| (volume, path)));
+        spec.volumes.keys().map(|volume| (volume.clone(), query(volume))).collect()
+    }
+
     fn observed(cx: &PlanContext<'_>, volume: &VolumeName) -> Self {
-        let query = clients(heal_gates::mounts(cx.spec, volume).map(|(_, path)| (volume, path)));
-        let observed: Vec<_> = cx.spec.nodes.keys().map(|node| cx.query(node, &query)).collect();
+        let queries = cx.of_spec(Self::queries);
+        let observed: Vec<_> = cx.spec.nodes.keys().map(|node| cx.query(node, &queries[volume])).collect();
         let known = observed.iter().filter_map(Observed::known).flat_map(|clients| clients.values().flatten());
         let are_all_known = !observed.iter().any(|seen| matches!(seen, Observed::Unknown(_)));
         Self { shortest_timeout: known.min().copied(), are_all_known }

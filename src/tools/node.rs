@@ -62,12 +62,13 @@ fn read_node(output: &Output) -> Result<NodeFacts, ReadError> {
     let mut facts: BTreeMap<&str, &str> = BTreeMap::new();
     let mut packages = BTreeMap::new();
     for line in output.stdout.lines() {
-        match line.split('\t').collect::<Vec<_>>()[..] {
-            ["package", _, "-"] => {}
-            ["package", name, version] => {
+        let mut fields = line.split('\t');
+        match std::array::from_fn(|_| fields.next()) {
+            [Some("package"), Some(_), Some("-"), None] => {}
+            [Some("package"), Some(name), Some(version), None] => {
                 packages.insert(name.to_owned(), version.to_owned());
             }
-            [key, value] => {
+            [Some(key), Some(value), None, _] => {
                 facts.insert(key, value);
             }
             _ => return Err(ReadError::Garbled(format!("`{line}`"))),

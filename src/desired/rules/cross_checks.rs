@@ -30,8 +30,10 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
 /// Reports timeouts that are long enough for the default fencing time, but too short for the measured one.
 pub(crate) fn check_measured(spec: &Spec, times: &FenceTimes, findings: &mut Findings) {
     let (mut by_default, mut measured) = (Findings::default(), Findings::default());
-    check_times(spec, &FenceTimes::new(), &mut by_default);
-    check_times(spec, times, &mut measured);
+    if !times.is_empty() {
+        check_times(spec, &FenceTimes::new(), &mut by_default);
+        check_times(spec, times, &mut measured);
+    }
     let is_known =
         |finding: &Finding| by_default.0.iter().any(|other| (other.code, &other.path) == (finding.code, &finding.path));
     measured.0.retain(|finding| !is_known(finding));

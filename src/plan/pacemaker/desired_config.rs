@@ -12,8 +12,8 @@ pub(super) fn desired_config(
     pacemaker: Option<&PacemakerState>,
     found: &mut Assessment,
 ) -> PacemakerConfig {
-    let mut config =
-        PacemakerConfig { saved_services: Some(SavedSpec::new(cx.spec).text()), ..PacemakerConfig::default() };
+    let saved = cx.of_spec(|spec| SavedSpec::new(spec).text());
+    let mut config = PacemakerConfig { saved_services: Some(String::clone(&saved)), ..PacemakerConfig::default() };
     desired_fencing::add(cx, pacemaker, &mut config);
     desired_services::add(cx, pacemaker, &mut config, found);
     if let Some(pacemaker) = pacemaker {

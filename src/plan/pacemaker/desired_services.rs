@@ -19,7 +19,6 @@ use crate::observed::{PlanContext, databases};
 use crate::plan::planner_trait::Assessment;
 use crate::plan::{fence_secret_files, heal_gate_agent, mounts, postgresql, volumes};
 use crate::tools::network;
-use crate::tools::node::NodeFacts;
 use crate::tools::pacemaker::DATABASE;
 
 /// The base location score of a node in a service's failover domain.
@@ -281,10 +280,9 @@ pub(super) fn add_fencing_requirements(cx: &PlanContext<'_>, step: Step) -> Step
 /// The conditions that the packages of all services are installed, on each node that answers. Pacemaker does not start
 /// a resource again on a node on which its program was missing.
 fn packages_installed(cx: &PlanContext<'_>) -> Vec<Condition> {
-    let nodes = cx.spec.nodes.keys().filter_map(|node| Some((node, cx.node_facts(node).known()?.clone())));
-    let on_node = |(node, facts): (&NodeName, NodeFacts)| {
-        let needed = packages::services_needed(cx.spec, node, &facts).into_iter();
-        needed.map(|package| conditions::package_installed(node, package)).collect::<Vec<_>>()
+    let on_node = |node| {
+        let needed = packages::services_needed(cx.spec, node, cx.node_facts(node).known()?);
+        Some(needed.into_iter().map(move |package| conditions::package_installed(node, package)))
     };
-    nodes.flat_map(on_node).collect()
+    cx.spec.nodes.keys().filter_map(on_node).flatten().collect()
 }

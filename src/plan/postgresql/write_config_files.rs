@@ -1,10 +1,12 @@
 //! Plans `postgresql.conf` and `pg_hba.conf` on every node that may run a database. They are outside the data
 //! directory, so that they can be read and fixed while nothing is mounted.
 
+use std::collections::BTreeMap;
+
 use super::reload_or_restart::RunningServer;
-use crate::desired::conditions;
 use crate::desired::database_lookups::{self, access_file, settings_file};
-use crate::model::{Cause, NodeName, Step, Verb};
+use crate::desired::{Postgresql, Spec, conditions};
+use crate::model::{Cause, NodeName, ServiceName, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::databases::Database;
 use crate::plan::ensure_file;
@@ -13,7 +15,8 @@ use crate::tools::node;
 use crate::tools::postgresql::{self, PortOwner, ServerPrograms, ServerSettings};
 
 pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
-    let texts = texts(database);
+    let all_texts = database.cx.of_spec(all_texts);
+    let texts = &all_texts[database.name];
     for name in &database.nodes {
         let seen = texts.each_ref().map(|(path, _)| database.cx.query(name, &node::text_of(path)));
         let Some(programs) = database.programs(name) else { continue };
@@ -49,20 +52,24 @@ pub(super) fn control_program(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
 }
 
+fn all_texts(spec: &Spec) -> BTreeMap<ServiceName, [(String, String); 2]> {
+    database_lookups::all(spec).map(|(name, _, desired)| (name.clone(), texts(spec, name, desired))).collect()
+}
+
 /// The path and desired text of `postgresql.conf` and `pg_hba.conf`, in that order.
-fn texts(database: &Database<'_>) -> [(String, String); 2] {
-    let access_file = access_file(database.name);
-    let owner = format!("service {} of cluster {}", database.name, database.cx.spec.cluster);
+fn texts(spec: &Spec, service: &ServiceName, desired: &Postgresql) -> [(String, String); 2] {
+    let access_file = access_file(service);
+    let owner = format!("service {service} of cluster {}", spec.cluster);
     let settings = ServerSettings {
         owner: &owner,
-        data: &database.desired.data_dir,
-        listen: &database.desired.listen,
-        port: database.desired.port,
+        data: &desired.data_dir,
+        listen: &desired.listen,
+        port: desired.port,
         access_file: &access_file,
-        others: &database.desired.settings,
+        others: &desired.settings,
     };
-    let settings = (settings_file(database.name), settings.text());
-    let access = postgresql::access(&owner, &database.desired.access);
+    let settings = (settings_file(service), settings.text());
+    let access = postgresql::access(&owner, &desired.access);
     [settings, (access_file, access)]
 }
 
