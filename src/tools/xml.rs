@@ -61,14 +61,12 @@ fn is_deeper_than(text: &str, max: usize) -> bool {
 
 /// Splits the text after a `<` into the tag and the rest. A `>` in an attribute value does not end the tag.
 fn split_tag(markup: &str) -> (&str, &str) {
-    let mut quote = None;
-    for (at, byte) in markup.bytes().enumerate() {
-        match (quote, byte) {
-            (None, b'>') => return (&markup[..at], &markup[at + 1..]),
-            (None, b'"' | b'\'') => quote = Some(byte),
-            (Some(open), _) if open == byte => quote = None,
-            _ => {}
+    let mut bytes = markup.bytes().enumerate();
+    while let Some((at, delimiter)) = bytes.find(|(_, byte)| matches!(byte, b'>' | b'"' | b'\'')) {
+        if delimiter == b'>' {
+            return (&markup[..at], &markup[at + 1..]);
         }
+        bytes.find(|(_, byte)| *byte == delimiter);
     }
     (markup, "")
 }

@@ -103,8 +103,8 @@ fn differences<'k>(
         let of_file = key.starts_with("quorum.") || key.starts_with("nodelist.node.") || *key == "totem.consensus";
         of_file && *key != corosync::STOP_WAITING
     };
-    let keys: BTreeSet<&String> = desired.keys().chain(now.keys().filter(is_removed)).collect();
+    let has_class = |key: &&String| corosync::class(key) == class;
+    let keys = desired.keys().filter(has_class).chain(now.keys().filter(has_class).filter(is_removed));
     let values = |key: &'k String| (now.get(key).map(String::as_str), desired.get(key).map(String::as_str));
-    let changed = keys.into_iter().map(|key| (key.as_str(), values(key))).filter(|(_, (now, desired))| now != desired);
-    changed.filter(|(key, _)| corosync::class(key) == class).collect()
+    keys.map(|key| (key.as_str(), values(key))).filter(|(_, (now, desired))| now != desired).collect()
 }
