@@ -548,7 +548,7 @@ fn without_notifications_short_monitors_open_the_gate_if_fencing_ends_before_the
 #[test]
 fn the_gate_stays_closed_after_fencing_if_the_time_of_the_loss_is_damaged() {
     const NO_DEADLINE: &str = "99999999999";
-    for (note, gate) in [("1 1\n", "1"), ("", "0"), ("1x 1\n", "0")] {
+    for (note, gate) in [("1 1\n", "1"), ("", "0"), ("1x 1\n", "0"), ("1\n", "0"), ("1 x\n", "0")] {
         let Some(mut cluster) = SandboxPair::started() else { return };
         cluster.lose_active_node();
         cluster.notify_stop("pre", "stop", NO_DEADLINE);

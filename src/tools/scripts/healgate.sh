@@ -430,6 +430,7 @@ fenced() {
 read_loss() {
   { read -r since was <"$state.lost-$1"; } 2>/dev/null || return
   case $since in '' | *[!0-9]*) return 1 ;; esac
+  [ "$was" = 0 ] || [ "$was" = 1 ]
 }
 
 # reopen NODE: restores the gate's value from before the loss, if the node was fenced before it could write alone.
