@@ -41,6 +41,14 @@ fn is_rejected(spec: &str) -> bool {
 }
 
 #[test]
+fn the_schema_command_prints_each_published_schema() {
+    for file in fs::read_dir(root().join("schemas")).unwrap().map(|entry| entry.unwrap().path()) {
+        let format = file.file_stem().unwrap().to_str().unwrap();
+        assert!(bricklayer(root(), &["schema", format]).stdout == fs::read(&file).unwrap(), "{format}");
+    }
+}
+
+#[test]
 #[ignore = "needs a validator, see CONTRIBUTING.md"]
 fn the_schema_accepts_every_shipped_spec() {
     let files = fs::read_dir(root().join("specs")).unwrap().map(|entry| entry.unwrap().path());
