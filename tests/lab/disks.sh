@@ -29,14 +29,14 @@ root_create() {
 overlay_hide() { mknod "$1" c 0 0; }
 
 overlay_empty() {
-  local upper=$1 path paths=() parents=()
+  local upper=$1 mode user group path paths=() parents=()
   for path in "${@:2}"; do
     [[ -d /$path ]] || continue
     paths+=("$path")
     while [[ $path == */* ]]; do path=${path%/*} && parents+=("$path"); done
   done
-  # This copies the owner and the mode of each directory, but not its content.
-  tar --directory=/ --create --no-recursion "${parents[@]}" "${paths[@]}" | tar --directory="$upper" --extract
+  (cd / && stat --dereference --format='%a %u %g %n' "${paths[@]}" "${parents[@]}") | sort -u |
+    while read -r mode user group path; do install -d -m "$mode" -o "$user" -g "$group" "$upper/$path"; done
   setfattr -n trusted.overlay.opaque -v y "${paths[@]/#/$upper/}"
 }
 

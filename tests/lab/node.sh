@@ -151,7 +151,7 @@ Environment=GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 UNIT
 }
 
-# Each client of Corosync or Pacemaker gets new buffers in /dev/shm. With large pages, a connection costs these daemons
+# Each client of Corosync or Pacemaker gets new buffers in /dev/shm. With huge pages, a connection costs these daemons
 # a third less. The minus sign ignores a kernel without them.
 node_large_shared_pages() {
   install -D -m 644 /dev/stdin "$1/etc/systemd/system/corosync.service.d/shared-pages.conf" <<UNIT
