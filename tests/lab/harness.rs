@@ -5,12 +5,12 @@
 
 mod database_writer;
 mod failover_phases;
+mod kept_cluster;
 mod pacemaker_and_psql;
 mod run_and_assert_output;
 mod saved_volume;
 mod seed;
 mod single_writer;
-mod spare_cluster;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -75,7 +75,7 @@ impl Lab {
     #[track_caller]
     fn boot(nodes: &[&str], release: Release, how: &[&str]) -> Self {
         static LABS: AtomicUsize = AtomicUsize::new(0);
-        spare_cluster::remove_spare();
+        kept_cluster::remove_kept();
         let name = format!("t{}-{}", std::process::id(), LABS.fetch_add(1, Ordering::Relaxed));
         let folder = tempfile::tempdir().expect("a temporary folder");
         let lab = Self { name, release, nodes: nodes.iter().map(ToString::to_string).collect(), folder };

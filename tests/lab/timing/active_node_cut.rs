@@ -8,7 +8,7 @@ use crate::lab::timing::failover::{NODES, SERVICE, apply_and_assert_recovered, c
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_power_cut_of_the_active_node_loses_no_rows_and_the_service_fails_back_after_the_heal() {
-    survives_a_power_cut(Lab::up(&NODES)).pass_on();
+    survives_a_power_cut(Lab::up(&NODES)).keep_for_next_test();
 }
 
 #[track_caller]

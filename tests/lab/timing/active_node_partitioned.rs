@@ -26,7 +26,7 @@ fn in_a_partition_the_active_node_wins_the_fencing_race_and_keeps_its_service() 
     reconnect(&lab, &spec, "node01");
     assert_eq!(database_start_time(&lab), since);
     log.assert_no_rows_lost(&lab, VIP);
-    lab.pass_on();
+    lab.keep_for_next_test();
 }
 
 #[test]
@@ -40,5 +40,5 @@ fn no_rows_are_lost_if_the_active_node_is_fenced_in_a_partition() {
     lab.unblock_hypervisor("node01");
     reconnect(&lab, &spec, "node02");
     log.assert_no_rows_lost(&lab, VIP);
-    lab.pass_on();
+    lab.keep_for_next_test();
 }

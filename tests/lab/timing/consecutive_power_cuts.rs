@@ -19,7 +19,7 @@ struct PowerCut {
 
 /// Cuts the power of alternating nodes, starting with the active one. The cluster recovers in between.
 #[track_caller]
-pub fn consecutive_power_cuts(count: usize) {
+pub fn consecutive_power_cuts(count: usize) -> Lab {
     let seed = seed();
     let (lab, spec) = deploy(&[]);
     let client = Client::start(&lab, VIP);
@@ -37,7 +37,7 @@ pub fn consecutive_power_cuts(count: usize) {
         report(&format!("{node} cut: {}", distribution(times.clone())));
         assert!(times.iter().all(|time| *time < MAX_OUTAGE), "{times:?} without service");
     }
-    lab.pass_on();
+    lab
 }
 
 /// Cuts a node's power, waits for the cluster's reaction, and restores the initial state with bricklayer.
@@ -70,7 +70,7 @@ fn distribution(mut times: Vec<Duration>) -> String {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn three_consecutive_power_cuts_under_load_lose_no_rows() {
-    consecutive_power_cuts(3);
+    consecutive_power_cuts(3).keep_for_next_test();
 }
 
 #[test]

@@ -69,5 +69,5 @@ fn draining_and_resuming_each_node_under_load_loses_no_rows() {
     assert!(log.longest_outage().duration < MAX_OUTAGE);
     let status = lab.sh("node02", "crm_mon -1 --output-as=xml");
     assert!(!status.contains("fence_event"), "a drained node was fenced: {status}");
-    lab.pass_on();
+    lab.keep_for_next_test();
 }

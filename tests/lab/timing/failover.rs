@@ -19,7 +19,7 @@ pub const MAX_OUTAGE: Duration = Duration::from_secs(60);
 /// Like [`deploy_on`], on the cluster of the previous test if it has the same spec. Otherwise, this boots two new nodes
 /// that already have the volume and the database.
 pub fn deploy(edits: &[(&str, &str)]) -> (Lab, String) {
-    deploy_on(Lab::take_over(SPEC, edits).unwrap_or_else(Lab::up_with_database), edits)
+    deploy_on(Lab::reuse(SPEC, edits).unwrap_or_else(Lab::up_with_database), edits)
 }
 
 /// Deploys `postgres-ha-tuned.yaml` with these edits and waits until its service runs on node01.

@@ -33,7 +33,7 @@ pub fn assert_service_waits(lab: &Lab, spec: &str, on: &str, sentence: &str) {
 }
 
 /// Asks node `on` whether Pacemaker's attributes mark the replica of `node` as safe to start services from.
-fn gate_is_open(lab: &Lab, on: &str, node: &str) -> bool {
+pub fn gate_is_open(lab: &Lab, on: &str, node: &str) -> bool {
     lab.sh(on, &format!("attrd_updater -n healgate-data00 -N {node} -Q")).contains("value=\"1\"")
 }
 
@@ -70,5 +70,8 @@ fn a_service_never_starts_on_a_stale_replica() {
     lab.wait_for_service_on("node01", SERVICE);
     lab.assert_healed("data00");
     assert_eq!(lab.psql(VIP, "SELECT count(*) FROM missed").trim(), "1000");
-    lab.pass_on();
+    for option in SELF_HEAL_OPTIONS {
+        lab.gluster(&format!("volume reset data00 cluster.{option}"));
+    }
+    lab.keep_for_next_test();
 }

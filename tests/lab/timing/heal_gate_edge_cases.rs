@@ -5,8 +5,8 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use crate::lab::harness::{Client, report};
-use crate::lab::timing::failover::{SERVICE, VIP, deploy};
-use crate::lab::timing::heal_gate::{DAEMONS, GATE_UPDATE_TIME, JOIN_AT_BOOT, assert_service_waits};
+use crate::lab::timing::failover::{SERVICE, VIP, apply_and_assert_recovered, deploy};
+use crate::lab::timing::heal_gate::{DAEMONS, GATE_UPDATE_TIME, JOIN_AT_BOOT, assert_service_waits, gate_is_open};
 
 /// Counts the entries that a brick lists as stale on the other replica.
 const COUNT_STALE_ENTRIES: &str = "find /glvol00/brick/.glusterfs/indices/xattrop -type f ! -name 'xattrop-*' | wc -l";
@@ -20,6 +20,7 @@ fn no_service_starts_on_a_replica_that_missed_writes_while_its_storage_link_was_
     let (lab, spec) = deploy(&[JOIN_AT_BOOT]);
     let client = Client::start(&lab, VIP);
     sleep(Duration::from_secs(3));
+    assert!(gate_is_open(&lab, "node01", "node02"));
     // Corosync does not notice: only the storage network is cut.
     lab.sh("node01", &format!("systemctl disable {DAEMONS}"));
     lab.run(&["link", "node02", "down", "storage"]).exits(0);
@@ -79,5 +80,6 @@ fn failures_of_the_heal_gate_do_not_disturb_a_running_service() {
     log.assert_no_rows_lost(&lab, VIP);
     assert!(log.longest_outage().duration < MAX_PAUSE, "an outage of {:?}", log.longest_outage().duration);
     assert_eq!(database_start_time(), since);
-    lab.pass_on();
+    apply_and_assert_recovered(&lab, &spec);
+    lab.keep_for_next_test();
 }

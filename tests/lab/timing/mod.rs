@@ -1,7 +1,7 @@
 //! Tests whose result depends on timing: how long a service is unavailable, and which node is considered lost first.
 //!
 //! The gate runs them one at a time, in alphabetical order. Tests with the same spec are next to each other in that
-//! order, so that each can pass its cluster on to the next. Another order only takes longer.
+//! order, so that each can keep its cluster for the next. Another order only takes longer.
 
 pub mod active_node_cut;
 pub mod active_node_partitioned;

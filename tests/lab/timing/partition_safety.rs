@@ -81,8 +81,6 @@ fn in_a_partition_a_service_does_not_fail_over_if_fencing_hangs_or_finishes_too_
     lab.unblock_hypervisor("node01");
     reconnect(&lab, &spec, "node02");
     log.assert_no_rows_lost(&lab, VIP);
-    lab.sh("node01", "crm_attribute --name batch-limit --delete");
-    lab.pass_on();
 }
 
 /// Limits Pacemaker to one action at a time, as under high load. The heal gate agent, which blocks failover to a stale

@@ -14,6 +14,7 @@ fn configured_fencing_deadline_ms(lab: &Lab) -> u64 {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_service_still_fails_over_if_fencing_takes_ten_seconds_longer_than_tested() {
+    // In the cluster of the previous test, the survivor would always be the DC already, which is the easier case.
     let (lab, _) = deploy(&[SHORT_PING_TIMEOUT]);
     let short = configured_fencing_deadline_ms(&lab);
     // The mounted volume keeps the short ping-timeout until the service restarts.
