@@ -36,7 +36,7 @@ const UNREACHABLE_FOR: Duration = Duration::from_secs(15);
 /// How long a wait may make no progress before it counts as stalled. Self-heal repairs tens of entries per second.
 const STALLED_AFTER: Duration = Duration::from_secs(20);
 /// The nodes are observed at least this often during a wait, unless the wait itself asks for longer intervals.
-const MAX_POLL_INTERVAL: Duration = Duration::from_secs(4);
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The pause before the next try to take a lease that another run has.
 const LEASE_RETRY_PAUSE: Duration = Duration::from_secs(2);
 
@@ -460,9 +460,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_waits_and_slow_nodes_are_observed_less_often_but_at_least_every_four_seconds() {
+    fn long_waits_and_slow_nodes_are_observed_less_often_but_at_least_every_two_seconds() {
         let pause = |waited, took| poll_interval(Duration::from_secs(waited), Duration::from_millis(took)).as_millis();
-        assert_eq!([pause(0, 50), pause(8, 50), pause(60, 50)], [150, 1000, 4000]);
-        assert_eq!([pause(0, 500), pause(0, 10_000)], [1500, 4000]);
+        assert_eq!([pause(0, 50), pause(8, 50), pause(60, 50)], [150, 1000, 2000]);
+        assert_eq!([pause(0, 500), pause(0, 10_000)], [1500, 2000]);
     }
 }
