@@ -46,7 +46,6 @@ node_up() {
     node_hide_load "$dir/root"
     node_units "$dir/root"
     node_limit_corosync "$dir/root"
-    node_large_shared_pages "$dir/root"
     [[ $(<"$dir/bare") == no ]] || node_purge_packages "$dir/root" >>"$dir/console.log" 2>&1
     touch "$dir/prepared"
   fi
@@ -142,20 +141,15 @@ node_units() {
 # With real-time priority, Corosync spins on locks and stops all other nodes on its processor. Without it, Corosync uses
 # the highest normal priority. Locking its memory would fill pages that it never uses. It fills 70 MB when it starts,
 # which is faster with huge pages.
+#
+# Each client of Corosync or Pacemaker gets new buffers in /dev/shm. With huge pages, a connection costs these daemons
+# a third less. The minus sign ignores a kernel without them.
 node_limit_corosync() {
   install -D -m 644 /dev/stdin "$1/etc/systemd/system/corosync.service.d/lab.conf" <<UNIT
 [Service]
 RestrictRealtime=yes
 SystemCallFilter=~mlockall:EPERM
 Environment=GLIBC_TUNABLES=glibc.malloc.hugetlb=1
-UNIT
-}
-
-# Each client of Corosync or Pacemaker gets new buffers in /dev/shm. With huge pages, a connection costs these daemons
-# a third less. The minus sign ignores a kernel without them.
-node_large_shared_pages() {
-  install -D -m 644 /dev/stdin "$1/etc/systemd/system/corosync.service.d/shared-pages.conf" <<UNIT
-[Service]
 ExecStartPre=-mount -o remount,huge=within_size /dev/shm
 UNIT
 }
