@@ -357,6 +357,9 @@ impl Drop for Lab {
     }
 }
 
+/// The spec in `specs/` that tests with a database deploy.
+pub const TUNED_SPEC: &str = "postgres-ha-tuned.yaml";
+
 /// The volume of most tests: replicated on two nodes and mounted on all. The short ping-timeout lets clients continue
 /// soon after a node is lost.
 pub const PAIR: &str = "\

@@ -5,14 +5,13 @@ use std::fs::{self, File};
 use std::path::Path;
 
 use super::run_and_assert_output::run_command;
-use super::{Lab, SCRIPT};
+use super::{Lab, SCRIPT, TUNED_SPEC};
 
 /// `GlusterFS` keeps the state of each file in extended attributes.
 const TAR: [&str; 4] = ["tar", "--directory=/", "--xattrs", "--xattrs-include=*"];
 /// The pool, the definition of the volume, and the brick.
 const PATHS: [&str; 2] = ["var/lib/glusterd", "glvol00/brick"];
 const NODES: [&str; 2] = ["node01", "node02"];
-const SPEC: &str = "postgres-ha-tuned.yaml";
 /// This file is written after the archives.
 const COMPLETE: &str = "complete";
 
@@ -46,7 +45,7 @@ impl Lab {
 fn is_outdated(folder: &Path) -> bool {
     let modified = |path: &Path| fs::metadata(path).and_then(|file| file.modified()).ok();
     let tests = std::env::current_exe().expect("the test has a path");
-    let spec = Path::new(env!("CARGO_MANIFEST_DIR")).join("specs").join(SPEC);
+    let spec = Path::new(env!("CARGO_MANIFEST_DIR")).join("specs").join(TUNED_SPEC);
     let saved = modified(&folder.join(COMPLETE));
     [tests, spec, "/var/lib/dpkg/status".into()].iter().any(|source| modified(source) >= saved)
 }
@@ -56,7 +55,7 @@ fn is_outdated(folder: &Path) -> bool {
 fn save(folder: &Path) {
     let lab = Lab::up(&NODES);
     let stopped = ("failoverDomain: dom01", "failoverDomain: dom01\n    autostart: false");
-    lab.apply(&lab.spec_from(SPEC, &[stopped])).exits(0);
+    lab.apply(&lab.spec_from(TUNED_SPEC, &[stopped])).exits(0);
     // Only this check shows that creating a database leaves no pending heals. A running database would hide them.
     lab.assert_healed("data00");
     for node in NODES {

@@ -3,9 +3,8 @@
 use std::thread::sleep;
 use std::time::{Duration, SystemTime};
 
-use crate::lab::harness::{Client, Lab, Phases, now, report};
+use crate::lab::harness::{Client, Lab, Phases, TUNED_SPEC, now, report};
 
-const SPEC: &str = "postgres-ha-tuned.yaml";
 pub const NODES: [&str; 2] = ["node01", "node02"];
 /// The floating address of the service.
 pub const VIP: &str = "192.168.7.99";
@@ -19,12 +18,12 @@ pub const MAX_OUTAGE: Duration = Duration::from_secs(60);
 /// Like [`deploy_on`], on the cluster of the previous test if it has the same spec. Otherwise, this boots two new nodes
 /// that already have the volume and the database.
 pub fn deploy(edits: &[(&str, &str)]) -> (Lab, String) {
-    deploy_on(Lab::reuse(SPEC, edits).unwrap_or_else(Lab::up_with_database), edits)
+    deploy_on(Lab::reuse(TUNED_SPEC, edits).unwrap_or_else(Lab::up_with_database), edits)
 }
 
 /// Deploys `postgres-ha-tuned.yaml` with these edits and waits until its service runs on node01.
 pub fn deploy_on(lab: Lab, edits: &[(&str, &str)]) -> (Lab, String) {
-    let spec = lab.spec_from(SPEC, edits);
+    let spec = lab.spec_from(TUNED_SPEC, edits);
     lab.apply(&spec).exits(0);
     lab.wait_for_service_on("node01", SERVICE);
     (lab, spec)
