@@ -7,7 +7,10 @@ use std::ops::{Deref, DerefMut};
 
 use serde::Serialize;
 
-use super::{Approval, Cause, ClusterName, Finding, NodeName, Risk, ServiceName, Step, StepId, VolumeName, Work};
+use super::{
+    Approval, Cause, ClusterName, Finding, NodeName, PendingQueries, Probe, Risk, ServiceName, Step, StepId,
+    VolumeName, Work,
+};
 
 /// The risks that the user allows for a run. [`Risk::Safe`] is always allowed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -198,6 +201,22 @@ impl Plan {
     /// The steps that are now waiting for the cluster to reach some state.
     pub fn waiting(&self) -> impl Iterator<Item = &PlannedStep> {
         self.steps.iter().filter(|step| step.state == StepState::Ready && matches!(step.work, Work::Wait(_)))
+    }
+
+    /// The queries that show whether a wait is over. `None` unless the plan only waits, and each wait has a probe.
+    #[must_use]
+    pub fn probes(&self) -> Option<PendingQueries> {
+        let mut queries = PendingQueries::new();
+        for step in self.steps.iter().filter(|step| step.state == StepState::Ready) {
+            let probes = match &step.work {
+                Work::Wait(wait) if !wait.probes.is_empty() => &wait.probes,
+                Work::Wait(_) | Work::Run(_) | Work::Blocked(_) => return None,
+            };
+            for Probe { node, command } in probes {
+                queries.entry(node.clone()).or_default().insert(command.clone());
+            }
+        }
+        (!queries.is_empty()).then_some(queries)
     }
 
     /// The steps that are blocked directly, not by another step.

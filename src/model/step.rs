@@ -159,6 +159,16 @@ pub struct Wait {
     pub progress: Option<Progress>,
     /// The time until the next check.
     pub poll: Duration,
+    /// The queries that show whether the wait is over. Without any, each check observes the nodes completely.
+    #[serde(skip)]
+    pub probes: Vec<Probe>,
+}
+
+/// A query that is repeated during a wait, instead of a complete observation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Probe {
+    pub node: NodeName,
+    pub command: Command,
 }
 
 /// Why a change is blocked.
@@ -256,7 +266,7 @@ impl Step {
     /// A wait for something that happens without a command.
     pub fn wait(subject: &Subject, verb: Verb, summary: impl Into<String>, poll: Duration) -> Self {
         let summary = summary.into();
-        let wait = Wait { on: summary.clone(), progress: None, poll };
+        let wait = Wait { on: summary.clone(), progress: None, poll, probes: Vec::new() };
         Self::new(subject, verb, summary, Work::Wait(wait))
     }
 
@@ -358,6 +368,15 @@ impl Step {
         if let Work::Run(run) = &mut self.work {
             run.risk = risk;
             run.impact.push(impact.into());
+        }
+        self
+    }
+
+    /// Adds a query that shows whether a wait is over.
+    #[must_use]
+    pub fn probed_by(mut self, probe: Probe) -> Self {
+        if let Work::Wait(wait) = &mut self.work {
+            wait.probes.push(probe);
         }
         self
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::PlanContext;
-use crate::model::{NodeName, Observed, UnknownReason};
+use crate::model::{NodeName, Observed, Probe, UnknownReason};
 use crate::tools::pacemaker::{self, Cib, MEASURED, PartitionState};
 use crate::tools::xml::Element;
 
@@ -75,6 +75,16 @@ impl PacemakerState {
     /// Whether there is a DC with quorum.
     pub(crate) fn has_dc_with_quorum(&self) -> bool {
         self.state.dc.is_some() && self.state.quorate
+    }
+
+    /// The query for [`Self::state`], for a wait that ends when members or resources have changed.
+    pub(crate) fn state_probe(&self) -> Probe {
+        Probe { node: self.node.clone(), command: pacemaker::state().command }
+    }
+
+    /// The query for [`Self::cib`], for a wait that ends when a heal gate has opened.
+    pub(crate) fn cib_probe(&self) -> Probe {
+        Probe { node: self.node.clone(), command: pacemaker::cib().command }
     }
 
     /// How long it took to fence each node, as measured by `fence test`.

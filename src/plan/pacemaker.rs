@@ -154,7 +154,8 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
         found.met(conditions::has_dc(spec));
     } else {
         // Without quorum there is no election.
-        found.add_step(wait_for_election(spec).requires(conditions::member_joined(spec, &pacemaker.node)));
+        let wait = wait_for_election(spec).probed_by(pacemaker.state_probe());
+        found.add_step(wait.requires(conditions::member_joined(spec, &pacemaker.node)));
     }
     wait_for_new_members(cluster, found);
     if let Some(request) = &cx.intent.request {
@@ -214,7 +215,7 @@ fn wait_for_new_members(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let pending = |node: &&NodeName| state.member(node.as_str()).is_some_and(|member| member.pending);
     for node in spec.nodes.keys().filter(pending) {
         let subject = subjects::member(spec, node);
-        found.add_step(Step::wait(&subject, Verb::Admit, format!("Pacemaker to accept {node} as a member"), POLL));
+        found.add_step(cluster.wait(&subject, Verb::Admit, format!("Pacemaker to accept {node} as a member")));
     }
 }
 

@@ -35,8 +35,10 @@ const MAX_UNKNOWN_RETRIES: u32 = 3;
 const UNREACHABLE_FOR: Duration = Duration::from_secs(15);
 /// How long a wait may make no progress before it counts as stalled. Self-heal repairs tens of entries per second.
 const STALLED_AFTER: Duration = Duration::from_secs(20);
-/// The nodes are observed at least this often during a wait, unless the wait itself asks for longer intervals.
+/// A wait is checked at least this often, unless it asks for longer intervals.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// How long probes may replace complete observations. They miss changes that the run does not wait for.
+const MAX_PROBING_TIME: Duration = Duration::from_secs(6);
 /// The pause before the next try to take a lease that another run has.
 const LEASE_RETRY_PAUSE: Duration = Duration::from_secs(2);
 
@@ -95,6 +97,7 @@ impl Reconciler<'_> {
             reconciler: &self,
             intent,
             facts: std::mem::take(observed),
+            observed_at: start,
             tries: BTreeMap::new(),
             unconfirmed: BTreeMap::new(),
             done: Vec::new(),
@@ -139,6 +142,8 @@ struct Session<'a> {
     leases: Leases,
     jitter: Jitter,
     facts: Facts,
+    /// When the last complete observation ended.
+    observed_at: Instant,
     tries: BTreeMap<StepId, StepAttempts>,
     /// Steps whose command has succeeded, until the next observation shows whether they are complete.
     unconfirmed: BTreeMap<StepId, Done>,
@@ -176,7 +181,7 @@ impl Session<'_> {
         loop {
             events(RunEvent::Observing);
             let began = self.now();
-            let Some(plan) = self.observe().await else {
+            let Some(plan) = self.next_plan(last.as_ref()).await else {
                 let partial = || crate::plan::plan(self.reconciler.spec, &self.facts, &self.intent);
                 return (last.unwrap_or_else(partial), RunEnd::DuringObservation);
             };
@@ -210,7 +215,6 @@ impl Session<'_> {
                 return (plan, RunEnd::NothingToRun);
             }
             last = Some(plan);
-            self.discard_observations();
         }
     }
 
@@ -231,21 +235,46 @@ impl Session<'_> {
         *self.stop.borrow() || self.now() >= self.deadline
     }
 
-    /// Observes the nodes and makes a plan. Returns `None` if the user interrupts the observation.
-    ///
-    /// The queries of the last plan run first, all in one round trip. Most likely this plan needs the same ones.
-    async fn observe(&mut self) -> Option<Plan> {
-        let Reconciler { spec, transport, clock, .. } = *self.reconciler;
-        let observe = async {
-            let queries = self.facts.outdated_queries();
-            send_queries(transport, clock, &mut self.facts, queries).await;
-            observe(spec, &self.intent, transport, clock, &mut self.facts).await
+    /// Queries the nodes and makes the plan that follows `last`. Returns `None` if the user interrupts that.
+    async fn next_plan(&mut self, last: Option<&Plan>) -> Option<Plan> {
+        let mut stop = self.stop.clone();
+        let next = async {
+            if let Some(last) = last {
+                if let Some(still_waiting) = self.probe(last).await {
+                    return still_waiting;
+                }
+                self.discard_observations();
+            }
+            self.observe().await
         };
         tokio::select! {
             biased;
-            plan = observe => Some(plan),
-            () = stopped(&mut self.stop) => None,
+            plan = next => Some(plan),
+            () = stopped(&mut stop) => None,
         }
+    }
+
+    /// Repeats only the queries that the waits of `last` depend on. Returns the new plan if it still only waits.
+    ///
+    /// All other answers are older, so such a plan never decides that a step runs or that the cluster is up to date.
+    async fn probe(&mut self, last: &Plan) -> Option<Plan> {
+        let Reconciler { spec, transport, clock, .. } = *self.reconciler;
+        let probes = last.probes().filter(|_| self.now() - self.observed_at < MAX_PROBING_TIME)?;
+        send_queries(transport, clock, &mut self.facts, probes).await;
+        let (plan, unanswered) = crate::plan::draft(spec, &self.facts, &self.intent);
+        (unanswered.is_empty() && plan.probes().is_some()).then_some(plan)
+    }
+
+    /// Observes the nodes completely and makes a plan.
+    ///
+    /// The queries of the last plan run first, all in one round trip. Most likely this plan needs the same ones.
+    async fn observe(&mut self) -> Plan {
+        let Reconciler { spec, transport, clock, .. } = *self.reconciler;
+        let queries = self.facts.outdated_queries();
+        send_queries(transport, clock, &mut self.facts, queries).await;
+        let plan = observe(spec, &self.intent, transport, clock, &mut self.facts).await;
+        self.observed_at = self.now();
+        plan
     }
 
     /// Records which waiting steps, such as a wait for self-heal, have made no progress for [`STALLED_AFTER`].

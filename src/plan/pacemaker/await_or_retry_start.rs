@@ -1,7 +1,7 @@
 //! The steps for services and fence devices that do not run yet: wait for them, retry them, or report their failure.
 
 use super::heal_gate_steps;
-use super::running_cluster_context::{POLL, RunningCluster};
+use super::running_cluster_context::RunningCluster;
 use crate::desired::{Resource, Service, Spec, conditions, pacemaker_ids, subjects};
 use crate::model::{
     Cause, DesiredGroup, Fencer, Hazard, Lane, Role, Score, ServiceName, Step, Subject, SubjectKind, Verb,
@@ -40,7 +40,7 @@ pub(super) fn retry_failed_devices(cluster: &RunningCluster<'_>, devices: &[Fenc
         }
         let subject = Subject::new(SubjectKind::FenceDevice, id);
         let Some(failure) = state.failures.iter().find(|failure| failure.resource == *id) else {
-            let wait = Step::wait(&subject, Verb::Start, format!("fence device {id} to start"), POLL);
+            let wait = cluster.wait(&subject, Verb::Start, format!("fence device {id} to start"));
             found.add_step(wait.requires(conditions::has_dc(cluster.cx.spec)));
             continue;
         };
@@ -81,7 +81,7 @@ fn next_step(cluster: &RunningCluster<'_>, group: &DesiredGroup) -> Option<Step>
         (true, Some(owner)) if target.is_none_or(|node| node == owner) => None,
         (true, _) => Some(wait_for_start(cluster, group, target)),
         (false, _) if exists && !pacemaker.state.is_group_stopped(name.as_str()) => {
-            Some(Step::wait(&subjects::service(name), Verb::Stop, format!("service {name} to stop"), POLL))
+            Some(cluster.wait(&subjects::service(name), Verb::Stop, format!("service {name} to stop")))
         }
         (false, _) => None,
     }
@@ -97,11 +97,11 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     if state.is_group_stopped(name.as_str())
         && let Some(closed) = heal_gate_state::why_closed(cluster.pacemaker, cluster.cx.spec, name)
     {
-        return heal_gate_steps::wait_for_service(name, closed);
+        return heal_gate_steps::wait_for_service(name, closed).probed_by(cluster.pacemaker.cib_probe());
     }
     let missing = state.group(name.as_str()).filter(|member| !(member.active && member.role == "Started")).count();
     let where_to = target.map(|node| format!(" on {node}")).unwrap_or_default();
-    let wait = Step::wait(&subjects::service(name), Verb::Start, format!("service {name} to start{where_to}"), POLL);
+    let wait = cluster.wait(&subjects::service(name), Verb::Start, format!("service {name} to start{where_to}"));
     // Without a DC, nothing starts.
     let wait = wait.requires(conditions::has_dc(cluster.cx.spec));
     wait.remaining(u64::try_from(missing).unwrap_or(0), "resources")

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::defer_new_services::Stage;
-use super::running_cluster_context::{POLL, RunningCluster};
+use super::running_cluster_context::RunningCluster;
 use super::{await_or_retry_start, confirm_off, desired_services, heal_gate_steps, recover_from_one_replica};
 use crate::desired::heal_gates::strict_volumes;
 use crate::desired::spec_saved_in_cib::SavedSpec;
@@ -226,7 +226,7 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
     let last = state.fenced.iter().find(|event| event.target == node.as_str() && event.status == "success");
     if last.and_then(|event| event.completed.as_deref()) != since && last.is_some() {
         if state.member(node.as_str()).is_none_or(|member| !member.online || member.pending) {
-            found.add_step(Step::wait(&subject, Verb::Return, format!("{node} to rejoin the cluster"), POLL));
+            found.add_step(cluster.wait(&subject, Verb::Return, format!("{node} to rejoin the cluster")));
         }
         return;
     }

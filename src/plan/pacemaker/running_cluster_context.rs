@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::desired::{Spec, conditions, subjects};
-use crate::model::{Place, Step, Verb};
+use crate::model::{Place, Step, Subject, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner_trait::Assessment;
@@ -20,6 +20,11 @@ impl RunningCluster<'_> {
     /// Where Pacemaker commands run: on the node that reported the cluster state.
     pub(super) fn place(&self) -> Place {
         Place::On(self.pacemaker.node.clone())
+    }
+
+    /// A wait for a change of Pacemaker's members or resources.
+    pub(super) fn wait(&self, subject: &Subject, verb: Verb, summary: String) -> Step {
+        Step::wait(subject, verb, summary, POLL).probed_by(self.pacemaker.state_probe())
     }
 
     /// Adds a step to the plan, unless it already succeeded in this run of the reconcile loop.
