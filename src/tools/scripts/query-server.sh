@@ -8,8 +8,8 @@ ids=- server=off reload=-
 if uid=$(id -u -- "$user" 2>/dev/null); then ids=$uid:$(id -g -- "$user"); fi
 
 lock=$sockets/.s.PGSQL.$port.lock
-pid='' where=''
-if [ -f "$lock" ]; then { read -r pid && read -r where; } <"$lock"; fi
+pid='' where='' started=''
+if [ -f "$lock" ]; then { read -r pid && read -r where && read -r started; } <"$lock"; fi
 case $pid in
   '' | *[!0-9]*) ;;
   *)
@@ -30,9 +30,15 @@ ask() {
 if [ "$server" = ours ]; then
   # Use the time of the rename (ctime), because the server could not read the file before that.
   written=$(stat -c %.6Z -- "$@" 2>/dev/null | sort -n | tail -n 1)
-  case $(ask "select pg_conf_load_time() >= to_timestamp(${written:-0})") in
-    t) reload=no ;;
-    f) reload=needed ;;
-  esac
+  written=${written:-0}
+  # A server reads the files when it starts. This saves a connection, for which the server would access the volume.
+  if [ "$started" -gt "${written%.*}" ] 2>/dev/null; then
+    reload=no
+  else
+    case $(ask "select pg_conf_load_time() >= to_timestamp($written)") in
+      t) reload=no ;;
+      f) reload=needed ;;
+    esac
+  fi
 fi
 printf 'user\t%s\nserver\t%s\nreload\t%s\n' "$ids" "$server" "$reload"

@@ -13,14 +13,13 @@ settings_error() {
   # directory, and not every node has it.
   libraries=$(printf '%s\n' "$output" | sed '/ LOG:  /d' | tr , '\n' | tr -d ' "')
   if [ -z "$libraries" ] || ! folder=$("$bin/pg_config" --pkglibdir 2>/dev/null); then return; fi
-  search=$(runuser -u "$user" -- "$bin/postgres" -C dynamic_library_path "$@" 2>/dev/null)
-  if [ "$search" != "\$libdir" ]; then return; fi
   printf '%s\n' "$libraries" | while read -r library; do
     file=$folder/${library#\$libdir/}
     case $library in /*) file=$library ;; esac
-    if [ ! -e "$file" ] && [ ! -e "$file.so" ]; then
-      printf 'could not access file "%s" of shared_preload_libraries\n' "$library"
-      break
-    fi
+    if [ -e "$file" ] || [ -e "$file.so" ]; then continue; fi
+    # With another search path, the library may be elsewhere.
+    search=$(runuser -u "$user" -- "$bin/postgres" -C dynamic_library_path "$@" 2>/dev/null </dev/null)
+    if [ "$search" = "\$libdir" ]; then printf 'could not access file "%s" of shared_preload_libraries\n' "$library"; fi
+    break
   done
 }
