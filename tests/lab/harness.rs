@@ -30,8 +30,9 @@ const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/lab");
 const COMMAND_TIMEOUT: &str = "300";
 /// How long [`Lab::wait_until`] waits.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
-/// How often a lab's state is checked while a test waits. Each check starts about a dozen processes.
-const POLL_INTERVAL: Duration = Duration::from_millis(400);
+/// The shortest and the longest pause between two checks while a test waits.
+const MIN_PAUSE: Duration = Duration::from_millis(400);
+const MAX_PAUSE: Duration = Duration::from_secs(1);
 /// How long a file may be listed as pending heal because it is being written, as during a checkpoint.
 const CHECKPOINT_TIME: Duration = Duration::from_secs(10);
 
@@ -151,7 +152,7 @@ impl Lab {
             if !is_busy || start.elapsed() > DEFAULT_TIMEOUT {
                 return run.exits(0).stdout.clone();
             }
-            std::thread::sleep(POLL_INTERVAL);
+            pause_before_next_check(start);
         }
     }
 
@@ -251,7 +252,7 @@ impl Lab {
         let start = Instant::now();
         while self.try_sh(node, command).code != 0 {
             assert!(start.elapsed() < limit, "this never succeeded on {node}: {command}");
-            std::thread::sleep(POLL_INTERVAL);
+            pause_before_next_check(start);
         }
     }
 
@@ -308,7 +309,7 @@ impl Lab {
                 return;
             }
             assert!(start.elapsed() < CHECKPOINT_TIME, "{info}");
-            std::thread::sleep(POLL_INTERVAL);
+            pause_before_next_check(start);
         }
     }
 
@@ -343,6 +344,11 @@ impl Lab {
             );
         }
     }
+}
+
+/// Pauses a wait that began at `start`. Long waits check less often, because each check slows down the nodes.
+fn pause_before_next_check(start: Instant) {
+    std::thread::sleep((start.elapsed() / 4).clamp(MIN_PAUSE, MAX_PAUSE));
 }
 
 impl Drop for Lab {

@@ -2,11 +2,10 @@
 //! on what bricklayer reports.
 
 use std::collections::BTreeSet;
-use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use super::run_and_assert_output::run_command;
-use super::{Lab, POLL_INTERVAL, SCRIPT, report};
+use super::{Lab, SCRIPT, pause_before_next_check, report};
 
 /// How long a failover may take, including fencing.
 const FAILS_OVER_WITHIN: Duration = Duration::from_secs(120);
@@ -77,7 +76,7 @@ impl Lab {
         let start = Instant::now();
         while self.owner(node, service).as_deref() != Some(node) {
             assert!(start.elapsed() < FAILS_OVER_WITHIN, "{service} did not start on {node}");
-            sleep(POLL_INTERVAL);
+            pause_before_next_check(start);
         }
         report(&format!("{service} runs on {node} after {:.1?}", start.elapsed()));
     }
@@ -115,7 +114,7 @@ impl Lab {
     #[track_caller]
     pub fn query_numbers(&self, address: &str, question: &str) -> BTreeSet<u64> {
         let server = format!("host={address} user=postgres dbname=postgres connect_timeout=10");
-        let end = Instant::now() + FAILS_OVER_WITHIN;
+        let start = Instant::now();
         loop {
             let mut psql = self.command(SCRIPT);
             let asked =
@@ -124,8 +123,8 @@ impl Lab {
             if asked.status.success() {
                 return String::from_utf8_lossy(&asked.stdout).lines().flat_map(str::parse).collect();
             }
-            assert!(Instant::now() < end, "{question}: {}", String::from_utf8_lossy(&asked.stderr));
-            sleep(POLL_INTERVAL);
+            assert!(start.elapsed() < FAILS_OVER_WITHIN, "{question}: {}", String::from_utf8_lossy(&asked.stderr));
+            pause_before_next_check(start);
         }
     }
 
