@@ -12,13 +12,16 @@ readonly MASKED_UNITS=(nftables.service pcsd.service libvirtd.service virtlogd.s
   containerd.service networking.service systemd-networkd.service systemd-resolved.service
   NetworkManager.service systemd-timesyncd.service cron.service unattended-upgrades.service
   apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer
-  man-db.timer e2scrub_reap.service logd.service console-getty.service)
-# A node has no kernel of its own and no desktop sessions. Without these units, it boots and accepts logins faster.
-readonly UNUSED_UNITS=(modprobe@.service systemd-modules-load.service dev-hugepages.mount sys-kernel-debug.mount
-  sys-kernel-tracing.mount systemd-logind.service)
+  man-db.timer e2scrub_reap.service logd.service)
+# A node has no kernel, firmware or console of its own, and its users exist already. Without these units, it boots and
+# accepts logins faster, and systemd reloads faster.
+readonly UNUSED_UNITS=('initrd*' '*cryptsetup*' '*integritysetup*' '*veritysetup*' '*binfmt*' '*getty*' '*udev*'
+  'modprobe@*' 'kmod-*' 'dev-hugepages.*' 'sys-kernel-*' '*machines.*' 'rescue.*' 'rc-local.*'
+  systemd-{ask-password,firstboot,fsck,hibernate,hwdb,initctl,journal-catalog,logind,modules-load,pcr,pstore}'*'
+  systemd-{random-seed,repart,sysext,sysusers,tmpfiles-clean,tpm2,update-utmp}'*' ldconfig.service)
 # systemd would run these generators at each boot and reload. They find nothing to do on a node.
-readonly MASKED_GENERATORS=(cryptsetup debug getty gpt-auto hibernate-resume integritysetup rc-local run
-  system-update sysv veritysetup)
+readonly MASKED_GENERATORS=(cryptsetup debug getty gpt-auto hibernate-resume import integritysetup rc-local run ssh
+  system-update sysv tpm2 veritysetup)
 
 # For sshd. Its default key exchange took a twentieth of the processor time of all tests.
 readonly KEY_EXCHANGE='KexAlgorithms curve25519-sha256'
@@ -128,7 +131,9 @@ node_units() {
   for unit in "${STOPPED_UNITS[@]}"; do
     SYSTEMCTL_SKIP_SYSV=1 systemctl --root="$root" --quiet disable "$unit.service" 2>/dev/null || true
   done
-  systemctl --root="$root" --quiet mask "${MASKED_UNITS[@]}" "${UNUSED_UNITS[@]}" 2>/dev/null
+  systemctl --root="$root" --quiet mask "${MASKED_UNITS[@]}" 2>/dev/null
+  node_remove_unused_units "$root"
+  node_keep_units_loaded "$root"
   sed -i '/pam_systemd\|pam_motd/d' "$root/etc/pam.d/"{common-session,runuser-l,sshd}
   mkdir -p "$root/etc/systemd/system-generators"
   for generator in "${MASKED_GENERATORS[@]}"; do
@@ -136,6 +141,20 @@ node_units() {
   done
   SYSTEMCTL_SKIP_SYSV=1 systemctl --root="$root" --quiet enable ssh.service 2>/dev/null
   systemctl --root="$root" --quiet set-default multi-user.target 2>/dev/null
+}
+
+# Unlike a masked unit, a removed unit is not loaded at all.
+node_remove_unused_units() {
+  local root=$1 pattern names=(-false)
+  for pattern in "${UNUSED_UNITS[@]}"; do names+=(-o -name "$pattern"); done
+  find "$root"/{etc,usr/lib}/systemd/system ! -type d \( "${names[@]}" \) -delete
+}
+
+# systemd unloads a stopped unit that no other unit refers to. It would then load these two for each observation, which
+# nearly doubles the cost of `systemctl show`. The reference does not start them.
+node_keep_units_loaded() {
+  printf '%s\n' '[Unit]' 'After=corosync-qdevice.service postgresql.service' |
+    install -D -m 644 /dev/stdin "$1/etc/systemd/system/multi-user.target.d/lab.conf"
 }
 
 # With real-time priority, Corosync spins on locks and stops all other nodes on its processor. Without it, Corosync uses

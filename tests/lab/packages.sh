@@ -61,7 +61,9 @@ release_install() {
   names=("${names[@]/corosync-qnetd/}")
   say "installing Debian $LAB_RELEASE in $root"
   rm -rf --one-file-system "$root.new"
-  mmdebstrap --quiet --variant=minbase --include="udev ${names[*]}" "$LAB_RELEASE" "$root.new" "$(mirror)"
+  mmdebstrap --quiet --variant=minbase --include="udev ${names[*]}" --dpkgopt=force-unsafe-io \
+    --dpkgopt=path-exclude=/usr/share/{doc,locale,man/man?}/'*' "$LAB_RELEASE" "$root.new" "$(mirror)"
+  sync --file-system "$root.new"
   mv "$root.new" "$root"
 }
 
