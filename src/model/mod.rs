@@ -55,5 +55,5 @@ pub use status::{
     PeerStatus, PoolView, QuorumDeviceStatus, ServiceList, ServiceStatus, Status, VolumeStatus,
 };
 pub use status_phases::{MemberPhase, ServicePhase, VolumePhase};
-pub use step::{Blocked, Cause, Difference, Hazard, Lane, Place, Probe, Progress, Risk, Run, Step, Wait, Work};
+pub use step::{Blocked, Cause, Difference, Hazard, Lane, NodeQuery, Place, Progress, Risk, Run, Step, Wait, Work};
 pub use step_vocabulary::{Condition, StepId, Subject, SubjectKind, SubjectState, Verb};

@@ -8,8 +8,7 @@ use std::ops::{Deref, DerefMut};
 use serde::Serialize;
 
 use super::{
-    Approval, Cause, ClusterName, Finding, NodeName, PendingQueries, Probe, Risk, ServiceName, Step, StepId,
-    VolumeName, Work,
+    Approval, Cause, ClusterName, Finding, NodeName, NodeQuery, Risk, ServiceName, Step, StepId, VolumeName, Work,
 };
 
 /// The risks that the user allows for a run. [`Risk::Safe`] is always allowed.
@@ -203,17 +202,14 @@ impl Plan {
         self.steps.iter().filter(|step| step.state == StepState::Ready && matches!(step.work, Work::Wait(_)))
     }
 
-    /// The queries that show whether a wait is over. `None` unless the plan only waits, and each wait has a probe.
+    /// The queries that show whether a wait is over. `None` unless the plan only waits, and each wait has such queries.
     #[must_use]
-    pub fn probes(&self) -> Option<PendingQueries> {
-        let mut queries = PendingQueries::new();
+    pub fn polled_queries(&self) -> Option<BTreeSet<&NodeQuery>> {
+        let mut queries = BTreeSet::new();
         for step in self.steps.iter().filter(|step| step.state == StepState::Ready) {
-            let probes = match &step.work {
-                Work::Wait(wait) if !wait.probes.is_empty() => &wait.probes,
+            match &step.work {
+                Work::Wait(wait) if !wait.polled.is_empty() => queries.extend(&wait.polled),
                 Work::Wait(_) | Work::Run(_) | Work::Blocked(_) => return None,
-            };
-            for Probe { node, command } in probes {
-                queries.entry(node.clone()).or_default().insert(command.clone());
             }
         }
         (!queries.is_empty()).then_some(queries)

@@ -161,12 +161,12 @@ pub struct Wait {
     pub poll: Duration,
     /// The queries that show whether the wait is over. Without any, each check observes the nodes completely.
     #[serde(skip)]
-    pub probes: Vec<Probe>,
+    pub polled: Vec<NodeQuery>,
 }
 
-/// A query that is repeated during a wait, instead of a complete observation.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Probe {
+/// A query on one node.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct NodeQuery {
     pub node: NodeName,
     pub command: Command,
 }
@@ -266,7 +266,7 @@ impl Step {
     /// A wait for something that happens without a command.
     pub fn wait(subject: &Subject, verb: Verb, summary: impl Into<String>, poll: Duration) -> Self {
         let summary = summary.into();
-        let wait = Wait { on: summary.clone(), progress: None, poll, probes: Vec::new() };
+        let wait = Wait { on: summary.clone(), progress: None, poll, polled: Vec::new() };
         Self::new(subject, verb, summary, Work::Wait(wait))
     }
 
@@ -374,9 +374,9 @@ impl Step {
 
     /// Adds a query that shows whether a wait is over.
     #[must_use]
-    pub fn probed_by(mut self, probe: Probe) -> Self {
+    pub fn polling(mut self, query: NodeQuery) -> Self {
         if let Work::Wait(wait) = &mut self.work {
-            wait.probes.push(probe);
+            wait.polled.push(query);
         }
         self
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::PlanContext;
 use super::pool::TrustedPool;
 use crate::desired::{Brick, Spec, Volume, volume_shape};
-use crate::model::{AbsPath, NodeName, Observed, Probe, Query, UnknownReason, VolumeName};
+use crate::model::{AbsPath, NodeName, NodeQuery, Observed, Query, UnknownReason, VolumeName};
 use crate::tools::gluster;
 use crate::tools::node::{self, BrickDir};
 
@@ -189,14 +189,14 @@ fn volumes(cx: &PlanContext<'_>, pool: &TrustedPool) -> Observed<BTreeMap<String
     off.map_or_else(|| Observed::Unknown(UnknownReason::Unavailable(reasons.join("; "))), Observed::Pending)
 }
 
-/// For each node, the query for its bricks of all volumes that are not to be deleted.
 /// The queries for the bricks of all nodes, for a wait that ends when they have no entries left to heal.
-pub(crate) fn brick_probes(cx: &PlanContext<'_>) -> Vec<Probe> {
+pub(crate) fn heal_queries(cx: &PlanContext<'_>) -> Vec<NodeQuery> {
     let queries = cx.of_spec(brick_queries);
     let answering = queries.iter().filter(|(node, _)| cx.answers(node));
-    answering.map(|(node, query)| Probe { node: node.clone(), command: query.command.clone() }).collect()
+    answering.map(|(node, query)| NodeQuery { node: node.clone(), command: query.command.clone() }).collect()
 }
 
+/// For each node, the query for its bricks of all volumes that are not to be deleted.
 fn brick_queries(spec: &Spec) -> Vec<(NodeName, Query<BTreeMap<String, BrickDir>>)> {
     let mut paths: BTreeMap<&NodeName, BTreeSet<&AbsPath>> = BTreeMap::new();
     for brick in spec.present_volumes().flat_map(|(_, volume)| &volume.bricks) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::PlanContext;
-use crate::model::{NodeName, Observed, Probe, UnknownReason};
+use crate::model::{NodeName, NodeQuery, Observed, UnknownReason};
 use crate::tools::pacemaker::{self, Cib, MEASURED, PartitionState};
 use crate::tools::xml::Element;
 
@@ -78,13 +78,13 @@ impl PacemakerState {
     }
 
     /// The query for [`Self::state`], for a wait that ends when members or resources have changed.
-    pub(crate) fn state_probe(&self) -> Probe {
-        Probe { node: self.node.clone(), command: pacemaker::state().command }
+    pub(crate) fn state_query(&self) -> NodeQuery {
+        NodeQuery { node: self.node.clone(), command: pacemaker::state().command }
     }
 
     /// The query for [`Self::cib`], for a wait that ends when a heal gate has opened.
-    pub(crate) fn cib_probe(&self) -> Probe {
-        Probe { node: self.node.clone(), command: pacemaker::cib().command }
+    pub(crate) fn cib_query(&self) -> NodeQuery {
+        NodeQuery { node: self.node.clone(), command: pacemaker::cib().command }
     }
 
     /// How long it took to fence each node, as measured by `fence test`.

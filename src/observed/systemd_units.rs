@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::PlanContext;
 use super::plan_context::ResultsByNode;
 use crate::desired::{Spec, database_lookups};
-use crate::model::{NodeName, Observed, Probe, Query};
+use crate::model::{NodeName, NodeQuery, Observed, Query};
 use crate::tools::systemd::{self, Unit};
 use crate::tools::{gluster, join_after_heal};
 
@@ -38,8 +38,8 @@ pub(crate) fn of_node(cx: &PlanContext<'_>, node: &NodeName) -> Units {
 }
 
 /// The query for the units of `node`, for a wait that ends when one of them has changed.
-pub(crate) fn probe(spec: &Spec, node: &NodeName) -> Probe {
-    Probe { node: node.clone(), command: query(spec, node).command }
+pub(crate) fn node_query(spec: &Spec, node: &NodeName) -> NodeQuery {
+    NodeQuery { node: node.clone(), command: query(spec, node).command }
 }
 
 fn queries(spec: &Spec) -> BTreeMap<NodeName, Query<BTreeMap<String, Unit>>> {

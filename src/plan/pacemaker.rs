@@ -154,7 +154,7 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
         found.met(conditions::has_dc(spec));
     } else {
         // Without quorum there is no election.
-        let wait = wait_for_election(spec).probed_by(pacemaker.state_probe());
+        let wait = wait_for_election(spec).polling(pacemaker.state_query());
         found.add_step(wait.requires(conditions::member_joined(spec, &pacemaker.node)));
     }
     wait_for_new_members(cluster, found);

@@ -18,8 +18,8 @@ use super::lease::Leases;
 use super::observe::{Clock, observe, send_queries};
 use crate::desired::Spec;
 use crate::model::{
-    Answer, Cause, Command, Done, Facts, Failed, Failure, Intent, NodeName, Plan, PlannedStep, Progress, Report,
-    RunEvent, StepId, SubjectKind, Verdict, Wait, Work,
+    Answer, Cause, Command, Done, Facts, Failed, Failure, Intent, NodeName, NodeQuery, PendingQueries, Plan,
+    PlannedStep, Progress, Report, RunEvent, StepId, SubjectKind, Verdict, Wait, Work,
 };
 use crate::transport::Transport;
 
@@ -37,8 +37,8 @@ const UNREACHABLE_FOR: Duration = Duration::from_secs(15);
 const STALLED_AFTER: Duration = Duration::from_secs(20);
 /// A wait is checked at least this often, unless it asks for longer intervals.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// How long probes may replace complete observations. They miss changes that the run does not wait for.
-const MAX_PROBING_TIME: Duration = Duration::from_secs(6);
+/// How long a wait may repeat only its own queries, which miss changes that the run does not wait for.
+const MAX_POLLING_TIME: Duration = Duration::from_secs(6);
 /// The pause before the next try to take a lease that another run has.
 const LEASE_RETRY_PAUSE: Duration = Duration::from_secs(2);
 
@@ -175,7 +175,7 @@ impl Session<'_> {
         self.facts.expire(|_| false);
     }
 
-    /// Runs the loop. Returns the last complete plan and why the loop has ended.
+    /// Runs the loop. Returns the last plan and why the loop has ended.
     async fn run_to_end(&mut self, events: &mut EventHandler<'_>) -> (Plan, RunEnd) {
         let mut last = None;
         loop {
@@ -240,7 +240,7 @@ impl Session<'_> {
         let mut stop = self.stop.clone();
         let next = async {
             if let Some(last) = last {
-                if let Some(still_waiting) = self.probe(last).await {
+                if let Some(still_waiting) = self.poll(last).await {
                     return still_waiting;
                 }
                 self.discard_observations();
@@ -254,15 +254,37 @@ impl Session<'_> {
         }
     }
 
-    /// Repeats only the queries that the waits of `last` depend on. Returns the new plan if it still only waits.
+    /// Repeats only the queries that the waits of `last` depend on. Returns the new plan if it still only waits, and
+    /// for nothing else.
     ///
-    /// All other answers are older, so such a plan never decides that a step runs or that the cluster is up to date.
-    async fn probe(&mut self, last: &Plan) -> Option<Plan> {
+    /// All other answers are older. So no step runs because of such a plan, and only an interrupt ends the run with it.
+    async fn poll(&mut self, last: &Plan) -> Option<Plan> {
         let Reconciler { spec, transport, clock, .. } = *self.reconciler;
-        let probes = last.probes().filter(|_| self.now() - self.observed_at < MAX_PROBING_TIME)?;
-        send_queries(transport, clock, &mut self.facts, probes).await;
+        let polled = last.polled_queries().filter(|_| self.may_poll())?;
+        let mut queries = PendingQueries::new();
+        for NodeQuery { node, command } in &polled {
+            debug_assert!(self.facts.get(node, command).is_some(), "no planner reads `{command}` on {node}");
+            queries.entry(node.clone()).or_default().insert(command.clone());
+        }
+        let mut answers = Facts::default();
+        send_queries(transport, clock, &mut answers, queries).await;
+        // The next observation would keep a failure to reach a node, although all other queries may succeed there.
+        if answers.iter().any(|(.., answer)| answer.outcome.is_err()) {
+            return None;
+        }
+        for (node, command, answer) in answers.iter() {
+            self.facts.record(node, command.clone(), answer.clone());
+        }
         let (plan, unanswered) = crate::plan::draft(spec, &self.facts, &self.intent);
-        (unanswered.is_empty() && plan.probes().is_some()).then_some(plan)
+        let still_waits = plan.polled_queries().is_some_and(|next| next.is_subset(&polled));
+        (still_waits && unanswered.is_empty() && self.may_poll()).then_some(plan)
+    }
+
+    /// Whether the last complete observation is recent, and there is time left for another one before the run ends.
+    fn may_poll(&self) -> bool {
+        let now = self.now();
+        let time_left = self.deadline.saturating_duration_since(now).min(self.waiting_time_left);
+        now - self.observed_at < MAX_POLLING_TIME && time_left > MAX_POLLING_TIME
     }
 
     /// Observes the nodes completely and makes a plan.
@@ -416,8 +438,8 @@ impl Session<'_> {
         }
     }
 
-    /// When to observe the nodes again if no step can run now: after the first pause, or when a wait may be over. The
-    /// last observation `took` this long.
+    /// When to query the nodes again if no step can run now: after the first pause, or when a wait may be over. The
+    /// last queries `took` this long.
     fn next_observation(&mut self, plan: &Plan, now: Instant, took: Duration) -> Option<Instant> {
         let idle_since = *self.idle_since.get_or_insert(now);
         let pauses = plan.ready().filter_map(|step| Some(self.tries.get(&step.id)?.not_before));
@@ -449,7 +471,7 @@ impl Session<'_> {
     }
 }
 
-/// The shortest pause between two observations after the run has `waited` and the last observation `took` this long.
+/// The shortest pause between two checks of a wait, after the run has `waited` and the last check `took` this long.
 ///
 /// Observations cost the nodes processor time. Busy nodes answer slowly, and observing them all the time would delay
 /// the start or the heal that the run waits for.

@@ -24,7 +24,7 @@ mod omission_removes_nothing;
 mod only_approved_steps_run;
 mod pacemaker_gen;
 mod planner_mutation_tests;
-mod probes;
+mod polling;
 mod scenario;
 mod seeds;
 mod services_survive_spec_deletions;

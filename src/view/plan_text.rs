@@ -191,7 +191,7 @@ fn write_text(page: &mut WrappedText, replaced: Option<&str>, text: &str) {
 }
 
 fn write_wait(page: &mut WrappedText, wait: &Wait, summary: &str) {
-    let Wait { on, progress, poll: _, probes: _ } = wait;
+    let Wait { on, progress, poll: _, polled: _ } = wait;
     if on != summary {
         page.paragraph(BODY, BODY + 2, &[(Paint::Plain, on)]);
     }

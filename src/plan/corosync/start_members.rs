@@ -53,7 +53,7 @@ fn membership_of(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMe
     let joins_by_itself =
         is_active(join_after_heal::UNIT) || membership.unit(join_after_heal::UNIT).active_state == "activating";
     if joins_by_itself && corosync_conf::start(state.spec()) == Start::AfterHeal {
-        let wait = wait("its bricks are not healed yet").probed_by(systemd_units::probe(state.spec(), node));
+        let wait = wait("its bricks are not healed yet").polling(systemd_units::node_query(state.spec(), node));
         return found.add_step(wait.provides(joined));
     }
     let is_any_changing = systemd_units::CLUSTER.iter().any(|unit| is_changing(unit));

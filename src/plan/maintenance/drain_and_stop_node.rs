@@ -92,7 +92,7 @@ impl Drain<'_> {
         }
         if count > 0 || !self.state.is_standby() {
             let wait = Step::wait(&self.subject, Verb::Move, format!("services to move away from {}", self.node), POLL);
-            let wait = wait.probed_by(pacemaker.state_probe()).remaining(count, "resources");
+            let wait = wait.polling(pacemaker.state_query()).remaining(count, "resources");
             let wait = wait.requires(self.is(SubjectState::Standby));
             found.add_step(wait.provides(self.is(SubjectState::FreeOfResources)));
         } else if found.steps.len() == before {

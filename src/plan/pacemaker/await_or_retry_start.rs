@@ -97,7 +97,7 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     if state.is_group_stopped(name.as_str())
         && let Some(closed) = heal_gate_state::why_closed(cluster.pacemaker, cluster.cx.spec, name)
     {
-        return heal_gate_steps::wait_for_service(name, closed).probed_by(cluster.pacemaker.cib_probe());
+        return heal_gate_steps::wait_for_service(name, closed).polling(cluster.pacemaker.cib_query());
     }
     let missing = state.group(name.as_str()).filter(|member| !(member.active && member.role == "Started")).count();
     let where_to = target.map(|node| format!(" on {node}")).unwrap_or_default();

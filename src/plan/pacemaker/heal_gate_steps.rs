@@ -28,7 +28,7 @@ pub(super) fn rules(
         let closed = owners.iter().find(|owner| !pacemaker.cib.is_open(owner, attribute));
         let (false, true, Some(owner)) = (has_rule, gate.force == GateStrength::Strict, closed) else { return true };
         let summary = format!("{} to report its state on {owner}, where service {name} runs", gate.watcher);
-        let wait = Step::wait(&subjects::service(name), Verb::Gate, summary, POLL).probed_by(pacemaker.cib_probe());
+        let wait = Step::wait(&subjects::service(name), Verb::Gate, summary, POLL).polling(pacemaker.cib_query());
         found.add_step(wait.requires(conditions::pacemaker_configured(cx.spec)));
         false
     });
@@ -62,7 +62,7 @@ pub(super) fn wait_for_gate(
         && missing_nodes(pacemaker, cluster.cx.spec, volume).is_empty();
     let summary = format!("the replica of volume {volume} on {node} to be up to date");
     let wait = Step::wait(&Subject::on(SubjectKind::Gate, volume, node), Verb::Open, summary, POLL);
-    let wait = wait.probed_by(pacemaker.cib_probe());
+    let wait = wait.polling(pacemaker.cib_query());
     // While the heal is blocked, directly or by another step, the gate does not open.
     let healed = conditions::volume_healed(volume);
     opens.then(|| if found.is_planned(&healed) { wait.requires(healed) } else { wait })

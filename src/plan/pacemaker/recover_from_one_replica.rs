@@ -187,7 +187,7 @@ fn start(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, wait
     let is_stopped = pacemaker.state.is_group_stopped(name.as_str());
     if is_stopped && heal_gate_state::volume_with_closed_gate(pacemaker, spec, service, from.as_str()).is_some() {
         let wait = if stages.is_empty() { wait } else { wait.requires(conditions::pacemaker_configured(spec)) };
-        return found.add_step(wait.probed_by(pacemaker.cib_probe()));
+        return found.add_step(wait.polling(pacemaker.cib_query()));
     }
     await_or_retry_start::assess_service(cluster, &group, stages.is_empty(), found);
 }

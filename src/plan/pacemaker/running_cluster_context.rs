@@ -24,7 +24,7 @@ impl RunningCluster<'_> {
 
     /// A wait for a change of Pacemaker's members or resources.
     pub(super) fn wait(&self, subject: &Subject, verb: Verb, summary: String) -> Step {
-        Step::wait(subject, verb, summary, POLL).probed_by(self.pacemaker.state_probe())
+        Step::wait(subject, verb, summary, POLL).polling(self.pacemaker.state_query())
     }
 
     /// Adds a step to the plan, unless it already succeeded in this run of the reconcile loop.

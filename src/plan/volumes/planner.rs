@@ -11,7 +11,7 @@ use crate::model::{
     Cause, Difference, Hazard, NodeName, Observed, Request, Risk, Step, SubjectState, UnknownReason, Verb,
 };
 use crate::observed::brick_health;
-use crate::observed::gluster::brick_probes;
+use crate::observed::gluster::heal_queries;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units;
 use crate::plan::planner_trait::{Assessment, POLL};
@@ -301,7 +301,7 @@ impl VolumePlanner<'_> {
             .provides(conditions::volume_healed(self.name))
             .provisional_if(pending == 0);
         if pending > 0 {
-            step = brick_probes(self.cx).into_iter().fold(step.remaining(pending, "entries"), Step::probed_by);
+            step = heal_queries(self.cx).into_iter().fold(step.remaining(pending, "entries"), Step::polling);
         }
         // A heal skips entries that are written to at that moment. Without a push, the next one starts after ten
         // minutes (`cluster.heal-timeout`).

@@ -1,0 +1,72 @@
+//! Checks that a wait repeats only its own queries, and that a run still ends with a complete observation.
+
+use std::time::Duration;
+
+use super::harness::{self, ApplyOptions, RecordingTransport, apply, with_paused_clock};
+use super::{cluster_gen, node};
+use crate::desired::Spec;
+use crate::model::{Allow, Plan, Verdict};
+use crate::transport::simulated::Simulated;
+
+const LIMIT: Duration = Duration::from_secs(600);
+
+/// A first `apply` of a cluster with a database.
+struct Deployment {
+    spec: Spec,
+    sim: Simulated,
+    verdict: Verdict,
+    /// For each plan, the programs that ran since the previous one.
+    rounds: Vec<Vec<&'static str>>,
+}
+
+impl Deployment {
+    /// Calls `while_polling` for each plan that only waits and names its queries.
+    fn run(limit: Duration, while_polling: impl Fn(&Simulated)) -> Self {
+        let file = include_str!("../../specs/quickstart.yaml");
+        let file = file.replace(", identity_file: /etc/cluster/fence_virsh_key", "");
+        let spec = crate::spec::from_bytes("quickstart.yaml", file.into()).spec.expect("the spec is valid");
+        let sim = Simulated::new(cluster_gen::blank([&spec])).follow_time().taking_time().traced();
+        let allow = &Allow::all();
+        let options = ApplyOptions { spec: &spec, allow, owner: "first", limit, request: None, approval: None };
+        let mut rounds: Vec<Vec<&str>> = Vec::new();
+        let on_plan = |plan: &Plan| {
+            let earlier = rounds.iter().map(Vec::len).sum();
+            rounds.push(sim.trace().iter().skip(earlier).map(|traced| traced.command.program.name()).collect());
+            if plan.polled_queries().is_some() {
+                while_polling(&sim);
+            }
+        };
+        let report = with_paused_clock(apply(&RecordingTransport::new(&sim, &spec), &options, on_plan));
+        Self { verdict: report.expect("there are no faults").verdict, spec, sim, rounds }
+    }
+}
+
+#[test]
+fn a_wait_for_a_service_repeats_only_the_query_for_its_state() {
+    let Deployment { rounds, .. } = Deployment::run(LIMIT, |_| ());
+    assert!(rounds.contains(&vec!["crm_mon"]), "{rounds:?}");
+}
+
+#[test]
+fn drift_during_a_wait_is_repaired_before_the_run_ends() {
+    let disable_glusterd = |sim: &Simulated| {
+        assert!(sim.by_hand(&node("node02"), "systemctl", &["disable", "glusterd.service"]).success());
+    };
+    let Deployment { spec, sim, verdict, .. } = Deployment::run(LIMIT, disable_glusterd);
+    assert_eq!(verdict, Verdict::UpToDate);
+    let changes_by_next_run = || harness::run(&sim, &spec, None).expect("there are no faults").done.len();
+    assert_eq!(changes_by_next_run(), 0);
+    disable_glusterd(&sim);
+    assert_eq!(changes_by_next_run(), 1, "the test causes no drift");
+}
+
+#[test]
+fn a_run_that_reaches_its_time_limit_during_a_wait_reports_a_complete_observation() {
+    let complete = Deployment::run(LIMIT, |_| ()).sim.clock();
+    for seconds_early in 2..6 {
+        let limit = complete.saturating_sub(Duration::from_secs(seconds_early));
+        let Deployment { verdict, rounds, .. } = Deployment::run(limit, |_| ());
+        assert_eq!(verdict, Verdict::Unfinished);
+        assert!(rounds.last().is_some_and(|last| last.contains(&"query-node")), "{rounds:?}");
+    }
+}
