@@ -133,7 +133,7 @@ node_units() {
   done
   systemctl --root="$root" --quiet mask "${MASKED_UNITS[@]}" 2>/dev/null
   node_remove_unused_units "$root"
-  node_keep_units_loaded "$root"
+  node_keep_postgresql_loaded "$root"
   sed -i '/pam_systemd\|pam_motd/d' "$root/etc/pam.d/"{common-session,runuser-l,sshd}
   mkdir -p "$root/etc/systemd/system-generators"
   for generator in "${MASKED_GENERATORS[@]}"; do
@@ -150,10 +150,10 @@ node_remove_unused_units() {
   find "$root"/{etc,usr/lib}/systemd/system ! -type d \( "${names[@]}" \) -delete
 }
 
-# systemd unloads a stopped unit that no other unit refers to. It would then load these two for each observation, which
-# nearly doubles the cost of `systemctl show`. The reference does not start them.
-node_keep_units_loaded() {
-  printf '%s\n' '[Unit]' 'After=corosync-qdevice.service postgresql.service' |
+# systemd unloads a stopped unit that no other unit refers to. It would then load this one for each observation, which
+# takes a fifth of the time of `systemctl show`. The reference does not start it.
+node_keep_postgresql_loaded() {
+  printf '%s\n' '[Unit]' 'After=postgresql.service' |
     install -D -m 644 /dev/stdin "$1/etc/systemd/system/multi-user.target.d/lab.conf"
 }
 

@@ -63,6 +63,8 @@ release_install() {
   rm -rf --one-file-system "$root.new"
   mmdebstrap --quiet --variant=minbase --include="udev ${names[*]}" --dpkgopt=force-unsafe-io \
     --dpkgopt=path-exclude=/usr/share/{doc,locale,man/man?}/'*' "$LAB_RELEASE" "$root.new" "$(mirror)"
+  # The options for dpkg are only for this installation.
+  rm "$root.new/etc/dpkg/dpkg.cfg.d/99mmdebstrap"
   sync --file-system "$root.new"
   mv "$root.new" "$root"
 }
