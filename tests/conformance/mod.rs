@@ -64,7 +64,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
         let real = transcript::record(&LabCluster::new(&lab, list.nodes), &list.steps());
         return std::fs::write(lab.join(TRANSCRIPT_FILE), transcript::text(&real)).unwrap();
     }
-    let real = run_on_admin_host(list, test);
+    let real = without_second_fencing(&run_on_admin_host(list, test));
     if std::env::var_os(RECORD_VARIABLE).is_some() {
         std::fs::write(list.recorded, real).unwrap();
     } else {
@@ -115,6 +115,13 @@ fn every_script_is_part_of_a_command_list_or_listed_as_an_exception() {
     let missing: Vec<&str> =
         scripts::ALL.iter().map(|script| script.name).filter(|name| !used.contains(name)).collect();
     assert_eq!(missing, SCRIPTS_WITHOUT_STEPS);
+}
+
+/// Removes the event of a race in Pacemaker. After `stonith_admin --reboot`, the controller learns at the same moment
+/// that the node is lost and that it was fenced. If it handles the loss first, it fences the node again.
+fn without_second_fencing(transcript: &str) -> String {
+    let event = r#"<fence_event action="reboot" target="node02" client="pacemaker-controld.PID" "#;
+    transcript.split_inclusive('\n').filter(|line| !line.contains(event)).collect()
 }
 
 #[track_caller]
