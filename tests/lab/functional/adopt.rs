@@ -145,11 +145,8 @@ fn build_by_hand(lab: &Lab) {
         lab.place_fence_key(node);
         lab.sh(node, &format!("cat >/etc/corosync/corosync.conf <<'END'\n{COROSYNC_CONF}END"));
     }
-    let initdb = "su postgres -c '/usr/lib/postgresql/15/bin/initdb --no-sync -D /srv/db/pg'";
-    lab.sh(
-        "node01",
-        &format!("mount -t glusterfs localhost:/data /srv/db && install -d -o postgres -m 700 /srv/db/pg && {initdb}"),
-    );
+    lab.sh("node01", "mount -t glusterfs localhost:/data /srv/db");
+    lab.create_database("node01", "/srv/db/pg");
     lab.sh("node01", "umount /srv/db");
     for node in nodes {
         lab.sh(node, "systemctl enable --now corosync pacemaker");

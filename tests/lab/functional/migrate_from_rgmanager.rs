@@ -87,9 +87,8 @@ fn install_service(lab: &Lab) {
     // The default of 42 s is longer than the service may take to start.
     lab.gluster("volume set data00 network.ping-timeout 10");
     lab.gluster("volume start data00");
-    let create = "/etc/init.d/glmount start && install -d -o postgres -m 700 /gldata00/pgsql && \
-                  su postgres -c '/usr/lib/postgresql/15/bin/initdb --no-sync -D /gldata00/pgsql'";
-    lab.sh("node01", create);
+    lab.sh("node01", "/etc/init.d/glmount start");
+    lab.create_database("node01", "/gldata00/pgsql");
     // Clients log in without a password. The lab's network is isolated.
     let settings = "cd /gldata00/pgsql && echo \"listen_addresses = '*'\" >>postgresql.conf && \
                     echo 'host all all 0.0.0.0/0 trust' >>pg_hba.conf";

@@ -48,6 +48,13 @@ impl Lab {
         run_command(lab.args(["in", node, "sh", "-c", place]).stdin(key), &format!("lab in {node}: {place}")).exits(0);
     }
 
+    /// Creates a data directory without bricklayer. It is copied there, because `initdb` takes longer on a volume.
+    #[track_caller]
+    pub fn create_database(&self, node: &str, directory: &str) {
+        let create = format!("/usr/lib/postgresql/15/bin/initdb --no-sync /tmp/new && cp -r /tmp/new/. {directory}");
+        self.sh(node, &format!("install -d -o postgres -m 700 {directory} && su postgres -c '{create}'"));
+    }
+
     /// Sets how the hypervisor handles fencing requests: `works`, `slow`, `only-off`, `refuses` or `hangs`.
     #[track_caller]
     pub fn set_hypervisor_mode(&self, how: &str) {
