@@ -39,6 +39,12 @@ fn node<Name: TryFrom<String>>(name: &str) -> Name {
     Name::try_from(name.to_owned()).ok().expect("a valid name")
 }
 
+/// The README's spec, without the fence device's key, which blank machines do not have.
+fn quickstart_spec() -> crate::desired::Spec {
+    let file = include_str!("../../specs/quickstart.yaml").replace(", identity_file: /etc/cluster/fence_virsh_key", "");
+    crate::spec::from_bytes("quickstart.yaml", file.into()).spec.expect("the spec is valid")
+}
+
 #[test]
 fn apply_converges_after_random_faults() {
     check_seeds(10, "apply_converges_after_random_faults", |seed| {

@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use super::harness::{ApplyOptions, RecordingTransport, WorldClock, apply, with_paused_clock};
-use super::{cluster_gen, node};
+use super::{cluster_gen, node, quickstart_spec};
 use crate::model::{Allow, Approval, Effect, Facts, Intent, Verdict};
 use crate::run::observe::observe;
 use crate::transport::simulated::Simulated;
 
 #[test]
 fn a_node_that_comes_back_after_the_approval_is_not_changed() {
-    let file = include_str!("../../specs/quickstart.yaml").replace(", identity_file: /etc/cluster/fence_virsh_key", "");
-    let spec = crate::spec::from_bytes("quickstart.yaml", file.into()).spec.expect("the spec is valid");
+    let spec = quickstart_spec();
     let sim = Simulated::new(cluster_gen::blank([&spec])).follow_time().taking_time().traced();
     let run = async |approval| {
         let transport = RecordingTransport::new(&sim, &spec);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::harness::{self, ApplyOptions, RecordingTransport, apply, with_paused_clock};
-use super::{cluster_gen, node};
+use super::{cluster_gen, node, quickstart_spec};
 use crate::desired::Spec;
 use crate::model::{Allow, Plan, Verdict};
 use crate::transport::simulated::Simulated;
@@ -22,9 +22,7 @@ struct Deployment {
 impl Deployment {
     /// Calls `while_polling` for each plan that only waits and names its queries.
     fn run(limit: Duration, while_polling: impl Fn(&Simulated)) -> Self {
-        let file = include_str!("../../specs/quickstart.yaml");
-        let file = file.replace(", identity_file: /etc/cluster/fence_virsh_key", "");
-        let spec = crate::spec::from_bytes("quickstart.yaml", file.into()).spec.expect("the spec is valid");
+        let spec = quickstart_spec();
         let sim = Simulated::new(cluster_gen::blank([&spec])).follow_time().taking_time().traced();
         let allow = &Allow::all();
         let options = ApplyOptions { spec: &spec, allow, owner: "first", limit, request: None, approval: None };
