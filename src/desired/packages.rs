@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Filesystem, Resource, Spec, database_lookups};
 use crate::model::{NodeName, PackageName};
+use crate::tools::helpers::{self, Helper};
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::postgresql::{self, ServerPrograms};
 use crate::tools::{corosync, fence_agent_catalog, gluster};
@@ -19,7 +20,7 @@ pub(crate) fn needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeFacts) -> 
         packages.extend(gluster_needed(spec, node, facts.family));
     }
     packages.extend(postgresql_needed(spec, node, facts));
-    for package in services_needed(spec, node, facts) {
+    for package in programs_needed(spec, node, facts) {
         if !packages.contains(&package) {
             packages.push(package);
         }
@@ -27,12 +28,24 @@ pub(crate) fn needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeFacts) -> 
     packages
 }
 
-/// The packages that the resources of services list, if `node` may run them.
-pub(crate) fn services_needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeFacts) -> Vec<&'a str> {
+/// The packages of the programs that agents and scripts run on `node`, and those that the resources of services list if
+/// `node` may run them.
+pub(crate) fn programs_needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeFacts) -> Vec<&'a str> {
     let is_supported = facts.family != Family::Other;
     let here =
         spec.present_services().filter(|(_, service)| is_supported && spec.eligible_nodes(service).contains(&node));
-    here.flat_map(|(_, service)| &service.resources).flat_map(listed).collect()
+    let of_helpers: BTreeSet<&str> = helpers_used(spec).filter_map(|helper| helper.package(facts)).collect();
+    of_helpers.into_iter().chain(here.flat_map(|(_, service)| &service.resources).flat_map(listed)).collect()
+}
+
+fn helpers_used(spec: &Spec) -> impl Iterator<Item = Helper> {
+    // `ss` finds bricks that hang, and closes the connections to a fenced node.
+    let of_gluster = needs_gluster(spec).then_some(helpers::IPROUTE);
+    let resources = spec.present_services().flat_map(|(_, service)| &service.resources);
+    let of_resources = resources.flat_map(|resource| resource.settings().helpers()).copied();
+    let of_fencing =
+        spec.fence_devices.values().filter_map(|device| fence_agent_catalog::helper(device.agent.as_str()));
+    of_gluster.into_iter().chain(of_resources).chain(of_fencing)
 }
 
 fn listed(resource: &Resource) -> impl Iterator<Item = &str> {
@@ -43,7 +56,8 @@ fn listed(resource: &Resource) -> impl Iterator<Item = &str> {
 pub(crate) fn candidates(spec: &Spec) -> Vec<&str> {
     let of_services = spec.present_services().flat_map(|(_, service)| &service.resources).flat_map(listed);
     let all = GLUSTER.iter().copied().chain(pacemaker_candidates(spec)).chain(postgresql_candidates(spec));
-    all.chain(of_services).collect()
+    let of_helpers: BTreeSet<&str> = helpers_used(spec).flat_map(Helper::candidates).collect();
+    all.chain(of_helpers).chain(of_services).collect()
 }
 
 pub(crate) fn needs_gluster(spec: &Spec) -> bool {

@@ -53,6 +53,8 @@ pub enum SubjectKind {
     Section,
     #[serde(rename = "failover domain")]
     FailoverDomain,
+    #[serde(rename = "link monitor")]
+    LinkMonitor,
 }
 
 /// A state that an object can be in.

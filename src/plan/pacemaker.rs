@@ -15,6 +15,7 @@ mod drain_checks_and_waits;
 mod heal_gate_steps;
 mod impact;
 mod limit_changes_to_adopted;
+mod link_monitors;
 mod recover_from_one_replica;
 mod requests;
 mod running_cluster_context;
@@ -186,6 +187,7 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     cluster.apply(&stages, found);
     if stages.iter().all(|stage| stage.is_second) {
         await_or_retry_start::retry_failed_devices(cluster, &config.fencers, found);
+        link_monitors::retry_not_installed(cluster, &config.watchers, found);
     }
     // In maintenance mode Pacemaker runs no monitors, so no gate changes until that ends.
     if stages.is_empty() && !pacemaker.state.maintenance {

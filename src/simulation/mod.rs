@@ -19,6 +19,7 @@ mod command_safety;
 mod compare_clusters;
 pub(crate) mod harness;
 mod heal_gate;
+mod helper_programs;
 mod node_drain_and_replace;
 mod omission_removes_nothing;
 mod only_approved_steps_run;

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use super::helpers::{self, Helper};
 use super::node::Family;
 use super::pacemaker::Metadata;
 
@@ -23,6 +24,17 @@ pub fn package(agent: &str, family: Family, os: &str) -> &'static str {
 /// All packages that can contain `agent`, whatever the distribution is.
 pub fn packages(agent: &str) -> impl Iterator<Item = &'static str> {
     ["fence-agents", "fence-agents-all"].into_iter().chain(own_package(agent))
+}
+
+/// The program with which `agent` reaches its device, if it has an option for the path of such a program. The single
+/// package with all agents depends on none of them.
+#[must_use]
+pub fn helper(agent: &str) -> Option<Helper> {
+    words_of(agent)?.find_map(|option| match option {
+        "ipmitool_path" => Some(helpers::IPMITOOL),
+        "snmpget_path" => Some(helpers::SNMP),
+        _ => None,
+    })
 }
 
 /// Whether a single package contains all agents. This is the case in Debian up to version 12, and in the distributions
@@ -83,6 +95,14 @@ mod tests {
         assert_eq!(package("fence_virsh", Family::RedHat, "rhel 9.6"), "fence-agents-virsh");
         assert_eq!(package("fence_of_my_own", Family::RedHat, "rhel 9.6"), "fence-agents-all");
     }
+
+    #[test]
+    fn an_agent_needs_the_program_whose_path_it_takes() {
+        assert_eq!(helper("fence_idrac"), Some(helpers::IPMITOOL));
+        assert_eq!(helper("fence_apc_snmp"), Some(helpers::SNMP));
+        assert_eq!((helper("fence_redfish"), helper("fence_of_my_own")), (None, None));
+    }
+
     #[test]
     fn the_recorded_metadata_is_that_of_the_real_agent() {
         let recorded = include_str!("../../crates/simulator/src/cluster/fence_virsh.metadata.xml");

@@ -9,6 +9,7 @@ pub mod fence_agent_catalog;
 pub mod gluster;
 pub mod gluster_options;
 pub mod heal_gate;
+pub mod helpers;
 pub mod join_after_heal;
 pub mod mount_queries;
 pub mod network;

@@ -27,6 +27,9 @@ const DEBIAN: &[Package] = &[
     ("pacemaker-cli-utils", "2.1.5-1+deb12u1", &[]),
     ("resource-agents", "1:4.12.0-2", &[]),
     ("psmisc", "23.6-1", &[]),
+    ("iputils-arping", "3:20221126-1+deb12u1", &[]),
+    ("ipmitool", "1.8.19-4+deb12u2", &[]),
+    ("snmp", "5.9.3+dfsg-2", &[]),
     ("postgresql-15", "15.18-0+deb12u1", &["postgresql-client-15", "postgresql-common"]),
     ("postgresql-client-15", "15.18-0+deb12u1", &[]),
     ("postgresql-common", "248+deb12u1", &[]),
@@ -50,6 +53,14 @@ const REDHAT: &[Package] = &[
     ("psmisc", "23.4-3.el9", &[]),
     ("postgresql-server", "13.20-1.el9", &["postgresql"]),
     ("postgresql", "13.20-1.el9", &[]),
+];
+/// The packages that the installer of each family puts on every machine, with their versions.
+const PREINSTALLED: &[(&str, &str, &str)] = &[
+    ("debian", "iproute2", "6.1.0-3"),
+    ("debian", "kmod", "30+20221128-1"),
+    ("redhat", "iproute", "6.2.0-6.el9"),
+    ("redhat", "iputils", "20210202-9.el9"),
+    ("redhat", "kmod", "28-9.el9"),
 ];
 /// The `corosync.conf` in Debian's package: a cluster with one node.
 const DEBIAN_COROSYNC_CONF: &str = include_str!("cluster/debian.corosync.conf");
@@ -116,6 +127,12 @@ pub fn is_held(node: &Node) -> bool {
 }
 
 impl Node {
+    /// The version of a package, if it is installed.
+    pub(crate) fn version_of(&self, package: &str) -> Option<&str> {
+        let preinstalled = || PREINSTALLED.iter().find(|(family, name, _)| *family == self.family && *name == package);
+        self.packages.get(package).map(String::as_str).or_else(|| Some(preinstalled()?.2))
+    }
+
     fn install(&mut self, package: &str, repository: &[Package]) {
         let Some((name, version, dependencies)) = repository.iter().find(|(name, ..)| *name == package) else { return };
         self.packages.insert((*name).to_owned(), (*version).to_owned());

@@ -35,7 +35,7 @@ pub fn query_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         text += "rgmanager\tyes\n";
     }
     for package in call.args {
-        let version = node.packages.get(*package).map_or("-", String::as_str);
+        let version = node.version_of(package).unwrap_or("-");
         text.extend(["package\t", package, "\t", version, "\n"]);
     }
     printed(text)

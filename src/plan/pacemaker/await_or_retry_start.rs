@@ -1,7 +1,7 @@
 //! The steps for services and fence devices that do not run yet: wait for them, retry them, or report their failure.
 
-use super::heal_gate_steps;
 use super::running_cluster_context::RunningCluster;
+use super::{desired_services, heal_gate_steps};
 use crate::desired::{Resource, Service, Spec, conditions, pacemaker_ids, subjects};
 use crate::model::{
     Cause, DesiredGroup, Fencer, Hazard, Lane, Role, Score, ServiceName, Step, Subject, SubjectKind, Verb,
@@ -59,7 +59,7 @@ pub(super) fn retry_failed_devices(cluster: &RunningCluster<'_>, devices: &[Fenc
                 hint,
             ));
         } else {
-            found.add_step(retry.endangers(Hazard::Fencing));
+            found.add_step(desired_services::add_fencing_requirements(cluster.cx, retry.endangers(Hazard::Fencing)));
         }
     }
 }

@@ -1,24 +1,22 @@
 //! Translates services for Pacemaker: each is a group of resources, with constraints for the nodes that may run it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
-use super::{heal_gate_steps, limit_changes_to_adopted};
+use super::{heal_gate_steps, limit_changes_to_adopted, link_monitors};
 use crate::desired::heal_gates::agent_installed;
 use crate::desired::timing::{self, FenceTimes};
 use crate::desired::{
-    FailoverDomain, Ip, Operations, Recovery, Resource, Service, ServiceState, Spec, conditions, pacemaker_ids,
-    packages, subjects,
+    FailoverDomain, Operations, Recovery, Resource, Service, ServiceState, Spec, conditions, pacemaker_ids, packages,
+    subjects,
 };
 use crate::model::{
-    Agent, Condition, DesiredGroup, Gate, GateStrength, NodeName, Observed, Operation, PacemakerConfig, Primitive,
-    Request, Role, Score, ServiceName, SpecPath, Step, Verb,
+    Agent, Condition, DesiredGroup, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Request, Role,
+    Score, ServiceName, Step, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, databases};
 use crate::plan::planner_trait::Assessment;
 use crate::plan::{fence_secret_files, heal_gate_agent, mounts, postgresql, volumes};
-use crate::tools::network;
 use crate::tools::pacemaker::DATABASE;
 
 /// The base location score of a node in a service's failover domain.
@@ -41,7 +39,7 @@ pub(super) fn add(
     let mut interfaces = BTreeSet::new();
     for (name, service) in cx.spec.present_services() {
         let mut group = group(cx, &times, name, service);
-        for link in links_to_watch(cx, name, service, found) {
+        for link in link_monitors::interfaces(cx, name, service, found) {
             // A node with a link is better than one without. A node without a link is better than none.
             let gate = Gate { watcher: pacemaker_ids::link(&link), force: GateStrength::PreferUnlessClosed };
             group.gates.insert(format!("ethmonitor-{link}"), gate);
@@ -51,7 +49,7 @@ pub(super) fn add(
         config.services.push(group);
     }
     config.watchers.extend(heal_gate_agent::agents(cx, &times));
-    config.watchers.extend(interfaces.iter().map(|interface| link_monitor(interface)));
+    config.watchers.extend(interfaces.iter().map(|interface| link_monitors::resource(interface)));
 }
 
 pub(super) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, service: &Service) -> DesiredGroup {
@@ -188,74 +186,6 @@ fn operations(service: &Service, limits: Operations) -> Vec<Operation> {
     ]
 }
 
-/// The network interfaces to watch with ethmonitor, for the service's IP addresses that have `monitorLink`.
-fn links_to_watch(cx: &PlanContext<'_>, name: &ServiceName, service: &Service, found: &mut Assessment) -> Vec<String> {
-    let watched = |(index, resource): (usize, &Resource)| match resource {
-        Resource::Ip(ip) if ip.monitor_link => Some((index, ip.clone())),
-        _ => None,
-    };
-    let watched = service.resources.iter().enumerate().filter_map(watched);
-    let mut links = Vec::new();
-    for (index, ip) in watched {
-        match interface(cx, service, &ip) {
-            Ok(interface) => links.extend(interface),
-            Err(because) => found.findings.warn(
-                SpecPath::of(["services", name.as_str(), "resources", &index.to_string()]),
-                "link-not-watched",
-                because,
-                "set its `interface`",
-            ),
-        }
-    }
-    links
-}
-
-/// The interface of an address: that of the spec, or else the one that is in the same network on every node. None while
-/// that is unknown.
-fn interface(cx: &PlanContext<'_>, service: &Service, ip: &Ip) -> Result<Option<String>, String> {
-    if let Some(interface) = &ip.interface {
-        return Ok(Some(interface.to_string()));
-    }
-    let (network, query) = match ip.address.network().map(String::from) {
-        Some(network) => (network.clone(), network::interfaces(&network)),
-        None => ("its network".to_owned(), network::interfaces_to(ip.address.address)),
-    };
-    let mut common: Option<String> = None;
-    for node in cx.spec.eligible_nodes(service) {
-        let Observed::Known(interfaces) = cx.query(node, &query) else { continue };
-        let [one] = &interfaces[..] else {
-            return Err(format!(
-                "the link of {} cannot be monitored: {node} does not have exactly one interface in {network}",
-                ip.address.address
-            ));
-        };
-        match &common {
-            Some(other) if other != one => {
-                return Err(format!(
-                    "the link of {} cannot be monitored: its interface is {other} on one node and {one} on {node}",
-                    ip.address.address
-                ));
-            }
-            _ => common = Some(one.clone()),
-        }
-    }
-    Ok(common)
-}
-
-fn link_monitor(interface: &str) -> Primitive {
-    Primitive {
-        id: pacemaker_ids::link(interface),
-        agent: Agent::Ocf("heartbeat".to_owned(), "ethmonitor".to_owned()),
-        parameters: BTreeMap::from([
-            ("interface".to_owned(), interface.to_owned()),
-            ("link_status_only".to_owned(), "true".to_owned()),
-            ("name".to_owned(), format!("ethmonitor-{interface}")),
-        ]),
-        meta: BTreeMap::new(),
-        operations: Operation::for_monitor(Duration::from_secs(10), Duration::from_secs(60)),
-    }
-}
-
 /// Makes a CIB `step` require the packages, files and databases of all fence devices and services, except the
 /// `postponed` services.
 pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<ServiceName>, step: Step) -> Step {
@@ -277,11 +207,11 @@ pub(super) fn add_fencing_requirements(cx: &PlanContext<'_>, step: Step) -> Step
     fence_secret_files::secrets_in_place(cx).into_iter().chain(packages_installed(cx)).fold(step, Step::requires)
 }
 
-/// The conditions that the packages of all services are installed, on each node that answers. Pacemaker does not start
-/// a resource again on a node on which its program was missing.
+/// The conditions that the programs of all resources are installed, on each node that answers. Pacemaker does not
+/// start a resource again on a node on which its program was missing.
 fn packages_installed(cx: &PlanContext<'_>) -> Vec<Condition> {
     let on_node = |node| {
-        let needed = packages::services_needed(cx.spec, node, cx.node_facts(node).known()?);
+        let needed = packages::programs_needed(cx.spec, node, cx.node_facts(node).known()?);
         Some(needed.into_iter().map(move |package| conditions::package_installed(node, package)))
     };
     cx.spec.nodes.keys().filter_map(on_node).flatten().collect()

@@ -1,4 +1,4 @@
-//! Reads the CIB: its epochs, the configuration and the node attributes.
+//! Reads the CIB: its epochs, the configuration, the node attributes and the probes that found a program missing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -32,6 +32,17 @@ pub struct Cib {
     pub configuration: Arc<Element>,
     /// The attributes of each node. Transient attributes, which a reboot clears, override permanent ones.
     pub attributes: BTreeMap<String, BTreeMap<String, String>>,
+    /// The probes that found a program missing. `crm_mon` does not list them as failures.
+    pub not_installed: Vec<FailedProbe>,
+}
+
+/// A failed check of whether a resource runs on a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FailedProbe {
+    pub resource: String,
+    pub node: String,
+    /// The reason that the resource agent gave.
+    pub reason: String,
 }
 
 #[must_use]
@@ -56,8 +67,25 @@ fn read_cib(output: &Output) -> Result<Cib, ReadError> {
                 .map(|node: Node<'_, '_>| Arc::new(Element::of(node)))
                 .ok_or_else(|| missing("configuration"))?,
             attributes: attributes(root),
+            not_installed: not_installed(root),
         })
     })
+}
+
+/// The probes that are the last operation of their resource, and that returned `OCF_ERR_INSTALLED`.
+fn not_installed(root: Node<'_, '_>) -> Vec<FailedProbe> {
+    let is_not_installed = |operation: &Node<'_, '_>| {
+        operation.attribute("rc-code") == Some("5") && operation.attribute("operation") == Some("monitor")
+    };
+    let probe = |operation: Node<'_, '_>| {
+        Some(FailedProbe {
+            resource: operation.attribute("id")?.strip_suffix("_last_0")?.to_owned(),
+            node: operation.attribute("on_node")?.to_owned(),
+            reason: operation.attribute("exit-reason").unwrap_or_default().to_owned(),
+        })
+    };
+    let operations = root.descendants().filter(|node| node.has_tag_name("lrm_rsc_op"));
+    operations.filter(is_not_installed).filter_map(probe).collect()
 }
 
 /// The attributes of the nodes. A permanent attribute counts only if there is no transient one with the same name

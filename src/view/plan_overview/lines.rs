@@ -285,6 +285,7 @@ fn group_of(subject: &Subject, plan: &Plan) -> OverviewSection {
         | SubjectKind::QuorumDevice
         | SubjectKind::QuorumDeviceDaemon
         | SubjectKind::FailoverDomain
+        | SubjectKind::LinkMonitor
         | SubjectKind::Section
         | SubjectKind::Fencing
         | SubjectKind::FenceDevice => OverviewSection::Cluster,

@@ -339,7 +339,7 @@ fn failures(world: &World, at: &NodeName, cib: &CibCopy) -> Option<Element> {
     let all = cib.status.iter().flat_map(|(name, state)| state.history.iter().map(move |entry| (name, entry)));
     let list: Vec<Element> = all
         .filter_map(|(name, (id, history))| {
-            let op = history.failed()?;
+            let op = history.failed().filter(|_| !history.is_not_installed())?;
             // The reason was already escaped when it was written to the CIB.
             let reason = op.reason.replace('&', "&amp;").replace('\'', "&apos;").replace('"', "&quot;");
             let failure = Element::new("failure")

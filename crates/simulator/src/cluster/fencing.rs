@@ -189,7 +189,8 @@ fn use_device(world: &World, by: &NodeName, config: &Config, target: &NodeName) 
     if let Some(error) = missing_agent(&world.nodes[by], &device.kind) {
         return Err(error);
     }
-    match world.fence_modes.get(&device.id).copied().unwrap_or_default() {
+    let mode = world.fence_modes.get(&device.id).copied().unwrap_or_default();
+    match if lacks_ipmitool(&world.nodes[by], &device.kind) { FenceMode::Fails } else { mode } {
         FenceMode::Fails => Err("Fence agent returned error code 1".to_owned()),
         FenceMode::Hangs => Err("Fence agent did not complete within 60s".to_owned()),
         mode => Ok(mode),
@@ -272,6 +273,12 @@ pub(super) fn missing_agent(node: &Node, agent: &str) -> Option<String> {
     let is_installed = (has("fence-agents") && AGENTS.lines().any(|name| name == agent))
         || (has("fence-agents-virsh") && agent == "fence_virsh");
     (!is_installed).then(|| format!("/usr/sbin/{agent}{NO_SUCH_FILE}"))
+}
+
+/// Whether a fence agent fails because it runs `ipmitool`, which Debian's package does not depend on.
+pub(super) fn lacks_ipmitool(node: &Node, agent: &str) -> bool {
+    let names = ["idrac", "ilo3", "ilo4", "ilo5", "imm", "ipmilan", "ipmilanplus"];
+    agent.strip_prefix("fence_").is_some_and(|name| names.contains(&name)) && node.version_of("ipmitool").is_none()
 }
 
 /// The first device that can fence the node.

@@ -311,11 +311,15 @@ pub(super) fn probe(
     }
     let Some(daemon) = &mut world.node_mut(name).pacemaker.daemon else { return OperationHistory::default() };
     daemon.calls += 4;
-    let rc = Some(if runs { rc::OK } else { rc::STOPPED });
-    let (call, reason) = (daemon.calls, String::new());
-    let last = Op { call, task: OperationKind::Probe, interval_ms: 0, rc, reason, at_ms, took_ms: 140 };
+    let call = daemon.calls;
+    let (rc, reason) = match resource_agents::missing_program(&world.nodes[name], primitive) {
+        _ if runs => (rc::OK, String::new()),
+        Some(reason) => (rc::INSTALLED, reason),
+        None => (rc::STOPPED, String::new()),
+    };
+    let last = Op { call, task: OperationKind::Probe, interval_ms: 0, rc: Some(rc), reason, at_ms, took_ms: 140 };
     // Pacemaker records an unexpectedly running resource as if it were a failure.
-    let failure = runs.then(|| last.clone());
+    let failure = (rc != rc::STOPPED).then(|| last.clone());
     let (agent, digest) = (primitive.agent(), primitive.digest.clone());
     OperationHistory { agent, last: Some(last), failure, digest, ..OperationHistory::default() }
 }
@@ -383,6 +387,12 @@ impl OperationHistory {
     #[must_use]
     pub fn failed(&self) -> Option<&Op> {
         self.failure.as_ref().filter(|op| op.rc != Some(rc::OK))
+    }
+
+    /// Whether a probe has found a program missing. Pacemaker lists no failure, but keeps the resource off the node.
+    #[must_use]
+    pub fn is_not_installed(&self) -> bool {
+        self.last.as_ref().is_some_and(|last| last.task == OperationKind::Probe && last.rc == Some(rc::INSTALLED))
     }
 
     /// Whether the resource runs, according to its last operation.

@@ -1,11 +1,11 @@
 //! Simulates what resource and fence agents do on a node: they start and stop addresses, mounts, databases and units.
 
 use super::cib_config::CibPrimitive;
-use super::fencing::missing_agent;
+use super::fencing::{lacks_ipmitool, missing_agent};
 use super::postgresql_data_dir;
 use super::state::{OperationKind, StartedResource, rc};
 use crate::disk_state::{ActiveMount, is_below};
-use crate::node_state::Active;
+use crate::node_state::{Active, Node};
 use crate::world::World;
 use crate::{NodeName, findmnt_and_volume_access, systemd};
 
@@ -25,6 +25,13 @@ pub fn operation_ms(kind: &str, task: OperationKind) -> u64 {
         (_, OperationKind::Start) => 700,
         _ => 150,
     }
+}
+
+/// Why the probe of a resource ends with "not installed", if it does.
+#[must_use]
+pub fn missing_program(node: &Node, primitive: &CibPrimitive) -> Option<String> {
+    let has_arping = || ["iputils-arping", "iputils"].iter().any(|package| node.version_of(package).is_some());
+    (primitive.kind == "ethmonitor" && !has_arping()).then(|| "Setup problem: couldn't find command: arping".to_owned())
 }
 
 pub fn start(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
@@ -115,11 +122,14 @@ pub fn is_running(world: &World, at: &NodeName, primitive: &CibPrimitive) -> boo
     }
 }
 
-/// Starts a fence device. Fails if its agent or its credential files are missing on the node.
+/// Starts a fence device. Fails if its programs or its credential files are missing on the node.
 fn fence_device(world: &World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
     let node = &world.nodes[at];
     if let Some(error) = missing_agent(node, &primitive.kind) {
         return (rc::ERROR, error);
+    }
+    if lacks_ipmitool(node, &primitive.kind) {
+        return (rc::ERROR, String::new());
     }
     for name in ["identity_file", "password_script"] {
         // A password is the output of a command. Here this is `cat FILE`.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::cib_config::{Config, duration_ms};
+use super::cib_config::{Config, INFINITY, duration_ms};
 use super::state::{CibCopy, OperationHistory, OperationKind, rc};
 use crate::NodeName;
 
@@ -121,7 +121,7 @@ impl ClusterState {
         }
         let last = history.last.as_ref();
         let has_failed = |op: &&super::state::Op| op.rc.is_some_and(|rc| !matches!(rc, rc::OK | rc::STOPPED));
-        let failed_start = last.filter(has_failed).is_some_and(|op| op.task != OperationKind::Stop);
+        let failed_start = last.filter(has_failed).is_some_and(|op| op.task == OperationKind::Start);
         let failed_monitor = history.monitor.as_ref().is_some_and(|op| op.rc.is_some_and(|rc| rc != rc::OK));
         let instance = Instance {
             node: node.clone(),
@@ -130,7 +130,7 @@ impl ClusterState {
             stuck: last.filter(has_failed).is_some_and(|op| op.task == OperationKind::Stop),
             pending: last.filter(|op| op.rc.is_none()).map(|op| op.task),
             digest: history.digest.clone(),
-            failures,
+            failures: if history.is_not_installed() { INFINITY } else { failures },
         };
         self.instances.entry(resource.to_owned()).or_default().push(instance);
     }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
 use crate::desired::values_to_yaml::OutputMap;
 use crate::model::{Agent, AgentName, ResourceId, ServiceName};
+use crate::tools::helpers::{self, Helper};
 use crate::tools::xml::Element;
 
 /// An IP address that moves with the service, so that clients always find it.
@@ -43,6 +44,11 @@ pub struct Ip {
 impl ResourceType for Ip {
     fn label(&self) -> &'static str {
         "ip"
+    }
+
+    /// `ethmonitor` refuses to run without `arping`, even if it only reads the state of the link.
+    fn helpers(&self) -> &'static [Helper] {
+        if self.monitor_link { &[helpers::IPROUTE, helpers::ARPING] } else { &[helpers::IPROUTE] }
     }
 
     /// Three times the timeouts that `IPaddr2` recommends in its metadata. The agent only talks to the kernel.

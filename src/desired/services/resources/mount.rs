@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
 use crate::desired::values_to_yaml::OutputMap;
 use crate::model::{Agent, MountName, NodeName, ResourceId, ServiceName};
+use crate::tools::helpers::{self, Helper};
 use crate::tools::mount_queries::BACKUP_SERVERS;
 use crate::tools::xml::Element;
 
@@ -45,6 +46,11 @@ impl FromWord for MountResource {
 impl ResourceType for MountResource {
     fn label(&self) -> &'static str {
         "mount"
+    }
+
+    /// `Filesystem` refuses to run without `modprobe`, even if it loads no module.
+    fn helpers(&self) -> &'static [Helper] {
+        &[helpers::MODPROBE]
     }
 
     /// The timeouts that the `Filesystem` agent recommends. The minimum derived from the ping-timeout is usually

@@ -15,6 +15,7 @@ use crate::desired::{Mount, Node, Volume};
 use crate::model::{
     Agent, AgentName, Findings, Interval, MountName, NodeName, PackageName, ServiceName, SpecPath, VolumeName,
 };
+use crate::tools::helpers::Helper;
 use crate::tools::xml::Element;
 
 /// A type of service resource, such as `ip` or `postgresql`.
@@ -24,6 +25,11 @@ pub(crate) trait ResourceType {
 
     /// The packages that the spec lists for the resource.
     fn packages(&self) -> &[PackageName] {
+        &[]
+    }
+
+    /// The programs that its agents run. Every node needs them, because Pacemaker probes a resource on all nodes.
+    fn helpers(&self) -> &'static [Helper] {
         &[]
     }
 

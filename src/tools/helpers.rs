@@ -1,0 +1,38 @@
+//! Programs that agents and scripts run, but that the packages of a cluster do not depend on.
+
+use super::node::{Family, NodeFacts};
+
+/// The packages that contain a program. bricklayer installs the first of its family, unless a node has another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Helper {
+    debian: &'static [&'static str],
+    red_hat: &'static [&'static str],
+}
+
+/// `ip` and `ss`.
+pub const IPROUTE: Helper = Helper { debian: &["iproute2"], red_hat: &["iproute"] };
+/// Debian's two packages conflict, so installing the first would remove the second.
+pub const ARPING: Helper = Helper { debian: &["iputils-arping", "arping"], red_hat: &["iputils"] };
+pub const MODPROBE: Helper = Helper { debian: &["kmod"], red_hat: &["kmod"] };
+/// In the Red Hat family, the package of each fence agent depends on this and on [`SNMP`].
+pub const IPMITOOL: Helper = Helper { debian: &["ipmitool"], red_hat: &[] };
+/// `snmpget`, `snmpset` and `snmpwalk`.
+pub const SNMP: Helper = Helper { debian: &["snmp"], red_hat: &[] };
+
+impl Helper {
+    /// The package that `node` has or needs for this program.
+    #[must_use]
+    pub fn package(self, node: &NodeFacts) -> Option<&'static str> {
+        let choices = match node.family {
+            Family::Debian => self.debian,
+            Family::RedHat => self.red_hat,
+            Family::Other => &[],
+        };
+        choices.iter().find(|package| node.packages.contains_key(**package)).or(choices.first()).copied()
+    }
+
+    /// All packages that can contain this program, whatever the distribution is.
+    pub fn candidates(self) -> impl Iterator<Item = &'static str> {
+        self.debian.iter().chain(self.red_hat).copied()
+    }
+}
