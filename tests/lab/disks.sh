@@ -1,9 +1,9 @@
 # shellcheck shell=bash
-# Creates the disks of a node. Its root file system is an overlay over this machine's own system, or over another Debian
-# release ($LAB_RELEASE). So a node needs only a few megabytes and runs exactly the packages that are installed there.
-# /dev/vdb and /dev/vdc are sparse files behind loop devices. The node itself mounts the file systems on them, so these
-# mounts disappear with the node.
+# Creates the disks of a node, and loses their unsynced data in a power cut. Each disk is a sparse file behind a loop
+# device. The root file system is an overlay over one of the lab's systems, and stores its changes on /dev/vda. So a
+# node needs only a few megabytes. All mounts are private to the node, and disappear with it.
 
+readonly ROOT_SIZE=16G
 # The directories of a Debian system. Nodes do not see anything else in this machine's root directory.
 readonly SYSTEM_DIRS=(bin boot dev etc home lib lib32 lib64 libx32 media mnt opt proc root run
   sbin srv sys tmp usr var)
@@ -11,17 +11,17 @@ readonly SYSTEM_DIRS=(bin boot dev etc home lib lib32 lib64 libx32 media mnt opt
 readonly EMPTY_DIRS=(boot home media mnt opt root srv tmp usr/local var/tmp var/lib/postgresql
   etc/apt/apt.conf.d)
 
+# Prepares the layers of the root file system. The root disk must be mounted.
 root_create() {
-  local dir=$1 entry
-  mkdir -p "$dir/upper" "$dir/work" "$dir/root"
-  chmod --reference=/ "$dir/upper"
-  printf '%s\n' "$(release_root)" >"$dir/lower"
-  # The system of another release was installed only for nodes, so nothing in it needs to be hidden.
-  [[ -z $LAB_RELEASE ]] || return 0
+  local dir=$1 upper=$1/disk/upper entry
+  mkdir -p "$upper" "$dir/disk/work"
+  chmod --reference=/ "$upper"
+  # Other systems were installed only for nodes, so nothing in them needs to be hidden.
+  [[ $(<"$dir/lower") == / ]] || return 0
   while IFS= read -r entry; do
-    [[ " ${SYSTEM_DIRS[*]} " == *" $entry "* ]] || overlay_hide "$dir/upper/$entry"
+    [[ " ${SYSTEM_DIRS[*]} " == *" $entry "* ]] || overlay_hide "$upper/$entry"
   done < <(find / -mindepth 1 -maxdepth 1 -printf '%f\n')
-  overlay_empty "$dir/upper" "${EMPTY_DIRS[@]}"
+  overlay_empty "$upper" "${EMPTY_DIRS[@]}"
 }
 
 # Prepares the upper layer before the overlay is mounted: a character device 0:0 hides a file of the lower layer, an
@@ -40,27 +40,55 @@ overlay_empty() {
   setfattr -n trusted.overlay.opaque -v y "${paths[@]/#/$upper/}"
 }
 
+# Call these two only in a private mount namespace.
+root_disk_mount() { mount "$(disk_device "$1/vda.img")" "$1/disk"; }
+
 root_mount() {
   local dir=$1
-  mountpoint -q "$dir/root" && return
-  mount -t overlay -o "lowerdir=$(<"$dir/lower"),upperdir=$dir/upper,workdir=$dir/work" \
+  mount -t overlay -o "lowerdir=$(<"$dir/lower"),upperdir=$dir/disk/upper,workdir=$dir/disk/work" \
     "$(basename "$dir")" "$dir/root"
-}
-
-root_unmount() {
-  local dir=$1 _
-  for _ in {1..50}; do
-    mountpoint -q "$dir/root" || return 0
-    umount "$dir/root" 2>/dev/null || sleep 0.1
-  done
-  umount --lazy "$dir/root"
 }
 
 disks_create() {
   local dir=$1
+  mkdir -p "$dir/disk" "$dir/root"
+  truncate -s "$ROOT_SIZE" "$dir/vda.img"
   truncate -s "$LAB_BRICK_SIZE" "$dir/vdb.img"
   truncate -s "$LAB_SPARE_SIZE" "$dir/vdc.img"
-  mkfs.xfs -q "$dir/vdb.img"
+  mkfs.xfs -q -f "$dir/vda.img"
+  mkfs.xfs -q -f "$dir/vdb.img"
+}
+
+# Shuts down the file systems of a node without writing their cache or their log. Otherwise, the kernel would write
+# both when the killed node's mounts disappear, and no test could detect a missing fsync.
+#
+# A second mount of a device shares the file system of the first. Unlike a path into the node, it cannot lead to a file
+# system of this machine. Bricks come first, so that they never store a reaction to the errors of the root disk.
+disks_lose_unsynced() {
+  local dir=$1 device
+  for device in $(disks_mounted "$dir" | tac); do
+    # shellcheck disable=SC2016 # expanded by the inner shell
+    unshare --mount sh -c 'mount "$1" "$2" && xfs_io -x -c shutdown "$2"' sh "$device" "$dir/disk" ||
+      say "$device of ${dir##*/} could not be shut down, and may keep unsynced data"
+  done
+}
+
+# Prints the loop devices of a node that have a mounted file system, in any namespace.
+disks_mounted() {
+  local device
+  for device in $(disks_attached "$1"); do
+    [[ ! -e /sys/fs/xfs/${device##*/} && ! -e /sys/fs/ext4/${device##*/} ]] || printf '%s\n' "$device"
+  done
+}
+
+# A file system that was shut down recovers only in a new mount, after its last user has ended.
+disks_await_unmount() {
+  local _
+  for _ in {1..300}; do
+    [[ -n $(disks_mounted "$1") ]] || return 0
+    sleep 0.1
+  done
+  die "the disks of ${1##*/} are still mounted 30 s after it has stopped"
 }
 
 # Prints the loop device of a disk image and attaches the image if necessary.
@@ -71,12 +99,14 @@ disk_device() {
   printf '%s' "$device"
 }
 
-disks_detach() {
-  local image device
+disks_attached() {
+  local image
   for image in "$1"/vd?.img; do
-    [[ -e $image ]] || continue
-    for device in $(losetup --noheadings --output NAME --associated "$image"); do
-      losetup --detach "$device"
-    done
+    [[ ! -e $image ]] || losetup --noheadings --output NAME --associated "$image"
   done
+}
+
+disks_detach() {
+  local device
+  for device in $(disks_attached "$1"); do losetup --detach "$device"; done
 }

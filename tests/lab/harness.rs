@@ -26,8 +26,8 @@ use run_and_assert_output::{run_command, stdout_of};
 pub use seed::{random_number, seed};
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/lab");
-/// The time limit for a lab command, in seconds. A command that takes longer has hung, and the test fails.
-const COMMAND_TIMEOUT: &str = "300";
+/// The time limit for a lab command, in seconds. The longest is an `apply` that installs the packages of bare nodes.
+const COMMAND_TIMEOUT: &str = "600";
 /// How long [`Lab::wait_until`] waits.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 /// The shortest and the longest pause between two checks while a test waits.
@@ -61,10 +61,10 @@ impl Lab {
         Self::boot(nodes, Release::Bookworm, &[])
     }
 
-    /// Boots nodes without `GlusterFS`.
+    /// Boots nodes with a minimal system. They have only what bricklayer installs, and resolve only their own name.
     #[track_caller]
-    pub fn up_bare(nodes: &[&str]) -> Self {
-        Self::boot(nodes, Release::Bookworm, &["--bare"])
+    pub fn up_bare(release: Release, nodes: &[&str]) -> Self {
+        Self::boot(nodes, release, &["--bare"])
     }
 
     /// Boots nodes of another Debian release with `GlusterFS` installed.
@@ -82,6 +82,16 @@ impl Lab {
         let lab = Self { name, release, nodes: nodes.iter().map(ToString::to_string).collect(), folder };
         lab.run(&[&["up"], how, nodes].concat()).exits(0);
         lab
+    }
+
+    /// Adds the names in the cluster and storage networks to `/etc/hosts` on bare nodes, as an administrator does.
+    #[track_caller]
+    pub fn add_host_names(&self) {
+        let all = std::fs::read_to_string(self.dir().join("hosts")).expect("the lab wrote its names");
+        let lines: Vec<&str> = all.lines().filter(|line| line.ends_with(['h', 'm'])).collect();
+        for node in &self.nodes {
+            self.sh(node, &format!("echo '{}' >>/etc/hosts && sync /etc/hosts", lines.join("\n")));
+        }
     }
 
     fn dir(&self) -> PathBuf {

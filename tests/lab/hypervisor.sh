@@ -120,14 +120,8 @@ virsh_destroy_later() {
   printf "Domain '%s' destroyed\n\n" "$2"
 }
 
-# Replies when the power is on. The node continues to boot even if the SSH session ends.
 virsh_start() {
-  local _
   node_is_running "$1" && virsh_error "Domain is already active"
-  setsid --fork "$LAB_HOME/lab" boot "$1" </dev/null >>"$(node_dir "$1")/console.log" 2>&1
-  for _ in {1..50}; do
-    node_is_running "$1" && printf "Domain '%s' started\n\n" "$2" && return
-    sleep 0.1
-  done
-  virsh_error "Failed to start domain '$2'"
+  node_boot_later "$1" || virsh_error "Failed to start domain '$2'"
+  printf "Domain '%s' started\n\n" "$2"
 }

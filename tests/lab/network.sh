@@ -49,6 +49,22 @@ admin_network() {
   ip -n "$ns" address add "$FLOATING_SUBNET.1/24" dev management
 }
 
+# Starts a command on the admin host, and waits until it listens on its port. It ends with the admin host.
+admin_daemon() {
+  local log=$1 port=$2 _
+  (
+    keep_nothing_open
+    exec setsid --fork nsenter --net="/run/netns/$(admin_ns)" -- "${@:3}"
+  ) </dev/null >"$log" 2>&1
+  for _ in {1..300}; do
+    admin_listens "$port" && return
+    sleep 0.1
+  done
+  die "nothing listens on port $port of the admin host; see $log"
+}
+
+admin_listens() { [[ -n $(nsenter --net="/run/netns/$(admin_ns)" -- ss -Hlntu "sport = $1") ]]; }
+
 # Ends all processes on the admin host, except the command that called this.
 admin_network_remove() {
   local ns

@@ -1,186 +1,31 @@
 # shellcheck shell=bash
 # Creates, boots, powers off and removes a node with systemd-nspawn. Its directory contains:
-#   upper work root   the overlay        vdb.img vdc.img   the disks
-#   pid               of its keeper      console.log       its console output
-#   addresses         the commands for `ip` that set its addresses when it boots
-#   bare prepared     how it was created, and whether that is complete
-
-# These units do not start at boot: bricklayer or the user of the lab decides what runs on a node.
-readonly STOPPED_UNITS=(glusterd corosync corosync-qdevice corosync-qnetd pacemaker postgresql)
-# Units that this machine may have installed, but that must not run on a node.
-readonly MASKED_UNITS=(nftables.service pcsd.service libvirtd.service virtlogd.service docker.service
-  containerd.service networking.service systemd-networkd.service systemd-resolved.service
-  NetworkManager.service systemd-timesyncd.service cron.service unattended-upgrades.service
-  apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer
-  man-db.timer e2scrub_reap.service logd.service)
-# A node has no kernel, firmware or console of its own, and its users exist already. Without these units, it boots and
-# accepts logins faster, and systemd reloads faster.
-readonly UNUSED_UNITS=('initrd*' '*cryptsetup*' '*integritysetup*' '*veritysetup*' '*binfmt*' '*getty*' '*udev*'
-  'modprobe@*' 'kmod-*' 'dev-hugepages.*' 'sys-kernel-*' '*machines.*' 'rescue.*' 'rc-local.*'
-  systemd-{ask-password,firstboot,fsck,hibernate,hwdb,initctl,journal-catalog,logind,modules-load,pcr,pstore}'*'
-  systemd-{random-seed,repart,sysext,sysusers,tmpfiles-clean,tpm2,update-utmp}'*' ldconfig.service)
-# systemd would run these generators at each boot and reload. They find nothing to do on a node.
-readonly MASKED_GENERATORS=(cryptsetup debug getty gpt-auto hibernate-resume import integritysetup rc-local run ssh
-  system-update sysv tpm2 veritysetup)
-
-# For sshd. Its default key exchange took a twentieth of the processor time of all tests.
-readonly KEY_EXCHANGE='KexAlgorithms curve25519-sha256'
+#   vda.img vdb.img vdc.img   the disks
+#   disk root                 mount points for the root disk and the overlay, which only the node sees
+#   lower prepared            the path of its system, and whether its creation is complete
+#   addresses                 the commands for `ip` that set its addresses when it boots
+#   pid console.log           the PID of its keeper, and its console output
 
 node_dir() { printf '%s/nodes/%s' "$LAB_DIR" "$1"; }
 node_machine() { printf '%s-%s' "$LAB_NAME" "$1"; }
 
 # After this, 'lab down' removes the node even if its creation fails.
 node_record() {
-  mkdir -p "$(node_dir "$1")"
-  printf '%s\n' "$2" >"$(node_dir "$1")/bare"
+  local node=$1 system=$2
+  mkdir -p "$(node_dir "$node")"
+  printf '%s\n' "$system" >"$(node_dir "$node")/lower"
 }
 
 node_up() {
   local node=$1 dir
   dir=$(node_dir "$node")
   if [[ ! -e $dir/prepared ]]; then
-    root_create "$dir"
-    root_mount "$dir"
     disks_create "$dir"
-    node_identity "$node" "$dir/root"
-    node_forget "$dir/root"
-    node_brick_mount "$dir/root"
-    node_limit_memory "$dir/root"
-    node_hide_load "$dir/root"
-    node_units "$dir/root"
-    node_limit_corosync "$dir/root"
-    [[ $(<"$dir/bare") == no ]] || node_purge_packages "$dir/root" >>"$dir/console.log" 2>&1
+    unshare --mount "$LAB_HOME/lab" setup "$node"
     touch "$dir/prepared"
   fi
-  root_mount "$dir"
   node_network "$node"
   node_boot "$node"
-}
-
-# bricklayer sizes the cache of a database by the node's memory, and PostgreSQL takes long to set up a large cache.
-node_limit_memory() {
-  local root=$1
-  awk -v most="$((LAB_MEMORY_MIB * 1024))" '$1 ~ /^Mem/ && $2 > most { $2 = most } 1' /proc/meminfo >"$root/etc/meminfo"
-  node_mount_at_boot "$root" proc-meminfo.mount What=/etc/meminfo Where=/proc/meminfo Options=bind
-}
-
-# Under high load, Pacemaker runs one action at a time. That must not depend on other labs and builds on this machine.
-node_hide_load() {
-  local root=$1
-  printf '0.00 0.00 0.00 1/1 1\n' >"$root/etc/loadavg"
-  node_mount_at_boot "$root" proc-loadavg.mount What=/etc/loadavg Where=/proc/loadavg Options=bind
-}
-
-# Gives the node its host name, host keys and machine ID.
-node_identity() {
-  local node=$1 root=$2
-  rm -f "$root/etc/machine-id" "$root"/etc/ssh/ssh_host_*
-  : >"$root/etc/machine-id"
-  install -m 600 "$LAB_DIR/ssh/host_$node" "$root/etc/ssh/ssh_host_ed25519_key"
-  install -m 644 "$LAB_DIR/ssh/host_$node.pub" "$root/etc/ssh/ssh_host_ed25519_key.pub"
-  printf '%s\n' "$KEY_EXCHANGE" >"$root/etc/ssh/sshd_config.d/lab.conf"
-  install -d -m 700 "$root/root/.ssh"
-  install -m 600 "$LAB_DIR/ssh/id_ed25519.pub" "$root/root/.ssh/authorized_keys"
-  install -m 644 "$LAB_DIR/hosts" "$root/etc/hosts"
-  printf '%s\n' "$node" >"$root/etc/hostname"
-  : >"$root/etc/fstab"
-}
-
-# Uses a mount unit, because systemd ignores devices in fstab inside a container.
-node_brick_mount() {
-  local root=$1
-  mkdir -p "$root/glvol00"
-  node_mount_at_boot "$root" glvol00.mount What=/dev/vdb Where=/glvol00 Type=xfs
-}
-
-# Writes and enables a mount unit. The remaining arguments are the lines of its section [Mount].
-node_mount_at_boot() {
-  local root=$1 unit=$2
-  printf '%s\n' '[Mount]' "${@:3}" '' '[Install]' WantedBy=local-fs.target >"$root/etc/systemd/system/$unit"
-  systemctl --root="$root" --quiet enable "$unit" 2>/dev/null
-}
-
-# Removes this machine's state. A copied /var/lib/glusterd would give every node the same UUID; its groups and hooks are
-# part of the package and stay.
-node_forget() {
-  local root=$1
-  find "$root/var/log" -type f -delete
-  mkdir -p "$root/var/log/journal"
-  [[ ! -d $root/var/lib/glusterd ]] ||
-    find "$root/var/lib/glusterd" -mindepth 1 -maxdepth 1 ! -name groups ! -name hooks \
-      -exec rm -rf {} +
-  rm -rf "$root/etc/corosync/corosync.conf" "$root/etc/corosync/authkey" \
-    "$root/etc/corosync/qdevice" "$root"/var/lib/corosync/* "$root/etc/pacemaker/authkey" "$root/etc/cluster" \
-    "$root/etc/postgresql/"* "$root/usr/sbin/policy-rc.d" "$root/.dockerenv" "$root/etc/apt/auth.conf" \
-    "$root"/etc/apt/auth.conf.d/*
-  # Keep the directories, which belong to Pacemaker's own user.
-  [[ ! -d $root/var/lib/pacemaker ]] || find "$root/var/lib/pacemaker" -type f -delete
-  # On other systems, geo-replication is a separate package. With it, each start of glusterd runs a dozen Python
-  # programs, which took a third of the lab's processor time.
-  rm -f "$root"/usr/lib/*/glusterfs/gsyncd
-  # With this file, each change of a package rebuilds the index of all manual pages.
-  rm -f "$root/var/lib/man-db/auto-update"
-  # This file is read at every SSH login. This machine's values have no meaning on a node.
-  : >"$root/etc/environment"
-  : >"$root/etc/resolv.conf"
-}
-
-node_units() {
-  local root=$1 unit generator
-  # `systemctl disable` would start several programs for each unit that also has an init script.
-  for unit in "${STOPPED_UNITS[@]}"; do
-    SYSTEMCTL_SKIP_SYSV=1 systemctl --root="$root" --quiet disable "$unit.service" 2>/dev/null || true
-  done
-  systemctl --root="$root" --quiet mask "${MASKED_UNITS[@]}" 2>/dev/null
-  node_remove_unused_units "$root"
-  node_keep_postgresql_loaded "$root"
-  sed -i '/pam_systemd\|pam_motd/d' "$root/etc/pam.d/"{common-session,runuser-l,sshd}
-  mkdir -p "$root/etc/systemd/system-generators"
-  for generator in "${MASKED_GENERATORS[@]}"; do
-    : >"$root/etc/systemd/system-generators/systemd-$generator-generator"
-  done
-  SYSTEMCTL_SKIP_SYSV=1 systemctl --root="$root" --quiet enable ssh.service 2>/dev/null
-  systemctl --root="$root" --quiet set-default multi-user.target 2>/dev/null
-}
-
-# Unlike a masked unit, a removed unit is not loaded at all.
-node_remove_unused_units() {
-  local root=$1 pattern names=(-false)
-  for pattern in "${UNUSED_UNITS[@]}"; do names+=(-o -name "$pattern"); done
-  find "$root"/{etc,usr/lib}/systemd/system ! -type d \( "${names[@]}" \) -delete
-}
-
-# systemd unloads a stopped unit that no other unit refers to. It would then load this one for each observation, which
-# takes a fifth of the time of `systemctl show`. The reference does not start it.
-node_keep_postgresql_loaded() {
-  printf '%s\n' '[Unit]' 'After=postgresql.service' |
-    install -D -m 644 /dev/stdin "$1/etc/systemd/system/multi-user.target.d/lab.conf"
-}
-
-# With real-time priority, Corosync spins on locks and stops all other nodes on its processor. Without it, Corosync uses
-# the highest normal priority. Locking its memory would fill pages that it never uses. It fills 70 MB when it starts,
-# which is faster with huge pages.
-#
-# Each client of Corosync or Pacemaker gets new buffers in /dev/shm. With huge pages, a connection costs these daemons
-# a third less. The minus sign ignores a kernel without them.
-node_limit_corosync() {
-  install -D -m 644 /dev/stdin "$1/etc/systemd/system/corosync.service.d/lab.conf" <<UNIT
-[Service]
-RestrictRealtime=yes
-SystemCallFilter=~mlockall:EPERM
-Environment=GLIBC_TUNABLES=glibc.malloc.hugetlb=1
-ExecStartPre=-mount -o remount,huge=within_size /dev/shm
-UNIT
-}
-
-node_purge_packages() {
-  local root=$1 names
-  mapfile -t names < <(bare_packages)
-  ((${#names[@]})) || return 0
-  systemd-nspawn --quiet --directory="$root" --register=no --keep-unit --settings=no --pipe \
-    env DEBIAN_FRONTEND=noninteractive dpkg --purge --force-depends "${names[@]}"
-  rm -rf "$root/var/lib/glusterd" "$root/var/log/glusterfs" "$root/etc/postgresql" \
-    "$root/etc/postgresql-common" "$root/etc/corosync"
 }
 
 node_is_running() {
@@ -212,6 +57,7 @@ node_boot() {
   exec 8>"$dir/lock" # a fence device and a user may boot it at the same time
   flock 8
   node_is_running "$node" && return
+  disks_await_unmount "$dir"
   node_link "$node" up
   node_start "$node" "$dir"
   until node_answers "$node"; do
@@ -223,11 +69,22 @@ node_boot() {
   say "$node is up after $(((${EPOCHREALTIME/./} - started) / 100000))00 ms"
 }
 
+# Returns when the power is on. The node continues to boot even if the caller ends.
+node_boot_later() {
+  local _
+  setsid --fork "$LAB_HOME/lab" boot "$1" </dev/null >>"$(node_dir "$1")/console.log" 2>&1
+  for _ in {1..50}; do
+    node_is_running "$1" && return
+    sleep 0.1
+  done
+  return 1
+}
+
 # systemd-nspawn exits with 133 if the node wants to reboot. The network interfaces still exist then, and would keep a
 # floating address that the node had, so their addresses are reset.
 # shellcheck disable=SC2016 # expanded by the keeper
 readonly KEEPER='ns=$1 addresses=$2 && shift 2
-  while systemd-nspawn "$@"; status=$?; ip -n "$ns" -batch "$addresses"; ((status == 133)); do :; done
+  while "$@"; status=$?; ip -n "$ns" -batch "$addresses"; ((status == 133)); do :; done
   exit "$status"'
 
 # A separate control group separates the services of the nodes and lists all processes of the node.
@@ -243,8 +100,8 @@ node_start() {
     done
     printf '%d\n' "$BASHPID" >"$dir/pid"
     exec setsid bash -c "$KEEPER" "$(node_machine "$node")" \
-      "$(node_ns "$node")" "$dir/addresses" --quiet --directory="$dir/root" --boot \
-      --machine="$(node_machine "$node")" --hostname="$node" \
+      "$(node_ns "$node")" "$dir/addresses" unshare --mount --propagation slave "$LAB_HOME/lab" spawn "$node" \
+      --quiet --directory="$dir/root" --boot --machine="$(node_machine "$node")" --hostname="$node" \
       --register=no --keep-unit --settings=no --link-journal=no --resolv-conf=off --timezone=off \
       --network-namespace-path="/run/netns/$(node_ns "$node")" --capability=all \
       --bind=/dev/fuse --bind="$brick:/dev/vdb" --bind="$spare:/dev/vdc" --console=pipe
@@ -253,6 +110,13 @@ node_start() {
     kill -0 $! 2>/dev/null || die "$node did not start; see $dir/console.log"
     sleep 0.02
   done
+}
+
+# The keeper runs this in a private mount namespace. The arguments after the node are those of systemd-nspawn.
+lab_spawn() {
+  root_disk_mount "$(node_dir "$1")"
+  root_mount "$(node_dir "$1")"
+  exec systemd-nspawn "${@:2}"
 }
 
 # Closes all inherited files, so that a lock that a caller holds during a lab command is released when the command ends,
@@ -291,11 +155,12 @@ node_in() {
     PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@"
 }
 
-# Disconnects the cables first, so that no process can close its connections.
+# Disconnects the cables first, so that no process can close its connections or report the errors of its disks.
 node_cut() {
   local node=$1
   node_is_running "$node" || return 0
   node_link "$node" down
+  disks_lose_unsynced "$(node_dir "$node")"
   node_kill "$node"
 }
 
@@ -321,5 +186,5 @@ node_remove() {
     end_processes "$(find "$group" -name cgroup.procs -exec cat {} + 2>/dev/null)" || return 1
     find "$group" -depth -type d -exec rmdir {} +
   done
-  node_network_remove "$node" && root_unmount "$dir" && disks_detach "$dir"
+  node_network_remove "$node" && disks_detach "$dir"
 }

@@ -2,9 +2,12 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
-use crate::lab::harness::Lab;
+use crate::lab::harness::{Lab, Release};
 
+/// How long the first run may take, which installs `GlusterFS`.
+const INSTALL_TIME: Duration = Duration::from_secs(300);
 /// The spec that the packaged systemd unit applies. It names no SSH files, so root's key and `known_hosts` are used.
 const SPEC: &str = "\
 apiVersion: bricklayer/v1
@@ -47,7 +50,8 @@ fn both_packages_hold_the_same_files_with_the_same_permissions() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn the_unit_of_the_installed_package_applies_the_specs_in_etc_bricklayer() {
-    let lab = Lab::up_bare(&["node01"]);
+    let lab = Lab::up_bare(Release::Bookworm, &["node01"]);
+    lab.add_host_names();
     lab.copy("node01", &package("deb"), "/root/");
     for file in ["id_ed25519", "known_hosts"] {
         lab.copy("node01", &lab.ssh_dir().join(file), "/root/.ssh/");
@@ -59,7 +63,7 @@ fn the_unit_of_the_installed_package_applies_the_specs_in_etc_bricklayer() {
 
     lab.sh("node01", &format!("cat >/etc/bricklayer/packaged.yaml <<'SPEC'\n{SPEC}SPEC"));
     lab.sh("node01", "systemctl enable --now bricklayer");
-    lab.wait_until("node01", "journalctl -q -o cat -u bricklayer | grep 'up to date'");
+    lab.wait_until_within(INSTALL_TIME, "node01", "journalctl -q -o cat -u bricklayer | grep 'up to date'");
     assert!(lab.gluster("volume info alone").contains("Status: Started"));
 
     // A shard watches its own folder. It may overlap with another one.

@@ -1,13 +1,14 @@
 //! Tests the installation of `GlusterFS`: its services must not start before bricklayer starts them.
 
-use crate::lab::harness::Lab;
+use crate::lab::harness::{Lab, Release};
 
 const ONE_VOLUME: &str = "volumes:\n  alone: {bricks: [node01:/glvol00/alone]}\n";
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn missing_packages_are_installed_without_starting_their_services() {
-    let lab = Lab::up_bare(&["node01"]);
+    let lab = Lab::up_bare(Release::Bookworm, &["node01"]);
+    lab.add_host_names();
     lab.sh("node01", "! command -v glusterd");
     let spec = lab.spec(&["node01"], ONE_VOLUME);
     let plan = lab.plan(&spec);

@@ -3,11 +3,13 @@
 mod add_bricks;
 mod adopt;
 mod bench;
+mod blackout;
 mod brick_devices;
 mod bricklayer_package;
 mod concurrent_applies;
 mod drift;
 mod etc_hosts;
+mod fence_ipmilan;
 mod first_apply;
 pub mod form_and_reconfigure_cluster;
 mod install_glusterfs;

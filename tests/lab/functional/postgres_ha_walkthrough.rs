@@ -1,5 +1,5 @@
 //! Tests `specs/postgres-ha.yaml` with the steps of the 2011 how-to article that it reproduces. A database is deployed
-//! on empty nodes, fails over when its node is lost, and is moved back.
+//! on bare nodes, fails over when its node is lost, and is moved back.
 
 use crate::lab::harness::{Client, Lab, Phases, Release, now};
 
@@ -10,20 +10,21 @@ const SERVICE: &str = "service01";
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn the_article_works_from_empty_nodes_to_relocating_the_service_back() {
-    follow_the_article(&Lab::up(&NODES));
+fn the_article_works_from_bare_nodes_to_relocating_the_service_back() {
+    follow_the_article(&Lab::up_bare(Release::Bookworm, &NODES));
 }
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn the_article_works_on_debian_13() {
-    let lab = Lab::up_with(Release::Trixie, &NODES);
+    let lab = Lab::up_bare(Release::Trixie, &NODES);
     follow_the_article(&lab);
     lab.assert_no_deprecation_warnings();
 }
 
 fn follow_the_article(lab: &Lab) {
     let spec = lab.spec_from("postgres-ha.yaml", &[]);
+    lab.add_host_names();
     // The spec refers to a key that must already exist on the nodes.
     for node in NODES {
         lab.place_fence_key(node);
@@ -42,6 +43,7 @@ fn follow_the_article(lab: &Lab) {
     }
     assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
     assert!(lab.is_mounted("node01", "data00", "/gldata00"), "the service's volume is not mounted");
+    lab.assert_all_resources_run();
     // su - postgres -c "psql -l"
     assert_eq!(lab.databases(VIP), ["postgres", "template0", "template1"]);
     assert_eq!(lab.plan(&spec).code, 0);

@@ -105,6 +105,11 @@ fn insert_one(log: &mut Log, ask: &mut ChildStdin, answers: &mut BufReader<Child
 }
 
 impl Log {
+    /// How often the client connected, or tried to.
+    pub fn sessions(&self) -> u64 {
+        self.sessions
+    }
+
     #[track_caller]
     pub fn longest_outage(&self) -> Outage {
         self.outages().max_by_key(|outage| outage.duration).expect("rows were acknowledged")

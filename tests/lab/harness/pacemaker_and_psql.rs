@@ -2,6 +2,7 @@
 //! on what bricklayer reports.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::run_and_assert_output::run_command;
@@ -13,8 +14,8 @@ const FAILS_OVER_WITHIN: Duration = Duration::from_secs(120);
 const FENCED_WITHIN: Duration = Duration::from_secs(180);
 
 impl Lab {
-    /// Writes one of the repository's specs with the lab's SSH settings and with `edits` applied, and copies the fence
-    /// device's key next to it.
+    /// Writes a spec from `specs/`, or from an absolute path, with the lab's SSH settings and with `edits` applied.
+    /// Copies the fence device's key next to it.
     #[track_caller]
     pub fn spec_from(&self, file: &str, edits: &[(&str, &str)]) -> String {
         std::fs::copy(self.ssh_dir().join("fence_key"), self.path("fence_virsh_key"))
@@ -24,8 +25,8 @@ impl Lab {
 
     #[track_caller]
     pub(super) fn edited_spec(&self, file: &str, edits: &[(&str, &str)]) -> String {
-        let path = format!("{}/specs/{file}", env!("CARGO_MANIFEST_DIR"));
-        let mut text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"));
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("specs").join(file);
+        let mut text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         let way = self.ssh_login("known_hosts");
         for (from, to) in [("transport: {ssh: {user: root}}", format!("transport: {{ssh: {way}}}").as_str())]
             .into_iter()
@@ -42,7 +43,7 @@ impl Lab {
     #[track_caller]
     pub fn place_fence_key(&self, node: &str) {
         self.sh(node, "install -d -m 700 /etc/cluster");
-        let place = "umask 077; cat >/etc/cluster/fence_virsh_key";
+        let place = "umask 077; cat >/etc/cluster/fence_virsh_key && sync /etc/cluster/fence_virsh_key";
         let mut lab = self.command(SCRIPT);
         let key = std::fs::File::open(self.ssh_dir().join("fence_key")).expect("the lab made a fence key");
         run_command(lab.args(["in", node, "sh", "-c", place]).stdin(key), &format!("lab in {node}: {place}")).exits(0);
@@ -86,6 +87,13 @@ impl Lab {
             pause_before_next_check(start);
         }
         report(&format!("{service} runs on {node} after {:.1?}", start.elapsed()));
+    }
+
+    /// Asserts that Pacemaker runs every resource, including the agents on each node. An agent that lacks a program is
+    /// only stopped, without a failure.
+    #[track_caller]
+    pub fn assert_all_resources_run(&self) {
+        self.wait_until(&self.nodes[0], "crm_mon -1 --inactive >/run/status && ! grep -E 'Stopped|FAILED' /run/status");
     }
 
     /// Waits until a node has booted.

@@ -6,3 +6,4 @@ mod ping_timeout_data_loss;
 mod power_cuts;
 mod replace_node;
 mod slow_failover_cases;
+mod upgrade;

@@ -1,0 +1,55 @@
+//! Tests a power cut of both nodes, after which only synced data is left.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use crate::lab::harness::{Client, Lab};
+use crate::lab::timing::failover::{SERVICE, VIP, deploy_on};
+
+/// Shorter than the 30 s after which the kernel writes changed files by itself.
+const LOAD_TIME: Duration = Duration::from_secs(12);
+
+/// Cuts the power of both nodes under load, boots them, and returns how many acknowledged rows are missing. bricklayer
+/// does not run after the cut.
+fn rows_lost_in_blackout(lab: &Lab) -> usize {
+    let client = Client::start(lab, VIP);
+    // The table must survive in any case, or its rows cannot be counted.
+    lab.psql(VIP, "CHECKPOINT");
+    for node in ["node01", "node02"] {
+        lab.sh(node, "sync --file-system /glvol00");
+    }
+    sleep(LOAD_TIME);
+    lab.run(&["cut", "node01", "node02"]).exits(0);
+    let log = client.stop();
+    lab.run(&["boot", "node01", "node02"]).exits(0);
+    lab.wait_for_service_on("node01", SERVICE);
+    log.lost_rows(lab, VIP).len()
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_power_cut_of_both_nodes_loses_rows_only_without_fsync() {
+    let (lab, _) = deploy_on(Lab::up_with_database(), &[]);
+    assert_eq!(rows_lost_in_blackout(&lab), 0);
+
+    // A spec cannot set this value: `validate` rejects it.
+    lab.psql(VIP, "ALTER SYSTEM SET fsync = off");
+    lab.psql(VIP, "SELECT pg_reload_conf()");
+    let lost = rows_lost_in_blackout(&lab);
+    assert!(lost > 0, "no row was lost, so no test would detect a missing fsync");
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_power_cut_keeps_only_the_files_that_were_synced() {
+    let lab = Lab::up(&["node01"]);
+    lab.sh("node01", "mkfs.ext4 -q /dev/vdc && mount /dev/vdc /mnt");
+    let in_each_folder =
+        |command| lab.sh("node01", &format!("for at in /glvol00 /var/lib /etc /mnt; do {command}; done"));
+    in_each_folder("echo synced >$at/file && sync --file-system $at/file");
+    in_each_folder("echo unsynced >>$at/file");
+    lab.run(&["cut", "node01"]).exits(0);
+    lab.run(&["boot", "node01"]).exits(0);
+    lab.sh("node01", "mount /dev/vdc /mnt");
+    assert_eq!(in_each_folder("cat $at/file"), "synced\n".repeat(4));
+}

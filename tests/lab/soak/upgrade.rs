@@ -1,0 +1,51 @@
+//! Tests that this version takes over a cluster that a release has deployed, under load and without a restart.
+//! `tests/soak/upgrade` builds the release and runs this.
+
+use std::path::PathBuf;
+use std::thread::sleep;
+
+use crate::lab::harness::{Client, Lab, Release, TUNED_SPEC};
+use crate::lab::timing::failover::{
+    NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load,
+};
+
+/// Prints the process IDs of the daemons, of the service's mount, and of the database's main process.
+const PROCESSES: &str = "\
+for name in glusterd glusterfsd corosync pacemakerd; do echo $name $(pgrep -x $name); done
+echo mount $(pgrep -f '^/usr/sbin/glusterfs .* /gldata00$')
+echo postgres $(pgrep --oldest -x postgres)";
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_cluster_of_a_release_is_taken_over_under_load_without_a_restart() {
+    let release = PathBuf::from(std::env::var("BRICKLAYER_RELEASE").expect("`tests/soak/upgrade` sets it"));
+    let in_release = |path: &str| release.join(path).display().to_string();
+    let lab = Lab::up_bare(Release::Bookworm, &NODES);
+    lab.add_host_names();
+    for node in NODES {
+        // The releases rely on these packages, which Debian's installer adds.
+        lab.sh(node, "apt-get -qq update && apt-get -qq -y install --no-install-recommends iproute2 kmod");
+    }
+    let spec = lab.spec_from(&in_release(&format!("specs/{TUNED_SPEC}")), &[]);
+    lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
+    lab.wait_for_service_on("node01", SERVICE);
+
+    let processes = || NODES.map(|node| lab.sh(node, PROCESSES));
+    let before = processes();
+    assert!(before[0].lines().all(|line| line.contains(' ')), "a process was not found: {before:?}");
+    let client = Client::start(&lab, VIP);
+    sleep(STEADY_TIME);
+    assert_eq!(lab.plan(&spec).risky(), [""; 0]);
+    lab.apply(&spec).exits(0);
+    lab.assert_all_resources_run();
+    sleep(STEADY_TIME);
+    let log = client.stop();
+    log.assert_no_rows_lost(&lab, VIP);
+    assert_eq!(log.sessions(), 1, "the client had to connect again");
+    assert_eq!(processes(), before);
+    assert_eq!(lab.plan(&spec).code, 0);
+
+    cut_power_under_load(&lab, "node01", "12 s", |_| lab.wait_for_service_on("node02", SERVICE));
+    lab.wait_until_booted("node01");
+    apply_and_assert_recovered(&lab, &spec);
+}

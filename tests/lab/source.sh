@@ -1,0 +1,37 @@
+# shellcheck shell=bash
+# Serves Debian's packages to bare nodes from the admin host, because nodes cannot reach a mirror.
+
+readonly SOURCE_PORT=3142
+# The source has these in addition to the packages of a prepared node.
+readonly HELPER_PACKAGES=(e2fsprogs ipmitool snmp)
+
+source_dir() { printf '%s/%s-packages' "$SYSTEMS" "$(release)"; }
+source_url() { printf 'http://%s.1:%d/%s-packages' "${SUBNET[management]}" "$SOURCE_PORT" "$(release)"; }
+
+# Downloads packages with all that they need on a system. apt runs in a temporary overlay, so the system stays bare.
+# shellcheck disable=SC2016 # expanded by the inner shell
+readonly DOWNLOAD='system=$1 archives=$2 && shift 2
+  mount -t tmpfs scratch /mnt && mkdir /mnt/upper /mnt/work /mnt/root
+  mount -t overlay -o "lowerdir=$system,upperdir=/mnt/upper,workdir=/mnt/work" system /mnt/root
+  mount --bind "$archives" /mnt/root/var/cache/apt/archives
+  chroot /mnt/root apt-get -qq update
+  chroot /mnt/root apt-get -qq -y install --download-only --no-install-recommends "$@"'
+
+source_fill() {
+  local dir names
+  dir=$(source_dir)
+  mapfile -t names < <(cluster_packages)
+  names+=("${HELPER_PACKAGES[@]}")
+  [[ $(cat "$dir/names" 2>/dev/null) != "${names[*]}" ]] || return 0
+  say "downloading the packages for bare nodes to $dir"
+  rm -rf --one-file-system "$dir"
+  mkdir -p "$dir"
+  unshare --mount sh -ec "$DOWNLOAD" sh "$(bare_system)" "$dir" "${names[@]}" >&2
+  (cd "$dir" && dpkg-scanpackages . >Packages 2>/dev/null)
+  printf '%s\n' "${names[*]}" >"$dir/names"
+}
+
+source_start() {
+  admin_listens "$SOURCE_PORT" ||
+    admin_daemon "$LAB_DIR/source.log" "$SOURCE_PORT" /usr/bin/python3 -m http.server --directory "$SYSTEMS" "$SOURCE_PORT"
+}
