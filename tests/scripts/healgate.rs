@@ -55,10 +55,10 @@ impl Drop for SandboxPair {
 }
 
 impl SandboxPair {
-    fn new() -> Option<Self> {
+    fn new() -> Self {
         let shared = tempfile::tempdir().unwrap();
         let node = |name: &str| {
-            let mut sandbox = Sandbox::with_mounts(&[("run", "/run")])?;
+            let mut sandbox = Sandbox::new();
             let attributes = shared.path().to_str().unwrap();
             sandbox.fake_program("attrd_updater", &ATTRIBUTES.replace("ATTRIBUTES", attributes));
             sandbox.fake_program("crm_attribute", "");
@@ -79,22 +79,22 @@ impl SandboxPair {
             let index = shared.path().join(name).join(".glusterfs/indices/xattrop");
             fs::create_dir_all(&index).unwrap();
             fs::write(index.join("xattrop-base"), "").unwrap();
-            Some(sandbox)
+            sandbox
         };
-        let nodes = [node("node01")?, node("node02")?];
+        let nodes = ["node01", "node02"].map(node);
         let folder = shared.path().to_str().unwrap();
         let bricks = [start_brick(&nodes[0], "node01", folder), start_brick(&nodes[1], "node02", folder)];
-        Some(Self { shared, nodes, bricks })
+        Self { shared, nodes, bricks }
     }
 
     /// Two fake nodes whose `healgate` resource agents run and have exchanged the heal state of their replicas.
-    fn started() -> Option<Self> {
-        let cluster = Self::new()?;
+    fn started() -> Self {
+        let cluster = Self::new();
         for name in ["node01", "node02"] {
             assert_eq!(cluster.run_agent(name, "start"), SUCCESS);
         }
         cluster.run_monitors(2);
-        Some(cluster)
+        cluster
     }
 
     fn node(&self, name: &str) -> &Sandbox {
@@ -207,13 +207,14 @@ fn start_brick(sandbox: &Sandbox, name: &str, folder: &str) -> Child {
 struct MountProcess(Child);
 
 impl MountProcess {
+    /// Starts a client that appears to belong to root.
     fn new(sandbox: &Sandbox) -> Self {
-        Self::of_user(0, &link_program(sandbox, "glusterfs", "/bin/sh"))
+        sandbox.fake_root_ownership();
+        Self::start(&mut Command::new(link_program(sandbox, "glusterfs", "/bin/sh")))
     }
 
-    fn of_user(user: u32, program: &str) -> Self {
-        let mut command = Command::new(program);
-        Self(command.args(["-c", "read line", "/gldata00"]).uid(user).stdin(Stdio::piped()).spawn().unwrap())
+    fn start(program: &mut Command) -> Self {
+        Self(program.args(["-c", "read line", "/gldata00"]).stdin(Stdio::piped()).spawn().unwrap())
     }
 }
 
@@ -257,7 +258,7 @@ fn the_agent_describes_and_validates_its_parameters() {
 
 #[test]
 fn stopping_the_agent_does_not_change_the_gate() {
-    let Some(cluster) = SandboxPair::new() else { return };
+    let cluster = SandboxPair::new();
     assert_eq!(cluster.run_agent("node01", "monitor"), STOPPED);
     for name in ["node01", "node02"] {
         for _ in 0..2 {
@@ -275,7 +276,7 @@ fn stopping_the_agent_does_not_change_the_gate() {
 
 #[test]
 fn a_gate_opens_only_after_a_recent_report_from_the_other_node() {
-    let Some(cluster) = SandboxPair::new() else { return };
+    let cluster = SandboxPair::new();
     // This report may come from an agent that stopped long ago.
     fs::write(cluster.shared.path().join("healview-data00-node01@node02"), "0@1.00").unwrap();
     assert_eq!(cluster.run_agent("node01", "start"), SUCCESS);
@@ -287,7 +288,7 @@ fn a_gate_opens_only_after_a_recent_report_from_the_other_node() {
 
 #[test]
 fn the_up_to_date_node_closes_the_gate_of_a_stale_replica_until_it_has_healed() {
-    let Some(cluster) = SandboxPair::started() else { return };
+    let cluster = SandboxPair::started();
     cluster.add_pending_heals("node02", 3);
     // node02 closes the gate of node01 even if the agent there does not run.
     assert_eq!(cluster.run_agent("node02", "monitor"), SUCCESS);
@@ -308,7 +309,7 @@ fn the_up_to_date_node_closes_the_gate_of_a_stale_replica_until_it_has_healed() 
 
 #[test]
 fn missing_reports_change_no_gate_and_the_gate_of_the_active_node_stays_open() {
-    let Some(cluster) = SandboxPair::started() else { return };
+    let cluster = SandboxPair::started();
     // node02 is lost, and its attributes with it.
     for file in ["healview-data00-node01@node02", "healgate-data00@node02"] {
         fs::remove_file(cluster.shared.path().join(file)).unwrap();
@@ -332,7 +333,7 @@ fn missing_reports_change_no_gate_and_the_gate_of_the_active_node_stays_open() {
 #[test]
 fn in_a_split_brain_the_active_replica_stays_open_unless_it_was_stale_before() {
     for split_brain in [true, false] {
-        let Some(cluster) = SandboxPair::started() else { return };
+        let cluster = SandboxPair::started();
         cluster.mount("node02");
         cluster.run_monitors(1);
         if split_brain {
@@ -355,7 +356,7 @@ fn in_a_split_brain_the_active_replica_stays_open_unless_it_was_stale_before() {
 fn a_gate_closes_when_its_brick_stops_responding_and_before_the_client_writes_without_it() {
     const RESPONSIVE: &str = "rtt:0.1/0.1 lastack:20";
     const UNRESPONSIVE: &str = "backoff:2 rtt:0.1/0.1 lastack:2000 unacked:1";
-    let Some(mut cluster) = SandboxPair::started() else { return };
+    let mut cluster = SandboxPair::started();
     let client = MountProcess::new(cluster.node("node01"));
     let (mount_pid, other) = (client.0.id(), std::process::id());
     let gates_after = |cluster: &SandboxPair, connections: &[(u32, &str)]| {
@@ -392,14 +393,15 @@ fn a_gate_closes_when_its_brick_stops_responding_and_before_the_client_writes_wi
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_process_of_another_user_cannot_hide_an_unresponsive_brick() {
-    let Some(cluster) = SandboxPair::started() else { return };
+    let cluster = SandboxPair::started();
     let sandbox = cluster.node("node01");
-    let client = MountProcess::new(sandbox);
+    let program = link_program(sandbox, "glusterfs", "/bin/sh");
     for folder in ["", "bin"] {
         fs::set_permissions(sandbox.path(folder), fs::Permissions::from_mode(0o755)).unwrap();
     }
-    let other = MountProcess::of_user(65534, &sandbox.path("bin/glusterfs"));
+    let [client, other] = [0, 65534].map(|user| MountProcess::start(Command::new(&program).uid(user)));
     cluster.mount("node01");
     let silent = "backoff:2 rtt:0.1/0.1 lastack:2000 unacked:1";
     cluster.set_connections("node01", &[(client.0.id(), silent), (other.0.id(), "rtt:0.1/0.1 lastack:20")]);
@@ -409,7 +411,7 @@ fn a_process_of_another_user_cannot_hide_an_unresponsive_brick() {
 
 #[test]
 fn a_probe_deletes_the_permanent_attribute_if_the_volume_is_no_longer_mounted() {
-    let Some(mut cluster) = SandboxPair::started() else { return };
+    let mut cluster = SandboxPair::started();
     cluster.mount("node01");
     cluster.run_monitors(1);
     let calls = |cluster: &SandboxPair, words: &str| cluster.node("node01").read("calls").matches(words).count();
@@ -431,7 +433,7 @@ fn a_probe_deletes_the_permanent_attribute_if_the_volume_is_no_longer_mounted() 
 
 #[test]
 fn ipv6_addresses_are_passed_to_ss_in_brackets() {
-    let Some(mut cluster) = SandboxPair::new() else { return };
+    let mut cluster = SandboxPair::new();
     let hosts = cluster.nodes[0].environment.iter_mut().find(|(name, _)| *name == "OCF_RESKEY_hosts").unwrap();
     hosts.1 = "node01=fd00::11 node02=fd00::12".to_owned();
     cluster.mount("node01");
@@ -441,7 +443,7 @@ fn ipv6_addresses_are_passed_to_ss_in_brackets() {
 
 #[test]
 fn a_gate_closes_if_the_brick_is_stopped_or_unreadable() {
-    let Some(mut cluster) = SandboxPair::started() else { return };
+    let mut cluster = SandboxPair::started();
     cluster.bricks[1].kill().unwrap();
     cluster.bricks[1].wait().unwrap();
     cluster.run_monitors(2);
@@ -454,7 +456,7 @@ fn a_gate_closes_if_the_brick_is_stopped_or_unreadable() {
 
 #[test]
 fn the_gate_of_an_unreplicated_brick_opens_without_reports_from_other_nodes() {
-    let Some(mut cluster) = SandboxPair::new() else { return };
+    let mut cluster = SandboxPair::new();
     let alone = format!("node01:{}/node01", cluster.shared.path().display());
     let sets = cluster.nodes[0].environment.iter_mut().find(|(name, _)| *name == "OCF_RESKEY_sets").unwrap();
     sets.1 = alone;
@@ -468,7 +470,7 @@ fn the_gate_of_an_unreplicated_brick_opens_without_reports_from_other_nodes() {
 
 #[test]
 fn after_fencing_connections_to_the_lost_node_are_closed_and_the_gate_opens() {
-    let Some(mut cluster) = SandboxPair::started() else { return };
+    let mut cluster = SandboxPair::started();
     cluster.lose_active_node();
     cluster.notify_stop("pre", "stop", "60000");
     assert_eq!(cluster.gates(), [None, Some("0".to_owned())], "node01 may continue to write until it is fenced");
@@ -482,7 +484,7 @@ fn after_fencing_connections_to_the_lost_node_are_closed_and_the_gate_opens() {
 
 #[test]
 fn a_monitor_that_runs_during_fencing_does_not_stop_the_service_that_starts_afterwards() {
-    let Some(mut cluster) = SandboxPair::started() else { return };
+    let mut cluster = SandboxPair::started();
     cluster.lose_active_node();
     cluster.notify_stop("pre", "stop", "60000");
     assert_eq!(cluster.run_agent("node02", "monitor"), SUCCESS);
@@ -549,7 +551,7 @@ fn without_notifications_short_monitors_open_the_gate_if_fencing_ends_before_the
 fn the_gate_stays_closed_after_fencing_if_the_time_of_the_loss_is_damaged() {
     const NO_DEADLINE: &str = "99999999999";
     for (note, gate) in [("1 1\n", "1"), ("", "0"), ("1x 1\n", "0"), ("1\n", "0"), ("1 x\n", "0")] {
-        let Some(mut cluster) = SandboxPair::started() else { return };
+        let mut cluster = SandboxPair::started();
         cluster.lose_active_node();
         cluster.notify_stop("pre", "stop", NO_DEADLINE);
         cluster.node("node02").write("run/bricklayer/healgate-data00.lost-node01", note);
@@ -560,7 +562,7 @@ fn the_gate_stays_closed_after_fencing_if_the_time_of_the_loss_is_damaged() {
 
 #[test]
 fn after_late_fencing_the_gate_stays_closed_until_the_fenced_node_reports_again() {
-    let Some(mut cluster) = SandboxPair::started() else { return };
+    let mut cluster = SandboxPair::started();
     cluster.lose_active_node();
     cluster.notify_stop("pre", "stop", "50");
     sleep(Duration::from_millis(60));
@@ -582,7 +584,7 @@ fn after_late_fencing_the_gate_stays_closed_until_the_fenced_node_reports_again(
 
 #[test]
 fn only_the_loss_of_a_node_that_may_run_the_service_closes_the_gate() {
-    let Some(mut cluster) = SandboxPair::started() else { return };
+    let mut cluster = SandboxPair::started();
     // The agent stops normally, and its node is still a member.
     cluster.node("node02").fake_program("crm_resource", "echo 'resource service01-mount is running on: node01 '");
     cluster.notify_stop("pre", "stop", "0");
@@ -600,7 +602,7 @@ fn only_the_loss_of_a_node_that_may_run_the_service_closes_the_gate() {
 
 #[test]
 fn a_service_on_a_stale_local_replica_stops_when_the_up_to_date_one_is_lost() {
-    let Some(cluster) = SandboxPair::started() else { return };
+    let cluster = SandboxPair::started();
     cluster.mount("node02");
     cluster.add_pending_heals("node01", 1);
     let client = MountProcess::new(cluster.node("node02"));
@@ -617,7 +619,7 @@ fn a_service_on_a_stale_local_replica_stops_when_the_up_to_date_one_is_lost() {
 
 #[test]
 fn a_brick_that_missed_writes_is_stale_after_its_process_returns() {
-    let Some(cluster) = SandboxPair::started() else { return };
+    let cluster = SandboxPair::started();
     cluster.mount("node02");
     let client = MountProcess::new(cluster.node("node02"));
     cluster.set_connections("node02", &[(client.0.id(), "rtt:0.1/0.1 lastack:20")]);

@@ -1,6 +1,7 @@
-//! Tests the scripts that run on the nodes with a real `sh`. Where a script changes system files, a temporary folder is
-//! mounted over them. That needs root; without it, the test prints that it was skipped.
+//! Tests the scripts that run on the nodes with a real `sh`, in a [`Sandbox`]. Programs of the cluster's packages have
+//! stand-ins. Tests that need the real program, or root, are ignored, and `tests/gate` runs them.
 
+mod disks;
 mod healgate;
 mod pg_ctl;
 mod postgresql;
@@ -32,17 +33,24 @@ fn names_in(path: &str) -> Vec<String> {
 }
 
 #[test]
-fn every_script_passes_shellcheck_and_parses_in_sh_and_bash() {
+fn every_script_parses_in_sh_and_bash() {
     for script in scripts::ALL {
         let sandbox = Sandbox::new();
         let file = sandbox.write(script.name, script.text);
         for shell in ["sh", "bash"] {
             assert!(Command::new(shell).args(["-n", &file]).status().unwrap().success(), "{shell} {}", script.name);
         }
-        match Command::new("shellcheck").args(["-s", "sh", &file]).output() {
-            Ok(checked) => assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stdout)),
-            Err(error) => eprintln!("skipped: shellcheck: {error}"),
-        }
+    }
+}
+
+#[test]
+#[ignore = "needs shellcheck"]
+fn every_script_passes_shellcheck() {
+    for script in scripts::ALL {
+        let sandbox = Sandbox::new();
+        let file = sandbox.write(script.name, script.text);
+        let checked = Command::new("shellcheck").args(["-s", "sh", &file]).output().expect("shellcheck is installed");
+        assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stdout));
     }
 }
 
@@ -72,13 +80,10 @@ fn write_file_sets_content_and_mode_and_leaves_no_temporary_file() {
 
 #[test]
 fn write_hosts_changes_only_its_own_block() {
-    let Some(sandbox) = Sandbox::with_mounts(&[("etc", "/etc")]) else { return };
+    let sandbox = Sandbox::with_folders(&["etc"]);
     let write = |text: &str| sandbox.status(scripts::WRITE_HOSTS, &["cluster01"], text);
     let (begin, end) = ("# bricklayer cluster01: begin", "# bricklayer cluster01: end");
 
-    // If several versions of awk are installed, `awk` is a link to `/etc/alternatives`, which the sandbox would hide.
-    fs::create_dir(sandbox.path("etc/alternatives")).unwrap();
-    symlink(fs::canonicalize("/usr/bin/awk").unwrap(), sandbox.path("etc/alternatives/awk")).unwrap();
     sandbox.write("etc/hosts", "127.0.0.1 localhost\n\n");
     fs::set_permissions(sandbox.path("etc/hosts"), fs::Permissions::from_mode(0o640)).unwrap();
     assert_eq!(write("10.0.0.1 node01\n10.0.0.2 node02\n"), 0);
@@ -96,7 +101,7 @@ fn write_hosts_changes_only_its_own_block() {
     assert_eq!(sandbox.read("etc/hosts"), changed);
     assert_eq!(write(""), 0);
     assert_eq!(sandbox.read("etc/hosts"), foreign.replace(&block, ""));
-    assert_eq!(names_in(&sandbox.path("etc")), ["alternatives", "hosts"]);
+    assert_eq!(names_in(&sandbox.path("etc")), ["hosts"]);
 
     for broken in
         [format!("{begin}\nx\n"), format!("x\n{end}\n"), format!("{block}{block}"), format!("{end}\n{begin}\n")]
@@ -109,7 +114,7 @@ fn write_hosts_changes_only_its_own_block() {
 
 #[test]
 fn a_lease_has_one_owner_until_it_is_released_or_expires() {
-    let Some(sandbox) = Sandbox::with_mounts(&[("run", "/run")]) else { return };
+    let sandbox = Sandbox::new();
     let lease = |args: &[&str]| sandbox.run(scripts::LEASE, args, "");
     assert!(lease(&["take", "a", "100"]).status.success());
     assert!(lease(&["take", "a", "100"]).status.success());
@@ -141,7 +146,7 @@ fn a_lease_has_one_owner_until_it_is_released_or_expires() {
 
 #[test]
 fn a_lease_is_not_taken_over_while_a_step_of_the_previous_run_is_active() {
-    let Some(sandbox) = Sandbox::with_mounts(&[("run", "/run")]) else { return };
+    let sandbox = Sandbox::new();
     let lease = |args: &[&str]| sandbox.run(scripts::LEASE, args, "");
     assert!(lease(&["take", "a", "100"]).status.success());
     sandbox.write("run/bricklayer/step", "install-packages\n");
@@ -162,7 +167,7 @@ fn a_lease_is_not_taken_over_while_a_step_of_the_previous_run_is_active() {
 
 #[test]
 fn lease_files_are_accessible_only_to_root() {
-    let Some(sandbox) = Sandbox::with_mounts(&[("run", "/run")]) else { return };
+    let sandbox = Sandbox::new();
     fs::create_dir_all(sandbox.path("run/bricklayer")).unwrap();
     // Earlier versions created the lock file with mode 0644.
     sandbox.write("run/bricklayer/lock", "");
@@ -175,47 +180,61 @@ fn lease_files_are_accessible_only_to_root() {
 
 #[test]
 fn query_node_reports_the_system_and_package_versions() {
-    let output = Sandbox::new().stdout(scripts::QUERY_NODE, &["no-such-package", "coreutils"]);
+    let sandbox = Sandbox::with_folders(&["etc"]);
+    // The script selects this machine's package manager by that file.
+    fs::copy("/etc/os-release", sandbox.path("etc/os-release")).unwrap();
+    let output = sandbox.stdout(scripts::QUERY_NODE, &["no-such-package", "coreutils"]);
     let keys: Vec<&str> = output.lines().map(|line| line.split('\t').next().unwrap()).collect();
     assert_eq!(keys, ["os", "family", "hostname", "clock", "uptime", "memory", "hold", "package", "package"]);
     let has_line = |line: &'static str| output.lines().any(|it| it.starts_with(line));
     assert!(has_line("package\tno-such-package\t-") && !has_line("package\tcoreutils\t-"), "{output}");
-    let sandbox = Sandbox::new();
     sandbox.fake_program("clustat", "");
     assert!(sandbox.stdout(scripts::QUERY_NODE, &[]).ends_with("\nrgmanager\tyes\n"));
 }
 
+const VOLUME_ID_ATTRIBUTE: &str = "trusted.glusterfs.volume-id";
+const VOLUME_ID_HEX: &str = "0x0123456789abcdef0123456789abcdef";
+const VOLUME_ID: &str = "01234567-89ab-cdef-0123-456789abcdef";
+
+#[test]
+#[ignore = "needs root and the package attr"]
+fn query_bricks_reads_the_volume_id_from_an_extended_attribute() {
+    let sandbox = Sandbox::with_folders(&["brick"]);
+    let brick = sandbox.path("brick");
+    let volume_id = || sandbox.stdout(scripts::QUERY_BRICKS, &[&brick]).split('\t').nth(4).unwrap().to_owned();
+    assert_eq!(volume_id(), "-");
+    let tagged = Command::new("setfattr").args(["-n", VOLUME_ID_ATTRIBUTE, "-v", VOLUME_ID_HEX, &brick]).status();
+    assert!(tagged.unwrap().success());
+    assert_eq!(volume_id(), VOLUME_ID);
+}
+
 #[test]
 fn query_bricks_reports_the_state_of_each_path() {
-    let Some(sandbox) = Sandbox::with_mounts(&[("run", "/run"), ("lib", "/var/lib")]) else { return };
+    let sandbox = Sandbox::with_folders(&["run/gluster/vols/data00", "var/lib/glusterd/vols/data00/bricks"]);
     let [absent, dir, file] = ["b/absent/brick", "b/dir", "b/file"].map(|name| sandbox.path(name));
     fs::create_dir_all(format!("{dir}/.glusterfs/indices/xattrop")).unwrap();
     sandbox.write("b/file", "");
     for entry in ["xattrop-1", "00000000-0000-0000-0000-000000000001", "2"] {
         sandbox.write(&format!("b/dir/.glusterfs/indices/xattrop/{entry}"), "");
     }
-    let id = "0x0123456789abcdef0123456789abcdef";
-    let tagged = Command::new("setfattr").args(["-n", "trusted.glusterfs.volume-id", "-v", id, &dir]).status();
-    let id = if tagged.is_ok_and(|status| status.success()) { "01234567-89ab-cdef-0123-456789abcdef" } else { "-" };
+    sandbox.fake_program("getfattr", &format!("printf '# file: {dir}\\n{VOLUME_ID_ATTRIBUTE}={VOLUME_ID_HEX}\\n\\n'"));
 
     // A process with the name of the real server, and the files in which glusterd records it. The first files belong to
     // another brick whose path has the same ending.
     symlink("/usr/bin/sleep", sandbox.path("bin/glusterfsd")).unwrap();
     let mut server = Command::new(sandbox.path("bin/glusterfsd")).arg("60").spawn().unwrap();
     let dashed = dir.replace('/', "-");
-    fs::create_dir_all(sandbox.path("run/gluster/vols/data00")).unwrap();
-    fs::create_dir_all(sandbox.path("lib/glusterd/vols/data00/bricks")).unwrap();
     sandbox.write(&format!("run/gluster/vols/data00/a-x{dashed}.pid"), "1\n");
-    sandbox.write(&format!("lib/glusterd/vols/data00/bricks/a:-x{dashed}"), "");
+    sandbox.write(&format!("var/lib/glusterd/vols/data00/bricks/a:-x{dashed}"), "");
     sandbox.write(&format!("run/gluster/vols/data00/node-01{dashed}.pid"), &format!("{}\n", server.id()));
-    sandbox.write(&format!("lib/glusterd/vols/data00/bricks/node-01:{dashed}"), "");
+    sandbox.write(&format!("var/lib/glusterd/vols/data00/bricks/node-01:{dashed}"), "");
 
     let output = sandbox.stdout(scripts::QUERY_BRICKS, &[&absent, &dir, &file]);
     let rows: Vec<Vec<&str>> = output.lines().map(|line| line.split('\t').collect()).collect();
     let pid = server.id().to_string();
     let fields = |row: &Vec<&str>| [row[0], row[1], row[4], row[5], row[6], row[9]].map(str::to_owned);
     assert_eq!(fields(&rows[0]), [&absent, "absent", "-", "-", "-", "-"]);
-    assert_eq!(fields(&rows[1]), [&dir, "dir", id, "2", &pid, "no"]);
+    assert_eq!(fields(&rows[1]), [&dir, "dir", VOLUME_ID, "2", &pid, "no"]);
     assert_eq!(fields(&rows[2]), [&file, "other", "-", "-", "-", "-"]);
     for row in &rows {
         assert!(Path::new(row[2]).is_dir() && ["root", "own"].contains(&row[3]));
@@ -224,55 +243,6 @@ fn query_bricks_reports_the_state_of_each_path() {
     server.kill().unwrap();
     server.wait().unwrap();
     assert!(sandbox.stdout(scripts::QUERY_BRICKS, &[&dir]).contains("\t2\t-\t"));
-}
-
-/// A loop device backed by a sparse file. It is detached when this is dropped.
-struct Disk(String);
-
-impl Disk {
-    fn new(sandbox: &Sandbox) -> Option<Self> {
-        let file = sandbox.path("disk");
-        fs::File::create(&file).unwrap().set_len(512 << 20).unwrap();
-        let made = Command::new("losetup").args(["--find", "--show", &file]).output();
-        match made {
-            Ok(output) if output.status.success() => {
-                Some(Self(String::from_utf8(output.stdout).unwrap().trim().to_owned()))
-            }
-            _ => {
-                eprintln!("skipped: loop devices need root");
-                None
-            }
-        }
-    }
-}
-
-impl Drop for Disk {
-    fn drop(&mut self) {
-        let _ = Command::new("losetup").args(["--detach", &self.0]).status();
-    }
-}
-
-#[test]
-fn format_device_refuses_a_device_that_is_not_blank() {
-    let sandbox = Sandbox::new();
-    assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &["/dev/no-such"]), "/dev/no-such\tabsent\t-\n");
-    assert_eq!(sandbox.status(scripts::FORMAT_DEVICE, &["/dev/null", "ext4"], ""), 3);
-    let Some(disk) = Disk::new(&sandbox) else { return };
-    let disk = disk.0.as_str();
-    assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &[disk]), format!("{disk}\tblank\t-\n"));
-    for kind in ["xfs", "ext4"] {
-        if sandbox.status(scripts::FORMAT_DEVICE, &[disk, kind], "") == 127 {
-            eprintln!("skipped: mkfs.{kind} is not installed");
-            continue;
-        }
-        assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &[disk]), format!("{disk}\t{kind}\t-\n"));
-        let again = sandbox.run(scripts::FORMAT_DEVICE, &[disk, kind], "");
-        assert!(again.status.code() == Some(3) && stderr(&again).contains(kind), "{again:?}");
-        assert!(Command::new("wipefs").args(["-q", "-a", disk]).status().unwrap().success());
-    }
-    assert!(Command::new("mkswap").args(["-q", disk]).status().unwrap().success());
-    assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &[disk]), format!("{disk}\tswap\t-\n"));
-    assert_eq!(sandbox.status(scripts::FORMAT_DEVICE, &[disk, "ext4"], ""), 3);
 }
 
 #[test]
@@ -306,21 +276,25 @@ fn make_brick_requires_the_mount_point_to_be_mounted() {
     assert_eq!(sandbox.status(scripts::MAKE_BRICK, &["/elsewhere", &path], ""), 1);
     assert!(!Path::new(&below).exists());
 
-    let Some(sandbox) = Sandbox::with_mounts(&[("mounted", "/mnt")]) else { return };
-    assert_eq!(sandbox.status(scripts::MAKE_BRICK, &["/mnt/x/brick", "/mnt"], ""), 0);
-    assert!(Path::new(&sandbox.path("mounted/x/brick")).is_dir());
+    // Every user can write to this mount, also in a container.
+    let mounted = tempfile::tempdir_in("/dev/shm").unwrap();
+    let brick = mounted.path().join("x/brick");
+    assert_eq!(sandbox.status(scripts::MAKE_BRICK, &[brick.to_str().unwrap(), "/dev/shm"], ""), 0);
+    assert!(brick.is_dir());
 }
 
 #[test]
 fn install_packages_prevents_services_from_starting() {
-    let Some(sandbox) = Sandbox::with_mounts(&[("sbin", "/usr/sbin")]) else { return };
+    let sandbox = Sandbox::with_folders(&["usr/sbin"]);
     let calls = || fs::read_to_string(sandbox.path("calls")).unwrap_or_default();
-    let held = "sh /usr/sbin/policy-rc.d glusterd start; echo \"policy: $?\" >>";
-    sandbox.fake_program("dpkg", "");
+    let held = format!("sh {} glusterd start; echo \"policy: $?\" >>", sandbox.path("usr/sbin/policy-rc.d"));
+    for program in ["apt-config", "dpkg", "systemctl"] {
+        sandbox.fake_program(program, "");
+    }
     sandbox.fake_program("apt-get", &format!("{held}{}", sandbox.path("calls")));
     assert_eq!(sandbox.status(scripts::INSTALL_PACKAGES, &["debian", "glusterfs-server"], ""), 0);
     assert!(calls().contains("policy: 101") && calls().contains("install -- glusterfs-server"), "{}", calls());
-    assert!(names_in(&sandbox.path("sbin")).is_empty());
+    assert!(names_in(&sandbox.path("usr/sbin")).is_empty());
 
     // Debian enables the services of new packages.
     let enabled = format!("echo cron.service enabled enabled; cat {} 2>/dev/null", sandbox.path("new"));
@@ -335,15 +309,15 @@ fn install_packages_prevents_services_from_starting() {
     assert_eq!(sandbox.status(scripts::INSTALL_PACKAGES, &["debian", "x"], ""), 100);
     let apt = calls().lines().rfind(|line| line.starts_with("apt-get")).unwrap_or_default().to_owned();
     assert!(apt.ends_with("update"), "{apt}");
-    assert!(names_in(&sandbox.path("sbin")).is_empty());
+    assert!(names_in(&sandbox.path("usr/sbin")).is_empty());
 
-    sandbox.write("sbin/policy-rc.d", "#!/bin/sh\nexit 0\n");
+    sandbox.write("usr/sbin/policy-rc.d", "#!/bin/sh\nexit 0\n");
     sandbox.fake_program("apt-get", "");
     for (script, args) in [(scripts::INSTALL_PACKAGES, &["debian", "x"][..]), (scripts::RELEASE_HOLD, &[])] {
         assert_eq!(sandbox.status(script, args, ""), 0);
-        assert_eq!(sandbox.read("sbin/policy-rc.d"), "#!/bin/sh\nexit 0\n");
+        assert_eq!(sandbox.read("usr/sbin/policy-rc.d"), "#!/bin/sh\nexit 0\n");
     }
-    sandbox.write("sbin/policy-rc.d", "#!/bin/sh\n# bricklayer: hold\nexit 101\n");
+    sandbox.write("usr/sbin/policy-rc.d", "#!/bin/sh\n# bricklayer: hold\nexit 101\n");
     assert!(sandbox.stdout(scripts::QUERY_NODE, &[]).contains("hold\tyes\n"));
     assert_eq!(sandbox.status(scripts::RELEASE_HOLD, &[], ""), 0);
     assert!(sandbox.stdout(scripts::QUERY_NODE, &[]).contains("hold\tno\n"));
@@ -368,28 +342,25 @@ fn replace_mount_unmounts_before_it_changes_the_unit_file() {
 
 #[test]
 fn the_corosync_key_is_created_once_and_reported_as_a_hash_prefix() {
-    let Some(sandbox) = Sandbox::with_mounts(&[("etc", "/etc/corosync")]) else { return };
+    let sandbox = Sandbox::with_folders(&["etc/corosync"]);
+    sandbox.fake_root_ownership();
     assert_eq!(sandbox.stdout(scripts::QUERY_AUTHKEY, &[]), "-\t-\t-\n");
     assert_eq!(sandbox.stdout(scripts::MAKE_AUTHKEY, &[]), "");
-    let key = fs::read(sandbox.path("etc/authkey")).unwrap();
-    assert_eq!((key.len(), mode(&sandbox.path("etc/authkey"))), (256, 0o400));
+    let key = fs::read(sandbox.path("etc/corosync/authkey")).unwrap();
+    assert_eq!((key.len(), mode(&sandbox.path("etc/corosync/authkey"))), (256, 0o400));
     assert_eq!(sandbox.stdout(scripts::MAKE_AUTHKEY, &[]), "");
-    assert_eq!(fs::read(sandbox.path("etc/authkey")).unwrap(), key);
-    sandbox.write("etc/other", "");
-    fs::remove_file(sandbox.path("etc/authkey")).unwrap();
-    fs::write(sandbox.path("etc/authkey"), "abc").unwrap();
-    fs::set_permissions(sandbox.path("etc/authkey"), fs::Permissions::from_mode(0o644)).unwrap();
+    assert_eq!(fs::read(sandbox.path("etc/corosync/authkey")).unwrap(), key);
+    fs::remove_file(sandbox.path("etc/corosync/authkey")).unwrap();
+    fs::write(sandbox.path("etc/corosync/authkey"), "abc").unwrap();
+    fs::set_permissions(sandbox.path("etc/corosync/authkey"), fs::Permissions::from_mode(0o644)).unwrap();
     assert_eq!(sandbox.stdout(scripts::QUERY_AUTHKEY, &[]), "ba7816bf8f01cfea\t644\troot:root\n");
 }
 
 #[test]
 fn seed_cib_writes_a_cib_only_if_pacemaker_has_never_run() {
-    let known = Command::new("id").arg("hacluster").output().is_ok_and(|output| output.status.success());
-    if !known || !Path::new("/var/lib/pacemaker/cib").is_dir() {
-        eprintln!("skipped: pacemaker is not installed");
-        return;
-    }
-    let Some(sandbox) = Sandbox::with_mounts(&[("cib", "/var/lib/pacemaker/cib")]) else { return };
+    let sandbox = Sandbox::with_folders(&["var/lib/pacemaker/cib"]);
+    let [folder, file] = ["var/lib/pacemaker/cib", "var/lib/pacemaker/cib/cib.xml"].map(|name| sandbox.path(name));
+    sandbox.fake_program("chown", "");
     sandbox.fake_program(
         "cibadmin",
         "echo '<cib epoch=\"1\"><configuration>\n<crm_config/>\n<nodes/></configuration></cib>'",
@@ -397,29 +368,26 @@ fn seed_cib_writes_a_cib_only_if_pacemaker_has_never_run() {
     sandbox.fake_program("systemctl", "echo active");
     assert_eq!(sandbox.stdout(scripts::QUERY_CIB_FOLDER, &[]), "empty\n");
     assert_eq!(sandbox.status(scripts::SEED_CIB, &["2"], ""), 0);
-    assert!(names_in(&sandbox.path("cib")).is_empty(), "seed-cib wrote a file although Pacemaker is running");
+    assert!(names_in(&folder).is_empty(), "seed-cib wrote a file although Pacemaker is running");
     sandbox.fake_program("systemctl", "echo inactive");
     assert_eq!(sandbox.status(scripts::SEED_CIB, &["2"], ""), 0);
-    let seed = sandbox.read("cib/cib.xml");
+    let seed = fs::read_to_string(&file).unwrap();
     let nvpair = r#"<nvpair id="cib-bootstrap-options-dc-deadtime" name="dc-deadtime" value="2s"/>"#;
     assert!(seed.starts_with("<cib epoch=\"1\">") && seed.contains(nvpair) && seed.contains("<nodes/>"), "{seed}");
-    assert_eq!(
-        (names_in(&sandbox.path("cib")), mode(&sandbox.path("cib/cib.xml"))),
-        (vec!["cib.xml".to_owned()], 0o600)
-    );
+    assert_eq!((names_in(&folder), mode(&file)), (vec!["cib.xml".to_owned()], 0o600));
+    assert!(sandbox.read("calls").contains(&format!("chown -- hacluster:haclient {folder}/.cib.xml.")));
     assert_eq!(sandbox.stdout(scripts::QUERY_CIB_FOLDER, &[]), "used\n");
     assert_eq!(sandbox.status(scripts::SEED_CIB, &["9"], ""), 0);
-    assert_eq!(sandbox.read("cib/cib.xml"), seed);
+    assert_eq!(fs::read_to_string(&file).unwrap(), seed);
 }
 
 #[test]
 fn write_secret_is_atomic_and_supports_base64() {
     let sandbox = Sandbox::new();
     let path = sandbox.path("folder/key");
-    if sandbox.status(scripts::WRITE_SECRET, &[&path, "0400"], "one") != 0 {
-        eprintln!("skipped: write-secret needs root");
-        return;
-    }
+    sandbox.fake_root_ownership();
+    assert_eq!(sandbox.status(scripts::WRITE_SECRET, &[&path, "0400"], "one"), 0);
+    assert!(sandbox.read("calls").starts_with(&format!("chown -- root:root {}", sandbox.path("folder/.key."))));
     assert_eq!((sandbox.read("folder/key").as_str(), mode(&path)), ("one", 0o400));
     let bytes = |text: &str| sandbox.status(scripts::WRITE_SECRET, &[&path, "0400", "base64"], text);
     assert_eq!(bytes("AAEC\n/w=="), 0);
@@ -435,9 +403,7 @@ fn write_secret_is_atomic_and_supports_base64() {
 #[test]
 fn check_secret_compares_content_and_mode() {
     let sandbox = Sandbox::new();
-    if !is_root() {
-        return;
-    }
+    sandbox.fake_root_ownership();
     let path = sandbox.path("etc/secrets/bmc.password");
     let check = |secret: &str| {
         let output = sandbox.run(scripts::CHECK_SECRET, &[&path, "0600"], secret);
@@ -509,67 +475,30 @@ fn query_database_distinguishes_a_database_from_other_content() {
 }
 
 #[test]
-fn make_mount_point_seals_only_an_empty_directory() {
-    let sandbox = Sandbox::new();
-    let path = sandbox.path("mnt");
-    let look =
-        || sandbox.stdout(scripts::QUERY_MOUNT_POINTS, &[&path]).trim_end().rsplit('\t').next().unwrap().to_owned();
-    assert_eq!(sandbox.status(scripts::MAKE_MOUNT_POINT, &["/proc"], ""), 75);
-    if !is_root() {
-        return;
-    }
-    assert_eq!(look(), "absent");
-    fs::create_dir(&path).unwrap();
-    assert_eq!(look(), "open");
-    sandbox.write("mnt/file", "");
-    assert_eq!(look(), "used");
-    assert_eq!(sandbox.status(scripts::MAKE_MOUNT_POINT, &[&path], ""), 3);
-    fs::remove_file(sandbox.path("mnt/file")).unwrap();
-    let sealed = sandbox.run(scripts::MAKE_MOUNT_POINT, &[&path], "");
-    if !sealed.status.success() {
-        assert!(stderr(&sealed).contains("not supported"), "{}", stderr(&sealed));
-        return eprintln!("skipped: this file system has no immutable files");
-    }
-    assert_eq!(look(), "sealed");
-    assert!(fs::write(sandbox.path("mnt/file"), "").is_err());
-    assert_eq!(sandbox.status(scripts::MAKE_MOUNT_POINT, &[&path], ""), 0);
-    assert!(Command::new("chattr").args(["-i", &path]).status().unwrap().success());
-}
-
-#[test]
 fn adopt_peer_refuses_a_glusterd_that_already_has_volumes_or_peers() {
-    let Some(sandbox) = Sandbox::with_mounts(&[("glusterd", "/var/lib/glusterd")]) else { return };
+    let sandbox = Sandbox::with_folders(&["var/lib/glusterd/vols", "var/lib/glusterd/peers"]);
     sandbox.fake_program("systemctl", "");
-    for folder in ["vols", "peers"] {
-        fs::create_dir(sandbox.path(&format!("glusterd/{folder}"))).unwrap();
-    }
-    sandbox.write("glusterd/glusterd.info", "UUID=new\noperating-version=100000\n");
+    sandbox.write("var/lib/glusterd/glusterd.info", "UUID=new\noperating-version=100000\n");
     let [old, one, three] =
         ["0", "1", "3"].map(|digit| format!("{0}-{1}-{1}-{1}-{0}{1}", digit.repeat(8), digit.repeat(4)));
     let peers = [format!("{one}=node01m"), format!("{three}=node03m")];
     let adopt = || sandbox.status(scripts::ADOPT_PEER, &[&old, &peers[0], &peers[1]], "");
     for existing in ["vols/data00", "peers/stranger"] {
-        let path = sandbox.write(&format!("glusterd/{existing}"), "");
+        let path = sandbox.write(&format!("var/lib/glusterd/{existing}"), "");
         assert_eq!(adopt(), 3, "{existing}");
         fs::remove_file(path).unwrap();
     }
-    assert_eq!(sandbox.read("glusterd/glusterd.info"), "UUID=new\noperating-version=100000\n");
+    assert_eq!(sandbox.read("var/lib/glusterd/glusterd.info"), "UUID=new\noperating-version=100000\n");
     assert_eq!(adopt(), 0);
     assert_eq!(sandbox.read("calls"), "systemctl stop glusterd.service\nsystemctl start glusterd.service\n");
     // The other peers have sent it the volumes by now.
-    sandbox.write("glusterd/vols/data00", "");
+    sandbox.write("var/lib/glusterd/vols/data00", "");
     assert_eq!(adopt(), 0);
     assert!(sandbox.read("calls").ends_with("systemctl start glusterd.service\nsystemctl start glusterd.service\n"));
-    assert_eq!(sandbox.read("glusterd/glusterd.info"), format!("UUID={old}\noperating-version=100000\n"));
-    assert_eq!(sandbox.read(&format!("glusterd/peers/{one}")), format!("uuid={one}\nstate=3\nhostname1=node01m\n"));
-    assert_eq!(names_in(&sandbox.path("glusterd/peers")), [one, three]);
-}
-
-/// Whether the test runs as root. If not, prints that the test is skipped.
-fn is_root() -> bool {
-    let root = fs::metadata("/proc/self").is_ok_and(|own| std::os::unix::fs::MetadataExt::uid(&own) == 0);
-    if !root {
-        eprintln!("skipped: root is needed");
-    }
-    root
+    assert_eq!(sandbox.read("var/lib/glusterd/glusterd.info"), format!("UUID={old}\noperating-version=100000\n"));
+    assert_eq!(
+        sandbox.read(&format!("var/lib/glusterd/peers/{one}")),
+        format!("uuid={one}\nstate=3\nhostname1=node01m\n")
+    );
+    assert_eq!(names_in(&sandbox.path("var/lib/glusterd/peers")), [one, three]);
 }

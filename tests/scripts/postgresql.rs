@@ -13,34 +13,29 @@ use super::sandbox::Sandbox;
 /// The port appears only in the name of the socket: the server does not listen on TCP.
 const PORT: &str = "5999";
 const USER: &str = "postgres";
+const SOCKETS: &str = "var/run/postgresql";
 
-/// A running `PostgreSQL` server. Its socket folder is mounted over `/var/run/postgresql` while a script runs.
+/// A running `PostgreSQL` server.
 struct Server {
     sandbox: Sandbox,
     bin: String,
 }
 
 impl Server {
-    /// Starts a server. `None` if `PostgreSQL` is not installed or this machine does not allow mount namespaces.
-    fn start() -> Option<Self> {
+    fn start() -> Self {
         let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
         let programs = versions.map(|version| version.path().join("bin")).find(|bin| bin.join("initdb").exists());
-        let Some(bin) = programs else {
-            eprintln!("skipped: PostgreSQL is not installed");
-            return None;
-        };
-        let sandbox = Sandbox::with_mounts(&[("sockets", "/var/run/postgresql")])?;
+        let bin = programs.expect("PostgreSQL is installed");
+        let sandbox = Sandbox::with_folders(&[SOCKETS]);
         let server = Self { sandbox, bin: bin.to_str().unwrap().to_owned() };
         let folder = server.sandbox.path("");
         fs::set_permissions(&folder, fs::Permissions::from_mode(0o755)).unwrap();
-        assert!(
-            Command::new("chown").args([USER, &server.sandbox.path("sockets"), &folder]).status().unwrap().success()
-        );
+        assert!(Command::new("chown").args([USER, &server.sandbox.path(SOCKETS), &folder]).status().unwrap().success());
         server
             .run("initdb", &["-D", &server.data_dir(), "--no-sync", "--auth-local=peer", "--auth-host=scram-sha-256"]);
         server.configure("");
         server.control("start");
-        Some(server)
+        server
     }
 
     fn data_dir(&self) -> String {
@@ -53,7 +48,7 @@ impl Server {
 
     /// Writes `postgresql.conf` with the given additional lines.
     fn configure(&self, lines: &str) {
-        let sockets = self.sandbox.path("sockets");
+        let sockets = self.sandbox.path(SOCKETS);
         let text = format!("listen_addresses = ''\nport = {PORT}\nunix_socket_directories = '{sockets}'\n{lines}");
         self.sandbox.write("postgresql.conf", &text);
     }
@@ -103,8 +98,9 @@ impl Drop for Server {
 }
 
 #[test]
+#[ignore = "needs root and PostgreSQL"]
 fn query_catalog_reports_settings_that_need_a_restart_or_are_rejected() {
-    let Some(server) = Server::start() else { return };
+    let server = Server::start();
     let none: [&str; 0] = [];
     assert_eq!(server.catalog(), none);
 
@@ -131,11 +127,12 @@ fn query_catalog_reports_settings_that_need_a_restart_or_are_rejected() {
 }
 
 #[test]
+#[ignore = "needs root and PostgreSQL"]
 fn query_catalog_reports_settings_overridden_by_alter_system() {
-    let Some(server) = Server::start() else { return };
+    let server = Server::start();
     server.configure("work_mem = '8MB'\nmaintenance_work_mem = '32MB'\n");
     server.control("reload");
-    let sql = ["-h", &server.sandbox.path("sockets"), "-p", PORT, "-d", "template1", "-c"];
+    let sql = ["-h", &server.sandbox.path(SOCKETS), "-p", PORT, "-d", "template1", "-c"];
     for set in ["ALTER SYSTEM SET work_mem = '16MB'", "ALTER SYSTEM SET maintenance_work_mem = '32MB'"] {
         server.run("psql", &[&sql[..], &[set]].concat());
     }
@@ -143,8 +140,9 @@ fn query_catalog_reports_settings_overridden_by_alter_system() {
 }
 
 #[test]
+#[ignore = "needs root and PostgreSQL"]
 fn check_settings_reports_invalid_settings() {
-    let Some(server) = Server::start() else { return };
+    let server = Server::start();
     let reason = |lines: &str| {
         let text = format!("include_if_exists '{}/postgresql.conf'\nhba_file = '/none'\n{lines}", server.data_dir());
         let output = server.sandbox.run(scripts::CHECK_SETTINGS, &[USER, &server.bin], &text);
@@ -163,8 +161,9 @@ const VERIFIER: &str = "SCRAM-SHA-256$4096:aGRUFMn+is0op0bhAz/ZIw==$GSMdL/JyRYjI
                         :l/Ye8N2zt2CKaZgCj5Rhe8rLIO9plKPUufNYvezqoHs=";
 
 #[test]
+#[ignore = "needs root and PostgreSQL"]
 fn roles_and_databases_are_created_without_logging_password_verifiers() {
-    let Some(server) = Server::start() else { return };
+    let server = Server::start();
     server.configure("log_statement = 'all'\nlog_min_duration_statement = 0\nlog_min_error_statement = 'debug5'\n");
     server.control("reload");
     let done = (0, String::new());

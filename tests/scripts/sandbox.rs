@@ -1,4 +1,4 @@
-//! Runs the shell scripts in a temporary folder that can be mounted over parts of the system.
+//! Runs the shell scripts in a temporary folder that stands in for the system folders of a node.
 
 use std::fs;
 use std::io::Write;
@@ -6,38 +6,34 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Output, Stdio};
 
 use bricklayer::model::Script;
+use bricklayer::tools::scripts;
 use tempfile::TempDir;
 
 use super::stderr;
 
-/// A temporary folder for one test. Its subfolders can be mounted over system folders while a script runs.
+/// Paths below these folders are moved into the sandbox, by changing the script's text. Mounts would need privileges
+/// that neither an ordinary user nor root in a container has.
+const SYSTEM_FOLDERS: [&str; 4] = ["/etc/", "/run/", "/usr/sbin/", "/var/"];
+/// The characters after which a path can start in a script.
+const SEPARATORS: [char; 11] = [' ', '\t', '\n', '"', '\'', '(', '-', ':', '<', '=', '>'];
+
+/// A temporary folder for one test. A script that uses `/etc/hosts` gets the sandbox's `etc/hosts`.
 pub struct Sandbox {
     dir: TempDir,
-    mounts: Vec<(&'static str, &'static str)>,
     pub environment: Vec<(&'static str, String)>,
 }
 
 impl Sandbox {
-    /// A sandbox without mounts: scripts see the system's own folders.
     pub fn new() -> Self {
-        let dir = tempfile::tempdir().unwrap();
-        fs::create_dir(dir.path().join("bin")).unwrap();
-        Self { dir, mounts: Vec::new(), environment: Vec::new() }
+        Self::with_folders(&[])
     }
 
-    /// A sandbox that mounts its folders over system folders, each given as `(name, system path)`. `None` if this
-    /// machine does not allow mount namespaces.
-    pub fn with_mounts(folders: &[(&'static str, &'static str)]) -> Option<Self> {
-        let allowed = Command::new("unshare").args(["-m", "true"]).output();
-        if !allowed.is_ok_and(|output| output.status.success()) {
-            eprintln!("skipped: mount namespaces need root");
-            return None;
+    pub fn with_folders(folders: &[&str]) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        for folder in folders.iter().chain(&["bin"]) {
+            fs::create_dir_all(dir.path().join(folder)).unwrap();
         }
-        let sandbox = Self { mounts: folders.to_vec(), ..Self::new() };
-        for (name, _) in folders {
-            fs::create_dir_all(sandbox.dir.path().join(name)).unwrap();
-        }
-        Some(sandbox)
+        Self { dir, environment: Vec::new() }
     }
 
     pub fn path(&self, name: &str) -> String {
@@ -60,16 +56,29 @@ impl Sandbox {
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
     }
 
+    /// Lets any user run scripts that give files to root: `chown` does nothing, and `stat` names root as every owner.
+    pub fn fake_root_ownership(&self) {
+        self.fake_program("chown", "");
+        self.fake_program(
+            "stat",
+            r#"option=$1 format=$(printf %s "$2" | sed 's/%U:%G/root:root/; s/%u/0/')
+               shift 2
+               command -p stat "$option" "$format" "$@""#,
+        );
+    }
+
+    fn relocated(&self, text: &str) -> String {
+        let relocate = |word: &str| {
+            let is_system_path = SYSTEM_FOLDERS.iter().any(|folder| word.starts_with(folder));
+            if is_system_path { self.path(&word[1..]) } else { word.to_owned() }
+        };
+        text.split_inclusive(SEPARATORS).map(relocate).collect()
+    }
+
     pub fn run(&self, script: Script, args: &[&str], stdin: &str) -> Output {
-        let file = self.write(script.name, script.text);
-        let mounts = self.mounts.iter().map(|(name, over)| format!("mount --bind {} {over}\n", self.path(name)));
-        let prelude = format!("set -e\n{}exec sh {file} \"$@\"\n", mounts.collect::<String>());
-        let prelude = self.write("prelude", &prelude);
-        let mut command = Command::new(if self.mounts.is_empty() { "sh" } else { "unshare" });
-        if !self.mounts.is_empty() {
-            command.args(["-m", "sh"]);
-        }
-        command.arg(prelude).args(args).env("LC_ALL", "C");
+        let file = self.write(script.name, &self.relocated(script.text));
+        let mut command = Command::new("sh");
+        command.arg(file).args(args).env("LC_ALL", "C");
         command.envs(self.environment.iter().map(|(name, value)| (name, value)));
         command.env("PATH", format!("{}:{}:/usr/sbin:/sbin", self.path("bin"), std::env::var("PATH").unwrap()));
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -85,5 +94,18 @@ impl Sandbox {
 
     pub fn status(&self, script: Script, args: &[&str], stdin: &str) -> i32 {
         self.run(script, args, stdin).status.code().unwrap()
+    }
+}
+
+#[test]
+fn no_script_keeps_a_path_of_the_real_system() {
+    let sandbox = Sandbox::new();
+    for script in scripts::ALL {
+        // Without the sandbox's own path, which can be below `/var` or `/run` itself.
+        let text = sandbox.relocated(script.text).replace(&sandbox.path(""), "");
+        for folder in SYSTEM_FOLDERS {
+            let is_inside_a_path = |(at, _)| text[..at].ends_with(char::is_alphanumeric);
+            assert!(text.match_indices(folder).all(is_inside_a_path), "{} uses the real {folder}", script.name);
+        }
     }
 }

@@ -1,0 +1,81 @@
+//! Tests the scripts that format block devices and seal mount points. Only the kernel can show what they did, so most
+//! of these tests need root.
+
+use std::fs;
+use std::process::Command;
+
+use bricklayer::tools::scripts;
+
+use super::sandbox::Sandbox;
+use super::stderr;
+
+/// A loop device backed by a sparse file. It is detached when this is dropped.
+struct Disk(String);
+
+impl Disk {
+    fn new(sandbox: &Sandbox) -> Self {
+        let file = sandbox.path("disk");
+        fs::File::create(&file).unwrap().set_len(512 << 20).unwrap();
+        let output = Command::new("losetup").args(["--find", "--show", &file]).output().expect("losetup is installed");
+        assert!(output.status.success(), "{}", stderr(&output));
+        Self(String::from_utf8(output.stdout).unwrap().trim().to_owned())
+    }
+}
+
+impl Drop for Disk {
+    fn drop(&mut self) {
+        let _ = Command::new("losetup").args(["--detach", &self.0]).status();
+    }
+}
+
+#[test]
+fn only_a_block_device_counts_as_a_device() {
+    let sandbox = Sandbox::new();
+    assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &["/dev/no-such"]), "/dev/no-such\tabsent\t-\n");
+    assert_eq!(sandbox.status(scripts::FORMAT_DEVICE, &["/dev/null", "ext4"], ""), 3);
+}
+
+#[test]
+#[ignore = "needs root, a loop device, and the packages e2fsprogs and xfsprogs"]
+fn format_device_refuses_a_device_that_is_not_blank() {
+    let sandbox = Sandbox::new();
+    let disk = Disk::new(&sandbox);
+    let disk = disk.0.as_str();
+    assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &[disk]), format!("{disk}\tblank\t-\n"));
+    for kind in ["xfs", "ext4"] {
+        sandbox.stdout(scripts::FORMAT_DEVICE, &[disk, kind]);
+        assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &[disk]), format!("{disk}\t{kind}\t-\n"));
+        let again = sandbox.run(scripts::FORMAT_DEVICE, &[disk, kind], "");
+        assert!(again.status.code() == Some(3) && stderr(&again).contains(kind), "{again:?}");
+        assert!(Command::new("wipefs").args(["-q", "-a", disk]).status().unwrap().success());
+    }
+    assert!(Command::new("mkswap").args(["-q", disk]).status().unwrap().success());
+    assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &[disk]), format!("{disk}\tswap\t-\n"));
+    assert_eq!(sandbox.status(scripts::FORMAT_DEVICE, &[disk, "ext4"], ""), 3);
+}
+
+#[test]
+fn make_mount_point_refuses_a_path_that_is_mounted() {
+    assert_eq!(Sandbox::new().status(scripts::MAKE_MOUNT_POINT, &["/proc"], ""), 75);
+}
+
+#[test]
+#[ignore = "needs root, the package e2fsprogs, and a temporary folder that supports immutable files"]
+fn make_mount_point_seals_only_an_empty_directory() {
+    let sandbox = Sandbox::new();
+    let path = sandbox.path("mnt");
+    let state =
+        || sandbox.stdout(scripts::QUERY_MOUNT_POINTS, &[&path]).trim_end().rsplit('\t').next().unwrap().to_owned();
+    assert_eq!(state(), "absent");
+    fs::create_dir(&path).unwrap();
+    assert_eq!(state(), "open");
+    sandbox.write("mnt/file", "");
+    assert_eq!(state(), "used");
+    assert_eq!(sandbox.status(scripts::MAKE_MOUNT_POINT, &[&path], ""), 3);
+    fs::remove_file(sandbox.path("mnt/file")).unwrap();
+    sandbox.stdout(scripts::MAKE_MOUNT_POINT, &[&path]);
+    assert_eq!(state(), "sealed");
+    assert!(fs::write(sandbox.path("mnt/file"), "").is_err());
+    assert_eq!(sandbox.status(scripts::MAKE_MOUNT_POINT, &[&path], ""), 0);
+    assert!(Command::new("chattr").args(["-i", &path]).status().unwrap().success());
+}
