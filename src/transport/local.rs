@@ -25,15 +25,15 @@ impl Transport for Local {
             if commands.is_empty() {
                 return Vec::new();
             }
-            logged(node, commands, run_batch(&Batch::new(commands, lease))).await
+            #[allow(clippy::disallowed_methods)] // only this module may run programs
+            let shell = tokio::process::Command::new("sh");
+            logged(node, commands, run_batch(shell, &Batch::new(commands, lease))).await
         }
         .boxed()
     }
 }
 
-async fn run_batch(batch: &Batch<'_>) -> Vec<TimedOutcome> {
-    #[allow(clippy::disallowed_methods)] // only this module may run programs
-    let shell = tokio::process::Command::new("sh");
+pub(super) async fn run_batch(shell: tokio::process::Command, batch: &Batch<'_>) -> Vec<TimedOutcome> {
     let reply = match exchange(shell, batch).await {
         Ok(reply) => reply,
         Err(error) => return batch.outcomes(&[], |_| Failure::Unreachable(format!("sh cannot be started: {error}"))),

@@ -218,7 +218,8 @@ mod tests {
     use std::sync::{Arc, Mutex};
 
     use super::*;
-    use crate::transport::Local;
+    use crate::transport::batch::Batch;
+    use crate::transport::local::run_batch;
 
     const VALUE: &str = "hunter2-very-secret";
 
@@ -244,6 +245,26 @@ mod tests {
             };
             let outcomes = commands.iter().map(answer).collect();
             Box::pin(std::future::ready(outcomes))
+        }
+    }
+
+    /// Runs commands as `Local` does, but with this folder in place of the machine's `/run`.
+    struct LocalShell(PathBuf);
+
+    impl Transport for LocalShell {
+        fn run<'a>(
+            &'a self,
+            _: &'a NodeName,
+            commands: &'a [Command],
+            lease: Option<&'a Lease>,
+        ) -> BoxFuture<'a, Vec<Outcome>> {
+            #[allow(clippy::disallowed_methods)] // the test needs real processes
+            let mut shell = tokio::process::Command::new("sh");
+            shell.args(["-c", r#"sed "s|/run/|$1/|g" | sh"#, "sh"]).arg(&self.0);
+            Box::pin(async move {
+                let outcomes = run_batch(shell, &Batch::new(commands, lease)).await;
+                outcomes.into_iter().map(|timed| timed.outcome).collect()
+            })
         }
     }
 
@@ -374,7 +395,7 @@ mod tests {
             let stop = Arc::clone(&stop);
             std::thread::spawn(move || appears_in_process_list(VALUE, &stop))
         };
-        let transport = WithSecrets::new(Box::new(Local), folder.path());
+        let transport = WithSecrets::new(Box::new(LocalShell(folder.path().to_owned())), folder.path());
         let slow = Command::reads(Program::Tool("sh"), ["-c", "sleep 0.3; cat"]).with_secret(file("pw"));
         let outcomes = transport.run(&node("n1"), &[slow.clone(), slow], None).await;
         stop.store(true, std::sync::atomic::Ordering::Relaxed);

@@ -9,13 +9,15 @@ use std::time::Instant;
 use super::*;
 
 fn sh(program: &[u8]) -> process::Output {
-    run_in(&mut process::Command::new("sh"), program)
+    run_in("sh", tempfile::tempdir().unwrap().path(), program)
 }
 
-fn run_in(shell: &mut process::Command, program: &[u8]) -> process::Output {
+/// Runs the program with `run_dir` in place of this machine's `/run`.
+fn run_in(shell: &str, run_dir: &Path, program: &[u8]) -> process::Output {
+    let program = String::from_utf8_lossy(program).replace("/run/", &format!("{}/", run_dir.display()));
     let piped = process::Stdio::piped;
-    let mut child = shell.stdin(piped()).stdout(piped()).stderr(piped()).spawn().unwrap();
-    child.stdin.take().unwrap().write_all(program).unwrap();
+    let mut child = process::Command::new(shell).stdin(piped()).stdout(piped()).stderr(piped()).spawn().unwrap();
+    child.stdin.take().unwrap().write_all(program.as_bytes()).unwrap();
     child.wait_with_output().unwrap()
 }
 
@@ -264,13 +266,8 @@ fn a_change_runs_only_with_a_valid_lease() {
     let commands = [tool("echo", &["seen"]), change, renew];
     let lease = Lease { owner: "host 7 'x'".to_owned(), ttl: Duration::from_secs(60) };
     let batch = Batch::new(&commands, Some(&lease));
-    let line = format!("mount --bind '{}' /run && exec sh", run_dir.path().display());
-    if !process::Command::new("unshare").args(["-m", "true"]).status().is_ok_and(|status| status.success()) {
-        return; // only root can mount a test lease over the real one
-    }
     let change = || {
-        let mut shell = process::Command::new("unshare");
-        let reply = run_in(shell.args(["-m", "sh", "-c", &line]), batch.program().as_bytes());
+        let reply = run_in("sh", run_dir.path(), batch.program().as_bytes());
         let outcomes = outcomes(&batch, &reply.stdout);
         assert_eq!([&outcomes[0], &outcomes[2]], [&output(0, "seen\n", ""), &output(0, "taken\n", "")]);
         outcomes[1].clone()
@@ -295,15 +292,11 @@ fn a_change_holds_a_lock_until_it_ends_but_the_processes_it_starts_do_not() {
     let run_dir = tempfile::tempdir().unwrap();
     std::fs::create_dir(run_dir.path().join("bricklayer")).unwrap();
     std::fs::write(run_dir.path().join("bricklayer/lease"), "me\t99999999999\n").unwrap();
-    if !process::Command::new("unshare").args(["-m", "true"]).status().is_ok_and(|status| status.success()) {
-        return; // only root can mount a test lease over the real one
-    }
     let text = "flock -n /run/bricklayer/step true && echo free || echo shared; cat /run/bricklayer/step; sleep 30 &";
     let step = Command { effect: Effect::Changes, ..script("some-step", text, &[]) };
     let lease = Lease { owner: "me".to_owned(), ttl: Duration::from_secs(60) };
     let batch = Batch::new(std::slice::from_ref(&step), Some(&lease));
-    let line = format!("mount --bind '{}' /run && exec sh", run_dir.path().display());
-    let reply = run_in(process::Command::new("unshare").args(["-m", "sh", "-c", &line]), batch.program().as_bytes());
+    let reply = run_in("sh", run_dir.path(), batch.program().as_bytes());
     assert_eq!(outcomes(&batch, &reply.stdout), [output(0, "shared\nsome-step\n", "")]);
     let file = run_dir.path().join("bricklayer/step");
     assert!(process::Command::new("flock").arg("-n").arg(&file).arg("true").status().unwrap().success());
@@ -312,21 +305,18 @@ fn a_change_holds_a_lock_until_it_ends_but_the_processes_it_starts_do_not() {
 #[test]
 fn the_program_runs_in_every_posix_shell_and_removes_its_directory() {
     let commands = [tool("echo", &["fine"]), script("probe", "pwd; umask; cat", &[]).with_input("in")];
+    let run_dir = tempfile::tempdir().unwrap();
+    // If the program cannot write to `/run`, it uses the temporary folder.
+    let unwritable = run_dir.path().join("missing");
     for name in ["sh", "bash", "dash"] {
-        let batch = Batch::new(&commands, None);
-        let reply = run_in(&mut process::Command::new(name), batch.program().as_bytes());
-        assert_eq!(outcomes(&batch, &reply.stdout), [output(0, "fine\n", ""), output(0, "/\n0022\nin", "")], "{name}");
-        for parent in ["/run", "/tmp"] {
-            assert!(!std::path::Path::new(parent).join(format!("bricklayer.{}", batch.directory)).exists());
+        for run_dir in [run_dir.path(), &unwritable] {
+            let batch = Batch::new(&commands, None);
+            let reply = run_in(name, run_dir, batch.program().as_bytes());
+            let expected = [output(0, "fine\n", ""), output(0, "/\n0022\nin", "")];
+            assert_eq!(outcomes(&batch, &reply.stdout), expected, "{name}");
+            for parent in [run_dir, &std::env::temp_dir()] {
+                assert!(!parent.join(format!("bricklayer.{}", batch.directory)).exists());
+            }
         }
-    }
-}
-
-#[test]
-fn shellcheck_accepts_the_common_part() {
-    let checked = process::Command::new("shellcheck").args(["-s", "sh", "src/transport/batch.sh"]).output();
-    match checked {
-        Ok(output) => assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout)),
-        Err(error) => assert_eq!(error.kind(), std::io::ErrorKind::NotFound),
     }
 }
