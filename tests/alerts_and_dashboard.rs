@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::ErrorKind;
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
@@ -14,18 +13,6 @@ use crate::run_binary_helpers::run_quickstart;
 use crate::watch::{BackgroundProcess, get, start_listening, wait_for};
 
 const RULES: &str = "contrib/prometheus/rules.yml";
-
-/// Starts a program of Prometheus. Returns `None` if it is not installed.
-fn start(command: &mut Command) -> Option<Child> {
-    match command.spawn() {
-        Ok(child) => Some(child),
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            eprintln!("skipped: {} is not installed", command.get_program().display());
-            None
-        }
-        Err(error) => panic!("{command:?}: {error}"),
-    }
-}
 
 #[test]
 fn every_alert_links_to_a_heading_about_it() {
@@ -60,16 +47,16 @@ fn alerts_and_dashboard_use_only_documented_metrics() {
 }
 
 #[test]
+#[ignore = "needs promtool"]
 fn the_alerts_pass_their_unit_tests() {
     for args in [["check", "rules", "rules.yml"], ["test", "rules", "rules.test.yml"]] {
-        let mut promtool = Command::new("promtool");
-        let Some(mut child) = start(promtool.args(args).current_dir(root().join("contrib/prometheus"))) else { return };
-        assert!(child.wait().unwrap().success(), "{args:?}");
+        let status = Command::new("promtool").args(args).current_dir(root().join("contrib/prometheus")).status();
+        assert!(status.expect("promtool is installed").success(), "{args:?}");
     }
 }
 
 /// Starts Prometheus, which scrapes `target` each second and fires alerts at once. Returns its address.
-fn start_prometheus(folder: &Path, target: &str) -> Option<(BackgroundProcess, String)> {
+fn start_prometheus(folder: &Path, target: &str) -> (BackgroundProcess, String) {
     let rules = page(RULES);
     let rules: Vec<&str> = rules.lines().filter(|line| !line.trim().starts_with("for: ")).collect();
     fs::write(folder.join("rules.yml"), rules.join("\n")).unwrap();
@@ -80,14 +67,14 @@ fn start_prometheus(folder: &Path, target: &str) -> Option<(BackgroundProcess, S
     fs::write(folder.join("prometheus.yml"), config).unwrap();
     // The port is free again when Prometheus starts.
     let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
-    let prometheus = start(
-        Command::new("prometheus")
-            .args(["--config.file=prometheus.yml", "--storage.tsdb.path=data"])
-            .arg(format!("--web.listen-address={address}"))
-            .current_dir(folder)
-            .stderr(Stdio::null()),
-    )?;
-    Some((BackgroundProcess(prometheus), address))
+    let prometheus = Command::new("prometheus")
+        .args(["--config.file=prometheus.yml", "--storage.tsdb.path=data"])
+        .arg(format!("--web.listen-address={address}"))
+        .current_dir(folder)
+        .stderr(Stdio::null())
+        .spawn()
+        .expect("Prometheus is installed");
+    (BackgroundProcess(prometheus), address)
 }
 
 /// Runs a Prometheus query, and returns the HTTP response.
@@ -97,11 +84,12 @@ fn query(address: &str, query: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs Prometheus"]
 fn prometheus_fires_an_alert_for_a_lost_node_and_answers_the_queries_of_the_dashboard() {
     let folder = tempfile::tempdir().unwrap();
     run_quickstart(folder.path(), 0, &["apply", "--yes"]);
     let (_watch, target) = start_listening(folder.path(), &["--listen", "127.0.0.1:0"]);
-    let Some((_prometheus, address)) = start_prometheus(folder.path(), &target) else { return };
+    let (_prometheus, address) = start_prometheus(folder.path(), &target);
     let lost = r#"ALERTS{alertname="BricklayerNodeUnreachable",node="node01",alertstate="firing"}"#;
     wait_for("node01", || query(&address, "bricklayer_node_reachable == 1"));
     assert!(!query(&address, lost).contains("quickstart"));

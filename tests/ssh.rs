@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::{TcpListener, TcpStream};
-use std::path::Path;
 use std::process::{Child, Command as Process, Stdio};
 use std::time::{Duration, Instant};
 
@@ -11,7 +10,8 @@ use bricklayer::model::{Command, Failure, NodeName, Outcome, Program};
 use bricklayer::transport::{Login, Ssh, Transport};
 use tempfile::TempDir;
 
-const SSHD: &str = "/usr/sbin/sshd";
+/// Starts sshd with a `/run` of its own, because sshd and the commands that it runs write there.
+const LAUNCH: &str = r#"mount -n -t tmpfs -o mode=755 tmpfs /run && mkdir /run/sshd && exec /usr/sbin/sshd "$@""#;
 
 /// An sshd with its own port and its own keys.
 struct Sshd {
@@ -22,19 +22,13 @@ struct Sshd {
 }
 
 impl Sshd {
-    fn start() -> Option<Self> {
-        if !Path::new(SSHD).exists() {
-            eprintln!("skipped: {SSHD} is not installed");
-            return None;
-        }
+    fn start() -> Self {
         let dir = tempfile::Builder::new().prefix("bricklayer test ").tempdir().unwrap();
         let path = |name: &str| dir.path().join(name).display().to_string();
         for key in ["host", "user", "other"] {
             let args = ["-q", "-t", "ed25519", "-N", "", "-f", &path(key)];
             assert!(Process::new("ssh-keygen").args(args).status().unwrap().success());
         }
-        // sshd requires this folder if it runs as root.
-        let _ = fs::create_dir("/run/sshd");
         let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let config = format!(
             "Port {port}\nListenAddress 127.0.0.1\nHostKey \"{}\"\nAuthorizedKeysFile \"{}\"\nPidFile none\n\
@@ -43,16 +37,17 @@ impl Sshd {
             path("user.pub"),
         );
         fs::write(path("config"), config).unwrap();
-        let mut sshd = Process::new(SSHD);
+        let mut sshd = Process::new("unshare");
+        sshd.args(["--mount", "sh", "-c", LAUNCH, "sh"]);
         sshd.args(["-D", "-e", "-f", &path("config")]).stderr(Stdio::null());
         let sshd = Self { process: sshd.spawn().unwrap(), port, dir };
         sshd.write_known_hosts("host");
         let began = Instant::now();
         while TcpStream::connect(("127.0.0.1", port)).is_err() {
-            assert!(began.elapsed() < Duration::from_secs(10), "sshd does not accept connections");
+            assert!(began.elapsed() < Duration::from_secs(10), "sshd does not accept connections; it needs root");
             std::thread::sleep(Duration::from_millis(20));
         }
-        Some(sshd)
+        sshd
     }
 
     /// Writes a `known_hosts` file that expects the key with this name.
@@ -110,8 +105,9 @@ fn any_ssh_process_has(word: &str) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "needs root and OpenSSH"]
 async fn commands_share_one_connection_to_the_node() {
-    let Some(sshd) = Sshd::start() else { return };
+    let sshd = Sshd::start();
     let ssh = ssh(sshd.login());
     let special_characters = "a 'b' \"c\" $HOME `id` \\ \n";
     let commands =
@@ -137,8 +133,9 @@ async fn commands_share_one_connection_to_the_node() {
 }
 
 #[tokio::test]
+#[ignore = "needs root and OpenSSH"]
 async fn a_changed_or_unknown_host_key_is_not_trusted() {
-    let Some(sshd) = Sshd::start() else { return };
+    let sshd = Sshd::start();
     sshd.write_known_hosts("other");
     let outcome = run_command(&ssh(sshd.login()), tool("true", &[])).await;
     assert!(matches!(&outcome, Err(Failure::Untrusted(hint)) if hint.contains("not the one")), "{outcome:?}");
@@ -156,8 +153,9 @@ async fn a_changed_or_unknown_host_key_is_not_trusted() {
 }
 
 #[tokio::test]
+#[ignore = "needs root and OpenSSH"]
 async fn a_node_is_unreachable_if_login_connection_or_name_resolution_fails() {
-    let Some(sshd) = Sshd::start() else { return };
+    let sshd = Sshd::start();
     let login = Login { identity_file: Some(sshd.dir.path().join("other")), ..sshd.login() };
     let outcome = run_command(&ssh(login), tool("true", &[])).await;
     assert!(matches!(&outcome, Err(Failure::Unreachable(why)) if why.contains("Permission denied")), "{outcome:?}");
@@ -173,8 +171,9 @@ async fn a_node_is_unreachable_if_login_connection_or_name_resolution_fails() {
 }
 
 #[tokio::test]
+#[ignore = "needs root and OpenSSH"]
 async fn a_broken_connection_loses_the_reply_and_the_next_command_reconnects() {
-    let Some(sshd) = Sshd::start() else { return };
+    let sshd = Sshd::start();
     let ssh = ssh(sshd.login());
     assert!(run_command(&ssh, tool("true", &[])).await.is_ok());
     let began = Instant::now();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{File, Permissions};
-use std::io::{ErrorKind, Read, Write};
+use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -86,19 +86,8 @@ fn watch_and_other_commands_share_one_simulated_cluster() {
     assert!(status.contains("node01 does not answer") && status.contains("db node02 started"), "{status}");
 }
 
-/// Runs promtool, and asserts that it finds no problem in `metrics`.
-fn check_with_promtool(metrics: &str) {
-    let mut promtool = match Command::new("promtool").args(["check", "metrics"]).stdin(Stdio::piped()).spawn() {
-        Ok(promtool) => promtool,
-        Err(error) if error.kind() == ErrorKind::NotFound => return eprintln!("skipped: promtool is not installed"),
-        Err(error) => panic!("promtool: {error}"),
-    };
-    promtool.stdin.take().unwrap().write_all(metrics.as_bytes()).unwrap();
-    assert!(promtool.wait().unwrap().success());
-}
-
-#[test]
-fn watch_serves_the_documented_metrics_and_they_show_a_lost_node() {
+/// Lets a node fail and return while `watch` runs, checks the metrics on the way, and returns the last ones.
+fn metrics_after_node_loss() -> String {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
     bricklayer(0, &["apply", "--yes"]);
@@ -120,12 +109,26 @@ fn watch_serves_the_documented_metrics_and_they_show_a_lost_node() {
     // A metric without any value is not listed. So all of them are there only after a node was fenced and has returned.
     wait_for("bricklayer_node_last_fenced_timestamp_seconds{", || get(&address, "/metrics", ""));
     let response = wait_for("bricklayer_volume_heal_pending_entries{", || get(&address, "/metrics", ""));
-    let (_, metrics) = response.split_once("\r\n\r\n").unwrap();
+    response.split_once("\r\n\r\n").unwrap().1.to_owned()
+}
+
+#[test]
+fn watch_serves_the_documented_metrics_and_they_show_a_lost_node() {
+    let metrics = metrics_after_node_loss();
     let types = metrics.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/metrics.md")).unwrap();
     let rows = page.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
     assert_eq!(types.collect::<BTreeSet<_>>(), rows.collect::<BTreeSet<_>>());
-    check_with_promtool(metrics);
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn promtool_finds_no_problem_in_the_metrics() {
+    let metrics = metrics_after_node_loss();
+    let promtool = Command::new("promtool").args(["check", "metrics"]).stdin(Stdio::piped()).spawn();
+    let mut promtool = promtool.expect("promtool is installed");
+    promtool.stdin.take().unwrap().write_all(metrics.as_bytes()).unwrap();
+    assert!(promtool.wait().unwrap().success());
 }
 
 #[test]
