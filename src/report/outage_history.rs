@@ -413,8 +413,6 @@ fn heals(logs: &ClusterLogs) -> Vec<Heal> {
     heals
 }
 
-// These tests use `view`.
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -329,7 +329,6 @@ fn disconnected(peer: &PeerStatus) -> &str {
     if peer.connected { &peer.state } else { "disconnected" }
 }
 
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -294,7 +294,6 @@ fn any_value(schema: &Value) -> Option<String> {
     choice.or(is_true).or(default).or_else(|| literal(&schema["default"])).or_else(|| literal(&schema["minimum"]))
 }
 
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -202,9 +202,7 @@ pub fn starter(cluster: &str) -> String {
     include_str!("starter.yaml").replace("my-cluster", cluster)
 }
 
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod example_tests;
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests;

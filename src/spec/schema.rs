@@ -6,7 +6,6 @@
 /// The JSON Schema (draft 2020-12) of a spec.
 pub const SCHEMA: &str = include_str!("../../schemas/cluster.json");
 
-#[cfg(not(engine_only))]
 #[cfg(test)]
 pub(crate) mod tests {
     use std::{env, fs};

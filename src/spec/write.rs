@@ -19,7 +19,6 @@ pub fn write(spec: &Spec, comments: &Comments) -> String {
     }
 }
 
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

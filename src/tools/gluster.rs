@@ -485,6 +485,5 @@ fn number(node: Node<'_, '_>, tag: &str) -> Result<u32, ReadError> {
     text.parse().map_err(|_| ReadError::Garbled(format!("`{tag}` is `{text}`, not a number")))
 }
 
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests;

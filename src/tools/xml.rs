@@ -183,7 +183,6 @@ fn escaped(value: &str) -> Cow<'_, str> {
     text.into()
 }
 
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

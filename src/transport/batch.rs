@@ -269,6 +269,5 @@ fn call(index: usize, command: &Command, function: &str) -> String {
     }
 }
 
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests;

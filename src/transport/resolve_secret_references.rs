@@ -211,7 +211,6 @@ fn reason(error: &std::io::Error) -> String {
     text.split(" (os error").next().unwrap_or(&text).to_owned()
 }
 
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::symlink;

@@ -12,7 +12,6 @@ mod fence_metadata;
 mod first_cib;
 mod render_and_merge_cib;
 mod simulate_and_push;
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests;
 

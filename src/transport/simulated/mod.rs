@@ -9,7 +9,6 @@
 
 mod fault_schedule;
 
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests;
 
