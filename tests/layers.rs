@@ -2,7 +2,7 @@
 //!
 //! Tests inside the modules may use more.
 
-mod module_graph;
+pub mod module_graph;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -14,6 +14,7 @@ mod operate_rgmanager_cluster;
 mod outage_history;
 mod postgresql;
 mod recover_from_last_replica;
+mod releases;
 mod run_binary_helpers;
 mod schemas;
 mod scripts;

@@ -74,14 +74,16 @@ impl<'a> Reader<'a> {
             if self.keys.contains(&key) || key == "<<" || key.is_empty() {
                 continue;
             }
-            let (code, message, hint) = if FUTURE_SECTIONS.contains(&key) {
+            let (at, path) = (entry.at.clone(), SpecPath::of([key]));
+            self.findings.push(if FUTURE_SECTIONS.contains(&key) {
+                let message = format!("this version of bricklayer does not support `{key}` yet");
                 let hint = "remove the section; bricklayer then leaves Corosync and Pacemaker as they are".to_owned();
-                ("not-managed-yet", format!("this version of bricklayer does not support `{key}` yet"), hint)
+                located(at, path, "not-managed-yet", message, Some(hint))
             } else {
                 let all = format!("valid keys are `{}`", self.keys.join("`, `"));
-                ("unknown-key", format!("unknown key `{key}`"), did_you_mean(key, self.keys.iter().copied(), all))
-            };
-            self.findings.push(located(entry.at.clone(), SpecPath::of([key]), code, message, Some(hint)));
+                let hint = did_you_mean(key, self.keys.iter().copied(), all);
+                located(at, path, "unknown-key", format!("unknown key `{key}`"), Some(hint))
+            });
         }
     }
 

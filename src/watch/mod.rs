@@ -139,8 +139,8 @@ pub async fn run(
     };
     watch.check_files();
     let (files, dry_run) = (watch.files.len(), settings.dry_run);
-    let (path, every, what) = (path.display(), settings.interval.as_secs_f64(), "starts");
-    tracing::info!(target: "bricklayer::watch", %path, every, dry_run, what, "watching {}", count(files, "spec"));
+    let (path, every, specs) = (path.display(), settings.interval.as_secs_f64(), count(files, "spec"));
+    tracing::info!(target: "bricklayer::watch", %path, every, dry_run, what = "starts", "watching {specs}");
     SystemdNotifier::ready();
     watch.run_until(triggers, requests, &mut stop).await;
     watch.shut_down(requests).await;

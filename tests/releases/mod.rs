@@ -1,0 +1,3 @@
+//! Checks the promises in `docs/compatibility.md`: what a release offered or stored keeps working.
+
+mod surface;
