@@ -30,6 +30,7 @@ mod shared;
 mod systemd;
 mod world;
 mod world_file;
+mod world_format;
 
 #[cfg(test)]
 mod tests;

@@ -79,11 +79,9 @@ pub struct Node {
     pub pacemaker: NodePacemaker,
     /// What resource agents have started on this node, by resource ID.
     #[serde(default)]
-    #[serde(alias = "held")]
     pub resources: BTreeMap<String, StartedResource>,
     /// When the simulated split-brain guard script next checks the replicas that it could not reach.
     #[serde(default)]
-    #[serde(alias = "asksAgainMs")]
     pub guard_retry_ms: Option<u64>,
     /// Network interfaces without a link, such as `eth3`.
     #[serde(default)]
@@ -221,7 +219,7 @@ pub struct Glusterd {
     pub started_ms: u64,
     /// The paths of this node's bricks that a peer has added to its configuration since glusterd started. Until
     /// glusterd is restarted, `reset-brick` refuses them.
-    #[serde(default, alias = "learnt")]
+    #[serde(default)]
     pub bricks_from_peers: BTreeSet<String>,
     /// The process ID of the self-heal daemon.
     pub shd_pid: u32,

@@ -26,7 +26,6 @@ pub struct NodeLogs {
     /// The start and end of each boot before the current one.
     pub boots: Vec<(u64, u64)>,
     /// Messages of Pacemaker: time, daemon and text.
-    #[serde(alias = "told")]
     pub events: Vec<(u64, String, String)>,
     /// Self-heals: start, end, volume and number of healed entries.
     pub healed: Vec<(u64, u64, String, u64)>,

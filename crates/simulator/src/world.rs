@@ -15,6 +15,7 @@ use super::cluster::{FenceMode, GateRule};
 use super::disk_state::{ActiveMount, Directory, LocalFilesystem};
 use super::node_state::{Active, Alias, BrickRef, Node, Peer, Power, Unit, Volume};
 use super::rgmanager::ClusterConfService;
+use super::world_format;
 use crate::NodeName;
 
 /// The real time when a simulation starts: 2026-01-01T00:00:00Z.
@@ -124,6 +125,12 @@ pub enum WorldFileError {
         #[source]
         source: serde_json::Error,
     },
+    #[error(
+        "{path} has format version {version}, and this bricklayer reads up to version {}; upgrade bricklayer, or start \
+         a new simulated cluster in another folder with `--state-dir`",
+        world_format::VERSION
+    )]
+    Newer { path: String, version: u64 },
 }
 
 /// Replaces the file `old` atomically, by `RENAME_EXCHANGE` if possible. A plain rename makes ext4 write each version
@@ -191,7 +198,7 @@ impl World {
     /// Loads a cluster that `save` has written. Returns `None` if the file does not exist.
     ///
     /// # Errors
-    /// [`WorldFileError`] if the file cannot be read or is invalid.
+    /// [`WorldFileError`] if the file cannot be read, is invalid, or has a newer format.
     pub fn load(path: &Path) -> Result<Option<Self>, WorldFileError> {
         let path_text = || path.display().to_string();
         let text = match std::fs::read_to_string(path) {
@@ -199,7 +206,13 @@ impl World {
             Err(source) if source.kind() == std::io::ErrorKind::NotFound => return Ok(None),
             Err(source) => return Err(WorldFileError::Io { path: path_text(), source }),
         };
-        serde_json::from_str(&text).map(Some).map_err(|source| WorldFileError::Form { path: path_text(), source })
+        let invalid = |source| WorldFileError::Form { path: path_text(), source };
+        let world = match world_format::version(&text).map_err(invalid)? {
+            None => world_format::migrate(&text),
+            Some(..=world_format::VERSION) => serde_json::from_str(&text),
+            Some(version) => return Err(WorldFileError::Newer { path: path_text(), version }),
+        };
+        world.map(Some).map_err(invalid)
     }
 
     /// Saves the cluster for the next run. The file is replaced atomically, so an interruption cannot damage it.
@@ -209,10 +222,8 @@ impl World {
     /// [`WorldFileError`] if the file cannot be written.
     pub(crate) fn save(&self, path: &Path) -> Result<String, WorldFileError> {
         let io_error = |source| WorldFileError::Io { path: path.display().to_string(), source };
-        // Unlike the generic `serde_json::to_string`, printing a `Value` is optimised in development builds too.
-        let text = serde_json::to_value(self)
-            .map_err(|source| WorldFileError::Form { path: path.display().to_string(), source })?
-            .to_string();
+        let text = world_format::text(self)
+            .map_err(|source| WorldFileError::Form { path: path.display().to_string(), source })?;
         let temporary = path.with_extension("new");
         std::fs::write(&temporary, &text).map_err(io_error)?;
         replace(&temporary, path).map_err(io_error)?;

@@ -27,7 +27,6 @@ pub struct CorosyncDaemon {
     /// The members of the partition, including this node, and when the Corosync of each was started.
     pub members: BTreeMap<NodeName, u64>,
     /// Since when a member has been unreachable.
-    #[serde(alias = "silent")]
     pub unreachable: BTreeMap<NodeName, u64>,
     /// Since when a node of another partition has been reachable.
     pub found: BTreeMap<NodeName, u64>,
@@ -59,7 +58,6 @@ pub struct PacemakerDaemon {
     /// The node's DC (designated controller).
     pub dc: Option<NodeName>,
     /// Since when the node has had no DC, or has been joining a new one.
-    #[serde(alias = "lonelyMs")]
     pub without_dc_since_ms: u64,
     /// When the node joined its DC.
     pub joined_ms: Option<u64>,
