@@ -12,6 +12,21 @@ use super::{
 };
 use crate::model::{ClusterName, DomainName, FenceDeviceName, MountName, NodeName, ServiceName, VolumeName};
 
+/// The version of the saved spec. Form 1 of the records on nodes had none. Form 2 is written without `formatVersion`,
+/// because adding the field would change the CIB of every cluster; later forms must write it.
+pub(crate) const FORMAT_VERSION: u64 = 2;
+
+/// The format version of a saved spec, if a newer bricklayer has written it.
+pub(crate) fn newer_version(text: &str) -> Option<u64> {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Header {
+        format_version: u64,
+    }
+    let Header { format_version } = serde_json::from_str(text).ok()?;
+    (format_version > FORMAT_VERSION).then_some(format_version)
+}
+
 /// The sections of the spec that configure Corosync and Pacemaker, and the volumes and mounts that services use.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -54,9 +69,9 @@ impl SavedSpec {
         saved
     }
 
-    /// Parses the spec that an earlier apply saved in the CIB. `None` if the JSON is invalid.
+    /// Parses the spec that an earlier apply saved in the CIB. `None` if the JSON is invalid or has a newer format.
     pub(crate) fn read(text: &str) -> Option<Self> {
-        serde_json::from_str(text).ok()
+        serde_json::from_str(text).ok().filter(|_| newer_version(text).is_none())
     }
 
     pub(crate) fn text(&self) -> String {

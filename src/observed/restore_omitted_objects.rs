@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use super::PlanContext;
 use super::pacemaker::PacemakerState;
-use crate::desired::spec_saved_in_cib::SavedSpec;
+use crate::desired::spec_saved_in_cib::{self, FORMAT_VERSION, SavedSpec};
 use crate::desired::{FailoverDomain, Mount, MountState, Spec, check_all, mount_unit, pacemaker_ids};
 use crate::model::{
     AbsPath, Address, DomainName, FenceDeviceName, Finding, Findings, MountName, NodeName, Observed, ServiceName,
@@ -50,6 +50,9 @@ impl<'a> OmittedObjects<'a> {
         let mut completion = CompletedSpec { spec: Cow::Borrowed(cx.spec), findings: Findings::default() };
         let cib = cib(cx);
         let text = cib.as_ref().and_then(|cib| cib.saved_services()).map(str::to_owned);
+        if let Some(version) = text.as_deref().and_then(spec_saved_in_cib::newer_version) {
+            return Self { findings: completion.findings, spec: Err(OmissionConflict::newer_format(cx.spec, version)) };
+        }
         let saved = cx.memo().call(|text: &Option<String>| SavedSpec::read(text.as_deref()?), text);
         // A spec without a cluster manager may share its nodes with one that has it.
         let saved = Option::as_ref(&saved)
@@ -71,6 +74,15 @@ pub(crate) struct OmissionConflict {
 }
 
 impl OmissionConflict {
+    /// A saved spec that cannot be read may contain any omitted object, and an apply would overwrite it.
+    fn newer_format(spec: &Spec, version: u64) -> Self {
+        let because = format!(
+            "the spec that is saved in the CIB has format version {version}, and this bricklayer reads up to version \
+             {FORMAT_VERSION}"
+        );
+        Self { subject: Subject::new(SubjectKind::Cib, &spec.cluster), because, hint: "upgrade bricklayer".to_owned() }
+    }
+
     /// Warns in `status` that the spec omits a cluster object that can be neither kept nor removed.
     pub(crate) fn warn(self, findings: &mut Findings) {
         let message = format!("{}: {}", self.subject, self.because);

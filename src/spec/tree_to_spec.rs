@@ -25,13 +25,14 @@ pub(super) struct ParsedSpec {
     pub findings: Vec<Located>,
 }
 
-/// Converts the YAML tree to a spec and its findings. Fails only if the root is not a map.
+/// Converts the YAML tree to a spec and its findings. Fails only if the root is not a map, or the format is newer.
 pub(super) fn read(root: &YamlNode) -> Result<ParsedSpec, Box<Located>> {
     let YamlValue::Map(map) = &root.value else {
         let message = "a spec must be a map of keys".to_owned();
         let hint = Some("`bricklayer init NEW_FILE` creates a spec to start from".to_owned());
         return Err(Box::new(located(root.at.clone(), SpecPath::default(), "wrong-type", message, hint)));
     };
+    refuse_newer_format(map)?;
     let start = root.locate(&SpecPath::default());
     let mut reader = Reader { map, start, keys: Vec::new(), invalid: BTreeSet::new(), findings: Vec::new() };
     if map.get("nodes").is_none() {
@@ -40,6 +41,19 @@ pub(super) fn read(root: &YamlNode) -> Result<ParsedSpec, Box<Located>> {
     let spec = Spec::read(&mut reader);
     reader.report_unknown_keys();
     Ok(ParsedSpec { spec, invalid: reader.invalid, findings: reader.findings })
+}
+
+/// The other findings for a newer format would be wrong, and would suggest to delete its new keys.
+fn refuse_newer_format(map: &YamlMap) -> Result<(), Box<Located>> {
+    let Some(entry) = map.get("apiVersion") else { return Ok(()) };
+    let version = yaml_deserializer::read::<String>(entry).unwrap_or_default();
+    let number = version.strip_prefix("bricklayer/v").and_then(|rest| rest.split(char::is_alphabetic).next());
+    if number.and_then(|number| number.parse::<u32>().ok()).is_none_or(|number| number <= 1) {
+        return Ok(());
+    }
+    let message = format!("the spec has the format `{version}`, and this bricklayer reads only `bricklayer/v1`");
+    let hint = Some("upgrade bricklayer; if this is a typo, write `bricklayer/v1`".to_owned());
+    Err(Box::new(located(entry.value.at.clone(), SpecPath::of(["apiVersion"]), "bad-value", message, hint)))
 }
 
 /// The sections in which `state: absent` needs no other key. Volumes and services have a `state` of their own.
@@ -52,7 +66,7 @@ fn is_absent(section: &str, entry: &YamlEntry) -> bool {
     is_absent && REMOVABLE.contains(&section) && (section != "mounts" || map.get("path").is_none())
 }
 
-const VERSION_HINT: &str = "write `bricklayer/v1`; a spec with a newer version needs a newer bricklayer";
+const VERSION_HINT: &str = "write `bricklayer/v1`";
 
 fn located(at: Position, path: SpecPath, code: &'static str, message: String, hint: Option<String>) -> Located {
     Located { at, finding: Finding { path, severity: Severity::Error, code, message, hint } }
