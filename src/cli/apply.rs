@@ -4,7 +4,7 @@ mod folder;
 
 use std::io;
 use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::{Args, ValueEnum};
@@ -14,10 +14,9 @@ use super::complete_suggested_commands::shell_word;
 use super::for_each_spec::{ApplyRun, Cluster, read_with_secrets, single_spec};
 use super::plan::{self, PlanArgs, caption};
 use super::spec_path_argument::SpecFileArg;
-use super::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
+use super::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat, saved_plan};
 use crate::model::{Allow, Approval, Plan, Report, Risk, Subject, SubjectKind, Verb, Verdict, Work};
 use crate::spec;
-use crate::view::compare_saved_plan::{SavedPlan, compare};
 use crate::view::json::Document;
 use crate::view::{RunView, StepStream, Ui, apply_report, count, outage_history, plan_text};
 
@@ -58,7 +57,8 @@ pub struct ApplyArgs {
     allow: Vec<AllowedRisk>,
     /// Run only the steps of this plan, which `plan --out` has saved
     ///
-    /// If the current plan differs from the saved one, nothing runs.
+    /// If the current plan differs from the saved one, nothing runs. With a plan from another version of bricklayer,
+    /// safe steps also install the scripts and packages of this version.
     #[arg(long, value_name = "FILE")]
     plan: Option<PathBuf>,
     /// Start no more steps after this time
@@ -139,7 +139,7 @@ async fn apply(
     let steps = match &args.plan {
         Some(file) => {
             let current = cluster.plan(&Allow::all()).await;
-            Some(approve_saved_plan(file, cluster, &current)?)
+            Some(saved_plan::approve(file, &current, cluster, ui)?)
         }
         None => None,
     };
@@ -329,22 +329,6 @@ pub(super) fn require_answer(answer: io::Result<Option<bool>>, hint: &str) -> Re
         .ok_or_else(|| CliError::new("cannot ask for confirmation without a terminal; nothing was run").hint(hint))
 }
 
-/// Approves the steps of the plan that was saved in `file`. Returns an error if the current plan differs from it.
-fn approve_saved_plan(file: &Path, cluster: &dyn Cluster, current: &Plan) -> Result<Approval, CliError> {
-    let name = file.display();
-    let text = std::fs::read_to_string(file).map_err(|error| CliError::new(format!("cannot read {name}: {error}")))?;
-    let saved = SavedPlan::read(&text).map_err(|error| CliError::new(format!("cannot use {name}: {error}")))?;
-    let fresh = SavedPlan::read(&Document::new(current, None).text()).map_err(CliError::new)?;
-    let changes = compare(&saved, &fresh);
-    if changes.is_empty() {
-        return Ok(Approval::of(current));
-    }
-    let changes: Vec<String> = changes.iter().map(ToString::to_string).collect();
-    let message = format!("the plan has changed since {name} was saved; nothing was run:\n{}", changes.join("\n"));
-    let hint = format!("run `bricklayer plan --out {}` to review and save the current plan", shell_word(file));
-    Err(CliError::new(message).hint(cluster.arguments().complete(&hint)))
-}
-
 pub(super) fn exit_for(verdict: Verdict) -> Exit {
     match verdict {
         Verdict::UpToDate => Exit::Success,
@@ -421,7 +405,7 @@ mod tests {
     async fn a_saved_plan_runs_only_if_the_current_plan_is_the_same() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("a.plan");
-        std::fs::write(&file, Document::new(plan_with_every_step_type(), None).text()).unwrap();
+        std::fs::write(&file, Document::of_plan(&plan_with_every_step_type(), None).text()).unwrap();
         let args = ApplyArgs { yes: true, plan: Some(file), ..args() };
         let (exit, runs, _) = apply_plan(&args, None, plan_with_every_step_type()).await;
         assert_eq!((exit, runs), (Ok(Exit::Success), 1));
@@ -446,7 +430,7 @@ mod tests {
 
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("a.plan");
-        std::fs::write(&file, Document::new(plan_with_every_step_type(), None).text()).unwrap();
+        std::fs::write(&file, Document::of_plan(&plan_with_every_step_type(), None).text()).unwrap();
         let saved = ApplyArgs { yes: true, plan: Some(file), path: "db.yaml".into(), ..args() };
         let (runs, err) = apply_repeatedly(&saved, None).await;
         assert!(runs == 1 && err.contains("hint: run `bricklayer apply db.yaml` to review"), "{err}");

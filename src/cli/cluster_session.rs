@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::collections::hash_map::RandomState;
-use std::fs::{self, DirBuilder};
 use std::hash::{BuildHasher, Hasher};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -14,8 +12,8 @@ use jiff::Timestamp;
 use tokio::sync::watch;
 
 use super::complete_suggested_commands::SpecArguments;
-use super::for_each_spec::{ApplyRun, Cluster, for_each_spec, read, state_folder};
-use super::{CliError, Exit, GlobalOptions, lease_owner};
+use super::for_each_spec::{ApplyRun, Cluster, for_each_spec, read};
+use super::{CliError, Exit, GlobalOptions, lease_owner, state_folder};
 use crate::desired::{Spec, SshSpec, TransportSpec};
 use crate::model::{Allow, ClusterName, Facts, History, Intent, NodeName, Plan, Report, Request, RunEvent, Status};
 use crate::observed::PlanContext;
@@ -106,30 +104,11 @@ fn management_addresses(spec: &Spec) -> BTreeMap<NodeName, String> {
     spec.nodes.iter().map(|(name, node)| (name.clone(), node.management(name).to_owned())).collect()
 }
 
-/// Creates a folder that only its owner can read. An existing folder must belong to this user and must not be writable
-/// for others, who could place links in it that redirect our writes.
-pub(super) fn create_private_folder(folder: &Path) -> io::Result<()> {
-    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-    let metadata = fs::symlink_metadata(folder)?;
-    let problem = if !metadata.is_dir() {
-        "it is not a folder"
-    } else if metadata.uid() != rustix::process::geteuid().as_raw() {
-        "it belongs to another user"
-    } else if metadata.mode() & 0o022 != 0 {
-        "other users can write to it"
-    } else {
-        return Ok(());
-    };
-    Err(io::Error::other(format!("{problem}; remove it, or choose another folder with `--state-dir`")))
-}
-
 impl OpenCluster {
     /// Opens the cluster of `spec`, which was read from `file`. Does not connect to any node yet.
     pub fn new(spec: Spec, file: &Path, state_dir: Option<&Path>) -> Result<Self, CliError> {
-        let state_folder = state_folder(state_dir, file, &spec.cluster);
-        create_private_folder(&state_folder).map_err(|error| {
-            CliError::new(format!("cannot use the folder {} for the state: {error}", state_folder.display()))
-        })?;
+        let state_folder = state_folder::path(state_dir, file, &spec.cluster);
+        state_folder::prepare(&state_folder)?;
         let spec_folder = file.parent().unwrap_or(Path::new(""));
         let transport = open_transport(&spec, spec_folder, &state_folder)
             .map_err(|error| CliError::new(format!("cannot prepare the connections to the nodes: {error}")))?;
@@ -278,27 +257,12 @@ pub fn random() -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt;
-
     use super::*;
     use crate::spec;
 
     fn open_cluster(folder: &Path, text: &str) -> OpenCluster {
         let spec = spec::from_bytes("a.yaml", text.into()).spec.unwrap();
         OpenCluster::new(spec, &folder.join("a.yaml"), None).unwrap()
-    }
-
-    #[test]
-    fn a_state_folder_that_other_users_can_change_is_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        let (state, link) = (folder.path().join("state"), folder.path().join("link"));
-        create_private_folder(&state).unwrap();
-        assert_eq!(fs::metadata(&state).unwrap().mode() & 0o777, 0o700);
-        std::os::unix::fs::symlink(&state, &link).unwrap();
-        fs::set_permissions(&state, fs::Permissions::from_mode(0o777)).unwrap();
-        for (folder, problem) in [(&state, "other users can write to it"), (&link, "it is not a folder")] {
-            assert!(create_private_folder(folder).unwrap_err().to_string().starts_with(problem));
-        }
     }
 
     #[test]

@@ -154,12 +154,6 @@ pub fn single_spec(path: &Path, what: &str) -> Result<PathBuf, CliError> {
     }
 }
 
-/// The folder for the state of `cluster`: in the folder of `--state-dir`, or in `.bricklayer` next to the spec.
-pub fn state_folder(state_dir: Option<&Path>, file: &Path, cluster: &ClusterName) -> PathBuf {
-    let next_to_spec = || file.parent().unwrap_or(Path::new("")).join(".bricklayer");
-    state_dir.map_or_else(next_to_spec, Path::to_owned).join(cluster.as_str())
-}
-
 #[cfg(test)]
 pub(super) mod testing {
     //! A fake cluster for the tests of commands.
@@ -311,12 +305,5 @@ mod tests {
         // The position of the line breaks depends on the path of the temporary folder.
         let text = err.text().split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains("cluster c1 is already defined in"), "{text}");
-    }
-
-    #[test]
-    fn the_state_is_stored_next_to_the_spec_unless_state_dir_is_set() {
-        let name = ClusterName::new("c1").unwrap();
-        assert_eq!(state_folder(None, Path::new("specs/a.yaml"), &name), Path::new("specs/.bricklayer/c1"));
-        assert_eq!(state_folder(Some(Path::new("/var/lib/b")), Path::new("a.yaml"), &name), Path::new("/var/lib/b/c1"));
     }
 }

@@ -27,6 +27,7 @@ mod plan;
 mod prepare_simulated_cluster;
 mod render_cluster_conf;
 mod runbook;
+mod saved_plan;
 mod schema;
 mod secret_checks;
 mod service;
@@ -34,6 +35,7 @@ mod shared_options;
 #[cfg(feature = "simulator")]
 mod simulate_node_faults;
 mod spec_path_argument;
+mod state_folder;
 mod status;
 mod validate;
 mod volume_heal;

@@ -79,7 +79,7 @@ async fn plan(args: &PlanArgs, ui: &mut Ui, cluster: &mut dyn Cluster) -> Result
     let plan = cluster.plan(&Allow::all()).await;
     let label = cluster.label();
     if let Some(file) = &args.out {
-        save(file, &Document::new(&plan, label).text())
+        save(file, &Document::of_plan(&plan, label).text())
             .map_err(|error| CliError::new(format!("cannot write {}: {error}", file.display())))?;
     }
     ui.data(&match args.output {
@@ -88,7 +88,7 @@ async fn plan(args: &PlanArgs, ui: &mut Ui, cluster: &mut dyn Cluster) -> Result
             let command = Some(cluster.arguments().command(&format!("bricklayer apply{saved}")));
             plan_text::plan(&plan, &Caption { command, ..caption(cluster) }, ui.data_style())
         }
-        PlanOutputFormat::Json => Document::new(&plan, label).text(),
+        PlanOutputFormat::Json => Document::of_plan(&plan, label).text(),
         PlanOutputFormat::Dot => dot::plan(&plan),
     })?;
     Ok(exit_for(&plan))

@@ -7,11 +7,10 @@ use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
 use super::apply::parse_duration;
-use super::cluster_session::create_private_folder;
-use super::for_each_spec::{read, single_spec, state_folder};
+use super::for_each_spec::{read, single_spec};
 use super::one_time_request::find_by_name;
 use super::spec_path_argument::SpecFileArg;
-use super::{CliError, Exit, GlobalOptions, completions, prepare_simulated_cluster};
+use super::{CliError, Exit, GlobalOptions, completions, prepare_simulated_cluster, state_folder};
 use crate::desired::TransportSpec;
 use crate::model::NodeName;
 use crate::transport::simulated::{Machine, World, WorldFileError};
@@ -117,9 +116,8 @@ fn change_world(
         let message = format!("the cluster of {} has real nodes, so no failure can be simulated", path.display());
         return Err(CliError::new(message).hint("use a spec with `transport: simulated`"));
     }
-    let state_folder = state_folder(global.state_dir.as_deref(), path, &spec.cluster);
-    create_private_folder(&state_folder)
-        .map_err(|error| CliError::new(format!("{}: {error}", state_folder.display())))?;
+    let state_folder = state_folder::path(global.state_dir.as_deref(), path, &spec.cluster);
+    state_folder::prepare(&state_folder)?;
     let failed = |error: WorldFileError| CliError::new(error.to_string());
     let cluster = prepare_simulated_cluster::open(&spec, &state_folder).map_err(failed)?;
     let nodes: Vec<NodeName> = spec.nodes.keys().cloned().collect();

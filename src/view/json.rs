@@ -5,6 +5,11 @@
 use serde::Serialize;
 
 use super::wrap_and_colour::is_c1;
+use crate::model::Plan;
+
+pub const API_VERSION: &str = "bricklayer/v1";
+/// The version of saved plans. Raise it only for a change that an earlier release would misread.
+pub const PLAN_VERSION: u64 = 2;
 
 /// A model value with the fields that every JSON document has.
 #[derive(Debug, Serialize)]
@@ -21,7 +26,26 @@ pub struct Document<T> {
 
 impl<T> Document<T> {
     pub fn new(value: T, label: Option<&'static str>) -> Self {
-        Self { api_version: "bricklayer/v1", label, value }
+        Self { api_version: API_VERSION, label, value }
+    }
+}
+
+/// A plan with the versions that `apply --plan` needs to read it again.
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct VersionedPlan<'a> {
+    /// The version of the format of saved plans. `apply --plan` refuses a newer one.
+    format_version: u64,
+    /// The version of bricklayer that made the plan.
+    saved_by: &'static str,
+    #[serde(flatten)]
+    plan: &'a Plan,
+}
+
+impl<'a> Document<VersionedPlan<'a>> {
+    pub fn of_plan(plan: &'a Plan, label: Option<&'static str>) -> Self {
+        Self::new(VersionedPlan { format_version: PLAN_VERSION, saved_by: env!("CARGO_PKG_VERSION"), plan }, label)
     }
 }
 
@@ -81,7 +105,10 @@ mod tests {
 
     #[test]
     fn the_plan_schema_is_up_to_date() {
-        let document = Document::new(plan_text::tests::plan_with_every_step_type(), Some("simulated"));
+        let plan = plan_text::tests::plan_with_every_step_type();
+        let mut document = Document::of_plan(&plan, Some("simulated"));
+        // The snapshot must not change with each release.
+        document.value.saved_by = "0.1.0";
         assert_schema("plan", "Output of `bricklayer plan -o json` and `bricklayer plan --out`", &document);
     }
 

@@ -5,7 +5,6 @@
 
 pub mod apply_report;
 pub mod benchmark;
-pub mod compare_saved_plan;
 pub mod diagnostics;
 pub mod dot;
 pub mod explain;

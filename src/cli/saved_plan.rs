@@ -3,68 +3,62 @@
 //! The commands of a saved plan never run. The saved plan only shows whether the current plan is still the one that the
 //! user reviewed. Both plans are parsed from JSON, so only saved fields are compared.
 
+mod format;
+mod upgrade;
+
 use std::collections::BTreeMap;
-use std::fmt;
+use std::path::Path;
+use std::{fmt, fs};
 
-use serde::Deserialize;
-use serde_json::Value;
+use self::format::{SavedPlan, SavedPlanError, SavedRun, SavedStep, SavedWork};
+use super::CliError;
+use super::complete_suggested_commands::shell_word;
+use super::for_each_spec::Cluster;
+use crate::model::{Approval, Plan};
+use crate::view::Ui;
+use crate::view::json::Document;
 
-/// The parts of a saved plan that must equal the current plan for `apply --plan` to run.
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct SavedPlan {
-    api_version: String,
-    cluster: String,
-    steps: Vec<SavedStep>,
-}
-
-#[derive(Debug, Deserialize)]
-struct SavedStep {
-    id: String,
-    summary: String,
-    work: SavedWork,
-}
-
-#[derive(Debug, PartialEq, Deserialize)]
-#[serde(rename_all = "camelCase")]
-enum SavedWork {
-    Run(SavedRun),
-    // The progress of a wait and the reason for a blocked change may differ although the plan is the same.
-    Wait {},
-    Blocked {},
-}
-
-#[derive(Debug, PartialEq, Deserialize)]
-struct SavedRun {
-    place: Value,
-    command: Value,
-    risk: Value,
-    impact: Vec<String>,
-}
-
-/// Why a saved plan cannot be used.
-#[derive(Debug, thiserror::Error)]
-pub enum SavedPlanError {
-    #[error("it is not a plan from `bricklayer plan --out`: {0}")]
-    NotAPlan(#[from] serde_json::Error),
-    #[error("its format is `{0}`, not `bricklayer/v1`: save the plan again with this version of bricklayer")]
-    OtherForm(String),
-}
-
-impl SavedPlan {
-    /// Parses the output of `plan --out` or `plan -o json`.
-    ///
-    /// # Errors
-    /// Fails if `text` is not such a plan.
-    pub fn read(text: &str) -> Result<Self, SavedPlanError> {
-        let saved: Self = serde_json::from_str(text)?;
-        if saved.api_version == "bricklayer/v1" { Ok(saved) } else { Err(SavedPlanError::OtherForm(saved.api_version)) }
+/// Approves the steps of the plan that was saved in `file`. Returns an error if the current plan differs from it.
+pub fn approve(file: &Path, current: &Plan, cluster: &dyn Cluster, ui: &mut Ui) -> Result<Approval, CliError> {
+    let name = file.display();
+    let save_again = format!("run `bricklayer plan --out {}` to review and save the current plan", shell_word(file));
+    let save_again = cluster.arguments().complete(&save_again);
+    let text = fs::read_to_string(file).map_err(|error| CliError::new(format!("cannot read {name}: {error}")))?;
+    let saved = SavedPlan::read(&text).map_err(|error| {
+        let refusal = CliError::new(format!("cannot use {name}: {error}"));
+        match error {
+            SavedPlanError::NotAPlan(_) => refusal,
+            SavedPlanError::Newer { .. } => refusal.hint(format!("upgrade bricklayer, or {save_again}")),
+        }
+    })?;
+    let now = SavedPlan::read(&Document::of_plan(current, None).text()).map_err(CliError::new)?;
+    let all_changes = compare(&saved, &now);
+    let changes = if saved.saved_by == now.saved_by {
+        all_changes.clone()
+    } else {
+        let comparable = |plan| upgrade::comparable(plan, saved.form, cluster.spec());
+        compare(&comparable(&saved), &comparable(&now))
+    };
+    if !changes.is_empty() {
+        let message = format!("the plan has changed since {name} was saved; nothing was run:\n{}", lines(&changes));
+        return Err(CliError::new(message).hint(save_again));
     }
+    if !all_changes.is_empty() {
+        let steps = lines(&all_changes);
+        ui.warning(&format!(
+            "another version of bricklayer saved {name}; this version differs in these steps:\n{steps}"
+        ));
+    }
+    Ok(Approval::of(current))
+}
+
+fn lines(changes: &[PlanChange]) -> String {
+    changes.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
 }
 
 /// A difference between the saved plan and the current one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum PlanChange {
+enum PlanChange {
     /// The plans are for different clusters: the saved and the current one.
     Cluster(String, String),
     /// The current plan no longer has this step.
@@ -87,8 +81,7 @@ impl fmt::Display for PlanChange {
 }
 
 /// Returns the differences between the plans. The result is empty if both have the same steps.
-#[must_use]
-pub fn compare(saved: &SavedPlan, now: &SavedPlan) -> Vec<PlanChange> {
+fn compare(saved: &SavedPlan, now: &SavedPlan) -> Vec<PlanChange> {
     if saved.cluster != now.cluster {
         return vec![PlanChange::Cluster(saved.cluster.clone(), now.cluster.clone())];
     }
@@ -123,7 +116,7 @@ fn changed_parts(before: &SavedWork, after: &SavedWork) -> Vec<&'static str> {
     let (SavedWork::Run(before), SavedWork::Run(after)) = (before, after) else {
         return if before == after { vec![] } else { vec!["type of step"] };
     };
-    let SavedRun { place, command, risk, impact } = before;
+    let SavedRun { place, command, risk, impact } = &**before;
     let mut parts = Vec::new();
     for (has_changed, part) in [
         (*place != after.place, "node"),
@@ -140,13 +133,12 @@ fn changed_parts(before: &SavedWork, after: &SavedWork) -> Vec<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::json::Document;
-    use super::super::plan_text::tests::plan_with_every_step_type;
     use super::*;
-    use crate::model::{ClusterName, Plan, Progress, Risk, Work};
+    use crate::model::{ClusterName, Progress, Risk, Work};
+    use crate::view::plan_text::tests::plan_with_every_step_type;
 
     fn saved(plan: &Plan) -> SavedPlan {
-        SavedPlan::read(&Document::new(plan, None).text()).unwrap()
+        SavedPlan::read(&Document::of_plan(plan, None).text()).unwrap()
     }
 
     fn changes(alter: impl FnOnce(&mut Plan)) -> Vec<String> {
@@ -192,13 +184,5 @@ mod tests {
     fn a_plan_for_another_cluster_is_the_only_difference_reported() {
         let other = |plan: &mut Plan| plan.cluster = ClusterName::new("cluster02").unwrap();
         assert_eq!(changes(other), ["the saved plan is for cluster01, not for cluster02"]);
-    }
-
-    #[test]
-    fn a_file_that_is_not_a_plan_of_this_version_is_rejected() {
-        assert!(matches!(SavedPlan::read("{}"), Err(SavedPlanError::NotAPlan(_))));
-        let text =
-            Document::new(plan_with_every_step_type(), None).text().replacen("bricklayer/v1", "bricklayer/v9", 1);
-        assert!(matches!(SavedPlan::read(&text), Err(SavedPlanError::OtherForm(_))));
     }
 }

@@ -1,0 +1,118 @@
+//! Removes from a plan what depends on the release of bricklayer, and neither on the spec nor on the cluster.
+//!
+//! Each release installs its own scripts and packages. Without this, no saved plan could be applied after an upgrade.
+//! Only details of safe steps are removed, and never a value that the spec sets.
+
+use serde_json::Value;
+
+use super::format::{SavedCommand, SavedDifference, SavedPlan, SavedStep, SavedWork};
+use crate::desired::{Resource, Spec};
+use crate::model::Interval;
+
+/// The paths of the files whose text is part of bricklayer, or their beginnings.
+const OWN_FILES: [&str; 3] = [
+    "/usr/local/lib/bricklayer/",
+    "/usr/lib/ocf/resource.d/bricklayer/",
+    "/etc/systemd/system/glusterd.service.d/bricklayer.conf",
+];
+/// The volume options that the release of form 1 derived differently.
+const DERIVED_OPTIONS: [&str; 2] = ["client.tcp-user-timeout", "network.ping-timeout"];
+
+/// The part of `plan` on which this release and a release that saved plans in `form` must agree.
+pub fn comparable(plan: &SavedPlan, form: u64, spec: &Spec) -> SavedPlan {
+    let mut plan = plan.clone();
+    plan.steps.retain_mut(|step| strip_installation(step, spec) && (form > 1 || strip_form_1(step, spec)));
+    plan
+}
+
+/// Removes bricklayer's own files and packages. Returns whether anything is left of the step.
+fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
+    let command = match &mut step.work {
+        SavedWork::Run(run) if run.risk == "safe" => &mut run.command,
+        // A wait changes nothing, and can exist only for the sake of a removed step.
+        SavedWork::Wait {} => return false,
+        SavedWork::Run(_) | SavedWork::Blocked {} => return true,
+    };
+    match (program(command), command.args.first()) {
+        ("write-file", Some(path)) => !OWN_FILES.iter().any(|own| path.starts_with(own)),
+        ("systemctl", Some(verb)) => !(verb == "daemon-reload" && step.id.starts_with("guard/")),
+        ("install-packages", _) => {
+            let packages = || resources(spec).flat_map(|resource| resource.settings().packages());
+            command.args.retain(|name| packages().any(|package| package.as_str() == name));
+            !command.args.is_empty()
+        }
+        _ => true,
+    }
+}
+
+/// Removes what has changed since the release of form 1: the wording of impacts, the derived timeouts, the tuning of
+/// new databases, and the copy of the spec in the CIB. Returns whether anything is left of the step.
+fn strip_form_1(step: &mut SavedStep, spec: &Spec) -> bool {
+    let SavedWork::Run(run) = &mut step.work else { return true };
+    run.impact.fill(String::new());
+    if run.risk != "safe" {
+        return true;
+    }
+    let command = &mut run.command;
+    match program(command) {
+        "gluster" => strip_derived_options(&mut command.args, spec),
+        "make-database" => {
+            command.stdin = Value::Null;
+            true
+        }
+        "push-cib" => {
+            command.stdin = strip_cib(command.stdin["text"].as_str().unwrap_or_default(), spec).into();
+            !step.adopts.is_empty() || !step.why.iter().all(|difference| is_derived_timeout(difference, spec))
+        }
+        _ => true,
+    }
+}
+
+/// Removes the derived options from `gluster volume set`. Returns `false` if it sets no other option.
+fn strip_derived_options(args: &mut Vec<String>, spec: &Spec) -> bool {
+    let Some(at) = args.windows(3).position(|words| words[..2] == ["volume", "set"]) else { return true };
+    let options = args.split_off(at + 3);
+    let volume = spec.volumes.iter().find(|(name, _)| name.as_str() == args[at + 2]);
+    let is_derived = |name: &str| {
+        DERIVED_OPTIONS.contains(&name) && volume.is_some_and(|(_, volume)| !volume.options.contains_key(name))
+    };
+    args.extend(options.chunks(2).filter(|pair| !is_derived(&pair[0])).flatten().cloned());
+    args.len() > at + 3
+}
+
+/// Removes bricklayer's own properties, the deadline of the heal gates, and the derived timeouts of operations.
+fn strip_cib(text: &str, spec: &Spec) -> String {
+    let mut is_own_set = false;
+    let lines = text.lines().map(str::trim).filter_map(|line| {
+        if is_own_set || line == r#"<cluster_property_set id="bricklayer-properties">"# {
+            is_own_set = line != "</cluster_property_set>";
+            return None;
+        }
+        match line.split_once(r#" timeout=""#).filter(|_| line.starts_with("<op ")) {
+            Some((start, rest)) if !sets_timeout(spec, rest.split('"').next()?) => Some(start),
+            _ if line.starts_with(r#"<nvpair id="healgate-"#) && line.contains(r#" name="patience" "#) => None,
+            _ => Some(line),
+        }
+    });
+    lines.collect()
+}
+
+fn is_derived_timeout(SavedDifference { field, to }: &SavedDifference, spec: &Spec) -> bool {
+    let is_timeout = [" start timeout", " stop timeout", " monitor timeout"].iter().any(|end| field.ends_with(end));
+    (is_timeout && to.as_ref().is_some_and(|to| !sets_timeout(spec, to)))
+        || (field.starts_with("healgate-") && field.ends_with(" patience"))
+}
+
+/// Whether the spec gives any operation this timeout, which is written as in the CIB: `90s`.
+fn sets_timeout(spec: &Spec, time: &str) -> bool {
+    let all = resources(spec).map(Resource::timeouts).flat_map(|set| [set.start, set.stop, set.monitor]).flatten();
+    all.map(Interval::milliseconds).any(|ms| time == format!("{ms}ms") || time == format!("{}s", ms / 1000))
+}
+
+fn resources(spec: &Spec) -> impl Iterator<Item = &Resource> {
+    spec.services.values().flat_map(|service| &service.resources)
+}
+
+fn program(command: &SavedCommand) -> &str {
+    command.program["script"].as_str().or(command.program["tool"].as_str()).unwrap_or_default()
+}
