@@ -252,3 +252,17 @@ fn a_saved_plan_is_refused_after_a_change_of_the_cluster() {
         assert!(refusal.contains("the plan has changed") && refusal.contains("(node/node02/look)"), "{refusal}");
     }
 }
+
+#[test]
+fn scripts_may_differ_only_from_the_plan_of_another_version() {
+    let fixture = Fixture::of(FIRST);
+    fixture.expect(2, "plan --out own.plan", "service.yaml");
+    fixture.replace("own.plan", "count_pending_heals", "count_heals");
+    assert!(fixture.refusal("apply --yes --plan own.plan", "service.yaml").contains("the plan has changed"));
+
+    fixture.replace("own.plan", r#""savedBy": ""#, r#""savedBy": "before "#);
+    let output = fixture.run("apply --yes --plan own.plan", "service.yaml");
+    stdout_on_one_line(&output, 0);
+    let warning = String::from_utf8_lossy(&output.stderr);
+    assert!(warning.contains("another version") && warning.contains("bricklayer/guard"), "{warning}");
+}
