@@ -10,7 +10,6 @@ mod quorum_device;
 mod reload_or_restart;
 mod start_after_heal;
 mod start_members;
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests;
 

@@ -19,7 +19,6 @@ mod link_monitors;
 mod recover_from_one_replica;
 mod requests;
 mod running_cluster_context;
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests;
 mod transaction;

@@ -9,7 +9,6 @@ mod disable_default_server;
 mod reload_or_restart;
 mod roles_and_databases;
 mod same_versions_and_uid;
-#[cfg(not(engine_only))]
 #[cfg(test)]
 mod tests;
 mod write_config_files;
