@@ -51,11 +51,12 @@ root_mount() {
 
 disks_create() {
   local dir=$1
-  mkdir -p "$dir/disk" "$dir/root"
+  mkdir -p "$dir/disk" "$dir/root" "$dir/journal"
   truncate -s "$ROOT_SIZE" "$dir/vda.img"
   truncate -s "$LAB_BRICK_SIZE" "$dir/vdb.img"
   truncate -s "$LAB_SPARE_SIZE" "$dir/vdc.img"
-  mkfs.xfs -q -f "$dir/vda.img"
+  # Debian's installer creates ext4.
+  mkfs.ext4 -q -F -E assume_storage_prezeroed=1 "$dir/vda.img"
   mkfs.xfs -q -f "$dir/vdb.img"
 }
 

@@ -3,6 +3,7 @@
 #   vda.img vdb.img vdc.img   the disks
 #   disk root                 mount points for the root disk and the overlay, which only the node sees
 #   lower prepared            the path of its system, and whether its creation is complete
+#   journal                   its systemd journal, which a power cut leaves complete
 #   addresses                 the commands for `ip` that set its addresses when it boots
 #   pid console.log           the PID of its keeper, and its console output
 
@@ -104,6 +105,7 @@ node_start() {
       --quiet --directory="$dir/root" --boot --machine="$(node_machine "$node")" --hostname="$node" \
       --register=no --keep-unit --settings=no --link-journal=no --resolv-conf=off --timezone=off \
       --network-namespace-path="/run/netns/$(node_ns "$node")" --capability=all \
+      --bind="$dir/journal:/var/log/journal" \
       --bind=/dev/fuse --bind="$brick:/dev/vdb" --bind="$spare:/dev/vdc" --console=pipe
   ) </dev/null >>"$dir/console.log" 2>&1 &
   until node_is_running "$node"; do

@@ -95,7 +95,6 @@ node_mount_at_boot() {
 node_forget() {
   local root=$1
   find "$root/var/log" -type f -delete
-  mkdir -p "$root/var/log/journal"
   [[ ! -d $root/var/lib/glusterd ]] ||
     find "$root/var/lib/glusterd" -mindepth 1 -maxdepth 1 ! -name groups ! -name hooks \
       -exec rm -rf {} +

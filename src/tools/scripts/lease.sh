@@ -4,6 +4,15 @@
 # longer than TTL.
 set -eu
 verb=$1 owner=$2
+
+# Makes the changes of a run survive a power cut. glusterd syncs neither its volume files nor the attributes of a new
+# brick, also on peers that ran no step, and systemctl does not sync its links. A plain `sync` would wait for mounts of
+# volumes too. Paths that exist only on other nodes cause errors, which do not matter.
+sync_changes() {
+  { printf '%s\n' /etc/ /usr/lib/ /var/lib/ && sed -n 's/^path=//p' /var/lib/glusterd/vols/*/bricks/* | sort -u; } |
+    xargs -d '\n' sync -f -- || :
+} 2>/dev/null
+
 mkdir -p /run/bricklayer
 cd /run/bricklayer
 # Only root may open the lock file. Any process that can open it could lock it.
@@ -36,7 +45,13 @@ case $verb in
     printf '%s\t%s\n' "$owner" "$((now + $3))" >lease.new
     mv -f lease.new lease
     ;;
-  release) if [ "$holder" = "$owner" ]; then rm -f lease; fi ;;
+  release)
+    [ "$holder" = "$owner" ] || exit 0
+    rm -f lease
+    # A disk that hangs must not keep the lock.
+    exec 9>&-
+    sync_changes
+    ;;
   *)
     echo "$verb is neither take nor release" >&2
     exit 1

@@ -3,8 +3,8 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::lab::harness::{Client, Lab};
-use crate::lab::timing::failover::{SERVICE, VIP, deploy_on};
+use crate::lab::harness::{Client, Lab, PAIR};
+use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy_on};
 
 /// Shorter than the 30 s after which the kernel writes changed files by itself.
 const LOAD_TIME: Duration = Duration::from_secs(12);
@@ -15,7 +15,7 @@ fn rows_lost_in_blackout(lab: &Lab) -> usize {
     let client = Client::start(lab, VIP);
     // The table must survive in any case, or its rows cannot be counted.
     lab.psql(VIP, "CHECKPOINT");
-    for node in ["node01", "node02"] {
+    for node in NODES {
         lab.sh(node, "sync --file-system /glvol00");
     }
     sleep(LOAD_TIME);
@@ -52,4 +52,19 @@ fn a_power_cut_keeps_only_the_files_that_were_synced() {
     lab.run(&["boot", "node01"]).exits(0);
     lab.sh("node01", "mount /dev/vdc /mnt");
     assert_eq!(in_each_folder("cat $at/file"), "synced\n".repeat(4));
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_changes_of_a_run_survive_a_power_cut_right_after_it() {
+    let lab = Lab::up(&NODES);
+    let spec = lab.spec(&NODES, PAIR);
+    lab.apply(&spec).exits(0);
+    lab.run(&["cut", "node01", "node02"]).exits(0);
+    lab.run(&["boot", "node01", "node02"]).exits(0);
+    for node in NODES {
+        lab.wait_until(node, "pgrep -x glusterfsd");
+        assert_eq!(lab.sh(node, "find /var/lib/glusterd/vols -name '*.vol' -empty"), "");
+        assert_eq!(lab.sh(node, "systemctl is-enabled glusterd data00.mount").trim(), "enabled\nenabled");
+    }
 }

@@ -36,6 +36,7 @@ impl Lab {
             let mut tar = lab.command(SCRIPT);
             tar.args(["in", node]).args(TAR).arg("--extract").stdin(archive);
             run_command(&mut tar, &format!("restore the volume on {node}")).exits(0);
+            lab.sh(node, "sync --file-system /var/lib /glvol00");
         }
         lab
     }
