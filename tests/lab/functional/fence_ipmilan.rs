@@ -5,8 +5,8 @@ use crate::lab::harness::{Lab, Release};
 const NODES: [&str; 2] = ["node01", "node02"];
 const BODY: &str = "\
 nodes:
-  node01: {id: 1, addresses: {cluster: 192.168.10.11}}
-  node02: {id: 2, addresses: {cluster: 192.168.10.12}}
+  node01: {id: 1, addresses: {management: 192.168.8.11}}
+  node02: {id: 2, addresses: {management: 192.168.8.12}}
 fenceDevices:
   bmc:
     agent: fence_ipmilan
