@@ -127,11 +127,21 @@ impl LabCluster {
         let outcome = self.run(node, &[Command::changes(Program::Tool("sh"), words)], None).remove(0);
         assert!(outcome.as_ref().is_ok_and(Output::success), "{node}: {script}: {outcome:?}");
     }
+
+    /// The simulator's disks lose nothing in a power cut, so a real node syncs before it can be cut or fenced.
+    fn sync(&self, node: &NodeName) {
+        self.sh(node, "sync --file-system /etc /var/lib /glvol00", &[]);
+    }
 }
 
 impl ComparedCluster for LabCluster {
     fn run(&self, node: &NodeName, commands: &[Command], lease: Option<&Lease>) -> Vec<Outcome> {
-        self.runtime.block_on(self.transport.run(node, commands, lease))
+        let outcomes = self.runtime.block_on(self.transport.run(node, commands, lease));
+        // A list of commands disables the units of a node before another node fences it.
+        if commands.iter().any(|command| command.args.first().is_some_and(|verb| verb == "disable")) {
+            self.sync(node);
+        }
+        outcomes
     }
 
     fn perform(&self, action: &ManualAction) {
@@ -144,7 +154,10 @@ impl ComparedCluster for LabCluster {
                 let script = r#"for _ in $(seq "$1"); do echo text >"$(mktemp /gldata00/XXXXXXXX)" || exit; done"#;
                 self.sh(node, script, &[&count.to_string()]);
             }
-            ManualAction::Cut(node) => run_lab(&["cut", node.as_str()]),
+            ManualAction::Cut(node) => {
+                self.sync(node);
+                run_lab(&["cut", node.as_str()]);
+            }
             ManualAction::Boot(node) => run_lab(&["boot", node.as_str()]),
             ManualAction::PlaceFenceKey(node) => {
                 let key = std::fs::read_to_string(self.keys.join("fence_key")).unwrap();

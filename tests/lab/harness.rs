@@ -5,6 +5,7 @@
 
 mod database_writer;
 mod failover_phases;
+mod heals;
 mod kept_cluster;
 mod pacemaker_and_psql;
 mod run_and_assert_output;
@@ -33,8 +34,6 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 /// The shortest and the longest pause between two checks while a test waits.
 const MIN_PAUSE: Duration = Duration::from_millis(400);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
-/// How long a file may be listed as pending heal because it is being written, as during a checkpoint.
-const CHECKPOINT_TIME: Duration = Duration::from_secs(10);
 
 /// Running nodes, removed when this is dropped.
 pub struct Lab {
@@ -135,6 +134,15 @@ impl Lab {
     /// Runs a shell command on a node. It may fail.
     pub fn try_sh(&self, node: &str, command: &str) -> FinishedCommand {
         self.run(&["in", node, "sh", "-c", command])
+    }
+
+    /// Makes what a test has changed by hand survive a power cut. Do not use it after bricklayer, which must sync its own
+    /// changes.
+    #[track_caller]
+    pub fn sync_configuration(&self, nodes: &[&str]) {
+        for node in nodes {
+            self.sh(node, "sync --file-system /etc /var/lib");
+        }
     }
 
     /// Copies a file of this machine to a folder on a node.
@@ -280,11 +288,12 @@ impl Lab {
         self.wait_until(node, &format!("grep -q '^connected = 1' {clients} && ! grep -q '^connected = 0' {clients}"));
     }
 
-    /// Asserts that a file written to `path` on `writer` can be read there on `reader`.
+    /// Asserts that a file written to `path` on `writer` can be read there on `reader`. The file is synced: if a
+    /// power cut loses it on one replica, no pending heal would record that.
     #[track_caller]
     pub fn assert_replicates(&self, path: &str, writer: &str, reader: &str) {
         let word = format!("from {writer} to {reader}");
-        self.sh(writer, &format!("echo '{word}' >{path}/{writer}-{reader}"));
+        self.sh(writer, &format!("echo '{word}' | dd of={path}/{writer}-{reader} conv=fsync status=none"));
         assert_eq!(self.sh(reader, &format!("cat {path}/{writer}-{reader}")).trim(), word);
     }
 
@@ -304,23 +313,6 @@ impl Lab {
         let info = self.gluster("volume info data00");
         assert!(info.contains("Status: Started") && info.contains("Number of Bricks: 1 x 2 = 2"), "{info}");
         assert_eq!(self.gluster("volume get data00 network.ping-timeout").split_whitespace().last(), Some("7"));
-    }
-
-    /// Asserts that glusterd reports no pending heals for `volume`. glusterd also lists files that are being written,
-    /// such as `pg_control` during a checkpoint, so this retries for a few seconds.
-    #[track_caller]
-    pub fn assert_healed(&self, volume: &str) {
-        let start = Instant::now();
-        loop {
-            let info = self.gluster(&format!("volume heal {volume} info"));
-            let counts: Vec<&str> =
-                info.lines().filter_map(|line| line.strip_prefix("Number of entries: ")).map(str::trim).collect();
-            if !counts.is_empty() && counts.iter().all(|count| *count == "0") {
-                return;
-            }
-            assert!(start.elapsed() < CHECKPOINT_TIME, "{info}");
-            pause_before_next_check(start);
-        }
     }
 
     /// Asserts that no node has a lease.

@@ -126,7 +126,7 @@ fn manual_edits_are_reverted_and_a_different_key_is_reported(lab: &Lab) {
     assert_members(lab);
     lab.sh("node02", "cp -p /etc/corosync/authkey /root/key && echo wrong >/etc/corosync/authkey");
     lab.apply(&spec).exits(3).prints("different Corosync keys");
-    lab.sh("node02", "cp -p /root/key /etc/corosync/authkey");
+    lab.sh("node02", "cp -p /root/key /etc/corosync/authkey && sync /etc/corosync/authkey");
     lab.apply(&spec).exits(0).prints("no changes");
 }
 
@@ -158,6 +158,7 @@ fn a_node_joins_only_after_its_bricks_have_healed_and_both_join_after_a_total_po
 
     // A node that missed writes joins Corosync at once, but Pacemaker only after it has healed.
     lab.gluster("volume set data00 cluster.self-heal-daemon off");
+    lab.sync_configuration(&NODES);
     lab.run(&["cut", "node02"]).exits(0);
     lab.sh("node01", "for i in $(seq 300); do echo $i >/data00/while-away-$i; done");
     lab.run(&["boot", "node02"]).exits(0);
@@ -169,6 +170,7 @@ fn a_node_joins_only_after_its_bricks_have_healed_and_both_join_after_a_total_po
         "node02 has joined before its brick has healed"
     );
     lab.gluster("volume set data00 cluster.self-heal-daemon on");
+    lab.sync_configuration(&NODES);
     lab.gluster("volume heal data00");
     assert_members(&lab);
     lab.sh("node02", "journalctl -u bricklayer-join -o cat --no-pager | grep -q 'the bricks are healed'");

@@ -24,6 +24,7 @@ fn rows_lost_in_partition(lab: &Lab) -> usize {
 /// Makes clients give up an unresponsive brick too early.
 fn shorten_ping_timeout(lab: &Lab, spec: &str) {
     lab.gluster("volume set data00 network.ping-timeout 3");
+    lab.sync_configuration(&["node01", "node02"]);
     // A mounted volume keeps the ping-timeout that it was mounted with.
     lab.bricklayer(&["service", "restart", SERVICE, spec]).exits(0);
 }

@@ -40,7 +40,7 @@ fn draining_and_resuming_each_node_under_load_loses_no_rows() {
     assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
     run_node_command(&lab, "resume", "node02", &spec, "node02 is back");
     let back = now();
-    lab.assert_healed("data00");
+    lab.assert_healed_after_move();
     assert_eq!(lab.plan(&spec).code, 0);
 
     // Now the active node, which is also powered off in between.
@@ -57,7 +57,7 @@ fn draining_and_resuming_each_node_under_load_loses_no_rows() {
     sleep(STEADY_TIME);
     let log = client.stop();
     log.assert_no_rows_lost(&lab, VIP);
-    lab.assert_healed("data00");
+    lab.assert_healed_after_move();
     assert_eq!(lab.plan(&spec).code, 0);
     let outage = log.longest_outage_between(left, back);
     report(&format!(

@@ -53,7 +53,7 @@ pub fn cut_power_under_load(lab: &Lab, node: &str, goal: &str, over: impl Fn(Sys
 #[track_caller]
 pub fn apply_and_assert_recovered(lab: &Lab, spec: &str) {
     lab.apply(spec).exits(0);
-    lab.assert_healed("data00");
+    lab.assert_healed_after_move();
     lab.wait_for_service_on("node01", SERVICE);
     lab.bricklayer(&["status", spec]).exits(0);
     assert_eq!(lab.plan(spec).code, 0);

@@ -45,6 +45,7 @@ fn a_service_never_starts_on_a_stale_replica() {
     set_self_heal(&lab, "off");
     // node01 boots within seconds. Its brick must stay off until the rows are written.
     lab.sh("node01", "systemctl disable glusterd");
+    lab.sync_configuration(&["node01", "node02"]);
     lab.run(&["cut", "node01"]).exits(0);
     lab.wait_for_service_on("node02", SERVICE);
     lab.psql(VIP, "CREATE TABLE missed AS SELECT generate_series(1, 1000) AS n");
@@ -59,6 +60,7 @@ fn a_service_never_starts_on_a_stale_replica() {
 
     // node02, the only node with these rows, is fenced and does not join again by itself.
     lab.sh("node02", &format!("systemctl disable {DAEMONS}"));
+    lab.sync_configuration(&["node01", "node02"]);
     lab.run(&["cut", "node02"]).exits(0);
     lab.wait_until_fenced("node01", "node02");
     assert_service_waits(&lab, &spec, "node01", "the replica of volume data00 on node01 may be stale");
@@ -68,10 +70,11 @@ fn a_service_never_starts_on_a_stale_replica() {
     lab.wait_for_service_on("node02", SERVICE);
     set_self_heal(&lab, "on");
     lab.wait_for_service_on("node01", SERVICE);
-    lab.assert_healed("data00");
+    lab.assert_healed_after_move();
     assert_eq!(lab.psql(VIP, "SELECT count(*) FROM missed").trim(), "1000");
     for option in SELF_HEAL_OPTIONS {
         lab.gluster(&format!("volume reset data00 cluster.{option}"));
     }
+    lab.sync_configuration(&["node01", "node02"]);
     lab.keep_for_next_test();
 }

@@ -23,6 +23,7 @@ fn no_service_starts_on_a_replica_that_missed_writes_while_its_storage_link_was_
     assert!(gate_is_open(&lab, "node01", "node02"));
     // Corosync does not notice: only the storage network is cut.
     lab.sh("node01", &format!("systemctl disable {DAEMONS}"));
+    lab.sync_configuration(&["node01"]);
     lab.run(&["link", "node02", "down", "storage"]).exits(0);
     let cut = Instant::now();
     lab.wait_until("node01", "attrd_updater -n healgate-data00 -N node02 -Q | grep -q 'value=.0'");
