@@ -31,6 +31,7 @@ impl OutputNormalizer {
             None => stdout,
         };
         let stderr = without_temporary_names(&cluster_manager::stderr(command, &output.stderr));
+        let stderr = with_removed_links_sorted(&stderr);
         Output { status: output.status, stdout: self.number_uuids(&stdout), stderr: self.number_uuids(&stderr) }
     }
 
@@ -95,6 +96,14 @@ fn unit_line(line: &str) -> String {
         Some((name, time)) if time != "0" => format!("{name}TimestampMonotonic=TIME"),
         _ => line.to_owned(),
     }
+}
+
+/// `systemctl disable` removes links in the order of their directory, which differs between file systems.
+fn with_removed_links_sorted(text: &str) -> String {
+    let mut lines: Vec<&str> = text.split_inclusive('\n').collect();
+    let are_links = |a: &&str, b: &&str| a.starts_with("Removed ") && b.starts_with("Removed ");
+    lines.chunk_by_mut(are_links).for_each(<[&str]>::sort_unstable);
+    lines.concat()
 }
 
 /// Masks the expiry of the lease.

@@ -40,12 +40,13 @@ overlay_empty() {
   setfattr -n trusted.overlay.opaque -v y "${paths[@]/#/$upper/}"
 }
 
-# Call these two only in a private mount namespace.
+# Call this and `root_mount` only in a private mount namespace.
 root_disk_mount() { mount "$(disk_device "$1/vda.img")" "$1/disk"; }
 
+# With `xino`, all files have the same device number, although the layers are on different file systems.
 root_mount() {
   local dir=$1
-  mount -t overlay -o "lowerdir=$(<"$dir/lower"),upperdir=$dir/disk/upper,workdir=$dir/disk/work" \
+  mount -t overlay -o "xino=on,lowerdir=$(<"$dir/lower"),upperdir=$dir/disk/upper,workdir=$dir/disk/work" \
     "$(basename "$dir")" "$dir/root"
 }
 
