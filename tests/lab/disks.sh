@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Creates the disks of a node, and loses their unsynced data in a power cut. Each disk is a sparse file behind a loop
-# device. The root file system is an overlay over one of the lab's systems, and stores its changes on /dev/vda. So a
+# device. The root file system is an overlay over one of the lab's systems, and stores its changes on vda.img. So a
 # node needs only a few megabytes. All mounts are private to the node, and disappear with it.
 
 readonly ROOT_SIZE=16G

@@ -14,7 +14,8 @@ lab_ipmi() {
     [[ ! -d $dir ]] || continue
     mkdir "$dir"
     ipmi_config "$node" >"$dir/config"
-    printf '%s\n' 'mc_setbmc 0x20' 'mc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02' 'mc_enable 0x20' >"$dir/commands"
+    printf '%s\n' 'mc_setbmc 0x20' 'mc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02' 'mc_enable 0x20' \
+      >"$dir/commands"
     admin_daemon "$dir/log" "$(ipmi_port "$node")" env LAB_DIR="$LAB_DIR" \
       ipmi_sim --nostdio --config-file "$dir/config" --command-file "$dir/commands" --state-dir "$dir"
   done

@@ -33,5 +33,6 @@ source_fill() {
 
 source_start() {
   admin_listens "$SOURCE_PORT" ||
-    admin_daemon "$LAB_DIR/source.log" "$SOURCE_PORT" /usr/bin/python3 -m http.server --directory "$SYSTEMS" "$SOURCE_PORT"
+    admin_daemon "$LAB_DIR/source.log" "$SOURCE_PORT" \
+      /usr/bin/python3 -m http.server --directory "$SYSTEMS" "$SOURCE_PORT"
 }

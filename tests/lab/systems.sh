@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Installs the systems that nodes boot with this machine's kernel. A prepared system has all packages of a cluster, which
-# saves a test their installation. A bare system has none of them, so a test can detect that bricklayer forgets one.
+# Installs the systems that nodes boot with this machine's kernel. A prepared system has all packages of a cluster,
+# which saves a test their installation. A bare system has none, so a test can detect that bricklayer forgets one.
 
 readonly SYSTEMS=/var/cache/bricklayer-lab
 # Together with Debian's required packages, this is all that a bare node has.
