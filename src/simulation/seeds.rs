@@ -1,11 +1,12 @@
 //! Derives all random choices of a simulation test from a seed, so that a failed test can be replayed.
 //!
-//! `cargo test` runs a few seeds of each test. `BRICKLAYER_SEEDS=N` runs the first N seeds on all processors, and
-//! `BRICKLAYER_SEED=N` runs only seed N.
+//! `cargo test` runs a few seeds of each test. `BRICKLAYER_SEEDS=N` runs the first N seeds on all processors,
+//! `BRICKLAYER_SEEDS=A..B` the seeds from A to B - 1, and `BRICKLAYER_SEED=N` only seed N.
 
 use std::collections::BTreeMap;
 use std::env;
 use std::num::NonZero;
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -52,17 +53,26 @@ impl Rng {
     }
 }
 
-fn number_from_env(name: &str) -> Option<u64> {
-    env::var(name).ok().map(|text| text.parse().unwrap_or_else(|_| panic!("{name} must be a number, not `{text}`")))
+/// Parses `N` as the first N seeds, and `A..B` as the seeds from A to B - 1. An empty range would pass every test.
+fn parse_range(text: &str) -> Option<Range<u64>> {
+    let (start, end) = text.split_once("..").unwrap_or(("0", text));
+    Some(start.parse().ok()?..end.parse().ok()?).filter(|range| !range.is_empty())
 }
 
-/// After this many failures, a test does not try more seeds. They usually have the same cause.
-const FAILURES_MAX: usize = 10;
+fn requested_range() -> Option<Range<u64>> {
+    let text = env::var("BRICKLAYER_SEEDS").ok()?;
+    Some(parse_range(&text).unwrap_or_else(|| panic!("BRICKLAYER_SEEDS must be like 2000 or 2000..4000, not `{text}`")))
+}
+
+fn replayed_seed() -> Option<u64> {
+    let text = env::var("BRICKLAYER_SEED").ok()?;
+    Some(text.parse().unwrap_or_else(|_| panic!("BRICKLAYER_SEED must be a number, not `{text}`")))
+}
 
 /// Calls `work` for each number below `count`. It uses all processors if `BRICKLAYER_SEEDS` is set. Otherwise it uses
 /// one, because `cargo test` runs other tests at the same time.
 pub fn for_each_number(count: u64, work: impl Fn(u64) + Sync) {
-    let processors = if number_from_env("BRICKLAYER_SEEDS").is_some() {
+    let processors = if requested_range().is_some() {
         thread::available_parallelism()
     } else {
         Ok(NonZero::<usize>::MIN)
@@ -80,22 +90,18 @@ pub fn for_each_number(count: u64, work: impl Fn(u64) + Sync) {
     thread::scope(|scope| (0..processors.map_or(1, usize::from)).for_each(|_| drop(scope.spawn(run_worker))));
 }
 
-/// Checks `property` for `quick` seeds, or as many as `BRICKLAYER_SEEDS` says. `name` is the test's name, for the
+/// Checks `property` for `quick` seeds, or for the seeds in `BRICKLAYER_SEEDS`. `name` is the test's name, for the
 /// replay command in a failure.
+#[expect(clippy::print_stderr, reason = "a long run reports each failure at once")]
 pub fn check_seeds(quick: u64, name: &str, property: fn(u64) -> Result<(), String>) {
-    let (first, count) = match number_from_env("BRICKLAYER_SEED") {
-        Some(seed) => (seed, 1),
-        None => (0, number_from_env("BRICKLAYER_SEEDS").unwrap_or(quick)),
-    };
+    let seeds = replayed_seed().map(|seed| seed..seed + 1).or_else(requested_range).unwrap_or(0..quick);
     let failures = Mutex::new(BTreeMap::new());
-    for_each_number(count, |number| {
-        if failures.lock().is_ok_and(|failures| failures.len() >= FAILURES_MAX) {
-            return;
-        }
-        let seed = first + number;
+    for_each_number(seeds.end - seeds.start, |number| {
+        let seed = seeds.start + number;
         let result =
             catch_unwind(AssertUnwindSafe(|| property(seed))).unwrap_or_else(|_| Err("the test panicked".to_owned()));
         if let Err(message) = result {
+            eprintln!("seed {seed} of {name} failed: {}", message.lines().next().unwrap_or_default());
             failures.lock().expect("no thread panics while it holds the lock").insert(seed, message);
         }
     });
