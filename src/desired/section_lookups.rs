@@ -2,8 +2,10 @@
 //!
 //! These methods need the whole spec. They are here so that the file of a section does not depend on all others.
 
+use std::collections::BTreeSet;
+
 use super::services::StorageSections;
-use super::{Brick, FailoverDomain, Mount, NetworkAddress, Resource, Service, ServiceState, Spec, Volume, VolumeState};
+use super::{Brick, FailoverDomain, Mount, Resource, Service, ServiceState, Spec, Volume, VolumeState};
 use crate::model::{MountName, NodeName, ServiceName, VolumeName};
 
 impl Spec {
@@ -18,14 +20,20 @@ impl Spec {
             || self.absent.has_manager()
     }
 
+    /// All names and addresses of `node` in the spec.
+    pub(crate) fn names_of(&self, node: &NodeName) -> BTreeSet<String> {
+        let Some(configured) = self.nodes.get(node) else { return BTreeSet::new() };
+        let mut names = BTreeSet::from([node.to_string(), configured.management(node).to_owned()]);
+        for address in [&configured.addresses.cluster, &configured.addresses.storage].into_iter().flatten() {
+            names.insert(address.name.to_string());
+            names.extend(address.ip.map(|ip| ip.to_string()));
+        }
+        names
+    }
+
     /// Whether `name` is a name or an address of `node` in the spec.
     pub(crate) fn is_called(&self, node: &NodeName, name: &str) -> bool {
-        let Some(configured) = self.nodes.get(node) else { return false };
-        let addresses = [&configured.addresses.cluster, &configured.addresses.storage];
-        let matches = |address: &NetworkAddress| {
-            address.name.as_str() == name || address.ip.is_some_and(|ip| ip.to_string() == name)
-        };
-        node.as_str() == name || configured.management(node) == name || addresses.into_iter().flatten().any(matches)
+        self.names_of(node).contains(name)
     }
 
     /// The address that GlusterFS uses for `node`.

@@ -142,7 +142,7 @@ impl GlusterState {
 
     /// The node of `brick`, if it is in the spec.
     pub(crate) fn node_of(&self, brick: &gluster::BrickInfo) -> Option<&NodeName> {
-        // A node whose glusterd does not answer has not reported its UUID. Then it is identified by its storage name.
+        // The UUID is unknown if the node does not answer and is in no peer list, or if it was reinstalled.
         self.by_uuid.get(&brick.host_id).or_else(|| self.by_name.get(&brick.host))
     }
 

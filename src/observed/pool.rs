@@ -3,13 +3,14 @@
 //! Peers are identified by UUID, not by name: after a probe, the probed node knows the other one by whatever its
 //! address resolves to, until it is probed back.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::PlanContext;
 use crate::desired::Spec;
 use crate::model::{NodeName, Observed, UnknownReason};
 use crate::tools::gluster::{self, Peer, Pool};
+use crate::tools::node;
 
 pub(crate) struct TrustedPool {
     /// The result of `gluster pool list` on each node.
@@ -18,6 +19,8 @@ pub(crate) struct TrustedPool {
     pub(crate) seed: Option<NodeName>,
     /// The nodes that can run `gluster` commands: the seed (the node that probes the others), then its connected peers.
     pub(crate) connected: Vec<NodeName>,
+    /// The UUID of each node that reports it, or that is recognised in the peer list of another node.
+    uuids: BTreeMap<NodeName, String>,
 }
 
 impl TrustedPool {
@@ -29,8 +32,34 @@ impl TrustedPool {
         let answers: BTreeMap<NodeName, Observed<Pool>> =
             cx.spec.nodes.keys().map(|name| (name.clone(), cx.query(name, &gluster::pool()))).collect();
         let seed = choose_seed(cx, &answers);
-        let pool = Self { answers, seed, connected: Vec::new() };
-        Self { connected: pool.connected_to_seed(cx.spec), ..pool }
+        let reported = answers.iter().filter_map(|(name, seen)| Some((name.clone(), seen.known()?.own.clone())));
+        let mut pool = Self { uuids: reported.collect(), answers, seed, connected: Vec::new() };
+        pool.recognise_peers(|_, peer, node| peer.hostnames.iter().any(|name| cx.spec.is_called(node, name)));
+        // This needs a query, so it is only for the nodes that are left.
+        pool.recognise_peers(|viewer, peer, node| has_same_address(cx, viewer, peer, node));
+        Self { connected: pool.connected_to_seed(), ..pool }
+    }
+
+    /// Finds the UUIDs of nodes whose glusterd does not answer. `is_node` gets a node, one of its peers, and such a
+    /// node.
+    fn recognise_peers(&mut self, is_node: impl Fn(&NodeName, &Peer, &NodeName) -> bool) {
+        for node in self.answers.keys() {
+            if self.uuids.contains_key(node) {
+                continue;
+            }
+            let found = self.unrecognised_peers().find(|(viewer, _, peer)| is_node(viewer, peer, node));
+            if let Some((_, uuid, _)) = found {
+                self.uuids.insert(node.clone(), uuid.clone());
+            }
+        }
+    }
+
+    /// The peers that are not known to be a node of the spec, each after the node that lists it and its UUID.
+    fn unrecognised_peers(&self) -> impl Iterator<Item = (&NodeName, &String, &Peer)> {
+        let recognised: BTreeSet<&String> = self.uuids.values().collect();
+        let pools = self.answers.iter().filter_map(|(viewer, seen)| Some((viewer, seen.known()?)));
+        let peers = pools.flat_map(|(viewer, pool)| pool.peers.iter().map(move |(uuid, peer)| (viewer, uuid, peer)));
+        peers.filter(move |(_, uuid, _)| !recognised.contains(uuid))
     }
 
     pub(crate) fn pool(&self, node: &NodeName) -> Option<&Pool> {
@@ -38,13 +67,8 @@ impl TrustedPool {
     }
 
     /// The entry for `node` in the peer list of the node `viewer`.
-    pub(crate) fn peer<'a>(&'a self, spec: &Spec, viewer: &NodeName, node: &NodeName) -> Option<&'a Peer> {
-        let peers = &self.pool(viewer)?.peers;
-        match self.pool(node) {
-            Some(pool) => peers.get(&pool.own),
-            // A node whose glusterd does not answer can only be recognised by its names.
-            None => peers.values().find(|peer| peer.hostnames.iter().any(|name| spec.is_called(node, name))),
-        }
+    pub(crate) fn peer(&self, viewer: &NodeName, node: &NodeName) -> Option<&Peer> {
+        self.pool(viewer)?.peers.get(self.uuids.get(node)?)
     }
 
     /// The old peer UUID that `viewer` still has for the host name of `node`, if no node has that UUID now. This
@@ -59,11 +83,11 @@ impl TrustedPool {
     }
 
     /// The seed (the node that probes the others), followed by the peers connected to it in both directions.
-    fn connected_to_seed(&self, spec: &Spec) -> Vec<NodeName> {
+    fn connected_to_seed(&self) -> Vec<NodeName> {
         let Some(seed) = &self.seed else { return Vec::new() };
         let connected = |node: &&NodeName| {
             let settled = |peer: Option<&Peer>| peer.is_some_and(Peer::is_settled);
-            settled(self.peer(spec, seed, node)) && settled(self.peer(spec, node, seed))
+            settled(self.peer(seed, node)) && settled(self.peer(node, seed))
         };
         std::iter::once(seed)
             .chain(self.answers.keys().filter(|node| *node != seed).filter(connected))
@@ -73,18 +97,28 @@ impl TrustedPool {
 
     /// The nodes that answer but are not connected to the seed (the node that probes the others). Their volume
     /// configuration may be stale: a glusterd that has just started reports its own copy for some seconds.
-    pub(crate) fn disconnected<'a>(&'a self, spec: &'a Spec) -> impl Iterator<Item = &'a NodeName> {
+    pub(crate) fn disconnected(&self) -> impl Iterator<Item = &NodeName> {
         let seed = self.seed.as_ref();
-        let is_connected = |viewer, node| self.peer(spec, viewer, node).is_none_or(|peer| peer.connected);
+        let is_connected = |viewer, node| self.peer(viewer, node).is_none_or(|peer| peer.connected);
         self.answers.keys().filter(move |node| {
             self.pool(node).is_some() && seed.is_some_and(|seed| !is_connected(seed, node) || !is_connected(node, seed))
         })
     }
 
-    /// The nodes by UUID, as far as they report it.
+    /// The nodes by UUID, as far as it is known.
     pub(crate) fn by_uuid(&self) -> BTreeMap<String, NodeName> {
-        self.answers.iter().filter_map(|(name, seen)| Some((seen.known()?.own.clone(), name.clone()))).collect()
+        self.uuids.iter().map(|(name, uuid)| (uuid.clone(), name.clone())).collect()
     }
+}
+
+/// Whether `viewer` resolves a name of its `peer` and a name of `node` to the same address. glusterd knows the node
+/// that probed it only by the result of a reverse lookup: an IP address, or a name that the spec may not have.
+fn has_same_address(cx: &PlanContext<'_>, viewer: &NodeName, peer: &Peer, node: &NodeName) -> bool {
+    let names = cx.spec.names_of(node);
+    let resolved = cx.query(viewer, &node::names(names.iter().chain(&peer.hostnames).map(String::as_str)));
+    let addresses = |name: &String| resolved.known().and_then(|resolved| resolved.get(name)).into_iter().flatten();
+    let of_node: BTreeSet<&String> = names.iter().flat_map(addresses).collect();
+    peer.hostnames.iter().flat_map(addresses).any(|address| of_node.contains(address))
 }
 
 /// The node that should probe the others. While no node answers, it is the first one whose glusterd can be started.
@@ -107,12 +141,17 @@ fn choose_seed(cx: &PlanContext<'_>, answers: &BTreeMap<NodeName, Observed<Pool>
     best.or_else(startable).cloned()
 }
 
-/// The nodes that do not answer although glusterd on another node still counts them as connected.
+/// The nodes that do not answer although glusterd on another node may still count them as connected.
 pub(crate) fn unreachable_but_connected(cx: &PlanContext<'_>) -> Vec<NodeName> {
     let pool = TrustedPool::observed(cx);
     let silent = |node: &&NodeName| matches!(pool.answers[*node], Observed::Unknown(UnknownReason::NoAnswer(..)));
-    let connected =
-        |viewer: &NodeName, node: &NodeName| pool.peer(cx.spec, viewer, node).is_some_and(|peer| peer.connected);
-    let counted = |node: &&NodeName| cx.spec.nodes.keys().any(|viewer| connected(viewer, node));
+    let counted = |node: &&NodeName| {
+        if pool.uuids.contains_key(*node) {
+            pool.answers.keys().any(|viewer| pool.peer(viewer, node).is_some_and(|peer| peer.connected))
+        } else {
+            // The node may be any of these peers, under an address that the spec does not have.
+            pool.unrecognised_peers().any(|(.., peer)| peer.connected)
+        }
+    };
     cx.spec.nodes.keys().filter(silent).filter(counted).cloned().collect()
 }

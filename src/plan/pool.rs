@@ -57,7 +57,7 @@ fn membership(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node: &
         // There is nothing to do for an unreachable node. Whether it was ever a member is known from the others.
         return;
     }
-    match pool.peer(cx.spec, seed, node) {
+    match pool.peer(seed, node) {
         Some(peer) => known_peer(cx, pool, seed, node, peer, found),
         None => unknown_peer(cx, pool, seed, node, found),
     }
@@ -73,7 +73,7 @@ fn known_peer(
     peer: &Peer,
     found: &mut Assessment,
 ) {
-    let back = pool.peer(cx.spec, node, seed);
+    let back = pool.peer(node, seed);
     let what = match &peer.state {
         PeerState::Rejected => {
             let step = Step::blocked(
@@ -113,11 +113,11 @@ fn known_peer(
 /// A member that is not connected with `node` both ways. Every member takes part when a volume is created.
 fn unconnected<'a>(cx: &'a PlanContext<'_>, pool: &TrustedPool, node: &NodeName) -> Option<&'a NodeName> {
     let settled = |viewer: &NodeName, peer: &NodeName| {
-        let seen = pool.peer(cx.spec, viewer, peer);
+        let seen = pool.peer(viewer, peer);
         seen.is_some_and(|peer| peer.connected && peer.state == PeerState::InCluster)
     };
     let is_member = |other: &NodeName| {
-        let seed = pool.seed.as_ref().is_some_and(|seed| pool.peer(cx.spec, seed, other).is_some());
+        let seed = pool.seed.as_ref().is_some_and(|seed| pool.peer(seed, other).is_some());
         seed && other != node && pool.pool(other).is_some()
     };
     cx.spec.nodes.keys().find(|other| is_member(other) && !(settled(other, node) && settled(node, other)))
@@ -221,11 +221,11 @@ fn storage_name(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, found
     }
     let address = cx.spec.storage_of(node);
     let others = || cx.spec.nodes.keys().filter(|other| *other != node);
-    let known_to = |viewer: &NodeName| pool.peer(cx.spec, viewer, node).map(|peer| has_name(peer, address));
+    let known_to = |viewer: &NodeName| pool.peer(viewer, node).map(|peer| has_name(peer, address));
     let Some(viewer) = others().find(|viewer| known_to(viewer) == Some(false)) else {
         return not_misnamed(cx, pool, node, found);
     };
-    let seen = pool.peer(cx.spec, viewer, node).map(|peer| peer.hostnames.join(", ")).unwrap_or_default();
+    let seen = pool.peer(viewer, node).map(|peer| peer.hostnames.join(", ")).unwrap_or_default();
     found.add_step(probe_from(node, viewer, address).because(Difference::changed("name", seen, address)));
 }
 
@@ -233,7 +233,7 @@ fn storage_name(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, found
 /// probes the others is not probed itself, so this plans a `peer probe` back to it.
 fn not_misnamed(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, found: &mut Assessment) {
     let viewer = pool.connected.iter().find(|viewer| *viewer != node);
-    if viewer.is_some_and(|viewer| pool.peer(cx.spec, viewer, node).is_some()) {
+    if viewer.is_some_and(|viewer| pool.peer(viewer, node).is_some()) {
         return found.met(conditions::known_by_storage_name(node));
     }
     if pool.seed.as_ref() != Some(node) {

@@ -32,7 +32,7 @@ impl VolumePlanner<'_> {
     pub(super) fn step(&self, verb: Verb, summary: String, command: Command) -> Step {
         let step =
             Step::run(&self.subject(), verb, summary, self.gluster_nodes.clone(), command).in_lane(Lane::Gluster);
-        self.gluster.pool.disconnected(self.cx.spec).map(conditions::in_pool).fold(step, Step::requires)
+        self.gluster.pool.disconnected().map(conditions::in_pool).fold(step, Step::requires)
     }
 
     pub(super) fn create(&self) -> Step {
