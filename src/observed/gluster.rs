@@ -167,6 +167,9 @@ fn volumes(cx: &PlanContext<'_>, pool: &TrustedPool) -> Observed<BTreeMap<String
     {
         return Observed::Unknown(UnknownReason::NotAsked);
     }
+    if let Some((_, volumes)) = pool.possible_seed(cx) {
+        return volumes;
+    }
     let mut off = None;
     let mut reasons = Vec::new();
     for name in &pool.connected {

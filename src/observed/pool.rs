@@ -7,10 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::PlanContext;
-use crate::desired::Spec;
+use crate::desired::{Spec, conditions};
 use crate::model::{NodeName, Observed, UnknownReason};
 use crate::tools::gluster::{self, Peer, Pool};
 use crate::tools::node;
+
+type Volumes = BTreeMap<String, gluster::VolumeInfo>;
 
 pub(crate) struct TrustedPool {
     /// The result of `gluster pool list` on each node.
@@ -103,6 +105,33 @@ impl TrustedPool {
         self.answers.keys().filter(move |node| {
             self.pool(node).is_some() && seed.is_some_and(|seed| !is_connected(seed, node) || !is_connected(node, seed))
         })
+    }
+
+    /// A node that may have a pool or volumes while the seed has neither, with the reason why its volumes are not
+    /// known. Until they are, the empty list of the seed does not show that the cluster has no volumes.
+    pub(crate) fn possible_seed(&self, cx: &PlanContext<'_>) -> Option<(&NodeName, Observed<Volumes>)> {
+        let seed = self.seed.as_ref()?;
+        let volumes = |node| cx.query(node, &gluster::volumes());
+        if !self.pool(seed)?.peers.is_empty() || volumes(seed).known().is_some_and(|volumes| !volumes.is_empty()) {
+            return None;
+        }
+        let missing_answer = |node, answer: &Observed<Pool>| match answer {
+            Observed::Known(_) => match volumes(node) {
+                Observed::Known(_) => None,
+                Observed::Pending(_) => {
+                    Some(Observed::Unknown(UnknownReason::Unavailable(format!("glusterd on {node} has just stopped"))))
+                }
+                unknown @ Observed::Unknown(_) => Some(unknown),
+            },
+            // A node without the package has no pool.
+            Observed::Pending(condition) => (*condition == conditions::daemon_running(node, gluster::DAEMON))
+                .then(|| Observed::Pending(condition.clone())),
+            Observed::Unknown(why) => Some(Observed::Unknown(why.clone())),
+        };
+        let others = self.answers.iter().filter(|(node, _)| *node != seed);
+        let missing = others.filter_map(|(node, answer)| Some((node, missing_answer(node, answer)?)));
+        // Starting a glusterd does not help while another node stays unknown.
+        missing.min_by_key(|(_, volumes)| matches!(volumes, Observed::Pending(_)))
     }
 
     /// The nodes by UUID, as far as it is known.

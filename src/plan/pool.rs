@@ -152,41 +152,19 @@ fn take_former_uuid(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, u
 fn unknown_peer(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node: &NodeName, found: &mut Assessment) {
     let what = subjects::peer(node);
     let address = cx.spec.storage_of(node);
-    if pool.pool(node).is_some_and(|pool| !pool.peers.is_empty()) {
-        let step = Step::blocked(
-            &what,
-            Verb::Join,
-            format!("add {node} to the pool"),
-            Cause::Refused,
-            format!("{node} and {seed} are in different trusted pools"),
-            "detach it from its pool first (`gluster peer detach`), or remove it from the spec",
-        );
-        return found
-            .add_step(step.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
-    }
-    let own_volumes = match cx.query(node, &gluster::volumes()) {
-        Observed::Known(volumes) => volumes.keys().next().map(|name| {
-            let because = format!("{node} already has volume {name}, and only nodes without volumes can join a pool");
-            (Cause::Refused, because, "delete the volume there, or remove the node from the spec")
-        }),
-        Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked) => None,
-        Observed::Unknown(why) => {
-            let because = format!("it is not known whether {node} already has volumes: {why}");
-            Some((Cause::Unknown, because, "run the same command on the node to see more"))
-        }
+    let blocked = |PeeringObstacle { cause, because, hint }| {
+        Step::blocked(&what, Verb::Join, format!("add {node} to the pool"), cause, because, hint)
+            .provides(conditions::in_pool(node))
+            .provides(conditions::known_by_storage_name(node))
     };
-    if let Some((cause, because, hint)) = own_volumes {
-        let step = Step::blocked(&what, Verb::Join, format!("add {node} to the pool"), cause, because, hint);
-        return found
-            .add_step(step.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
+    if let Some(obstacle) = other_pool(cx, pool, seed, node) {
+        return found.add_step(blocked(obstacle));
     }
     if let Some(uuid) = pool.former_uuid(cx.spec, seed, node) {
         return take_former_uuid(cx, pool, node, uuid, found);
     }
-    if let Some(PeeringObstacle { cause, because, hint }) = reachability::obstacle(cx, seed, node) {
-        let step = Step::blocked(&what, Verb::Join, format!("add {node} to the pool"), cause, because, hint);
-        return found
-            .add_step(step.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
+    if let Some(obstacle) = reachability::obstacle(cx, seed, node).or_else(|| possible_pool(cx, pool)) {
+        return found.add_step(blocked(obstacle));
     }
     let provisional = pool.pool(node).is_none() || pool.pool(seed).is_none();
     let mut step = Step::run(
@@ -207,11 +185,45 @@ fn unknown_peer(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node:
     .provisional_if(provisional);
     // A glusterd that does not run yet may already be in a pool. Then the other nodes have to join that pool.
     for other in cx.spec.nodes.keys().filter(|other| *other != seed && *other != node) {
-        if matches!(pool.answers[other], Observed::Pending(_)) && has_gluster(cx, other) {
+        if matches!(pool.answers[other], Observed::Pending(_)) && may_have_gluster(cx, other) {
             step = step.requires(conditions::daemon_running(other, gluster::DAEMON));
         }
     }
     found.add_step(step);
+}
+
+/// Why `node` cannot join the pool of `seed`, if it has or may have peers or volumes of its own.
+fn other_pool(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node: &NodeName) -> Option<PeeringObstacle> {
+    if pool.pool(node).is_some_and(|pool| !pool.peers.is_empty()) {
+        return Some(PeeringObstacle {
+            cause: Cause::Refused,
+            because: format!("{node} and {seed} are in different trusted pools"),
+            hint: "detach it from its pool first (`gluster peer detach`), or remove it from the spec",
+        });
+    }
+    match cx.query(node, &gluster::volumes()) {
+        Observed::Known(volumes) => volumes.keys().next().map(|name| PeeringObstacle {
+            cause: Cause::Refused,
+            because: format!("{node} already has volume {name}, and only nodes without volumes can join a pool"),
+            hint: "delete the volume there, or remove the node from the spec",
+        }),
+        Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked) => None,
+        Observed::Unknown(why) => Some(PeeringObstacle {
+            cause: Cause::Unknown,
+            because: format!("it is not known whether {node} already has volumes: {why}"),
+            hint: "run the same command on the node to see more",
+        }),
+    }
+}
+
+/// Why no new pool can be created, if another node may already have one.
+fn possible_pool(cx: &PlanContext<'_>, pool: &TrustedPool) -> Option<PeeringObstacle> {
+    let (node, Observed::Unknown(why)) = pool.possible_seed(cx)? else { return None };
+    (why != UnknownReason::NotAsked).then(|| PeeringObstacle {
+        cause: Cause::Unknown,
+        because: format!("it is not known whether {node} already has a pool or volumes: {why}"),
+        hint: "bring that node back, or remove it from the spec: glusterd cannot merge two pools",
+    })
 }
 
 /// Makes every other node know `node` by its storage name, because the names of bricks have it on every node.
@@ -277,6 +289,6 @@ fn has_name(peer: &Peer, address: &str) -> bool {
     peer.hostnames.iter().any(|name| name == address)
 }
 
-fn has_gluster(cx: &PlanContext<'_>, node: &NodeName) -> bool {
-    cx.node_facts(node).known().is_some_and(|facts| facts.packages.contains_key(gluster::PACKAGE))
+fn may_have_gluster(cx: &PlanContext<'_>, node: &NodeName) -> bool {
+    cx.node_facts(node).known().is_none_or(|facts| facts.packages.contains_key(gluster::PACKAGE))
 }
