@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::planner_trait::{Assessment, POLL, Planner};
 use crate::desired::{Brick, Filesystem, Volume, conditions, subjects};
 use crate::model::{
-    AbsPath, Cause, Difference, NodeName, Observed, Place, Risk, SpecPath, Step, SubjectState, Verb, VolumeName,
+    AbsPath, Cause, Difference, NodeName, Observed, Place, Risk, SpecPath, Step, SubjectState, UnknownReason, Verb,
+    VolumeName,
 };
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{full_message, is_blank, nearly_full_message};
@@ -227,11 +228,25 @@ impl BrickPlanner<'_> {
     /// Makes `step` wait for glusterd, which reports whether the brick is already in use. `None` if the volumes cannot
     /// be queried.
     fn once_volumes_are_known(&self, step: Step, found: &mut Assessment) -> Option<Step> {
-        if let Observed::Unknown(why) = &self.gluster.volumes {
-            found.unknown(conditions::brick_ready(self.brick), why);
-            return None;
+        let ready = conditions::brick_ready(self.brick);
+        let running = |node| conditions::daemon_running(node, gluster::DAEMON);
+        let mut daemons = BTreeSet::from([running(&self.brick.node)]);
+        match &self.gluster.volumes {
+            Observed::Known(_) => {}
+            Observed::Pending(awaited) => {
+                daemons.extend(self.cx.spec.nodes.keys().map(running).find(|daemon| daemon == awaited));
+                // The step would run at once, although no glusterd has reported the volumes.
+                if daemons.is_subset(&found.met) {
+                    found.unknown(ready, &UnknownReason::Unavailable("no glusterd reports the volumes".to_owned()));
+                    return None;
+                }
+            }
+            Observed::Unknown(why) => {
+                found.unknown(ready, why);
+                return None;
+            }
         }
-        Some(step.requires(conditions::daemon_running(&self.brick.node, gluster::DAEMON)))
+        Some(daemons.into_iter().fold(step, Step::requires))
     }
 
     /// Adds the step that creates the brick directory.
