@@ -7,6 +7,7 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::pool::TrustedPool;
 use crate::observed::systemd_units::Units;
 use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::mount_queries::MountPointState;
@@ -134,6 +135,7 @@ impl MountPlanner<'_> {
             .requires(conditions::in_pool(self.node))
             .requires(conditions::volume_usable(&self.mount.volume))
             .provides(mounted);
+        step.requires.extend(self.disconnected_brick_nodes());
         step.why = self.why(now, as_written);
         if now.mounted && !as_written {
             step = step.at_risk(Risk::Disruptive, format!("{} is briefly unmounted", self.mount.path));
@@ -151,6 +153,14 @@ impl MountPlanner<'_> {
             }
         }
         found.add_step(step);
+    }
+
+    /// The conditions that the disconnected nodes with bricks of the volume are in the pool again. Their bricks count as
+    /// online, although the client may not reach them.
+    fn disconnected_brick_nodes(&self) -> Vec<Condition> {
+        let bricks = self.cx.spec.volumes.get(&self.mount.volume).map_or(&[][..], |volume| &volume.bricks);
+        let has_brick = |node: &&NodeName| bricks.iter().any(|brick| brick.node == **node);
+        TrustedPool::observed(self.cx).disconnected().filter(has_brick).map(conditions::in_pool).collect()
     }
 
     /// Whether a Pacemaker service used this mount before. Only such mounts get a write-protected mount point.
