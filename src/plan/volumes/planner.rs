@@ -297,6 +297,11 @@ impl VolumePlanner<'_> {
             let step = Step::blocked(&self.subject(), Verb::Heal, summary, cause, because, hint);
             return found.add_step(step.provides(conditions::volume_healed(self.name)));
         }
+        // Other bricks are not observed, so a wait would never end. Only `node replace` turns them into those of the spec.
+        if bricks.len() < there.bricks.len() && !matches!(self.cx.intent.request, Some(Request::Replace(_))) {
+            let why = UnknownReason::Unavailable(format!("volume {} has bricks that are not in the spec", self.name));
+            return found.unknown(conditions::volume_healed(self.name), &why);
+        }
         let mut step = Step::wait(&self.subject(), Verb::Heal, summary, HEAL_POLL)
             .provides(conditions::volume_healed(self.name))
             .provisional_if(pending == 0);
