@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::model::{Condition, Findings, Step, UnknownReason};
+use crate::model::{Condition, Findings, Step, UnknownReason, Work};
 use crate::observed::PlanContext;
 
 /// How often to check on a short wait, such as the start of a daemon.
@@ -43,6 +43,11 @@ impl Assessment {
     /// Whether `condition` is not met yet, and a step provides it.
     pub(super) fn is_planned(&self, condition: &Condition) -> bool {
         !self.met.contains(condition) && self.steps.iter().any(|step| step.provides.contains(condition))
+    }
+
+    /// Whether a step that would provide `condition` is blocked.
+    pub(super) fn is_blocked(&self, condition: &Condition) -> bool {
+        self.steps.iter().any(|step| matches!(step.work, Work::Blocked(_)) && step.provides.contains(condition))
     }
 
     pub(super) fn add_step(&mut self, step: Step) {

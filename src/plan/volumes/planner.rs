@@ -16,7 +16,7 @@ use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units;
 use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::gluster;
-use crate::tools::node::BrickDir;
+use crate::tools::node::{BrickDir, PathKind};
 
 /// How long glusterd has to start its bricks by itself, in seconds. It may start a brick, learn that the volume was
 /// changed meanwhile, and start it again (measured: 6 s, once 12 s).
@@ -212,6 +212,7 @@ impl VolumePlanner<'_> {
             .filter(|b| self.gluster.brick_dir(&b.node, b.path.as_str()).is_some_and(|dir| dir.process.is_none()))
             .filter(|b| !brick_health::needs_filling(self.cx, self.gluster, b))
             .collect();
+        let dead = self.without_lost_bricks(dead, found);
         let missing = self.missing_brick_count(there);
         if missing == 0 {
             found.met(conditions::volume_usable(self.name));
@@ -240,6 +241,24 @@ impl VolumePlanner<'_> {
                 .requires(conditions::daemon_running(&brick.node, gluster::DAEMON));
         }
         found.add_step(step);
+    }
+
+    /// Leaves out the `dead` bricks whose directories are lost, if others can start. `volume start force` skips a missing
+    /// directory. But it would give the volume's ID to one that exists, so any other unusable brick blocks the start.
+    fn without_lost_bricks<'b>(&self, dead: Vec<&'b Brick>, found: &mut Assessment) -> Vec<&'b Brick> {
+        let is_lost = |brick: &&Brick| {
+            let dir = self.gluster.brick_dir(&brick.node, brick.path.as_str());
+            dir.is_some_and(|dir| dir.kind == PathKind::Absent) && found.is_blocked(&conditions::brick_ready(brick))
+        };
+        let (lost, others): (Vec<&Brick>, Vec<&Brick>) = dead.into_iter().partition(is_lost);
+        if others.is_empty() {
+            return lost;
+        }
+        for brick in lost {
+            let why = UnknownReason::Unavailable(format!("{} does not exist on {}", brick.path, brick.node));
+            found.unknown(conditions::brick_served(brick), &why);
+        }
+        others
     }
 
     /// What is at the path of an existing brick, and on which node. None if its node is not in the spec or not known.
