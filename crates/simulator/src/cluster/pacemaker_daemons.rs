@@ -245,7 +245,7 @@ pub(super) fn update_members(world: &mut World, dc: &NodeName) {
 }
 
 /// Whether a node has already joined under another DC, so that the CIB already has its operations and resources.
-fn has_joined_before(world: &World, name: &NodeName, dc: &NodeName) -> bool {
+pub(super) fn has_joined_before(world: &World, name: &NodeName, dc: &NodeName) -> bool {
     // Such a daemon has already numbered operations.
     name == dc || world.nodes[name].pacemaker.daemon.as_ref().is_some_and(|daemon| daemon.calls > 0)
 }
