@@ -169,6 +169,7 @@ fn run_gate_round(world: &mut World, dc: &NodeName, name: &NodeName, primitive: 
     let Some(volume) = primitive.parameters.get("volume") else { return };
     let attribute = gate_attribute(primitive);
     let is_mounted = has_volume_mounted(world, name, primitive);
+    update_permanent_attribute(world, dc, name, &attribute, is_mounted);
     let open = if has_client_quorum(primitive) {
         is_mounted
             || world.volume(volume).is_some_and(|volume| findmnt_and_volume_access::has_quorum(world, name, volume))
@@ -182,10 +183,21 @@ fn run_gate_round(world: &mut World, dc: &NodeName, name: &NodeName, primitive: 
         gate_opens(world, dc, name, primitive)
     };
     set_gate(world, name, &attribute, open);
+}
+
+/// Sets the permanent attribute while the volume is mounted, and deletes it otherwise. Unlike a change of the transient
+/// attribute, the deletion reaches the CIB at once, so no service starts because of the old value.
+fn update_permanent_attribute(world: &mut World, dc: &NodeName, name: &NodeName, attribute: &str, is_mounted: bool) {
     if is_mounted {
-        world.node_mut(name).put(&serving_marker(&attribute), "", "0644");
-    } else {
-        world.node_mut(name).files.remove(&serving_marker(&attribute));
+        return world.node_mut(name).put(&serving_marker(attribute), "", "0644");
+    }
+    let was_set = world.node_mut(name).files.remove(&serving_marker(attribute)).is_some();
+    if was_set
+        && attribute_of(world, name, attribute).is_none()
+        && let Some(cib) = &mut world.node_mut(dc).pacemaker.cib
+    {
+        cib.status.entry(name.clone()).or_default().attributes.remove(attribute);
+        cib.record_status_change();
     }
 }
 
