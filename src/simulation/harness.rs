@@ -14,8 +14,8 @@ use tokio::time::Instant;
 use super::{command_safety, compare_clusters};
 use crate::desired::Spec;
 use crate::model::{
-    Allow, Approval, Command, Effect, Failure, Intent, Lease, NodeName, Outcome, Output, Plan, Program, Report,
-    Request, Risk, RunEvent, Stdin,
+    Allow, Approval, Command, Effect, Failure, Intent, Lease, NodeName, Outcome, Output, Program, Report, Request,
+    Risk, RunEvent, Stdin,
 };
 use crate::run::journal::Journal;
 use crate::run::observe::Clock;
@@ -253,11 +253,11 @@ pub struct ApplyOptions<'a> {
     pub approval: Option<Approval>,
 }
 
-/// Runs `apply` once and passes each plan to `on_plan`. Returns `None` if the operator crashed.
+/// Runs `apply` once and passes its events to `on_event`. Returns `None` if the operator crashed.
 pub async fn apply(
     transport: &RecordingTransport<'_>,
     options: &ApplyOptions<'_>,
-    mut on_plan: impl FnMut(&Plan),
+    mut on_event: impl FnMut(RunEvent),
 ) -> Option<Report> {
     let (stop, stopped) = watch::channel(false);
     let journal = Journal::default();
@@ -277,11 +277,6 @@ pub async fn apply(
     let ApplyOptions { allow, request, approval, .. } = options;
     let intent =
         Intent { allow: (*allow).clone(), request: request.clone(), approval: approval.clone(), ..Intent::default() };
-    let mut on_event = |event: RunEvent| {
-        if let RunEvent::Planned(plan) = event {
-            on_plan(&plan);
-        }
-    };
     let report = tokio::select! {
         biased;
         () = transport.sim.death() => None,

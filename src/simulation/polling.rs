@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::harness::{self, ApplyOptions, RecordingTransport, apply, with_paused_clock};
 use super::{cluster_gen, node, quickstart_spec};
 use crate::desired::Spec;
-use crate::model::{Allow, Plan, Verdict};
+use crate::model::{Allow, RunEvent, Verdict};
 use crate::transport::simulated::Simulated;
 
 const LIMIT: Duration = Duration::from_secs(600);
@@ -27,14 +27,15 @@ impl Deployment {
         let allow = &Allow::all();
         let options = ApplyOptions { spec: &spec, allow, owner: "first", limit, request: None, approval: None };
         let mut rounds: Vec<Vec<&str>> = Vec::new();
-        let on_plan = |plan: &Plan| {
+        let on_event = |event| {
+            let RunEvent::Planned(plan) = event else { return };
             let earlier = rounds.iter().map(Vec::len).sum();
             rounds.push(sim.trace().iter().skip(earlier).map(|traced| traced.command.program.name()).collect());
             if plan.polled_queries().is_some() {
                 while_polling(&sim);
             }
         };
-        let report = with_paused_clock(apply(&RecordingTransport::new(&sim, &spec), &options, on_plan));
+        let report = with_paused_clock(apply(&RecordingTransport::new(&sim, &spec), &options, on_event));
         Self { verdict: report.expect("there are no faults").verdict, spec, sim, rounds }
     }
 }

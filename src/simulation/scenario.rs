@@ -1,11 +1,13 @@
 //! Runs scenarios, each a spec with the initial state of its cluster, and compares the results of different runs.
 
+mod lasting_effects;
 mod pacemaker_scenarios;
 mod shared_results;
 mod single_faults;
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
+use std::sync::Mutex;
 use std::time::Duration;
 
 use tokio::time::sleep;
@@ -15,10 +17,11 @@ use super::harness::{ApplyOptions, Interference, RecordingTransport, WorldClock,
 use super::seeds::Rng;
 use super::{cluster_gen, command_safety, spec_gen};
 use crate::desired::{Hosts, Spec, VolumeState};
-use crate::model::{Allow, Approval, Command, Effect, Facts, Intent, Plan, Report, Risk, Verdict};
+use crate::model::{Allow, Approval, Command, Effect, Facts, Intent, Plan, Report, Risk, RunEvent, Verdict};
 use crate::plan;
 use crate::run::observe::observe;
 use crate::transport::simulated::{Fault, Node, Schedule, Simulated, TraceEntry, World};
+use lasting_effects::LastingEffects;
 pub use pacemaker_scenarios::NewCluster;
 use shared_results::SharedResults;
 pub use single_faults::SingleFault;
@@ -160,14 +163,21 @@ impl Scenario {
         }
     }
 
-    /// Applies the spec twice. The second time must not change anything.
+    /// Applies the spec twice. The second time must not change anything, unless a link has come back that the last
+    /// observation of the first run could not use. Then the check starts again.
     async fn apply_until_stable(
         &self,
         transport: &RecordingTransport<'_>,
         interference: &Interference,
     ) -> Result<Report, String> {
         let fail = |message: &str| Err(self.failure(message, &transport.log().transcript()));
-        let report = self.apply_once(transport).await?;
+        let mut observed_cuts = BTreeSet::new();
+        let on_event = |event| {
+            if matches!(event, RunEvent::Observing) {
+                observed_cuts.clone_from(&transport.sim.world().cuts);
+            }
+        };
+        let report = self.apply_once(transport, on_event).await?;
         if *interference == Interference::None {
             let problems = transport.log().problems();
             if !problems.is_empty() {
@@ -178,7 +188,10 @@ impl Scenario {
             return fail(&format!("the verdict is {:?}\n{}", report.verdict, format_plan(&report.left)));
         }
         let counts = transport.log().counts();
-        let second = self.apply_once(transport).await?;
+        let second = self.apply_once(transport, |_| ()).await?;
+        if observed_cuts != transport.sim.world().cuts {
+            return Box::pin(self.apply_until_stable(transport, interference)).await;
+        }
         if counts != transport.log().counts() {
             return fail("the second apply changed something or took a lease");
         }
@@ -237,16 +250,27 @@ impl Scenario {
         Ok(())
     }
 
-    async fn apply_once(&self, transport: &RecordingTransport<'_>) -> Result<Report, String> {
-        apply(transport, &self.options("alone"), |_| ())
+    async fn apply_once(
+        &self,
+        transport: &RecordingTransport<'_>,
+        on_event: impl FnMut(RunEvent),
+    ) -> Result<Report, String> {
+        apply(transport, &self.options("alone"), on_event)
             .await
             .ok_or_else(|| "the operator crashed without a fault".to_owned())
     }
 
     /// Applies the spec again and again until `until` commands have run with faults, and then once without faults.
-    async fn apply_with_faults(&self, schedule: Schedule, until: u64) -> Result<RunSummary, String> {
+    /// `watch` gets the cluster before each batch of commands.
+    async fn apply_with_faults(
+        &self,
+        schedule: Schedule,
+        until: u64,
+        watch: impl Fn(&World) + Sync,
+    ) -> Result<RunSummary, String> {
         let sim = self.simulate().with_faults(schedule.until(until));
-        let transport = RecordingTransport::new(&sim, &self.spec);
+        let watch = || watch(&sim.world());
+        let transport = RecordingTransport::new(&sim, &self.spec).before_each_batch(&watch);
         for attempt in 0..FAULTY_RUNS_MAX {
             if apply(&transport, &self.options(&format!("attempt {attempt}")), |_| ()).await.is_none() {
                 sim.restart();
@@ -266,8 +290,33 @@ impl Scenario {
         let mut rng = Rng::new(seed ^ 0xbad);
         let faults_per_mille = [20, 60, 150, 300][rng.below(4)];
         let until = 20 + rng.below(120) as u64;
-        let summary = self.apply_with_faults(Schedule::seeded(seed, faults_per_mille), until).await?;
-        if self.has_separate_pools() { Ok(()) } else { self.expect_same_result(undisturbed, &summary) }
+        let effects = Mutex::new(LastingEffects::default());
+        let effects = || effects.lock().expect("no thread panics while it holds the lock");
+        let watch = |world: &World| effects().update(&self.spec, &self.world, world);
+        let summary = self.apply_with_faults(Schedule::seeded(seed, faults_per_mille), until, watch).await?;
+        if self.has_separate_pools() {
+            return Ok(());
+        }
+        let initial_states = effects().initial_states(&self.world);
+        let mut result = Err("there is no run to compare with".to_owned());
+        for world in initial_states {
+            result = match world {
+                None => self.expect_same_result(undisturbed, &summary),
+                Some(world) => self.expect_same_result(&self.undisturbed_from(world, undisturbed).await?, &summary),
+            };
+            if result.is_ok() {
+                break;
+            }
+        }
+        result
+    }
+
+    /// The result of a run without faults whose cluster changes to `world` at some point of the `original` run.
+    async fn undisturbed_from(&self, world: World, original: &RunSummary) -> Result<RunSummary, String> {
+        let changed = Self { world, spec: self.spec.clone(), allow: self.allow.clone(), limit: self.limit };
+        let mut summary = changed.converge(&Interference::None).await?;
+        summary.risky_changes.extend(original.risky_changes.iter().cloned());
+        Ok(summary)
     }
 
     /// Whether the cluster starts with two trusted pools in use that do not know each other. It is unclear which one
@@ -317,8 +366,8 @@ impl Scenario {
             sleep(delay).await;
             apply(&second_transport, &self.options("second"), |_| ()).await
         };
-        let (first_options, ignore_plan) = (self.options("first"), |_: &Plan| ());
-        let (first, _) = tokio::join!(apply(&first_transport, &first_options, ignore_plan), second);
+        let first_options = self.options("first");
+        let (first, _) = tokio::join!(apply(&first_transport, &first_options, |_| ()), second);
         let overlap = first_transport.log().changes.iter().find_map(|a| {
             let overlaps = |b: &&super::harness::ExecutedChange| a.during.0 < b.during.1 && b.during.0 < a.during.1;
             second_transport

@@ -59,7 +59,8 @@ impl SingleFault {
     pub async fn converges(&self) -> Result<(), String> {
         let Self { undisturbed, command, fault } = self;
         let (scenario, undisturbed) = &**undisturbed;
-        let run = scenario.apply_with_faults(Schedule::none().and(*command, (*fault).clone()), command + 1).await;
+        let run =
+            scenario.apply_with_faults(Schedule::none().and(*command, (*fault).clone()), command + 1, |_| ()).await;
         let result = run.and_then(|run| scenario.expect_same_result(&undisturbed.summary, &run));
         result.map_err(|message| format!("{fault:?} at command {command}: {message}"))
     }
