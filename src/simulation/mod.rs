@@ -12,11 +12,14 @@
 //! - These tests fail if any dependency or safety rule is removed from the planner.
 //!
 //! `cargo test` runs a few seeds of each test, `tests/gate` runs 2,000, and `tests/soak/simulation` runs any number.
+//! All of them also run the seeds that have ever failed.
 
 mod adoption;
 pub(crate) mod cluster_gen;
 mod command_safety;
 mod compare_clusters;
+mod existing_pool;
+mod failed_seeds;
 pub(crate) mod harness;
 mod heal_gate;
 mod helper_programs;
@@ -48,7 +51,7 @@ fn quickstart_spec() -> crate::desired::Spec {
 
 #[test]
 fn apply_converges_after_random_faults() {
-    check_seeds(10, "apply_converges_after_random_faults", |seed| {
+    check_seeds(10, failed_seeds::RANDOM_FAULTS, "apply_converges_after_random_faults", |seed| {
         let (scenario, undisturbed) = Scenario::random_and_undisturbed(seed)?;
         harness::with_paused_clock(scenario.converges_after_random_faults(seed, &undisturbed.summary))
     });
@@ -56,7 +59,7 @@ fn apply_converges_after_random_faults() {
 
 #[test]
 fn running_every_command_twice_gives_the_same_cluster() {
-    check_seeds(10, "running_every_command_twice_gives_the_same_cluster", |seed| {
+    check_seeds(10, failed_seeds::RUN_TWICE, "running_every_command_twice_gives_the_same_cluster", |seed| {
         let (scenario, once) = Scenario::random_and_undisturbed(seed)?;
         let twice = harness::with_paused_clock(scenario.converge(&Interference::RunTwice))?;
         scenario.expect_same_result(&once.summary, &twice)
@@ -65,7 +68,7 @@ fn running_every_command_twice_gives_the_same_cluster() {
 
 #[test]
 fn a_small_cluster_converges_after_a_fault_at_any_command() {
-    check_seeds(60, "a_small_cluster_converges_after_a_fault_at_any_command", |seed| {
+    check_seeds(60, &[], "a_small_cluster_converges_after_a_fault_at_any_command", |seed| {
         harness::with_paused_clock(SingleFault::of_seed(seed)?.converges())
     });
 }
@@ -73,7 +76,7 @@ fn a_small_cluster_converges_after_a_fault_at_any_command() {
 #[test]
 fn a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_faults() {
     let name = "a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_faults";
-    check_seeds(4, name, |seed| {
+    check_seeds(4, &[], name, |seed| {
         let cluster = NewCluster::random(seed)?;
         harness::with_paused_clock(cluster.scenario.converges_after_random_faults(seed, &cluster.summary))
     });
@@ -81,7 +84,7 @@ fn a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_fau
 
 #[test]
 fn the_first_plan_contains_every_step_to_create_a_cluster() {
-    check_seeds(10, "the_first_plan_contains_every_step_to_create_a_cluster", |seed| {
+    check_seeds(10, &[], "the_first_plan_contains_every_step_to_create_a_cluster", |seed| {
         let scenario = if seed.is_multiple_of(2) { Scenario::with_pacemaker(seed) } else { Scenario::small(seed) };
         scenario.first_plan_is_complete()
     });
@@ -89,21 +92,15 @@ fn the_first_plan_contains_every_step_to_create_a_cluster() {
 
 #[test]
 fn apply_converges_on_a_damaged_pacemaker_cluster() {
-    check_seeds(14, "apply_converges_on_a_damaged_pacemaker_cluster", |seed| {
+    check_seeds(14, failed_seeds::DAMAGED_PACEMAKER, "apply_converges_on_a_damaged_pacemaker_cluster", |seed| {
         let scenario = Scenario::damaged_with_pacemaker(seed);
         harness::with_paused_clock(scenario.converge(&Interference::None)).map(|_| ())
     });
 }
 
 #[test]
-fn apply_creates_the_roles_of_a_database_that_starts_between_two_queries() {
-    let scenario = Scenario::damaged_with_pacemaker(932);
-    assert_eq!(harness::with_paused_clock(scenario.converge(&Interference::None)).err(), None);
-}
-
-#[test]
 fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
-    check_seeds(10, "the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run", |seed| {
+    check_seeds(10, &[], "the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run", |seed| {
         let scenario = Scenario::random(seed);
         let same_plan = harness::with_paused_clock(scenario.plans_deterministically())?;
         let trace = || harness::with_paused_clock(scenario.trace_with_faults(seed));
@@ -114,7 +111,7 @@ fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
 
 #[test]
 fn two_operators_never_change_the_cluster_at_the_same_time() {
-    check_seeds(10, "two_operators_never_change_the_cluster_at_the_same_time", |seed| {
+    check_seeds(10, failed_seeds::TWO_OPERATORS, "two_operators_never_change_the_cluster_at_the_same_time", |seed| {
         let (scenario, alone) = Scenario::random_and_undisturbed(seed)?;
         harness::with_paused_clock(scenario.converges_with_a_second_operator(seed, &alone.summary))
     });
@@ -122,23 +119,28 @@ fn two_operators_never_change_the_cluster_at_the_same_time() {
 
 #[test]
 fn applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last() {
-    check_seeds(10, "applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last", |seed| {
+    check_seeds(10, &[], "applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last", |seed| {
         harness::with_paused_clock(scenario::edits_lead_to_the_same_cluster(seed))
     });
 }
 
 #[test]
 fn a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps() {
-    check_seeds(10, "a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps", |seed| {
-        let (scenario, undisturbed) = if seed.is_multiple_of(2) {
-            Scenario::random_and_undisturbed(seed)?
-        } else {
-            let scenario = Scenario::damaged(seed);
-            let undisturbed = harness::with_paused_clock(scenario.undisturbed())?;
-            (scenario, undisturbed.into())
-        };
-        harness::with_paused_clock(scenario.blocks_only_dependent_steps(seed, &undisturbed))
-    });
+    check_seeds(
+        10,
+        failed_seeds::INTERFERENCE,
+        "a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps",
+        |seed| {
+            let (scenario, undisturbed) = if seed.is_multiple_of(2) {
+                Scenario::random_and_undisturbed(seed)?
+            } else {
+                let scenario = Scenario::damaged(seed);
+                let undisturbed = harness::with_paused_clock(scenario.undisturbed())?;
+                (scenario, undisturbed.into())
+            };
+            harness::with_paused_clock(scenario.blocks_only_dependent_steps(seed, &undisturbed))
+        },
+    );
 }
 
 #[test]

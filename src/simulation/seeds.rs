@@ -1,9 +1,10 @@
 //! Derives all random choices of a simulation test from a seed, so that a failed test can be replayed.
 //!
 //! `cargo test` runs a few seeds of each test. `BRICKLAYER_SEEDS=N` runs the first N seeds on all processors,
-//! `BRICKLAYER_SEEDS=A..B` the seeds from A to B - 1, and `BRICKLAYER_SEED=N` only seed N.
+//! `BRICKLAYER_SEEDS=A..B` the seeds from A to B - 1, and `BRICKLAYER_SEED=N` only seed N. Except in a replay of one
+//! seed, each test also runs its seeds from [`super::failed_seeds`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::env;
 use std::num::NonZero;
 use std::ops::Range;
@@ -72,11 +73,8 @@ fn replayed_seed() -> Option<u64> {
 /// Calls `work` for each number below `count`. It uses all processors if `BRICKLAYER_SEEDS` is set. Otherwise it uses
 /// one, because `cargo test` runs other tests at the same time.
 pub fn for_each_number(count: u64, work: impl Fn(u64) + Sync) {
-    let processors = if requested_range().is_some() {
-        thread::available_parallelism()
-    } else {
-        Ok(NonZero::<usize>::MIN)
-    };
+    let processors =
+        if requested_range().is_some() { thread::available_parallelism() } else { Ok(NonZero::<usize>::MIN) };
     let next = AtomicU64::new(0);
     let run_worker = || {
         loop {
@@ -90,14 +88,20 @@ pub fn for_each_number(count: u64, work: impl Fn(u64) + Sync) {
     thread::scope(|scope| (0..processors.map_or(1, usize::from)).for_each(|_| drop(scope.spawn(run_worker))));
 }
 
-/// Checks `property` for `quick` seeds, or for the seeds in `BRICKLAYER_SEEDS`. `name` is the test's name, for the
-/// replay command in a failure.
+/// Checks `property` for `quick` seeds or those in `BRICKLAYER_SEEDS`, and for the seeds that have `failed` before.
+/// `name` is the test's name, for the replay command in a failure.
 #[expect(clippy::print_stderr, reason = "a long run reports each failure at once")]
-pub fn check_seeds(quick: u64, name: &str, property: fn(u64) -> Result<(), String>) {
-    let seeds = replayed_seed().map(|seed| seed..seed + 1).or_else(requested_range).unwrap_or(0..quick);
+pub fn check_seeds(quick: u64, failed: &[&[u64]], name: &str, property: fn(u64) -> Result<(), String>) {
+    let seeds: Vec<u64> = if let Some(seed) = replayed_seed() {
+        vec![seed]
+    } else {
+        let range = requested_range().unwrap_or(0..quick);
+        let failed: BTreeSet<u64> = failed.concat().into_iter().filter(|seed| !range.contains(seed)).collect();
+        failed.into_iter().chain(range).collect()
+    };
     let failures = Mutex::new(BTreeMap::new());
-    for_each_number(seeds.end - seeds.start, |number| {
-        let seed = seeds.start + number;
+    for_each_number(seeds.len() as u64, |number| {
+        let seed = seeds[usize::try_from(number).expect("it is an index")];
         let result =
             catch_unwind(AssertUnwindSafe(|| property(seed))).unwrap_or_else(|_| Err("the test panicked".to_owned()));
         if let Err(message) = result {

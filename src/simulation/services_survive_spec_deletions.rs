@@ -209,5 +209,5 @@ fn other_nodes(sim: &Simulated, node: &Machine) -> Vec<Machine> {
 
 #[test]
 fn services_keep_running_and_fail_over_after_lines_of_their_spec_are_deleted() {
-    check_seeds(12, "services_keep_running_and_fail_over_after_lines_of_their_spec_are_deleted", services_survive);
+    check_seeds(12, &[], "services_keep_running_and_fail_over_after_lines_of_their_spec_are_deleted", services_survive);
 }

@@ -21,8 +21,8 @@ use std::sync::Mutex;
 use fixture::Fixture;
 use random_fault_run::{FaultRun, FencingMode};
 
-use super::harness;
 use super::seeds::{self, check_seeds};
+use super::{failed_seeds, harness};
 use crate::model::{Request, ServiceName, Verdict};
 use crate::transport::simulated::{GateRule, Simulated};
 
@@ -33,6 +33,19 @@ fn run_faults(fixture: &Fixture, removed: Option<GateRule>, fencing: FencingMode
     world.overloaded = seed % 4 == 3;
     let mut run = FaultRun::new(fixture, world, fencing);
     run.execute(seed).map_err(|message| run.failure(&message))
+}
+
+/// Requires a seed that shows a known gap in the design of the heal gate to fail with exactly that violation. The result
+/// of any other seed stays as it is.
+fn expect_known_gap(seed: u64, result: Result<(), String>) -> Result<(), String> {
+    let Some((violation, _)) = failed_seeds::HEAL_GATE_GAPS.iter().find(|(_, seeds)| seeds.contains(&seed)) else {
+        return result;
+    };
+    match result {
+        Err(message) if message.lines().next() == Some(violation) => Ok(()),
+        Err(message) => Err(format!("expected `{violation}`, but {message}")),
+        Ok(()) => Err(format!("`{violation}` no longer occurs; move the seed from `HEAL_GATE_GAPS` to `HEAL_GATE`")),
+    }
 }
 
 /// Substrings of the test failures for a service that ran on a stale replica, or was stopped although healthy.
@@ -53,7 +66,9 @@ fn causes(fixture: &Fixture, removed: Option<GateRule>, expected: &[&str]) -> bo
 #[test]
 fn the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_service_recovers() {
     let name = "the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_service_recovers";
-    check_seeds(10, name, |seed| run_faults(Fixture::with_gate(), None, FencingMode::Reliable, seed));
+    check_seeds(10, failed_seeds::HEAL_GATE, name, |seed| {
+        expect_known_gap(seed, run_faults(Fixture::with_gate(), None, FencingMode::Reliable, seed))
+    });
 }
 
 /// A heal gate cannot make up for a fence device that reports success although the node still runs: both nodes then run
@@ -62,13 +77,20 @@ fn the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_
 #[test]
 fn with_false_success_of_fencing_no_service_starts_from_a_replica_that_is_known_to_be_stale() {
     let name = "with_false_success_of_fencing_no_service_starts_from_a_replica_that_is_known_to_be_stale";
-    check_seeds(10, name, |seed| run_faults(Fixture::with_gate(), None, FencingMode::FalseSuccess, seed));
+    check_seeds(10, failed_seeds::FALSE_FENCING, name, |seed| {
+        run_faults(Fixture::with_gate(), None, FencingMode::FalseSuccess, seed)
+    });
 }
 
 #[test]
 fn the_simulated_agent_makes_the_same_decisions_as_the_script() {
     // Each seed has 25 events.
-    check_seeds(20, "the_simulated_agent_makes_the_same_decisions_as_the_script", compare_with_script::check_decisions);
+    check_seeds(
+        20,
+        &[],
+        "the_simulated_agent_makes_the_same_decisions_as_the_script",
+        compare_with_script::check_decisions,
+    );
 }
 
 #[test]

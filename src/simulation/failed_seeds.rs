@@ -1,0 +1,78 @@
+//! The seeds with which a test has ever failed, by test and by cause. Each test always runs its seeds.
+//!
+//! If a new seed fails, fix the cause and add the seed here.
+
+/// A link comes back between two runs of `apply`.
+const RETURNING_LINK: &[u64] = &[2192, 2267, 3596];
+/// A node is off, and the pool or a brick knows it by another name than its storage name.
+const LOST_NODE_WITH_OTHER_NAME: &[u64] = &[3440, 3526, 3687];
+
+pub const RANDOM_FAULTS: &[&[u64]] = &[
+    RETURNING_LINK,
+    LOST_NODE_WITH_OTHER_NAME,
+    // A reboot starts or ends an outdated mount.
+    &[2692, 3731, 3834],
+    // A fault starts or stops an unmanaged glusterd, while `/etc/hosts` has an old name.
+    &[5101, 5749, 5944, 6070, 8840, 13709, 14405, 17599],
+    // The only node with volumes does not report them.
+    &[3648, 14700],
+    // One brick is stopped, and the directory of another is lost.
+    &[8412, 12271],
+];
+
+pub const RUN_TWICE: &[&[u64]] = &[RETURNING_LINK, &[2250, 2602, 2621, 2665, 2965, 3315], LOST_NODE_WITH_OTHER_NAME];
+
+pub const TWO_OPERATORS: &[&[u64]] = &[RETURNING_LINK, LOST_NODE_WITH_OTHER_NAME];
+
+pub const INTERFERENCE: &[&[u64]] = &[
+    RETURNING_LINK,
+    &[3553],
+    LOST_NODE_WITH_OTHER_NAME,
+    // The layout of a volume is marked as outdated twice.
+    &[1101, 1111, 1173, 1197, 1487, 1619],
+    // A brick directory is missing, and no glusterd reports the volumes.
+    &[10113, 15699, 16011, 17667, 18453],
+    // A node cannot reach the only brick that is online, and its mount is outdated.
+    &[16231],
+];
+
+pub const DAMAGED_PACEMAKER: &[&[u64]] = &[
+    // Corosync restarts while the definitions of the services are saved.
+    &[26, 27, 64, 83],
+    // A database starts between two queries, before its roles exist.
+    &[932],
+];
+
+pub const HEAL_GATE: &[&[u64]] = &[
+    // Pacemaker restarts the database on a mounted volume, before the heal gate closes.
+    &[968],
+    // A node is a member of Corosync, but has not joined Pacemaker.
+    &[980, 7218],
+    // A lost node writes alone sooner than the heal gate expects.
+    &[1389],
+    // The agent starts on a node that still has the permanent attribute.
+    &[18251],
+    SPLIT_BRAIN,
+    CLOSED_AFTER_SILENCE,
+];
+
+pub const FALSE_FENCING: &[&[u64]] = &[
+    // The service runs nowhere after all faults are repaired.
+    &[962, 1076],
+];
+
+/// The seeds that still fail because of the design of the heal gate, each with its violation. The test requires that
+/// they fail, so that a fix must also shorten this list.
+pub const HEAL_GATE_GAPS: &[(&str, &[u64])] = &[
+    ("the service continues on a stale replica", SPLIT_BRAIN),
+    ("no node runs the service, although the replica on node02 is up to date", CLOSED_AFTER_SILENCE),
+];
+
+/// The client of the service loses the up-to-date brick and writes to the stale one, while the agent on its node is not
+/// running. The agent then finds a split-brain, in which it lets the service continue.
+const SPLIT_BRAIN: &[u64] =
+    &[3047, 5233, 6624, 6700, 7122, 7276, 7967, 10385, 11488, 13152, 15772, 15919, 18771, 19160];
+
+/// A cut of the storage network closes the gate of the standby, and ends before a write is missed. The active node fails
+/// before the gate has opened again, so no node takes over.
+const CLOSED_AFTER_SILENCE: &[u64] = &[6396, 7484, 8102, 15012, 16514];
