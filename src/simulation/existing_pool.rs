@@ -18,6 +18,7 @@ volumes:
   data: {bricks: [node03:/bricks/data/brick], options: {performance.read-ahead: on}}
   new: {bricks: [node01:/bricks/new/brick]}
 ";
+const BRICK: &str = "/bricks/data/brick";
 
 fn spec() -> Spec {
     crate::spec::from_bytes("test.yaml", SPEC.into()).spec.expect("the spec is valid")
@@ -112,4 +113,23 @@ fn apply_does_not_wait_for_the_heal_of_a_brick_that_is_not_in_the_spec() {
     let report = apply(&mut set_up(&[create, "volume start data"]), Interference::None);
     assert_eq!(report.verdict, Verdict::Blocked, "{:#?}", report.left.steps);
     assert!(has_step(&report, Verb::Shape));
+}
+
+#[test]
+fn a_brick_keeps_its_volume_id_while_only_blank_nodes_run_glusterd() {
+    let sim = Simulated::new(set_up(&["volume create data node03:/bricks/data/brick"]));
+    sim.by_hand(&node("node03"), "systemctl", &["stop", "glusterd"]);
+    let mut world = sim.world().clone();
+    let report = apply(&mut world, Interference::None);
+    assert_eq!(report.verdict, Verdict::UpToDate, "{:#?}", report.left.steps);
+}
+
+#[test]
+fn a_lost_brick_is_not_replaced_by_an_empty_directory_while_no_glusterd_reports_the_volumes() {
+    let sim = Simulated::new(set_up(&["volume create data node03:/bricks/data/brick"]));
+    sim.by_hand(&node("node01"), "systemctl", &["stop", "glusterd"]);
+    let mut world = sim.world().clone();
+    world.node_mut(&node("node03")).filesystem_mut(BRICK).expect("the disk is mounted").directories.remove(BRICK);
+    apply(&mut world, Interference::GarbleReplies(gluster::pool().command));
+    assert!(!world.nodes[&node("node03")].is_directory(BRICK));
 }

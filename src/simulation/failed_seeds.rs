@@ -73,6 +73,6 @@ pub const HEAL_GATE_GAPS: &[(&str, &[u64])] = &[
 const SPLIT_BRAIN: &[u64] =
     &[3047, 5233, 6624, 6700, 7122, 7276, 7967, 10385, 11488, 13152, 15772, 15919, 18771, 19160];
 
-/// A cut of the storage network closes the gate of the standby, and ends before a write is missed. The active node fails
-/// before the gate has opened again, so no node takes over.
+/// A cut of the storage network closes the gate of the standby, and ends before a write is missed. The active node
+/// fails before the gate has opened again, so no node takes over.
 const CLOSED_AFTER_SILENCE: &[u64] = &[6396, 7484, 8102, 15012, 16514];

@@ -155,8 +155,8 @@ impl MountPlanner<'_> {
         found.add_step(step);
     }
 
-    /// The conditions that the disconnected nodes with bricks of the volume are in the pool again. Their bricks count as
-    /// online, although the client may not reach them.
+    /// The conditions that the disconnected nodes with bricks of the volume are in the pool again. Their bricks count
+    /// as online, although the client may not reach them.
     fn disconnected_brick_nodes(&self) -> Vec<Condition> {
         let bricks = self.cx.spec.volumes.get(&self.mount.volume).map_or(&[][..], |volume| &volume.bricks);
         let has_brick = |node: &&NodeName| bricks.iter().any(|brick| brick.node == **node);

@@ -243,8 +243,9 @@ impl VolumePlanner<'_> {
         found.add_step(step);
     }
 
-    /// Leaves out the `dead` bricks whose directories are lost, if others can start. `volume start force` skips a missing
-    /// directory. But it would give the volume's ID to one that exists, so any other unusable brick blocks the start.
+    /// Leaves out the `dead` bricks whose directories are lost, if others can start. `volume start force` skips a
+    /// missing directory. But it would give the volume's ID to one that exists, so any other unusable brick blocks the
+    /// start.
     fn without_lost_bricks<'b>(&self, dead: Vec<&'b Brick>, found: &mut Assessment) -> Vec<&'b Brick> {
         let is_lost = |brick: &&Brick| {
             let dir = self.gluster.brick_dir(&brick.node, brick.path.as_str());
@@ -316,7 +317,8 @@ impl VolumePlanner<'_> {
             let step = Step::blocked(&self.subject(), Verb::Heal, summary, cause, because, hint);
             return found.add_step(step.provides(conditions::volume_healed(self.name)));
         }
-        // Other bricks are not observed, so a wait would never end. Only `node replace` turns them into those of the spec.
+        // Other bricks are not observed, so a wait would never end. Only `node replace` turns them into those of the
+        // spec.
         if bricks.len() < there.bricks.len() && !matches!(self.cx.intent.request, Some(Request::Replace(_))) {
             let why = UnknownReason::Unavailable(format!("volume {} has bricks that are not in the spec", self.name));
             return found.unknown(conditions::volume_healed(self.name), &why);

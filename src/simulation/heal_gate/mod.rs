@@ -35,8 +35,8 @@ fn run_faults(fixture: &Fixture, removed: Option<GateRule>, fencing: FencingMode
     run.execute(seed).map_err(|message| run.failure(&message))
 }
 
-/// Requires a seed that shows a known gap in the design of the heal gate to fail with exactly that violation. The result
-/// of any other seed stays as it is.
+/// Requires a seed that shows a known gap in the design of the heal gate to fail with exactly that violation. The
+/// result of any other seed stays as it is.
 fn expect_known_gap(seed: u64, result: Result<(), String>) -> Result<(), String> {
     let Some((violation, _)) = failed_seeds::HEAL_GATE_GAPS.iter().find(|(_, seeds)| seeds.contains(&seed)) else {
         return result;

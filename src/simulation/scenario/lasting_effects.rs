@@ -2,8 +2,8 @@
 //!
 //! A run with such an effect must end like an undisturbed run on a cluster that has the effect from the start:
 //!
-//! - A reboot starts the enabled mount units and ends all other mounts. Replacing or removing a mount is disruptive only
-//!   while it is mounted.
+//! - A reboot starts the enabled mount units and ends all other mounts. Replacing or removing a mount is disruptive
+//!   only while it is mounted.
 //! - If the spec has no volumes, bricklayer does not start glusterd. An old name stays in `/etc/hosts` until every
 //!   glusterd has reported that it does not use the name.
 

@@ -162,7 +162,8 @@ fn run_monitors(world: &mut World, dc: &NodeName) {
     }
     let now = world.clock_ms;
     for name in pacemaker_daemons::pacemaker_peers(world, dc) {
-        // Monitors end with Pacemaker. After a restart, the CIB still lists them, but none runs until the node has joined.
+        // Monitors end with Pacemaker. After a restart, the CIB still lists them, but none runs until the node has
+        // joined.
         if !pacemaker_daemons::has_joined_before(world, &name, dc) {
             continue;
         }
