@@ -12,7 +12,7 @@ use crate::model::{NodeName, Observed, UnknownReason};
 use crate::tools::gluster::{self, Peer, Pool};
 use crate::tools::node;
 
-type Volumes = BTreeMap<String, gluster::VolumeInfo>;
+type VolumesByName = BTreeMap<String, gluster::VolumeInfo>;
 
 pub(crate) struct TrustedPool {
     /// The result of `gluster pool list` on each node.
@@ -109,7 +109,7 @@ impl TrustedPool {
 
     /// A node that may have a pool or volumes while the seed has neither, with the reason why its volumes are not
     /// known. Until they are, the empty list of the seed does not show that the cluster has no volumes.
-    pub(crate) fn possible_seed(&self, cx: &PlanContext<'_>) -> Option<(&NodeName, Observed<Volumes>)> {
+    pub(crate) fn possible_seed(&self, cx: &PlanContext<'_>) -> Option<(&NodeName, Observed<VolumesByName>)> {
         let seed = self.seed.as_ref()?;
         let volumes = |node| cx.query(node, &gluster::volumes());
         if !self.pool(seed)?.peers.is_empty() || volumes(seed).known().is_some_and(|volumes| !volumes.is_empty()) {

@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::planner_trait::{Assessment, POLL, Planner};
 use crate::desired::{Brick, Filesystem, Volume, conditions, subjects};
 use crate::model::{
-    AbsPath, Cause, Difference, NodeName, Observed, Place, Risk, SpecPath, Step, SubjectState, UnknownReason, Verb,
-    VolumeName,
+    AbsPath, Cause, Condition, Difference, NodeName, Observed, Place, Risk, SpecPath, Step, SubjectState,
+    UnknownReason, Verb, VolumeName,
 };
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{full_message, is_blank, nearly_full_message};
@@ -119,10 +119,10 @@ impl BrickPlanner<'_> {
     fn wait_for_volumes(&self) -> Step {
         let (path, node) = (&self.brick.path, &self.brick.node);
         let summary = format!("glusterd to report which volume {path} on {node} belongs to");
-        Step::wait(&subjects::brick(self.brick), Verb::Identity, summary, POLL)
-            .requires(conditions::daemon_running(node, gluster::DAEMON))
+        let wait = Step::wait(&subjects::brick(self.brick), Verb::Identity, summary, POLL)
             .provides(conditions::brick_ready(self.brick))
-            .provisional_if(true)
+            .provisional_if(true);
+        self.awaited_daemons().into_iter().fold(wait, Step::requires)
     }
 
     /// If the directory cannot be used as this brick: a blocked step with the reason, or a step that clears a leftover
@@ -228,25 +228,29 @@ impl BrickPlanner<'_> {
     /// Makes `step` wait for glusterd, which reports whether the brick is already in use. `None` if the volumes cannot
     /// be queried.
     fn once_volumes_are_known(&self, step: Step, found: &mut Assessment) -> Option<Step> {
-        let ready = conditions::brick_ready(self.brick);
+        let daemons = self.awaited_daemons();
+        let why = match &self.gluster.volumes {
+            Observed::Unknown(why) => why.clone(),
+            // The step would run at once, although no glusterd has reported the volumes.
+            Observed::Pending(_) if daemons.is_subset(&found.met) => {
+                UnknownReason::Unavailable("no glusterd reports the volumes".to_owned())
+            }
+            Observed::Known(_) | Observed::Pending(_) => return Some(daemons.into_iter().fold(step, Step::requires)),
+        };
+        found.unknown(conditions::brick_ready(self.brick), &why);
+        None
+    }
+
+    /// The conditions that glusterd runs on the brick's node, and on the node whose list of volumes is still missing.
+    fn awaited_daemons(&self) -> BTreeSet<Condition> {
         let running = |node| conditions::daemon_running(node, gluster::DAEMON);
         let mut daemons = BTreeSet::from([running(&self.brick.node)]);
-        match &self.gluster.volumes {
-            Observed::Known(_) => {}
-            Observed::Pending(awaited) => {
-                daemons.extend(self.cx.spec.nodes.keys().map(running).find(|daemon| daemon == awaited));
-                // The step would run at once, although no glusterd has reported the volumes.
-                if daemons.is_subset(&found.met) {
-                    found.unknown(ready, &UnknownReason::Unavailable("no glusterd reports the volumes".to_owned()));
-                    return None;
-                }
-            }
-            Observed::Unknown(why) => {
-                found.unknown(ready, why);
-                return None;
-            }
+        if let Observed::Pending(awaited) = &self.gluster.volumes
+            && self.cx.spec.nodes.keys().any(|node| running(node) == *awaited)
+        {
+            daemons.insert(awaited.clone());
         }
-        Some(daemons.into_iter().fold(step, Step::requires))
+        daemons
     }
 
     /// Adds the step that creates the brick directory.

@@ -130,6 +130,6 @@ fn a_lost_brick_is_not_replaced_by_an_empty_directory_while_no_glusterd_reports_
     sim.by_hand(&node("node01"), "systemctl", &["stop", "glusterd"]);
     let mut world = sim.world().clone();
     world.node_mut(&node("node03")).filesystem_mut(BRICK).expect("the disk is mounted").directories.remove(BRICK);
-    apply(&mut world, Interference::GarbleReplies(gluster::pool().command));
+    _ = apply(&mut world, Interference::GarbleReplies(gluster::pool().command));
     assert!(!world.nodes[&node("node03")].is_directory(BRICK));
 }

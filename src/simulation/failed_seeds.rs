@@ -32,6 +32,8 @@ pub const INTERFERENCE: &[&[u64]] = &[
     &[1101, 1111, 1173, 1197, 1487, 1619],
     // A brick directory is missing, and no glusterd reports the volumes.
     &[10113, 15699, 16011, 17667, 18453],
+    // glusterd does not start on one node, and a brick directory on another has a volume ID.
+    &[83, 390, 768, 819, 1210, 1498, 1636, 1986, 2043, 2100, 2102, 2357],
     // A node cannot reach the only brick that is online, and its mount is outdated.
     &[16231],
 ];
