@@ -146,7 +146,7 @@ fn a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps() {
 #[test]
 #[ignore = "takes minutes; `tests/gate` runs it"]
 fn every_dependency_and_safety_rule_of_the_planner_is_needed() {
-    if let Err(message) = planner_mutation_tests::check_all_detected(280, 56) {
+    if let Err(message) = planner_mutation_tests::check_all_detected(280, 58) {
         panic!("{message}");
     }
 }

@@ -46,6 +46,33 @@ impl Scenario {
             13 => (Edit::ClusterNameAndToken, Damage::None),
             _ => (*rng.pick(&Edit::ALL), *rng.pick(&Damage::ALL)),
         };
+        Self::edited_and_damaged(rng, edit, damage)
+    }
+
+    /// A Pacemaker cluster that gets a link monitor, which needs `arping`. In the random scenarios, the programs of
+    /// agents are there before Pacemaker runs, so no step has to wait for them.
+    pub fn with_new_link_monitor() -> Self {
+        let mut scenario = Self::edited_and_damaged(Rng::new(0), Edit::None, Damage::None);
+        for resource in scenario.spec.services.values_mut().flat_map(|service| &mut service.resources) {
+            if let Resource::Ip(ip) = resource {
+                ip.monitor_link = true;
+            }
+        }
+        scenario
+    }
+
+    /// A Pacemaker cluster with a link monitor, whose nodes have lost `arping` and whose fence device has failed.
+    pub fn without_arping() -> Self {
+        let scenario = Self::with_new_link_monitor();
+        let (_, world) = with_paused_clock(scenario.converge_without_fencing()).expect("there are no faults");
+        let sim = Simulated::new(world);
+        pacemaker_gen::damage(&mut Rng::new(0), &sim, &scenario.spec, Damage::FenceDeviceFailed);
+        let mut world = sim.world().clone();
+        world.nodes.values_mut().for_each(|node| drop(node.packages.remove("iputils-arping")));
+        Self { world, ..scenario }
+    }
+
+    fn edited_and_damaged(mut rng: Rng, edit: Edit, damage: Damage) -> Self {
         let template = SpecTemplate::random(&mut rng, edit);
         let (spec, earlier) = (template.spec(), template.before(edit).spec());
         let cluster = NewCluster::create(&template.before(edit), &spec).unwrap_or_else(|message| panic!("{message}"));
