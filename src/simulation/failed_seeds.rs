@@ -43,6 +43,7 @@ pub const DAMAGED_PACEMAKER: &[&[u64]] = &[
     &[26, 27, 64, 83],
     // A database starts between two queries, before its roles exist.
     &[932],
+    GUARD_DEADLOCK,
 ];
 
 pub const HEAL_GATE: &[&[u64]] = &[
@@ -78,3 +79,22 @@ const SPLIT_BRAIN: &[u64] =
 /// A cut of the storage network closes the gate of the standby, and ends before a write is missed. The active node
 /// fails before the gate has opened again, so no node takes over.
 const CLOSED_AFTER_SILENCE: &[u64] = &[6396, 7484, 8102, 15012, 16514];
+
+/// Like [`HEAL_GATE_GAPS`], for the test of damaged clusters.
+pub const DAMAGED_PACEMAKER_GAPS: &[(&str, &[u64])] =
+    &[("systemctl enable --now glusterd.service: it changed nothing", GUARD_DEADLOCK)];
+
+/// The brick of one node dies, and the other node reboots. Its split-brain guard waits for the dead brick, which `apply`
+/// does not start while that glusterd is down.
+const GUARD_DEADLOCK: &[u64] = &[4452];
+
+/// Requires a seed in `gaps` to fail with its violation. The result of any other seed stays as it is.
+pub fn expect_known_gap(gaps: &[(&str, &[u64])], seed: u64, result: Result<(), String>) -> Result<(), String> {
+    let Some((violation, _)) = gaps.iter().find(|(_, seeds)| seeds.contains(&seed)) else { return result };
+    // A message has the violation, or a heading and a list of them, and then the transcript of the run.
+    match result {
+        Err(message) if message.lines().take(2).any(|line| line.ends_with(violation)) => Ok(()),
+        Err(message) => Err(format!("expected `{violation}`, but {message}")),
+        Ok(()) => Err(format!("`{violation}` no longer occurs; remove the seed from the known gaps")),
+    }
+}

@@ -35,19 +35,6 @@ fn run_faults(fixture: &Fixture, removed: Option<GateRule>, fencing: FencingMode
     run.execute(seed).map_err(|message| run.failure(&message))
 }
 
-/// Requires a seed that shows a known gap in the design of the heal gate to fail with exactly that violation. The
-/// result of any other seed stays as it is.
-fn expect_known_gap(seed: u64, result: Result<(), String>) -> Result<(), String> {
-    let Some((violation, _)) = failed_seeds::HEAL_GATE_GAPS.iter().find(|(_, seeds)| seeds.contains(&seed)) else {
-        return result;
-    };
-    match result {
-        Err(message) if message.lines().next() == Some(violation) => Ok(()),
-        Err(message) => Err(format!("expected `{violation}`, but {message}")),
-        Ok(()) => Err(format!("`{violation}` no longer occurs; move the seed from `HEAL_GATE_GAPS` to `HEAL_GATE`")),
-    }
-}
-
 /// Substrings of the test failures for a service that ran on a stale replica, or was stopped although healthy.
 const HARM: [&str; 2] = ["a stale replica", "the heal gate stops the service"];
 /// A substring of the test failure for a heal gate that needlessly keeps the service from running.
@@ -67,7 +54,8 @@ fn causes(fixture: &Fixture, removed: Option<GateRule>, expected: &[&str]) -> bo
 fn the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_service_recovers() {
     let name = "the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_service_recovers";
     check_seeds(10, failed_seeds::HEAL_GATE, name, |seed| {
-        expect_known_gap(seed, run_faults(Fixture::with_gate(), None, FencingMode::Reliable, seed))
+        let result = run_faults(Fixture::with_gate(), None, FencingMode::Reliable, seed);
+        failed_seeds::expect_known_gap(failed_seeds::HEAL_GATE_GAPS, seed, result)
     });
 }
 

@@ -72,6 +72,19 @@ impl Scenario {
         Self { world, ..scenario }
     }
 
+    /// A Pacemaker cluster whose nodes have lost the secret of its fence device, which has failed.
+    pub fn without_fence_secret() -> Self {
+        let has_secret =
+            |scenario: &Self| scenario.spec.fence_devices.values().any(|device| !device.secrets.is_empty());
+        let mut failed =
+            (0..100).map(|seed| Self::edited_and_damaged(Rng::new(seed), Edit::None, Damage::FenceDeviceFailed));
+        let mut scenario = failed.find(has_secret).expect("some specs have a secret");
+        for node in scenario.world.nodes.values_mut() {
+            node.files.retain(|path, _| !path.starts_with("/etc/bricklayer/secrets/"));
+        }
+        scenario
+    }
+
     fn edited_and_damaged(mut rng: Rng, edit: Edit, damage: Damage) -> Self {
         let template = SpecTemplate::random(&mut rng, edit);
         let (spec, earlier) = (template.spec(), template.before(edit).spec());
