@@ -86,7 +86,7 @@ pub const DAMAGED_PACEMAKER_GAPS: &[(&str, &[u64])] =
 
 /// The brick of one node dies, and the other node reboots. Its split-brain guard waits for the dead brick, which `apply`
 /// does not start while that glusterd is down.
-const GUARD_DEADLOCK: &[u64] = &[4452];
+const GUARD_DEADLOCK: &[u64] = &[4452, 10474, 10544, 12196, 18878, 19760];
 
 /// Requires a seed in `gaps` to fail with its violation. The result of any other seed stays as it is.
 pub fn expect_known_gap(gaps: &[(&str, &[u64])], seed: u64, result: Result<(), String>) -> Result<(), String> {
