@@ -46,6 +46,11 @@ pub const DAMAGED_PACEMAKER: &[&[u64]] = &[
     GUARD_DEADLOCK,
 ];
 
+pub const SPEC_DELETIONS: &[&[u64]] = &[
+    // The database runs on a node whose brick is dead, and the node with the other brick loses power.
+    &[18079],
+];
+
 pub const HEAL_GATE: &[&[u64]] = &[
     // Pacemaker restarts the database on a mounted volume, before the heal gate closes.
     &[968],

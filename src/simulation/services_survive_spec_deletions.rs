@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::cluster_gen;
 use super::harness::run_allowed;
 use super::pacemaker_gen::{Edit, SpecTemplate};
 use super::seeds::{Rng, check_seeds};
+use super::{cluster_gen, failed_seeds};
 use crate::desired::Spec;
 use crate::model::{Allow, NodeName, Report, Verdict};
 use crate::transport::simulated::{Machine, Simulated, World};
@@ -146,6 +146,11 @@ fn files(world: &World) -> u64 {
     on.filter_map(|node| node.directory(BRICK)).map(|brick| brick.files).max().unwrap_or(0)
 }
 
+fn has_online_brick(world: &World) -> bool {
+    let on = world.nodes.values().filter(|node| node.is_on());
+    on.filter_map(|node| node.directory(BRICK)).any(|brick| brick.process.is_some())
+}
+
 fn services_survive(seed: u64) -> Result<(), String> {
     let EditedCluster { spec: complete, world } = EditedCluster::of(seed);
     let mut rng = Rng::new(seed);
@@ -186,15 +191,23 @@ fn services_survive(seed: u64) -> Result<(), String> {
     let moving: Vec<&str> =
         services.into_iter().filter(|name| node_of(&sim.world(), name).as_ref() == Some(&victim)).collect();
     sim.world().cut_power(&victim, None);
+    let lacks_writes =
+        |world: &World| node_of(world, "db").is_some_and(|on| on != victim) && files(world) < acknowledged;
+    let lost_writes = || fail(format!("the database runs without the last writes; the stale replica is on {stale:?}"));
     for _ in 0..FAILOVER / 5 {
         sim.advance(Duration::from_secs(5));
         let world = sim.world();
-        if node_of(&world, "db").is_some_and(|on| on != victim) && files(&world) < acknowledged {
-            return fail(format!("the database runs without the last writes; the stale replica is on {stale:?}"));
-        }
-        if moving.iter().all(|name| node_of(&world, name).is_some_and(|on| on != victim)) {
+        if lacks_writes(&world) {
+            // A database that already ran on the survivor, and has no brick left, serves nothing until it is stopped.
+            if moving.contains(&"db") || has_online_brick(&world) {
+                return lost_writes();
+            }
+        } else if moving.iter().all(|name| node_of(&world, name).is_some_and(|on| on != victim)) {
             return Ok(());
         }
+    }
+    if lacks_writes(&sim.world()) {
+        return lost_writes();
     }
     // With two nodes, a node with a stale replica must wait for the other one. And if all risks are allowed, the rest
     // of the spec may leave only one node to the service.
@@ -209,5 +222,6 @@ fn other_nodes(sim: &Simulated, node: &Machine) -> Vec<Machine> {
 
 #[test]
 fn services_keep_running_and_fail_over_after_lines_of_their_spec_are_deleted() {
-    check_seeds(12, &[], "services_keep_running_and_fail_over_after_lines_of_their_spec_are_deleted", services_survive);
+    let name = "services_keep_running_and_fail_over_after_lines_of_their_spec_are_deleted";
+    check_seeds(12, failed_seeds::SPEC_DELETIONS, name, services_survive);
 }
