@@ -40,7 +40,7 @@ scripts! {
     /// Writes the first CIB before Pacemaker starts for the first time.
     SEED_CIB = concat!(include_str!("scripts/put.sh"), include_str!("scripts/seed-cib.sh")), "seed-cib";
     /// Starts the cluster manager after the bricks are healed. It is installed on the nodes.
-    BRICKLAYER_JOIN = include_str!("scripts/bricklayer-join.sh"), "bricklayer-join";
+    BRICKLAYER_JOIN = concat!(include_str!("scripts/resume-heal.sh"), include_str!("scripts/bricklayer-join.sh")), "bricklayer-join";
     WRITE_SECRET = concat!(include_str!("scripts/put.sh"), include_str!("scripts/write-secret.sh")), "write-secret";
     /// Checks a new cluster configuration with `crm_verify` and `crm_simulate`, without applying it.
     CHECK_CIB = concat!(include_str!("scripts/candidate.sh"), include_str!("scripts/check-cib.sh")), "check-cib";
@@ -89,7 +89,11 @@ scripts! {
     /// Creates a mount point that is read-only while nothing is mounted there.
     MAKE_MOUNT_POINT = include_str!("scripts/make-mount-point.sh"), "make-mount-point";
     /// The resource agent that keeps services away from stale replicas. It is installed on the nodes.
-    HEALGATE = concat!(include_str!("scripts/brick.sh"), include_str!("scripts/healgate.sh")), "healgate";
+    HEALGATE = concat!(
+        include_str!("scripts/brick.sh"),
+        include_str!("scripts/resume-heal.sh"),
+        include_str!("scripts/healgate.sh")
+    ), "healgate";
     /// Keeps glusterd from starting during a split-brain, and stops the bricks when the node shuts down. It is
     /// installed on the nodes.
     GUARD = concat!(

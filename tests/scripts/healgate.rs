@@ -64,6 +64,9 @@ impl SandboxPair {
             sandbox.fake_program("crm_attribute", "");
             sandbox.fake_program("crm_resource", "echo 'resource service01-mount is NOT running'");
             sandbox.fake_program("ss", "");
+            // The check for a stalled heal finds its lock taken, and ends at once.
+            sandbox.fake_program("flock", "exit 1");
+            sandbox.fake_program("unshare", "exit 1");
             sandbox.fake_program("crm_node", "echo 'node01 node02 '");
             // Short, but long enough for the uptime to differ between two checks.
             sandbox.fake_program("sleep", "exec /bin/sleep 0.02");
@@ -636,4 +639,55 @@ fn a_brick_that_missed_writes_is_stale_after_its_process_returns() {
         assert_eq!(cluster.run_agent("node02", "monitor"), SUCCESS);
     }
     assert_eq!(cluster.gates()[1].as_deref(), Some("0"));
+}
+
+#[test]
+fn a_stalled_heal_is_restarted_at_doubling_intervals_while_the_sibling_can_be_reached() {
+    let cluster = SandboxPair::new();
+    assert_eq!(cluster.run_agent("node01", "start"), SUCCESS);
+    let node = cluster.node("node01");
+    // The lock is free, and each check runs in the foreground.
+    let agent = Script {
+        text: HEALGATE.text.replace("resume_stalled_heal\n  ) &", "resume_stalled_heal\n  )").leak(),
+        ..HEALGATE
+    };
+    node.fake_program("flock", "");
+    let restarts_after = |rounds: usize| {
+        for _ in 0..rounds {
+            assert_eq!(node.status(agent, &["monitor"], ""), SUCCESS);
+        }
+        node.read("calls").matches("unshare --mount").count()
+    };
+    cluster.add_pending_heals("node01", 3);
+    assert_eq!(restarts_after(4), 0, "the sibling is off");
+    cluster.set_connections("node01", &[(1, "lastack:20")]);
+    assert_eq!([2, 1, 1, 1, 3, 1].map(restarts_after), [0, 1, 1, 2, 2, 3]);
+    for entries in [2, 1, 0, 0, 0] {
+        cluster.clear_pending_heals("node01");
+        cluster.add_pending_heals("node01", entries);
+        assert_eq!(restarts_after(1), 3, "the heal makes progress, or has ended");
+    }
+}
+
+#[test]
+fn a_monitor_does_not_wait_for_the_restart_of_a_heal() {
+    let cluster = SandboxPair::new();
+    assert_eq!(["node01", "node02"].map(|name| cluster.run_agent(name, "start")), [SUCCESS; 2]);
+    let node = cluster.node("node01");
+    let hold = node.write("hold", "");
+    node.fake_program("flock", "exec /usr/bin/flock \"$@\"");
+    node.fake_program(
+        "unshare",
+        &format!("for _ in $(seq 600); do [ -e {hold} ] || break; /bin/sleep 0.05; done; exit 1"),
+    );
+    cluster.add_pending_heals("node01", 1);
+    cluster.set_connections("node01", &[(1, "lastack:20")]);
+    let restarts = || node.read("calls").matches("unshare --mount").count();
+    for _ in 0..100 {
+        if restarts() == 0 {
+            cluster.run_monitors(1);
+        }
+    }
+    cluster.run_monitors(6);
+    assert_eq!(restarts(), 1, "no second restart begins while the first one hangs");
 }

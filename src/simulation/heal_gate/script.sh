@@ -16,6 +16,7 @@ is_off() { $sibling_is_off && ! $sibling_may_serve; }
 change_permanent() { :; }
 membership_age() { :; }
 await_fencing() { :; }
+watch_heal() { :; }
 
 answering() {
   if [ "$connection" = answers ]; then answers=1; else answers=0; fi

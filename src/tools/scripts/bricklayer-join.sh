@@ -47,11 +47,15 @@ until pacemaker_runs_elsewhere; do
   if [ "$((now - began))" -ge "$settle" ]; then join 'no other node runs Pacemaker'; fi
   sleep 1
 done
-last_heal=$now
+last_heal=$now last_resume=$now pause=30
 until are_healed "$@"; do
   clock
   if [ "$((now - began))" -ge "$limit" ]; then join "not healed after $limit s"; fi
-  if [ "$((now - last_heal))" -ge 10 ]; then
+  if [ "$((now - last_resume))" -ge "$pause" ]; then
+    # This looks up every entry that waits for a heal, so the pause grows.
+    for volume; do resume_heal "$volume"; done
+    last_resume=$now pause=$((pause * 2))
+  elif [ "$((now - last_heal))" -ge 10 ]; then
     heal_now "$@"
     last_heal=$now
   fi

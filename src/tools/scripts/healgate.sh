@@ -27,6 +27,8 @@
 # service has a second, permanent attribute with the same name, which counts while the first one is missing. The next
 # node that runs the service deletes it.
 #
+# A gate stays closed until the heal ends. So the agent also restarts a heal that makes no progress.
+#
 # OCF_RESKEY_volume  the volume
 # OCF_RESKEY_sets    its replica sets, separated by spaces; the bricks of a set, as NODE:PATH, separated by commas
 # OCF_RESKEY_hosts   NODE=HOST, separated by spaces: the host name or address of each node's bricks
@@ -614,6 +616,33 @@ run_round() {
   if [ "$quorum" -gt 0 ]; then round_with_quorum; else round_without_quorum; fi
 }
 
+# resume_stalled_heal: restarts the heal if the number of stale entries stays the same although all siblings can be
+# reached. The pause between two tries doubles, from 2 rounds to 128, which is about ten minutes.
+resume_stalled_heal() {
+  stale=0 before='' rounds=0
+  { read -r before rounds <"$state.stalled"; } 2>/dev/null
+  rm -f -- "$state.stalled"
+  for set in $sets; do
+    if own_brick "$set" && count_pending_heals "$own"; then stale=$((stale + count)); fi
+  done
+  if [ "$stale" -eq 0 ]; then return; fi
+  for sibling in $siblings; do reaches "$sibling" || return; done
+  if [ "$stale" = "$before" ]; then rounds=$((rounds + 1)); else rounds=0; fi
+  if [ "$rounds" -eq 256 ]; then rounds=128; fi
+  echo "$stale $rounds" >"$state.stalled"
+  case $rounds in 2 | 4 | 8 | 16 | 32 | 64 | 128) resume_heal "$volume" ;; esac
+}
+
+# watch_heal: runs resume_stalled_heal in the background, unless it is still running. A monitor must not wait for a
+# disk or for glusterd.
+watch_heal() {
+  (
+    umask 077
+    exec </dev/null >/dev/null 2>&1 9>"$state.stalled-lock"
+    flock -n 9 && resume_stalled_heal
+  ) &
+}
+
 validate() {
   wrong=
   case $volume in '' | *[!A-Za-z0-9_-]*) wrong='volume is not a valid name' ;; esac
@@ -645,6 +674,7 @@ monitor() {
   if [ ! -f "$state" ]; then return "$STOPPED"; fi
   if [ "${OCF_RESKEY_CRM_meta_interval:-0}" != 0 ]; then
     run_round || :
+    watch_heal
   elif [ -f "$state.serves" ] && ! is_mounted; then
     # This is a probe, which checks only whether the agent is running. The volume was unmounted while Pacemaker was
     # stopped, so no monitor has noticed it. Delete the permanent attribute, because it must not count for the next

@@ -78,3 +78,21 @@ fn a_service_never_starts_on_a_stale_replica() {
     lab.sync_configuration(&["node01", "node02"]);
     lab.keep_for_next_test();
 }
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_gate_opens_without_bricklayer_after_a_power_cut_lost_a_new_file() {
+    let (lab, _) = deploy(&[JOIN_AT_BOOT]);
+    lab.sh("node01", "echo before >/gldata00/new");
+    lab.run(&["cut", "node02"]).exits(0);
+    lab.sh("node01", "echo after >>/gldata00/new");
+    lab.wait_until_booted("node02");
+
+    // This reads the brick, because a lookup through a mount would restore the file.
+    lab.wait_until("node02", "grep -q after /glvol00/brick/new");
+    assert_eq!(lab.sh("node02", "cat /glvol00/brick/new"), "before\nafter\n");
+    lab.wait_until("node01", "attrd_updater -n healgate-data00 -N node02 -Q | grep -q 'value=.1.'");
+    assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
+    lab.assert_all_resources_run();
+    lab.keep_for_next_test();
+}
