@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{Command, Program, Risk, Stdin};
+use crate::model::{Command, Risk, Stdin};
 use crate::transport::simulated::{Active, Directory, Machine, World};
 
 /// Classifies a command's risk from the simulated cluster's actual state, independently of the plan.
@@ -45,6 +45,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 // It refuses to run on a node that is already in a pool.
                 "adopt-peer",
                 "release-hold",
+                "heal-now",
                 "make-brick",
                 "release-brick",
                 "write-hosts",
@@ -160,5 +161,9 @@ pub fn file_counts(world: &World) -> BTreeMap<String, u64> {
 
 /// The command with its node. `gluster` commands are shown without the node, because any node of the pool can run them.
 pub fn describe(node: &Machine, command: &Command) -> String {
-    if command.program == Program::Tool("gluster") { command.to_string() } else { format!("{node}: {command}") }
+    if ["gluster", "heal-now"].contains(&command.program.name()) {
+        command.to_string()
+    } else {
+        format!("{node}: {command}")
+    }
 }

@@ -380,6 +380,12 @@ pub fn heal_now(volume: &str) -> Command {
     Command::changes(Program::Tool(PROGRAM), ["--mode=script", "volume", "heal", volume])
 }
 
+/// Like [`heal_now`], but also restores the files that a power cut has lost on one replica.
+#[must_use]
+pub fn resume_heal(volume: &str) -> Command {
+    Command::changes(Program::Script(super::scripts::HEAL_NOW), [volume])
+}
+
 #[must_use]
 pub fn stop(volume: &str) -> Command {
     changes(["volume", "stop", volume])

@@ -55,7 +55,8 @@ const CLUSVCADM: &str = "clusvcadm";
 
 #[must_use]
 pub fn judge(command: &Command, output: &Output) -> Judgement {
-    if command.program == Program::Tool(gluster::PROGRAM) {
+    // The script `heal-now` fails only with the message of `gluster`.
+    if [Program::Tool(gluster::PROGRAM), Program::Script(scripts::HEAL_NOW)].contains(&command.program) {
         return gluster::judge(command, output);
     }
     match output.status {

@@ -27,6 +27,8 @@ scripts! {
     RELEASE_HOLD = include_str!("scripts/release-hold.sh"), "release-hold";
     MAKE_BRICK = include_str!("scripts/make-brick.sh"), "make-brick";
     STOP_GLUSTER = concat!(include_str!("scripts/end-bricks.sh"), include_str!("scripts/stop-gluster.sh")), "stop-gluster";
+    /// Starts self-heal, and restores the files that a power cut has lost on one replica.
+    HEAL_NOW = concat!(include_str!("scripts/resume-heal.sh"), include_str!("scripts/heal-now.sh")), "heal-now";
     /// Gives a new machine the identity of a lost member of the trusted pool.
     ADOPT_PEER = include_str!("scripts/adopt-peer.sh"), "adopt-peer";
     /// Removes Gluster's volume ID attribute from an empty brick directory, so that another volume can use it.

@@ -77,9 +77,11 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 }
 
 /// The shell scripts whose simulated output is not compared with the real one, each with the reason.
-const SCRIPTS_WITHOUT_STEPS: [&str; 16] = [
+const SCRIPTS_WITHOUT_STEPS: [&str; 17] = [
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
+    // It prints the output of `gluster volume heal`. The lab's test of lost files runs it.
+    "heal-now",
     // Only for a reinstalled machine. The lab's tests of `node replace` run it, and nothing parses its output.
     "adopt-peer",
     // bricklayer does not call it: it is installed on the nodes, a unit runs it at boot, and it prints nothing.

@@ -33,6 +33,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
     }
     Some(match name {
         "gluster" if has("glusterfs-cli") => gluster::gluster,
+        "heal-now" if has("glusterfs-cli") => gluster::heal_now,
         "systemctl" => systemd::systemctl,
         "findmnt" => findmnt_and_volume_access::findmnt,
         "cat" => files::cat,
@@ -74,7 +75,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
 /// How long a program usually takes. Measured: `gluster` 50 to 100 ms, an installation some seconds.
 fn run_time_ms(program: &str) -> u64 {
     match program {
-        "gluster" | "cibadmin" | "crm_mon" => 60,
+        "gluster" | "heal-now" | "cibadmin" | "crm_mon" => 60,
         "check-cib" | "push-cib" => 200,
         "install-packages" => 8000,
         _ => 10,

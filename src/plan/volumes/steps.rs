@@ -160,6 +160,6 @@ pub(in crate::plan) fn heal_now(cx: &PlanContext<'_>, gluster: &GlusterState, na
     let place = Place::AnyOf(gluster.pool.connected.clone());
     let summary = format!("heal volume {name} now");
     let now =
-        Step::run(&Subject::new(SubjectKind::Volume, name), Verb::HealNow, summary, place, gluster::heal_now(name));
+        Step::run(&Subject::new(SubjectKind::Volume, name), Verb::HealNow, summary, place, gluster::resume_heal(name));
     (!cx.intent.ran.contains(&now.id)).then(|| now.in_lane(Lane::Gluster))
 }

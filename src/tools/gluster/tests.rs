@@ -103,4 +103,6 @@ fn the_result_of_a_heal_is_parsed_from_plain_text() {
     assert_eq!(judge(&heal_now("vol"), &sample("42-healing/volume-heal.txt")), Judgement::Done);
     let refused = Output { status: 1, stderr: "Volume vol is not started.\n".to_owned(), ..Output::default() };
     assert!(matches!(judge(&heal_now("vol"), &refused), Judgement::Refused(why) if why.contains("not started")));
+    let busy = Output { stderr: "Another transaction is in progress for vol.\n".to_owned(), ..refused };
+    assert!(matches!(crate::tools::judge(&resume_heal("vol"), &busy), Judgement::Busy(_)));
 }

@@ -14,6 +14,7 @@ mod first_apply;
 pub mod form_and_reconfigure_cluster;
 mod install_glusterfs;
 pub mod interrupted;
+mod lost_files;
 mod migrate_from_rgmanager;
 mod node_off;
 mod postgres_ha_walkthrough;

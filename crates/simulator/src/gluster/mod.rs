@@ -54,6 +54,11 @@ pub fn gluster(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
 }
 
+/// The script `heal-now`. Simulated bricks lose no files, so it only starts self-heal.
+pub fn heal_now(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    gluster(world, at, &Call { args: &[&["volume", "heal"], call.args].concat(), stdin: "" })
+}
+
 /// Runs `gluster volume`. Returns `None` if the command does not exist.
 fn volume(world: &mut World, at: &NodeName, verb: &str, rest: &[&str]) -> Option<Output> {
     Some(match (verb, rest) {
