@@ -56,11 +56,6 @@ impl Client {
     pub fn start(lab: &Lab, address: &str) -> Self {
         lab.psql(address, "DROP TABLE IF EXISTS rows");
         lab.psql(address, "CREATE TABLE rows (n bigint PRIMARY KEY, at timestamptz DEFAULT clock_timestamp())");
-        // This creates and syncs all files of the table now. Self-heal cannot restore a file whose creation a power cut
-        // has lost on one replica, and `apply` would wait for it forever; see docs/limits.md.
-        for statement in ["INSERT INTO rows VALUES (0)", "VACUUM rows", "DELETE FROM rows", "CHECKPOINT"] {
-            lab.psql(address, statement);
-        }
         let stop = Arc::new(AtomicBool::new(false));
         let (stopped, address) = (Arc::clone(&stop), address.to_owned());
         let environment = lab.environment();
