@@ -31,7 +31,8 @@ restore_lost_files() {
 
 # has_pending_heals VOLUME: unlike `heal info`, this only counts the entries, and does not look at each of them.
 has_pending_heals() {
-  timeout 20 gluster --mode=script volume heal "$1" statistics heal-count 2>/dev/null | grep -q '^Number of entries: [1-9]'
+  timeout 20 gluster --mode=script volume heal "$1" statistics heal-count 2>/dev/null |
+    grep -q '^Number of entries: [1-9]'
 }
 
 # resume_heal VOLUME: restarts a heal that makes no progress, if all bricks are connected. That is checked first,
