@@ -1,0 +1,184 @@
+# The rules of the lockstep protocol (docs/lockstep.md). They read facts and choose one action. They run no program and
+# change nothing. The model check in crates/lockstep-model runs this file, and removes each `when` line in turn.
+#
+# Facts about this node. Those with a `peer_` twin are also in the peer's last report.
+#
+#   epoch     the number of the record: odd if both replicas are current, even if one is, 0 without a record
+#   current   the current replicas: both, me, peer, none (no record), or lost (a replica that has been replaced since)
+#   brick     up, full or down
+#   step      the progress of the resync in this epoch: start, then
+#               on the current node:  naming, named, closing, healing, healed
+#               on the outdated node: cleared, synced
+#   sealed    whether this node has promised not to write alone any more in this epoch
+#   unclean   whether this replica may differ from the other one in writes that were never acknowledged
+#   first     whether this node goes first in a tie
+#   trusted   whether this node has learned, since its Pacemaker started, that the peer has not gone on without it
+#   blames    whether GlusterFS has marked anything on this replica as missing on the other one
+#   names     in how many directories the healer has work left: many (also if it is not connected), few or none
+#   client    the service's GlusterFS client: none, waiting (for permission to mount), mounting or mounted
+#   mode      together (it needs both bricks), alone (it reaches only the current one), or paused (together, and idle)
+#   link      the client's connection to this node's brick: ok, silent or closed; peer_link is the one to the peer's
+#   overdue   whether a pause has lasted too long
+#   cooling   whether a pause was given up a moment ago
+#
+# Facts about the peer:
+#
+#   peer      member (of the cluster, with a report), off (fenced, or shut down) or unknown
+#   greeted   whether this node has noted the peer's current run of Pacemaker
+#   heard     whether the peer has noted this node's current run of Pacemaker
+#   peer_asks whether the peer asks this node to yield
+# shellcheck disable=SC2034,SC2154
+
+# when ACTION CONDITION: chooses the action if the condition holds, unless an earlier rule has chosen one.
+when() {
+  if [ "$action" = wait ] && "$2"; then action=$1; fi
+}
+
+# decide: sets action, asks (whether the peer should yield) and gate (whether Pacemaker may place the service here).
+decide() {
+  action='wait'
+
+  when greet peer_is_new
+  when yield replica_is_new
+  when adopt peer_has_newer_record
+  when release both_have_yielded
+  when trust record_is_confirmed
+
+  when yield peer_starts_first_record
+  when yield own_brick_is_worse
+  when yield own_link_is_lost
+  when yield is_asked_to_yield
+  when yield is_unclean_standby
+  when claim peer_is_off_and_missed
+
+  when reset client_has_ended
+  when reopen resync_blocks_client
+  when go_alone may_write_alone
+  when grant may_mount
+  when resume may_resume
+  when disconnect current_brick_is_out_of_reach
+
+  when clear has_own_marks
+  when blame peer_has_cleared
+  when named names_are_nearly_healed
+  when seal may_seal
+  when close both_have_sealed
+  when heal names_are_healed
+  when healed data_is_healed
+  when sync peer_has_healed
+  when release peer_has_synced
+
+  asks=false gate=false
+  if needs_peer_to_yield; then asks=true; fi
+  if may_run_here; then gate=true; fi
+}
+
+# Terms that several rules use.
+
+is_member() { [ "$peer" = member ] && $greeted; }
+agree() { is_member && $heard && [ "$epoch" = "$peer_epoch" ] && [ "$current" = "$peer_current" ]; }
+are_both_current() { $trusted && [ "$current" = both ]; }
+is_one_current() { $trusted && { [ "$current" = me ] || [ "$current" = peer ]; }; }
+is_source() { agree && [ "$current" = me ] && [ "$peer_brick" = up ]; }
+is_sink() { agree && [ "$current" = peer ] && [ "$brick" = up ]; }
+may_yield() { are_both_current && agree && [ "$peer_brick" != down ]; }
+is_writer() { [ "$client" = waiting ] || [ "$client" = mounted ]; }
+reaches_both() { [ "$link" = ok ] && [ "$peer_link" = ok ]; }
+
+# source_is_at STEP...: whether the node with the current replica is at one of these steps.
+source_is_at() {
+  if [ "$current" = me ]; then at=$step; elif agree; then at=$peer_step; else at=start; fi
+  case " $* " in *" $at "*) ;; *) return 1 ;; esac
+}
+
+# Whether a client that needs both bricks reads only current data.
+may_use_both() {
+  are_both_current || { is_one_current && $sealed && source_is_at healing healed; }
+}
+
+# Exchanging records.
+
+peer_is_new() { [ "$peer" = member ] && ! $greeted; }
+replica_is_new() { is_member && [ "$current" = none ] && [ "$peer_current" = both ]; }
+peer_has_newer_record() { is_member && [ "$peer_epoch" -gt "$epoch" ]; }
+
+# A node writes alone only after the node with the current replica has the record. So neither did.
+both_have_yielded() {
+  is_member && [ "$epoch" = "$peer_epoch" ] && [ "$current" = peer ] && [ "$peer_current" = me ]
+}
+
+# Only the node with the only current replica can end that state, so this node needs no report.
+record_is_confirmed() {
+  ! $trusted && { agree || { [ "$current" = me ] && [ "$peer" = off ]; }; }
+}
+
+# Going on with one replica. A node becomes the only current one if its peer yields, or is off.
+
+peer_starts_first_record() {
+  agree && [ "$current" = none ] && [ "$peer_brick" != down ] && ! $blames && { $peer_asks || ! $first; }
+}
+
+own_brick_is_worse() { may_yield && [ "$brick" != up ] && [ "$brick" != "$peer_brick" ]; }
+own_link_is_lost() { may_yield && is_writer && [ "$mode" != paused ] && [ "$link" != ok ] && [ "$peer_link" = ok ]; }
+is_asked_to_yield() { may_yield && $peer_asks && ! { $first && needs_peer_to_yield; }; }
+is_unclean_standby() { may_yield && $unclean && [ "$client" = none ] && ! { $first && $peer_unclean; }; }
+
+needs_peer_to_yield() {
+  if [ "$current" = none ]; then $blames; return; fi
+  are_both_current && [ "$brick" != down ] && { $blames || { is_writer && { $unclean || misses_peer; }; }; }
+}
+
+misses_peer() { [ "$peer_link" != ok ] && { [ "$mode" != paused ] || $overdue; }; }
+
+peer_is_off_and_missed() {
+  are_both_current && [ "$peer" = off ] && [ "$brick" != down ] && is_writer && [ "$peer_link" != ok ]
+}
+
+# The service's client.
+
+client_has_ended() { [ "$client" = none ] && [ "$mode" != together ]; }
+
+# To write alone again after its promise, a node starts a new epoch.
+resync_blocks_client() {
+  is_one_current && $sealed && is_writer || return
+  if [ "$mode" = paused ]; then $overdue && ! may_resume; return; fi
+  if [ "$current" = me ]; then outdated_link=$peer_link; else outdated_link=$link; fi
+  [ "$outdated_link" != ok ] || { [ "$client" = waiting ] && ! may_use_both; }
+}
+
+may_write_alone() {
+  is_one_current && ! $sealed && is_writer && [ "$mode" != alone ] && { [ "$current" = me ] || agree; }
+}
+
+may_mount() {
+  [ "$client" = waiting ] && { [ "$mode" = alone ] || { may_use_both && reaches_both; }; }
+}
+
+may_resume() { [ "$mode" = paused ] && may_use_both && reaches_both; }
+
+# The service can run on the peer instead, but it cannot stop while its files hang.
+current_brick_is_out_of_reach() {
+  [ "$client" = mounted ] && [ "$current" = peer ] && [ "$peer_link" = silent ] && is_member
+}
+
+may_run_here() {
+  if [ "$client" != none ]; then [ "$current" != peer ] || [ "$peer_link" = ok ]; return; fi
+  $trusted && [ "$brick" != down ] && { [ "$current" = both ] || [ "$current" = me ]; }
+}
+
+# The resync.
+
+has_own_marks() { is_sink && { [ "$step" = start ] || $blames; }; }
+peer_has_cleared() { is_source && [ "$step" = start ] && [ "$peer_step" != start ] && [ "$brick" != down ]; }
+names_are_nearly_healed() { is_source && [ "$step" = naming ] && [ "$names" != many ]; }
+
+may_seal() {
+  { is_source || is_sink; } && source_is_at named && ! $sealed && ! $cooling &&
+    { [ "$client" = none ] || [ "$client" = mounted ]; }
+}
+
+both_have_sealed() { is_source && [ "$step" = named ] && $sealed && $peer_sealed; }
+names_are_healed() { is_source && [ "$step" = closing ] && [ "$names" = none ]; }
+data_is_healed() { is_source && [ "$step" = healing ] && [ "$brick" != down ] && ! $blames; }
+peer_has_healed() { is_sink && [ "$step" = cleared ] && [ "$peer_step" = healed ]; }
+peer_has_synced() { is_source && [ "$step" = healed ] && [ "$peer_step" = synced ]; }
