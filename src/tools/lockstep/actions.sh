@@ -1,1 +1,93 @@
-# actions
+# The actions that the lockstep rules choose from. Each can be interrupted at any point, and is then chosen again.
+# shellcheck disable=SC2034,SC2154
+
+# How long the service runs undisturbed after a pause, if the resync needs another one.
+cooling_ms=30000
+
+do_greet() { stop_healer && noted_run=$peer_run step=start; }
+do_trust() { trusted=true; }
+
+# next_epoch: prints the first even number after both records.
+next_epoch() {
+  echo "$(((epoch > peer_epoch ? epoch : peer_epoch) / 2 * 2 + 2))"
+}
+
+do_yield() { write_record "$(next_epoch)" "$peer_replica"; }
+do_claim() { write_record "$(next_epoch)" "$replica"; }
+do_reopen() { write_record "$((epoch + 2))" "$holder"; }
+do_release() { end_resync && write_record "$((epoch + 1))" both; }
+
+do_adopt() {
+  if [ "$peer_holder" = both ]; then end_resync; fi
+  write_record "$peer_epoch" "$peer_holder" "$peer_since"
+}
+
+end_resync() {
+  case $step in healed | synced) unclean=false ;; esac
+  blamed_run=- cool_until=0
+}
+
+# The count is 1 only while the client cannot reach the outdated brick. Its requests to that brick fail only afterwards,
+# so that none of them fails as a whole.
+do_go_alone() {
+  set_reach held && set_count 1 && set_reach current || return
+  close_connections "$outdated_addresses"
+  unpause_clients && mode=alone
+}
+
+do_reset() { set_count 2 && set_reach both && unpause_clients && mode=together; }
+
+# The volfile can have any count after a reboot.
+do_grant() {
+  if [ "$mode" = alone ]; then set_reach current && set_count 1; else do_reset; fi || return
+  release_locks_of_peer
+  printf '%s\n' "$request" >"$volatile/granted"
+}
+
+# If the service ran on a node that has lost power, this node's bricks would keep its locks until TCP gives up.
+release_locks_of_peer() {
+  if [ "$mode" != alone ]; then return; fi
+  for file in /var/run/gluster/vols/"$volume"/*.pid; do
+    read -r pid <"$file" || continue
+    for port in $(ss -Htlnp | awk -v pid="pid=$pid," 'index($0, pid) { sub(/.*:/, "", $4); print $4 }'); do
+      for address in $peer_addresses; do ss -HtK dst "[$address]" "sport = $port" >/dev/null; done
+    done
+  done
+}
+
+do_seal() {
+  if [ "$client" = mounted ]; then
+    mode=paused paused_at=$now_ms cool_until=$((now_ms + longest_pause_ms + cooling_ms))
+    save_state && pause_clients || return
+  fi
+  set_count 2 && set_reach both && sealed_epoch=$epoch
+}
+
+# A connection exists a moment before the client uses it.
+do_resume() {
+  for pid in $clients; do has_all_bricks "$pid" || return; done
+  unpause_clients && mode=together
+}
+
+do_disconnect() { close_connections "$peer_addresses"; }
+
+do_clear() {
+  for_each_brick clear_marks || return
+  if [ "$step" = start ]; then step=cleared; fi
+}
+
+# The marks stay until they are healed, so a further epoch needs new ones only if the peer has restarted.
+do_blame() {
+  if [ "$blamed_run" != "$peer_run" ]; then
+    for_each_brick blame_directories || return
+    if [ "$since_boot" != "$boot" ]; then for_each_brick blame_files || return; fi
+  fi
+  for_each_brick blame_dirty && blamed_run=$peer_run step=naming
+}
+
+do_named() { step=named; }
+# A new healer starts at once, and the old one may be waiting for its next turn.
+do_close() { stop_healer && for_each_brick blame_dirty && step=closing; }
+do_heal() { step=healing; }
+do_healed() { step=healed; }
+do_sync() { for_each_brick sync_brick && step=synced; }

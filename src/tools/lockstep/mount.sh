@@ -1,1 +1,97 @@
-# mount
+#!/bin/sh
+# bricklayer: the resource agent ocf:bricklayer:lockstep (docs/lockstep.md). It is ocf:heartbeat:Filesystem, except that
+# it mounts only when the lockstep daemon permits it, and starts the client in the control group that the daemon controls.
+
+set -u
+ERROR=1
+filesystem=${OCF_ROOT:-/usr/lib/ocf}/resource.d/heartbeat/Filesystem
+volume=${OCF_RESKEY_device-}
+volume=${volume##*/}
+volatile=/run/bricklayer/lockstep-$volume
+group=/sys/fs/cgroup
+if [ -d "$group/unified" ]; then group=$group/unified; fi
+group=$group/bricklayer-lockstep-$volume
+
+metadata() {
+  cat <<'XML'
+<?xml version="1.0"?>
+<!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd">
+<resource-agent name="lockstep" version="1.0">
+  <version>1.1</version>
+  <longdesc lang="en">Mounts a GlusterFS volume with two replicas once bricklayer's lockstep daemon permits it.</longdesc>
+  <shortdesc lang="en">Mounts a volume in lockstep</shortdesc>
+  <parameters>
+    <parameter name="device" required="1">
+      <longdesc lang="en">The volume, as localhost:/VOLUME.</longdesc>
+      <shortdesc lang="en">volume</shortdesc>
+      <content type="string"/>
+    </parameter>
+    <parameter name="directory" required="1">
+      <longdesc lang="en">The mount point.</longdesc>
+      <shortdesc lang="en">mount point</shortdesc>
+      <content type="string"/>
+    </parameter>
+    <parameter name="fstype" required="1">
+      <longdesc lang="en">Always glusterfs.</longdesc>
+      <shortdesc lang="en">file system type</shortdesc>
+      <content type="string"/>
+    </parameter>
+    <parameter name="options">
+      <longdesc lang="en">The mount options, separated by commas.</longdesc>
+      <shortdesc lang="en">mount options</shortdesc>
+      <content type="string"/>
+    </parameter>
+  </parameters>
+  <actions>
+    <action name="start" timeout="680s"/>
+    <action name="stop" timeout="680s"/>
+    <action name="monitor" timeout="680s" interval="20s" depth="0"/>
+    <action name="validate-all" timeout="20s"/>
+    <action name="meta-data" timeout="5s"/>
+  </actions>
+</resource-agent>
+XML
+}
+
+is_mounted() { grep -qF " ${OCF_RESKEY_directory-} fuse.glusterfs " /proc/mounts; }
+has_client() { grep -qs . "$group/cgroup.procs"; }
+
+# After a lazy unmount, the client runs for as long as a program has a file open.
+end_clients() {
+  while has_client; do
+    xargs -r kill -s KILL <"$group/cgroup.procs" 2>/dev/null
+    sleep 0.05
+  done
+}
+
+# await_permission REQUEST: Pacemaker's timeout ends the wait.
+await_permission() {
+  mkdir -p -- "$volatile" && echo "$1" >"$volatile/request" || return
+  pkill -USR1 -F "$volatile/pid" -x lockstep 2>/dev/null
+  until grep -qsxF "$1" "$volatile/granted"; do sleep 0.05; done
+}
+
+# A mount fails if a brick or glusterd has failed since the permission. The daemon then decides again.
+start() {
+  for attempt in 1 2 3 4 5 6 7 8 9 10; do
+    end_clients
+    await_permission "$$.$attempt" || return "$ERROR"
+    (echo 0 >"$group/cgroup.procs" && exec "$filesystem" start)
+    status=$?
+    if [ "$status" != "$ERROR" ]; then break; fi
+    sleep "$attempt"
+  done
+  rm -f -- "$volatile/request"
+  return "$status"
+}
+
+case ${1-} in
+  meta-data) metadata ;;
+  start)
+    if is_mounted && has_client; then exit; fi
+    if is_mounted; then "$filesystem" stop || exit; fi
+    start
+    ;;
+  stop) rm -f -- "$volatile/request" && "$filesystem" stop && end_clients ;;
+  *) exec "$filesystem" "$@" ;;
+esac

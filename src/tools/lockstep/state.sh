@@ -1,0 +1,72 @@
+# What the lockstep daemon stores. The record and the identity are on disk; everything else ends with the boot.
+# shellcheck disable=SC2034,SC2154
+
+# locate VOLUME: sets the paths that belong to a volume.
+locate() {
+  volume=$1
+  stored=/var/lib/bricklayer/lockstep/$volume
+  volatile=/run/bricklayer/lockstep-$volume
+  volfile=/var/lib/glusterd/vols/$volume/trusted-$volume.tcp-fuse.vol
+  # The resource agent starts the service's client in this control group.
+  group=bricklayer-lockstep-$volume
+  cgroups=/sys/fs/cgroup
+  if [ -d "$cgroups/unified" ]; then cgroups=$cgroups/unified; fi
+}
+
+# store FILE TEXT: replaces a file so that a power cut leaves the old or the new text, and waits for the disk.
+store() {
+  mkdir -p -- "$stored" && printf '%s\n' "$2" >"$1.new" && sync -- "$1.new" && mv -f -- "$1.new" "$1" &&
+    sync -- "$stored" "${stored%/*}" "${stored%/*/*}"
+}
+
+# load_record: sets epoch, holder (`both`, `none` or the replica NODE@ID), since (the time from which the holder
+# applies) and since_boot (the boot in which this node learned of it).
+load_record() {
+  form=1 epoch=0 holder=none since=0 since_boot=-
+  if [ -e "$stored/record" ]; then read -r form epoch holder since since_boot <"$stored/record"; fi
+  if [ "$form" != 1 ]; then
+    echo "$stored/record is damaged, or was written by a newer version of bricklayer" >&2
+    exit 1
+  fi
+}
+
+# write_record EPOCH HOLDER [SINCE]: no healer may outlive the epoch in which it was started.
+write_record() {
+  stop_healer
+  step=start
+  save_state || return
+  if [ "$2" != "$holder" ]; then since=${3:-$(date +%s)} since_boot=$boot; fi
+  store "$stored/record" "1 $1 $2 $since $since_boot"
+}
+
+# load_identity: sets replica (NODE@ID, empty before the first start) and known_stamps (what identifies its bricks).
+load_identity() {
+  replica='' known_stamps=''
+  if [ -e "$stored/identity" ]; then read -r replica known_stamps <"$stored/identity"; fi
+}
+
+# update_identity STAMPS: a record is about these very bricks. If one of them is replaced, this is a new replica.
+update_identity() {
+  case "$1 " in
+    "$known_stamps ") return ;;
+    "$known_stamps "*) ;;
+    *)
+      rm -f -- "$stored/record"
+      read -r uuid </proc/sys/kernel/random/uuid
+      replica=$me@${uuid%%-*}
+      ;;
+  esac
+  store "$stored/identity" "$replica $1" && known_stamps=$1
+}
+
+load_state() {
+  run=- trusted=false noted_run=- step=start sealed_epoch=- mode=together reach=both unclean=true blamed_run=-
+  paused_at=0 cool_until=0
+  if [ ! -e "$volatile/state" ]; then return; fi
+  read -r run trusted noted_run step sealed_epoch mode reach unclean blamed_run paused_at cool_until <"$volatile/state"
+}
+
+save_state() {
+  echo "$run $trusted $noted_run $step $sealed_epoch $mode $reach $unclean $blamed_run $paused_at $cool_until" \
+    >"$volatile/state.new" && mv -f -- "$volatile/state.new" "$volatile/state"
+}
