@@ -37,7 +37,7 @@ do_go_alone() {
 
 do_reset() { set_count 2 && set_reach both && unpause_clients && mode=together; }
 
-# The volfile can have any count after a reboot.
+# The volfile is missing or outdated after a reboot.
 do_grant() {
   if [ "$mode" = alone ]; then set_reach current && set_count 1; else do_reset; fi || return
   release_locks_of_peer
@@ -55,10 +55,13 @@ release_locks_of_peer() {
   done
 }
 
+# Files that the client has opened while it was alone are open on one brick only, and with a count of 2, the next read
+# would fail. A new generation makes it build a new graph, in which it opens them again when the pause ends.
 do_seal() {
   if [ "$client" = mounted ]; then
     mode=paused paused_at=$now_ms cool_until=$((now_ms + longest_pause_ms + cooling_ms))
     save_state && pause_clients || return
+    generation=$((generation + 1))
   fi
   set_count 2 && set_reach both && sealed_epoch=$epoch
 }
@@ -88,6 +91,6 @@ do_blame() {
 do_named() { step=named; }
 # A new healer starts at once, and the old one may be waiting for its next turn.
 do_close() { stop_healer && for_each_brick blame_dirty && step=closing; }
-do_heal() { step=healing; }
+do_heal() { for_each_brick restore_files && step=healing; }
 do_healed() { step=healed; }
 do_sync() { for_each_brick sync_brick && step=synced; }

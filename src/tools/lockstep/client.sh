@@ -11,22 +11,27 @@ find_clients() {
   done <"$cgroups/$group/cgroup.procs"
 }
 
-# write_count: writes the count into this node's copy of the client's volfile. `gluster volume set` would need the
-# other nodes, would let every client of the volume write alone, and would outlive a reboot.
-write_count() {
-  count=2
-  if [ -e "$volatile/alone" ]; then count=1; fi
-  awk -v count="$count" '
+# print_client_graph: prints the volume's volfile with the count, and with a name that changes in each generation. While
+# only one replica is current, the client reads from it.
+#
+# The service's client has a volfile of its own. `gluster volume set` would need the other nodes, would let every client
+# of the volume write alone, and would outlive a reboot.
+print_client_graph() {
+  awk -v count="$quorum_count" -v volume="$volume" -v generation="$generation" -v source="$current_host" '
+    $1 == "volume" { name = $2 }
+    $2 == "remote-host" && $3 == source { is_current[name] = 1 }
     $1 == "option" && ($2 == "quorum-type" || $2 == "quorum-count") { next }
+    $1 == "volume" && $2 == volume { $2 = volume "-generation-" generation }
     { print }
     $1 == "type" && $2 == "cluster/replicate" { print "    option quorum-type fixed\n    option quorum-count " count }
-  ' "$volfile" >"$volfile.$$" && sync -- "$volfile.$$" && mv -f -- "$volfile.$$" "$volfile"
+    $1 == "subvolumes" { for (i = 2; i <= NF; i++) if ($i in is_current) print "    option read-subvolume " $i }
+  ' "$volfile"
 }
 
-# glusterd runs the programs in this folder on each volfile that it writes, before a client can fetch it.
-install_filter() {
-  filters=$(glusterfs --print-xlatordir) && filters=${filters%/*}/filter || return
-  [ -e "$filters/bricklayer-lockstep" ] || { mkdir -p -- "$filters" && ln -sf -- "$0" "$filters/bricklayer-lockstep"; }
+# update_volfile: SIGHUP makes a client fetch its volfile again.
+update_volfile() {
+  print_client_graph >"$client_volfile.new" && mv -f -- "$client_volfile.new" "$client_volfile" || return
+  for pid in $clients; do kill -s HUP "$pid" || return; done
 }
 
 # dump_client PID: sets dump, to the client's pending requests and the state of its translators.
@@ -67,13 +72,11 @@ has_all_bricks() { dump_client "$1" && [ "$(count_in_dump '^child_up\[.\]=1$')" 
 # A lock can be awaited for any time, and the client defers an open until the file is used.
 is_idle() { dump_client "$1" && [ "$(count_in_dump '^op=')" = "$(count_in_dump '^op=\(LK\|OPEN\)$')" ]; }
 
-# set_count COUNT: succeeds only if every client has confirmed the count. SIGHUP makes it fetch its volfile again.
+# set_count COUNT: succeeds only if every client has confirmed the count.
 set_count() {
-  if [ "$1" = 1 ]; then install_filter && : >"$volatile/alone"; else rm -f -- "$volatile/alone"; fi || return
-  write_count || return
-  for pid in $clients; do
-    kill -s HUP "$pid" && within 2 has_count "$pid" "$1" || return
-  done
+  quorum_count=$1
+  save_state && update_volfile || return
+  for pid in $clients; do within 2 has_count "$pid" "$1" || return; done
 }
 
 # pause_clients: freezes the thread that reads requests from the kernel, so that programs wait and see no error. The
@@ -135,7 +138,6 @@ print_firewall() {
   echo '}'
   echo 'chain output { type filter hook output priority -10;'
   if [ "$reach" != both ]; then
-    echo 'oif lo tcp dport 24007 accept'
     for address in $current_addresses; do echo "$(match daddr "$address") accept"; done
     verdict='reject with tcp reset'
     if [ "$reach" = held ]; then verdict=drop; fi

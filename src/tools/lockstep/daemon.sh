@@ -3,7 +3,6 @@
 #
 # lockstep run VOLUME NODE HOST PEER PEER_HOST FIRST   runs the protocol. A HOST is the host of a node's bricks.
 # lockstep recover VOLUME   declares this node's replica the only current one. This can give up acknowledged writes.
-# lockstep PATH             glusterd calls this for each volfile that it writes.
 # shellcheck disable=SC2034,SC2154
 
 set -u
@@ -30,6 +29,11 @@ keep_firewall() {
 
 has_firewall() { nft list chain inet "$group" output >/dev/null 2>&1; }
 
+# keep_volfile: passes changes of the volume on to the client.
+keep_volfile() {
+  if [ "$client" != mounting ] && ! print_client_graph | cmp -s - "$client_volfile"; then update_volfile; fi
+}
+
 # check_rarely: looks for changes that need no quick reaction.
 check_rarely() {
   if [ "$now_ms" -lt "$next_check" ]; then return; fi
@@ -49,6 +53,7 @@ round() {
   gather_facts
   if [ -z "$replica" ]; then return; fi
   keep_firewall
+  keep_volfile
   decide
   keep_healer
   publish
@@ -110,11 +115,6 @@ read -r boot </proc/sys/kernel/random/boot_id
 case $#-${1-} in
   7-run) locate "$2" && shift 2 && run_protocol "$@" ;;
   2-recover) locate "$2" && recover ;;
-  1-/*)
-    folder=${1%/*}
-    locate "${folder##*/}"
-    if [ "$1" = "$volfile" ] && [ -e "$volatile/alone" ]; then write_count; fi
-    ;;
   *)
     echo 'usage: lockstep run VOLUME NODE HOST PEER PEER_HOST FIRST | recover VOLUME' >&2
     exit 2

@@ -121,12 +121,13 @@ interpret() {
   esac
 }
 
-# read_sides: sets current_addresses (the client needs these), outdated_addresses and spare_addresses (it can do without).
+# read_sides: sets the host and the addresses of the only current replica, the addresses of the outdated one, and those
+# that the client can do without.
 read_sides() {
   case $current in
-    me) current_addresses=$own_addresses outdated_addresses=$peer_addresses ;;
-    peer) current_addresses=$peer_addresses outdated_addresses=$own_addresses ;;
-    *) current_addresses='' outdated_addresses='' ;;
+    me) current_host=$own_host current_addresses=$own_addresses outdated_addresses=$peer_addresses ;;
+    peer) current_host=$peer_host current_addresses=$peer_addresses outdated_addresses=$own_addresses ;;
+    *) current_host='' current_addresses='' outdated_addresses='' ;;
   esac
   spare_addresses=${outdated_addresses:-$own_addresses $peer_addresses}
 }
@@ -194,14 +195,12 @@ read_names() {
   names=many
   case $step in naming | closing) ;; *) return ;; esac
   connections=$(ss -Htnp state established 'dport != 24007' | grep -c "pid=$healer,")
-  directories=$(for_each_brick list_blamed_directories | head -n 9 | wc -l)
-  if [ "$brick" = down ]; then
-    return
-  elif [ "$directories" = 0 ]; then
-    names=none
-  elif [ "$directories" -lt 9 ] && [ "$connections" = "$((2 * sets))" ]; then
-    names=few
-  fi
+  directories=$(for_each_brick list_blamed_directories) || return
+  case $brick-$directories in
+    down-* | *whole*) ;;
+    "$brick-") names=none ;;
+    *) if [ "$(echo "$directories" | wc -l)" -lt 9 ] && [ "$connections" = "$((2 * sets))" ]; then names=few; fi ;;
+  esac
 }
 
 read_progress() {

@@ -36,9 +36,16 @@ write_marks() {
 # blame_paths ATTRIBUTE: blames the other replica for the paths on the standard input. The data counter of a directory
 # makes the healer compare all of its entries. The counters are high, so that no pending change can take them to zero.
 blame_paths() {
-  cat >"$volatile/blamed" &&
-    write_marks "$1" 000100000001000000000000 000100000001000000010000 <"$volatile/blamed" &&
-    sed 's|.*/|.glusterfs/indices/xattrop/|' "$volatile/blamed" | xargs -r touch
+  cat >"$volatile/paths" &&
+    write_marks "$1" 000100000001000000000000 000100000001000000010000 <"$volatile/paths" &&
+    in_index xattrop touch <"$volatile/paths"
+}
+
+# in_index INDEX COMMAND...: runs the command on the index entries for the paths on the standard input.
+in_index() {
+  index=$1
+  shift
+  sed "s|.*/|.glusterfs/indices/$index/|" | xargs -r "$@"
 }
 
 # list_all TEST...: prints the path below `.glusterfs` of every file and directory that passes the tests of `find`.
@@ -55,14 +62,34 @@ blame_dirty() { list_index dirty | blame_paths "$1"; }
 
 clear_marks() {
   zero=000000000000000000000000
-  { list_index xattrop && list_index dirty; } >"$volatile/cleared" &&
-    write_marks "$1" $zero $zero <"$volatile/cleared" &&
-    write_marks trusted.afr.dirty $zero $zero <"$volatile/cleared" &&
+  restore_files && { list_index xattrop && list_index dirty; } >"$volatile/paths" &&
+    write_marks "$1" $zero $zero <"$volatile/paths" &&
+    write_marks trusted.afr.dirty $zero $zero <"$volatile/paths" &&
     find .glusterfs/indices/xattrop .glusterfs/indices/dirty -name '????????-????-*' -delete
 }
 
 sync_brick() { sync -f .; }
-list_blamed_directories() { list_index xattrop | select_paths -type l; }
+
+# The healer works through its index in no particular order. To reach the directories at once, it does not see the
+# files until the names are healed.
+defer_files() {
+  mkdir -p .glusterfs/indices/deferred && list_index xattrop | select_paths -type f >"$volatile/paths" &&
+    in_index deferred touch <"$volatile/paths" && in_index xattrop rm -f <"$volatile/paths"
+}
+
+restore_files() {
+  mkdir -p .glusterfs/indices/deferred && list_index deferred >"$volatile/paths" &&
+    in_index xattrop touch <"$volatile/paths" && in_index deferred rm -f <"$volatile/paths"
+}
+
+# list_blamed_directories ATTRIBUTE: prints a line for each of the first nine: `whole` if the healer has to compare all
+# of its entries, and `changes` if it has a list of them.
+list_blamed_directories() {
+  list_index xattrop | select_paths -type l | head -n 9 | while read -r path; do
+    if getfattr -e hex -n "$1" "$path" 2>/dev/null | grep -q '=0x00000000'; then echo changes; else echo whole; fi
+  done
+}
+
 # A dirty mark outlives the last write by a second.
 list_leftovers() { list_index dirty | sed 's|$||' | select_paths -follow -cmin +0.5; }
 
@@ -92,6 +119,7 @@ keep_healer() {
     healing) wanted=on ;;
     *) wanted= ;;
   esac
+  if [ "$wanted" = off ]; then for_each_brick defer_files; fi
   if [ "$wanted" = "$healer_heals_data" ] && { [ -z "$healer" ] || kill -s 0 "$healer" 2>/dev/null; }; then return; fi
   stop_healer
   if [ -z "$wanted" ] || ! print_healer_graph "$wanted" >"$volatile/healer.vol"; then return; fi

@@ -71,12 +71,20 @@ await_permission() {
   until grep -qsxF "$1" "$volatile/granted"; do sleep 0.05; done
 }
 
+# With a network address, the client would turn to the other node's glusterd after a restart of this one, and never come
+# back. The daemon could then no longer change its count.
+mount_in_group() (
+  export OCF_RESKEY_device="/var/run/glusterd.socket:/$volume"
+  export OCF_RESKEY_options="transport=unix${OCF_RESKEY_options:+,$OCF_RESKEY_options}"
+  echo 0 >"$group/cgroup.procs" && exec "$filesystem" start
+)
+
 # A mount fails if a brick or glusterd has failed since the permission. The daemon then decides again.
 start() {
   for attempt in 1 2 3 4 5 6 7 8 9 10; do
     end_clients
     await_permission "$$.$attempt" || return "$ERROR"
-    (echo 0 >"$group/cgroup.procs" && exec "$filesystem" start)
+    mount_in_group
     status=$?
     if [ "$status" != "$ERROR" ]; then break; fi
     sleep "$attempt"

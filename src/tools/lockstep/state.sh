@@ -7,6 +7,8 @@ locate() {
   stored=/var/lib/bricklayer/lockstep/$volume
   volatile=/run/bricklayer/lockstep-$volume
   volfile=/var/lib/glusterd/vols/$volume/trusted-$volume.tcp-fuse.vol
+  # glusterd serves this file to a client that mounts with `transport=unix`.
+  client_volfile=/var/lib/glusterd/vols/$volume/trusted-$volume.unix-fuse.vol
   # The resource agent starts the service's client in this control group.
   group=bricklayer-lockstep-$volume
   cgroups=/sys/fs/cgroup
@@ -61,12 +63,13 @@ update_identity() {
 
 load_state() {
   run=- trusted=false noted_run=- step=start sealed_epoch=- mode=together reach=both unclean=true blamed_run=-
-  paused_at=0 cool_until=0
+  paused_at=0 cool_until=0 quorum_count=2 generation=0
   if [ ! -e "$volatile/state" ]; then return; fi
-  read -r run trusted noted_run step sealed_epoch mode reach unclean blamed_run paused_at cool_until <"$volatile/state"
+  read -r run trusted noted_run step sealed_epoch mode reach unclean blamed_run paused_at cool_until quorum_count \
+    generation <"$volatile/state"
 }
 
 save_state() {
   echo "$run $trusted $noted_run $step $sealed_epoch $mode $reach $unclean $blamed_run $paused_at $cool_until" \
-    >"$volatile/state.new" && mv -f -- "$volatile/state.new" "$volatile/state"
+    "$quorum_count $generation" >"$volatile/state.new" && mv -f -- "$volatile/state.new" "$volatile/state"
 }
