@@ -191,6 +191,9 @@ fn heal(world: &mut World, entries: u64) {
         let left_behind = world.left_behind.get(&volume.name).copied().unwrap_or_default();
         for set in volume.bricks.chunks(volume.set_size()) {
             for source in set {
+                if !volume.has_self_heal_daemon() && !cluster::lockstep::heals_from(world, &volume, source) {
+                    continue;
+                }
                 for target in set.iter().filter(|target| *target != source) {
                     heal_pair(world, &volume.name, (source, target), entries, left_behind);
                 }

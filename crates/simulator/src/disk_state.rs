@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::DataDirectory;
-use super::node_state::Node;
+use super::node_state::{Node, NodeName};
 use super::shared::Shared;
 
 /// The mount point of the root file system.
@@ -74,6 +74,19 @@ pub struct Directory {
     /// `PostgreSQL` databases by path relative to the brick.
     #[serde(default)]
     pub databases: BTreeMap<String, DataDirectory>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lockstep: Option<LockstepRecord>,
+}
+
+/// Which replicas of a lockstep volume are current, as one node has recorded it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LockstepRecord {
+    /// The record with the higher number is right.
+    pub epoch: u64,
+    /// The node with the only current replica. `None` if both are current.
+    pub only: Option<NodeName>,
+    pub since_ms: u64,
 }
 
 impl Directory {

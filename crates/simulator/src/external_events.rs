@@ -147,11 +147,15 @@ impl World {
     /// become stale.
     ///
     /// # Errors
-    /// [`NoQuorum`] if no brick of a set can be written to, or no majority in a set of three or more.
+    /// [`NoQuorum`] if no brick of a set can be written to, or no majority in a set of three or more. Also if
+    /// a lockstep volume lacks a brick that is recorded as current.
     pub fn write_files(&mut self, volume: &str, count: u64) -> Result<(), NoQuorum> {
         let Some(volume) = self.volume(volume).filter(|volume| volume.started()).cloned() else {
             return Err(NoQuorum);
         };
+        if !super::cluster::lockstep::acknowledges(self, &volume) {
+            return Err(NoQuorum);
+        }
         let sets: Vec<_> = volume.bricks.chunks(volume.set_size()).collect();
         for set in &sets {
             let up = set.iter().filter(|brick| self.takes_writes(brick)).count();

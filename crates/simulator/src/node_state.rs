@@ -292,6 +292,13 @@ impl Volume {
         self.replica > 1 || self.disperse > 0
     }
 
+    /// Whether `cluster.self-heal-daemon` is on.
+    #[must_use]
+    pub(crate) fn has_self_heal_daemon(&self) -> bool {
+        let is_off = |value: &str| ["off", "disable", "no", "false", "0"].contains(&value);
+        !self.options.iter().any(|(name, value)| name == "cluster.self-heal-daemon" && is_off(value))
+    }
+
     #[must_use]
     pub fn started(&self) -> bool {
         self.status == STARTED

@@ -58,9 +58,11 @@ const REDHAT: &[Package] = &[
 const PREINSTALLED: &[(&str, &str, &str)] = &[
     ("debian", "iproute2", "6.1.0-3"),
     ("debian", "kmod", "30+20221128-1"),
+    ("debian", "nftables", "1.0.6-2+deb12u2"),
     ("redhat", "iproute", "6.2.0-6.el9"),
     ("redhat", "iputils", "20210202-9.el9"),
     ("redhat", "kmod", "28-9.el9"),
+    ("redhat", "nftables", "1.0.9-1.el9"),
 ];
 /// The `corosync.conf` in Debian's package: a cluster with one node.
 const DEBIAN_COROSYNC_CONF: &str = include_str!("cluster/debian.corosync.conf");

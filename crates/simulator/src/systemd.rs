@@ -231,7 +231,7 @@ pub(crate) fn start_unit(world: &mut World, at: &NodeName, unit: &str) -> Result
         QDEVICE => cluster::start_qdevice(world, at),
         PACEMAKER => cluster::start_corosync_for(world, at) && cluster::start_pacemaker(world, at),
         _ if is_mount(unit) => mount_by_unit(world, at, text.as_deref()),
-        _ => true,
+        _ => cluster::lockstep::start_daemon(world, at, unit, text.as_deref().unwrap_or_default()),
     };
     if unit == PACEMAKER && !started {
         // Corosync did not start, so systemd did not try to start Pacemaker.

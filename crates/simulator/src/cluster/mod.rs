@@ -17,6 +17,7 @@ mod heal_gate;
 mod heal_gate_lost_replica;
 mod ip_command;
 mod join_after_heal;
+pub(crate) mod lockstep;
 mod pacemaker_daemons;
 mod pacemaker_tools;
 mod permanent_node_attributes;

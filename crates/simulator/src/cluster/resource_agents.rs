@@ -2,8 +2,8 @@
 
 use super::cib_config::CibPrimitive;
 use super::fencing::{lacks_ipmitool, missing_agent};
-use super::postgresql_data_dir;
-use super::state::{OperationKind, StartedResource, rc};
+use super::state::{NO_SUCH_FILE, OperationKind, StartedResource, rc};
+use super::{lockstep, postgresql_data_dir};
 use crate::disk_state::{ActiveMount, is_below};
 use crate::node_state::{Active, Node};
 use crate::world::World;
@@ -18,8 +18,8 @@ pub type AgentResult = (u8, String);
 pub fn operation_ms(kind: &str, task: OperationKind) -> u64 {
     match (kind, task) {
         ("IPaddr2", _) => 200,
-        ("Filesystem", OperationKind::Start) => 1000,
-        ("Filesystem", _) => 300,
+        ("Filesystem" | lockstep::AGENT, OperationKind::Start) => 1000,
+        ("Filesystem" | lockstep::AGENT, _) => 300,
         ("pgsql", OperationKind::Start) => 4000,
         ("pgsql", OperationKind::Stop) => 1200,
         (_, OperationKind::Start) => 700,
@@ -30,6 +30,9 @@ pub fn operation_ms(kind: &str, task: OperationKind) -> u64 {
 /// Why the probe of a resource ends with "not installed", if it does.
 #[must_use]
 pub fn missing_program(node: &Node, primitive: &CibPrimitive) -> Option<String> {
+    if primitive.kind == lockstep::AGENT && !node.files.contains_key("/usr/lib/ocf/resource.d/bricklayer/lockstep") {
+        return Some(format!("Execution of the agent failed{NO_SUCH_FILE}"));
+    }
     let has_arping = || ["iputils-arping", "iputils"].iter().any(|package| node.version_of(package).is_some());
     (primitive.kind == "ethmonitor" && !has_arping()).then(|| "Setup problem: couldn't find command: arping".to_owned())
 }
@@ -43,7 +46,7 @@ pub fn start(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agen
     }
     let result = match (primitive.class.as_str(), primitive.kind.as_str()) {
         ("stonith", _) => fence_device(world, at, primitive),
-        ("ocf", "Filesystem") => mount(world, at, primitive),
+        ("ocf", "Filesystem" | lockstep::AGENT) => mount(world, at, primitive),
         ("ocf", "pgsql") => database(world, at, primitive),
         ("ocf", "IPaddr2") if !primitive.parameters.contains_key("ip") => {
             (rc::CONFIGURED, "IP address (the ip parameter) is mandatory".to_owned())
@@ -75,7 +78,7 @@ pub fn stop(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agent
     }
     let started = world.node_mut(at).resources.remove(&primitive.id);
     match (primitive.class.as_str(), primitive.kind.as_str()) {
-        ("ocf", "Filesystem") => {
+        ("ocf", "Filesystem" | lockstep::AGENT) => {
             // The configuration may have changed since the start: unmount the directory that was mounted.
             let parameters = started.map_or_else(|| primitive.parameters.clone(), |started| started.parameters);
             if let Some(directory) = parameters.get("directory") {
@@ -102,7 +105,7 @@ pub fn stop(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agent
 pub fn is_running(world: &World, at: &NodeName, primitive: &CibPrimitive) -> bool {
     let node = &world.nodes[at];
     match (primitive.class.as_str(), primitive.kind.as_str()) {
-        ("ocf", "Filesystem") => {
+        ("ocf", "Filesystem" | lockstep::AGENT) => {
             let directory = primitive.parameters.get("directory").map_or("", String::as_str);
             node.mounts.contains_key(directory)
         }
@@ -148,7 +151,10 @@ fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentRes
         return (rc::INSTALLED, format!("Couldn't find directory  [{directory}] to use as a mount point"));
     }
     let glusterfs = get("fstype") == "glusterfs";
-    if !glusterfs || !findmnt_and_volume_access::can_mount(world, at, &device, &options) {
+    if !glusterfs
+        || !lockstep::may_mount(world, at, primitive)
+        || !findmnt_and_volume_access::can_mount(world, at, &device, &options)
+    {
         return (rc::ERROR, format!("Couldn't mount device [{device}] as {directory}"));
     }
     let tcp_timeout = findmnt_and_volume_access::tcp_timeout(world, &device);

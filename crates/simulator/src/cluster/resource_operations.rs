@@ -8,7 +8,9 @@ use super::resource_agents;
 use super::scheduler::{self, ScheduledAction, SchedulerInput};
 use super::state::{Job, NodePacemaker, Op, OperationHistory, OperationKind, PacemakerDaemon, rc};
 use super::state_from_cib_status::ClusterState;
-use super::{corosync_membership, crm_mon, fencing, format_timestamps, heal_gate, join_after_heal, pacemaker_daemons};
+use super::{
+    corosync_membership, crm_mon, fencing, format_timestamps, heal_gate, join_after_heal, lockstep, pacemaker_daemons,
+};
 use crate::NodeName;
 use crate::outage_logs;
 use crate::world::World;
@@ -24,6 +26,7 @@ pub(in super::super) fn run_cluster(world: &mut World) {
     for dc in pacemaker_daemons::elect(world) {
         pacemaker_daemons::update_members(world, &dc);
         fencing::finish_fencing(world, &dc);
+        lockstep::run_daemons(world, &dc);
         finish_jobs(world, &dc);
         run_monitors(world, &dc);
         probe_new_resources(world, &dc);
@@ -41,15 +44,25 @@ fn finish_jobs(world: &mut World, dc: &NodeName) {
     let now = world.clock_ms;
     let config = config_of(world, dc);
     for name in pacemaker_daemons::pacemaker_peers(world, dc) {
+        let running = world.nodes[&name].pacemaker.daemon.iter().flat_map(|daemon| &daemon.jobs);
+        let due = running.filter(|(id, job)| job.until_ms <= now && !awaits_permission(world, &config, &name, id, job));
+        let due: Vec<String> = due.map(|(id, _)| id.clone()).collect();
         let Some(daemon) = &mut world.node_mut(&name).pacemaker.daemon else { continue };
-        let due: Vec<String> =
-            daemon.jobs.iter().filter(|(_, job)| job.until_ms <= now).map(|(id, _)| id.clone()).collect();
         let jobs: Vec<(String, Job)> =
             due.into_iter().filter_map(|id| daemon.jobs.remove(&id).map(|job| (id, job))).collect();
         for (id, job) in jobs {
             finish_operation(world, dc, &config, &name, &id, &job);
         }
     }
+}
+
+/// Whether `job` is the start of a lockstep mount that waits for its daemon, and has not timed out.
+fn awaits_permission(world: &World, config: &Config, name: &NodeName, id: &str, job: &Job) -> bool {
+    let waits = |primitive: &CibPrimitive| {
+        let timeout_ms = primitive.operations.get("start").map_or(0, |start| start.timeout_ms);
+        !lockstep::may_mount(world, name, primitive) && world.clock_ms < job.since_ms + timeout_ms
+    };
+    job.task == OperationKind::Start && config.primitives().find(|primitive| primitive.id == id).is_some_and(waits)
 }
 
 fn finish_operation(world: &mut World, dc: &NodeName, config: &Config, name: &NodeName, id: &str, job: &Job) {
@@ -340,7 +353,8 @@ fn record_refresh(world: &mut World, dc: &NodeName, name: &NodeName) {
 pub fn kill_resource(world: &mut World, at: &NodeName, id: &str) {
     let node = world.node_mut(at);
     if let Some(resource) = node.resources.remove(id)
-        && let Some(directory) = resource.parameters.get("directory").filter(|_| resource.agent == "Filesystem")
+        && let Some(directory) =
+            resource.parameters.get("directory").filter(|_| ["Filesystem", lockstep::AGENT].contains(&&*resource.agent))
     {
         node.mounts.remove(directory);
     }

@@ -28,6 +28,9 @@ pub fn launch(world: &mut World, at: &NodeName, name: &str, kind: &str) -> Outpu
     if !volume.heals() {
         return refused(&format!("Volume {name} is not of type replicate or disperse"));
     }
+    if !volume.has_self_heal_daemon() {
+        return refused(&format!("Self-heal-daemon is disabled. Heal will not be triggered on volume {name}"));
+    }
     match transaction::begin(world, at, name) {
         Err(super::transaction::BeginError::TimedOut) => failed(1, "Error : Request timed out\n"),
         Err(super::transaction::BeginError::Busy) => {
