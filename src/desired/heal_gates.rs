@@ -8,10 +8,10 @@ use super::{Brick, HealGate, Resource, Service, Spec, Volume, conditions, pacema
 use crate::model::{AbsPath, Condition, Gate, GateStrength, VolumeName};
 use crate::tools::heal_gate;
 
-/// The volumes that have a heal gate.
+/// The volumes whose heal gate the `healgate` agent controls. The daemon of a lockstep volume controls its gate itself.
 pub(crate) fn volumes(spec: &Spec) -> BTreeMap<&VolumeName, &Volume> {
     let gated = spec.present_services().filter(|(_, service)| service.heal_gate != HealGate::Off);
-    gated.flat_map(|(_, service)| service.redundant_volumes(spec)).collect()
+    gated.flat_map(|(_, service)| service.redundant_volumes(spec)).filter(|(_, it)| !it.uses_lockstep()).collect()
 }
 
 /// The volumes with a strict heal gate: the service cannot start on a node whose gate is closed.
@@ -29,8 +29,9 @@ pub(crate) fn of_service(spec: &Spec, service: &Service) -> BTreeMap<String, Gat
         HealGate::Prefer => GateStrength::Prefer,
         HealGate::Off => return BTreeMap::new(),
     };
-    let gate = |(name, _): (&VolumeName, &Volume)| {
-        (heal_gate::attribute(name.as_str()), Gate { watcher: pacemaker_ids::gate(name), force })
+    let gate = |(name, volume): (&VolumeName, &Volume)| {
+        let watcher = (!volume.uses_lockstep()).then(|| pacemaker_ids::gate(name));
+        (heal_gate::attribute(name.as_str()), Gate { watcher, force })
     };
     service.redundant_volumes(spec).map(gate).collect()
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Filesystem, Resource, Spec, database_lookups};
+use super::{Filesystem, Resource, Spec, database_lookups, lockstep};
 use crate::model::{NodeName, PackageName};
 use crate::tools::helpers::{self, Helper};
 use crate::tools::node::{Family, NodeFacts};
@@ -12,6 +12,14 @@ use crate::tools::{corosync, fence_agent_catalog, gluster};
 /// The packages that GlusterFS may need, over all families of distributions.
 pub(crate) const GLUSTER: &[&str] =
     &["attr", "e2fsprogs", "glusterfs-client", "glusterfs-fuse", gluster::PACKAGE, "xfsprogs"];
+
+/// The programs that the lockstep daemon runs.
+const LOCKSTEP: [Helper; 3] = [helpers::ATTR, helpers::IPROUTE, helpers::NFTABLES];
+
+/// The packages that a node with a brick of a lockstep volume needs.
+pub(crate) fn of_lockstep(facts: &NodeFacts) -> impl Iterator<Item = &'static str> {
+    LOCKSTEP.into_iter().filter_map(|helper| helper.package(facts))
+}
 
 /// All packages that `node` needs.
 pub(crate) fn needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeFacts) -> Vec<&'a str> {
@@ -34,7 +42,10 @@ pub(crate) fn programs_needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeF
     let is_supported = facts.family != Family::Other;
     let here =
         spec.present_services().filter(|(_, service)| is_supported && spec.eligible_nodes(service).contains(&node));
-    let of_helpers: BTreeSet<&str> = helpers_used(spec).filter_map(|helper| helper.package(facts)).collect();
+    let mut of_helpers: BTreeSet<&str> = helpers_used(spec).filter_map(|helper| helper.package(facts)).collect();
+    if lockstep::volumes_on(spec, node).next().is_some() {
+        of_helpers.extend(of_lockstep(facts));
+    }
     of_helpers.into_iter().chain(here.flat_map(|(_, service)| &service.resources).flat_map(listed)).collect()
 }
 
@@ -56,7 +67,8 @@ fn listed(resource: &Resource) -> impl Iterator<Item = &str> {
 pub(crate) fn candidates(spec: &Spec) -> Vec<&str> {
     let of_services = spec.present_services().flat_map(|(_, service)| &service.resources).flat_map(listed);
     let all = GLUSTER.iter().copied().chain(pacemaker_candidates(spec)).chain(postgresql_candidates(spec));
-    let of_helpers: BTreeSet<&str> = helpers_used(spec).flat_map(Helper::candidates).collect();
+    let of_lockstep = lockstep::volumes(spec).flat_map(|_| LOCKSTEP);
+    let of_helpers: BTreeSet<&str> = helpers_used(spec).chain(of_lockstep).flat_map(Helper::candidates).collect();
     all.chain(of_helpers).chain(of_services).collect()
 }
 

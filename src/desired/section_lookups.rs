@@ -58,13 +58,18 @@ impl Spec {
     }
 
     /// The nodes on which `service` may run: first the nodes of its failover domain, then all others unless the domain
-    /// is restricted.
+    /// is restricted. A lockstep volume limits them to the nodes of its bricks.
     pub(crate) fn eligible_nodes<'a>(&'a self, service: &Service) -> Vec<&'a NodeName> {
         let domain = self.domain_of(service);
         let is_member = |node: &&NodeName| domain.is_some_and(|domain| domain.nodes.contains_key(*node));
         let others =
             self.nodes.keys().filter(|node| !is_member(node) && domain.is_none_or(|domain| !domain.restricted));
-        self.nodes.keys().filter(is_member).chain(others).collect()
+        self.nodes.keys().filter(is_member).chain(others).filter(|node| self.can_mount(service, node)).collect()
+    }
+
+    /// Whether `node` has a brick of each lockstep volume of `service`.
+    pub(crate) fn can_mount(&self, service: &Service, node: &NodeName) -> bool {
+        service.volumes(self).all(|(_, volume)| !volume.uses_lockstep() || volume.has_brick_on(node))
     }
 
     /// The services without `state: absent`. The entry of a removed service may still contain its old configuration.

@@ -46,6 +46,9 @@ const DEFAULT_PING_TIMEOUT: Duration = Duration::from_secs(42);
 /// The ping-timeout that GlusterFS recommends for virtual machines (`extras/group-virt.example`). With client quorum,
 /// it only determines how long files hang.
 const QUORUM_PING_TIMEOUT: Duration = Duration::from_secs(20);
+/// The ping-timeout with lockstep. The daemon ends a stall, so this only limits how long sessions outlast slow fencing:
+/// five minutes, and the time to detect the loss.
+const LOCKSTEP_PING_TIMEOUT: Duration = Duration::from_secs(330);
 /// The longest ping-timeout that glusterd accepts.
 pub const MAX_PING_TIMEOUT: Duration = Duration::from_secs(1013);
 
@@ -179,6 +182,9 @@ pub fn time_to_fence(spec: &Spec, volume: &Volume, times: &FenceTimes) -> Option
 pub fn derived_ping_timeout(spec: &Spec, volume: &Volume, times: &FenceTimes) -> Option<Duration> {
     if !spec.has_manager() || !volume.is_redundant() {
         return None;
+    }
+    if volume.uses_lockstep() {
+        return Some(LOCKSTEP_PING_TIMEOUT);
     }
     if !volume.may_diverge() {
         return Some(QUORUM_PING_TIMEOUT);

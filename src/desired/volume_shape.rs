@@ -20,9 +20,9 @@ impl Volume {
         set_size(self.shape())
     }
 
-    /// How many bricks of a set a client must reach; none if clients write without a quorum.
+    /// How many bricks of a set a client must reach; none if clients can continue with any single brick.
     pub(crate) fn client_quorum(&self) -> Option<usize> {
-        if self.may_diverge() {
+        if self.may_diverge() || self.uses_lockstep() {
             return None;
         }
         let options = self.configured_options();

@@ -65,6 +65,17 @@ pub struct Volume {
     #[serde(default)]
     #[cfg_attr(test, schemars(schema_with = "free_form_options_schema::schema"))]
     pub options: BTreeMap<String, String>,
+    /// Whether two replicas run in lockstep, so that no order of faults and no slow fencing loses an acknowledged write.
+    /// A write is acknowledged only on both bricks. A node continues alone only after the other one has yielded or is
+    /// fenced. The default is `false`.
+    ///
+    /// Requires `replica: 2` on two nodes, fence devices, and exactly one mount, in a service with a strict heal gate.
+    /// bricklayer sets the options for quorum and self-heal, and a `network.ping-timeout` of 330 unless you set one.
+    ///
+    /// Turning it on restarts a running service once, and needs `--allow disruptive`. It cannot be turned off while a
+    /// service uses the volume.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lockstep: bool,
     /// Whether bricks may be on the root file system of a node. Only for trying things out: full bricks then fill up
     /// the root file system. The default is `false`.
     #[serde(default)]
@@ -76,8 +87,18 @@ pub struct Volume {
 
 impl Volume {
     pub(super) fn to_yaml(&self) -> OutputMap {
-        let Self { replica, arbiter, disperse, redundancy, bricks, profile, options, allow_root_partition, state } =
-            self;
+        let Self {
+            replica,
+            arbiter,
+            disperse,
+            redundancy,
+            bricks,
+            profile,
+            options,
+            lockstep,
+            allow_root_partition,
+            state,
+        } = self;
         OutputMap::default()
             .with_some("replica", *replica)
             .with_some("arbiter", *arbiter)
@@ -86,8 +107,18 @@ impl Volume {
             .with_any("bricks", bricks.iter().map(Brick::to_yaml).collect::<OutputValue>())
             .with_some("profile", profile.as_ref().map(word))
             .with_any("options", values_to_yaml::options(options))
+            .with_some("lockstep", lockstep.then_some(true))
             .with_some("allowRootPartition", allow_root_partition.then_some(true))
             .with_some("state", choice(state))
+    }
+
+    /// Whether the volume uses the lockstep protocol. Every decision about the protocol starts here.
+    pub(crate) fn uses_lockstep(&self) -> bool {
+        self.lockstep && self.state != VolumeState::Absent
+    }
+
+    pub(crate) fn has_brick_on(&self, node: &NodeName) -> bool {
+        self.bricks.iter().any(|brick| brick.node == *node)
     }
 
     /// Whether the volume survives the loss of a brick.
@@ -98,8 +129,11 @@ impl Volume {
     /// Whether clients that cannot reach each other can each write to a different replica, which causes split-brain.
     /// That is so for replicated volumes without client quorum. By default, clients need more than half of the replicas
     /// if there are three or more, but only one of two (`gluster volume set help`, `cluster.quorum-type`). A disperse
-    /// set rejects writes if too few bricks are available.
+    /// set rejects writes if too few bricks are available. With lockstep, only one node at a time may write alone.
     pub(crate) fn may_diverge(&self) -> bool {
+        if self.uses_lockstep() {
+            return false;
+        }
         let (Some(replica @ 2..), None) = (self.replica, self.disperse) else { return false };
         let options = self.configured_options();
         let kind = options.get("cluster.quorum-type").map(|kind| kind.to_ascii_lowercase());

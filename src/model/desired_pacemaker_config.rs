@@ -72,7 +72,8 @@ pub struct DesiredGroup {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gate {
     /// The id of the Pacemaker resource that monitors the replica or network link and sets the node attribute.
-    pub watcher: String,
+    /// `None` if a daemon outside Pacemaker sets it.
+    pub watcher: Option<String>,
     pub force: GateStrength,
 }
 

@@ -117,6 +117,8 @@ pub enum SubjectState {
     Restarted,
     Running,
     Served,
+    #[serde(rename = "set up for lockstep")]
+    SetUpForLockstep,
     Standby,
     Started,
     Stopped,

@@ -8,6 +8,7 @@ pub(crate) mod databases;
 pub(crate) mod drained_node_messages;
 pub(crate) mod gluster;
 pub(crate) mod heal_gate_state;
+pub(crate) mod lockstep;
 pub(crate) mod pacemaker;
 pub(crate) mod plan_context;
 pub(crate) mod pool;

@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanContext;
 use super::plan_context::ResultsByNode;
-use crate::desired::{Spec, database_lookups};
+use crate::desired::{Spec, database_lookups, lockstep};
 use crate::model::{NodeName, NodeQuery, Observed, Query};
+use crate::tools::lockstep::unit_name;
 use crate::tools::systemd::{self, Unit};
 use crate::tools::{gluster, join_after_heal};
 
@@ -52,7 +53,8 @@ fn query(spec: &Spec, node: &NodeName) -> Query<BTreeMap<String, Unit>> {
     let cluster = if spec.has_manager() { &[COROSYNC, QDEVICE, PACEMAKER, join_after_heal::UNIT][..] } else { &[] };
     let has_database = database_lookups::all(spec).next().is_some();
     let databases = if has_database { &[POSTGRESQL, POSTGRESQL_INSTANCES][..] } else { &[] };
-    let mounts = mounts.iter().map(String::as_str);
+    let daemons: Vec<String> = lockstep::volumes_on(spec, node).map(|name| unit_name(name.as_str())).collect();
+    let mounts = mounts.iter().chain(&daemons).map(String::as_str);
     systemd::units(
         std::iter::once(gluster::UNIT).chain(mounts).chain(cluster.iter().copied()).chain(databases.iter().copied()),
     )

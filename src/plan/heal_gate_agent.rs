@@ -38,7 +38,9 @@ impl Planner for HealGates {
         }
         let times = PacemakerState::observed(cx).known().map(PacemakerState::fence_times).unwrap_or_default();
         for (name, service) in cx.spec.present_services() {
-            for (volume_name, volume) in heal_gates::strict_volumes(cx.spec, service) {
+            for (volume_name, volume) in
+                heal_gates::strict_volumes(cx.spec, service).filter(|(_, it)| !it.uses_lockstep())
+            {
                 check_mounted(cx, &times, name, (volume_name, volume), found);
             }
         }

@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 
 use super::ensure_file;
 use super::planner_trait::{Assessment, Planner};
-use crate::desired::{Brick, Spec, Volume, conditions, heal_gates, subjects};
+use crate::desired::{Brick, Spec, Volume, conditions, heal_gates, lockstep, subjects};
 use crate::model::{Cause, Difference, NodeName, Observed, Place, Step, Subject, SubjectKind, Verb, VolumeName};
 use crate::observed::gluster::GlusterState;
+use crate::observed::lockstep::awaits_switch;
 use crate::observed::{PlanContext, systemd_units};
 use crate::tools::node::BrickDir;
 use crate::tools::split_brain_guard_unit::{self, GuardedPair, SCRIPT_FILE, UNIT_FILE};
@@ -21,7 +22,7 @@ pub(super) struct SplitBrainGuard;
 impl Planner for SplitBrainGuard {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         let guarded = guarded(cx.spec);
-        if guarded.is_empty() {
+        if guarded.is_empty() && lockstep::volumes(cx.spec).next().is_none() {
             return;
         }
         let gluster = GlusterState::observed(cx);
@@ -32,7 +33,8 @@ impl Planner for SplitBrainGuard {
         let owner = format!("cluster {}", cx.spec.cluster);
         for name in cx.spec.nodes.keys() {
             let pairs = pairs(&gluster, &guarded, name);
-            if pairs.is_empty() {
+            // A lockstep volume has no pairs, but its bricks must also survive a crash of glusterd.
+            if pairs.is_empty() && lockstep::volumes_on(cx.spec, name).next().is_none() {
                 continue;
             }
             let replicas: Vec<GuardedPair<'_>> = pairs.iter().map(|pair| pair.parameters(cx.spec, &gluster)).collect();
@@ -42,7 +44,11 @@ impl Planner for SplitBrainGuard {
             let unit = cx.query(name, &node::text_of(UNIT_FILE));
             let unit = ensure_file::compare((UNIT_FILE, name), &unit, &text, node::write, found);
             let is_written = unit.is_some();
-            found.steps.extend(unit.map(|step| step.requires(conditions::file_written(SCRIPT_FILE, name))));
+            let mut switching = lockstep::volumes_on(cx.spec, name);
+            let keeps_pairs = switching.any(|volume| awaits_switch(cx, volume, &cx.spec.volumes[volume]));
+            let switched = keeps_pairs.then(|| conditions::pacemaker_configured(cx.spec));
+            let required = [conditions::file_written(SCRIPT_FILE, name)].into_iter().chain(switched);
+            found.steps.extend(unit.map(|step| required.fold(step, Step::requires)));
             found.steps.extend(reload_systemd(cx, name, is_written));
         }
     }

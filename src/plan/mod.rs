@@ -11,6 +11,7 @@ mod ensure_file;
 mod fence_secret_files;
 mod heal_gate_agent;
 mod install_split_brain_guard;
+mod lockstep;
 mod maintenance;
 mod mounts;
 #[cfg(test)]
@@ -49,6 +50,7 @@ static PLANNERS: &[&dyn Planner] = &[
     &corosync::ClusterMembership,
     &heal_gate_agent::HealGates,
     &pacemaker::PacemakerPlanner,
+    &lockstep::Lockstep,
     &maintenance::Maintenance,
 ];
 
@@ -67,8 +69,9 @@ pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueri
         found.add_step(refused);
         return (build_plan(spec, found, intent), PendingQueries::new());
     }
-    let OmittedObjects { findings, spec: complete } = OmittedObjects::observed(&cx);
+    let OmittedObjects { findings, spec: complete, refused } = OmittedObjects::observed(&cx);
     found.findings = findings;
+    found.steps.extend(refused.into_iter().filter(|_| intent.request.is_none()).map(omission_conflicts::blocked));
     match complete {
         Ok(Cow::Borrowed(_)) => run_planners(cx, found),
         Ok(Cow::Owned(complete)) => {

@@ -20,7 +20,10 @@ use crate::tools::mount_queries;
 /// Builds the report for `bricklayer status` from the query results that planning has collected.
 #[must_use]
 pub fn status(cx: &PlanContext<'_>) -> Status {
-    let OmittedObjects { mut findings, spec } = OmittedObjects::observed(cx);
+    let OmittedObjects { mut findings, spec, refused } = OmittedObjects::observed(cx);
+    for conflict in refused {
+        conflict.warn(&mut findings);
+    }
     let status = match spec {
         Ok(spec) => of_complete_spec(&cx.with_spec(&spec)),
         Err(conflict) => {

@@ -93,6 +93,7 @@ fn volume(rng: &mut Rng, spec: &Spec, name: &VolumeName) -> Volume {
         bricks,
         profile: profile(rng),
         options: options(rng, 35),
+        lockstep: false,
         allow_root_partition: storage == BrickStorage::Root,
         state,
     }

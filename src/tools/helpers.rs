@@ -13,6 +13,10 @@ pub struct Helper {
 pub const IPROUTE: Helper = Helper { debian: &["iproute2"], red_hat: &["iproute"] };
 /// Debian's two packages conflict, so installing the first would remove the second.
 pub const ARPING: Helper = Helper { debian: &["iputils-arping", "arping"], red_hat: &["iputils"] };
+/// `nft`.
+pub const NFTABLES: Helper = Helper { debian: &["nftables"], red_hat: &["nftables"] };
+/// `getfattr` and `setfattr`.
+pub const ATTR: Helper = Helper { debian: &["attr"], red_hat: &["attr"] };
 pub const MODPROBE: Helper = Helper { debian: &["kmod"], red_hat: &["kmod"] };
 /// In the Red Hat family, the package of each fence agent depends on this and on [`SNMP`].
 pub const IPMITOOL: Helper = Helper { debian: &["ipmitool"], red_hat: &[] };

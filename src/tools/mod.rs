@@ -11,6 +11,7 @@ pub mod gluster_options;
 pub mod heal_gate;
 pub mod helpers;
 pub mod join_after_heal;
+pub mod lockstep;
 pub mod mount_queries;
 pub mod network;
 pub mod node;

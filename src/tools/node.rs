@@ -321,6 +321,12 @@ pub fn write(path: &str, text: &str) -> Command {
     Command::changes(Program::Script(scripts::WRITE_FILE), [path, "0644"]).with_input(text)
 }
 
+/// Removes a regular file, if it exists.
+#[must_use]
+pub fn remove(path: &str) -> Command {
+    Command::changes(Program::Script(scripts::REMOVE_FILE), [path])
+}
+
 /// This file exists while the node is drained. A file survives reboots, and can be read while all daemons are stopped.
 pub const DRAINED: &str = "/var/lib/bricklayer/drained";
 

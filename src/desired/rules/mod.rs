@@ -14,6 +14,7 @@ mod floating_addresses;
 mod heal_gates;
 mod id_conflicts;
 mod list_secrets;
+mod lockstep;
 mod mounts;
 mod nodes;
 mod path_conflicts;
@@ -42,6 +43,7 @@ static RULES: &[fn(&Spec, &mut Findings)] = &[
     postgresql::check,
     corosync::check,
     heal_gates::check,
+    lockstep::check,
     fencing::check,
     failover_domains::check,
     services::check,

@@ -157,7 +157,7 @@ fn check_sets(volume: &Volume, sets: BrickSets, path: &SpecPath, findings: &mut 
 
 /// Warns about configurations that work, but cause problems later.
 fn warn_about_risks(spec: &Spec, volume: &Volume, path: &SpecPath, findings: &mut Findings) {
-    if volume.replica == Some(2) && volume.disperse.is_none() {
+    if volume.replica == Some(2) && volume.disperse.is_none() && !volume.uses_lockstep() {
         let hint = "add an arbiter to each set: a third brick that stores no data, with `replica: 3` and `arbiter: 1`";
         findings.warn(path.at("replica"), TWO_REPLICAS, two_replicas(spec, volume), hint);
     }

@@ -2,10 +2,11 @@
 //! are healed. Their own units are disabled.
 
 use super::conditions::join_files_written;
-use crate::desired::{Spec, Start, VolumeState, corosync_conf, subjects};
-use crate::model::{Difference, NodeName, Place, Step, Verb};
+use crate::desired::{Spec, Start, VolumeState, conditions, corosync_conf, subjects};
+use crate::model::{Difference, NodeName, Place, Step, Verb, VolumeName};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
-use crate::observed::systemd_units;
+use crate::observed::lockstep::awaits_switch;
+use crate::observed::{PlanContext, systemd_units};
 use crate::plan::planner_trait::Assessment;
 use crate::plan::{ensure_file, install_split_brain_guard};
 use crate::tools::join_after_heal::{self, JoinUnit, SCRIPT_FILE, UNIT, UNIT_FILE};
@@ -23,16 +24,35 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
             Start::OnBoot => remove(state, name, membership, found),
             Start::AfterHeal => {
                 ensure_file::ensure_text(state.cx, (SCRIPT_FILE, name), join_after_heal::script(), node::write, found);
-                ensure_file::ensure_text(state.cx, (UNIT_FILE, name), &unit(state.spec(), name), node::write, found);
+                write_unit(state.cx, name, found);
                 enable(state, name, membership, found);
             }
         }
     }
 }
 
+/// Until a volume has switched to lockstep, the unit keeps waiting for its heal.
+fn write_unit(cx: &PlanContext<'_>, name: &NodeName, found: &mut Assessment) {
+    let seen = cx.query(name, &node::text_of(UNIT_FILE));
+    let text = unit(cx.spec, name);
+    let Some(step) = ensure_file::compare((UNIT_FILE, name), &seen, &text, node::write, found) else { return };
+    let before = unit_with(cx.spec, name, |volume| awaits_switch(cx, volume, &cx.spec.volumes[volume]));
+    if seen.known().is_some_and(|seen| seen.as_ref() == Some(&before)) {
+        found.met(conditions::file_written(UNIT_FILE, name));
+        return found.add_step(step.requires(conditions::pacemaker_configured(cx.spec)));
+    }
+    found.add_step(step);
+}
+
+/// The unit does not wait for lockstep volumes, because their resync needs Pacemaker on both nodes.
 pub(super) fn unit(spec: &Spec, node: &NodeName) -> String {
-    let on_node = spec.volumes.iter().filter(|(_, volume)| {
-        let copies = volume.replica.is_some() || volume.disperse.is_some();
+    unit_with(spec, node, |_| false)
+}
+
+fn unit_with(spec: &Spec, node: &NodeName, is_switching: impl Fn(&VolumeName) -> bool) -> String {
+    let on_node = spec.volumes.iter().filter(|(name, volume)| {
+        let copies =
+            (volume.replica.is_some() || volume.disperse.is_some()) && (!volume.uses_lockstep() || is_switching(name));
         copies && volume.state == VolumeState::Started && volume.bricks.iter().any(|brick| brick.node == *node)
     });
     JoinUnit {

@@ -3,17 +3,20 @@
 //! Normally, all its bricks heal first. They cannot while another node with a replica is lost. With client quorum, the
 //! node joins anyway, because the others may need its vote. Without, its replica is stale, and only `service recover`
 //! starts a service from it.
+//!
+//! A node never waits for a lockstep volume, because the resync begins only once the node has joined.
 
-use crate::desired::{HealGate, Spec, Volume, VolumeState, conditions, subjects};
+use crate::desired::{HealGate, Spec, Volume, VolumeState, conditions, lockstep, subjects};
 use crate::model::{Blocked, Cause, Condition, NodeName, Request, ServiceName, SubjectState, VolumeName, Work};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::plan::planner_trait::Assessment;
 use crate::plan::volumes::{self, BrickSetChange};
+use crate::tools::lockstep::AGENT_FILE;
 
 /// If `node` is to be resumed or replaced: the conditions that its bricks are in their volumes, and healed.
 pub(in crate::plan) fn healed_before_return(cx: &PlanContext<'_>, node: &NodeName) -> Vec<Condition> {
-    let volumes = volumes_on(cx.spec, node);
+    let volumes = volumes_on(cx.spec, node).filter(|(_, volume)| !volume.uses_lockstep());
     match &cx.intent.request {
         Some(Request::Resume(back)) if back == node => volumes
             .filter(|(name, volume)| lost_node(cx, volume, node).is_none() || service_at_risk(cx.spec, name).is_some())
@@ -22,10 +25,19 @@ pub(in crate::plan) fn healed_before_return(cx: &PlanContext<'_>, node: &NodeNam
         Some(Request::Replace(back)) if back == node => {
             let grown =
                 volumes_without(cx, node).into_iter().map(|name| subjects::volume(name).is(SubjectState::Grown));
-            volumes.map(|(name, _)| conditions::volume_healed(name)).chain(grown).collect()
+            let healed = volumes.map(|(name, _)| conditions::volume_healed(name));
+            healed.chain(grown).chain(lockstep_ready(cx.spec, node)).collect()
         }
         _ => Vec::new(),
     }
+}
+
+/// The conditions that a new machine can take part in the lockstep protocol. Pacemaker probes the mount as soon as the
+/// node joins, and does not use a node on which the agent was missing.
+fn lockstep_ready(spec: &Spec, node: &NodeName) -> Vec<Condition> {
+    let bricks = lockstep::volumes(spec).flat_map(|(_, volume)| &volume.bricks).filter(|brick| brick.node == *node);
+    let agent = lockstep::volumes(spec).next().map(|_| conditions::file_written(AGENT_FILE, node));
+    bricks.map(conditions::brick_served).chain(agent).collect()
 }
 
 /// The volumes whose bricks match the spec except that the replicas on `node` are missing, as after `service recover`.

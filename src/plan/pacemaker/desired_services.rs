@@ -16,7 +16,7 @@ use crate::model::{
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, databases};
 use crate::plan::planner_trait::Assessment;
-use crate::plan::{fence_secret_files, heal_gate_agent, mounts, postgresql, volumes};
+use crate::plan::{fence_secret_files, heal_gate_agent, lockstep, mounts, postgresql, volumes};
 use crate::tools::pacemaker::DATABASE;
 
 /// The base location score of a node in a service's failover domain.
@@ -41,7 +41,7 @@ pub(super) fn add(
         let mut group = group(cx, &times, name, service);
         for link in link_monitors::interfaces(cx, name, service, found) {
             // A node with a link is better than one without. A node without a link is better than none.
-            let gate = Gate { watcher: pacemaker_ids::link(&link), force: GateStrength::PreferUnlessClosed };
+            let gate = Gate { watcher: Some(pacemaker_ids::link(&link)), force: GateStrength::PreferUnlessClosed };
             group.gates.insert(format!("ethmonitor-{link}"), gate);
             interfaces.insert(link);
         }
@@ -76,6 +76,10 @@ pub(super) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName
         Some(ServiceState::Stopped) => Some(Role::Stopped),
         Some(ServiceState::Absent) | None => None,
     };
+    let mut node_scores = scores(cx.spec, cx.spec.domain_of(service));
+    // The heal gate's agent leaves its attribute behind, also on nodes where no lockstep daemon replaces it.
+    let without_bricks = cx.spec.nodes.keys().filter(|node| !cx.spec.can_mount(service, node));
+    node_scores.extend(without_bricks.map(|node| (node.clone(), Score::Never)));
     DesiredGroup {
         id: name.clone(),
         adopted: false,
@@ -83,7 +87,7 @@ pub(super) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName
         initial_role: if service.autostart { Role::Started } else { Role::Stopped },
         role,
         members: resources(cx, times, name, service),
-        node_scores: scores(cx.spec, cx.spec.domain_of(service)),
+        node_scores,
         gates: BTreeMap::new(),
         requested: BTreeMap::new(),
     }
@@ -190,7 +194,10 @@ fn operations(service: &Service, limits: Operations) -> Vec<Operation> {
 /// `postponed` services.
 pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<ServiceName>, step: Step) -> Step {
     let services = cx.spec.present_services().filter(|(name, _)| !postponed.contains(*name));
-    let step = services.fold(step, |step, (name, _)| postgresql::add_requirements(cx, name, step));
+    let step = services.fold(step, |step, (name, service)| {
+        let step = postgresql::add_requirements(cx, name, step);
+        lockstep::requirements(cx.spec, service).into_iter().fold(step, Step::requires)
+    });
     // The heal gate follows from the shape. If only the spec lacks the `replica` of a volume, the volume must keep its
     // gate.
     let volumes = cx.spec.present_services().flat_map(|(_, service)| service.volumes(cx.spec));

@@ -24,10 +24,12 @@ pub(super) fn rules(
     let Some(pacemaker) = pacemaker else { return gates };
     let owners: Vec<&String> = pacemaker.state.group(name.as_str()).flat_map(|member| &member.on).collect();
     gates.retain(|attribute, gate| {
+        // The switch to lockstep restarts the service anyway.
+        let Some(watcher) = &gate.watcher else { return true };
         let has_rule = has_rule(pacemaker, name, attribute);
         let closed = owners.iter().find(|owner| !pacemaker.cib.is_open(owner, attribute));
         let (false, true, Some(owner)) = (has_rule, gate.force == GateStrength::Strict, closed) else { return true };
-        let summary = format!("{} to report its state on {owner}, where service {name} runs", gate.watcher);
+        let summary = format!("{watcher} to report its state on {owner}, where service {name} runs");
         let wait = Step::wait(&subjects::service(name), Verb::Gate, summary, POLL).polling(pacemaker.cib_query());
         found.add_step(wait.requires(conditions::pacemaker_configured(cx.spec)));
         false
@@ -59,6 +61,7 @@ pub(super) fn wait_for_gate(
     let pacemaker = cluster.pacemaker;
     let opens = has_rule(pacemaker, service, &attribute(volume.as_str()))
         && takes_services(pacemaker, node)
+        && cluster.cx.spec.can_mount(&cluster.cx.spec.services[service], node)
         && missing_nodes(pacemaker, cluster.cx.spec, volume).is_empty();
     let summary = format!("the replica of volume {volume} on {node} to be up to date");
     let wait = Step::wait(&Subject::on(SubjectKind::Gate, volume, node), Verb::Open, summary, POLL);

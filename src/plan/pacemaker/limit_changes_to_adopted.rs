@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::running_cluster_context::RunningCluster;
 use crate::desired::{
-    FenceDevice, MountResource, Recovery, Resource, Spec, fence_resource_names, pacemaker_ids, subjects,
+    FenceDevice, MountResource, Recovery, Resource, Spec, Volume, fence_resource_names, pacemaker_ids, subjects,
 };
 use crate::model::{
     Cause, DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Request, Step, Subject,
@@ -70,9 +70,13 @@ fn reduce_group(spec: &Spec, cib: &Cib, group: &mut DesiredGroup) {
     }
 }
 
-/// Ignores harmless differences of an adopted mount: another server of its volume, or another order of its options.
+/// Ignores harmless differences of an adopted mount: another server of its volume, or another order of its options. With
+/// lockstep, another server is not harmless.
 fn reduce_mount(spec: &Spec, cib: &Cib, resource: &MountResource, member: &mut Primitive) {
     let Some(mount) = spec.mounts.get(&resource.name) else { return };
+    if spec.volumes.get(&mount.volume).is_some_and(Volume::uses_lockstep) {
+        return;
+    }
     let now = |name: &str| cib.parameter(&member.id, name).unwrap_or_default();
     let volume = now("device").rsplit_once(':').map(|(_, volume)| volume.trim_matches('/'));
     let has_volume = volume == Some(mount.volume.as_str());

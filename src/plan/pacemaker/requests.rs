@@ -139,6 +139,10 @@ fn why_not_relocated(
     if !state.member(to.as_str()).is_some_and(MemberState::takes_services) {
         return Some((format!("{to} is offline or in standby"), "`bricklayer status` shows the state of its members"));
     }
+    if !spec.can_mount(spec.services.get(name)?, to) {
+        let because = format!("service {name} uses a lockstep volume, and {to} has no brick of it");
+        return Some((because, "choose a node with a brick: `bricklayer status` shows the bricks"));
+    }
     if let Some(volume) = volume_with_closed_gate(cluster, name, to) {
         let because = format!("the replica of volume {volume} on {to} may be stale");
         return Some((because, "try again after the heal: `bricklayer status` shows its progress"));

@@ -6,7 +6,7 @@ use crate::desired::timing::{self, FenceTimes, PING_TIMEOUT, TCP_TIMEOUT};
 use crate::desired::{Spec, Volume};
 use crate::model::{Cause, Difference, Findings, SpecPath, Step, Subject, Verb, VolumeName};
 use crate::tools::gluster::{NOTHING_OWNED, OWNED_OPTIONS};
-use crate::tools::gluster_options;
+use crate::tools::{gluster_options, lockstep};
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct OptionChanges {
@@ -36,6 +36,9 @@ pub(super) fn desired(
     set: &BTreeMap<String, String>,
 ) -> BTreeMap<String, String> {
     let mut desired_options = volume.configured_options();
+    if volume.uses_lockstep() {
+        desired_options.extend(lockstep::OPTIONS.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    }
     let unmeasured = FenceTimes::new();
     let Some(derived) = timing::derived_ping_timeout(spec, volume, times.unwrap_or(&unmeasured)) else {
         return desired_options;

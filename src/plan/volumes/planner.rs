@@ -14,6 +14,7 @@ use crate::observed::brick_health;
 use crate::observed::gluster::heal_queries;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units;
+use crate::plan::lockstep::wait_for_record;
 use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::gluster;
 use crate::tools::node::{BrickDir, PathKind};
@@ -300,7 +301,8 @@ impl VolumePlanner<'_> {
         let counts: Vec<Option<u64>> = there.bricks.iter().map(|brick| self.brick_dir(brick)?.1.pending).collect();
         let pending = volume_shape::entries_to_heal(volume_shape::of_existing(there), &counts);
         let all_served = dirs.iter().all(|dir| dir.is_some_and(|dir| dir.process.is_some()));
-        let whole = pending == 0 && all_served && bricks.len() == there.bricks.len();
+        let resync = wait_for_record(self.cx, self.name, self.volume);
+        let whole = resync.is_none() && pending == 0 && all_served && bricks.len() == there.bricks.len();
         if whole && !bricks.iter().any(|brick| brick_health::awaits_heal_list(self.cx, self.gluster, self.name, brick))
         {
             return found.met(conditions::volume_healed(self.name));
@@ -323,9 +325,10 @@ impl VolumePlanner<'_> {
             let why = UnknownReason::Unavailable(format!("volume {} has bricks that are not in the spec", self.name));
             return found.unknown(conditions::volume_healed(self.name), &why);
         }
-        let mut step = Step::wait(&self.subject(), Verb::Heal, summary, HEAL_POLL)
-            .provides(conditions::volume_healed(self.name))
-            .provisional_if(pending == 0);
+        let mut step = resync.unwrap_or_else(|| {
+            let wait = Step::wait(&self.subject(), Verb::Heal, summary, HEAL_POLL);
+            wait.provides(conditions::volume_healed(self.name)).provisional_if(pending == 0)
+        });
         if pending > 0 {
             step = heal_queries(self.cx).into_iter().fold(step.remaining(pending, "entries"), Step::polling);
         }

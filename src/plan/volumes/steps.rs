@@ -8,8 +8,8 @@ use crate::model::{
     Cause, Command, Condition, Difference, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind,
     SubjectState, Verb, VolumeName,
 };
-use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
+use crate::observed::{PlanContext, lockstep};
 use crate::tools::gluster;
 
 /// Plans one volume. This file builds the individual steps; `planner.rs` decides which are needed.
@@ -155,11 +155,12 @@ pub(super) fn started(volume: &VolumeName) -> Condition {
     subjects::volume(volume).is(SubjectState::Started)
 }
 
-/// The step that triggers self-heal of a volume. `None` if it has already run during this reconcile run.
+/// The step that triggers self-heal of a volume. `None` if it has already run during this reconcile run, or if
+/// the volume is set up for lockstep: the command fails without the self-heal daemon.
 pub(in crate::plan) fn heal_now(cx: &PlanContext<'_>, gluster: &GlusterState, name: &str) -> Option<Step> {
     let place = Place::AnyOf(gluster.pool.connected.clone());
     let summary = format!("heal volume {name} now");
     let now =
         Step::run(&Subject::new(SubjectKind::Volume, name), Verb::HealNow, summary, place, gluster::resume_heal(name));
-    (!cx.intent.ran.contains(&now.id)).then(|| now.in_lane(Lane::Gluster))
+    (!cx.intent.ran.contains(&now.id) && !lockstep::has_options(gluster, name)).then(|| now.in_lane(Lane::Gluster))
 }

@@ -224,6 +224,23 @@ impl Cib {
         resources.find(|resource| !owned.contains(resource.id()) && mounts(resource, directory)).map(Element::id)
     }
 
+    /// The resources that mount the GlusterFS volume with this name.
+    #[must_use]
+    pub fn mounts_of(&self, volume: &str) -> Vec<&Element> {
+        fn collect<'a>(resource: &'a Element, volume: &str, found: &mut Vec<&'a Element>) {
+            let parameter = |name| resource.each("instance_attributes").find_map(|set| nvpair(set, name));
+            let device = parameter("device").and_then(|device| device.rsplit_once(':'));
+            if parameter("fstype") == Some("glusterfs") && device.is_some_and(|(_, it)| it.trim_matches('/') == volume)
+            {
+                found.push(resource);
+            }
+            resource.children.iter().for_each(|child| collect(child, volume, found));
+        }
+        let mut found = Vec::new();
+        self.configuration.child("resources").into_iter().for_each(|all| collect(all, volume, &mut found));
+        found
+    }
+
     /// The constraints that `crm_resource --move` and `--ban` have left behind.
     #[must_use]
     pub fn leftover_constraints(&self) -> Vec<&Element> {

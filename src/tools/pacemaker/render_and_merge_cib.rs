@@ -472,13 +472,18 @@ fn gate(group: &DesiredGroup, attribute: &str, gate: &Gate) -> Vec<Element> {
         // Pacemaker loses the attributes if its attribute daemon crashes. The service must not move because of that.
         GateStrength::PreferUnlessClosed => vec![location(PREFERRED, vec![is_not_set(), is_open()])],
         GateStrength::Strict => {
-            let order = Element::new("rsc_order")
-                .with("id", format!("{id}-first"))
-                .with("first", watcher_id(&gate.watcher))
-                .with("then", group.id.as_str())
-                .with("kind", "Optional")
-                .with("symmetrical", "false");
-            vec![location("-INFINITY", vec![is_not_set(), compare_with_1("below", "lt")]), order]
+            let order = gate.watcher.as_deref().map(|watcher| {
+                Element::new("rsc_order")
+                    .with("id", format!("{id}-first"))
+                    .with("first", watcher_id(watcher))
+                    .with("then", group.id.as_str())
+                    .with("kind", "Optional")
+                    .with("symmetrical", "false")
+            });
+            [location("-INFINITY", vec![is_not_set(), compare_with_1("below", "lt")])]
+                .into_iter()
+                .chain(order)
+                .collect()
         }
     }
 }

@@ -143,7 +143,7 @@ fn applying_a_document_twice_changes_nothing_and_foreign_resources_stay() {
 
 #[test]
 fn a_frozen_service_keeps_its_resources_and_constraints() {
-    let gate = Gate { watcher: "healgate-data00".to_owned(), force: GateStrength::Strict };
+    let gate = Gate { watcher: Some("healgate-data00".to_owned()), force: GateStrength::Strict };
     let mut gated = config();
     gated.services[0].gates.insert("healgate-data00".to_owned(), gate);
     let before = candidate(&Element::new("configuration"), &gated);

@@ -6,8 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
 use crate::desired::values_to_yaml::OutputMap;
+use crate::desired::volumes_section::Volume;
 use crate::model::{Agent, MountName, NodeName, ResourceId, ServiceName};
 use crate::tools::helpers::{self, Helper};
+use crate::tools::lockstep;
 use crate::tools::mount_queries::BACKUP_SERVERS;
 use crate::tools::xml::Element;
 
@@ -70,11 +72,16 @@ impl ResourceType for MountResource {
     /// The `Filesystem` agent and its parameters. The mount uses the local glusterd, and the nodes with bricks as
     /// backup volfile servers. Other nodes are not listed: Pacemaker restarts the service when the list changes, so
     /// adding a node would interrupt it.
+    ///
+    /// A lockstep volume has an agent that wraps `Filesystem`. Its client uses only the local glusterd, because the
+    /// daemon changes the quorum there.
     fn agent(&self, storage: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
-        let agent = heartbeat("Filesystem");
+        let mut agent = heartbeat("Filesystem");
         let Some(mount) = storage.mounts.get(&self.name) else { return (agent, BTreeMap::new()) };
         let mut options = mount.options.clone();
-        if !options.iter().any(|option| option.starts_with(BACKUP_SERVERS)) && storage.nodes.len() > 1 {
+        if storage.volumes.get(&mount.volume).is_some_and(Volume::uses_lockstep) {
+            agent = Agent::Ocf(lockstep::AGENT.0.to_owned(), lockstep::AGENT.1.to_owned());
+        } else if !options.iter().any(|option| option.starts_with(BACKUP_SERVERS)) && storage.nodes.len() > 1 {
             let bricks = storage.volumes.get(&mount.volume).map_or(&[][..], |volume| &volume.bricks);
             let has_brick = |node: &NodeName| bricks.iter().any(|brick| brick.node == *node);
             let servers = storage.nodes.iter().filter(|(name, _)| has_brick(name));

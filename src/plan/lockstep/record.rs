@@ -1,0 +1,34 @@
+//! Waits for the record of a lockstep volume, which is the only evidence that a resync is complete.
+
+use std::time::Duration;
+
+use super::daemon;
+use crate::desired::{Volume, conditions, lockstep as desired, subjects};
+use crate::model::{Step, Verb, VolumeName};
+use crate::observed::PlanContext;
+use crate::observed::lockstep::{ReplicaRecord, needs_record};
+use crate::observed::pacemaker::PacemakerState;
+
+const POLL: Duration = Duration::from_secs(1);
+
+/// The wait until both daemons report both replicas as current. `None` if they do, or if the volume has no record.
+pub(in crate::plan) fn wait_for_record(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<Step> {
+    if !needs_record(cx, name, volume) {
+        return None;
+    }
+    let seen = PacemakerState::observed(cx);
+    let record = seen.known().map(|pacemaker| ReplicaRecord::of(pacemaker, name, volume));
+    if record.as_ref().is_some_and(ReplicaRecord::is_in_sync) {
+        return None;
+    }
+    let summary = match record.as_ref().and_then(ReplicaRecord::only_current) {
+        Some(source) => format!("volume {name} to resync from {source}"),
+        None => format!("both replicas of volume {name} to be reported as current"),
+    };
+    let mut wait = Step::wait(&subjects::volume(name), Verb::Heal, summary, POLL);
+    // The daemons exchange their reports through Pacemaker.
+    for node in desired::nodes(volume) {
+        wait = wait.requires(daemon::running(name, node)).requires(conditions::member_joined(cx.spec, node));
+    }
+    Some(wait.provides(conditions::volume_healed(name)).provisional_if(record.is_none()))
+}

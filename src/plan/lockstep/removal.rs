@@ -1,0 +1,81 @@
+//! Removes the lockstep daemon of a volume that is deleted, or that no service uses any more.
+
+use super::{changes_options, daemon};
+use crate::desired::{Volume, VolumeState, conditions, subjects};
+use crate::model::{Condition, Difference, NodeName, Observed, Place, Step, SubjectState, Verb, VolumeName};
+use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
+use crate::observed::lockstep::{ReplicaRecord, has_options};
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::planner_trait::{Assessment, POLL};
+use crate::tools::{lockstep, node, systemd};
+
+/// The options of the protocol show that a volume may have daemons. So they stay until the daemons are gone.
+pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
+    let gluster = GlusterState::observed(cx);
+    let has_left =
+        |(name, volume): &(&VolumeName, &Volume)| !volume.uses_lockstep() && has_options(&gluster, name.as_str());
+    for (name, volume) in cx.spec.volumes.iter().filter(has_left) {
+        let unused = unused(cx, name, volume, found);
+        let gone: Vec<Condition> = cx.spec.nodes.keys().map(|node| remove(cx, name, node, &unused, found)).collect();
+        let delete = subjects::volume(name).step_id(Verb::Delete);
+        for step in found.steps.iter_mut().filter(|step| step.id == delete || changes_options(step, name)) {
+            step.requires.extend(gone.iter().cloned());
+        }
+    }
+}
+
+/// The conditions that nothing depends on the daemons. A volume that stays must have two current replicas, because its
+/// record is lost.
+fn unused(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut Assessment) -> Vec<Condition> {
+    let subject = subjects::volume(name);
+    let mut required = Vec::from_iter(cx.spec.has_manager().then(|| conditions::pacemaker_configured(cx.spec)));
+    if volume.state == VolumeState::Absent {
+        required.push(subject.is(SubjectState::Stopped));
+        return required;
+    }
+    required.push(conditions::volume_healed(name));
+    let seen = PacemakerState::observed(cx);
+    let source = seen.known().and_then(|pacemaker| ReplicaRecord::of(pacemaker, name, volume).only_current());
+    if let Some(source) = source {
+        let wait = Step::wait(&subject, Verb::Settle, format!("volume {name} to resync from {source}"), POLL);
+        let wait = volume.bricks.iter().map(conditions::brick_served).fold(wait, Step::requires);
+        found.add_step(wait.provides(subject.is(SubjectState::UpToDate)));
+        required.push(subject.is(SubjectState::UpToDate));
+    }
+    required
+}
+
+/// Stops the daemon on `node` and removes its unit. Returns the condition that the unit is gone.
+fn remove(
+    cx: &PlanContext<'_>,
+    name: &VolumeName,
+    node: &NodeName,
+    unused: &[Condition],
+    found: &mut Assessment,
+) -> Condition {
+    let (unit, path) = (lockstep::unit_name(name.as_str()), lockstep::unit_file(name.as_str()));
+    let subject = daemon::subject(name, node);
+    let (stopped, gone) = (subject.is(SubjectState::Stopped), subject.is(SubjectState::Gone));
+    let step = |verb, action: &str, command| {
+        let summary = format!("{action} the lockstep daemon of volume {name} on {node}");
+        Step::run(&subject, verb, summary, Place::On(node.clone()), command)
+    };
+    match (cx.query(node, &node::text_of(&path)), cx.query(node, &systemd::units([unit.as_str()]))) {
+        (Observed::Known(text), _) if text.is_none() => found.met(gone.clone()),
+        (Observed::Known(_), Observed::Known(units)) => {
+            if units.values().any(|it| it.enabled || !["inactive", "failed"].contains(&it.active_state.as_str())) {
+                let stop = step(Verb::Stop, "stop", systemd::disable_now(&unit));
+                let stop = stop.because(Difference::changed(&unit, "active", "inactive")).provides(stopped.clone());
+                found.add_step(unused.iter().cloned().fold(stop, Step::requires));
+            } else {
+                found.met(stopped.clone());
+            }
+            let remove = step(Verb::Remove, "remove", node::remove(&path)).because(Difference::removed(&path, "unit"));
+            found.add_step(remove.requires(stopped).provides(gone.clone()));
+        }
+        (Observed::Unknown(why), _) | (_, Observed::Unknown(why)) => found.unknown(gone.clone(), &why),
+        (Observed::Pending(_), _) | (_, Observed::Pending(_)) => {}
+    }
+    gone
+}

@@ -1,0 +1,120 @@
+//! The node side of the lockstep protocol: its daemon, its resource agent, and the reports that the daemon publishes.
+//!
+//! The volume acknowledges a write only on both bricks. The daemon on each brick node keeps a record of which replicas
+//! are current, lets the local client continue alone once that is safe, and resyncs an outdated replica.
+
+mod report;
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::sync::LazyLock;
+
+use sha2::{Digest, Sha256};
+
+use super::{MARK, gluster_options, node};
+use crate::model::Query;
+
+pub use report::{CurrentReplicas, DaemonReport};
+
+pub const SCRIPT_FILE: &str = "/usr/local/lib/bricklayer/lockstep";
+pub const SCRIPT: &str = concat!(
+    include_str!("../scripts/brick.sh"),
+    include_str!("rules.sh"),
+    include_str!("facts.sh"),
+    include_str!("actions.sh"),
+    include_str!("daemon.sh")
+);
+
+/// The directory in this path makes the resource agent available as `ocf:bricklayer:lockstep`.
+pub const AGENT_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/lockstep";
+pub const AGENT_SCRIPT: &str = include_str!("mount.sh");
+/// The provider and the type of the resource agent that mounts the volume.
+pub const AGENT: (&str, &str) = ("bricklayer", "lockstep");
+
+pub const SELF_HEAL_DAEMON: &str = "cluster.self-heal-daemon";
+
+/// The volume options that the protocol depends on. The daemon runs its own healer, because only the record says which
+/// replica is the source.
+pub const OPTIONS: [(&str, &str); 3] =
+    [("cluster.quorum-type", "fixed"), ("cluster.quorum-count", "2"), (SELF_HEAL_DAEMON, "off")];
+
+/// Whether the `options` of a volume include all of [`OPTIONS`].
+#[must_use]
+pub fn has_options(options: &BTreeMap<String, String>) -> bool {
+    OPTIONS.iter().all(|(name, value)| options.get(*name).is_some_and(|now| gluster_options::same(name, now, value)))
+}
+
+/// The node attribute in which the daemon publishes its report.
+#[must_use]
+pub fn attribute(volume: &str) -> String {
+    format!("lockstep-{volume}")
+}
+
+#[must_use]
+pub fn unit_name(volume: &str) -> String {
+    format!("bricklayer-lockstep-{volume}.service")
+}
+
+#[must_use]
+pub fn unit_file(volume: &str) -> String {
+    format!("/etc/systemd/system/{}", unit_name(volume))
+}
+
+fn version_file(volume: &str) -> String {
+    format!("/run/bricklayer-lockstep-{volume}.version")
+}
+
+/// The [`DaemonUnit::version`] with which the daemon last started. `None` if it has not started since the node booted.
+#[must_use]
+pub fn started_version(volume: &str) -> Query<Option<String>> {
+    node::text_of(&version_file(volume))
+}
+
+/// The systemd unit of the daemon for one volume on one node.
+pub struct DaemonUnit<'a> {
+    /// The object named in the file's `# bricklayer:` header comment, such as `cluster cluster01`.
+    pub owner: &'a str,
+    pub volume: &'a str,
+    /// The name of this node in Pacemaker, and its host name in the bricks of the volume.
+    pub node: (&'a str, &'a str),
+    pub peer: (&'a str, &'a str),
+    /// Whether this node has the first brick, and so goes first in a tie.
+    pub is_first: bool,
+}
+
+impl DaemonUnit<'_> {
+    fn arguments(&self) -> String {
+        let Self { volume, node: (node, host), peer: (peer, peer_host), is_first, .. } = self;
+        format!("run {volume} {node} {host} {peer} {peer_host} {is_first}")
+    }
+
+    fn text_with(&self, version: &str) -> String {
+        let Self { owner, volume, .. } = self;
+        format!(
+            "{MARK} {owner}\n[Unit]\nDescription=Keep the replicas of volume {volume} in lockstep\n\
+             StartLimitIntervalSec=0\nAfter=network.target glusterd.service\nBefore=pacemaker.service\n\n\
+             [Service]\nExecStartPre=-/bin/sh -c 'echo {version} >{}'\nExecStart={SCRIPT_FILE} {}\n\
+             Restart=always\nRestartSec=1\n\n[Install]\nWantedBy=multi-user.target\n",
+            version_file(volume),
+            self.arguments()
+        )
+    }
+
+    /// A digest of the script and the unit. The unit saves it at each start, so that a later run finds an outdated
+    /// daemon even if the run that replaced the files was interrupted.
+    #[must_use]
+    pub fn version(&self) -> String {
+        static OF_SCRIPT: LazyLock<Sha256> = LazyLock::new(|| Sha256::new_with_prefix(SCRIPT));
+        let digest = OF_SCRIPT.clone().chain_update(self.text_with("")).finalize();
+        digest.iter().take(8).fold(String::new(), |mut hex, byte| {
+            let _ = write!(hex, "{byte:02x}");
+            hex
+        })
+    }
+
+    /// The text of the unit file, see systemd.service(5).
+    #[must_use]
+    pub fn text(&self) -> String {
+        self.text_with(&self.version())
+    }
+}

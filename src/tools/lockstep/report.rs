@@ -1,0 +1,64 @@
+//! Parses the report that each lockstep daemon publishes as a node attribute:
+//! `RUN,ECHO,EPOCH,CURRENT,SINCE,BRICK,STEP,SEALED,UNCLEAN,ASKS`.
+
+use jiff::Timestamp;
+
+/// The replicas that have every acknowledged write.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CurrentReplicas {
+    /// The node has no record yet.
+    Unrecorded,
+    Both,
+    /// Only the replica on the node with this name.
+    Only(String),
+}
+
+/// The fields of a report that bricklayer uses. The others are for the peer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DaemonReport {
+    /// The number of the record. Of two reports, the one with the higher number is right.
+    pub epoch: u64,
+    pub current: CurrentReplicas,
+    /// When `current` last changed.
+    pub since: Option<Timestamp>,
+    /// Whether the node's brick is `up`, `full` or `down`.
+    pub brick: String,
+}
+
+impl DaemonReport {
+    /// `None` if `value` is not a report. A newer daemon may add fields at the end.
+    #[must_use]
+    pub fn parse(value: &str) -> Option<Self> {
+        let fields: Vec<&str> = value.split(',').collect();
+        let [_, _, epoch, current, since, brick, _, _, _, _, ..] = fields[..] else { return None };
+        let current = match current {
+            "both" => CurrentReplicas::Both,
+            "none" => CurrentReplicas::Unrecorded,
+            one => CurrentReplicas::Only(one.split_once('@')?.0.to_owned()),
+        };
+        let since = since.parse().ok().filter(|seconds| *seconds > 0);
+        let since = since.and_then(|seconds| Timestamp::from_second(seconds).ok());
+        Some(Self { epoch: epoch.parse().ok()?, current, since, brick: brick.to_owned() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_may_have_more_fields_but_not_fewer() {
+        let text = "a1,b2,4,node02@9f3c,1700000000,full,naming,false,false,true";
+        let report = DaemonReport {
+            epoch: 4,
+            current: CurrentReplicas::Only("node02".to_owned()),
+            since: Timestamp::from_second(1_700_000_000).ok(),
+            brick: "full".to_owned(),
+        };
+        assert_eq!(DaemonReport::parse(text), Some(report.clone()));
+        assert_eq!(DaemonReport::parse(&format!("{text},more")), Some(report));
+        for broken in ["", "a1,b2,4,both", &text.replace(",4,", ",x,"), &text.replace("@9f3c", "")] {
+            assert_eq!(DaemonReport::parse(broken), None, "{broken}");
+        }
+    }
+}
