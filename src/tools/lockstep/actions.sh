@@ -55,13 +55,10 @@ release_locks_of_peer() {
   done
 }
 
-# Files that the client has opened while it was alone are open on one brick only, and with a count of 2, the next read
-# would fail. A new generation makes it build a new graph, in which it opens them again when the pause ends.
 do_seal() {
   if [ "$client" = mounted ]; then
     mode=paused paused_at=$now_ms cool_until=$((now_ms + longest_pause_ms + cooling_ms))
     save_state && pause_clients || return
-    generation=$((generation + 1))
   fi
   set_count 2 && set_reach both && sealed_epoch=$epoch
 }
@@ -69,7 +66,9 @@ do_seal() {
 # A connection exists a moment before the client uses it.
 do_resume() {
   for pid in $clients; do has_all_bricks "$pid" || return; done
-  unpause_clients && mode=together
+  thaw_readers || return
+  look_up_open_files
+  continue_programs && mode=together
 }
 
 do_disconnect() { close_connections "$peer_addresses"; }
@@ -88,9 +87,11 @@ do_blame() {
   for_each_brick blame_dirty && blamed_run=$peer_run step=naming
 }
 
-do_named() { step=named; }
+# Syncing now leaves little for the pause.
+do_named() { for_each_brick sync_brick && step=named; }
 # A new healer starts at once, and the old one may be waiting for its next turn.
 do_close() { stop_healer && for_each_brick blame_dirty && step=closing; }
-do_heal() { for_each_brick restore_files && step=healing; }
+# From this step on, only the marks keep the client from reading outdated files. They must survive a power cut.
+do_heal() { for_each_brick restore_files && for_each_brick sync_brick && step=healing; }
 do_healed() { step=healed; }
 do_sync() { for_each_brick sync_brick && step=synced; }

@@ -18,6 +18,13 @@ publish() {
   if $gate; then open=1; fi
   if [ "$report" != "$published_report" ]; then set_attribute "lockstep-$volume" "$report"; fi
   if [ "$open" != "$published_gate" ]; then set_attribute "healgate-$volume" "$open"; fi
+  if $gate && [ "$client" = none ]; then forget_refused_start; fi
+}
+
+# Pacemaker never tries a node again on which a start has failed, even if only this daemon had refused it.
+forget_refused_start() {
+  { read -r resource <"$volatile/refused"; } 2>/dev/null || return
+  timeout 10 crm_resource --cleanup --resource "$resource" --node "$me" >/dev/null && rm -f -- "$volatile/refused"
 }
 
 set_attribute() { timeout 5 attrd_updater --name "$1" --update "$2" 2>/dev/null; }

@@ -2,6 +2,8 @@
 # shellcheck disable=SC2034,SC2154
 
 longest_pause_ms=8000
+# Below this number of entries, the healer is expected to finish within a pause.
+little_work=32
 
 read_clock() {
   read -r now _ </proc/uptime
@@ -34,12 +36,14 @@ read_addresses() {
   found=$(resolve "$peer_host") && peer_addresses=${found:-$peer_addresses}
 }
 
+is_stopped() { read -r _ _ process_state _ <"/proc/$1/stat" && [ "$process_state" = T ]; }
+
 # read_bricks: sets brick and blames, and notices if a brick has been replaced.
 read_bricks() {
   brick=up blames=false stamps=
   for pair in $bricks; do
     path=${pair#*=}
-    if ! is_served "$volume" "$path" ||
+    if ! is_served "$volume" "$path" || is_stopped "$pid" ||
       ! stamp=$(stat -c %i.%W -- "$path/.glusterfs") ||
       ! space=$(stat -f -c '%a %b' -- "$path") ||
       ! entry=$(find "$path/.glusterfs/indices/xattrop" -name '????????-????-*' -print -quit); then
@@ -193,13 +197,13 @@ read_links() {
 
 read_names() {
   names=many
-  case $step in naming | closing) ;; *) return ;; esac
+  case $brick-$step in down-*) return ;; *-naming | *-closing) ;; *) return ;; esac
+  for_each_brick defer_files && work=$(for_each_brick list_work) || return
   connections=$(ss -Htnp state established 'dport != 24007' | grep -c "pid=$healer,")
-  directories=$(for_each_brick list_blamed_directories) || return
-  case $brick-$directories in
-    down-* | *whole*) ;;
-    "$brick-") names=none ;;
-    *) if [ "$(echo "$directories" | wc -l)" -lt 9 ] && [ "$connections" = "$((2 * sets))" ]; then names=few; fi ;;
+  case $work in
+    '') names=none ;;
+    *much*) ;;
+    *) if [ "$(echo "$work" | wc -l)" -lt "$little_work" ] && [ "$connections" = "$((2 * sets))" ]; then names=few; fi ;;
   esac
 }
 

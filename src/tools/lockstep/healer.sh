@@ -33,11 +33,11 @@ write_marks() {
   done | setfattr --restore=-
 }
 
-# blame_paths ATTRIBUTE: blames the other replica for the paths on the standard input. The data counter of a directory
-# makes the healer compare all of its entries. The counters are high, so that no pending change can take them to zero.
+# blame_paths ATTRIBUTE METADATA: blames the other replica for the paths on the standard input. The data counter of a
+# directory makes the healer compare all of its entries. The counters are high, so that no change under way can take
+# them to zero.
 blame_paths() {
-  cat >"$volatile/paths" &&
-    write_marks "$1" 000100000001000000000000 000100000001000000010000 <"$volatile/paths" &&
+  cat >"$volatile/paths" && write_marks "$1" "00010000${2}00000000" "00010000${2}00010000" <"$volatile/paths" &&
     in_index xattrop touch <"$volatile/paths"
 }
 
@@ -54,11 +54,11 @@ list_all() {
 }
 
 # GlusterFS does not sync a new name, so the other replica can have lost one in a power cut without any mark.
-blame_directories() { list_all -type l -xtype d | blame_paths "$1"; }
+blame_directories() { list_all -type l -xtype d | blame_paths "$1" 00010000; }
 # It does not sync its marks either. After a power cut of this node, they can lack any file.
-blame_files() { list_all -type f | blame_paths "$1"; }
+blame_files() { list_all -type f | blame_paths "$1" 00010000; }
 # A file is only dirty, and not blamed, until a second after its last write. It stays so if the client fails meanwhile.
-blame_dirty() { list_index dirty | blame_paths "$1"; }
+blame_dirty() { list_index dirty | blame_paths "$1" 00010001; }
 
 clear_marks() {
   zero=000000000000000000000000
@@ -70,23 +70,36 @@ clear_marks() {
 
 sync_brick() { sync -f .; }
 
-# The healer works through its index in no particular order. To reach the directories at once, it does not see the
-# files until the names are healed.
+# The healer works through its index in no particular order. Before the client can use both bricks again, only names
+# and owners have to be healed. So files that lack nothing else wait in a folder beside the index.
 defer_files() {
-  mkdir -p .glusterfs/indices/deferred && list_index xattrop | select_paths -type f >"$volatile/paths" &&
-    in_index deferred touch <"$volatile/paths" && in_index xattrop rm -f <"$volatile/paths"
+  mkdir -p .glusterfs/indices/deferred &&
+    list_index deferred | select_marked "$1" -v | move_entries deferred xattrop &&
+    list_index xattrop | select_paths -type f | select_marked "$1" | move_entries xattrop deferred
 }
 
-restore_files() {
-  mkdir -p .glusterfs/indices/deferred && list_index deferred >"$volatile/paths" &&
-    in_index xattrop touch <"$volatile/paths" && in_index deferred rm -f <"$volatile/paths"
+restore_files() { mkdir -p .glusterfs/indices/deferred && list_index deferred | move_entries deferred xattrop; }
+
+# select_marked ATTRIBUTE [-v]: prints the paths in whose metadata counter GlusterFS has counted nothing, or the others.
+select_marked() {
+  xargs -r getfattr -e hex -n "$1" 2>/dev/null | awk '/^# file: / { path = $3 } sub(/.*=0x/, "") { print path, $0 }' |
+    grep ${2:+"$2"} ' ............0000' | cut -d ' ' -f 1
 }
 
-# list_blamed_directories ATTRIBUTE: prints a line for each of the first nine: `whole` if the healer has to compare all
-# of its entries, and `changes` if it has a list of them.
-list_blamed_directories() {
-  list_index xattrop | select_paths -type l | head -n 9 | while read -r path; do
-    if getfattr -e hex -n "$1" "$path" 2>/dev/null | grep -q '=0x00000000'; then echo changes; else echo whole; fi
+# move_entries FROM TO: moves the entries for the paths on the standard input between two indices.
+move_entries() {
+  cat >"$volatile/moved" && in_index "$2" touch <"$volatile/moved" && in_index "$1" rm -f <"$volatile/moved"
+}
+
+# list_work ATTRIBUTE: prints a line for each of the first entries in the index: `much` for a directory in which the
+# healer has to compare everything, and `little` for all others.
+list_work() {
+  list_index xattrop | head -n "$little_work" | while read -r path; do
+    if [ -L "$path" ] && ! getfattr -e hex -n "$1" "$path" 2>/dev/null | grep -q '=0x00000000'; then
+      echo much
+    else
+      echo little
+    fi
   done
 }
 
@@ -119,7 +132,6 @@ keep_healer() {
     healing) wanted=on ;;
     *) wanted= ;;
   esac
-  if [ "$wanted" = off ]; then for_each_brick defer_files; fi
   if [ "$wanted" = "$healer_heals_data" ] && { [ -z "$healer" ] || kill -s 0 "$healer" 2>/dev/null; }; then return; fi
   stop_healer
   if [ -z "$wanted" ] || ! print_healer_graph "$wanted" >"$volatile/healer.vol"; then return; fi

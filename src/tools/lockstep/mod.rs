@@ -20,6 +20,11 @@ pub const SCRIPT_FILE: &str = "/usr/local/lib/bricklayer/lockstep";
 pub const SCRIPT: &str = concat!(
     include_str!("../scripts/brick.sh"),
     include_str!("rules.sh"),
+    include_str!("state.sh"),
+    include_str!("client.sh"),
+    include_str!("firewall.sh"),
+    include_str!("pause.sh"),
+    include_str!("healer.sh"),
     include_str!("facts.sh"),
     include_str!("actions.sh"),
     include_str!("daemon.sh")

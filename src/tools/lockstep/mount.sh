@@ -64,11 +64,25 @@ end_clients() {
   done
 }
 
-# await_permission REQUEST: Pacemaker's timeout ends the wait.
+is_gate_closed() { attrd_updater --name "healgate-$volume" --query 2>/dev/null | grep -q 'value="0"'; }
+
+# await_permission REQUEST: Pacemaker can try the other node only after this start has ended. So it fails if the gate
+# stays closed for some seconds.
 await_permission() {
   mkdir -p -- "$volatile" && echo "$1" >"$volatile/request" || return
   pkill -USR1 -F "$volatile/pid" -x lockstep 2>/dev/null
-  until grep -qsxF "$1" "$volatile/granted"; do sleep 0.05; done
+  checks=0 closed=0
+  until grep -qsxF "$1" "$volatile/granted"; do
+    sleep 0.05
+    checks=$((checks + 1))
+    if [ "$((checks % 20))" != 0 ]; then continue; fi
+    if is_gate_closed; then closed=$((closed + 1)); else closed=0; fi
+    if [ "$closed" -ge 8 ]; then
+      echo "ocf-exit-reason:this node reaches no current replica of volume $volume" >&2
+      echo "${OCF_RESOURCE_INSTANCE-}" >"$volatile/refused"
+      return 1
+    fi
+  done
 }
 
 # With a network address, the client would turn to the other node's glusterd after a restart of this one, and never come

@@ -48,7 +48,6 @@ decide() {
   when yield own_brick_is_worse
   when yield own_link_is_lost
   when yield is_asked_to_yield
-  when yield is_unclean_standby
   when claim peer_is_off_and_missed
 
   when reset client_has_ended
@@ -83,17 +82,14 @@ is_source() { agree && [ "$current" = me ] && [ "$peer_brick" = up ]; }
 is_sink() { agree && [ "$current" = peer ] && [ "$brick" = up ]; }
 may_yield() { are_both_current && agree && [ "$peer_brick" != down ]; }
 is_writer() { [ "$client" = waiting ] || [ "$client" = mounted ]; }
+is_paused() { [ "$mode" = paused ]; }
+reaches_current() { [ "$current" != peer ] || [ "$peer_link" = ok ]; }
 reaches_both() { [ "$link" = ok ] && [ "$peer_link" = ok ]; }
 
 # source_is_at STEP...: whether the node with the current replica is at one of these steps.
 source_is_at() {
   if [ "$current" = me ]; then at=$step; elif agree; then at=$peer_step; else at=start; fi
   case " $* " in *" $at "*) ;; *) return 1 ;; esac
-}
-
-# Whether a client that needs both bricks reads only current data.
-may_use_both() {
-  are_both_current || { is_one_current && $sealed && source_is_at healing healed; }
 }
 
 # Exchanging records.
@@ -119,16 +115,15 @@ peer_starts_first_record() {
 }
 
 own_brick_is_worse() { may_yield && [ "$brick" != up ] && [ "$brick" != "$peer_brick" ]; }
-own_link_is_lost() { may_yield && is_writer && [ "$mode" != paused ] && [ "$link" != ok ] && [ "$peer_link" = ok ]; }
+own_link_is_lost() { may_yield && is_writer && [ "$link" != ok ] && [ "$peer_link" = ok ]; }
 is_asked_to_yield() { may_yield && $peer_asks && ! { $first && needs_peer_to_yield; }; }
-is_unclean_standby() { may_yield && $unclean && [ "$client" = none ] && ! { $first && $peer_unclean; }; }
 
 needs_peer_to_yield() {
   if [ "$current" = none ]; then $blames; return; fi
-  are_both_current && [ "$brick" != down ] && { $blames || { is_writer && { $unclean || misses_peer; }; }; }
+  are_both_current && agree && [ "$brick" != down ] || return
+  if is_writer; then $blames || $peer_unclean || [ "$peer_link" != ok ]; return; fi
+  $blames || { $peer_unclean && ! $unclean; }
 }
-
-misses_peer() { [ "$peer_link" != ok ] && { [ "$mode" != paused ] || $overdue; }; }
 
 peer_is_off_and_missed() {
   are_both_current && [ "$peer" = off ] && [ "$brick" != down ] && is_writer && [ "$peer_link" != ok ]
@@ -138,12 +133,13 @@ peer_is_off_and_missed() {
 
 client_has_ended() { [ "$client" = none ] && [ "$mode" != together ]; }
 
-# To write alone again after its promise, a node starts a new epoch.
+# To write alone again after its promise, a node starts a new epoch. A new client never joins a resync, because the
+# peer's client may have written alone since the peer's last report.
 resync_blocks_client() {
   is_one_current && $sealed && is_writer || return
-  if [ "$mode" = paused ]; then $overdue && ! may_resume; return; fi
-  if [ "$current" = me ]; then outdated_link=$peer_link; else outdated_link=$link; fi
-  [ "$outdated_link" != ok ] || { [ "$client" = waiting ] && ! may_use_both; }
+  if [ "$client" = waiting ]; then return; fi
+  if is_paused; then $overdue && ! may_resume; return; fi
+  if [ "$current" = me ]; then [ "$peer_link" != ok ]; else [ "$link" != ok ]; fi
 }
 
 may_write_alone() {
@@ -151,10 +147,11 @@ may_write_alone() {
 }
 
 may_mount() {
-  [ "$client" = waiting ] && { [ "$mode" = alone ] || { may_use_both && reaches_both; }; }
+  [ "$client" = waiting ] || return
+  if [ "$mode" = alone ]; then reaches_current; else are_both_current && reaches_both; fi
 }
 
-may_resume() { [ "$mode" = paused ] && may_use_both && reaches_both; }
+may_resume() { is_paused && $sealed && source_is_at healing healed && reaches_both; }
 
 # The service can run on the peer instead, but it cannot stop while its files hang.
 current_brick_is_out_of_reach() {
@@ -162,7 +159,7 @@ current_brick_is_out_of_reach() {
 }
 
 may_run_here() {
-  if [ "$client" != none ]; then [ "$current" != peer ] || [ "$peer_link" = ok ]; return; fi
+  if [ "$client" != none ]; then reaches_current; return; fi
   $trusted && [ "$brick" != down ] && { [ "$current" = both ] || [ "$current" = me ]; }
 }
 
@@ -179,6 +176,6 @@ may_seal() {
 
 both_have_sealed() { is_source && [ "$step" = named ] && $sealed && $peer_sealed; }
 names_are_healed() { is_source && [ "$step" = closing ] && [ "$names" = none ]; }
-data_is_healed() { is_source && [ "$step" = healing ] && [ "$brick" != down ] && ! $blames; }
-peer_has_healed() { is_sink && [ "$step" = cleared ] && [ "$peer_step" = healed ]; }
+data_is_healed() { is_source && [ "$step" = healing ] && [ "$brick" != down ] && ! $blames && ! is_paused; }
+peer_has_healed() { is_sink && [ "$step" = cleared ] && [ "$peer_step" = healed ] && ! is_paused; }
 peer_has_synced() { is_source && [ "$step" = healed ] && [ "$peer_step" = synced ]; }
