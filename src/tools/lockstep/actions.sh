@@ -30,12 +30,13 @@ end_resync() {
 # The count is 1 only while the client cannot reach the outdated brick. Its requests to that brick fail only afterwards,
 # so that none of them fails as a whole.
 do_go_alone() {
+  reads_from=$current_host
   set_reach held && set_count 1 && set_reach current || return
   close_connections "$outdated_addresses"
   unpause_clients && mode=alone
 }
 
-do_reset() { set_count 2 && set_reach both && unpause_clients && mode=together; }
+do_reset() { reads_from=- && set_count 2 && set_reach both && unpause_clients && mode=together; }
 
 # The volfile is missing or outdated after a reboot.
 do_grant() {
@@ -80,11 +81,12 @@ do_clear() {
 
 # The marks stay until they are healed, so a further epoch needs new ones only if the peer has restarted.
 do_blame() {
-  if [ "$blamed_run" != "$peer_run" ]; then
+  if [ "$blamed_run" != "$peer_run" ] && { $unclean || $peer_unclean || [ "$since_boot" != "$boot" ]; }; then
     for_each_brick blame_directories || return
     if [ "$since_boot" != "$boot" ]; then for_each_brick blame_files || return; fi
+    blamed_run=$peer_run
   fi
-  for_each_brick blame_dirty && blamed_run=$peer_run step=naming
+  for_each_brick blame_dirty && step=naming
 }
 
 # Syncing now leaves little for the pause.

@@ -11,19 +11,23 @@ find_clients() {
   done <"$cgroups/$group/cgroup.procs"
 }
 
-# print_client_graph: prints the volume's volfile with the count. While only one replica is current, the client reads
-# from it. Only options may change: after a change of the graph itself, the kernel has two caches for each open file.
+# print_client_graph: prints the volume's volfile with the count. Only options may change in it: after a change of the
+# graph itself, the kernel has two caches for each open file, and one of them goes stale.
+#
+# A client that has been alone goes on reading from that brick, because some of its files are open only there.
 #
 # The service's client has a volfile of its own. `gluster volume set` would need the other nodes, would let every client
 # of the volume write alone, and would outlive a reboot.
 print_client_graph() {
-  awk -v count="$quorum_count" -v source="$current_host" '
+  awk -v count="$quorum_count" -v source="$reads_from" '
     $1 == "volume" { name = $2 }
     $2 == "remote-host" && $3 == source { is_current[name] = 1 }
-    $1 == "option" && ($2 == "quorum-type" || $2 == "quorum-count") { next }
+    $1 == "option" && ($2 ~ /^quorum-/ || (source != "-" && $2 ~ /^(choose-local|read-subvolume)/)) { next }
     { print }
     $1 == "type" && $2 == "cluster/replicate" { print "    option quorum-type fixed\n    option quorum-count " count }
-    $1 == "subvolumes" { for (i = 2; i <= NF; i++) if ($i in is_current) print "    option read-subvolume " $i }
+    $1 == "subvolumes" && ($2 in is_current || $3 in is_current) {
+      print "    option choose-local off\n    option read-subvolume " ($2 in is_current ? $2 : $3)
+    }
   ' "$volfile"
 }
 

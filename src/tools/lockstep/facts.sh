@@ -47,7 +47,7 @@ read_bricks() {
       ! stamp=$(stat -c %i.%W -- "$path/.glusterfs") ||
       ! space=$(stat -f -c '%a %b' -- "$path") ||
       ! entry=$(find "$path/.glusterfs/indices/xattrop" -name '????????-????-*' -print -quit); then
-      brick=down
+      brick=down unclean=true
       return
     fi
     stamps=${stamps:+$stamps }$stamp

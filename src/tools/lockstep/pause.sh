@@ -50,7 +50,7 @@ have_programs_stopped() {
 
 # If a brick fails now, the lookups hang until the daemon has lowered the count. So it does not wait for long.
 look_up_open_files() {
-  list_open_files '%l\0' | sort -zu | xargs -0 -r -n 64 -P 8 stat -c '' -- >/dev/null 2>&1 &
+  list_open_files '%l\0' | sort -zu | xargs -0 -r -n 64 -P 8 getfattr -n user.none -- >/dev/null 2>&1 &
   within 3 has_ended "$!"
 }
 

@@ -55,7 +55,7 @@ update_identity() {
     *)
       rm -f -- "$stored/record"
       read -r uuid </proc/sys/kernel/random/uuid
-      replica=$me@${uuid%%-*}
+      replica=$me@${uuid%%-*} unclean=true
       ;;
   esac
   store "$stored/identity" "$replica $1" && known_stamps=$1
@@ -63,13 +63,13 @@ update_identity() {
 
 load_state() {
   run=- trusted=false noted_run=- step=start sealed_epoch=- mode=together reach=both unclean=true blamed_run=-
-  paused_at=0 cool_until=0 quorum_count=2
+  paused_at=0 cool_until=0 quorum_count=2 reads_from=-
   if [ ! -e "$volatile/state" ]; then return; fi
   read -r run trusted noted_run step sealed_epoch mode reach unclean blamed_run paused_at cool_until quorum_count \
-    <"$volatile/state"
+    reads_from <"$volatile/state"
 }
 
 save_state() {
   echo "$run $trusted $noted_run $step $sealed_epoch $mode $reach $unclean $blamed_run $paused_at $cool_until" \
-    "$quorum_count" >"$volatile/state.new" && mv -f -- "$volatile/state.new" "$volatile/state"
+    "$quorum_count $reads_from" >"$volatile/state.new" && mv -f -- "$volatile/state.new" "$volatile/state"
 }
