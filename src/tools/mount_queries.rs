@@ -42,7 +42,8 @@ fn read_mounts(output: &Output) -> Result<BTreeMap<String, String>, ReadError> {
     let mut mounts = BTreeMap::new();
     let mut remaining = parsed.filesystems;
     while let Some(FindmntEntry { target, source, children }) = remaining.pop() {
-        mounts.insert(target, source);
+        // `transport=unix` adds this to the name of the volume, which itself has no dot.
+        mounts.insert(target, source.strip_suffix(".unix").unwrap_or(&source).to_owned());
         remaining.extend(children);
     }
     Ok(mounts)
@@ -149,6 +150,13 @@ pub fn make_mount_point(path: &AbsPath) -> Command {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_mount_through_the_socket_of_glusterd_has_the_name_of_its_volume() {
+        let stdout = r#"{"filesystems": [{"target": "/db", "source": "/var/run/glusterd.socket:/data.unix"}]}"#;
+        let mounts = read_mounts(&Output { stdout: stdout.to_owned(), ..Output::default() }).unwrap();
+        assert_eq!(mounts["/db"], "/var/run/glusterd.socket:/data");
+    }
 
     #[test]
     fn finds_the_gluster_mounts_in_fstab() {

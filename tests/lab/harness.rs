@@ -154,8 +154,13 @@ impl Lab {
     }
 
     /// Like [`Lab::sh`], but without printing the command, for checks that are repeated often. It may fail.
-    fn sh_unlogged(&self, node: &str, command: &str) -> String {
+    pub fn sh_unlogged(&self, node: &str, command: &str) -> String {
         stdout_of(self.command(SCRIPT).args(["in", node, "sh", "-c", command]))
+    }
+
+    /// Whether a shell command succeeds on a node. It prints nothing, so a test can ask again and again.
+    pub fn succeeds(&self, node: &str, command: &str) -> bool {
+        self.sh_unlogged(node, &format!("{{ {command}; }} >/dev/null 2>&1 && echo yes")) == "yes\n"
     }
 
     /// Runs `gluster` on the first node and returns its standard output. glusterd runs one transaction at a time, so

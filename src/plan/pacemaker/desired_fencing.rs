@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::desired::{FenceDevice, fence_resource_names, pacemaker_ids, timing};
+use crate::desired::{FenceDevice, fence_resource_names, lockstep, pacemaker_ids, timing};
 use crate::model::{FenceDeviceName, Fencer, NodeName, Operation, PacemakerConfig};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -18,6 +18,9 @@ const MONITOR_TIMEOUT: Duration = Duration::from_secs(60);
 /// checks, with a second between them and as long as each answer takes (`power_timeout` of the fencing library). With
 /// Pacemaker's default of 60 s, a busy hypervisor may fail the fencing, and with it the failover.
 const REBOOT_TIMEOUT: Duration = Duration::from_secs(150);
+
+/// How long fencing may take in a cluster with a volume in lockstep, where no write depends on it.
+const LOCKSTEP_REBOOT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The `resource-stickiness` of fence devices. Without it, Pacemaker moves a device away whenever a service starts on
 /// its node, which delays the service by a second.
@@ -34,8 +37,14 @@ const VIRSH: [(&str, &str); 3] = [("disable_timeout", "false"), ("login_timeout"
 pub(super) fn add(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, config: &mut PacemakerConfig) {
     let spec = cx.spec;
     let times = pacemaker.map(PacemakerState::fence_times).unwrap_or_default();
+    let has_lockstep = lockstep::volumes(spec).next().is_some();
+    let reboot_timeout = if has_lockstep { LOCKSTEP_REBOOT_TIMEOUT } else { REBOOT_TIMEOUT };
     for (name, device) in &spec.fence_devices {
-        config.fencers.extend(resources(name, device));
+        config.fencers.extend(resources(name, device, reboot_timeout));
+    }
+    // By default, Pacemaker waits 15 minutes after ten failed attempts, and all writes would wait with it.
+    if has_lockstep {
+        config.properties.insert("stonith-max-attempts", "INFINITY".to_owned());
     }
     for (node, levels) in &spec.fence_levels {
         let level = |devices: &Vec<FenceDeviceName>| {
@@ -61,9 +70,9 @@ fn resource_for(devices: &BTreeMap<FenceDeviceName, FenceDevice>, name: &FenceDe
     }
 }
 
-fn resources(name: &FenceDeviceName, device: &FenceDevice) -> Vec<Fencer> {
+fn resources(name: &FenceDeviceName, device: &FenceDevice, reboot_timeout: Duration) -> Vec<Fencer> {
     let mut common = device.options.clone();
-    common.entry("pcmk_reboot_timeout".to_owned()).or_insert_with(|| format!("{}s", REBOOT_TIMEOUT.as_secs()));
+    common.entry("pcmk_reboot_timeout".to_owned()).or_insert_with(|| format!("{}s", reboot_timeout.as_secs()));
     if device.agent.as_str() == "fence_virsh" {
         for (option, value) in VIRSH {
             common.entry(option.to_owned()).or_insert_with(|| value.to_owned());

@@ -78,7 +78,7 @@ query_cib() {
     function or_dash(text) { return text == "" ? "-" : text }
     /<node_state / { node = get("uname") }
     /<node_state / && node == peer {
-      runs = get("crmd") !~ /^(offline|0|)$/
+      runs = get("crmd") !~ /^(offline|0)?$/
       if (runs && get("join") == "member") state = get("expected") == "member" ? "member" : "leaving"
       else if (!runs && get("expected") == "down") state = "off"
     }

@@ -59,10 +59,12 @@ has_client() { grep -qs . "$group/cgroup.procs"; }
 # After a lazy unmount, the client runs for as long as a program has a file open.
 end_clients() {
   while has_client; do
-    xargs -r kill -s KILL <"$group/cgroup.procs" 2>/dev/null
+    while read -r pid; do kill -s KILL "$pid" 2>/dev/null; done <"$group/cgroup.procs"
     sleep 0.05
   done
 }
+
+wake_daemon() { read -r pid <"$volatile/pid" && grep -qx lockstep "/proc/$pid/comm" && kill -s USR1 "$pid"; }
 
 is_gate_closed() { attrd_updater --name "healgate-$volume" --query 2>/dev/null | grep -q 'value="0"'; }
 
@@ -70,7 +72,7 @@ is_gate_closed() { attrd_updater --name "healgate-$volume" --query 2>/dev/null |
 # stays closed for some seconds.
 await_permission() {
   mkdir -p -- "$volatile" && echo "$1" >"$volatile/request" || return
-  pkill -USR1 -F "$volatile/pid" -x lockstep 2>/dev/null
+  wake_daemon 2>/dev/null
   checks=0 closed=0
   until grep -qsxF "$1" "$volatile/granted"; do
     sleep 0.05

@@ -40,8 +40,12 @@ list_open_files() {
 
 stop_programs() {
   list_open_files '%h\n' | cut -d / -f 3 | sort -u >>"$volatile/stopped"
-  xargs -r kill -s STOP <"$volatile/stopped" 2>/dev/null
+  signal_programs STOP
   within 1 have_programs_stopped
+}
+
+signal_programs() {
+  while read -r program; do kill -s "$1" "$program" 2>/dev/null; done <"$volatile/stopped"
 }
 
 have_programs_stopped() {
@@ -58,6 +62,6 @@ has_ended() { ! kill -s 0 "$1" 2>/dev/null; }
 
 continue_programs() {
   if [ ! -e "$volatile/stopped" ]; then return; fi
-  xargs -r kill -s CONT <"$volatile/stopped" 2>/dev/null
+  signal_programs CONT
   rm -f -- "$volatile/stopped"
 }

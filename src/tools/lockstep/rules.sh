@@ -48,7 +48,7 @@ decide() {
   when yield own_brick_is_worse
   when yield own_link_is_lost
   when yield is_asked_to_yield
-  when claim peer_is_off_and_missed
+  when claim peer_is_off
 
   when reset client_has_ended
   when reopen resync_blocks_client
@@ -120,14 +120,13 @@ is_asked_to_yield() { may_yield && $peer_asks && ! { $first && needs_peer_to_yie
 
 needs_peer_to_yield() {
   if [ "$current" = none ]; then $blames; return; fi
-  are_both_current && agree && [ "$brick" != down ] || return
+  are_both_current && agree && [ "$brick" != down ] && ! own_brick_is_worse && ! own_link_is_lost || return
   if is_writer; then $blames || $peer_unclean || [ "$peer_link" != ok ]; return; fi
   $blames || { $peer_unclean && ! $unclean; }
 }
 
-peer_is_off_and_missed() {
-  are_both_current && [ "$peer" = off ] && [ "$brick" != down ] && is_writer && [ "$peer_link" != ok ]
-}
+# The peer's brick may still run, but nothing would report its faults.
+peer_is_off() { are_both_current && [ "$peer" = off ] && [ "$brick" != down ] && is_writer; }
 
 # The service's client.
 
@@ -139,7 +138,7 @@ resync_blocks_client() {
   is_one_current && $sealed && is_writer || return
   if [ "$client" = waiting ]; then return; fi
   if is_paused; then $overdue && ! may_resume; return; fi
-  if [ "$current" = me ]; then [ "$peer_link" != ok ]; else [ "$link" != ok ]; fi
+  if [ "$current" = me ]; then ! is_member || [ "$peer_link" != ok ]; else [ "$link" != ok ]; fi
 }
 
 may_write_alone() {

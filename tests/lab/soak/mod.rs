@@ -2,6 +2,7 @@
 
 mod database_benchmarks;
 mod killed_applies;
+mod lockstep;
 mod ping_timeout_data_loss;
 mod power_cuts;
 mod replace_node;

@@ -1,0 +1,111 @@
+//! Tests a volume in lockstep with random faults, often two within a second, and with very slow fencing.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use crate::lab::harness::{Lab, Release, random_number, report, seed};
+use crate::lab::timing::failover::NODES;
+use crate::lab::timing::lockstep::cluster::Cluster;
+use crate::lab::timing::lockstep::faults::Fault;
+
+const FAULTS: [Fault; 11] = [
+    Fault::PowerCut,
+    Fault::PowerCut,
+    Fault::LinkDown("storage"),
+    Fault::LinkDown("cluster"),
+    Fault::BrickDies,
+    Fault::BrickHangs,
+    Fault::BrickIsFull,
+    Fault::BrickIsReset,
+    Fault::UnitDies("glusterd"),
+    Fault::UnitDies("corosync"),
+    Fault::UnitDies("bricklayer-lockstep-data00"),
+];
+
+/// The random choices of one round. They follow from its number alone, so a series can continue at any round.
+struct Dice(u64);
+
+impl Dice {
+    fn below(&mut self, limit: u64) -> u64 {
+        self.0 = random_number(self.0);
+        self.0 % limit
+    }
+
+    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        choices[usize::try_from(self.below(choices.len() as u64)).expect("it is an index")]
+    }
+
+    fn wait_up_to(&mut self, milliseconds: u64) {
+        sleep(Duration::from_millis(self.below(milliseconds)));
+    }
+}
+
+/// Causes one or two faults and repairs them. Returns their number.
+fn round(cluster: &Cluster, number: u64) -> u64 {
+    let (lab, mut dice) = (&cluster.lab, Dice(number));
+    let (active, standby) = cluster.active_and_standby();
+    let count = dice.pick(&[1, 2, 2]);
+    let faults: Vec<_> = (0..count).map(|_| (dice.pick(&FAULTS), dice.pick(&[active, standby]))).collect();
+    let fencing = dice.pick(&["works", "works", "slow", "refuses"]);
+    report(&format!("round {number}: {faults:?}; the service is on {active}; fencing {fencing}"));
+
+    lab.set_hypervisor_mode(fencing);
+    for (fault, node) in &faults {
+        fault.cause(lab, node);
+        dice.wait_up_to(1000);
+    }
+    dice.wait_up_to(15_000);
+    lab.set_hypervisor_mode("works");
+    for node in NODES {
+        // If both nodes are off, neither can boot the other.
+        lab.run(&["boot", node]);
+    }
+    for (fault, node) in &faults {
+        fault.repair(lab, node);
+    }
+    // The next faults often meet a resync in progress.
+    if dice.pick(&[true, false]) {
+        cluster.wait_until_resynced();
+    }
+    dice.wait_up_to(10_000);
+    count
+}
+
+fn series(release: Release) {
+    let wanted = std::env::var("BRICKLAYER_LAB_FAULTS").map_or(100, |count| count.parse().expect("a number"));
+    let cluster = Cluster::deploy_on(Lab::up_with(release, &NODES));
+    let client = cluster.start_client();
+    let (mut number, mut faults) = (seed(), 0);
+    while faults < wanted {
+        faults += round(&cluster, number);
+        number += 1;
+    }
+    cluster.assert_intact(client);
+    report(&format!("{faults} faults; continue with BRICKLAYER_LAB_SEED={number}"));
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn random_faults_on_debian_12_lose_no_rows() {
+    series(Release::Bookworm);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn random_faults_on_debian_13_lose_no_rows() {
+    series(Release::Trixie);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_session_outlasts_five_minutes_of_fencing_the_standby() {
+    let cluster = Cluster::deploy();
+    let (active, standby) = cluster.active_and_standby();
+    let client = cluster.start_client();
+    cluster.lab.set_hypervisor_mode("refuses");
+    Fault::PowerCut.cause(&cluster.lab, standby);
+    sleep(Duration::from_secs(290));
+    cluster.lab.set_hypervisor_mode("works");
+    cluster.wait_for_record(active, active);
+    assert_eq!(cluster.assert_intact(client), 1, "the client has lost its session");
+}

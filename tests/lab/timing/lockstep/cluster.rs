@@ -1,0 +1,122 @@
+//! A database on a volume in lockstep, and what must hold for it after any fault.
+
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use crate::lab::harness::{Client, Lab, report};
+use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
+
+const SPEC: &str = "lockstep.yaml";
+/// Fencing, a boot, and a resync that compares all files.
+const RECOVERS_WITHIN: Duration = Duration::from_secs(420);
+
+/// Makes the client's own session create, fill and drop tables. A resync must cope with new names, and with files that
+/// were opened while one brick was away.
+const CHURN: &str = "\
+CREATE OR REPLACE FUNCTION churn() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+  EXECUTE format('DROP TABLE IF EXISTS churn%1$s; CREATE TABLE churn%1$s AS SELECT generate_series(1, 500)',
+                 NEW.n / 100 % 5);
+  RETURN NULL;
+END $$;
+SET client_min_messages = warning;
+CREATE TRIGGER churn AFTER INSERT ON rows FOR EACH ROW WHEN (NEW.n % 100 = 0) EXECUTE FUNCTION churn()";
+
+pub struct Cluster {
+    pub lab: Lab,
+    pub spec: String,
+}
+
+impl Cluster {
+    /// Continues with the cluster of the previous test, or deploys a new one.
+    pub fn deploy() -> Self {
+        Self::deploy_on(Lab::reuse(SPEC, &[]).unwrap_or_else(|| Lab::up(&NODES)))
+    }
+
+    pub fn deploy_on(lab: Lab) -> Self {
+        let spec = lab.spec_from(SPEC, &[]);
+        lab.apply(&spec).exits(0);
+        Self { lab, spec }
+    }
+
+    pub fn start_client(&self) -> Client {
+        let client = Client::start(&self.lab, VIP);
+        self.lab.psql(VIP, CHURN);
+        sleep(STEADY_TIME);
+        client
+    }
+
+    /// Waits until the service runs, and returns its node and the other one.
+    #[track_caller]
+    pub fn active_and_standby(&self) -> (&'static str, &'static str) {
+        let start = Instant::now();
+        loop {
+            for [node, other] in [NODES, [NODES[1], NODES[0]]] {
+                if self.lab.owner(node, SERVICE).as_deref() == Some(node) {
+                    return (node, other);
+                }
+            }
+            if start.elapsed() > RECOVERS_WITHIN {
+                self.report_protocol();
+                panic!("the service has not started");
+            }
+            sleep(Duration::from_secs(1));
+        }
+    }
+
+    /// Waits until the record on `node` has this holder: `both`, or the node with the only current replica.
+    #[track_caller]
+    pub fn wait_for_record(&self, node: &str, holder: &str) {
+        let has_holder = format!("grep -q '^1 [0-9]* {holder}[@ ]' /var/lib/bricklayer/lockstep/data00/record");
+        self.wait_until(node, &has_holder);
+    }
+
+    /// Waits until both nodes report that both replicas are current and need no further resync.
+    #[track_caller]
+    pub fn wait_until_resynced(&self) {
+        let reports = "cibadmin -Q | grep -c ',both,[0-9]*,up,start,false,false,false'";
+        for node in NODES {
+            self.wait_until(node, &format!("[ \"$({reports})\" = 2 ]"));
+        }
+    }
+
+    #[track_caller]
+    fn wait_until(&self, node: &str, command: &str) {
+        let start = Instant::now();
+        while !self.lab.succeeds(node, command) {
+            if start.elapsed() > RECOVERS_WITHIN {
+                self.report_protocol();
+                panic!("{node}: still not true: {command}");
+            }
+            sleep(Duration::from_secs(1));
+        }
+    }
+
+    fn report_protocol(&self) {
+        for node in NODES {
+            self.lab.try_sh(node, "journalctl -q -n 40 -u bricklayer-lockstep-data00; crm_mon -1 --show-node-attributes");
+        }
+    }
+
+    /// Asserts that the client lost no row, that `PostgreSQL` finds no damage, and that both bricks have the same
+    /// files. Returns how many sessions the client needed.
+    #[track_caller]
+    pub fn assert_intact(&self, client: Client) -> u64 {
+        self.wait_until_resynced();
+        let (active, _) = self.active_and_standby();
+        sleep(STEADY_TIME);
+        let log = client.stop();
+        log.assert_no_rows_lost(&self.lab, VIP);
+        self.lab.sh(active, "su postgres -c 'cd / && /usr/lib/postgresql/*/bin/pg_amcheck --install-missing --heapallindexed'");
+
+        self.lab.bricklayer(&["service", "disable", SERVICE, &self.spec]).exits(0);
+        let checksums = "cd /glvol00/brick/pgsql && find . -type f -exec md5sum {} + | sort -k 2";
+        let [first, second] = NODES.map(|node| self.lab.sh_unlogged(node, checksums));
+        let differences: Vec<_> = first.lines().zip(second.lines()).filter(|(one, other)| one != other).take(5).collect();
+        assert!(first == second && !first.is_empty(), "the replicas differ: {differences:?}");
+        report(&format!("both replicas have the same {} files", first.lines().count()));
+        self.lab.bricklayer(&["service", "enable", SERVICE, &self.spec]).exits(0);
+
+        self.lab.apply(&self.spec).exits(0);
+        log.sessions()
+    }
+}
