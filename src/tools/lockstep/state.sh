@@ -25,7 +25,7 @@ store() {
 # applies) and since_boot (the boot in which this node learned of it).
 load_record() {
   form=1 epoch=0 holder=none since=0 since_boot=-
-  if [ -e "$stored/record" ]; then read -r form epoch holder since since_boot <"$stored/record"; fi
+  if [ -e "$stored/record" ]; then read -r form epoch holder since since_boot _ <"$stored/record"; fi
   if [ "$form" != 1 ]; then
     echo "$stored/record is damaged, or was written by a newer version of bricklayer" >&2
     exit 1
@@ -66,7 +66,7 @@ load_state() {
   paused_at=0 cool_until=0 quorum_count=2 reads_from=-
   if [ ! -e "$volatile/state" ]; then return; fi
   read -r run trusted noted_run step sealed_epoch mode reach unclean blamed_run paused_at cool_until quorum_count \
-    reads_from <"$volatile/state"
+    reads_from _ <"$volatile/state"
 }
 
 save_state() {

@@ -4,7 +4,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::harness::{Lab, Release, random_number, report, seed};
-use crate::lab::timing::failover::NODES;
+use crate::lab::timing::failover::{NODES, VIP};
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
 
@@ -108,4 +108,39 @@ fn a_session_outlasts_five_minutes_of_fencing_the_standby() {
     cluster.lab.set_hypervisor_mode("works");
     cluster.wait_for_record(active, active);
     assert_eq!(cluster.assert_intact(client), 1, "the client has lost its session");
+}
+
+/// The median of three runs of `pgbench`, in transactions per second.
+fn throughput(lab: &Lab) -> f64 {
+    let run = |_| {
+        let output = lab.run(&["admin", "pgbench", "-h", VIP, "-U", "postgres", "-c", "8", "-T", "15", "postgres"]);
+        let line = output.exits(0).stdout.lines().find_map(|line| line.strip_prefix("tps = "));
+        line.and_then(|line| line.split(' ').next()?.parse::<f64>().ok()).expect("pgbench prints its result")
+    };
+    let mut results = [0, 1, 2].map(run);
+    results.sort_by(f64::total_cmp);
+    results[1]
+}
+
+/// Also reports what lockstep costs.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_running_cluster_moves_to_lockstep_only_if_a_restart_is_allowed() {
+    let lab = Lab::up(&NODES);
+    let before = lab.spec_from("lockstep.yaml", &[("    lockstep: true\n", "")]);
+    lab.apply(&before).exits(0);
+    lab.run(&["admin", "pgbench", "-h", VIP, "-U", "postgres", "-i", "-q", "-s", "8", "postgres"]).exits(0);
+    let without = throughput(&lab);
+
+    let spec = lab.spec_from("lockstep.yaml", &[]);
+    let cluster = Cluster { lab, spec };
+    let client = cluster.start_client();
+    assert_ne!(cluster.lab.apply(&cluster.spec).code, 0);
+    assert_eq!(client.stop().sessions(), 1, "the service has restarted without permission");
+
+    let client = cluster.start_client();
+    cluster.lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &cluster.spec]).exits(0);
+    cluster.assert_intact(client);
+    let with = throughput(&cluster.lab);
+    report(&format!("{without:.0} transactions a second without lockstep, {with:.0} with it: {:.2}", with / without));
 }
