@@ -75,15 +75,14 @@ do_resume() {
 do_disconnect() { close_connections "$peer_addresses"; }
 
 do_clear() {
-  for_each_brick clear_marks || return
+  for_each_brick clear_marks && for_each_brick sync_brick || return
   if [ "$step" = start ]; then step=cleared; fi
 }
 
 # The marks stay until they are healed, so a further epoch needs new ones only if the peer has restarted.
 do_blame() {
-  if [ "$blamed_run" != "$peer_run" ] && { $unclean || $peer_unclean || [ "$since_boot" != "$boot" ]; }; then
-    for_each_brick blame_directories || return
-    if [ "$since_boot" != "$boot" ]; then for_each_brick blame_files || return; fi
+  if [ "$blamed_run" != "$peer_run" ] && { $unclean || $peer_unclean; }; then
+    for_each_brick blame_all || return
     blamed_run=$peer_run
   fi
   for_each_brick blame_dirty && step=naming

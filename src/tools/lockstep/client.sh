@@ -78,6 +78,7 @@ is_idle() {
   dump_client "$1" && printf '%s\n' "$dump" | awk -F = '
     $1 == "op" { op = $2 }
     $1 == "translator" { translator = $2 }
+    /^Unable to dump the callpool/ { exit 1 }
     $0 == "complete=0" && translator ~ /-replicate-[0-9]+$/ && op != "LK" { exit 1 }'
 }
 

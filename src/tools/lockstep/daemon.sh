@@ -49,6 +49,8 @@ check_rarely() {
   read_addresses
   has_firewall || firewall=
   if [ "$holder" = both ] && [ -n "$(for_each_brick list_leftovers 2>/dev/null)" ]; then unclean=true && save_state; fi
+  # A client that fails can leave a directory dirty, which the healer then cannot heal.
+  if [ "$step" = naming ]; then for_each_brick blame_dirty; fi
 }
 
 # round: sets acted, to whether an action has succeeded.
@@ -88,11 +90,12 @@ rest() {
 
 run_protocol() {
   me=$1 own_host=$2 peer_name=$3 peer_host=$4 first=$5
-  own_addresses='' peer_addresses='' pacemaker=none firewall='' client=none asks=false last_action=''
+  own_addresses='' peer_addresses='' started='' firewall='' client=none asks=false last_action=''
   next_check=0 quick_until=0 woken=false
   mkdir -p -- "$volatile" || exit
   trap 'woken=true' USR1
   echo "$$" >"$volatile/pid"
+  sync_stored
   load_identity
   load_record
   load_state
@@ -113,7 +116,7 @@ recover() {
   systemctl stop "bricklayer-lockstep-$volume.service" || return
   load_record
   load_state
-  blamed_run=- boot=- holder=none
+  blamed_run=- unclean=true holder=none
   write_record "$((epoch / 2 * 2 + 1000000))" "$replica" && systemctl start "bricklayer-lockstep-$volume.service"
 }
 

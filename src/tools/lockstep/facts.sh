@@ -43,11 +43,16 @@ read_bricks() {
   brick=up blames=false stamps=
   for pair in $bricks; do
     path=${pair#*=}
-    if ! is_served "$volume" "$path" || is_stopped "$pid" ||
-      ! stamp=$(stat -c %i.%W -- "$path/.glusterfs") ||
+    # A file system that has failed or was unmounted may have lost what it had not synced.
+    if ! stamp=$(stat -c %i.%W -- "$path/.glusterfs") ||
       ! space=$(stat -f -c '%a %b' -- "$path") ||
-      ! entry=$(find "$path/.glusterfs/indices/xattrop" -name '????????-????-*' -print -quit); then
+      ! entry=$(find "$path/.glusterfs/indices/xattrop" -ignore_readdir_race -name '????????-????-*' -print -quit); then
       brick=down unclean=true
+      save_state
+      return
+    fi 2>/dev/null
+    if ! is_served "$volume" "$path" || is_stopped "$pid"; then
+      brick=down
       return
     fi
     stamps=${stamps:+$stamps }$stamp
@@ -58,12 +63,14 @@ read_bricks() {
   update_identity "$stamps" || brick=down
 }
 
+start_time() { cut -d ' ' -f 22 "/proc/${1:-0}/stat" 2>/dev/null; }
+
 # read_run: whatever this node knows about its peer ends with its Pacemaker, because the peer may then go on alone.
 read_run() {
-  name=
-  { read -r name <"/proc/$pacemaker/comm"; } 2>/dev/null
-  if [ "$name" != pacemakerd ]; then pacemaker=$(pidof -s pacemakerd); fi
-  started=$(cut -d ' ' -f 22 "/proc/${pacemaker:-none}/stat" 2>/dev/null)
+  if [ -z "$started" ] || [ "$(start_time "$pacemaker")" != "$started" ]; then
+    pacemaker=$(systemctl show --property=MainPID --value pacemaker.service)
+    started=$(start_time "$pacemaker")
+  fi
   this_run=${replica#*@}.${boot%%-*}.$started
   if [ "$this_run" != "$run" ]; then
     run=$this_run trusted=false noted_run=- step=start

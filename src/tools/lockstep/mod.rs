@@ -24,6 +24,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("client.sh"),
     include_str!("firewall.sh"),
     include_str!("pause.sh"),
+    include_str!("marks.sh"),
     include_str!("healer.sh"),
     include_str!("facts.sh"),
     include_str!("actions.sh"),

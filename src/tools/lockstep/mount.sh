@@ -71,7 +71,7 @@ is_gate_closed() { attrd_updater --name "healgate-$volume" --query 2>/dev/null |
 # await_permission REQUEST: Pacemaker can try the other node only after this start has ended. So it fails if the gate
 # stays closed for some seconds.
 await_permission() {
-  mkdir -p -- "$volatile" && echo "$1" >"$volatile/request" || return
+  mkdir -p -- "$volatile" && rm -f -- "$volatile/granted" && echo "$1" >"$volatile/request" || return
   wake_daemon 2>/dev/null
   checks=0 closed=0
   until grep -qsxF "$1" "$volatile/granted"; do
@@ -92,16 +92,18 @@ await_permission() {
 mount_in_group() (
   export OCF_RESKEY_device="/var/run/glusterd.socket:/$volume"
   export OCF_RESKEY_options="transport=unix${OCF_RESKEY_options:+,$OCF_RESKEY_options}"
-  echo 0 >"$group/cgroup.procs" && exec "$filesystem" start
+  echo 0 >"$group/cgroup.procs" && exec timeout --foreground -s KILL 20 "$filesystem" start
 )
 
-# A mount fails if a brick or glusterd has failed since the permission. The daemon then decides again.
+# A mount fails or hangs if a brick or glusterd has failed since the permission. The daemon then decides again.
 start() {
   for attempt in 1 2 3 4 5 6 7 8 9 10; do
     end_clients
+    if is_mounted; then umount -l -c -- "$OCF_RESKEY_directory"; fi
     await_permission "$$.$attempt" || return "$ERROR"
     mount_in_group
     status=$?
+    if [ "$status" -gt 127 ]; then status=$ERROR; fi
     if [ "$status" != "$ERROR" ]; then break; fi
     sleep "$attempt"
   done

@@ -17,15 +17,18 @@ locate() {
 
 # store FILE TEXT: replaces a file so that a power cut leaves the old or the new text, and waits for the disk.
 store() {
-  mkdir -p -- "$stored" && printf '%s\n' "$2" >"$1.new" && sync -- "$1.new" && mv -f -- "$1.new" "$1" &&
-    sync -- "$stored" "${stored%/*}" "${stored%/*/*}"
+  mkdir -p -- "$stored" && printf '%s\n' "$2" >"$1.new" && sync -- "$1.new" && mv -f -- "$1.new" "$1" && sync_stored
 }
 
-# load_record: sets epoch, holder (`both`, `none` or the replica NODE@ID), since (the time from which the holder
-# applies) and since_boot (the boot in which this node learned of it).
+# The daemon must never act on a record that a power cut could take back.
+sync_stored() {
+  mkdir -p -- "$stored" && sync -- "$stored" "${stored%/*}" "${stored%/*/*}" "${stored%/*/*/*}" || exit
+}
+
+# load_record: sets epoch, holder (`both`, `none` or the replica NODE@ID) and since (when it got this holder).
 load_record() {
-  form=1 epoch=0 holder=none since=0 since_boot=-
-  if [ -e "$stored/record" ]; then read -r form epoch holder since since_boot _ <"$stored/record"; fi
+  form=1 epoch=0 holder=none since=0
+  if [ -e "$stored/record" ]; then read -r form epoch holder since _ <"$stored/record"; fi
   if [ "$form" != 1 ]; then
     echo "$stored/record is damaged, or was written by a newer version of bricklayer" >&2
     exit 1
@@ -37,8 +40,8 @@ write_record() {
   stop_healer
   step=start
   save_state || return
-  if [ "$2" != "$holder" ]; then since=${3:-$(date +%s)} since_boot=$boot; fi
-  store "$stored/record" "1 $1 $2 $since $since_boot"
+  if [ "$2" != "$holder" ]; then since=${3:-$(date +%s)}; fi
+  store "$stored/record" "1 $1 $2 $since"
 }
 
 # load_identity: sets replica (NODE@ID, empty before the first start) and known_stamps (what identifies its bricks).

@@ -102,10 +102,10 @@ fn a_session_outlasts_five_minutes_of_fencing_the_standby() {
     let cluster = Cluster::deploy();
     let (active, standby) = cluster.active_and_standby();
     let client = cluster.start_client();
-    cluster.lab.set_hypervisor_mode("refuses");
+    cluster.lab.block_hypervisor(active);
     Fault::PowerCut.cause(&cluster.lab, standby);
     sleep(Duration::from_secs(290));
-    cluster.lab.set_hypervisor_mode("works");
+    cluster.lab.unblock_hypervisor(active);
     cluster.wait_for_record(active, active);
     assert_eq!(cluster.assert_intact(client), 1, "the client has lost its session");
 }

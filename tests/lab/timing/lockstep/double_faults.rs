@@ -42,11 +42,12 @@ fn the_service_fails_over_if_fencing_succeeds_after_forty_seconds_and_the_node_s
     let lab = &cluster.lab;
     let (active, standby) = cluster.active_and_standby();
     let client = cluster.start_client();
-    lab.set_hypervisor_mode("refuses");
+    lab.block_hypervisor(standby);
     Fault::PowerCut.cause(lab, active);
     sleep(Duration::from_secs(40));
     assert_eq!(lab.owner(standby, SERVICE), None, "the service has started without fencing");
     lab.set_hypervisor_mode("only-off");
+    lab.unblock_hypervisor(standby);
     lab.wait_until_fenced(standby, active);
     lab.wait_for_service_on(standby, SERVICE);
     lab.bricklayer(&["status", &cluster.spec]).prints(&format!("only the replica of volume data00 on {standby} is current"));
