@@ -70,7 +70,8 @@ enum ServiceRequest {
     ///
     /// The nodes with the discarded replicas must be off, and you have to confirm each of them: at a prompt, or with
     /// `--off`. Their bricks are removed from the volume before the service starts. To add a repaired node again, empty
-    /// its old brick and run `bricklayer apply`.
+    /// its old brick and run `bricklayer apply`. A volume with `lockstep` keeps its bricks: the discarded replica is
+    /// overwritten when its node returns.
     ///
     /// After a split-brain, the node with the discarded replica may be on, because its glusterd does not start. Confirm
     /// at the prompt or with `--discard` that this replica is discarded.

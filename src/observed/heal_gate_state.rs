@@ -1,5 +1,6 @@
 //! The observed state of heal gates, which keep a service from starting on a node whose replica may be stale.
 
+use super::lockstep::{MountAgent, ReplicaRecord};
 use super::pacemaker::PacemakerState;
 use crate::desired::{Service, Spec, heal_gates};
 use crate::model::{NodeName, ServiceName, VolumeName};
@@ -58,6 +59,10 @@ pub(crate) fn why_closed(pacemaker: &PacemakerState, spec: &Spec, name: &Service
     let closed = serving.iter().filter_map(|node| volume_with_closed_gate(pacemaker, spec, service, node.as_str()));
     let closed: Vec<&VolumeName> = closed.filter(has_rule).collect();
     let volume = closed.first().filter(|_| closed.len() == serving.len())?;
+    if MountAgent::in_cib(&pacemaker.cib, volume) == MountAgent::Lockstep {
+        let record = ReplicaRecord::of(pacemaker, volume, &spec.volumes[*volume]);
+        return Some(closed_by_lockstep(pacemaker, &record, name, volume));
+    }
     let missing = list(missing_nodes(pacemaker, spec, volume).into_iter());
     let candidates = list(serving.iter().copied());
     let quorum = spec.volumes[*volume].client_quorum().is_some();
@@ -78,6 +83,43 @@ pub(crate) fn why_closed(pacemaker: &PacemakerState, spec: &Spec, name: &Service
         format!("bring {missing} back: the service starts once a replica is up to date{lost}")
     });
     Some(ClosedGate { because, hint })
+}
+
+/// Why the daemons of a lockstep volume let the service start on no available node.
+fn closed_by_lockstep(
+    pacemaker: &PacemakerState,
+    record: &ReplicaRecord<'_>,
+    service: &ServiceName,
+    volume: &VolumeName,
+) -> ClosedGate {
+    let is_online = |node: &NodeName| pacemaker.state.member(node.as_str()).is_some_and(|member| member.online);
+    let nodes = || record.reports.keys().copied();
+    let other_than = |node: &NodeName| list(nodes().filter(|other| *other != node));
+    let bring_back = |lost: &NodeName| {
+        let from = other_than(lost);
+        format!("bring {lost} back; if it is lost for good, run `bricklayer service recover {service} --from {from}`")
+    };
+    let (because, hint) = match (record.only_current(), nodes().find(|node| !is_online(node))) {
+        (Some(current), _) => {
+            let (state, hint) = if !is_online(current) {
+                (", which is not available", Some(bring_back(current)))
+            } else if !takes_services(pacemaker, current) {
+                (", which is in standby", Some(format!("run `bricklayer node resume {current}`")))
+            } else if record.reports[current].as_ref().is_some_and(|report| report.brick == "down") {
+                (", whose brick is down", None)
+            } else {
+                (", whose lockstep daemon has not confirmed that yet", None)
+            };
+            (format!("the only current replica of volume {volume} is on {current}{state}"), hint)
+        }
+        (None, Some(lost)) if record.reports.values().flatten().any(|report| report.brick != "down") => {
+            let alone = other_than(lost);
+            let because = format!("{alone} has started without {lost}, which may have newer writes to volume {volume}");
+            (because, Some(bring_back(lost)))
+        }
+        (None, _) => (format!("no lockstep daemon reports a current replica of volume {volume} as online"), None),
+    };
+    ClosedGate { because, hint }
 }
 
 fn list<'a>(nodes: impl Iterator<Item = &'a NodeName>) -> String {

@@ -3,15 +3,15 @@
 
 use std::collections::BTreeMap;
 
-use super::PlanContext;
 use super::gluster::GlusterState;
 use super::pacemaker::PacemakerState;
+use super::{PlanContext, systemd_units};
 use crate::desired::{Volume, lockstep as desired};
 use crate::model::{NodeName, Observed, VolumeName};
 use crate::tools::lockstep::{self, CurrentReplicas, DaemonReport};
-use crate::tools::node;
 use crate::tools::pacemaker::{self, Cib};
 use crate::tools::xml::Element;
+use crate::tools::{heal_gate, node};
 
 /// How Pacemaker mounts a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,13 +55,11 @@ pub(crate) fn has_options(gluster: &GlusterState, volume: &str) -> bool {
     there.is_some_and(|there| lockstep::has_options(&there.options))
 }
 
-/// Whether the volume has the options of the protocol, and a node has the unit of its daemon. Unlike [`MountAgent`], this
-/// is known while Pacemaker is off.
-pub(crate) fn is_installed(cx: &PlanContext<'_>, volume: &VolumeName) -> bool {
-    let has_unit = |name: &&NodeName| {
-        cx.query(name, &node::text_of(&lockstep::unit_file(volume.as_str()))).known().is_some_and(Option::is_some)
-    };
-    has_options(&GlusterState::observed(cx), volume.as_str()) && cx.spec.nodes.keys().filter(has_unit).count() > 0
+/// Whether a node has the unit of the volume's daemon. Unlike [`MountAgent`], this is known while Pacemaker is off.
+pub(crate) fn has_unit(cx: &PlanContext<'_>, volume: &VolumeName) -> bool {
+    let query = node::text_of(&lockstep::unit_file(volume.as_str()));
+    let answers: Vec<_> = cx.spec.nodes.keys().map(|name| cx.query(name, &query)).collect();
+    answers.iter().any(|answer| answer.known().is_some_and(Option::is_some))
 }
 
 /// Whether a brick of the volume has ever run, so that it may have data and clients.
@@ -95,10 +93,27 @@ pub(crate) fn needs_record(cx: &PlanContext<'_>, name: &VolumeName, volume: &Vol
         }
 }
 
+/// `None` if it is unknown whether the daemon runs.
+pub(crate) fn is_daemon_running(cx: &PlanContext<'_>, volume: &VolumeName, node: &NodeName) -> Option<bool> {
+    let units = systemd_units::of_node(cx, node);
+    Some(units.known()?.get(&lockstep::unit_name(volume.as_str()))?.active())
+}
+
+/// The lockstep volume of which `node` has the only current replica, if there is one.
+pub(crate) fn volume_depending_on<'a>(cx: &PlanContext<'a>, node: &NodeName) -> Option<&'a VolumeName> {
+    let depends = |(name, volume): &(&VolumeName, &Volume)| {
+        let seen = PacemakerState::observed(cx);
+        seen.known().is_some_and(|pacemaker| ReplicaRecord::of(pacemaker, name, volume).only_current() == Some(node))
+    };
+    desired::volumes(cx.spec).find(depends).map(|(name, _)| name)
+}
+
 /// The reports of the daemons of one volume.
 pub(crate) struct ReplicaRecord<'a> {
     /// The report of each brick node. A node that has left the cluster has none.
     pub(crate) reports: BTreeMap<&'a NodeName, Option<DaemonReport>>,
+    /// Whether a daemon has opened its gate. It does so only after it has confirmed its record.
+    has_open_gate: bool,
 }
 
 impl<'a> ReplicaRecord<'a> {
@@ -108,7 +123,11 @@ impl<'a> ReplicaRecord<'a> {
             pacemaker.state.member(node.as_str()).filter(|member| member.online && !member.unclean)?;
             DaemonReport::parse(pacemaker.cib.attributes.get(node.as_str())?.get(&attribute)?)
         };
-        Self { reports: desired::nodes(volume).map(|node| (node, report(node))).collect() }
+        let reports: BTreeMap<_, _> = desired::nodes(volume).map(|node| (node, report(node))).collect();
+        let gate = heal_gate::attribute(name.as_str());
+        let has_open_gate =
+            reports.iter().any(|(node, it)| it.is_some() && pacemaker.cib.is_open(node.as_str(), &gate));
+        Self { reports, has_open_gate }
     }
 
     /// The report with the highest epoch.
@@ -120,6 +139,19 @@ impl<'a> ReplicaRecord<'a> {
     pub(crate) fn only_current(&self) -> Option<&'a NodeName> {
         let CurrentReplicas::Only(current) = &self.newest()?.current else { return None };
         self.reports.keys().find(|node| node.as_str() == current).copied()
+    }
+
+    /// Whether the replica on `node` has every acknowledged write. `None` if that is unknown, as on a node that has
+    /// booted alone: its peer may have continued without it.
+    pub(crate) fn is_current(&self, node: &NodeName) -> Option<bool> {
+        match &self.newest()?.current {
+            CurrentReplicas::Unrecorded => None,
+            CurrentReplicas::Only(current) => Some(current == node.as_str()),
+            CurrentReplicas::Both => {
+                let is_alone = self.reports.values().any(Option::is_none);
+                (self.is_in_sync() || (is_alone && self.has_open_gate)).then_some(true)
+            }
+        }
     }
 
     /// Whether both daemons report that both replicas are current.

@@ -10,16 +10,16 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use super::PlanContext;
-use super::gluster::GlusterState;
 use super::lockstep::{self, MountAgent};
 use super::pacemaker::PacemakerState;
 use crate::desired::spec_saved_in_cib::{self, FORMAT_VERSION, SavedSpec};
 use crate::desired::{self, FailoverDomain, Mount, MountState, Spec, check_all, mount_unit, pacemaker_ids};
 use crate::model::{
     AbsPath, Address, DomainName, FenceDeviceName, Finding, Findings, MountName, NodeName, Observed, ServiceName,
-    Severity, SpecPath, Subject, SubjectKind, VolumeName,
+    Severity, SpecPath, Subject, SubjectKind, UnknownReason, VolumeName,
 };
 use crate::tools::gluster;
+use crate::tools::lockstep::has_options;
 use crate::tools::pacemaker::{self, Cib};
 use crate::tools::systemd::{self, OwnMount};
 
@@ -105,6 +105,13 @@ fn cib(cx: &PlanContext<'_>) -> Option<Arc<Cib>> {
     let query = pacemaker::cib();
     let answers: Vec<_> = cx.spec.nodes.keys().map(|node| cx.query(node, &query)).collect();
     answers.into_iter().find_map(|answer| if let Observed::Known(cib) = answer { Some(cib) } else { None })
+}
+
+/// The volumes, from the first node that can list them.
+fn existing_volumes(cx: &PlanContext<'_>) -> Observed<BTreeMap<String, gluster::VolumeInfo>> {
+    let query = gluster::volumes();
+    let answer = cx.spec.nodes.keys().map(|node| cx.query(node, &query)).find(|answer| !answer.is_absent());
+    answer.unwrap_or(Observed::Unknown(UnknownReason::NotAsked))
 }
 
 struct CompletedSpec<'a> {
@@ -213,13 +220,16 @@ impl CompletedSpec<'_> {
     /// switched yet as it is now.
     fn lockstep(&mut self, cx: &PlanContext<'_>, cib: Option<&Cib>) -> Result<(), OmissionConflict> {
         for (name, volume) in cx.spec.present_volumes() {
-            let is_in_use = || match cib.map(|cib| MountAgent::in_cib(cib, name)) {
-                Some(MountAgent::Lockstep) => true,
-                _ => lockstep::is_installed(cx, name),
+            let has_options = || {
+                let volumes = existing_volumes(cx);
+                volumes.known().and_then(|all| all.get(name.as_str())).is_some_and(|it| has_options(&it.options))
+            };
+            let is_in_use = || {
+                cib.is_some_and(|cib| MountAgent::in_cib(cib, name) == MountAgent::Lockstep)
+                    || (has_options() && lockstep::has_unit(cx, name))
             };
             let uses_it = if volume.uses_lockstep() {
-                let is_pending = || !lockstep::has_options(&GlusterState::observed(cx), name.as_str());
-                cx.intent.request.is_none() || !(lockstep::awaits_switch(cx, name, volume) && is_pending())
+                cx.intent.request.is_none() || has_options() || !lockstep::awaits_switch(cx, name, volume)
             } else {
                 desired::lockstep::service(&self.spec, name).is_some() && is_in_use()
             };
@@ -283,9 +293,7 @@ impl CompletedSpec<'_> {
 
     /// Warns about volumes that the spec omits. They keep running, so they need not be added.
     fn volumes(&mut self, cx: &PlanContext<'_>) {
-        let query = gluster::volumes();
-        let answer = cx.spec.nodes.keys().map(|node| cx.query(node, &query)).find(|answer| !answer.is_absent());
-        for (name, volume) in answer.as_ref().and_then(Observed::known).into_iter().flatten() {
+        for (name, volume) in existing_volumes(cx).known().into_iter().flatten() {
             let is_managed =
                 volume.options.get(gluster::OWNED_OPTIONS).is_some_and(|owned| owned != gluster::NOTHING_OWNED);
             let Some(name) = VolumeName::new(name.as_str()).ok().filter(|_| is_managed) else { continue };

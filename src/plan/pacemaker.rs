@@ -17,6 +17,7 @@ mod impact;
 mod limit_changes_to_adopted;
 mod link_monitors;
 mod recover_from_one_replica;
+mod recover_lockstep;
 mod requests;
 mod running_cluster_context;
 #[cfg(test)]

@@ -21,6 +21,7 @@ use super::parse_and_classify_xml::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
 use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
 use crate::model::{ClusterName, NodeName};
+use crate::tools::lockstep;
 use crate::tools::pacemaker;
 use crate::tools::xml::Element;
 
@@ -71,7 +72,8 @@ pub(super) fn import(
         Some(cib) => configuration(cib)?,
         None => Element::new("configuration"),
     };
-    if let Some(cib) = cib.filter(|_| pacemaker::has_created_resources(&configuration)) {
+    if let Some(cib) = cib.filter(|_| pacemaker::has_created_resources(&configuration) || uses_lockstep(&configuration))
+    {
         // An import has no heal gates, so applying it would remove those that protect the services.
         let hint = "use the spec that it was built from";
         return Err(cib.error(cib.document.root_element(), "bricklayer has built this cluster", hint));
@@ -105,6 +107,12 @@ fn configuration(cib: &SourceFile<'_>) -> Result<Element, ImportError> {
     let found = root.children().find(|child| child.has_tag_name("configuration"));
     let hint = "import the complete output of `cibadmin -Q`";
     found.map(Element::of).ok_or_else(|| cib.error(root, "the CIB has no element `configuration`", hint))
+}
+
+/// A service that bricklayer has only adopted can run in lockstep, too.
+fn uses_lockstep(element: &Element) -> bool {
+    element.get("provider").zip(element.get("type")) == Some(lockstep::AGENT)
+        || element.children.iter().any(uses_lockstep)
 }
 
 fn empty_spec(transport: SshSpec) -> Spec {

@@ -61,18 +61,20 @@ fn start_conditions(
     volume: &Volume,
     found: &Assessment,
 ) -> Vec<Condition> {
-    if MountAgent::observed(cx, name) == MountAgent::Lockstep {
-        return Vec::new();
-    }
     // The daemon does not control the client that creates a database, so the first resync begins after that. If an
     // interrupted run has left entries to heal, the database waits for the daemon instead.
-    let has_entries =
-        |brick: &Brick| gluster.brick_dir(&brick.node, brick.path.as_str()).and_then(|dir| dir.pending) > Some(0);
+    let pending = |brick: &Brick| gluster.brick_dir(&brick.node, brick.path.as_str())?.pending;
+    let is_healed = volume.bricks.iter().filter_map(pending).all(|entries| entries == 0);
     let database = desired::service(cx.spec, name).map(conditions::database_made);
-    let is_created = |made: &Condition| found.is_planned(made) && !found.is_blocked(made);
-    let is_first_start = MountAgent::observed(cx, name) == MountAgent::Missing;
-    let database = database.filter(|made| is_first_start && is_created(made) && !volume.bricks.iter().any(has_entries));
-    [desired::options_set(name)].into_iter().chain(database).collect()
+    let database = database.filter(|made| is_healed && found.is_planned(made) && !found.is_blocked(made));
+    let first = match MountAgent::observed(cx, name) {
+        MountAgent::Lockstep => return Vec::new(),
+        MountAgent::Plain => None,
+        MountAgent::Missing => database,
+        // Until Pacemaker answers, the database waits for the record.
+        MountAgent::Unknown => database.map(|_| conditions::has_dc(cx.spec)),
+    };
+    [desired::options_set(name)].into_iter().chain(first).collect()
 }
 
 struct NodeDaemon<'a> {

@@ -2,10 +2,10 @@
 
 use super::{changes_options, daemon};
 use crate::desired::{Volume, VolumeState, conditions, subjects};
-use crate::model::{Condition, Difference, NodeName, Observed, Place, Step, SubjectState, Verb, VolumeName};
+use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, Step, SubjectState, Verb, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::observed::lockstep::{ReplicaRecord, has_options};
+use crate::observed::lockstep::{MountAgent, ReplicaRecord, has_options};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::{lockstep, node, systemd};
@@ -30,6 +30,14 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
 fn unused(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut Assessment) -> Vec<Condition> {
     let subject = subjects::volume(name);
     let mut required = Vec::from_iter(cx.spec.has_manager().then(|| conditions::pacemaker_configured(cx.spec)));
+    if MountAgent::observed(cx, name) == MountAgent::Lockstep && !required.iter().any(|it| found.is_planned(it)) {
+        let because = "a resource in Pacemaker still mounts it with the lockstep agent";
+        let hint = format!("add its service to the spec again, with `lockstep: true` in volume {name}");
+        let summary = format!("turn off lockstep for volume {name}");
+        let blocked = Step::blocked(&subject, Verb::Keep, summary, Cause::Unsafe, because, hint);
+        found.add_step(blocked.provides(subject.is(SubjectState::Unmounted)));
+        required.push(subject.is(SubjectState::Unmounted));
+    }
     if volume.state == VolumeState::Absent {
         required.push(subject.is(SubjectState::Stopped));
         return required;

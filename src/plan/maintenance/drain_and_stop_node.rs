@@ -130,6 +130,11 @@ impl Drain<'_> {
                 wait.requires(self.is(SubjectState::FreeOfResources)).provides(self.is(SubjectState::Healed)),
             );
         }
+        for name in self.state.volumes_to_resync() {
+            met = false;
+            let wait = Step::wait(&self.subject, Verb::Heal, format!("volume {name} to resync"), POLL).part(name);
+            found.add_step(wait.provides(self.is(SubjectState::Healed)));
+        }
         if met {
             found.met(self.is(SubjectState::Healed));
         }

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use crate::desired::volume_shape;
-use crate::model::{Blocked, Cause, NodeName, Observed, ServiceName, Step, UnknownReason, Work};
+use crate::desired::{lockstep, volume_shape};
+use crate::model::{Blocked, Cause, NodeName, Observed, ServiceName, Step, UnknownReason, VolumeName, Work};
 use crate::observed::gluster::GlusterState;
+use crate::observed::lockstep::{ReplicaRecord, is_daemon_running, needs_record, volume_depending_on};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, corosync, drained_node_messages};
@@ -110,7 +111,37 @@ impl<'a> DrainCandidate<'a> {
         if self.is_stopped() && self.is_standby() {
             return None;
         }
-        self.cluster_obstacle().or_else(|| self.replica_obstacle())
+        self.cluster_obstacle().or_else(|| self.lockstep_obstacle()).or_else(|| self.replica_obstacle())
+    }
+
+    /// The lockstep volumes that need this node, because the other replica is not known to be current or has no daemon.
+    pub(super) fn volumes_to_resync(&self) -> Vec<&'a VolumeName> {
+        let spec = self.cx.spec;
+        let needs_node = |name: &&VolumeName| {
+            let volume = &spec.volumes[*name];
+            let record = self.pacemaker().map(|pacemaker| ReplicaRecord::of(pacemaker, name, volume));
+            let can_continue = |other: &NodeName| {
+                record.as_ref().and_then(|record| record.is_current(other)) == Some(true)
+                    && is_daemon_running(self.cx, name, other) == Some(true)
+            };
+            needs_record(self.cx, name, volume)
+                && !lockstep::nodes(volume).filter(|it| *it != self.node).all(can_continue)
+        };
+        lockstep::volumes_on(spec, self.node).filter(needs_node).collect()
+    }
+
+    fn lockstep_obstacle(&self) -> Option<Obstacle> {
+        let node = self.node;
+        let name = *self.volumes_to_resync().first()?;
+        // A drain that has begun waits for the resync, which continues for as long as the node is a member.
+        if self.marked == Some(true) && !systemd_units::running_cluster_units(&self.units).is_empty() {
+            return None;
+        }
+        let because = match volume_depending_on(self.cx, node) {
+            Some(name) => format!("{node} has the only current replica of volume {name}"),
+            None => format!("no running lockstep daemon reports the other replica of volume {name} as current"),
+        };
+        Some(obstacle(Cause::Unsafe, because, "run `bricklayer apply`, which waits for the resync, then try again"))
     }
 
     fn cluster_obstacle(&self) -> Option<Obstacle> {
@@ -244,6 +275,11 @@ impl<'a> DrainCandidate<'a> {
         }
         for brick in &others {
             self.check_served(name, brick)?;
+        }
+        // The daemon lowers the quorum of a lockstep volume, and its record says whether the other replica is current.
+        if lockstep::volumes(self.cx.spec).any(|(it, volume)| it.as_str() == name && needs_record(self.cx, it, volume))
+        {
+            return Ok(0);
         }
         let first = set.first().is_some_and(|first| !is_own(&first));
         if !volume_shape::stays_usable(volume, set.len(), others.len(), first) {

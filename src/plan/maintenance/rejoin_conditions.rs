@@ -56,7 +56,8 @@ pub(in crate::plan) fn volumes_without<'a>(cx: &PlanContext<'a>, node: &NodeName
 /// The drained node that `service recover` has to start, because no other node with a replica answers.
 pub(in crate::plan) fn drained_survivor<'a>(cx: &PlanContext<'a>) -> Option<&'a NodeName> {
     let Some(Request::Recover(service, from)) = &cx.intent.request else { return None };
-    let volumes = cx.spec.services.get(service)?.volumes(cx.spec).filter(|(_, volume)| volume.may_diverge());
+    let volumes = cx.spec.services.get(service)?.volumes(cx.spec);
+    let volumes = volumes.filter(|(_, volume)| volume.may_diverge() || volume.uses_lockstep());
     let nodes: Vec<&NodeName> = volumes.flat_map(|(_, volume)| &volume.bricks).map(|brick| &brick.node).collect();
     let is_alone = nodes.contains(&from) && nodes.iter().all(|node| *node == from || !cx.answers(node));
     (is_alone && cx.is_drained(from) == Some(true)).then_some(from)

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use super::drain_obstacles::{Obstacle, obstacle, unknown};
 use super::resume;
-use crate::desired::{Brick, Volume, conditions, subjects};
+use crate::desired::{Brick, Volume, conditions, lockstep, subjects};
 use crate::model::{
     Cause, Condition, Difference, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState,
     UnknownReason, Verb, VolumeName,
@@ -19,6 +19,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{awaits_heal_list, needs_filling};
 use crate::observed::gluster::GlusterState;
+use crate::observed::lockstep::volume_depending_on;
 use crate::plan::planner_trait::Assessment;
 use crate::plan::volumes;
 use crate::tools::node::{self, PathKind};
@@ -96,7 +97,20 @@ impl Replace<'_> {
             Step::blocked(&subject(self.node), Verb::Fill, summary, cause, because, hint)
         };
         let of_paths = || self.empty.iter().find_map(|empty| self.path_obstacle(empty));
-        self.volume_obstacle().or_else(of_paths).map(blocked)
+        self.volume_obstacle().or_else(of_paths).or_else(|| self.lockstep_obstacle()).map(blocked)
+    }
+
+    /// The daemons never resync from an outdated replica, so a user has to accept the loss first.
+    fn lockstep_obstacle(&self) -> Option<Obstacle> {
+        let (node, spec) = (self.node, self.cx.spec);
+        let name = volume_depending_on(self.cx, node).filter(|name| self.empty.iter().any(|it| it.name == *name))?;
+        let (service, from) =
+            (lockstep::service(spec, name)?, lockstep::nodes(&spec.volumes[name]).find(|it| *it != node)?);
+        let hint = format!(
+            "if that replica is lost, switch {node} off, run `bricklayer service recover {service} --from {from}`, and \
+             then try again"
+        );
+        Some(obstacle(Cause::Unsafe, format!("{node} had the only current replica of volume {name}"), hint))
     }
 
     fn volume_obstacle(&self) -> Option<Obstacle> {
@@ -293,9 +307,10 @@ impl Replace<'_> {
         Some(at.is(SubjectState::Filled))
     }
 
-    /// How many entries remain to be healed to a replaced brick. `None` once it is up to date.
+    /// How many entries remain to be healed to a replaced brick. `None` once it is up to date, and for a lockstep
+    /// volume, whose resync begins only after all bricks are there.
     fn left(&self, name: &VolumeName, brick: &Brick) -> Option<u64> {
-        let volume = &self.cx.spec.volumes[name];
+        let volume = self.cx.spec.volumes.get(name).filter(|volume| !volume.uses_lockstep())?;
         let set = volume.bricks.chunks(volume.set_size()).find(|set| set.contains(brick))?;
         let lists = |other: &Brick| self.gluster.brick_dir(&other.node, other.path.as_str())?.pending;
         let left = set.iter().filter(|other| other.node != *self.node).filter_map(lists).max().unwrap_or(0);

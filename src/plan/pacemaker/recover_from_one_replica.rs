@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::defer_new_services::Stage;
 use super::running_cluster_context::{POLL, RunningCluster};
-use super::{await_or_retry_start, confirm_off, desired_services};
+use super::{await_or_retry_start, confirm_off, desired_services, recover_lockstep};
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::model::{
     Cause, Condition, DesiredGroup, Difference, Lane, NodeName, Place, Risk, Role, ServiceName, Step, Subject,
@@ -51,13 +51,21 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, name: &ServiceName, from: &No
     if let Some(step) = volumes.iter().find_map(|lost| obstacle(cluster, &gluster, lost, name, from)) {
         return found.add_step(step);
     }
+    let in_lockstep = recover_lockstep::volumes(cluster, name, from);
+    if let Some(step) = in_lockstep.iter().find_map(|volume| recover_lockstep::obstacle(cluster, *volume, name, from)) {
+        return found.add_step(step);
+    }
     let silent = volumes.iter().flat_map(|lost| &lost.bricks).filter(|lost| !lost.has_diverged);
-    for node in silent.map(|lost| &lost.brick.node).collect::<BTreeSet<_>>() {
+    let silent = silent.map(|lost| &lost.brick.node).chain(recover_lockstep::lost_nodes(cluster, name, from));
+    for node in silent.collect::<BTreeSet<_>>() {
         confirm_off::assess(cluster, node, found);
     }
     let wait = Step::wait(&subjects::service(name), Verb::Start, format!("service {name} to start on {from}"), POLL);
     let lost: Vec<&LostReplicas<'_>> = volumes.iter().filter(|lost| !lost.bricks.is_empty()).collect();
-    if !lost.is_empty() {
+    if !lost.is_empty() || !in_lockstep.is_empty() {
+        found.steps.extend(in_lockstep.iter().map(|volume| recover_lockstep::declare_current(*volume, from)));
+        let wait =
+            in_lockstep.iter().fold(wait, |wait, (volume, _)| wait.requires(recover_lockstep::recovered(volume)));
         found.steps.extend(lost.iter().map(|lost| remove_bricks(cluster, &gluster, lost, from)));
         return found.add_step(lost.iter().fold(wait, |wait, lost| wait.requires(lost.removed())).provisional_if(true));
     }

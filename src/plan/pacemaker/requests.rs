@@ -13,6 +13,7 @@ use crate::model::{
     VolumeName,
 };
 use crate::observed::heal_gate_state;
+use crate::observed::lockstep::volume_depending_on;
 use crate::plan::heal_gate_agent;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::{self, MemberState};
@@ -248,6 +249,11 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
             "`bricklayer status` shows the state of all members",
         ));
     };
+    if let Some(volume) = volume_depending_on(cluster.cx, node) {
+        let because = format!("{node} has the only current replica of volume {volume}");
+        let hint = format!("run `bricklayer volume heal {volume}`, which waits for the resync, then try again");
+        return found.add_step(Step::blocked(&subject, Verb::Fence, summary, Cause::Unsafe, because, hint));
+    }
     let command = pacemaker::fence(node.as_str());
     let step = Step::run(&subject, Verb::Fence, summary, Place::On(on.clone()), command).in_lane(Lane::Cib);
     let mut step =

@@ -308,8 +308,10 @@ impl VolumePlanner<'_> {
             return found.met(conditions::volume_healed(self.name));
         }
         let summary = format!("volume {} to heal", self.name);
-        let split_brain =
-            all_served.then(|| brick_health::split_brain_entries(self.cx, self.gluster, self.name, pending)).flatten();
+        // A lockstep resync drops the marks of the outdated replica, which can look like a split-brain until then.
+        let split_brain = (all_served && resync.is_none())
+            .then(|| brick_health::split_brain_entries(self.cx, self.gluster, self.name, pending))
+            .flatten();
         if let Some(because) = brick_health::split_brain_message(self.name, split_brain) {
             let hint = format!("resolve them first: `gluster volume heal {} info split-brain` lists them", self.name);
             let step = Step::blocked(&self.subject(), Verb::Heal, summary, Cause::Refused, because, hint);

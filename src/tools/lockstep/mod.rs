@@ -12,7 +12,7 @@ use std::sync::LazyLock;
 use sha2::{Digest, Sha256};
 
 use super::{MARK, gluster_options, node};
-use crate::model::Query;
+use crate::model::{Command, Program, Query};
 
 pub use report::{CurrentReplicas, DaemonReport};
 
@@ -74,6 +74,12 @@ fn version_file(volume: &str) -> String {
 #[must_use]
 pub fn started_version(volume: &str) -> Query<Option<String>> {
     node::text_of(&version_file(volume))
+}
+
+/// Declares the replica on this node the only current one. Writes that only the other replica has are lost.
+#[must_use]
+pub fn recover(volume: &str) -> Command {
+    Command::changes(Program::Tool(SCRIPT_FILE), ["recover", volume])
 }
 
 /// The systemd unit of the daemon for one volume on one node.
