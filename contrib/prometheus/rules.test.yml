@@ -23,6 +23,8 @@ tests:
       - {series: 'bricklayer_brick_free_bytes{cluster="c1", volume="v", node="n1", brick_path="/b"}', values: "5x180"}
       - {series: 'bricklayer_brick_size_bytes{cluster="c1", volume="v", node="n1", brick_path="/b"}', values: "100x180"}
       - {series: 'bricklayer_volume_heal_pending_entries{cluster="c1", volume="v"}', values: "12x180"}
+      - {series: 'bricklayer_replica_current{cluster="c1", volume="v", node="n1"}', values: "1x180"}
+      - {series: 'bricklayer_replica_current{cluster="c1", volume="v", node="n2"}', values: "0x180"}
       - {series: 'bricklayer_pending_changes{cluster="c1", state="blocked"}', values: "2x180"}
       - {series: 'bricklayer_reconcile_total{cluster="c1", result="failed"}', values: "0+1x180"}
       - {series: 'bricklayer_reconcile_total{cluster="c1", result="up to date"}', values: "7x180"}
@@ -41,6 +43,7 @@ tests:
           - {labels: '{alertname="BricklayerBrickDown"}', value: 1}
           - {labels: '{alertname="BricklayerBrickFillingUp"}', value: 1}
           - {labels: '{alertname="BricklayerHealStalled"}', value: 1}
+          - {labels: '{alertname="BricklayerReplicaOutdated"}', value: 1}
           - {labels: '{alertname="BricklayerChangesBlocked"}', value: 1}
           - {labels: '{alertname="BricklayerReconcileFailing"}', value: 1}
           - {labels: '{alertname="BricklayerSpecInvalid"}', value: 1}
@@ -77,6 +80,7 @@ tests:
       - {series: 'bricklayer_brick_free_bytes{cluster="c1", volume="v", node="n1", brick_path="/b"}', values: "50x180"}
       - {series: 'bricklayer_brick_size_bytes{cluster="c1", volume="v", node="n1", brick_path="/b"}', values: "100x180"}
       - {series: 'bricklayer_volume_heal_pending_entries{cluster="c1", volume="v"}', values: "0x60 1200-10x119"}
+      - {series: 'bricklayer_replica_current{cluster="c1", volume="v", node="n1"}', values: "1x60 0x10 1x109"}
       - {series: 'bricklayer_pending_changes{cluster="c1", state="blocked"}', values: "0x60 1x30 0x90"}
       - {series: 'bricklayer_reconcile_total{cluster="c1", result="failed"}', values: "0x60 1x120"}
       - {series: 'bricklayer_reconcile_total{cluster="c1", result="up to date"}', values: "0+2x180"}

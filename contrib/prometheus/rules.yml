@@ -94,6 +94,17 @@ groups:
           summary: "The heal of volume {{ $labels.volume }} of {{ $labels.cluster }} makes no progress"
           runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-heal-makes-no-progress
 
+      - alert: BricklayerReplicaOutdated
+        # A reboot and its resync take less time.
+        expr: bricklayer_replica_current == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Volume {{ $labels.volume }} of {{ $labels.cluster }} has only one current replica, because the one on
+            {{ $labels.node }} is outdated
+          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-heal-makes-no-progress
+
       - alert: BricklayerChangesBlocked
         expr: bricklayer_pending_changes{state="blocked"} > 0
         for: 1h

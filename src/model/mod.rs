@@ -51,8 +51,9 @@ pub use secret_ref::{SecretError, SecretRef};
 pub use size_format::human_size;
 pub use spec_duration::{Interval, InvalidDuration};
 pub use status::{
-    BrickStatus, FencedStatus, FencingStatus, Health, Installed, ManagerStatus, MemberStatus, MountStatus, NodeStatus,
-    PeerStatus, PoolView, QuorumDeviceStatus, ServiceList, ServiceStatus, Status, VolumeStatus,
+    BrickStatus, FencedStatus, FencingStatus, Health, Installed, LockstepStatus, ManagerStatus, MemberStatus,
+    MountStatus, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus, ServiceList, ServiceStatus,
+    Status, VolumeStatus,
 };
 pub use status_phases::{MemberPhase, ServicePhase, VolumePhase};
 pub use step::{Blocked, Cause, Difference, Hazard, Lane, NodeQuery, Place, Progress, Risk, Run, Step, Wait, Work};

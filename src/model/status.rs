@@ -2,6 +2,7 @@
 //!
 //! `None` means "unknown", never "no", unless the comment of a field says otherwise.
 
+use jiff::Timestamp;
 use serde::Serialize;
 
 use super::{
@@ -234,6 +235,32 @@ pub struct VolumeStatus {
     pub heal_pending: Option<u64>,
     /// How many of the entries to heal are in split-brain. Null also if there are too many entries to check them.
     pub split_brain: Option<u64>,
+    /// Which replicas are current. Omitted unless the volume runs in lockstep.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lockstep: Option<LockstepStatus>,
+}
+
+/// The record of a volume that runs in lockstep.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct LockstepStatus {
+    /// The two replicas.
+    pub replicas: Vec<ReplicaStatus>,
+    /// Since when only one replica is current. Null if both are, or if that is unknown.
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    pub alone_since: Option<Timestamp>,
+}
+
+/// The replica of a lockstep volume on one node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct ReplicaStatus {
+    /// The name of the node.
+    pub node: NodeName,
+    /// Whether the replica has every acknowledged write.
+    pub current: Option<bool>,
 }
 
 /// The observed state of a brick.

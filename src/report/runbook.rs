@@ -5,8 +5,9 @@
 use std::collections::BTreeSet;
 
 use crate::desired::heal_gates::brick_parameter;
-use crate::desired::{Brick, Resource, Service, Spec, Volume, VolumeState, pacemaker_ids};
+use crate::desired::{Brick, Resource, Service, Spec, Volume, VolumeState, lockstep, pacemaker_ids};
 use crate::model::{Chapter, Command, Instruction, NodeName, Runbook, ServiceName, VolumeName};
+use crate::tools::lockstep::{AGENT_FILE, SCRIPT_FILE, attribute, recover, unit_file, unit_name};
 use crate::tools::{corosync, gluster, heal_gate, node, pacemaker, postgresql};
 
 const ANY: &str = "any node";
@@ -23,6 +24,7 @@ pub fn runbook(spec: &Spec) -> Runbook {
         for (name, service) in spec.present_services() {
             chapters.push(control_service(name));
             chapters.extend(recover_service(spec, name, service));
+            chapters.extend(recover_lockstep(spec, name, service));
             chapters.push(run_without_pacemaker(spec, name, service));
         }
     }
@@ -64,7 +66,30 @@ fn overview(spec: &Spec) -> Chapter {
     Chapter { title: "Check the state of the cluster".to_owned(), steps }
 }
 
+/// The command that shows the report of each lockstep daemon.
+fn show_record(name: &VolumeName) -> String {
+    format!("attrd_updater --query --all --name {}", attribute(name.as_str()))
+}
+
+fn resync_volume(name: &VolumeName) -> Chapter {
+    let record = "Show the report of each node. The fourth field is `both`, or the node with the only current replica. \
+                  If the reports differ, the one with the higher number in the third field is right.";
+    let start = "The resync needs the bricks, the lockstep daemon and Pacemaker on both nodes. Start them, and repeat \
+                 the first step until both nodes report `both`. Never turn on the self-heal daemon.";
+    let unit = unit_name(name.as_str());
+    let commands = [command_line(&gluster::start(name.as_str(), true)), format!("systemctl start {unit} pacemaker")];
+    let steps = vec![
+        step(record, ANY, [show_record(name)]),
+        step(start, "each node with a brick", commands),
+        step("Show what the daemon has done.", "each node with a brick", [format!("journalctl --unit {unit}")]),
+    ];
+    Chapter { title: format!("Volume {name} is not healed"), steps }
+}
+
 fn heal_volume(spec: &Spec, name: &VolumeName, volume: &Volume) -> Chapter {
+    if volume.uses_lockstep() {
+        return resync_volume(name);
+    }
     let mut steps = vec![
         step(
             "Show how many entries each brick lists as stale on other replicas. If two replicas list entries for each \
@@ -112,9 +137,19 @@ fn database_ages(spec: &Spec, volume: &Volume) -> BTreeSet<String> {
     on_bricks.map(|data_dir| format!("{} {data_dir}", postgresql::program_for("pg_controldata", &data_dir))).collect()
 }
 
-/// The commands that show how many entries each replicated volume has to heal.
+/// The commands that show how many entries each replicated volume without lockstep has to heal.
 fn heal_counts(spec: &Spec) -> Vec<String> {
-    replicated_volumes(spec).map(|(name, _)| format!("gluster volume heal {name} info summary")).collect()
+    let volumes = replicated_volumes(spec).filter(|(_, volume)| !volume.uses_lockstep());
+    volumes.map(|(name, _)| format!("gluster volume heal {name} info summary")).collect()
+}
+
+/// The steps that check the replicas: `says` with the heal counts, and the records of lockstep volumes if `with_records`.
+fn check_replicas(spec: &Spec, says: &str, on: &str, with_records: bool) -> Vec<Instruction> {
+    let records: Vec<String> = lockstep::volumes(spec).map(|(name, _)| show_record(name)).collect();
+    let counts = heal_counts(spec);
+    let of_counts = (records.is_empty() || !counts.is_empty()).then(|| step(says, on, counts));
+    let both = "Continue only if both nodes report `both` in the fourth field.";
+    of_counts.into_iter().chain((with_records && !records.is_empty()).then(|| step(both, on, records))).collect()
 }
 
 fn drain_node(spec: &Spec) -> Chapter {
@@ -126,32 +161,22 @@ fn drain_node(spec: &Spec) -> Chapter {
         "Stop the cluster on the node first, so that it is not fenced. The last command stops bricks that still run.";
     let stop =
         ["systemctl stop pacemaker corosync", "systemctl stop glusterd", "kill $(cat /run/gluster/vols/*/*.pid)"];
-    Chapter {
-        title: "Take a node out of service".to_owned(),
-        steps: vec![
-            step("Continue only if all other replicas are online and up to date.", ANY, heal_counts(spec)),
-            step(
-                move_away,
-                "the node",
-                [mark, command_line(&pacemaker::standby("NODE", true)), "crm_mon -1r".to_owned()],
-            ),
-            step("Continue only once nothing is left to heal.", ANY, heal_counts(spec)),
-            step(stop_text, "the node", stop.map(str::to_owned)),
-        ],
-    }
+    let standby = [mark, command_line(&pacemaker::standby("NODE", true)), "crm_mon -1r".to_owned()];
+    let mut steps = check_replicas(spec, "Continue only if all other replicas are online and up to date.", ANY, true);
+    steps.push(step(move_away, "the node", standby));
+    steps.extend(check_replicas(spec, "Continue only once nothing is left to heal.", ANY, true));
+    steps.push(step(stop_text, "the node", stop.map(str::to_owned)));
+    Chapter { title: "Take a node out of service".to_owned(), steps }
 }
 
 fn return_node(spec: &Spec) -> Chapter {
     let free = [command_line(&pacemaker::standby("NODE", false)), format!("rm -f {}", node::DRAINED)];
-    Chapter {
-        title: "Bring a node back".to_owned(),
-        steps: vec![
-            step("Start its bricks first.", "the node", ["systemctl start glusterd".to_owned()]),
-            step("Wait until nothing is left to heal.", "the node", heal_counts(spec)),
-            step("Join the cluster.", "the node", ["systemctl start corosync pacemaker".to_owned()]),
-            step("If the node was taken out of service, allow services on it again.", "the node", free),
-        ],
-    }
+    let mut steps = vec![step("Start its bricks first.", "the node", ["systemctl start glusterd".to_owned()])];
+    // A lockstep volume resyncs only after the node has joined.
+    steps.extend(check_replicas(spec, "Wait until nothing is left to heal.", "the node", false));
+    steps.push(step("Join the cluster.", "the node", ["systemctl start corosync pacemaker".to_owned()]));
+    steps.push(step("If the node was taken out of service, allow services on it again.", "the node", free));
+    Chapter { title: "Bring a node back".to_owned(), steps }
 }
 
 /// The runbook chapter on replacing a node that lost its disks: the manual equivalent of `node replace`.
@@ -178,7 +203,7 @@ fn replace_node(spec: &Spec) -> Option<Chapter> {
     let restart = ["systemctl start glusterd", "gluster volume info", "systemctl restart glusterd"].map(str::to_owned);
     let fill =
         all.iter().map(|(name, brick)| command_line(&gluster::reset_brick(name.as_str(), &brick.gluster_name(spec))));
-    let steps = vec![
+    let mut steps = vec![
         step(intro, other.as_str(), show_uuids),
         step(
             "Create the brick directories on their mounted file systems, and give glusterd the UUID of the lost node.",
@@ -192,6 +217,15 @@ fn replace_node(spec: &Spec) -> Option<Chapter> {
             fill,
         ),
     ];
+    for name in lockstep::volumes_on(spec, node) {
+        let says = format!(
+            "Volume {name} resyncs only after the node has joined, so do not wait for it. Before the node joins, copy \
+             {SCRIPT_FILE}, {AGENT_FILE} and {} from {other}, and install nftables. In `ExecStart` of the unit, swap \
+             the two nodes with their hosts, and invert the last argument.",
+            unit_file(name.as_str())
+        );
+        steps.push(step(says, node.as_str(), [format!("systemctl enable --now {}", unit_name(name.as_str()))]));
+    }
     Some(Chapter { title: "Replace a node that has lost its disks".to_owned(), steps })
 }
 
@@ -263,6 +297,17 @@ fn recover_service(spec: &Spec, name: &ServiceName, service: &Service) -> Option
     Some(Chapter { title: format!("Start service {name} from its only remaining replica"), steps })
 }
 
+/// The runbook chapter on what `service recover` does for lockstep volumes.
+fn recover_lockstep(spec: &Spec, name: &ServiceName, service: &Service) -> Option<Chapter> {
+    let commands: Vec<String> =
+        lockstep::volumes_of(spec, service).map(|(it, _)| command_line(&recover(it.as_str()))).collect();
+    let says = "Do this only if the other replica is lost, because changes that only it has are lost, too. First check \
+                that the other node is off, and confirm it as described above. The service starts within seconds. If \
+                the other node returns, its replica is overwritten.";
+    let title = format!("Start service {name} from its only remaining lockstep replica");
+    (!commands.is_empty()).then(|| Chapter { title, steps: vec![step(says, "the remaining node", commands)] })
+}
+
 /// The surviving and lost bricks of a volume, formatted for the runbook's recovery commands.
 struct Replicas<'a> {
     name: &'a VolumeName,
@@ -311,9 +356,13 @@ impl<'a> Replicas<'a> {
 /// The runbook chapter on starting a service by hand on one node, without Pacemaker.
 fn run_without_pacemaker(spec: &Spec, name: &ServiceName, service: &Service) -> Chapter {
     let start = service.resources.iter().filter_map(|resource| resource.settings().manual_start(spec.storage(), name));
+    let records: Vec<String> = lockstep::volumes_of(spec, service).map(|(name, _)| show_record(name)).collect();
+    let both = "Without Pacemaker, a lockstep volume needs both bricks, and nothing resyncs it. Continue only if both \
+                nodes report `both` in the fourth field.";
+    let check = (!records.is_empty()).then(|| step(both, ANY, records));
     Chapter {
         title: format!("Run service {name} without Pacemaker"),
-        steps: vec![
+        steps: check.into_iter().chain([
             step(
                 "Disable the cluster on all nodes, so that nothing else starts the service.",
                 &each_node(spec),
@@ -324,13 +373,20 @@ fn run_without_pacemaker(spec: &Spec, name: &ServiceName, service: &Service) -> 
                 "that node",
                 start,
             ),
-        ],
+        ]).collect(),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lockstep_volume_is_neither_healed_by_glusterd_nor_shrunk() {
+        let text = commands_for(include_str!("../../specs/lockstep.yaml"));
+        assert!(text.contains("/usr/local/lib/bricklayer/lockstep recover data00\n"), "{text}");
+        assert!(!text.contains("volume heal") && !text.contains("remove-brick"), "{text}");
+    }
 
     fn commands_for(file: &str) -> String {
         let spec = crate::spec::from_bytes("t.yaml", file.as_bytes().to_vec()).spec.unwrap();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{pacemaker_status, rgmanager_status};
+use super::{lockstep_status, pacemaker_status, rgmanager_status};
 use crate::desired::{Brick, MountState, Volume, VolumeState, volume_shape};
 use crate::model::{
     BrickStatus, Health, Installed, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView, Status,
@@ -158,6 +158,7 @@ fn volume_status(
         state,
         heal_pending,
         split_brain: checked.and_then(|pending| brick_health::split_brain_entries(cx, gluster, name, pending)),
+        lockstep: lockstep_status::status(cx, name, desired),
     }
 }
 
@@ -229,7 +230,10 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
             degraded.extend(brick_health::split_brain_message(&volume.name, volume.split_brain));
             let desired = &cx.spec.volumes[&volume.name];
             let own: Vec<&BrickStatus> = status.bricks.iter().filter(|brick| brick.volume == volume.name).collect();
-            if let Some(split_brain) = mutual_staleness(&volume.name, desired, &own) {
+            // With lockstep, the record decides which replica is right.
+            if let Some(split_brain) =
+                mutual_staleness(&volume.name, desired, &own).filter(|_| volume.lockstep.is_none())
+            {
                 degraded.push(split_brain);
                 degraded.extend(databases::replica_ages(
                     cx,
@@ -239,6 +243,7 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
             }
         }
     }
+    lockstep_status::add_reasons(cx, status, &mut degraded);
     for mount in status.mounts.iter().filter(|mount| mount.mounted == Some(false)) {
         degraded.push(format!("{} is not mounted on {}", mount.path, mount.node));
     }

@@ -222,6 +222,17 @@ impl<'a> Families<'a> {
         self.of_volumes("volume_heal_pending_entries", help, |volume| volume.heal_pending);
         let help = "Entries in split-brain, which no heal resolves";
         self.of_volumes("volume_split_brain_entries", help, |volume| volume.split_brain);
+        let help = "Since when only one replica of the lockstep volume is current";
+        self.of_volumes("volume_alone_since_timestamp_seconds", help, |volume| {
+            seconds(volume.lockstep.as_ref()?.alone_since?)
+        });
+        let help = "Whether the replica of the lockstep volume has every acknowledged write";
+        self.of_status("replica_current", help, |status| {
+            status.volumes.iter().flat_map(|volume| {
+                let replicas = volume.lockstep.iter().flat_map(|lockstep| &lockstep.replicas);
+                replicas.filter_map(|it| Some(sample([("volume", &volume.name), ("node", &it.node)], it.current?)))
+            })
+        });
         self.of_bricks("brick_up", "Whether the brick process runs and answers", |brick| brick.online.map(u64::from));
         self.of_bricks("brick_free_bytes", "The free space of the brick's file system", |brick| brick.free);
         self.of_bricks("brick_size_bytes", "The size of the brick's file system", |brick| brick.size);

@@ -3,9 +3,9 @@
 use super::plan_text::heading;
 use super::wrap_and_colour::{Paint, Piece, TextStyle, WrappedText, clean};
 use crate::model::{
-    BrickStatus, FencedStatus, FencingStatus, Finding, Health, Installed, ManagerStatus, MemberPhase, MemberStatus,
-    MountStatus, NodeName, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ServicePhase, ServiceStatus, Status,
-    VolumePhase, VolumeStatus, human_size,
+    BrickStatus, FencedStatus, FencingStatus, Finding, Health, Installed, LockstepStatus, ManagerStatus, MemberPhase,
+    MemberStatus, MountStatus, NodeName, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus,
+    ServicePhase, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size,
 };
 
 type Cell = (Paint, String);
@@ -37,6 +37,7 @@ pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String 
     write_table(&mut page, ["NODE", "REACHABLE", "OS", "GLUSTERFS", "GLUSTERD"], nodes.iter().map(node_row));
     write_table(&mut page, ["SEEN BY", "PEER", "STATE", "CONNECTED"], pool.iter().flat_map(peer_rows));
     write_table(&mut page, ["VOLUME", "TYPE", "STATE", "TO HEAL"], volumes.iter().map(volume_row));
+    write_table(&mut page, ["REPLICA", "VOLUME", "CURRENT", "ALONE SINCE"], volumes.iter().flat_map(replica_rows));
     write_table(&mut page, ["BRICK", "VOLUME", "ONLINE", "PID", "PENDING", "FREE"], bricks.iter().map(brick_row));
     write_table(&mut page, ["MOUNT", "VOLUME", "PATH", "NODE", "MOUNTED"], mounts.iter().map(mount_row));
     page.finish()
@@ -131,11 +132,21 @@ fn peer_rows(pool: &PoolView) -> Vec<[Cell; 4]> {
 }
 
 fn volume_row(volume: &VolumeStatus) -> [Cell; 4] {
-    let VolumeStatus { name, shape, state, heal_pending, split_brain: _ } = volume;
+    let VolumeStatus { name, shape, state, heal_pending, split_brain: _, lockstep: _ } = volume;
     let state = state.map_or_else(unknown, |state| {
         (if state == VolumePhase::Started { Paint::Good } else { Paint::Warn }, state.to_string())
     });
     [plain(name), plain(shape), state, pending(*heal_pending)]
+}
+
+fn replica_rows(volume: &VolumeStatus) -> Vec<[Cell; 4]> {
+    let Some(LockstepStatus { replicas, alone_since }) = &volume.lockstep else { return Vec::new() };
+    let row = |ReplicaStatus { node, current }: &ReplicaStatus| {
+        let since = alone_since.filter(|_| *current == Some(true));
+        let since = since.map_or_else(|| plain("-"), |at| plain(at.strftime("%F %TZ")));
+        [plain(node), plain(&volume.name), yes_or_no(*current, "yes", "no"), since]
+    };
+    replicas.iter().map(row).collect()
 }
 
 fn brick_row(brick: &BrickStatus) -> [Cell; 6] {
@@ -316,6 +327,7 @@ pub(crate) mod tests {
                 PoolView { node: node("node02"), peers: None },
             ],
             volumes: vec![VolumeStatus {
+                lockstep: None,
                 name: data.clone(),
                 shape: "replica 2".into(),
                 state: Some(VolumePhase::Started),

@@ -1,0 +1,66 @@
+//! The part of `status` about lockstep volumes: which replicas are current, and why that is not healthy.
+
+use crate::desired::{Volume, lockstep as desired};
+use crate::model::{LockstepStatus, NodeName, ReplicaStatus, Status, VolumeName};
+use crate::observed::PlanContext;
+use crate::observed::lockstep::{ReplicaRecord, awaits_switch, is_daemon_running, needs_record};
+use crate::observed::pacemaker::PacemakerState;
+
+/// `None` unless the volume runs in lockstep.
+pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<LockstepStatus> {
+    if !needs_record(cx, name, volume) {
+        return None;
+    }
+    let seen = PacemakerState::observed(cx);
+    let record = seen.known().map(|pacemaker| ReplicaRecord::of(pacemaker, name, volume));
+    let replica = |node: &NodeName| ReplicaStatus {
+        node: node.clone(),
+        current: record.as_ref().and_then(|record| record.is_current(node)),
+    };
+    let alone = record.as_ref().filter(|record| record.only_current().is_some());
+    Some(LockstepStatus {
+        replicas: desired::nodes(volume).map(replica).collect(),
+        alone_since: alone.and_then(|record| record.newest()?.since),
+    })
+}
+
+pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    for (name, volume) in desired::volumes(cx.spec) {
+        let seen = PacemakerState::observed(cx);
+        let Some(pacemaker) = seen.known() else { continue };
+        if awaits_switch(cx, name, volume) {
+            status.notices.push(format!(
+                "volume {name} does not run in lockstep yet: run `bricklayer apply --allow disruptive`, which restarts \
+                 its service once"
+            ));
+        } else if needs_record(cx, name, volume) {
+            degraded.extend(reasons(cx, pacemaker, name, volume));
+        }
+    }
+}
+
+fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, volume: &Volume) -> Vec<String> {
+    let record = ReplicaRecord::of(pacemaker, name, volume);
+    let mut reasons = Vec::new();
+    if let Some(current) = record.only_current() {
+        let since = record.newest().and_then(|report| report.since);
+        let since = since.map(|at| at.strftime(" since %F %T UTC").to_string()).unwrap_or_default();
+        let running =
+            desired::service(cx.spec, name).filter(|service| pacemaker.state.owner(service.as_str()).is_some());
+        let effect = running.map(|service| format!(", so service {service} runs on one replica")).unwrap_or_default();
+        reasons.push(format!("only the replica of volume {name} on {current} is current{since}{effect}"));
+    }
+    for (node, report) in &record.reports {
+        let is_member = pacemaker.state.member(node.as_str()).is_some_and(|member| member.online && !member.unclean);
+        if is_daemon_running(cx, name, node) == Some(false) {
+            reasons
+                .push(format!("the lockstep daemon of volume {name} does not run on {node}: run `bricklayer apply`"));
+        } else if is_member && report.is_none() {
+            reasons.push(format!("the lockstep daemon of volume {name} on {node} has published no report"));
+        }
+    }
+    if reasons.is_empty() && record.reports.values().all(Option::is_some) && !record.is_in_sync() {
+        reasons.push(format!("the lockstep daemons of volume {name} do not report both replicas as current yet"));
+    }
+    reasons
+}
