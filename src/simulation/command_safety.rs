@@ -2,20 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{Command, Risk, Stdin};
+use crate::model::{Command, Program, Risk, Stdin};
+use crate::tools::lockstep;
 use crate::transport::simulated::{Active, Directory, Machine, World};
 
 /// Classifies a command's risk from the simulated cluster's actual state, independently of the plan.
 pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
     let args: Vec<&str> = command.args.iter().map(String::as_str).collect();
     match (command.program.name(), args.as_slice()) {
-        ("format-device", _) | ("gluster", [_, _, "volume", "delete" | "remove-brick" | "reset-brick", ..]) => {
-            Risk::Destructive
-        }
+        ("format-device" | lockstep::SCRIPT_FILE, _)
+        | ("gluster", [_, _, "volume", "delete" | "remove-brick" | "reset-brick", ..]) => Risk::Destructive,
         (
             "gluster",
             [_, _, "volume", "replace-brick", ..] | [_, _, "peer", "detach", ..] | [_, _, "volume", "reset", _],
         ) => Risk::Destructive,
+        // This cancels `wait_for_all`, so a node that is still running could write, too.
+        ("corosync-cmapctl", _) => Risk::Destructive,
         ("replace-mount", _) if replaces_active_mount(world, node, command) => Risk::Disruptive,
         // If the new configuration requires more votes than there are, the partition loses quorum and stops all
         // services.
@@ -77,7 +79,7 @@ pub fn unsafe_state(world: &World) -> Option<String> {
     let mut running_on: BTreeMap<&str, &Machine> = BTreeMap::new();
     for (name, node) in world.nodes.iter().filter(|(_, node)| node.is_on()) {
         for (id, resource) in &node.resources {
-            if !["IPaddr2", "Filesystem", "pgsql"].contains(&resource.agent.as_str()) {
+            if !["IPaddr2", "Filesystem", "lockstep", "pgsql"].contains(&resource.agent.as_str()) {
                 continue;
             }
             if let Some(other) = running_on.insert(id, name) {

@@ -23,6 +23,7 @@ mod failed_seeds;
 pub(crate) mod harness;
 mod heal_gate;
 mod helper_programs;
+mod lockstep;
 mod node_drain_and_replace;
 mod omission_removes_nothing;
 mod only_approved_steps_run;

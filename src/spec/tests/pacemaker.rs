@@ -4,6 +4,7 @@
 mod cross_checks;
 mod derived_timeouts;
 mod fencing;
+mod lockstep;
 mod services;
 
 use super::*;
