@@ -1,0 +1,234 @@
+//! The daemon's actions, as sequences of operations. This mirrors `actions.sh`.
+
+use crate::event::{Event, Successors};
+use crate::state::{Firewall, Holder, Mode, Phase, Record, Resync, Side, State, Switch};
+
+/// The smallest parts of actions. A test can leave one out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Operation {
+    RestartResync,
+    NotePeer,
+    Trust,
+    EndResync,
+    RecordAsPeer,
+    RecordPeer,
+    RecordSelf,
+    RecordAgain,
+    RecordBoth,
+    HoldOutdated,
+    RejectOutdated,
+    OpenFirewall,
+    LowerCount,
+    RaiseCount,
+    Pause,
+    RunAlone,
+    RunTogether,
+    ResetUnlessAlone,
+    Permit,
+    Promise,
+    Disconnect,
+    ClearMarks,
+    BlameDirectories,
+    BlameFiles,
+    BlameDirty,
+    SyncBrick,
+    ReachNaming,
+    ReachNamed,
+    ReachClosing,
+    ReachHealing,
+    ReachHealed,
+    ReachSynced,
+}
+
+#[allow(clippy::enum_glob_use)]
+const ACTIONS: [(&str, &[Operation]); 20] = {
+    use Operation::*;
+    [
+        ("greet", &[RestartResync, NotePeer]),
+        ("trust", &[Trust]),
+        ("adopt", &[EndResync, RestartResync, RecordAsPeer]),
+        ("yield", &[RestartResync, RecordPeer]),
+        ("claim", &[RestartResync, RecordSelf]),
+        ("reopen", &[RestartResync, RecordAgain]),
+        ("release", &[EndResync, RestartResync, RecordBoth]),
+        ("go_alone", &[HoldOutdated, LowerCount, RejectOutdated, RunAlone]),
+        ("reset", &[RaiseCount, OpenFirewall, RunTogether]),
+        ("grant", &[ResetUnlessAlone, Permit]),
+        ("seal", &[Pause, RaiseCount, OpenFirewall, Promise]),
+        ("resume", &[RunTogether]),
+        ("disconnect", &[Disconnect]),
+        ("clear", &[ClearMarks]),
+        ("blame", &[BlameFiles, BlameDirectories, BlameDirty, ReachNaming]),
+        ("named", &[SyncBrick, ReachNamed]),
+        ("close", &[BlameDirty, ReachClosing]),
+        ("heal", &[SyncBrick, ReachHealing]),
+        ("healed", &[ReachHealed]),
+        ("sync", &[SyncBrick, ReachSynced]),
+    ]
+};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct Action(u8);
+
+impl Action {
+    pub fn named(name: &str) -> Option<Self> {
+        (0..).zip(ACTIONS).find(|(_, action)| action.0 == name).map(|(index, _)| Self(index))
+    }
+
+    pub fn name(self) -> &'static str {
+        ACTIONS[usize::from(self.0)].0
+    }
+
+    fn switch(self) -> Option<Switch> {
+        match self.name() {
+            "go_alone" => Some(Switch::GoAlone),
+            "seal" => Some(Switch::Seal),
+            _ => None,
+        }
+    }
+
+    /// The action that a daemon performs next: the rest of an earlier one, or the chosen one.
+    pub fn next(state: &State, side: Side, chosen: Option<Self>) -> Option<Self> {
+        match state[side].pending {
+            Some((Switch::GoAlone, _)) => Self::named("go_alone"),
+            Some((Switch::Seal, _)) => Self::named("seal"),
+            None => chosen,
+        }
+    }
+}
+
+/// An operation that an action leaves out.
+pub type Omission = Option<(Action, Operation)>;
+
+/// A switch of a mounted client takes one transition for each operation. Any other action takes one in all.
+pub fn act(next: &mut Successors<'_>, side: Side, action: Action, omission: Omission) {
+    let operations = ACTIONS[usize::from(action.0)].1;
+    next.add(Event::DaemonActs, side, |state| {
+        let first = state[side].pending.take().map_or(0, |(_, index)| index);
+        let switch = action.switch().filter(|_| state.client.phase_on(side) == Phase::Mounted);
+        for (index, &operation) in (0..).zip(operations).skip(first.into()) {
+            if let Some(switch) = switch.filter(|_| index > first) {
+                state[side].pending = Some((switch, index));
+                return;
+            }
+            if omission != Some((action, operation)) && !perform(state, side, operation) {
+                return;
+            }
+        }
+    });
+}
+
+/// The daemon restarts at once, because a daemon that stays dead is a slow one.
+pub fn crash(next: &mut Successors<'_>, side: Side, action: Option<Action>, omission: Omission) {
+    let stop = |state: &mut State| (state[side].pending, state[side].copying_from) = (None, None);
+    next.add(Event::DaemonCrashes, side, stop);
+    let Some(action) = action.filter(|_| next.from[side].pending.is_none()) else { return };
+    let operations = ACTIONS[usize::from(action.0)].1;
+    for done in 1..operations.len() {
+        next.add(Event::DaemonCrashes, side, |state| {
+            let mut operations = operations[..done].iter().filter(|&&operation| omission != Some((action, operation)));
+            operations.all(|&operation| perform(state, side, operation));
+            stop(state);
+        });
+    }
+}
+
+/// Returns whether the operation has succeeded.
+fn perform(state: &mut State, side: Side, operation: Operation) -> bool {
+    let Record { epoch, holder } = state[side].record;
+    let peers = state[side].report.record;
+    let next_even = epoch.max(peers.epoch) / 2 * 2 + 2;
+    let node = &mut state[side];
+    match operation {
+        Operation::RestartResync => node.restart_resync(),
+        Operation::NotePeer => node.greeted = true,
+        Operation::Trust => node.trusted = true,
+        // `adopt` ends a resync only if the new record says `both`.
+        Operation::EndResync if peers.epoch > epoch && peers.holder != Holder::Both => {}
+        Operation::EndResync => {
+            node.unclean &= !matches!(node.step, Resync::Healed | Resync::Synced);
+            node.has_blamed = false;
+        }
+        Operation::RecordAsPeer => write_record(state, side, peers.epoch, peers.holder),
+        Operation::RecordPeer => write_record(state, side, next_even, Holder::Only(side.other())),
+        Operation::RecordSelf => write_record(state, side, next_even, Holder::Only(side)),
+        Operation::RecordAgain => write_record(state, side, epoch + 2, holder),
+        Operation::RecordBoth => write_record(state, side, epoch + 1, Holder::Both),
+        Operation::Promise => node.sealed = true,
+        Operation::ReachNaming => (node.step, node.has_blamed) = (Resync::Naming, true),
+        Operation::ReachNamed => node.step = Resync::Named,
+        Operation::ReachClosing => node.step = Resync::Closing,
+        Operation::ReachHealing => node.step = Resync::Healing,
+        Operation::ReachHealed => (node.step, node.copying_from) = (Resync::Healed, None),
+        Operation::ReachSynced => node.step = Resync::Synced,
+        Operation::ClearMarks
+        | Operation::BlameDirectories
+        | Operation::BlameFiles
+        | Operation::BlameDirty
+        | Operation::SyncBrick => change_brick(state, side, operation),
+        _ => return control_client(state, side, operation),
+    }
+    true
+}
+
+fn write_record(state: &mut State, side: Side, epoch: u8, holder: Holder) {
+    let node = &mut state[side];
+    node.record = Record { epoch, holder };
+    node.sealed = false;
+}
+
+fn change_brick(state: &mut State, side: Side, operation: Operation) {
+    let node = &mut state[side];
+    let replica = &mut node.replica;
+    match operation {
+        Operation::ClearMarks => {
+            replica.blames_on_disk |= replica.blames_data;
+            (replica.dirty, replica.blames_data, replica.blames_names) = (false, false, false);
+            if node.step == Resync::Start {
+                node.step = Resync::Cleared;
+            }
+        }
+        Operation::BlameDirectories => replica.blames_names |= !node.has_blamed,
+        Operation::BlameFiles => replica.blames_data |= node.rebooted && !node.has_blamed,
+        Operation::BlameDirty => replica.blames_data |= replica.dirty,
+        _ => (replica.blames_on_disk, replica.unsynced_name) = (replica.blames_data, false),
+    }
+}
+
+fn control_client(state: &mut State, side: Side, operation: Operation) -> bool {
+    let is_mounted = state.client.phase_on(side) == Phase::Mounted;
+    match operation {
+        Operation::HoldOutdated => state[side].firewall = Firewall::Holds,
+        Operation::OpenFirewall => state[side].firewall = Firewall::Open,
+        Operation::RejectOutdated => {
+            state[side].firewall = Firewall::Rejects;
+            if let (true, Holder::Only(current)) = (is_mounted, state[side].record.holder) {
+                state.client.close(current.other());
+            }
+        }
+        Operation::LowerCount | Operation::RaiseCount => {
+            let count_one = operation == Operation::LowerCount;
+            state[side].count_one = count_one;
+            if is_mounted && state[side].has_glusterd() {
+                state.client.count_one = count_one;
+            }
+            return !is_mounted || state.client.count_one == count_one;
+        }
+        Operation::Pause if is_mounted => {
+            (state[side].mode, state[side].overdue, state.client.paused) = (Mode::Paused, false, true);
+        }
+        Operation::RunAlone | Operation::RunTogether => {
+            state[side].mode = if operation == Operation::RunAlone { Mode::Alone } else { Mode::Together };
+            state.client.paused &= !is_mounted;
+        }
+        Operation::ResetUnlessAlone if state[side].mode != Mode::Alone => {
+            let node = &mut state[side];
+            (node.count_one, node.firewall, node.mode) = (false, Firewall::Open, Mode::Together);
+        }
+        Operation::ResetUnlessAlone => (state[side].count_one, state[side].firewall) = (true, Firewall::Rejects),
+        Operation::Permit => state.client.phase = Phase::Mounting,
+        Operation::Disconnect => state.client.close(side.other()),
+        _ => {}
+    }
+    true
+}

@@ -1,0 +1,140 @@
+//! The faults, and their repairs.
+
+use crate::client::{Link, Outcome};
+use crate::event::{Event, Successors};
+use crate::pacemaker::fence;
+use crate::state::{Brick, Client, Holder, Life, Node, Phase, Record, Replica, SIDES, Side, State, View};
+
+/// A node keeps its record and the data of its replica. If it loses its cache, it also loses what it has not synced.
+pub fn cut_power(state: &mut State, side: Side, loses_cache: bool) {
+    if state[side].life == Life::Off {
+        return;
+    }
+    let Node { mut replica, record, .. } = state[side];
+    if loses_cache {
+        (replica.dirty, replica.blames_names, replica.blames_data) = (false, false, replica.blames_on_disk);
+        replica.missing |= replica.unsynced_name;
+        replica.stale |= replica.unsynced_name;
+    }
+    (replica.blames_on_disk, replica.unsynced_name) = (replica.blames_data, false);
+    state.end_run(side);
+    state[side] = Node { replica, record, rebooted: true, unclean: true, ..Node::default() };
+    if state.client.node == Some(side) {
+        state.client = Client::default();
+    }
+    state.break_connection(side);
+}
+
+pub fn faults(next: &mut Successors<'_>) {
+    let state = next.from;
+    for side in SIDES {
+        if state[side].life != Life::Off {
+            node_faults(next, side);
+            brick_faults(next, side);
+        }
+        if may_replace(state, side) {
+            next.add(Event::BrickIsReplaced, side, |state| replace(state, side));
+        }
+    }
+    for losses in [[false, false], [false, true], [true, false], [true, true]] {
+        next.add(Event::BothLosePower, Side::A, |state| {
+            for side in SIDES {
+                cut_power(state, side, losses[side as usize]);
+            }
+        });
+    }
+    next.add(Event::StorageNetworkFails, Side::A, |state| state.storage_cut = true);
+    next.add(Event::CorosyncNetworkFails, Side::A, |state| state.corosync_cut = true);
+}
+
+fn node_faults(next: &mut Successors<'_>, side: Side) {
+    let state = next.from;
+    for loses_cache in [false, true] {
+        next.add(Event::LosesPower, side, |state| cut_power(state, side, loses_cache));
+    }
+    if state.client.node == Some(side) && state.write_outcome() == Outcome::Acknowledged && !state.client.count_one {
+        // A write was under way.
+        next.add(Event::LosesPower, side, |state| {
+            state[side.other()].replica.dirty = true;
+            cut_power(state, side, true);
+        });
+    }
+    next.add(Event::GlusterdDies, side, |state| state[side].glusterd_dead = true);
+    if state[side].life != Life::Up {
+        return;
+    }
+    next.add(Event::CorosyncDies, side, |state| state.end_run(side));
+    if state.is_one_cluster() && state.client.node != Some(side) {
+        next.add(Event::PacemakerShutsDown, side, |state| {
+            state.end_run(side);
+            state[side.other()].lose_sight(View::Off);
+        });
+    }
+    if state[side].view == View::Unseen && !state.is_one_cluster() {
+        fence(next, Event::FencesPeerWithThirdVote, side);
+    }
+}
+
+fn brick_faults(next: &mut Successors<'_>, side: Side) {
+    let state = next.from;
+    next.add(Event::BrickDies, side, |state| {
+        state[side].brick = Brick::Down;
+        state.break_connection(side);
+    });
+    if state[side].brick == Brick::Up {
+        next.add(Event::BrickHangs, side, |state| state[side].brick = Brick::Down);
+        next.add(Event::BrickFills, side, |state| state[side].brick = Brick::Full);
+    }
+    next.add(Event::BrickResetsConnection, side, |state| state.break_connection(side));
+    if state.write_outcome() == Outcome::Acknowledged && SIDES.iter().all(|&brick| state.link(brick) == Link::Ok) {
+        next.add(Event::BrickFailsFsync, side, |state| state[side.other()].replica.blames_data = true);
+    }
+}
+
+/// An administrator replaces a brick that is outdated, or whose node is off while the other replica is current.
+fn may_replace(state: &State, side: Side) -> bool {
+    let (node, peer) = (&state[side], &state[side.other()]);
+    let is_outdated = [node, peer].iter().all(|node| node.record.holder == Holder::Only(side.other()));
+    let is_away = node.life == Life::Off && peer.view == View::Off && peer.record.epoch >= node.record.epoch;
+    (is_outdated && (node.brick == Brick::Down || node.life == Life::Off))
+        || (is_away && peer.record.includes(side.other()))
+}
+
+/// A run names its replica, so a new replica starts a new run.
+fn replace(state: &mut State, side: Side) {
+    let life = state[side].life;
+    state.end_run(side);
+    state.break_connection(side);
+    let node = &mut state[side];
+    (node.life, node.record, node.sealed) = (life, Record::default(), false);
+    node.replica = Replica { stale: true, missing: true, ..Replica::default() };
+}
+
+pub fn repairs(next: &mut Successors<'_>) {
+    let state = next.from;
+    for side in SIDES {
+        match state[side].life {
+            Life::Off => next.add(Event::Boots, side, |state| state[side].life = Life::Up),
+            Life::WithoutPacemaker => next.add(Event::PacemakerStarts, side, |state| state[side].life = Life::Up),
+            Life::Up => {}
+        }
+        if state[side].brick != Brick::Up {
+            next.add(Event::BrickRecovers, side, |state| state[side].brick = Brick::Up);
+        }
+        if state[side].glusterd_dead {
+            next.add(Event::GlusterdRestarts, side, |state| {
+                state[side].glusterd_dead = false;
+                // The client fetches its volfile again.
+                if state.client.phase_on(side) == Phase::Mounted {
+                    state.client.count_one = state[side].count_one;
+                }
+            });
+        }
+    }
+    if state.storage_cut {
+        next.add(Event::StorageNetworkReturns, Side::A, |state| state.storage_cut = false);
+    }
+    if state.corosync_cut {
+        next.add(Event::CorosyncNetworkReturns, Side::A, |state| state.corosync_cut = false);
+    }
+}

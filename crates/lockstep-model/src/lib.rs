@@ -1,0 +1,69 @@
+//! The model check of the lockstep protocol (docs/lockstep.md).
+//!
+//! It visits every state that two nodes can reach. It does not restate the rules: it runs the shipped `rules.sh` in a
+//! shell. It does restate the facts (`facts.rs`) and the actions (`daemon.rs`), so change them together with their
+//! scripts. The search is its own, because liveness under fairness needs the cycles of the graph.
+//!
+//! # What it checks
+//!
+//! - **Safety.** Every replica that counts as current has every acknowledged write. The client reads no stale data.
+//! - **Recovery.** Once the faults are repaired, every fair execution ends with a writing service and two current
+//!   replicas. There is no deadlock and no livelock.
+//! - **Failover.** Without any repair, the service writes again if a node can prove that its working brick is current.
+//! - **Availability.** After a common single fault, and during its resync, no request of the client fails.
+//!
+//! [`Scenario`] lists the searches.
+//!
+//! # What it models
+//!
+//! - Two nodes with one brick each, and one client. Pacemaker can stop the service at any time, and can start it on
+//!   either node, because a gate can be stale.
+//! - Reports, fencing and every step can take any time. So a dead daemon is a slow one that forgets its action, and
+//!   fencing that fails is slow fencing. A node that boots alone may have quorum from a third vote.
+//! - The faults in `event.rs`: power loss of one or both nodes; loss of either network; a brick that dies, hangs, fills
+//!   up, resets its connection, fails an `fsync` or is replaced; a dead glusterd or Corosync; a shutdown of Pacemaker;
+//!   and a crash of the daemon between any two operations of an action.
+//! - One file, which has or lacks an acknowledged write, and its name. A power cut keeps all marks and healed names, or
+//!   loses all that are not synced.
+//! - GlusterFS's quorum, its delayed post-op, its choice of a brick for reads, and its choice of a source for a heal.
+//!
+//! # What it assumes or leaves out
+//!
+//! - Fencing does not lie, at most one client runs, and disks honour `fsync`. The service syncs the names it creates.
+//! - systemd restarts the daemon and glusterd. The fact `brick` is true, also for a brick that hangs. A mount that
+//!   waits for permission gives up if its gate is closed.
+//! - A report can stay in use for any time, but the next one to arrive is the sender's latest. Facts do not change
+//!   between a decision and the first operation of its action.
+//! - A pause expires at any time for safety, but only as a last resort for liveness. The fact `cooling` is always
+//!   false, because it only delays a step.
+//! - Directory listings, deletions, renames, metadata, locks, and heals by the client. Several files or replica sets.
+//! - Writes that were never acknowledged leave marks, but have no content. If both nodes lose these marks, the replicas
+//!   can differ in such a write.
+//! - The loss of the only current replica (`current` is never `lost`), `service recover`, and a client that was mounted
+//!   before the protocol was installed.
+
+#![expect(clippy::struct_excessive_bools, reason = "a state consists of independent flags")]
+
+mod client;
+mod daemon;
+mod event;
+mod facts;
+mod faults;
+mod hash;
+mod healer;
+mod liveness;
+mod model;
+mod pacemaker;
+mod properties;
+mod rules;
+mod scenario;
+mod search;
+mod state;
+mod trace;
+
+pub use daemon::Operation;
+pub use model::Model;
+pub use rules::RULES;
+pub use scenario::Scenario;
+pub use search::{check, check_safety};
+pub use trace::Counterexample;

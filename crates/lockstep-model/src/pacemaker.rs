@@ -1,0 +1,77 @@
+//! Pacemaker: membership, fencing, the delivery of reports, and the placement of the service.
+
+use crate::event::{Event, Successors};
+use crate::facts::own_report;
+use crate::faults::cut_power;
+use crate::rules::Decision;
+use crate::state::{Client, Life, Phase, Report, Side, State, View};
+
+impl State {
+    pub fn is_one_cluster(&self) -> bool {
+        !self.corosync_cut && self.nodes.iter().all(|node| node.life == Life::Up)
+    }
+
+    /// Whatever a node knows about its peer ends with its run.
+    pub fn end_run(&mut self, side: Side) {
+        let node = &mut self[side];
+        node.life = Life::WithoutPacemaker;
+        node.lose_sight(View::Unseen);
+        node.restart_resync();
+        (node.trusted, node.greeted) = (false, false);
+        self[side.other()].report_is_of_this_run = false;
+    }
+}
+
+pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
+    let state = next.from;
+    if state[side].life != Life::Up {
+        return;
+    }
+    if state.is_one_cluster() {
+        let report = Report { asks: decision.asks, ..own_report(state, side) };
+        next.add(Event::ReportArrives, side, |state| deliver(state, side, report));
+    } else {
+        membership_events(next, side);
+    }
+    if state.client.node.is_none() && matches!(state[side].view, View::Member | View::Off) {
+        let event = if decision.gate { Event::ServiceStarts } else { Event::ServiceStartsOnStaleGate };
+        next.add(event, side, |state| (state.client.node, state.client.phase) = (Some(side), Phase::Waiting));
+    }
+    // A service cannot stop while its files hang.
+    if state.client.node == Some(side) && !state.hangs() {
+        next.add(if decision.gate { Event::ServiceStops } else { Event::GateStopsService }, side, |state| {
+            state.run_post_op();
+            state.client = Client::default();
+        });
+    }
+}
+
+fn deliver(state: &mut State, sender: Side, report: Report) {
+    if state[sender].view != View::Member {
+        state[sender].view = View::Unknown;
+    }
+    let receiver = &mut state[sender.other()];
+    if !receiver.report_is_of_this_run {
+        (receiver.greeted, receiver.has_blamed) = (false, false);
+    }
+    (receiver.view, receiver.report, receiver.report_is_of_this_run) = (View::Member, report, true);
+}
+
+fn membership_events(next: &mut Successors<'_>, side: Side) {
+    match next.from[side].view {
+        View::Member => next.add(Event::MissesPeer, side, |state| state[side].lose_sight(View::Unknown)),
+        View::Unknown => fence(next, Event::FencesPeer, side),
+        // This needs a third vote. If the peer runs, it is a fault, or the nodes could fence each other for ever.
+        View::Unseen if next.from[side.other()].life == Life::Off => fence(next, Event::FencesPeer, side),
+        View::Unseen | View::Off => {}
+    }
+}
+
+pub fn fence(next: &mut Successors<'_>, event: Event, side: Side) {
+    for loses_cache in [false, true] {
+        next.add(event, side, |state| {
+            cut_power(state, side.other(), loses_cache);
+            state[side].lose_sight(View::Off);
+        });
+    }
+}

@@ -1,0 +1,316 @@
+//! The state of the two nodes. It is small and has one form for each situation, so that a search can visit all of it.
+
+use std::ops::{Index, IndexMut};
+
+/// A node, and its brick. `A` goes first in a tie.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Side {
+    A,
+    B,
+}
+
+pub const SIDES: [Side; 2] = [Side::A, Side::B];
+
+impl Side {
+    pub fn other(self) -> Self {
+        if self == Self::A { Self::B } else { Self::A }
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Holder {
+    #[default]
+    None,
+    Both,
+    Only(Side),
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Record {
+    pub epoch: u8,
+    pub holder: Holder,
+}
+
+impl Record {
+    pub fn includes(self, side: Side) -> bool {
+        self.holder == Holder::Both || self.holder == Holder::Only(side)
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Life {
+    #[default]
+    Off,
+    WithoutPacemaker,
+    Up,
+}
+
+/// The fact `brick`. A brick that hangs is down.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Brick {
+    #[default]
+    Up,
+    Full,
+    Down,
+}
+
+/// The fact `step`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Resync {
+    #[default]
+    Start,
+    Naming,
+    Named,
+    Closing,
+    Healing,
+    Healed,
+    Cleared,
+    Synced,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Mode {
+    #[default]
+    Together,
+    Alone,
+    Paused,
+}
+
+/// What the firewall does with the client's requests to a brick that is not the only current one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Firewall {
+    #[default]
+    Open,
+    Holds,
+    Rejects,
+}
+
+/// What a node's Pacemaker shows of the peer.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum View {
+    /// It has not seen the peer in this run.
+    #[default]
+    Unseen,
+    Unknown,
+    Member,
+    Off,
+}
+
+/// A report, as its receiver has it. Runs are only ever compared, so flags stand for their ids.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Report {
+    /// Whether it echoes the receiver's current run.
+    pub heard: bool,
+    pub record: Record,
+    pub brick: Brick,
+    pub step: Resync,
+    pub sealed: bool,
+    pub unclean: bool,
+    pub asks: bool,
+}
+
+/// One file on one brick.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Replica {
+    /// It lacks an acknowledged write.
+    pub stale: bool,
+    /// It lacks the file's name.
+    pub missing: bool,
+    /// The healer has created the name, and it is not on disk yet.
+    pub unsynced_name: bool,
+    pub dirty: bool,
+    pub blames_data: bool,
+    pub blames_names: bool,
+    /// The value of `blames_data` that a power cut falls back to.
+    pub blames_on_disk: bool,
+}
+
+/// The actions during which other events can matter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Switch {
+    GoAlone,
+    Seal,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Node {
+    pub life: Life,
+    pub brick: Brick,
+    pub glusterd_dead: bool,
+    pub replica: Replica,
+    pub record: Record,
+    /// It has booted since the record's holder changed.
+    pub rebooted: bool,
+    pub view: View,
+    pub report: Report,
+    /// The last report that it received is from the peer's current run.
+    pub report_is_of_this_run: bool,
+    pub greeted: bool,
+    pub trusted: bool,
+    pub step: Resync,
+    pub sealed: bool,
+    pub unclean: bool,
+    /// It has blamed all directories in the run of the peer's last report.
+    pub has_blamed: bool,
+    pub mode: Mode,
+    pub overdue: bool,
+    pub firewall: Firewall,
+    /// The volfile has count 1.
+    pub count_one: bool,
+    /// The action that the daemon is in, and its next operation.
+    pub pending: Option<(Switch, u8)>,
+    /// The brick from which this node's healer is copying.
+    pub copying_from: Option<Side>,
+}
+
+impl Node {
+    pub fn serves(&self) -> bool {
+        self.life != Life::Off && self.brick != Brick::Down
+    }
+
+    pub fn has_glusterd(&self) -> bool {
+        self.life != Life::Off && !self.glusterd_dead
+    }
+
+    pub fn restart_resync(&mut self) {
+        self.step = Resync::Start;
+        self.copying_from = None;
+    }
+
+    pub fn lose_sight(&mut self, view: View) {
+        self.view = view;
+        self.report = Report::default();
+    }
+}
+
+/// The fact `client`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Phase {
+    #[default]
+    None,
+    Waiting,
+    Mounting,
+    Mounted,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Connection {
+    #[default]
+    Closed,
+    Open,
+    /// The brick's end is gone, and the client has not learned of it.
+    Broken,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Client {
+    pub node: Option<Side>,
+    pub phase: Phase,
+    pub count_one: bool,
+    pub paused: bool,
+    pub connections: [Connection; 2],
+    /// The brick on which the delayed post-op will turn a dirty mark into blame.
+    pub post_op: Option<Side>,
+}
+
+impl Client {
+    pub fn connection(self, brick: Side) -> Connection {
+        self.connections[brick as usize]
+    }
+
+    pub fn close(&mut self, brick: Side) {
+        self.connections[brick as usize] = Connection::Closed;
+        self.post_op.take_if(|side| *side == brick);
+    }
+
+    pub fn phase_on(self, side: Side) -> Phase {
+        if self.node == Some(side) { self.phase } else { Phase::None }
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct State {
+    pub nodes: [Node; 2],
+    pub client: Client,
+    pub storage_cut: bool,
+    pub corosync_cut: bool,
+}
+
+impl Index<Side> for State {
+    type Output = Node;
+
+    fn index(&self, side: Side) -> &Node {
+        &self.nodes[side as usize]
+    }
+}
+
+impl IndexMut<Side> for State {
+    fn index_mut(&mut self, side: Side) -> &mut Node {
+        &mut self.nodes[side as usize]
+    }
+}
+
+impl State {
+    /// Both nodes run, and neither has a record.
+    pub fn first_start() -> Self {
+        let node = Node { life: Life::Up, unclean: true, ..Node::default() };
+        Self { nodes: [node; 2], ..Self::default() }
+    }
+
+    /// Both replicas are current, and the service runs on this node.
+    pub fn healthy(active: Side) -> Self {
+        let record = Record { epoch: 1, holder: Holder::Both };
+        let node = Node {
+            life: Life::Up,
+            record,
+            view: View::Member,
+            report: Report { heard: true, record, ..Report::default() },
+            report_is_of_this_run: true,
+            greeted: true,
+            trusted: true,
+            ..Node::default()
+        };
+        let connections = [Connection::Open; 2];
+        let client = Client { node: Some(active), phase: Phase::Mounted, connections, ..Client::default() };
+        Self { nodes: [node; 2], client, ..Self::default() }
+    }
+
+    /// Whether a program on one node can reach a brick.
+    pub fn reaches(&self, from: Side, brick: Side) -> bool {
+        self[brick].serves() && (from == brick || !self.storage_cut)
+    }
+
+    /// Removes the differences between states that behave alike.
+    pub fn normalize(&mut self) {
+        let [a, b] = &mut self.nodes;
+        lower_epochs([&mut a.record, &mut a.report.record, &mut b.record, &mut b.report.record]);
+        for side in SIDES {
+            let connected = SIDES.iter().all(|&brick| self.reaches(side, brick));
+            let has_client = matches!(self.client.phase_on(side), Phase::Mounting | Phase::Mounted);
+            if self[side].replica.blames_data {
+                self.client.post_op.take_if(|brick| *brick == side);
+            }
+            let node = &mut self[side];
+            // These take their worst value while nothing reads them.
+            if !has_client {
+                (node.count_one, node.firewall) = (true, Firewall::Open);
+            }
+            node.replica.dirty &= !node.replica.blames_data;
+            node.unclean |= matches!(node.record.holder, Holder::Only(_));
+            node.rebooted &= node.record.holder == Holder::Only(side);
+            node.overdue &= node.mode == Mode::Paused;
+            node.copying_from.take_if(|_| !connected);
+            if !node.report_is_of_this_run && node.view != View::Member {
+                (node.greeted, node.has_blamed) = (false, false);
+            }
+        }
+    }
+}
+
+/// Only the order, the distance and the parity of epochs matter. Epoch 0 stands for no record.
+pub fn lower_epochs<const N: usize>(records: [&mut Record; N]) {
+    let lowest = records.iter().map(|record| record.epoch).filter(|&epoch| epoch > 0).min().unwrap_or(1);
+    for record in records {
+        record.epoch = record.epoch.saturating_sub((lowest - 1) / 2 * 2);
+    }
+}

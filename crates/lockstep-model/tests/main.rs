@@ -1,0 +1,4 @@
+//! All tests of the model, in one program.
+
+mod mutations;
+mod protocol;
