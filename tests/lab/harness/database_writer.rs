@@ -3,8 +3,7 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use std::thread::{JoinHandle, sleep, spawn};
 use std::time::{Duration, SystemTime};
 
@@ -28,7 +27,8 @@ exit 1";
 
 /// A database client that inserts rows in the background.
 pub struct Client {
-    stop: Arc<AtomicBool>,
+    /// The thread ends when this is dropped, also if a test fails.
+    running: Arc<()>,
     thread: JoinHandle<Log>,
 }
 
@@ -56,8 +56,8 @@ impl Client {
     pub fn start(lab: &Lab, address: &str) -> Self {
         lab.psql(address, "DROP TABLE IF EXISTS rows");
         lab.psql(address, "CREATE TABLE rows (n bigint PRIMARY KEY, at timestamptz DEFAULT clock_timestamp())");
-        let stop = Arc::new(AtomicBool::new(false));
-        let (stopped, address) = (Arc::clone(&stop), address.to_owned());
+        let running = Arc::new(());
+        let (watched, address) = (Arc::downgrade(&running), address.to_owned());
         let environment = lab.environment();
         let open = move || {
             #[expect(clippy::disallowed_methods, reason = "a lab is made of programs")]
@@ -65,24 +65,24 @@ impl Client {
             command.envs(environment.clone()).args(["admin", "sh", "-c", SESSION, "sh", &address]);
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("the lab's script exists")
         };
-        Self { stop, thread: spawn(move || insert(&stopped, open)) }
+        Self { running, thread: spawn(move || insert(&watched, open)) }
     }
 
     /// Stops the client and returns its records.
     pub fn stop(self) -> Log {
-        self.stop.store(true, Ordering::Relaxed);
+        drop(self.running);
         self.thread.join().expect("the client does not panic")
     }
 }
 
-fn insert(stop: &AtomicBool, open: impl Fn() -> Child) -> Log {
+fn insert(running: &Weak<()>, open: impl Fn() -> Child) -> Log {
     let mut log = Log::default();
-    while !stop.load(Ordering::Relaxed) {
+    while running.strong_count() > 0 {
         let mut psql = open();
         log.sessions += 1;
         let (mut ask, answers) = (psql.stdin.take().expect("a pipe"), psql.stdout.take().expect("a pipe"));
         let mut answers = BufReader::new(answers);
-        while !stop.load(Ordering::Relaxed) && insert_one(&mut log, &mut ask, &mut answers) {
+        while running.strong_count() > 0 && insert_one(&mut log, &mut ask, &mut answers) {
             sleep(INSERT_INTERVAL);
         }
         drop((ask, answers));
