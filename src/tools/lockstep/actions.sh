@@ -12,13 +12,19 @@ next_epoch() {
   echo "$(((epoch > peer_epoch ? epoch : peer_epoch) / 2 * 2 + 2))"
 }
 
-do_yield() { write_record "$(next_epoch)" "$peer_replica"; }
+# The first record of a volume needs no comparison of all files: bricklayer turns lockstep on only if it is healed.
+do_yield() {
+  if [ "$current" = none ] && [ "$peer_current" = none ]; then unclean=false; fi
+  write_record "$(next_epoch)" "$peer_replica"
+}
+
 do_claim() { write_record "$(next_epoch)" "$replica"; }
 do_reopen() { write_record "$((epoch + 2))" "$holder"; }
 do_release() { end_resync && write_record "$((epoch + 1))" both; }
 
 do_adopt() {
   if [ "$peer_holder" = both ]; then end_resync; fi
+  if [ "$current" = none ] && [ "$peer_current" = me ]; then unclean=false; fi
   write_record "$peer_epoch" "$peer_holder" "$peer_since"
 }
 
@@ -74,8 +80,10 @@ do_resume() {
 
 do_disconnect() { close_connections "$peer_addresses"; }
 
+# A client that still writes to this brick would leave new marks. After a promise, the names are healed already.
 do_clear() {
-  for_each_brick clear_marks && for_each_brick sync_brick || return
+  if ! $sealed && ! $peer_sealed; then $detached && $peer_detached && for_each_brick clear_dirty || return; fi
+  for_each_brick clear_blame && for_each_brick sync_brick || return
   if [ "$step" = start ]; then step=cleared; fi
 }
 
@@ -91,7 +99,7 @@ do_blame() {
 # Syncing now leaves little for the pause.
 do_named() { for_each_brick sync_brick && step=named; }
 # A new healer starts at once, and the old one may be waiting for its next turn.
-do_close() { stop_healer && for_each_brick blame_dirty && step=closing; }
+do_close() { stop_healer && for_each_brick blame_dirty && for_each_brick clear_dirty && step=closing; }
 # From this step on, only the marks keep the client from reading outdated files. They must survive a power cut.
 do_heal() { for_each_brick restore_files && for_each_brick sync_brick && step=healing; }
 do_healed() { step=healed; }

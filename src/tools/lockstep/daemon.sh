@@ -13,7 +13,7 @@ export LC_ALL
 # publish: the report is for the peer and for `bricklayer status`, and the gate is for Pacemaker's scheduler.
 publish() {
   if [ -z "$started" ] || [ -z "$replica" ]; then return; fi
-  report=$run,$noted_run,$epoch,$holder,$since,$brick,$step,$sealed,$unclean,$asks
+  report=$run,$noted_run,$epoch,$holder,$since,$brick,$step,$sealed,$unclean,$asks,$detached
   open=0
   if $gate; then open=1; fi
   if [ "$report" != "$published_report" ]; then set_attribute "lockstep-$volume" "$report"; fi
@@ -49,8 +49,6 @@ check_rarely() {
   read_addresses
   has_firewall || firewall=
   if [ "$holder" = both ] && [ -n "$(for_each_brick list_leftovers 2>/dev/null)" ]; then unclean=true && save_state; fi
-  # A client that fails can leave a directory dirty, which the healer then cannot heal.
-  if [ "$step" = naming ]; then for_each_brick blame_dirty; fi
 }
 
 # round: sets acted, to whether an action has succeeded.

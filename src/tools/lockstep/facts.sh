@@ -108,9 +108,9 @@ CIB
     "leaving-$noted_run",*) peer=member ;;
     leaving-*) peer=unknown ;;
   esac
-  if [ "$peer" != member ]; then peer_report=-,-,0,none,0,down,start,false,false,false; fi
+  if [ "$peer" != member ]; then peer_report=-,-,0,none,0,down,start,false,false,false,false; fi
   IFS=, read -r peer_run peer_echo peer_epoch peer_holder peer_since peer_brick peer_step peer_sealed peer_unclean \
-    peer_asks _ <<REPORT
+    peer_asks peer_detached _ <<REPORT
 $peer_report
 REPORT
   peer_replica=$peer_name@${peer_run%%.*}
@@ -203,8 +203,13 @@ read_links() {
 }
 
 read_names() {
-  names=many
-  case $brick-$step in down-*) return ;; *-naming | *-closing) ;; *) return ;; esac
+  names=many would_merge=false
+  case $brick-$step in down-*) return ;; *-naming | *-named | *-closing) ;; *) return ;; esac
+  # Only `close` can clear a dirty directory, so the resync goes there without a healer.
+  if ! dirty=$(for_each_brick list_dirty_directories) || [ -n "$dirty" ]; then
+    names=few would_merge=true
+    return
+  fi
   for_each_brick defer_files && work=$(for_each_brick list_work) || return
   connections=$(ss -Htnp state established 'dport != 24007' | grep -c "pid=$healer,")
   case $work in
@@ -215,7 +220,8 @@ read_names() {
 }
 
 read_progress() {
-  sealed=false overdue=false cooling=false
+  sealed=false overdue=false cooling=false detached=false
+  if [ "$client" = none ] || [ "$client" = waiting ] || [ "$reach" = current ]; then detached=true; fi
   if [ "$sealed_epoch" = "$epoch" ]; then sealed=true; fi
   read_clock
   if [ "$((now_ms - paused_at))" -gt "$longest_pause_ms" ]; then overdue=true; fi

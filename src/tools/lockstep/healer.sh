@@ -5,29 +5,21 @@
 # shellcheck disable=SC2034,SC2154
 
 # print_healer_graph DATA: prints a volfile for a self-heal daemon that heals data (on) or only names and metadata
-# (off). It has no quorum, because with one it would also guess if both bricks blame each other. And `error-gen` fails
-# each request that would write to the current brick; removing is left to it for the entries of the index.
+# (off). It has no quorum, because with one it would also guess if both bricks blame each other.
 print_healer_graph() {
-  awk -v data="$1" -v own="$own_host" '
+  awk -v data="$1" '
     $1 == "volume" { name = $2; text = ""; keep = 0 }
-    $1 == "option" && $2 ~ /^(quorum-|ping-timeout|heal-timeout|shd-max|use-anonymous)|self-heal(-daemon)?$/ { next }
-    $2 == "remote-host" && $3 == own { is_source[name] = 1 }
-    $1 == "subvolumes" { for (i = 2; i <= NF; i++) if ($i in is_source) $i = $i "-unchanged" }
+    $1 == "option" && $2 ~ /^(quorum-|ping-timeout|heal-timeout|shd-max)|self-heal(-daemon)?$/ { next }
     { text = text $0 "\n" }
     $1 == "type" && $2 == "protocol/client" { keep = 1; text = text "option ping-timeout 5\n" }
     $1 == "type" && $2 == "cluster/replicate" {
       keep = 1
       sets = sets " " name
       text = text "option iam-self-heal-daemon yes\noption self-heal-daemon on\noption heal-timeout 5\n"
-      text = text "option shd-max-threads 4\noption use-anonymous-inode no\n"
+      text = text "option shd-max-threads 4\n"
       text = text "option entry-self-heal on\noption metadata-self-heal on\noption data-self-heal " data "\n"
     }
     $1 == "end-volume" && keep { printf "%s", text }
-    $1 == "end-volume" && name in is_source {
-      print "volume " name "-unchanged\ntype debug/error-gen\noption failure 100\noption error-no EROFS"
-      print "option enable mknod,mkdir,symlink,link,create,rename,write,truncate,ftruncate,setattr,fsetattr"
-      print "subvolumes " name "\nend-volume"
-    }
     END { print "volume healer\ntype debug/io-stats\nsubvolumes" sets "\nend-volume" }
   ' "$volfile"
 }
@@ -39,7 +31,7 @@ keep_healer() {
     healing) wanted=on ;;
     *) wanted= ;;
   esac
-  is_source || wanted=
+  if ! is_source || [ "$brick" = down ] || $would_merge; then wanted=; fi
   if [ "$wanted" = "$healer_heals_data" ] && { [ -z "$healer" ] || kill -s 0 "$healer" 2>/dev/null; }; then return; fi
   stop_healer
   if [ -z "$wanted" ] || ! print_healer_graph "$wanted" >"$volatile/healer.vol"; then return; fi

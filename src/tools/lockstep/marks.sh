@@ -64,14 +64,13 @@ no_marks=000000000000000000000000
 high=00010000
 
 # blame_listed METADATA: blames the other replica for the classified handles on the standard input. The data counter of
-# a directory makes the healer compare all of its entries. If the directory were dirty, the healer would merge both.
+# a directory makes the healer compare all of its entries.
 blame_listed() {
   cat >"$volatile/listed" &&
     paths_of file <"$volatile/listed" | write_marks "$blame" "$high${1}00000000" &&
     paths_of other <"$volatile/listed" | write_marks "$blame" "00000000${1}00000000" &&
     paths_of directory <"$volatile/listed" | write_marks "$blame" "$high$1$high" &&
-    paths_of all <"$volatile/listed" | in_index xattrop touch &&
-    paths_of directory <"$volatile/listed" | write_marks trusted.afr.dirty "$no_marks"
+    paths_of all <"$volatile/listed" | in_index xattrop touch
 }
 
 # GlusterFS syncs neither its marks, nor new names, nor appended data. After a power cut of either node, any file can
@@ -81,20 +80,35 @@ blame_all() { list_all | classify | blame_listed "$high"; }
 # A file is only dirty, and not blamed, until a second after its last write. It stays so if the client fails meanwhile.
 blame_dirty() { list_index dirty | classify | blame_listed 00010001; }
 
-# The entries of the dirty index stay, because the brick remembers that it has made them.
-clear_marks() {
-  restore_files && { list_index xattrop && list_index dirty; } | classify | paths_of all >"$volatile/listed" &&
-    write_marks "$blame" "$no_marks" <"$volatile/listed" &&
-    write_marks trusted.afr.dirty "$no_marks" <"$volatile/listed" &&
+clear_blame() {
+  restore_files && list_index xattrop | classify | paths_of all | write_marks "$blame" "$no_marks" &&
     find .glusterfs/indices/xattrop -name '????????-????-*' -delete
+}
+
+# clear_dirty: only while no client changes the brick, because its counters would go below zero. The entries of the
+# index stay, because the brick remembers that it has made them.
+clear_dirty() { list_index dirty | classify | paths_of all | write_marks trusted.afr.dirty "$no_marks"; }
+
+select_dirty() { read_marks trusted.afr.dirty | awk '$2 $3 $4 ~ /[1-9a-f]/ { print $1 }'; }
+
+# If a directory is dirty on either brick, the healer ignores the blame and merges both, which brings back deleted
+# files. list_dirty_directories prints those that are dirty for longer than a change takes.
+list_dirty_directories() {
+  dirty=$(list_index dirty | classify | paths_of directory | select_dirty)
+  for _ in 1 2 3 4 5; do
+    if [ -z "$dirty" ]; then return; fi
+    sleep 0.1
+    dirty=$(echo "$dirty" | select_dirty)
+  done
+  echo "$dirty"
 }
 
 sync_brick() { sync -f .; }
 
 # list_leftovers: prints the files that are still dirty half a minute after their last change.
 list_leftovers() {
-  list_index dirty | classify | paths_of all | read_marks trusted.afr.dirty | grep ' .*[1-9a-f]' |
-    while read -r path _; do find "$path" -maxdepth 0 -cmin +0.5 2>/dev/null; done
+  list_index dirty | classify | paths_of all | select_dirty |
+    while read -r path; do find "$path" -maxdepth 0 -cmin +0.5 2>/dev/null; done
 }
 
 # The healer works through its index in no particular order. Before the client can use both bricks again, only names
