@@ -112,10 +112,24 @@ fn metrics_after_node_loss() -> String {
     response.split_once("\r\n\r\n").unwrap().1.to_owned()
 }
 
+/// The metrics of a cluster whose lockstep volume has one current replica. Some metrics have samples only then.
+pub fn lockstep_metrics() -> String {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let spec = folder.path().join("lockstep.yaml");
+    let text = std::fs::read_to_string(QUICKSTART).unwrap().replace("replica: 2", "replica: 2\n    lockstep: true");
+    std::fs::write(&spec, text).unwrap();
+    for command in [&["apply", "--yes"][..], &["node", "drain", "node02"], &["simulate", "pass", "5s"]] {
+        let output = run(&spec, folder.path(), command);
+        assert!(output.status.success(), "{output:?}");
+    }
+    String::from_utf8(run(&spec, folder.path(), &["status", "-o", "prometheus"]).stdout).unwrap()
+}
+
 #[test]
 fn watch_serves_the_documented_metrics_and_they_show_a_lost_node() {
-    let metrics = metrics_after_node_loss();
-    let types = metrics.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
+    let (metrics, with_lockstep) = (metrics_after_node_loss(), lockstep_metrics());
+    let of_lockstep = with_lockstep.lines().filter(|line| line.contains("_replica_") || line.contains("_alone_"));
+    let types = metrics.lines().chain(of_lockstep).filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/metrics.md")).unwrap();
     let rows = page.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
     assert_eq!(types.collect::<BTreeSet<_>>(), rows.collect::<BTreeSet<_>>());

@@ -10,14 +10,13 @@ use crate::transport::simulated::{Active, Directory, Machine, World};
 pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
     let args: Vec<&str> = command.args.iter().map(String::as_str).collect();
     match (command.program.name(), args.as_slice()) {
-        ("format-device" | lockstep::SCRIPT_FILE, _)
-        | ("gluster", [_, _, "volume", "delete" | "remove-brick" | "reset-brick", ..]) => Risk::Destructive,
-        (
+        // `corosync-cmapctl` cancels `wait_for_all`, so a node that is still running could write, too.
+        ("format-device" | "corosync-cmapctl" | lockstep::SCRIPT_FILE, _)
+        | ("gluster", [_, _, "volume", "delete" | "remove-brick" | "reset-brick", ..])
+        | (
             "gluster",
             [_, _, "volume", "replace-brick", ..] | [_, _, "peer", "detach", ..] | [_, _, "volume", "reset", _],
         ) => Risk::Destructive,
-        // This cancels `wait_for_all`, so a node that is still running could write, too.
-        ("corosync-cmapctl", _) => Risk::Destructive,
         ("replace-mount", _) if replaces_active_mount(world, node, command) => Risk::Disruptive,
         // If the new configuration requires more votes than there are, the partition loses quorum and stops all
         // services.

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::desired::{HealGate, Mount, MountState, Profile, Resource, Spec, Volume, lockstep};
-use crate::model::{Findings, MountName, ServiceName, SpecPath, VolumeName};
+use crate::model::{Findings, MountName, NodeName, ServiceName, SpecPath, VolumeName};
 use crate::tools::gluster_options;
 use crate::tools::lockstep::OPTIONS;
 
@@ -39,7 +39,7 @@ fn check_bricks(volume: &Volume, path: &SpecPath, findings: &mut Findings) {
             "write `replica: 2`, or remove `lockstep`: three replicas and dispersed volumes have their own quorum";
         return findings.error(path.at("lockstep"), "lockstep-shape", "lockstep requires two replicas", hint);
     }
-    let pair: Vec<&str> = lockstep::nodes(volume).map(|node| node.as_str()).collect();
+    let pair: Vec<&str> = lockstep::nodes(volume).map(NodeName::as_str).collect();
     // `set-on-one-node` reports the same bricks, but an exception can turn that error into a warning.
     let is_misplaced = |index: &usize| {
         let node = &volume.bricks[*index].node;

@@ -1,6 +1,7 @@
 //! Removes the lockstep daemon of a volume that is deleted, or that no service uses any more.
 
-use super::{changes_options, daemon};
+use super::daemon;
+use super::options::changes_options;
 use crate::desired::{Volume, VolumeState, conditions, subjects};
 use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, Step, SubjectState, Verb, VolumeName};
 use crate::observed::PlanContext;
@@ -73,9 +74,10 @@ fn remove(
         (Observed::Known(text), _) if text.is_none() => found.met(gone.clone()),
         (Observed::Known(_), Observed::Known(units)) => {
             if units.values().any(|it| it.enabled || !["inactive", "failed"].contains(&it.active_state.as_str())) {
-                let stop = step(Verb::Stop, "stop", systemd::disable_now(&unit));
-                let stop = stop.because(Difference::changed(&unit, "active", "inactive")).provides(stopped.clone());
-                found.add_step(unused.iter().cloned().fold(stop, Step::requires));
+                let disable = step(Verb::Stop, "stop", systemd::disable_now(&unit));
+                let disable =
+                    disable.because(Difference::changed(&unit, "active", "inactive")).provides(stopped.clone());
+                found.add_step(unused.iter().cloned().fold(disable, Step::requires));
             } else {
                 found.met(stopped.clone());
             }

@@ -5,7 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{changes_options, daemon};
+use super::daemon;
+use super::options::changes_options;
 use crate::desired::{conditions, lockstep as desired};
 use crate::model::{Blocked, Cause, Condition, Hazard, Risk, ServiceName, Step, SubjectKind, Verb, VolumeName, Work};
 use crate::observed::PlanContext;

@@ -62,7 +62,8 @@ fn the_next_run_finishes_a_switch_whose_daemons_did_not_start() {
     let transport = RecordingTransport::new(&sim, &spec).with_interference(interference);
     let (allow, limit) = (&Allow::all(), Duration::from_secs(600));
     let apply = ApplyOptions { spec: &spec, allow, owner: "first", limit, request: None, approval: None };
-    with_paused_clock(harness::apply(&transport, &apply, |_| ())).unwrap();
+    let report = with_paused_clock(harness::apply(&transport, &apply, |_| ())).unwrap();
+    assert_ne!(report.verdict, Verdict::UpToDate);
     assert_eq!((lockstep::has_options(&options(&sim)), &*mount(&sim).unwrap().1), (true, "Filesystem"));
 
     // Nothing heals these entries until the daemons run.
@@ -106,7 +107,7 @@ fn a_cluster_that_is_started_without_allow_disruptive_does_not_switch() {
         sim.by_hand(&node(name), "systemctl", &["stop", "pacemaker", "corosync"]);
     }
     let before = options(&sim);
-    harness::run_allowed(&sim, &spec, None, &Allow::default()).unwrap();
+    assert_blocked(&harness::run_allowed(&sim, &spec, None, &Allow::default()).unwrap().left, "it is disruptive");
     sim.world().advance(60_000);
     assert_eq!((options(&sim), runs_daemon(&sim, "node01")), (before, false));
     assert_eq!(mount(&sim).unwrap().1, "Filesystem");
@@ -141,7 +142,7 @@ fn the_daemons_are_removed_with_the_volume_or_with_its_service() {
         let (_, sim) = deployed();
         let spec = without_service(volume, "\nservices: {service01: {state: absent}}\n");
         // A volume does not stop while it is mounted, and Pacemaker unmounts it only after the first run.
-        harness::run(&sim, &spec, None).unwrap();
+        let _ = harness::run(&sim, &spec, None).unwrap();
         sim.world().advance(10_000);
         fulfil(&sim, &spec, None);
         for name in NODES {

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{Surface, json, sources};
 use crate::run_binary_helpers::{QUICKSTART, run, run_quickstart};
-use crate::watch::{get, start_listening, wait_for};
+use crate::watch::{get, lockstep_metrics, start_listening, wait_for};
 
 /// Takes a simulated cluster from its deployment to the loss of all nodes.
 pub fn add(surface: &mut Surface) {
@@ -28,8 +28,7 @@ pub fn add(surface: &mut Surface) {
     for command in ["plan", "apply --yes", "service enable db", "node drain node01"] {
         cluster.run("unreachable", command);
     }
-    let folder = tempfile::tempdir().unwrap();
-    Recorder { state: folder.path(), surface }.add_lockstep_metrics();
+    cluster.add_metrics(&lockstep_metrics());
 }
 
 struct Recorder<'a> {
@@ -77,19 +76,6 @@ impl Recorder<'_> {
         self.run(situation, "status");
         self.run(situation, "status --history");
         let metrics = self.run(situation, "status -o prometheus").stdout;
-        self.add_metrics(str::from_utf8(&metrics).unwrap());
-    }
-
-    /// These metrics have samples only for a lockstep volume with one current replica.
-    fn add_lockstep_metrics(&mut self) {
-        let spec = self.state.join("lockstep.yaml");
-        let text = fs::read_to_string(QUICKSTART).unwrap().replace("replica: 2", "replica: 2\n    lockstep: true");
-        fs::write(&spec, text).unwrap();
-        for command in [&["apply", "--yes"][..], &["node", "drain", "node02"], &["simulate", "pass", "5s"]] {
-            let output = run(&spec, self.state, command);
-            assert!(output.status.success(), "{output:?}");
-        }
-        let metrics = run(&spec, self.state, &["status", "-o", "prometheus"]).stdout;
         self.add_metrics(str::from_utf8(&metrics).unwrap());
     }
 
