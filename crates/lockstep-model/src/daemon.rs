@@ -28,10 +28,10 @@ pub enum Operation {
     Promise,
     Disconnect,
     ClearMarks,
-    BlameDirectories,
-    BlameFiles,
+    BlameAll,
     BlameDirty,
     SyncBrick,
+    ReachCleared,
     ReachNaming,
     ReachNamed,
     ReachClosing,
@@ -57,8 +57,8 @@ const ACTIONS: [(&str, &[Operation]); 20] = {
         ("seal", &[Pause, RaiseCount, OpenFirewall, Promise]),
         ("resume", &[RunTogether]),
         ("disconnect", &[Disconnect]),
-        ("clear", &[ClearMarks]),
-        ("blame", &[BlameFiles, BlameDirectories, BlameDirty, ReachNaming]),
+        ("clear", &[ClearMarks, SyncBrick, ReachCleared]),
+        ("blame", &[BlameAll, BlameDirty, ReachNaming]),
         ("named", &[SyncBrick, ReachNamed]),
         ("close", &[BlameDirty, ReachClosing]),
         ("heal", &[SyncBrick, ReachHealing]),
@@ -155,17 +155,17 @@ fn perform(state: &mut State, side: Side, operation: Operation) -> bool {
         Operation::RecordAgain => write_record(state, side, epoch + 2, holder),
         Operation::RecordBoth => write_record(state, side, epoch + 1, Holder::Both),
         Operation::Promise => node.sealed = true,
-        Operation::ReachNaming => (node.step, node.has_blamed) = (Resync::Naming, true),
+        Operation::ReachCleared if node.step != Resync::Start => {}
+        Operation::ReachCleared => node.step = Resync::Cleared,
+        Operation::ReachNaming => node.step = Resync::Naming,
         Operation::ReachNamed => node.step = Resync::Named,
         Operation::ReachClosing => node.step = Resync::Closing,
         Operation::ReachHealing => node.step = Resync::Healing,
         Operation::ReachHealed => (node.step, node.copying_from) = (Resync::Healed, None),
         Operation::ReachSynced => node.step = Resync::Synced,
-        Operation::ClearMarks
-        | Operation::BlameDirectories
-        | Operation::BlameFiles
-        | Operation::BlameDirty
-        | Operation::SyncBrick => change_brick(state, side, operation),
+        Operation::ClearMarks | Operation::BlameAll | Operation::BlameDirty | Operation::SyncBrick => {
+            change_brick(state, side, operation)
+        }
         _ => return control_client(state, side, operation),
     }
     true
@@ -184,12 +184,9 @@ fn change_brick(state: &mut State, side: Side, operation: Operation) {
         Operation::ClearMarks => {
             replica.blames_on_disk |= replica.blames_data;
             (replica.dirty, replica.blames_data, replica.blames_names) = (false, false, false);
-            if node.step == Resync::Start {
-                node.step = Resync::Cleared;
-            }
         }
-        Operation::BlameDirectories => replica.blames_names |= !node.has_blamed,
-        Operation::BlameFiles => replica.blames_data |= node.rebooted && !node.has_blamed,
+        Operation::BlameAll if node.has_blamed || !(node.unclean || node.report.unclean) => {}
+        Operation::BlameAll => (replica.blames_names, replica.blames_data, node.has_blamed) = (true, true, true),
         Operation::BlameDirty => replica.blames_data |= replica.dirty,
         _ => (replica.blames_on_disk, replica.unsynced_name) = (replica.blames_data, false),
     }

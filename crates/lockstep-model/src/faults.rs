@@ -18,7 +18,7 @@ pub fn cut_power(state: &mut State, side: Side, loses_cache: bool) {
     }
     (replica.blames_on_disk, replica.unsynced_name) = (replica.blames_data, false);
     state.end_run(side);
-    state[side] = Node { replica, record, rebooted: true, unclean: true, ..Node::default() };
+    state[side] = Node { replica, record, unclean: true, ..Node::default() };
     if state.client.node == Some(side) {
         state.client = Client::default();
     }
@@ -106,7 +106,7 @@ fn replace(state: &mut State, side: Side) {
     state.end_run(side);
     state.break_connection(side);
     let node = &mut state[side];
-    (node.life, node.record, node.sealed) = (life, Record::default(), false);
+    (node.life, node.record, node.sealed, node.unclean) = (life, Record::default(), false, true);
     node.replica = Replica { stale: true, missing: true, ..Replica::default() };
 }
 

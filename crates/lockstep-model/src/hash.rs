@@ -47,6 +47,7 @@ impl Hasher for Mixer {
 
     #[inline]
     fn finish(&self) -> u64 {
-        mix(self.hash.wrapping_add(0x9e37_79b9_7f4a_7c15) ^ self.word)
+        // Without the length, leading zeros in the last word would not count.
+        mix(self.hash.wrapping_add(0x9e37_79b9_7f4a_7c15_u64.wrapping_mul(u64::from(self.bytes) + 1)) ^ self.word)
     }
 }

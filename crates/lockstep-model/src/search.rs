@@ -58,7 +58,7 @@ struct Search<'a> {
     states: Vec<State>,
     /// An initial state is its own parent.
     parents: Vec<u32>,
-    /// The keys are fingerprints. Among 50 million states, two share one with a probability below 0.01 %.
+    /// The keys are fingerprints, which need less memory than states.
     ids: HashMap<u64, u32, FastHash>,
 }
 
@@ -70,7 +70,11 @@ impl Search<'_> {
     fn visit(&mut self, state: &State, parent: Option<usize>) -> Result<usize, Counterexample> {
         let id = self.states.len();
         match self.ids.entry(FastHash::default().hash_one(state)) {
-            Entry::Occupied(known) => return Ok(*known.get() as usize),
+            Entry::Occupied(known) => {
+                let known = *known.get() as usize;
+                assert!(self.states[known] == *state, "two states have the same fingerprint; change the hash");
+                return Ok(known);
+            }
             Entry::Vacant(new) => new.insert(narrow(id)),
         };
         self.states.push(*state);

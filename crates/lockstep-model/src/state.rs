@@ -139,8 +139,6 @@ pub struct Node {
     pub glusterd_dead: bool,
     pub replica: Replica,
     pub record: Record,
-    /// It has booted since the record's holder changed.
-    pub rebooted: bool,
     pub view: View,
     pub report: Report,
     /// The last report that it received is from the peer's current run.
@@ -150,7 +148,7 @@ pub struct Node {
     pub step: Resync,
     pub sealed: bool,
     pub unclean: bool,
-    /// It has blamed all directories in the run of the peer's last report.
+    /// It has blamed the peer for everything in the run of the peer's last report.
     pub has_blamed: bool,
     pub mode: Mode,
     pub overdue: bool,
@@ -291,13 +289,11 @@ impl State {
                 self.client.post_op.take_if(|brick| *brick == side);
             }
             let node = &mut self[side];
-            // These take their worst value while nothing reads them.
+            // The count and the firewall take their worst value while nothing reads them.
             if !has_client {
                 (node.count_one, node.firewall) = (true, Firewall::Open);
             }
             node.replica.dirty &= !node.replica.blames_data;
-            node.unclean |= matches!(node.record.holder, Holder::Only(_));
-            node.rebooted &= node.record.holder == Holder::Only(side);
             node.overdue &= node.mode == Mode::Paused;
             node.copying_from.take_if(|_| !connected);
             if !node.report_is_of_this_run && node.view != View::Member {

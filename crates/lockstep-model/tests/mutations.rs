@@ -75,8 +75,8 @@ fn shorter_actions_are_unsafe_after_one_fault() {
 #[test]
 #[ignore = "needs half a minute"]
 fn weaker_rules_are_unsafe_after_two_faults() {
-    // Claim without trust.
-    assert_unsafe(changed("are_both_current() { $trusted && ", "are_both_current() { "), &TWO_FAULTS);
+    // Open the gate and claim without trust.
+    assert_unsafe(Model::new(&RULES.replace("{ $trusted && ", "{ ").replace("  $trusted && ", "  ")), &TWO_FAULTS);
     // Trust any record once the peer is off.
     assert_unsafe(changed(r#"{ [ "$current" = me ] && [ "$peer" = off ]; }"#, r#"[ "$peer" = off ]"#), &TWO_FAULTS);
     // Go alone before the node with the current replica has the record.
@@ -88,8 +88,7 @@ fn weaker_rules_are_unsafe_after_two_faults() {
 fn shorter_actions_are_unsafe_after_two_faults() {
     assert_unsafe(without("greet", Operation::RestartResync), &TWO_FAULTS);
     assert_unsafe(without("seal", Operation::RaiseCount), &TWO_FAULTS);
-    assert_unsafe(without("blame", Operation::BlameFiles), &TWO_FAULTS);
-    assert_unsafe(without("blame", Operation::BlameDirectories), &TWO_FAULTS);
+    assert_unsafe(without("blame", Operation::BlameAll), &TWO_FAULTS);
     assert_unsafe(without("heal", Operation::SyncBrick), &TWO_FAULTS);
     assert_unsafe(without("sync", Operation::SyncBrick), &TWO_FAULTS);
 }

@@ -95,8 +95,12 @@ source_is_at() {
 # Exchanging records.
 
 peer_is_new() { [ "$peer" = member ] && ! $greeted; }
-replica_is_new() { is_member && [ "$current" = none ] && [ "$peer_current" = both ]; }
 peer_has_newer_record() { is_member && [ "$peer_epoch" -gt "$epoch" ]; }
+
+# A new replica starts a new epoch, because the peer may be about to end a resync with the replica that it replaces.
+replica_is_new() {
+  is_member && [ "$current" = none ] && { [ "$peer_current" = both ] || [ "$peer_current" = peer ]; }
+}
 
 # A node writes alone only after the node with the current replica has the record. So neither did.
 both_have_yielded() {
