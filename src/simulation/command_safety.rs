@@ -12,10 +12,11 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
     match (command.program.name(), args.as_slice()) {
         // `corosync-cmapctl` cancels `wait_for_all`, so a node that is still running could write, too.
         ("format-device" | "corosync-cmapctl" | lockstep::SCRIPT_FILE, _)
-        | ("gluster", [_, _, "volume", "delete" | "remove-brick" | "reset-brick", ..])
         | (
             "gluster",
-            [_, _, "volume", "replace-brick", ..] | [_, _, "peer", "detach", ..] | [_, _, "volume", "reset", _],
+            [_, _, "volume", "delete" | "remove-brick" | "reset-brick" | "replace-brick", ..]
+            | [_, _, "peer", "detach", ..]
+            | [_, _, "volume", "reset", _],
         ) => Risk::Destructive,
         ("replace-mount", _) if replaces_active_mount(world, node, command) => Risk::Disruptive,
         // If the new configuration requires more votes than there are, the partition loses quorum and stops all
