@@ -1,6 +1,7 @@
 //! The daemon's actions, as sequences of operations. This mirrors `actions.sh`.
 
 use crate::event::{Event, Successors};
+use crate::facts::own_report;
 use crate::state::{Firewall, Holder, Mode, Phase, Record, Resync, Side, State, Switch};
 
 /// The smallest parts of actions. A test can leave one out.
@@ -10,6 +11,7 @@ pub enum Operation {
     NotePeer,
     Trust,
     EndResync,
+    StartClean,
     RecordAsPeer,
     RecordPeer,
     RecordSelf,
@@ -27,7 +29,8 @@ pub enum Operation {
     Permit,
     Promise,
     Disconnect,
-    ClearMarks,
+    ClearDirty,
+    ClearBlame,
     BlameAll,
     BlameDirty,
     SyncBrick,
@@ -46,8 +49,8 @@ const ACTIONS: [(&str, &[Operation]); 20] = {
     [
         ("greet", &[RestartResync, NotePeer]),
         ("trust", &[Trust]),
-        ("adopt", &[EndResync, RestartResync, RecordAsPeer]),
-        ("yield", &[RestartResync, RecordPeer]),
+        ("adopt", &[EndResync, StartClean, RestartResync, RecordAsPeer]),
+        ("yield", &[StartClean, RestartResync, RecordPeer]),
         ("claim", &[RestartResync, RecordSelf]),
         ("reopen", &[RestartResync, RecordAgain]),
         ("release", &[EndResync, RestartResync, RecordBoth]),
@@ -57,7 +60,7 @@ const ACTIONS: [(&str, &[Operation]); 20] = {
         ("seal", &[Pause, RaiseCount, OpenFirewall, Promise]),
         ("resume", &[RunTogether]),
         ("disconnect", &[Disconnect]),
-        ("clear", &[ClearMarks, SyncBrick, ReachCleared]),
+        ("clear", &[ClearDirty, ClearBlame, SyncBrick, ReachCleared]),
         ("blame", &[BlameAll, BlameDirty, ReachNaming]),
         ("named", &[SyncBrick, ReachNamed]),
         ("close", &[BlameDirty, ReachClosing]),
@@ -137,6 +140,7 @@ pub fn crash(next: &mut Successors<'_>, side: Side, action: Option<Action>, omis
 fn perform(state: &mut State, side: Side, operation: Operation) -> bool {
     let Record { epoch, holder } = state[side].record;
     let peers = state[side].report.record;
+    let is_detached = own_report(state, side).detached;
     let next_even = epoch.max(peers.epoch) / 2 * 2 + 2;
     let node = &mut state[side];
     match operation {
@@ -149,11 +153,18 @@ fn perform(state: &mut State, side: Side, operation: Operation) -> bool {
             node.unclean &= !matches!(node.step, Resync::Healed | Resync::Synced);
             node.has_blamed = false;
         }
+        Operation::StartClean => {
+            let is_first = holder == Holder::None && [Holder::None, Holder::Only(side)].contains(&peers.holder);
+            node.unclean &= !is_first;
+        }
         Operation::RecordAsPeer => write_record(state, side, peers.epoch, peers.holder),
         Operation::RecordPeer => write_record(state, side, next_even, Holder::Only(side.other())),
         Operation::RecordSelf => write_record(state, side, next_even, Holder::Only(side)),
         Operation::RecordAgain => write_record(state, side, epoch + 2, holder),
         Operation::RecordBoth => write_record(state, side, epoch + 1, Holder::Both),
+        Operation::ClearDirty if node.sealed || node.report.sealed => {}
+        Operation::ClearDirty if is_detached && node.report.detached => node.replica.dirty = false,
+        Operation::ClearDirty => return false,
         Operation::Promise => node.sealed = true,
         Operation::ReachCleared if node.step != Resync::Start => {}
         Operation::ReachCleared => node.step = Resync::Cleared,
@@ -163,8 +174,8 @@ fn perform(state: &mut State, side: Side, operation: Operation) -> bool {
         Operation::ReachHealing => node.step = Resync::Healing,
         Operation::ReachHealed => (node.step, node.copying_from) = (Resync::Healed, None),
         Operation::ReachSynced => node.step = Resync::Synced,
-        Operation::ClearMarks | Operation::BlameAll | Operation::BlameDirty | Operation::SyncBrick => {
-            change_brick(state, side, operation)
+        Operation::ClearBlame | Operation::BlameAll | Operation::BlameDirty | Operation::SyncBrick => {
+            change_brick(state, side, operation);
         }
         _ => return control_client(state, side, operation),
     }
@@ -181,9 +192,9 @@ fn change_brick(state: &mut State, side: Side, operation: Operation) {
     let node = &mut state[side];
     let replica = &mut node.replica;
     match operation {
-        Operation::ClearMarks => {
+        Operation::ClearBlame => {
             replica.blames_on_disk |= replica.blames_data;
-            (replica.dirty, replica.blames_data, replica.blames_names) = (false, false, false);
+            (replica.blames_data, replica.blames_names) = (false, false);
         }
         Operation::BlameAll if node.has_blamed || !(node.unclean || node.report.unclean) => {}
         Operation::BlameAll => (replica.blames_names, replica.blames_data, node.has_blamed) = (true, true, true),

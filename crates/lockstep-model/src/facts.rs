@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use crate::client::Link;
-use crate::state::{Brick, Holder, Mode, Phase, Report, Resync, Side, State, View, lower_epochs};
+use crate::state::{Brick, Firewall, Holder, Mode, Phase, Report, Resync, Side, State, View, lower_epochs};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Names {
@@ -32,7 +32,7 @@ impl Facts {
     pub fn gather(state: &State, side: Side) -> Self {
         let node = &state[side];
         let (mut own, mut peer) = (own_report(state, side), node.report);
-        own.heard = false;
+        (own.heard, own.detached, peer.detached) = (false, false, false);
         if node.view != View::Member {
             peer.brick = Brick::Down;
         }
@@ -94,6 +94,7 @@ impl Facts {
 /// The report of a node, before the rules have set `asks`.
 pub fn own_report(state: &State, side: Side) -> Report {
     let node = &state[side];
+    let has_client = matches!(state.client.phase_on(side), Phase::Mounting | Phase::Mounted);
     let has_leftovers = node.record.holder == Holder::Both && node.replica.dirty && state.client.post_op.is_none();
     Report {
         heard: node.greeted && node.report_is_of_this_run,
@@ -103,6 +104,7 @@ pub fn own_report(state: &State, side: Side) -> Report {
         sealed: node.sealed,
         unclean: node.unclean || has_leftovers,
         asks: false,
+        detached: matches!(node.record.holder, Holder::Only(_)) && (!has_client || node.firewall == Firewall::Rejects),
     }
 }
 

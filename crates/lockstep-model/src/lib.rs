@@ -37,6 +37,7 @@
 //! - A pause expires at any time for safety, but only as a last resort for liveness. The fact `cooling` is always
 //!   false, because it only delays a step.
 //! - Directory listings, deletions, renames, metadata, locks, and heals by the client. Several files or replica sets.
+//! - A file system that loses its unsynced state while its node keeps running.
 //! - Writes that were never acknowledged leave marks, but have no content. If both nodes lose these marks, the replicas
 //!   can differ in such a write.
 //! - The loss of the only current replica (`current` is never `lost`), `service recover`, and a client that was mounted

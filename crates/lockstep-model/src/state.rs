@@ -107,6 +107,8 @@ pub struct Report {
     pub sealed: bool,
     pub unclean: bool,
     pub asks: bool,
+    /// Whether no client of the sender can write to the outdated brick. Only `clear` reads it.
+    pub detached: bool,
 }
 
 /// One file on one brick.

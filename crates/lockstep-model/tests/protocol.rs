@@ -36,7 +36,7 @@ fn the_protocol_survives_two_faults() {
 }
 
 #[test]
-#[ignore = "needs three minutes and 5 GB of memory"]
+#[ignore = "needs three minutes and 6 GB of memory"]
 fn the_protocol_survives_three_faults() {
     holds(Scenario::Faults(3));
 }
