@@ -14,7 +14,7 @@ pub(crate) const GLUSTER: &[&str] =
     &["attr", "e2fsprogs", "glusterfs-client", "glusterfs-fuse", gluster::PACKAGE, "xfsprogs"];
 
 /// The programs that the lockstep daemon runs.
-const LOCKSTEP: [Helper; 3] = [helpers::ATTR, helpers::IPROUTE, helpers::NFTABLES];
+const LOCKSTEP: [Helper; 4] = [helpers::ATTR, helpers::IPROUTE, helpers::NFTABLES, helpers::PERL];
 
 /// The packages that a node with a brick of a lockstep volume needs.
 pub(crate) fn of_lockstep(facts: &NodeFacts) -> impl Iterator<Item = &'static str> {

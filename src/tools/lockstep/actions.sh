@@ -74,7 +74,7 @@ do_seal() {
 do_resume() {
   for pid in $clients; do has_all_bricks "$pid" || return; done
   thaw_readers || return
-  look_up_open_files
+  reopen_files
   continue_programs && mode=together
 }
 

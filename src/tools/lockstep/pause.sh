@@ -27,8 +27,8 @@ thaw_readers() {
 
 unpause_clients() { thaw_readers && continue_programs; }
 
-# A file that was opened while the client was alone is open on one brick only. With a count of 2, the first read fails,
-# unless the client has looked up the file on both bricks before. So programs with open files wait for that, too.
+# A file that was opened while the client was alone is open on one brick only. The first request makes the client open
+# it on the other one, but can fail with a count of 2. So programs with open files wait until the daemon has sent it.
 
 # list_open_files FORMAT: prints each open file of the volume. It sends no request to the client.
 list_open_files() {
@@ -52,10 +52,21 @@ have_programs_stopped() {
   ! sed 's|.*|/proc/&/status|' "$volatile/stopped" | xargs -r grep -sh '^State:' | grep -qv '[TZ] ('
 }
 
-# If a brick fails now, the lookups hang until the daemon has lowered the count. So it does not wait for long.
-look_up_open_files() {
-  list_open_files '%l\0' | sort -zu | xargs -0 -r -n 64 -P 8 getfattr -n user.none -- >/dev/null 2>&1 &
-  within 3 has_ended "$!"
+# reopen_files: borrows each descriptor (pidfd_open and pidfd_getfd), and looks for data far beyond the end of the file.
+# That reaches the client, and changes nothing. If a brick fails now, it hangs until the daemon has lowered the count.
+reopen_files() {
+  # shellcheck disable=SC2016 # this is Perl
+  list_open_files '%p\n' | xargs -r -n 200 -P 8 perl -MPOSIX -e '
+    for (@ARGV) {
+      my ($pid, $fd) = m{(\d+)/fd/(\d+)};
+      my $process = syscall(434, $pid + 0, 0);
+      my $file = syscall(438, $process, $fd + 0, 0);
+      POSIX::lseek($file, 2**62, 3);
+      POSIX::close($_) for $file, $process;
+    }' &
+  within 5 has_ended "$!"
+  # The client opens them in the background.
+  sleep 0.2
 }
 
 has_ended() { ! kill -s 0 "$1" 2>/dev/null; }

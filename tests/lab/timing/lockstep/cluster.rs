@@ -93,7 +93,8 @@ impl Cluster {
 
     fn report_protocol(&self) {
         for node in NODES {
-            self.lab.try_sh(node, "journalctl -q -n 40 -u bricklayer-lockstep-data00; crm_mon -1 --show-node-attributes");
+            self.lab
+                .try_sh(node, "journalctl -q -n 40 -u bricklayer-lockstep-data00; crm_mon -1 --show-node-attributes");
         }
     }
 
@@ -105,13 +106,18 @@ impl Cluster {
         let (active, _) = self.active_and_standby();
         sleep(STEADY_TIME);
         let log = client.stop();
+        self.lab.try_sh(active, "grep -a -E 'ERROR|PANIC' /var/log/postgresql/service01.log | tail");
         log.assert_no_rows_lost(&self.lab, VIP);
-        self.lab.sh(active, "su postgres -c 'cd / && /usr/lib/postgresql/*/bin/pg_amcheck --install-missing --heapallindexed'");
+        self.lab.sh(
+            active,
+            "su postgres -c 'cd / && /usr/lib/postgresql/*/bin/pg_amcheck --install-missing --heapallindexed'",
+        );
 
         self.lab.bricklayer(&["service", "disable", SERVICE, &self.spec]).exits(0);
         let checksums = "cd /glvol00/brick/pgsql && find . -type f -exec md5sum {} + | sort -k 2";
         let [first, second] = NODES.map(|node| self.lab.sh_unlogged(node, checksums));
-        let differences: Vec<_> = first.lines().zip(second.lines()).filter(|(one, other)| one != other).take(5).collect();
+        let differences: Vec<_> =
+            first.lines().zip(second.lines()).filter(|(one, other)| one != other).take(5).collect();
         assert!(first == second && !first.is_empty(), "the replicas differ: {differences:?}");
         report(&format!("both replicas have the same {} files", first.lines().count()));
         self.lab.bricklayer(&["service", "enable", SERVICE, &self.spec]).exits(0);

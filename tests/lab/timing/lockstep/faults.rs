@@ -26,7 +26,9 @@ impl Fault {
             Self::LinkDown(network) => return drop(lab.run(&["link", node, "down", network])),
             Self::BrickDies => format!("kill -KILL {BRICK}"),
             Self::BrickHangs => format!("kill -STOP {BRICK}"),
-            Self::BrickIsFull => "fallocate -l $(($(df -k --output=avail /glvol00 | tail -n 1) - 2048))k /glvol00/filler".into(),
+            Self::BrickIsFull => {
+                "fallocate -l $(($(df -k --output=avail /glvol00 | tail -n 1) - 2048))k /glvol00/filler".into()
+            }
             Self::BrickIsReset => "ss -HtK state established 'sport >= 49152 and dport != 24007'".into(),
             Self::UnitDies(unit) => format!("systemctl kill --kill-whom=main --signal=KILL {unit}"),
         };
