@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{Command, Program, Risk, Stdin};
+use crate::model::{Command, Risk, Stdin};
 use crate::tools::lockstep;
 use crate::transport::simulated::{Active, Directory, Machine, World};
 

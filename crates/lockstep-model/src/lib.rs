@@ -38,6 +38,7 @@
 //!   false, because it only delays a step.
 //! - Directory listings, deletions, renames, metadata, locks, and heals by the client. Several files or replica sets.
 //! - A file system that loses its unsynced state while its node keeps running.
+//! - The deferred index, and the brick from which a client that has been alone prefers to read.
 //! - Writes that were never acknowledged leave marks, but have no content. If both nodes lose these marks, the replicas
 //!   can differ in such a write.
 //! - The loss of the only current replica (`current` is never `lost`), `service recover`, and a client that was mounted
