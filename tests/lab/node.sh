@@ -104,7 +104,7 @@ node_start() {
       "$(node_ns "$node")" "$dir/addresses" unshare --mount --propagation slave "$LAB_HOME/lab" spawn "$node" \
       --quiet --directory="$dir/root" --boot --machine="$(node_machine "$node")" --hostname="$node" \
       --register=no --keep-unit --settings=no --link-journal=no --resolv-conf=off --timezone=off \
-      --network-namespace-path="/run/netns/$(node_ns "$node")" --capability=all \
+      --network-namespace-path="/run/netns/$(node_ns "$node")" --capability=all --system-call-filter=pidfd_getfd \
       --bind="$dir/journal:/var/log/journal" \
       --bind=/dev/fuse --bind="$brick:/dev/vdb" --bind="$spare:/dev/vdc" --console=pipe
   ) </dev/null >>"$dir/console.log" 2>&1 &

@@ -53,20 +53,23 @@ have_programs_stopped() {
 }
 
 # reopen_files: borrows each descriptor (pidfd_open and pidfd_getfd), and looks for data far beyond the end of the file.
-# That reaches the client, and changes nothing. If a brick fails now, it hangs until the daemon has lowered the count.
+# That reaches the client, changes nothing, and gives ENXIO once the file works. If a brick fails now, it hangs until
+# the daemon has lowered the count.
 reopen_files() {
   # shellcheck disable=SC2016 # this is Perl
   list_open_files '%p\n' | xargs -r -n 200 -P 8 perl -MPOSIX -e '
-    for (@ARGV) {
+    my @files = map {
       my ($pid, $fd) = m{(\d+)/fd/(\d+)};
-      my $process = syscall(434, $pid + 0, 0);
-      my $file = syscall(438, $process, $fd + 0, 0);
-      POSIX::lseek($file, 2**62, 3);
-      POSIX::close($_) for $file, $process;
+      my $file = syscall(438, syscall(434, $pid + 0, 0), $fd + 0, 0);
+      warn "cannot reopen $_: $!\n" if $file < 0;
+      $file < 0 ? () : $file;
+    } @ARGV;
+    for (1 .. 20) {
+      @files = grep { POSIX::lseek($_, 2**62, 3); $! != ENXIO } @files;
+      select(undef, undef, undef, 0.1);
+      last unless @files;
     }' &
   within 5 has_ended "$!"
-  # The client opens them in the background.
-  sleep 0.2
 }
 
 has_ended() { ! kill -s 0 "$1" 2>/dev/null; }
