@@ -114,6 +114,9 @@ impl Cluster {
         );
 
         self.lab.bricklayer(&["service", "disable", SERVICE, &self.spec]).exits(0);
+        // A busy machine can have started another resync, and the promise is about replicas that count as current.
+        self.wait_until_resynced();
+        self.report_protocol();
         let checksums = "cd /glvol00/brick/pgsql && find . -type f -exec md5sum {} + | sort -k 2";
         let [first, second] = NODES.map(|node| self.lab.sh_unlogged(node, checksums));
         let differences: Vec<_> =
