@@ -166,7 +166,8 @@ fn scores(spec: &Spec, domain: Option<&FailoverDomain>) -> BTreeMap<NodeName, Sc
 fn resources(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, service: &Service) -> Vec<Primitive> {
     let primitive = |(id, resource): (String, &Resource)| {
         let (agent, parameters) = agent(cx, name, resource);
-        let operations = operations(service, timing::operations(cx.spec, service, resource, times));
+        let limits = timing::operations(cx.spec, service, resource, times);
+        let operations = operations(service, limits, may_fail_to_stop(cx.spec, service, resource));
         Primitive { id, agent, parameters, meta: BTreeMap::new(), operations }
     };
     pacemaker_ids::members(name, service).into_iter().zip(&service.resources).map(primitive).collect()
@@ -180,12 +181,19 @@ fn agent(cx: &PlanContext<'_>, service: &ServiceName, resource: &Resource) -> (A
     (agent, parameters)
 }
 
-fn operations(service: &Service, limits: Operations) -> Vec<Operation> {
+/// Whether a failed stop of `resource` must not get its node fenced. In resource-agents 4.16, `pgsql` fails to stop if
+/// the data directory returns errors, as a volume in lockstep does while its only current replica is away. The stop of
+/// that mount ends the database.
+fn may_fail_to_stop(spec: &Spec, service: &Service, resource: &Resource) -> bool {
+    matches!(resource, Resource::Postgresql(_)) && service.volumes(spec).any(|(_, volume)| volume.uses_lockstep())
+}
+
+fn operations(service: &Service, limits: Operations, may_fail_to_stop: bool) -> Vec<Operation> {
     // With `recovery: disable`, a service stops where it failed, and does not start on another node.
     let on_fail = (service.recovery == Recovery::Disable).then_some("stop");
     vec![
         Operation { name: "start", interval: None, timeout: limits.start, on_fail },
-        Operation { name: "stop", interval: None, timeout: limits.stop, on_fail: None },
+        Operation { name: "stop", interval: None, timeout: limits.stop, on_fail: may_fail_to_stop.then_some("ignore") },
         Operation { name: "monitor", interval: Some(limits.interval), timeout: limits.monitor, on_fail },
     ]
 }

@@ -1,6 +1,6 @@
 #!/bin/sh
 # bricklayer: the resource agent ocf:bricklayer:lockstep (docs/lockstep.md). It is ocf:heartbeat:Filesystem, except that
-# it mounts only when the lockstep daemon permits it, and starts the client in the control group that the daemon controls.
+# it mounts only when the lockstep daemon permits it, and starts the client in the daemon's control group.
 
 set -u
 ERROR=1
@@ -111,6 +111,23 @@ start() {
   return "$status"
 }
 
+# If every request fails, `Filesystem` cannot find the programs that use the mount. Its stop would fail, and Pacemaker
+# would fence this node.
+end_failed_mount() {
+  if ! is_mounted || ls -- "$OCF_RESKEY_directory" >/dev/null 2>&1; then return; fi
+  find /proc/[0-9]*/cwd /proc/[0-9]*/fd -maxdepth 1 -lname "$OCF_RESKEY_directory" -print \
+    -o -lname "$OCF_RESKEY_directory/*" -print 2>/dev/null | cut -d / -f 3 | sort -u |
+    while read -r pid; do kill -s KILL "$pid" 2>/dev/null; done
+  end_clients
+  umount -l -c -- "$OCF_RESKEY_directory"
+}
+
+stop() {
+  rm -f -- "$volatile/request"
+  end_failed_mount
+  "$filesystem" stop && end_clients
+}
+
 case ${1-} in
   meta-data) metadata ;;
   start)
@@ -118,6 +135,6 @@ case ${1-} in
     if is_mounted; then "$filesystem" stop || exit; fi
     start
     ;;
-  stop) rm -f -- "$volatile/request" && "$filesystem" stop && end_clients ;;
+  stop) stop ;;
   *) exec "$filesystem" "$@" ;;
 esac

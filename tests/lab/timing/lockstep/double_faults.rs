@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use super::cluster::Cluster;
 use super::faults::Fault;
-use crate::lab::timing::failover::{SERVICE, STEADY_TIME};
+use crate::lab::harness::{Lab, Release};
+use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME};
 
 /// Causes a fault on the standby node, and cuts the power of the active one after `delay`.
 fn cut_active_node_after(fault: Fault, delay: Duration) {
@@ -57,4 +58,23 @@ fn the_service_fails_over_if_fencing_succeeds_after_forty_seconds_and_the_node_s
     lab.run(&["boot", active]).exits(0);
     cluster.assert_intact(client);
     cluster.lab.keep_for_next_test();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn without_its_only_current_replica_a_service_on_debian_13_stops_and_its_node_is_not_fenced() {
+    let cluster = Cluster::deploy_on(Lab::up_with(Release::Trixie, &NODES));
+    let lab = &cluster.lab;
+    let (active, standby) = cluster.active_and_standby();
+    let client = cluster.start_client();
+    Fault::BrickDies.cause(lab, active);
+    cluster.wait_for_record(standby, standby);
+    sleep(STEADY_TIME);
+    Fault::LinkDown("storage").cause(lab, standby);
+    lab.wait_until(active, "! grep -q /gldata00 /proc/mounts && ! pidof postgres");
+    lab.wait_for_service_on(standby, SERVICE);
+    assert!(!lab.sh(standby, "crm_mon -1 --output-as=xml").contains("<fence_event"), "a node was fenced");
+    Fault::LinkDown("storage").repair(lab, standby);
+    Fault::BrickDies.repair(lab, active);
+    cluster.assert_intact(client);
 }
