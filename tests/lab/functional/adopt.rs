@@ -152,9 +152,9 @@ fn build_by_hand(lab: &Lab) {
         lab.sh(node, "systemctl enable --now corosync pacemaker");
     }
     lab.wait_until("node01", "crm_mon -1 | grep -q 'Online: \\[ node01 node02 \\]'");
-    for (section, xml) in [("resources", RESOURCES), ("constraints", CONSTRAINTS)] {
-        lab.sh("node01", &format!("cibadmin --replace --scope {section} --xml-pipe <<'END'\n{xml}\nEND"));
-    }
+    // In two changes, the service could start on node02 before its constraints are there.
+    let xml = format!("<configuration>{RESOURCES}{CONSTRAINTS}</configuration>");
+    lab.sh("node01", &format!("cibadmin --modify --scope configuration --xml-pipe <<'END'\n{xml}\nEND"));
     // The server accepts connections before its start operation is complete.
     lab.wait_until("node01", "journalctl -q -u pacemaker | grep -q 'Result of start operation for pgsql_shop'");
 }

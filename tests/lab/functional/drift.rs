@@ -53,6 +53,8 @@ fn a_volume_stopped_by_hand(lab: &Lab, spec: &str) {
 
 fn a_brick_without_its_process(lab: &Lab, spec: &str) {
     lab.sh("node02", "kill -9 $(cat /run/gluster/vols/data00/node02m-glvol00-brick.pid)");
+    // While the process still exists, the plan would wait for the brick to start.
+    lab.wait_until("node02", "! pgrep -x glusterfsd");
     let plan = lab.plan(spec);
     plan.assert_runs(&["volume/data00/serve"]);
     plan.assert_change("volume/data00/serve", "process of node02:/glvol00/brick", "none", "running");
