@@ -18,7 +18,6 @@ volumes:
     replica: 2
     bricks: [node01:/glvol00/brick, node02:/glvol00/brick]
     profile: postgresql
-    lockstep: true
 
 mounts:
   gldata00:

@@ -137,10 +137,7 @@ async fn apply(
     interrupt: &Interrupt,
 ) -> Result<Exit, CliError> {
     let steps = match &args.plan {
-        Some(file) => {
-            let current = cluster.plan(&Allow::all()).await;
-            Some(saved_plan::approve(file, &current, cluster, ui)?)
-        }
+        Some(file) => Some(saved_plan::approve(file, cluster, ui).await?),
         None => None,
     };
     apply_with(args, Consent { without_question: args.yes, steps }, ui, cluster, interrupt).await

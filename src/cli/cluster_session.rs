@@ -201,6 +201,10 @@ impl Cluster for OpenCluster {
         self.request = Some(request);
     }
 
+    fn ignore_lockstep_default(&mut self) {
+        self.spec.volumes.values_mut().for_each(|volume| volume.lockstep_by_default = false);
+    }
+
     fn plan<'a>(&'a mut self, allow: &'a Allow) -> LocalBoxFuture<'a, Plan> {
         Box::pin(async {
             let intent = Intent { allow: allow.clone(), request: self.request.clone(), ..Intent::default() };

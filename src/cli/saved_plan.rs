@@ -14,12 +14,12 @@ use self::format::{SavedPlan, SavedPlanError, SavedRun, SavedStep, SavedWork};
 use super::CliError;
 use super::complete_suggested_commands::shell_word;
 use super::for_each_spec::Cluster;
-use crate::model::{Approval, Plan};
+use crate::model::{Allow, Approval};
 use crate::view::Ui;
 use crate::view::json::Document;
 
 /// Approves the steps of the plan that was saved in `file`. Returns an error if the current plan differs from it.
-pub fn approve(file: &Path, current: &Plan, cluster: &dyn Cluster, ui: &mut Ui) -> Result<Approval, CliError> {
+pub async fn approve(file: &Path, cluster: &mut dyn Cluster, ui: &mut Ui) -> Result<Approval, CliError> {
     let name = file.display();
     let save_again = format!("run `bricklayer plan --out {}` to review and save the current plan", shell_word(file));
     let save_again = cluster.arguments().complete(&save_again);
@@ -31,6 +31,11 @@ pub fn approve(file: &Path, current: &Plan, cluster: &dyn Cluster, ui: &mut Ui) 
             SavedPlanError::Newer { .. } => refusal.hint(format!("upgrade bricklayer, or {save_again}")),
         }
     })?;
+    // The releases that recorded no version had no lockstep. The next `apply` turns it on.
+    if saved.saved_by.is_none() {
+        cluster.ignore_lockstep_default();
+    }
+    let current = &cluster.plan(&Allow::all()).await;
     let now = SavedPlan::read(&Document::of_plan(current, None).text()).map_err(CliError::new)?;
     let all_changes = compare(&saved, &now);
     let changes = if saved.saved_by == now.saved_by {
@@ -134,7 +139,7 @@ fn changed_parts(before: &SavedWork, after: &SavedWork) -> Vec<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{ClusterName, Progress, Risk, Work};
+    use crate::model::{ClusterName, Plan, Progress, Risk, Work};
     use crate::view::plan_text::tests::plan_with_every_step_type;
 
     fn saved(plan: &Plan) -> SavedPlan {

@@ -15,7 +15,7 @@ mod fencing_sections;
 #[cfg(test)]
 mod free_form_options_schema;
 pub(crate) mod heal_gates;
-pub(crate) mod lockstep;
+pub mod lockstep;
 pub(crate) mod mount_unit;
 mod mounts_section;
 mod nodes_section;

@@ -49,6 +49,8 @@ const QUORUM_PING_TIMEOUT: Duration = Duration::from_secs(20);
 /// The ping-timeout with lockstep. The daemon ends a stall, so this only limits how long sessions outlast slow fencing:
 /// five minutes, and the time to detect the loss.
 const LOCKSTEP_PING_TIMEOUT: Duration = Duration::from_secs(330);
+/// With less, a write could fail before the daemon has noticed a silent brick.
+const SHORTEST_LOCKSTEP_PING_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest ping-timeout that glusterd accepts.
 pub const MAX_PING_TIMEOUT: Duration = Duration::from_secs(1013);
 
@@ -184,7 +186,8 @@ pub fn derived_ping_timeout(spec: &Spec, volume: &Volume, times: &FenceTimes) ->
         return None;
     }
     if volume.uses_lockstep() {
-        return Some(LOCKSTEP_PING_TIMEOUT);
+        let tolerated = operations::longest_tolerated_stall(spec, volume).unwrap_or(LOCKSTEP_PING_TIMEOUT);
+        return Some(tolerated.clamp(SHORTEST_LOCKSTEP_PING_TIMEOUT, LOCKSTEP_PING_TIMEOUT));
     }
     if !volume.may_diverge() {
         return Some(QUORUM_PING_TIMEOUT);

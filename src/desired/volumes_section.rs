@@ -67,15 +67,19 @@ pub struct Volume {
     pub options: BTreeMap<String, String>,
     /// Whether two replicas run in lockstep, so that no order of faults and no slow fencing loses an acknowledged write.
     /// A write is acknowledged only on both bricks. A node continues alone only after the other one has yielded or is
-    /// fenced. The default is `false`.
+    /// fenced.
     ///
     /// Requires `replica: 2` on two nodes, fence devices, and exactly one mount, in a service with a strict heal gate.
     /// bricklayer sets the options for quorum and self-heal, and a `network.ping-timeout` of 330 unless you set one.
     ///
-    /// Turning it on restarts a running service once, and needs `--allow disruptive`. It cannot be turned off while a
-    /// service uses the volume.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub lockstep: bool,
+    /// By default, each volume that meets these requirements runs in lockstep, unless bricklayer has adopted it or its
+    /// service, or the service may run on a node without a brick. Write `true` for those. Turning it on restarts
+    /// nothing. Turning it off restarts the service once, and needs `--allow disruptive`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lockstep: Option<bool>,
+    /// The value of `lockstep` if the spec has none. It depends on other sections, and on the cluster.
+    #[serde(skip)]
+    pub lockstep_by_default: bool,
     /// Whether bricks may be on the root file system of a node. Only for trying things out: full bricks then fill up
     /// the root file system. The default is `false`.
     #[serde(default)]
@@ -96,6 +100,7 @@ impl Volume {
             profile,
             options,
             lockstep,
+            lockstep_by_default: _,
             allow_root_partition,
             state,
         } = self;
@@ -107,14 +112,14 @@ impl Volume {
             .with_any("bricks", bricks.iter().map(Brick::to_yaml).collect::<OutputValue>())
             .with_some("profile", profile.as_ref().map(word))
             .with_any("options", values_to_yaml::options(options))
-            .with_some("lockstep", lockstep.then_some(true))
+            .with_some("lockstep", *lockstep)
             .with_some("allowRootPartition", allow_root_partition.then_some(true))
             .with_some("state", choice(state))
     }
 
     /// Whether the volume uses the lockstep protocol. Every decision about the protocol starts here.
     pub(crate) fn uses_lockstep(&self) -> bool {
-        self.lockstep && self.state != VolumeState::Absent
+        self.lockstep.unwrap_or(self.lockstep_by_default) && self.state != VolumeState::Absent
     }
 
     pub(crate) fn has_brick_on(&self, node: &NodeName) -> bool {

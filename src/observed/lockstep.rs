@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::gluster::GlusterState;
 use super::pacemaker::PacemakerState;
 use super::{PlanContext, systemd_units};
-use crate::desired::{Volume, lockstep as desired};
+use crate::desired::{Spec, Volume, lockstep as desired};
 use crate::model::{NodeName, Observed, VolumeName};
 use crate::tools::lockstep::{self, CurrentReplicas, DaemonReport};
 use crate::tools::pacemaker::{self, Cib};
@@ -108,6 +108,28 @@ pub(crate) fn volume_depending_on<'a>(cx: &PlanContext<'a>, node: &NodeName) -> 
     desired::volumes(cx.spec).find(depends).map(|(name, _)| name)
 }
 
+/// A message and a hint, if the service still uses the mount from before the switch. That mount keeps its TCP timeout.
+pub(crate) fn remount_notice(
+    spec: &Spec,
+    pacemaker: &PacemakerState,
+    name: &VolumeName,
+    volume: &Volume,
+) -> Option<(String, String)> {
+    let record = ReplicaRecord::of(pacemaker, name, volume);
+    record.reports.values().flatten().find(|report| report.has_inherited_client)?;
+    let service = desired::service(spec, name)?;
+    let message = format!(
+        "service {service} mounted volume {name} before it moved to lockstep: no write can be lost, but slow fencing \
+         of the other node can restart the service"
+    );
+    Some((message, format!("run `bricklayer service restart {service}` to mount it again, which interrupts it once")))
+}
+
+/// Whether the node is in the cluster, so that its attributes count.
+pub(crate) fn is_member(pacemaker: &PacemakerState, node: &NodeName) -> bool {
+    pacemaker.state.member(node.as_str()).is_some_and(|member| member.online && !member.unclean)
+}
+
 /// The reports of the daemons of one volume.
 pub(crate) struct ReplicaRecord<'a> {
     /// The report of each brick node. A node that has left the cluster has none.
@@ -120,8 +142,8 @@ impl<'a> ReplicaRecord<'a> {
     pub(crate) fn of(pacemaker: &PacemakerState, name: &VolumeName, volume: &'a Volume) -> Self {
         let attribute = lockstep::attribute(name.as_str());
         let report = |node: &NodeName| {
-            pacemaker.state.member(node.as_str()).filter(|member| member.online && !member.unclean)?;
-            DaemonReport::parse(pacemaker.cib.attributes.get(node.as_str())?.get(&attribute)?)
+            let attributes = pacemaker.cib.attributes.get(node.as_str()).filter(|_| is_member(pacemaker, node))?;
+            DaemonReport::parse(attributes.get(&attribute)?)
         };
         let reports: BTreeMap<_, _> = desired::nodes(volume).map(|node| (node, report(node))).collect();
         let gate = heal_gate::attribute(name.as_str());
@@ -152,6 +174,11 @@ impl<'a> ReplicaRecord<'a> {
                 (self.is_in_sync() || (is_alone && self.has_open_gate)).then_some(true)
             }
         }
+    }
+
+    /// Whether both daemons have a record.
+    pub(crate) fn has_begun(&self) -> bool {
+        self.reports.values().all(|report| report.as_ref().is_some_and(|it| it.current != CurrentReplicas::Unrecorded))
     }
 
     /// Whether both daemons report that both replicas are current.

@@ -9,6 +9,7 @@ pub(crate) mod drained_node_messages;
 pub(crate) mod gluster;
 pub(crate) mod heal_gate_state;
 pub(crate) mod lockstep;
+pub(crate) mod lockstep_choice;
 pub(crate) mod pacemaker;
 pub(crate) mod plan_context;
 pub(crate) mod pool;

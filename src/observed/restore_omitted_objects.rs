@@ -10,16 +10,15 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use super::PlanContext;
-use super::lockstep::{self, MountAgent};
+use super::lockstep_choice;
 use super::pacemaker::PacemakerState;
 use crate::desired::spec_saved_in_cib::{self, FORMAT_VERSION, SavedSpec};
-use crate::desired::{self, FailoverDomain, Mount, MountState, Spec, check_all, mount_unit, pacemaker_ids};
+use crate::desired::{FailoverDomain, Mount, MountState, Spec, check_all, mount_unit, pacemaker_ids};
 use crate::model::{
     AbsPath, Address, DomainName, FenceDeviceName, Finding, Findings, MountName, NodeName, Observed, ServiceName,
     Severity, SpecPath, Subject, SubjectKind, UnknownReason, VolumeName,
 };
 use crate::tools::gluster;
-use crate::tools::lockstep::has_options;
 use crate::tools::pacemaker::{self, Cib};
 use crate::tools::systemd::{self, OwnMount};
 
@@ -45,31 +44,30 @@ pub(crate) struct OmittedObjects<'a> {
     pub(crate) findings: Findings,
     /// The spec with omitted cluster objects restored from their definitions in the CIB, or why that is impossible.
     pub(crate) spec: Result<Cow<'a, Spec>, OmissionConflict>,
-    /// The changes that the spec asks for by omitting a key, and that are refused. They block no other change.
-    pub(crate) refused: Vec<OmissionConflict>,
+    /// The volumes that do not run in lockstep although the spec allows it, each with the reason.
+    pub(crate) without_lockstep: BTreeMap<VolumeName, String>,
 }
 
 impl<'a> OmittedObjects<'a> {
     pub(crate) fn observed(cx: &PlanContext<'a>) -> Self {
-        let mut completion =
-            CompletedSpec { spec: Cow::Borrowed(cx.spec), findings: Findings::default(), refused: Vec::new() };
+        let mut completion = CompletedSpec { spec: Cow::Borrowed(cx.spec), findings: Findings::default() };
         let cib = cib(cx);
         let text = cib.as_ref().and_then(|cib| cib.saved_services()).map(str::to_owned);
         if let Some(version) = text.as_deref().and_then(spec_saved_in_cib::newer_version) {
             let spec = Err(OmissionConflict::newer_format(cx.spec, version));
-            return Self { findings: completion.findings, spec, refused: Vec::new() };
+            return Self { findings: completion.findings, spec, without_lockstep: BTreeMap::new() };
         }
         let saved = cx.memo().call(|text: &Option<String>| SavedSpec::read(text.as_deref()?), text);
         // A spec without a cluster manager may share its nodes with one that has it.
         let saved = Option::as_ref(&saved)
             .filter(|saved| cx.spec.has_manager() || saved.cluster.as_ref() == Some(&cx.spec.cluster));
         let conflict = cib.as_ref().zip(saved).and_then(|(cib, saved)| completion.add(saved, cib).err());
-        let conflict = conflict.or_else(|| completion.lockstep(cx, cib.as_deref()).err());
+        let without_lockstep = lockstep_choice::choose(cx, cib.as_deref(), &mut completion.spec);
         completion.mounts(cx);
         completion.volumes(cx);
         completion.peers(cx);
-        let CompletedSpec { spec, findings, refused } = completion;
-        Self { findings, spec: conflict.map_or(Ok(spec), Err), refused }
+        let CompletedSpec { spec, findings } = completion;
+        Self { findings, spec: conflict.map_or(Ok(spec), Err), without_lockstep }
     }
 }
 
@@ -108,7 +106,7 @@ fn cib(cx: &PlanContext<'_>) -> Option<Arc<Cib>> {
 }
 
 /// The volumes, from the first node that can list them.
-fn existing_volumes(cx: &PlanContext<'_>) -> Observed<BTreeMap<String, gluster::VolumeInfo>> {
+pub(super) fn existing_volumes(cx: &PlanContext<'_>) -> Observed<BTreeMap<String, gluster::VolumeInfo>> {
     let query = gluster::volumes();
     let answer = cx.spec.nodes.keys().map(|node| cx.query(node, &query)).find(|answer| !answer.is_absent());
     answer.unwrap_or(Observed::Unknown(UnknownReason::NotAsked))
@@ -117,7 +115,6 @@ fn existing_volumes(cx: &PlanContext<'_>) -> Observed<BTreeMap<String, gluster::
 struct CompletedSpec<'a> {
     spec: Cow<'a, Spec>,
     findings: Findings,
-    refused: Vec<OmissionConflict>,
 }
 
 impl CompletedSpec<'_> {
@@ -214,51 +211,6 @@ impl CompletedSpec<'_> {
                 spec.services.entry(user.clone()).and_modify(|service| service.failover_domain = Some(name.clone()));
             }
         })
-    }
-
-    /// Keeps lockstep for each service volume that uses it. A request also treats a volume that `apply` has not
-    /// switched yet as it is now.
-    fn lockstep(&mut self, cx: &PlanContext<'_>, cib: Option<&Cib>) -> Result<(), OmissionConflict> {
-        for (name, volume) in cx.spec.present_volumes() {
-            let has_options = || {
-                let volumes = existing_volumes(cx);
-                volumes.known().and_then(|all| all.get(name.as_str())).is_some_and(|it| has_options(&it.options))
-            };
-            let is_in_use = || {
-                cib.is_some_and(|cib| MountAgent::in_cib(cib, name) == MountAgent::Lockstep)
-                    || (has_options() && lockstep::has_unit(cx, name))
-            };
-            let uses_it = if volume.uses_lockstep() {
-                cx.intent.request.is_none() || has_options() || !lockstep::awaits_switch(cx, name, volume)
-            } else {
-                desired::lockstep::service(&self.spec, name).is_some() && is_in_use()
-            };
-            if uses_it != volume.uses_lockstep() {
-                self.spec.to_mut().volumes.entry(name.clone()).and_modify(|volume| volume.lockstep = uses_it);
-                if uses_it {
-                    self.refuse_to_leave_lockstep(name)?;
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn refuse_to_leave_lockstep(&mut self, name: &VolumeName) -> Result<(), OmissionConflict> {
-        let mut conflict = OmissionConflict {
-            subject: Subject::new(SubjectKind::Volume, name),
-            because:
-                "it runs in lockstep, but the spec does not say so; lockstep stays on while a service uses the volume"
-                    .to_owned(),
-            hint: format!(
-                "write `lockstep: true` in volume {name}; to turn it off, first remove its service with `state: absent`"
-            ),
-        };
-        if let Some(error) = check_all(&self.spec).0.into_iter().find(|found| found.severity == Severity::Error) {
-            conflict.because = format!("{}, and {}", conflict.because, error.message);
-            return Err(conflict);
-        }
-        self.refused.push(conflict);
-        Ok(())
     }
 
     /// Handles systemd mounts that the spec omits, which stay mounted. A mount with `state: absent` is added with its

@@ -4,6 +4,7 @@
 //! adds the conditions that order their steps.
 
 mod daemon;
+mod hand_over;
 mod options;
 mod record;
 mod removal;
@@ -17,8 +18,8 @@ use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::tools::{lockstep, node};
 
+pub(super) use hand_over::keeps_plain_agent;
 pub(super) use record::wait_for_record;
-pub(super) use switch::switching_services;
 
 pub(super) struct Lockstep;
 
@@ -43,6 +44,9 @@ impl Planner for Lockstep {
             daemon::assess(cx, &gluster, name, volume, found);
         }
         switch::hold_together(cx, found);
+        for (name, volume) in desired::volumes(cx.spec).filter(|_| cx.intent.request.is_none()) {
+            hand_over::assess(cx, name, volume, found);
+        }
     }
 }
 

@@ -69,9 +69,8 @@ pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueri
         found.add_step(refused);
         return (build_plan(spec, found, intent), PendingQueries::new());
     }
-    let OmittedObjects { findings, spec: complete, refused } = OmittedObjects::observed(&cx);
+    let OmittedObjects { findings, spec: complete, .. } = OmittedObjects::observed(&cx);
     found.findings = findings;
-    found.steps.extend(refused.into_iter().filter(|_| intent.request.is_none()).map(omission_conflicts::blocked));
     match complete {
         Ok(Cow::Borrowed(_)) => run_planners(cx, found),
         Ok(Cow::Owned(complete)) => {

@@ -1,9 +1,13 @@
 //! The part of `status` about lockstep volumes: which replicas are current, and why that is not healthy.
 
-use crate::desired::{Volume, lockstep as desired};
+use std::collections::BTreeMap;
+
+use crate::desired::{Spec, Volume, lockstep as desired};
 use crate::model::{LockstepStatus, NodeName, ReplicaStatus, Status, VolumeName};
 use crate::observed::PlanContext;
-use crate::observed::lockstep::{ReplicaRecord, awaits_switch, is_daemon_running, needs_record};
+use crate::observed::lockstep::{
+    ReplicaRecord, awaits_switch, is_daemon_running, is_member, needs_record, remount_notice,
+};
 use crate::observed::pacemaker::PacemakerState;
 
 /// `None` unless the volume runs in lockstep.
@@ -29,14 +33,30 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &
         let seen = PacemakerState::observed(cx);
         let Some(pacemaker) = seen.known() else { continue };
         if awaits_switch(cx, name, volume) {
-            status.notices.push(format!(
-                "volume {name} does not run in lockstep yet: run `bricklayer apply --allow disruptive`, which restarts \
-                 its service once"
-            ));
+            status.notices.push(uncovered(name, "run `bricklayer apply` to turn that on"));
         } else if needs_record(cx, name, volume) {
             degraded.extend(reasons(cx, pacemaker, name, volume));
+            let remount = remount_notice(cx.spec, pacemaker, name, volume);
+            status.notices.extend(remount.map(|(message, hint)| format!("{message}; {hint}")));
         }
     }
+}
+
+/// A notice for each mounted volume with two replicas that the promise of lockstep does not cover. `observed` has the
+/// reasons that do not follow from the spec.
+pub(super) fn uncovered_volumes(spec: &Spec, observed: &BTreeMap<VolumeName, String>) -> Vec<String> {
+    let is_mounted = |name: &VolumeName| spec.mounts.values().any(|mount| mount.volume == *name);
+    let two_replicas = spec.present_volumes().filter(|(name, volume)| volume.replica == Some(2) && is_mounted(name));
+    let notice = |(name, volume): (&VolumeName, &Volume)| {
+        let turned_off = (volume.lockstep == Some(false)).then(|| "the spec has `lockstep: false`".to_owned());
+        let reason = turned_off.or_else(|| observed.get(name).cloned());
+        Some(uncovered(name, &reason.or_else(|| desired::why_not_by_default(spec, name, volume))?))
+    };
+    two_replicas.filter(|(_, volume)| !volume.uses_lockstep()).filter_map(notice).collect()
+}
+
+fn uncovered(name: &VolumeName, reason: &str) -> String {
+    format!("two faults can lose acknowledged writes of volume {name}, which does not run in lockstep: {reason}")
 }
 
 fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, volume: &Volume) -> Vec<String> {
@@ -51,11 +71,10 @@ fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, 
         reasons.push(format!("only the replica of volume {name} on {current} is current{since}{effect}"));
     }
     for (node, report) in &record.reports {
-        let is_member = pacemaker.state.member(node.as_str()).is_some_and(|member| member.online && !member.unclean);
         if is_daemon_running(cx, name, node) == Some(false) {
             reasons
                 .push(format!("the lockstep daemon of volume {name} does not run on {node}: run `bricklayer apply`"));
-        } else if is_member && report.is_none() {
+        } else if is_member(pacemaker, node) && report.is_none() {
             reasons.push(format!("the lockstep daemon of volume {name} on {node} has published no report"));
         }
     }

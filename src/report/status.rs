@@ -20,12 +20,13 @@ use crate::tools::mount_queries;
 /// Builds the report for `bricklayer status` from the query results that planning has collected.
 #[must_use]
 pub fn status(cx: &PlanContext<'_>) -> Status {
-    let OmittedObjects { mut findings, spec, refused } = OmittedObjects::observed(cx);
-    for conflict in refused {
-        conflict.warn(&mut findings);
-    }
+    let OmittedObjects { mut findings, spec, without_lockstep } = OmittedObjects::observed(cx);
     let status = match spec {
-        Ok(spec) => of_complete_spec(&cx.with_spec(&spec)),
+        Ok(spec) => {
+            let mut status = of_complete_spec(&cx.with_spec(&spec));
+            status.notices.extend(lockstep_status::uncovered_volumes(&spec, &without_lockstep));
+            status
+        }
         Err(conflict) => {
             conflict.warn(&mut findings);
             of_complete_spec(cx)

@@ -93,7 +93,8 @@ fn volume(rng: &mut Rng, spec: &Spec, name: &VolumeName) -> Volume {
         bricks,
         profile: profile(rng),
         options: options(rng, 35),
-        lockstep: false,
+        lockstep: None,
+        lockstep_by_default: false,
         allow_root_partition: storage == BrickStorage::Root,
         state,
     }

@@ -173,7 +173,7 @@ fn from_text(text: &str) -> (Option<Spec>, Vec<Located>) {
         match tree_to_spec::read(&root) {
             Ok(mut parsed) => {
                 findings.append(&mut parsed.findings);
-                findings.extend(validate_and_locate::check(&parsed, &root));
+                findings.extend(validate_and_locate::check(&mut parsed, &root));
                 spec = parsed.invalid.is_empty().then_some(parsed.spec);
             }
             Err(finding) => findings.push(*finding),

@@ -7,10 +7,20 @@ use super::yaml_tree::YamlNode;
 use crate::desired;
 use crate::model::{Finding, Located, SpecPath};
 
-/// Runs all validation rules on a spec. Omits follow-up findings caused by spec entries that failed to parse.
-pub(super) fn check(parsed: &ParsedSpec, root: &YamlNode) -> Vec<Located> {
-    let findings = desired::check_all(&parsed.spec).0.into_iter();
+/// Runs all validation rules on a spec, and sets the defaults that depend on them. Omits follow-up findings caused by
+/// spec entries that failed to parse.
+pub(super) fn check(parsed: &mut ParsedSpec, root: &YamlNode) -> Vec<Located> {
+    let mut findings = desired::check_all(&parsed.spec);
+    // A cluster may have to stay without lockstep, so the spec must also be valid without that default.
+    if !findings.has_errors() && parsed.invalid.is_empty() {
+        desired::lockstep::set_defaults(&mut parsed.spec);
+        if parsed.spec.volumes.values().any(|volume| volume.lockstep_by_default) {
+            findings = desired::check_all(&parsed.spec);
+        }
+    }
     findings
+        .0
+        .into_iter()
         .filter(|finding| !follows_from(finding, &parsed.invalid))
         .map(|finding| Located { at: root.locate(&finding.path), finding })
         .collect()

@@ -17,6 +17,8 @@ pub const DAEMON: &str = "glusterd";
 pub const PACKAGE: &str = "glusterfs-server";
 /// The volume option in which bricklayer stores the list of options that it manages.
 pub const OWNED_OPTIONS: &str = "user.bricklayer.options";
+/// The volume option that marks two replicas which were in use before bricklayer set their first option.
+pub const ADOPTED: &str = "user.bricklayer.adopted";
 /// The value of [`OWNED_OPTIONS`] for an empty list. glusterd accepts no empty value, and cannot reset a single `user.`
 /// option.
 pub const NOTHING_OWNED: &str = "none";

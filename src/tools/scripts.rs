@@ -103,6 +103,10 @@ scripts! {
         include_str!("scripts/end-bricks.sh"),
         include_str!("scripts/guard.sh")
     ), "guard";
+    /// Reports what a node lacks for the lockstep daemon.
+    QUERY_LOCKSTEP_SUPPORT = include_str!("lockstep/query-support.sh"), "query-lockstep-support";
+    /// Gives the mount of a running service to the lockstep agent.
+    HAND_OVER = include_str!("lockstep/hand-over.sh"), "hand-over";
     /// Starts glusterd although other replicas do not answer.
     GO_ON_ALONE = include_str!("scripts/go-on-alone.sh"), "go-on-alone";
     /// Reports failures and recoveries from the node's logs.

@@ -17,6 +17,7 @@ pub enum Operation {
     RecordSelf,
     RecordAgain,
     RecordBoth,
+    RecordFirst,
     HoldOutdated,
     RejectOutdated,
     OpenFirewall,
@@ -44,13 +45,14 @@ pub enum Operation {
 }
 
 #[allow(clippy::enum_glob_use)]
-const ACTIONS: [(&str, &[Operation]); 20] = {
+const ACTIONS: [(&str, &[Operation]); 21] = {
     use Operation::*;
     [
         ("greet", &[RestartResync, NotePeer]),
         ("trust", &[Trust]),
         ("adopt", &[EndResync, StartClean, RestartResync, RecordAsPeer]),
         ("yield", &[StartClean, RestartResync, RecordPeer]),
+        ("begin", &[StartClean, RestartResync, RecordFirst]),
         ("claim", &[RestartResync, RecordSelf]),
         ("reopen", &[RestartResync, RecordAgain]),
         ("release", &[EndResync, RestartResync, RecordBoth]),
@@ -162,6 +164,7 @@ fn perform(state: &mut State, side: Side, operation: Operation) -> bool {
         Operation::RecordSelf => write_record(state, side, next_even, Holder::Only(side)),
         Operation::RecordAgain => write_record(state, side, epoch + 2, holder),
         Operation::RecordBoth => write_record(state, side, epoch + 1, Holder::Both),
+        Operation::RecordFirst => write_record(state, side, peers.epoch + 1, Holder::Both),
         Operation::ClearDirty if node.sealed || node.report.sealed => {}
         Operation::ClearDirty if is_detached && node.report.detached => node.replica.dirty = false,
         Operation::ClearDirty => return false,

@@ -9,12 +9,14 @@ use crate::state::{Phase, SIDES, Side, State};
 pub enum Scenario {
     /// A healthy cluster has up to this many faults. Each disturbance counts as a fault.
     Faults(u8),
-    /// A new or a healthy cluster has up to this many faults, and any number of disturbances.
+    /// A cluster has up to this many faults, and any number of disturbances. It is new, healthy, or moves to lockstep.
     Restless(u8),
     /// A healthy cluster has one fault that leaves a node. The service must come back without a repair.
     Failover,
     /// A healthy cluster has one common fault. The service must not notice it, or the resync.
     Session,
+    /// A running service moves to lockstep. It must not notice that, and never run on one replica.
+    Takeover,
     /// The first start finds a replica that GlusterFS has marked as stale.
     PendingHeal,
 }
@@ -24,7 +26,7 @@ impl Scenario {
         match self {
             Self::Faults(count) | Self::Restless(count) => count,
             Self::Failover | Self::Session => 1,
-            Self::PendingHeal => 0,
+            Self::Takeover | Self::PendingHeal => 0,
         }
     }
 
@@ -35,7 +37,13 @@ impl Scenario {
             state
         };
         match self {
-            Self::Restless(_) => vec![State::healthy(Side::A), State::healthy(Side::B), State::first_start()],
+            Self::Restless(_) => {
+                let sides = SIDES.into_iter();
+                let states =
+                    sides.flat_map(|side| [State::healthy, State::takeover, with_pending_heal].map(|f| f(side)));
+                states.chain([State::first_start()]).collect()
+            }
+            Self::Takeover => SIDES.map(State::takeover).into(),
             Self::Faults(_) | Self::Failover | Self::Session => SIDES.map(State::healthy).into(),
             Self::PendingHeal => SIDES.map(with_pending_heal).into(),
         }
@@ -43,7 +51,7 @@ impl Scenario {
 
     pub(crate) fn allows(self, from: &State, &Transition { event, side, .. }: &Transition) -> bool {
         match (self, event.class()) {
-            (Self::Failover | Self::Session, Class::Disturbance) => false,
+            (Self::Failover | Self::Session | Self::Takeover, Class::Disturbance) => false,
             (Self::Failover, Class::Fault) => event != Event::BothLosePower,
             (Self::Session, Class::Fault) => match event {
                 Event::LosesPower | Event::PacemakerShutsDown => from.client.node != Some(side),
@@ -65,7 +73,11 @@ impl Scenario {
 
     pub(crate) fn violation(self, state: &State) -> Option<&'static str> {
         let is_interrupted = state.client.phase != Phase::Mounted || state.write_outcome() == Outcome::Fails;
-        (self == Self::Session && is_interrupted).then_some("the service is interrupted")
+        match self {
+            Self::Session | Self::Takeover if is_interrupted => Some("the service is interrupted"),
+            Self::Takeover if state.client.count_one => Some("the service runs on one replica"),
+            _ => None,
+        }
     }
 
     /// Whether the service must come back from this state although no fault is repaired.

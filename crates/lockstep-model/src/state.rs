@@ -257,6 +257,11 @@ impl State {
         Self { nodes: [node; 2], ..Self::default() }
     }
 
+    /// The daemons start for the first time, and inherit the client of a service that runs on this node.
+    pub fn takeover(active: Side) -> Self {
+        Self { client: Self::healthy(active).client, ..Self::first_start() }
+    }
+
     /// Both replicas are current, and the service runs on this node.
     pub fn healthy(active: Side) -> Self {
         let record = Record { epoch: 1, holder: Holder::Both };

@@ -2,7 +2,7 @@
 
 use lockstep_model::{Model, Operation, RULES, Scenario, check, check_safety};
 
-const QUICK: [Scenario; 3] = [Scenario::Session, Scenario::Failover, Scenario::Restless(0)];
+const QUICK: [Scenario; 4] = [Scenario::Takeover, Scenario::Session, Scenario::Failover, Scenario::Restless(0)];
 const TWO_FAULTS: [Scenario; 1] = [Scenario::Faults(2)];
 
 /// The conditions of the rules that matter only after two faults.

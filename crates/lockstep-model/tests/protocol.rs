@@ -46,3 +46,8 @@ fn the_protocol_survives_three_faults() {
 fn the_protocol_survives_a_fault_while_the_service_moves_at_any_time() {
     holds(Scenario::Restless(1));
 }
+
+#[test]
+fn a_running_service_moves_to_lockstep_without_a_pause() {
+    holds(Scenario::Takeover);
+}

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::format::{SavedCommand, SavedDifference, SavedPlan, SavedStep, SavedWork};
 use crate::desired::{Resource, Spec};
 use crate::model::Interval;
+use crate::tools::gluster;
 
 /// The paths of the files whose text is part of bricklayer, or their beginnings.
 const OWN_FILES: [&str; 3] = [
@@ -25,7 +26,7 @@ pub fn comparable(plan: &SavedPlan, form: u64, spec: &Spec) -> SavedPlan {
     plan
 }
 
-/// Removes bricklayer's own files and packages. Returns whether anything is left of the step.
+/// Removes bricklayer's own files, packages and marks. Returns whether anything is left of the step.
 fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
     let command = match &mut step.work {
         SavedWork::Run(run) if run.risk == "safe" => &mut run.command,
@@ -40,6 +41,12 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
             let packages = || resources(spec).flat_map(|resource| resource.settings().packages());
             command.args.retain(|name| packages().any(|package| package.as_str() == name));
             !command.args.is_empty()
+        }
+        ("gluster", _) => {
+            if let Some(at) = command.args.iter().position(|word| word == gluster::ADOPTED) {
+                command.args.drain(at..command.args.len().min(at + 2));
+            }
+            true
         }
         _ => true,
     }

@@ -1,4 +1,4 @@
-//! Checks that a volume with `lockstep: true` meets the assumptions of the protocol: two replicas, one writer, fencing,
+//! Checks that a volume in lockstep meets the assumptions of the protocol: two replicas, one writer, fencing,
 //! and no other healer.
 
 use std::collections::BTreeSet;
@@ -25,12 +25,23 @@ const MOUNT_OPTIONS: [&str; 3] = ["backup-volfile-server", "backupvolfile-server
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, volume) in lockstep::volumes(spec) {
-        let path = SpecPath::of(["volumes"]).at(name);
-        check_bricks(volume, &path, findings);
-        check_fencing(spec, &path.at("lockstep"), findings);
-        check_options(volume, &path, findings);
-        check_users(spec, name, volume, findings);
+        check_volume(spec, name, volume, findings);
     }
+}
+
+/// The first assumption of the protocol that the volume does not meet.
+pub(crate) fn unmet_requirement(spec: &Spec, name: &VolumeName, volume: &Volume) -> Option<String> {
+    let mut findings = Findings::default();
+    check_volume(spec, name, volume, &mut findings);
+    findings.0.into_iter().next().map(|finding| finding.message)
+}
+
+fn check_volume(spec: &Spec, name: &VolumeName, volume: &Volume, findings: &mut Findings) {
+    let path = SpecPath::of(["volumes"]).at(name);
+    check_bricks(volume, &path, findings);
+    check_users(spec, name, volume, findings);
+    check_fencing(spec, &path.at("lockstep"), findings);
+    check_options(volume, &path, findings);
 }
 
 fn check_bricks(volume: &Volume, path: &SpecPath, findings: &mut Findings) {
@@ -111,7 +122,7 @@ fn check_users(spec: &Spec, name: &VolumeName, volume: &Volume, findings: &mut F
 }
 
 fn report_second_mount(volume: &VolumeName, path: SpecPath, findings: &mut Findings) {
-    let message = format!("volume {volume} uses lockstep, which allows only one mount, in one service");
+    let message = format!("lockstep requires that volume {volume} has only one mount, in one service");
     findings.error(path, "lockstep-mount", message, "use another volume for this mount, or remove it");
 }
 
@@ -123,8 +134,7 @@ fn check_service(
 ) {
     let (service, path) = (&spec.services[name], SpecPath::of(["services"]).at(name));
     if service.heal_gate != HealGate::Strict {
-        let message =
-            format!("volume {volume_name} uses lockstep, which never starts a service on an outdated replica");
+        let message = format!("lockstep requires a strict heal gate in service {name}");
         findings.error(path.at("healGate"), "lockstep-gate", message, "remove `healGate` and `acceptDataLoss`");
     }
     if spec.eligible_nodes(service).is_empty() && !volume.bricks.is_empty() {
@@ -140,7 +150,7 @@ fn check_mount(name: &MountName, mount: &Mount, findings: &mut Findings) {
     for (index, option) in mount.options.iter().enumerate() {
         if MOUNT_OPTIONS.iter().any(|prefix| option.starts_with(prefix)) {
             let message =
-                "with lockstep, the client must get its whole configuration from the glusterd on its own node";
+                "lockstep requires that the client gets its whole configuration from the glusterd on its own node";
             let path = SpecPath::of(["mounts"]).at(name).at("options").at(index);
             findings.error(path, "lockstep-option", message, "remove the option");
         }

@@ -27,6 +27,7 @@ mod volumes;
 pub(crate) use cross_checks::check_measured;
 pub(crate) use fence_options::check_fence_options;
 pub(crate) use list_secrets::secrets;
+pub(crate) use lockstep::unmet_requirement;
 pub(crate) use volumes::is_mitigated;
 
 use super::Spec;

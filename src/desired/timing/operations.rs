@@ -7,11 +7,14 @@
 use std::time::Duration;
 
 use super::{FenceTimes, ping_timeout};
-use crate::desired::{FileAccess, Operations, Resource, Service, Spec, Timeouts};
+use crate::desired::{FileAccess, Operations, Resource, Service, Spec, Timeouts, Volume};
 use crate::model::Interval;
 
 /// The default time after which Pacemaker forgets a failure of a service (`failure-timeout`).
 const DEFAULT_RESTART_WINDOW: Duration = Duration::from_secs(600);
+
+/// The time that an operation needs for its own work.
+const OWN_WORK: Duration = Duration::from_secs(20);
 
 /// The longest ping-timeout of the volumes of `service`. `None` if it has no volume.
 pub(in crate::desired) fn longest_ping_timeout(spec: &Spec, service: &Service, times: &FenceTimes) -> Option<Duration> {
@@ -23,7 +26,20 @@ pub(in crate::desired) fn longest_ping_timeout(spec: &Spec, service: &Service, t
 #[must_use]
 pub fn min_io_timeout(spec: &Spec, service: &Service, times: &FenceTimes) -> Option<Duration> {
     let ping_timeout = longest_ping_timeout(spec, service, times)?;
-    Some(ping_timeout.saturating_mul(2).saturating_add(Duration::from_secs(20)))
+    Some(ping_timeout.saturating_mul(2).saturating_add(OWN_WORK))
+}
+
+/// The longest ping-timeout of `volume` with which the times that the spec sets for its services are long enough. `None`
+/// if it sets none.
+pub(super) fn longest_tolerated_stall(spec: &Spec, volume: &Volume) -> Option<Duration> {
+    let services = spec.present_services().map(|(_, service)| service);
+    let users = services.filter(|service| service.volumes(spec).any(|(_, used)| used.bricks == volume.bricks));
+    let times = users.flat_map(|service| {
+        let resources = service.resources.iter().filter(|it| it.settings().file_access() != FileAccess::Never);
+        let timeouts = resources.map(Resource::timeouts).flat_map(|it| [it.start, it.stop, it.monitor]);
+        timeouts.chain([service.restart_window]).flatten()
+    });
+    times.map(|time| Duration::from_secs(time.duration().saturating_sub(OWN_WORK).as_secs() / 2)).min()
 }
 
 /// The timeouts and the monitor interval of `resource`. A timeout that the spec does not set is long enough for the

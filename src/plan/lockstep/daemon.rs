@@ -37,6 +37,10 @@ pub(super) fn assess(
     found: &mut Assessment,
 ) {
     let [first, second, ..] = gluster.bricks(name, volume) else { return };
+    let Some(mount) = desired::mount(cx.spec, name) else { return };
+    // The daemon of a volume in lockstep must start even while no glusterd can tell the options.
+    let is_in_use = MountAgent::observed(cx, name) == MountAgent::Lockstep;
+    let start_conditions = Vec::from_iter((!is_in_use).then(|| desired::options_set(name)));
     let owner = format!("cluster {}", cx.spec.cluster);
     for (own, other) in [(first, second), (second, first)] {
         let [host, peer_host] = [own, other].map(|brick: &Brick| gluster.host(cx.spec, name, brick));
@@ -46,35 +50,12 @@ pub(super) fn assess(
             node: (own.node.as_str(), &host),
             peer: (other.node.as_str(), &peer_host),
             is_first: own.node == first.node,
+            mount_point: mount.path.as_str(),
         };
         let daemon = NodeDaemon { cx, name, node: &own.node, unit };
         let is_written = daemon.write_unit(gluster, found);
-        daemon.run(is_written, &start_conditions(cx, gluster, name, volume, found), found);
+        daemon.run(is_written, &start_conditions, found);
     }
-}
-
-/// What a stopped daemon waits for, apart from its files.
-fn start_conditions(
-    cx: &PlanContext<'_>,
-    gluster: &GlusterState,
-    name: &VolumeName,
-    volume: &Volume,
-    found: &Assessment,
-) -> Vec<Condition> {
-    // The daemon does not control the client that creates a database, so the first resync begins after that. If an
-    // interrupted run has left entries to heal, the database waits for the daemon instead.
-    let pending = |brick: &Brick| gluster.brick_dir(&brick.node, brick.path.as_str())?.pending;
-    let is_healed = volume.bricks.iter().filter_map(pending).all(|entries| entries == 0);
-    let database = desired::service(cx.spec, name).map(conditions::database_made);
-    let database = database.filter(|made| is_healed && found.is_planned(made) && !found.is_blocked(made));
-    let first = match MountAgent::observed(cx, name) {
-        MountAgent::Lockstep => return Vec::new(),
-        MountAgent::Plain => None,
-        MountAgent::Missing => database,
-        // Until Pacemaker answers, the database waits for the record.
-        MountAgent::Unknown => database.map(|_| conditions::has_dc(cx.spec)),
-    };
-    [desired::options_set(name)].into_iter().chain(first).collect()
 }
 
 struct NodeDaemon<'a> {

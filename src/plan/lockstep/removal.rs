@@ -1,15 +1,17 @@
-//! Removes the lockstep daemon of a volume that is deleted, or that no service uses any more.
+//! Removes the lockstep daemon of a volume that is deleted, or that no longer runs in lockstep.
 
 use super::daemon;
 use super::options::changes_options;
-use crate::desired::{Volume, VolumeState, conditions, subjects};
-use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, Step, SubjectState, Verb, VolumeName};
+use crate::desired::{Volume, VolumeState, conditions, lockstep as desired, subjects};
+use crate::model::{
+    Cause, Condition, Difference, NodeName, Observed, Place, Risk, Step, SubjectState, Verb, VolumeName, Work,
+};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{MountAgent, ReplicaRecord, has_options};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner_trait::{Assessment, POLL};
-use crate::tools::{lockstep, node, systemd};
+use crate::tools::{join_after_heal, lockstep, node, split_brain_guard_unit, systemd};
 
 /// The options of the protocol show that a volume may have daemons. So they stay until the daemons are gone.
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -19,8 +21,9 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     for (name, volume) in cx.spec.volumes.iter().filter(has_left) {
         let unused = unused(cx, name, volume, found);
         let gone: Vec<Condition> = cx.spec.nodes.keys().map(|node| remove(cx, name, node, &unused, found)).collect();
-        let delete = subjects::volume(name).step_id(Verb::Delete);
-        for step in found.steps.iter_mut().filter(|step| step.id == delete || changes_options(step, name)) {
+        let reshapes =
+            |step: &Step| step.subject == subjects::volume(name) && matches!(step.verb, Verb::Delete | Verb::Grow);
+        for step in found.steps.iter_mut().filter(|step| reshapes(step) || changes_options(step, name)) {
             step.requires.extend(gone.iter().cloned());
         }
     }
@@ -31,9 +34,10 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
 fn unused(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut Assessment) -> Vec<Condition> {
     let subject = subjects::volume(name);
     let mut required = Vec::from_iter(cx.spec.has_manager().then(|| conditions::pacemaker_configured(cx.spec)));
-    if MountAgent::observed(cx, name) == MountAgent::Lockstep && !required.iter().any(|it| found.is_planned(it)) {
+    let is_mounted = MountAgent::observed(cx, name) == MountAgent::Lockstep;
+    if is_mounted && !required.iter().any(|it| found.is_planned(it)) {
         let because = "a resource in Pacemaker still mounts it with the lockstep agent";
-        let hint = format!("add its service to the spec again, with `lockstep: true` in volume {name}");
+        let hint = "add its service to the spec again, or unfreeze it";
         let summary = format!("turn off lockstep for volume {name}");
         let blocked = Step::blocked(&subject, Verb::Keep, summary, Cause::Unsafe, because, hint);
         found.add_step(blocked.provides(subject.is(SubjectState::Unmounted)));
@@ -43,16 +47,39 @@ fn unused(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut 
         required.push(subject.is(SubjectState::Stopped));
         return required;
     }
-    required.push(conditions::volume_healed(name));
+    let mut current = vec![conditions::volume_healed(name)];
     let seen = PacemakerState::observed(cx);
     let source = seen.known().and_then(|pacemaker| ReplicaRecord::of(pacemaker, name, volume).only_current());
     if let Some(source) = source {
         let wait = Step::wait(&subject, Verb::Settle, format!("volume {name} to resync from {source}"), POLL);
-        let wait = volume.bricks.iter().map(conditions::brick_served).fold(wait, Step::requires);
+        let wait = volume.bricks.iter().take(2).map(conditions::brick_served).fold(wait, Step::requires);
         found.add_step(wait.provides(subject.is(SubjectState::UpToDate)));
-        required.push(subject.is(SubjectState::UpToDate));
+        current.push(subject.is(SubjectState::UpToDate));
     }
-    required
+    if is_mounted && desired::service(cx.spec, name).is_some() {
+        leave(cx, name, &current, found);
+    }
+    required.into_iter().chain(current).collect()
+}
+
+/// Makes the transaction that gives a service the plain agent back wait until both replicas are `current`. Until then,
+/// the units that check the heal at boot stay as they are, because GlusterFS does not heal the volume.
+fn leave(cx: &PlanContext<'_>, name: &VolumeName, current: &[Condition], found: &mut Assessment) {
+    let configured = conditions::pacemaker_configured(cx.spec);
+    let paths = [split_brain_guard_unit::UNIT_FILE, join_after_heal::UNIT_FILE];
+    let units: Vec<Condition> = desired::nodes(&cx.spec.volumes[name])
+        .flat_map(|node| paths.map(|path| conditions::file_written(path, node)))
+        .collect();
+    for step in &mut found.steps {
+        if let (Work::Run(run), true) = (&mut step.work, step.provides.contains(&configured)) {
+            run.risk = run.risk.max(Risk::Disruptive);
+            run.impact.push(format!("volume {name} no longer runs in lockstep"));
+            step.requires.extend(current.iter().cloned());
+        } else if step.provides.iter().any(|it| units.contains(it)) {
+            step.requires.push(configured.clone());
+            found.met.extend(step.provides.iter().cloned());
+        }
+    }
 }
 
 /// Stops the daemon on `node` and removes its unit. Returns the condition that the unit is gone.
@@ -81,7 +108,8 @@ fn remove(
             } else {
                 found.met(stopped.clone());
             }
-            let remove = step(Verb::Remove, "remove", node::remove(&path)).because(Difference::removed(&path, "unit"));
+            let remove = step(Verb::Remove, "remove", lockstep::remove(name.as_str()))
+                .because(Difference::removed(&path, "unit"));
             found.add_step(remove.requires(stopped).provides(gone.clone()));
         }
         (Observed::Unknown(why), _) | (_, Observed::Unknown(why)) => found.unknown(gone.clone(), &why),

@@ -1,7 +1,7 @@
 //! Switches the volume of an existing service to lockstep.
 //!
-//! The options, the daemon and the mount resource work only together. With the options alone, the service would hang
-//! when either node fails. So the first of these steps runs only when nothing is known to block the last one.
+//! The options, the daemon and the mount resource work only together. With the options alone, the service would fail
+//! when either node does. So the first of these steps runs only when nothing is known to block the last one.
 
 use std::collections::BTreeSet;
 
@@ -10,60 +10,57 @@ use super::options::changes_options;
 use crate::desired::{conditions, lockstep as desired};
 use crate::model::{Blocked, Cause, Condition, Hazard, Risk, ServiceName, Step, SubjectKind, Verb, VolumeName, Work};
 use crate::observed::PlanContext;
-use crate::observed::lockstep::{MountAgent, awaits_switch};
+use crate::observed::gluster::GlusterState;
+use crate::observed::lockstep::{awaits_switch, has_options};
+use crate::observed::lockstep_choice::unsupported_node;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner_trait::Assessment;
-
-/// The services that the next change of the CIB restarts with the lockstep agent.
-pub(in crate::plan) fn switching_services<'a>(cx: &PlanContext<'a>) -> BTreeSet<&'a ServiceName> {
-    let seen = PacemakerState::observed(cx);
-    let Some(pacemaker) = seen.known().filter(|_| cx.intent.request.is_none()) else { return BTreeSet::new() };
-    let is_disabled = |service: &ServiceName| {
-        pacemaker.cib.meta(service.as_str(), "target-role") == Some("Stopped")
-            && pacemaker.state.is_group_stopped(service.as_str())
-    };
-    let plain =
-        desired::volumes(cx.spec).filter(|(name, _)| MountAgent::in_cib(&pacemaker.cib, name) == MountAgent::Plain);
-    plain.filter_map(|(name, _)| desired::service(cx.spec, name)).filter(|service| !is_disabled(service)).collect()
-}
+use crate::tools::lockstep;
+use crate::tools::pacemaker::Cib;
 
 fn changes_cib(step: &Step) -> bool {
     step.subject.kind == SubjectKind::Cib && matches!(step.verb, Verb::Configure | Verb::FirstConfigure)
 }
 
-/// Gives the steps of all switches the same conditions and the same risk.
+/// Gives the step that begins a switch, by setting the options, the conditions and the risk of all later ones.
 pub(super) fn hold_together(cx: &PlanContext<'_>, found: &mut Assessment) {
-    let volumes = desired::volumes(cx.spec).filter(|(name, volume)| awaits_switch(cx, name, volume));
-    let volumes: Vec<&VolumeName> = volumes.map(|(name, _)| name).collect();
+    let gluster = GlusterState::observed(cx);
+    let beginning = desired::volumes(cx.spec).filter(|(name, _)| !has_options(&gluster, name.as_str()));
+    let (switching, new): (Vec<_>, Vec<_>) = beginning.partition(|(name, volume)| awaits_switch(cx, name, volume));
+    for (name, volume) in switching.iter().chain(&new) {
+        if let Some(because) = unsupported_node(cx, volume) {
+            let hint = Some(format!("write `lockstep: false` in volume {name}, or use a newer kernel"));
+            let blocked = Blocked { cause: Cause::Refused, because, hint };
+            first_steps(found, &[name]).for_each(|step| step.work = Work::Blocked(blocked.clone()));
+        }
+    }
+    let volumes: Vec<&VolumeName> = switching.into_iter().map(|(name, _)| name).collect();
     if volumes.is_empty() {
         return;
     }
     let (required, obstacle) = (shared_conditions(cx, &volumes, found), obstacle(cx, &volumes, found));
-    let restarted = switching_services(cx);
-    for step in found.steps.iter_mut().filter(|step| matches!(step.work, Work::Run(_))) {
-        let is_own = |name: &&VolumeName| {
-            let starts = |node| step.id == daemon::subject(name, node).step_id(Verb::Start);
-            (changes_options(step, name) && step.verb == Verb::Set)
-                || desired::nodes(&cx.spec.volumes[*name]).any(starts)
-        };
-        if volumes.iter().any(is_own) {
-            // Entries to heal must not delay a daemon once the options are set, because nothing else heals them.
-            let is_needed =
-                |condition: &&Condition| step.verb == Verb::Set || condition.subject.kind != SubjectKind::Volume;
-            let needed: Vec<Condition> = required.iter().filter(is_needed).cloned().collect();
-            step.requires.extend(needed);
-            step.hazards.push(Hazard::Cluster);
-            if let Some(blocked) = &obstacle {
-                step.work = Work::Blocked(blocked.clone());
-            }
-        } else if !changes_cib(step) {
-            continue;
+    let transactions = found.steps.iter().filter(|step| changes_cib(step));
+    let risks: Vec<(Risk, Vec<String>)> = transactions
+        .filter_map(|step| match &step.work {
+            Work::Run(run) if run.risk != Risk::Safe => Some((run.risk, run.impact.clone())),
+            _ => None,
+        })
+        .collect();
+    for step in first_steps(found, &volumes) {
+        step.requires.extend(required.iter().cloned());
+        step.hazards.push(Hazard::Cluster);
+        if let Some(blocked) = &obstacle {
+            step.work = Work::Blocked(blocked.clone());
         }
-        if let (Work::Run(run), false) = (&mut step.work, restarted.is_empty()) {
-            run.risk = Risk::Disruptive;
-            run.impact.extend(restarted.iter().map(|name| format!("service {name} restarts once to use lockstep")));
+        if let (Work::Run(run), Some((risk, impact))) = (&mut step.work, risks.first()) {
+            (run.risk, run.impact) = (*risk, impact.clone());
         }
     }
+}
+
+fn first_steps<'a>(found: &'a mut Assessment, volumes: &'a [&VolumeName]) -> impl Iterator<Item = &'a mut Step> {
+    let is_first = |step: &&mut Step| step.verb == Verb::Set && volumes.iter().any(|name| changes_options(step, name));
+    found.steps.iter_mut().filter(is_first)
 }
 
 /// Everything that any step of the switch requires, apart from the other steps of the switch.
@@ -72,9 +69,9 @@ fn shared_conditions(cx: &PlanContext<'_>, volumes: &[&VolumeName], found: &Asse
     let mut required: BTreeSet<Condition> =
         found.steps.iter().filter(is_part).flat_map(|step| step.requires.iter().cloned()).collect();
     required.insert(conditions::has_dc(cx.spec));
-    for name in volumes {
+    for (name, volume) in desired::volumes(cx.spec) {
         required.remove(&desired::options_set(name));
-        for node in desired::nodes(&cx.spec.volumes[*name]) {
+        for node in desired::nodes(volume) {
             required.remove(&daemon::running(name, node));
             required.extend(daemon::installed(cx, name, node));
             required.insert(conditions::member_joined(cx.spec, node));
@@ -88,13 +85,21 @@ fn obstacle(cx: &PlanContext<'_>, volumes: &[&VolumeName], found: &Assessment) -
     let seen = PacemakerState::observed(cx);
     let cib = &seen.known()?.cib;
     let mut services = volumes.iter().filter_map(|name| desired::service(cx.spec, name));
-    if let Some(name) = services.find(|name| cib.is_frozen(name.as_str())) {
-        let because = format!("service {name} is frozen, and must restart to use lockstep");
-        let hint = Some(format!("run `bricklayer service unfreeze {name}` first"));
-        return Some(Blocked { cause: Cause::Refused, because, hint });
+    if let Some(blocked) = services.find_map(|name| frozen(cib, name)) {
+        return Some(blocked);
     }
     found.steps.iter().filter(|step| changes_cib(step)).find_map(|step| match &step.work {
         Work::Blocked(blocked) => Some(blocked.clone()),
         Work::Run(_) | Work::Wait(_) => None,
+    })
+}
+
+/// Why a service that a user has frozen cannot get the lockstep agent.
+pub(super) fn frozen(cib: &Cib, service: &ServiceName) -> Option<Blocked> {
+    let group = cib.top_level(service.as_str())?;
+    (cib.is_frozen(service.as_str()) && !lockstep::is_in_hand_over(group)).then(|| Blocked {
+        cause: Cause::Refused,
+        because: format!("service {service} is frozen, so Pacemaker must not change its mount"),
+        hint: Some(format!("run `bricklayer service unfreeze {service}` first")),
     })
 }

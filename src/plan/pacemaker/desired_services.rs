@@ -174,6 +174,11 @@ fn resources(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, servi
 }
 
 fn agent(cx: &PlanContext<'_>, service: &ServiceName, resource: &Resource) -> (Agent, BTreeMap<String, String>) {
+    if let Resource::Mount(mount) = resource
+        && lockstep::keeps_plain_agent(cx, mount)
+    {
+        return mount.agent_for(cx.spec.storage(), false);
+    }
     let (agent, mut parameters) = resource.settings().agent(cx.spec.storage(), service);
     if let Resource::Postgresql(_) = resource {
         parameters.extend(postgresql::program_parameters(cx, service));

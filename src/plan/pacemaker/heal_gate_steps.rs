@@ -24,8 +24,7 @@ pub(super) fn rules(
     let Some(pacemaker) = pacemaker else { return gates };
     let owners: Vec<&String> = pacemaker.state.group(name.as_str()).flat_map(|member| &member.on).collect();
     gates.retain(|attribute, gate| {
-        // The switch to lockstep restarts the service anyway.
-        let Some(watcher) = &gate.watcher else { return true };
+        let watcher = gate.watcher.as_deref().unwrap_or("the lockstep daemon");
         let has_rule = has_rule(pacemaker, name, attribute);
         let closed = owners.iter().find(|owner| !pacemaker.cib.is_open(owner, attribute));
         let (false, true, Some(owner)) = (has_rule, gate.force == GateStrength::Strict, closed) else { return true };

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::running_cluster_context::RunningCluster;
 use crate::desired::{ServiceState, pacemaker_ids};
 use crate::model::{NodeName, Request, Risk, ServiceName};
-use crate::plan::lockstep;
 use crate::tools::pacemaker::{self, ActionKind, PredictedAction};
 use crate::tools::xml::Element;
 
@@ -49,10 +48,7 @@ pub(super) fn predict(
             }
         }
     }
-    // `lockstep` describes that restart. The dry run depends on the daemons, so its result would differ from the
-    // approved plan and stop the switch halfway.
-    let switching = lockstep::switching_services(cluster.cx);
-    for (service, actions) in by_service.into_iter().filter(|(service, _)| !switching.contains(service)) {
+    for (service, actions) in by_service {
         let (this, sentence) = of_service(cluster, service, &actions);
         risk = risk.max(this);
         impact.push(sentence);

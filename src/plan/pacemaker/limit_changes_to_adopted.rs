@@ -7,13 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::running_cluster_context::RunningCluster;
 use crate::desired::{
-    FenceDevice, MountResource, Recovery, Resource, Spec, Volume, fence_resource_names, pacemaker_ids, subjects,
+    FenceDevice, MountResource, Recovery, Resource, Spec, fence_resource_names, pacemaker_ids, subjects,
 };
 use crate::model::{
     Cause, DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Request, Step, Subject,
     SubjectKind, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
+use crate::tools::lockstep;
 use crate::tools::mount_queries::{BACKUP_SERVERS, client_options};
 use crate::tools::pacemaker::{self, Cib, DATABASE, location_id};
 use crate::tools::xml::Element;
@@ -74,7 +75,7 @@ fn reduce_group(spec: &Spec, cib: &Cib, group: &mut DesiredGroup) {
 /// lockstep, another server is not harmless.
 fn reduce_mount(spec: &Spec, cib: &Cib, resource: &MountResource, member: &mut Primitive) {
     let Some(mount) = spec.mounts.get(&resource.name) else { return };
-    if spec.volumes.get(&mount.volume).is_some_and(Volume::uses_lockstep) {
+    if member.agent == lockstep::agent() {
         return;
     }
     let now = |name: &str| cib.parameter(&member.id, name).unwrap_or_default();

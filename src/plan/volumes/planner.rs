@@ -12,6 +12,7 @@ use crate::model::{
 };
 use crate::observed::brick_health;
 use crate::observed::gluster::heal_queries;
+use crate::observed::lockstep_choice::is_new_to_bricklayer;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units;
 use crate::plan::lockstep::wait_for_record;
@@ -172,7 +173,11 @@ impl VolumePlanner<'_> {
     }
 
     fn options(&self, there: &gluster::VolumeInfo, found: &mut Assessment) {
-        let changes = options::changes(self.volume, &self.desired_options(&there.options), &there.options);
+        let mut changes = options::changes(self.volume, &self.desired_options(&there.options), &there.options);
+        let has_two_replicas = self.volume.replica == Some(2);
+        if has_two_replicas && !changes.set.is_empty() && is_new_to_bricklayer(self.gluster, self.name, self.volume) {
+            changes.set.insert(gluster::ADOPTED.to_owned(), "yes".to_owned());
+        }
         let mut resets_done = true;
         for (name, now) in &changes.reset {
             let summary = format!("reset option {name} of volume {} to its default", self.name);

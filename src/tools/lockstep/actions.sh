@@ -18,6 +18,7 @@ do_yield() {
   write_record "$(next_epoch)" "$peer_replica"
 }
 
+do_begin() { unclean=false && write_record "$((peer_epoch + 1))" both; }
 do_claim() { write_record "$(next_epoch)" "$replica"; }
 do_reopen() { write_record "$((epoch + 2))" "$holder"; }
 do_release() { end_resync && write_record "$((epoch + 1))" both; }

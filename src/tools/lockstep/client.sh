@@ -33,7 +33,8 @@ print_client_graph() {
 
 # update_volfile: SIGHUP makes a client fetch its volfile again.
 update_volfile() {
-  print_client_graph >"$client_volfile.new" && mv -f -- "$client_volfile.new" "$client_volfile" || return
+  print_client_graph >"$client_volfile.new" && mv -f -- "$client_volfile.new" "$client_volfile" &&
+    share_volfile || return
   for pid in $clients; do kill -s HUP "$pid" || return; done
 }
 

@@ -1,8 +1,9 @@
 # bricklayer: the lockstep daemon (docs/lockstep.md). It is installed on the two nodes with the replicas of a volume,
 # and works while bricklayer is not running.
 #
-# lockstep run VOLUME NODE HOST PEER PEER_HOST FIRST   runs the protocol. A HOST is the host of a node's bricks.
+# lockstep run VOLUME NODE HOST PEER PEER_HOST FIRST MOUNT_POINT   runs the protocol. A HOST has a node's bricks.
 # lockstep recover VOLUME   declares this node's replica the only current one. This can give up acknowledged writes.
+# lockstep remove VOLUME    removes the unit of a stopped daemon, and all that the daemon has left.
 # shellcheck disable=SC2034,SC2154
 
 set -u
@@ -13,13 +14,28 @@ export LC_ALL
 # publish: the report is for the peer and for `bricklayer status`, and the gate is for Pacemaker's scheduler.
 publish() {
   if [ -z "$started" ] || [ -z "$replica" ]; then return; fi
-  report=$run,$noted_run,$epoch,$holder,$since,$brick,$step,$sealed,$unclean,$asks,$detached
+  report=$run,$noted_run,$epoch,$holder,$since,$brick,$step,$sealed,$unclean,$asks,$detached,$inherited
   open=0
   if $gate; then open=1; fi
   if [ "$report" != "$published_report" ]; then set_attribute "lockstep-$volume" "$report"; fi
   if [ "$open" != "$published_gate" ]; then set_attribute "healgate-$volume" "$open"; fi
   if $gate && [ "$client" = none ]; then forget_refused_start; fi
+  keep_permanent_gate
 }
+
+# Pacemaker loses the gate for a moment if its attribute daemon crashes, and would stop the service. So the node with
+# the client also has a permanent attribute, which counts while the other one is missing.
+keep_permanent_gate() {
+  case $client in mounted | none) ;; *) return ;; esac
+  if [ "$permanent_for" = "$run.$client" ]; then return; fi
+  if [ "$client" = none ]; then
+    change_permanent "$me" --delete
+  else
+    change_permanent "$peer_name" --delete && change_permanent "$me" --update 1
+  fi && permanent_for=$run.$client
+}
+
+change_permanent() { timeout 5 crm_attribute --name "healgate-$volume" --lifetime forever --node "$@" >/dev/null 2>&1; }
 
 # Pacemaker never tries a node again on which a start has failed, even if only this daemon had refused it.
 forget_refused_start() {
@@ -48,6 +64,7 @@ check_rarely() {
   mkdir -p -- "$cgroups/$group"
   read_addresses
   has_firewall || firewall=
+  if $inherited; then share_volfile; fi
   if [ "$holder" = both ] && [ -n "$(for_each_brick list_leftovers 2>/dev/null)" ]; then unclean=true && save_state; fi
 }
 
@@ -57,9 +74,11 @@ round() {
   read_clock
   read_volume || return
   check_rarely
+  inherit_client || return
   gather_facts
   if [ -z "$replica" ]; then return; fi
   keep_firewall
+  keep_own_glusterd
   keep_volfile
   decide
   keep_healer
@@ -87,9 +106,9 @@ rest() {
 }
 
 run_protocol() {
-  me=$1 own_host=$2 peer_name=$3 peer_host=$4 first=$5
+  me=$1 own_host=$2 peer_name=$3 peer_host=$4 first=$5 mount_point=$6
   own_addresses='' peer_addresses='' started='' firewall='' client=none asks=false last_action=''
-  next_check=0 quick_until=0 woken=false
+  next_check=0 quick_until=0 woken=false inherited=false permanent_for=''
   mkdir -p -- "$volatile" || exit
   trap 'woken=true' USR1
   echo "$$" >"$volatile/pid"
@@ -118,13 +137,20 @@ recover() {
   write_record "$((epoch / 2 * 2 + 1000000))" "$replica" && systemctl start "bricklayer-lockstep-$volume.service"
 }
 
+# remove: the unit goes last, because it shows that something is left.
+remove() {
+  for table in "$group" "$group.glusterd"; do nft delete table inet "$table" 2>/dev/null; done
+  rm -rf -- "$stored" "$volatile" "$shared_volfile" "$client_volfile" "/etc/systemd/system/$group.service"
+}
+
 healer='' healer_heals_data=''
 read -r boot </proc/sys/kernel/random/boot_id
 case $#-${1-} in
-  7-run) locate "$2" && shift 2 && run_protocol "$@" ;;
+  8-run) locate "$2" && shift 2 && run_protocol "$@" ;;
   2-recover) locate "$2" && recover ;;
+  2-remove) locate "$2" && remove ;;
   *)
-    echo 'usage: lockstep run VOLUME NODE HOST PEER PEER_HOST FIRST | recover VOLUME' >&2
+    echo 'usage: lockstep run VOLUME NODE HOST PEER PEER_HOST FIRST MOUNT_POINT | recover VOLUME | remove VOLUME' >&2
     exit 2
     ;;
 esac

@@ -1,11 +1,24 @@
 # Controls which bricks the service's client can reach.
 # shellcheck disable=SC2034,SC2154
 
+# client_sockets FILTER OPTION...: runs ss on those sockets of the client that match the filter.
+client_sockets() {
+  filter=$1 own="cgroup $cgroups/$group"
+  shift
+  for port in $inherited_ports; do own="$own or sport = $port"; done
+  ss -Htn "$@" "( $own ) and $filter"
+}
+
 # close_connections ADDRESSES: fails the client's pending requests to the bricks at these addresses.
 close_connections() {
-  for address in $1; do
-    ss -HtK state all cgroup "$cgroups/$group" dst "[$address]" >/dev/null
-  done
+  for address in $1; do client_sockets "dst [$address]" -K state all >/dev/null; done
+}
+
+# print_client_rules PORT RULE VERDICT: prints the rule for each kind of socket of the client. PORT is the name of the
+# client's own port in these packets.
+print_client_rules() {
+  echo "$2 socket cgroupv2 level 1 \"${cgroups#/sys/fs/cgroup}/$group\" $3"
+  for port in $inherited_ports; do echo "$2 tcp $1 $port $3"; done
 }
 
 # match DIRECTION ADDRESS: prints the nftables expression for an address.
@@ -22,21 +35,21 @@ match() {
 # If a connection closes, the client fails its requests at once. So it does not learn that a brick without which it can
 # go on has closed one. The brick then looks silent, which gives the daemon time to lower the count.
 print_firewall() {
-  socket="socket cgroupv2 level 1 \"${cgroups#/sys/fs/cgroup}/$group\""
   printf 'table inet %s\ndelete table inet %s\ntable inet %s {\n' "$group" "$group" "$group"
   echo 'chain input { type filter hook input priority -10;'
   if [ "$reach" != current ]; then
     for address in $spare_addresses; do
-      echo "tcp flags & (fin | rst) != 0 tcp sport != 24007 $(match saddr "$address") $socket drop"
+      print_client_rules dport "tcp flags & (fin | rst) != 0 tcp sport != 24007 $(match saddr "$address")" drop
     done
   fi
   echo '}'
   echo 'chain output { type filter hook output priority -10;'
   if [ "$reach" != both ]; then
     for address in $current_addresses; do echo "$(match daddr "$address") accept"; done
+    for address in 127.0.0.1 ::1; do echo "$(match daddr "$address") tcp dport 24007 accept"; done
     verdict='reject with tcp reset'
     if [ "$reach" = held ]; then verdict=drop; fi
-    echo "tcp dport != 53 $socket $verdict"
+    print_client_rules sport 'tcp dport != 53' "$verdict"
   fi
   printf '}\n}\n'
 }

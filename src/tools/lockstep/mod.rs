@@ -8,11 +8,13 @@ mod report;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use sha2::{Digest, Sha256};
 
-use super::{MARK, gluster_options, node};
-use crate::model::{Command, Program, Query};
+use super::xml::Element;
+use super::{MARK, gluster_options, node, scripts, succeeded};
+use crate::model::{Agent, Command, Output, Program, Query, ReadError};
 
 pub use report::{CurrentReplicas, DaemonReport};
 
@@ -23,9 +25,12 @@ pub const SCRIPT: &str = concat!(
     include_str!("state.sh"),
     include_str!("client.sh"),
     include_str!("firewall.sh"),
+    include_str!("inherit.sh"),
     include_str!("pause.sh"),
     include_str!("marks.sh"),
     include_str!("healer.sh"),
+    include_str!("peer.sh"),
+    include_str!("links.sh"),
     include_str!("facts.sh"),
     include_str!("actions.sh"),
     include_str!("daemon.sh")
@@ -36,6 +41,11 @@ pub const AGENT_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/lockstep";
 pub const AGENT_SCRIPT: &str = include_str!("mount.sh");
 /// The provider and the type of the resource agent that mounts the volume.
 pub const AGENT: (&str, &str) = ("bricklayer", "lockstep");
+
+#[must_use]
+pub fn agent() -> Agent {
+    Agent::Ocf(AGENT.0.to_owned(), AGENT.1.to_owned())
+}
 
 pub const SELF_HEAL_DAEMON: &str = "cluster.self-heal-daemon";
 
@@ -82,6 +92,36 @@ pub fn recover(volume: &str) -> Command {
     Command::changes(Program::Tool(SCRIPT_FILE), ["recover", volume])
 }
 
+/// Removes the unit of a stopped daemon, its record and its firewall.
+#[must_use]
+pub fn remove(volume: &str) -> Command {
+    Command::changes(Program::Tool(SCRIPT_FILE), ["remove", volume])
+}
+
+/// What the node lacks to run the daemon. `None` if it has everything.
+#[must_use]
+pub fn missing_support() -> Query<Option<String>> {
+    fn read(output: &Output) -> Result<Option<String>, ReadError> {
+        succeeded(output, "coreutils")?;
+        Ok(output.stdout.lines().next().map(str::to_owned))
+    }
+    Query { command: Command::reads(Program::Script(scripts::QUERY_LOCKSTEP_SUPPORT), [""; 0]), read }
+}
+
+/// Replaces the resource of `group` that has the id of `mount`, and restarts nothing.
+#[must_use]
+pub fn hand_over(group: &str, mount: &Element) -> Command {
+    let command = Command::changes(Program::Script(scripts::HAND_OVER), [group, mount.id()]);
+    command.within(Duration::from_secs(180)).with_input(mount.to_string())
+}
+
+/// Whether [`hand_over`] was interrupted, and has left this group in maintenance.
+#[must_use]
+pub fn is_in_hand_over(group: &Element) -> bool {
+    let id = format!("bricklayer-hand-over-{}", group.id());
+    group.each("meta_attributes").any(|set| set.id() == id && !set.children.is_empty())
+}
+
 /// The systemd unit of the daemon for one volume on one node.
 pub struct DaemonUnit<'a> {
     /// The object named in the file's `# bricklayer:` header comment, such as `cluster cluster01`.
@@ -92,12 +132,14 @@ pub struct DaemonUnit<'a> {
     pub peer: (&'a str, &'a str),
     /// Whether this node has the first brick, and so goes first in a tie.
     pub is_first: bool,
+    /// Where the service mounts the volume.
+    pub mount_point: &'a str,
 }
 
 impl DaemonUnit<'_> {
     fn arguments(&self) -> String {
-        let Self { volume, node: (node, host), peer: (peer, peer_host), is_first, .. } = self;
-        format!("run {volume} {node} {host} {peer} {peer_host} {is_first}")
+        let Self { volume, node: (node, host), peer: (peer, peer_host), is_first, mount_point, .. } = self;
+        format!("run {volume} {node} {host} {peer} {peer_host} {is_first} {mount_point}")
     }
 
     fn text_with(&self, version: &str) -> String {

@@ -136,5 +136,13 @@ case ${1-} in
     start
     ;;
   stop) stop ;;
+  monitor)
+    # `Filesystem` takes the mount of a client that has crashed for a working one.
+    if is_mounted && ! has_client; then
+      echo "ocf-exit-reason:the lockstep daemon of volume $volume controls no client of this mount" >&2
+      exit "$ERROR"
+    fi
+    exec "$filesystem" monitor
+    ;;
   *) exec "$filesystem" "$@" ;;
 esac

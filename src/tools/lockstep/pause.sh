@@ -9,7 +9,8 @@ pause_clients() {
   mkdir -p -- "$readers" && echo threaded >"$readers/cgroup.type" || return
   for pid in $clients; do
     task=$(grep -lx glfs_fuseproc /proc/"$pid"/task/*/comm) && task=${task%/comm} &&
-      echo "${task##*/}" >"$readers/cgroup.threads" && within 2 freeze_reader "$task" && within 3 is_idle "$pid" || return
+      echo "${task##*/}" >"$readers/cgroup.threads" && within 2 freeze_reader "$task" &&
+      within 3 is_idle "$pid" || return
   done
 }
 
@@ -33,8 +34,8 @@ unpause_clients() { thaw_readers && continue_programs; }
 # list_open_files FORMAT: prints each open file of the volume. It sends no request to the client.
 list_open_files() {
   for pid in $clients; do
-    mount_point=$(tr '\0' '\n' <"/proc/$pid/cmdline" | tail -n 1)
-    find /proc/[0-9]*/fd -maxdepth 1 -lname "$mount_point/*" -printf "$1" 2>/dev/null
+    directory=$(tr '\0' '\n' <"/proc/$pid/cmdline" | tail -n 1)
+    find /proc/[0-9]*/fd -maxdepth 1 -lname "$directory/*" -printf "$1" 2>/dev/null
   done
 }
 

@@ -1,5 +1,5 @@
 //! Parses the report that each lockstep daemon publishes as a node attribute:
-//! `RUN,ECHO,EPOCH,CURRENT,SINCE,BRICK,STEP,SEALED,UNCLEAN,ASKS`.
+//! `RUN,ECHO,EPOCH,CURRENT,SINCE,BRICK,STEP,SEALED,UNCLEAN,ASKS,DETACHED,INHERITED`.
 
 use jiff::Timestamp;
 
@@ -23,6 +23,8 @@ pub struct DaemonReport {
     pub since: Option<Timestamp>,
     /// Whether the node's brick is `up`, `full` or `down`.
     pub brick: String,
+    /// Whether the service on this node has mounted the volume before it moved to lockstep.
+    pub has_inherited_client: bool,
 }
 
 impl DaemonReport {
@@ -38,7 +40,8 @@ impl DaemonReport {
         };
         let since = since.parse().ok().filter(|seconds| *seconds > 0);
         let since = since.and_then(|seconds| Timestamp::from_second(seconds).ok());
-        Some(Self { epoch: epoch.parse().ok()?, current, since, brick: brick.to_owned() })
+        let has_inherited_client = fields.get(11) == Some(&"true");
+        Some(Self { epoch: epoch.parse().ok()?, current, since, brick: brick.to_owned(), has_inherited_client })
     }
 }
 
@@ -54,9 +57,11 @@ mod tests {
             current: CurrentReplicas::Only("node02".to_owned()),
             since: Timestamp::from_second(1_700_000_000).ok(),
             brick: "full".to_owned(),
+            has_inherited_client: false,
         };
         assert_eq!(DaemonReport::parse(text), Some(report.clone()));
-        assert_eq!(DaemonReport::parse(&format!("{text},more")), Some(report));
+        let inherited = DaemonReport { has_inherited_client: true, ..report };
+        assert_eq!(DaemonReport::parse(&format!("{text},false,true,more")), Some(inherited));
         for broken in ["", "a1,b2,4,both", &text.replace(",4,", ",x,"), &text.replace("@9f3c", "")] {
             assert_eq!(DaemonReport::parse(broken), None, "{broken}");
         }

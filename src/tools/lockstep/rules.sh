@@ -40,6 +40,7 @@ decide() {
 
   when greet peer_is_new
   when yield replica_is_new
+  when begin nothing_is_to_heal
   when adopt peer_has_newer_record
   when release both_have_yielded
   when trust record_is_confirmed
@@ -100,6 +101,11 @@ peer_has_newer_record() { is_member && [ "$peer_epoch" -gt "$epoch" ]; }
 # A new replica starts a new epoch, because the peer may be about to end a resync with the replica that it replaces.
 replica_is_new() {
   is_member && [ "$current" = none ] && { [ "$peer_current" = both ] || [ "$peer_current" = peer ]; }
+}
+
+# The peer has started the first record, and this node has never acted on it. So no node has written alone since.
+nothing_is_to_heal() {
+  is_member && [ "$current" = none ] && [ "$peer_current" = me ] && [ "$brick-$peer_brick" = up-up ] && ! $blames
 }
 
 # A node writes alone only after the node with the current replica has the record. So neither did.

@@ -46,16 +46,23 @@ fn existing<'a>(live: &'a Element, id: &str) -> Option<&'a Element> {
     live.child("resources")?.children.iter().find(|resource| resource.id() == id)
 }
 
-/// Applies the spec to one resource of an adopted group. `was_disabling` is whether the group currently has
-/// `on-fail=stop`, which keeps it stopped after a failure.
-fn member(live: &Element, mut new: Element, desired: &Primitive, was_disabling: bool) -> Element {
-    let agent = match &desired.agent {
+/// The resource with this agent and these parameters. Its other parameters and settings stay.
+#[must_use]
+pub fn with_agent(mut resource: Element, agent: &Agent, parameters: &BTreeMap<String, String>) -> Element {
+    let agent = match agent {
         Agent::Ocf(provider, name) => [("class", "ocf"), ("provider", provider), ("type", name)].to_vec(),
         Agent::Systemd(unit) => [("class", "systemd"), ("type", unit.as_str())].to_vec(),
         Agent::Lsb(script) => [("class", "lsb"), ("type", script.as_str())].to_vec(),
     };
-    new.attributes.extend(agent.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())));
-    set_parameters(&mut new, &desired.parameters);
+    resource.attributes.extend(agent.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())));
+    set_parameters(&mut resource, parameters);
+    resource
+}
+
+/// Applies the spec to one resource of an adopted group. `was_disabling` is whether the group currently has
+/// `on-fail=stop`, which keeps it stopped after a failure.
+fn member(live: &Element, old: Element, desired: &Primitive, was_disabling: bool) -> Element {
+    let mut new = with_agent(old, &desired.agent, &desired.parameters);
     for operation in &desired.operations {
         set_timeout(live, &mut new, operation);
         match operation.on_fail {

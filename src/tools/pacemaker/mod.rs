@@ -23,7 +23,7 @@ pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};
 pub use edit_adopted_resources::{
     has_failback, is_preference, needed_stickiness, pacemaker_duration, parse_plugs, plugs, preferences, preferred_to,
-    stops_after_failures, timeout,
+    stops_after_failures, timeout, with_agent,
 };
 pub use fence_metadata::{Metadata, metadata};
 pub use first_cib::{has_run, seed};

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use crate::lab::harness::{Lab, Release, random_number, report, seed};
 use crate::lab::timing::failover::{NODES, VIP};
-use crate::lab::timing::lockstep::cluster::Cluster;
+use crate::lab::timing::lockstep::cluster::{Cluster, WITHOUT_LOCKSTEP};
 use crate::lab::timing::lockstep::faults::Fault;
+use crate::lab::timing::lockstep::takeover;
 
 const FAULTS: [Fault; 11] = [
     Fault::PowerCut,
@@ -122,25 +123,23 @@ fn throughput(lab: &Lab) -> f64 {
     results[1]
 }
 
-/// Also reports what lockstep costs.
+/// Reports the throughput of one cluster without lockstep and with it.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_running_cluster_moves_to_lockstep_only_if_a_restart_is_allowed() {
+fn throughput_before_and_after_the_move_to_lockstep() {
     let lab = Lab::up(&NODES);
-    let before = lab.spec_from("lockstep.yaml", &[("    lockstep: true\n", "")]);
-    lab.apply(&before).exits(0);
+    lab.apply(&lab.spec_from(Cluster::SPEC, &[WITHOUT_LOCKSTEP])).exits(0);
     lab.run(&["admin", "pgbench", "-h", VIP, "-U", "postgres", "-i", "-q", "-s", "8", "postgres"]).exits(0);
     let without = throughput(&lab);
 
-    let spec = lab.spec_from("lockstep.yaml", &[]);
-    let cluster = Cluster { lab, spec };
-    let client = cluster.start_client();
-    assert_ne!(cluster.lab.apply(&cluster.spec).code, 0);
-    assert_eq!(client.stop().sessions(), 1, "the service has restarted without permission");
-
-    let client = cluster.start_client();
-    cluster.lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &cluster.spec]).exits(0);
-    cluster.assert_intact(client);
+    let cluster = Cluster::deploy_on(lab);
+    cluster.wait_until_resynced();
     let with = throughput(&cluster.lab);
     report(&format!("{without:.0} transactions a second without lockstep, {with:.0} with it: {:.2}", with / without));
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_running_service_on_debian_13_moves_to_lockstep_without_a_restart() {
+    takeover::move_to_lockstep_and_back(Release::Trixie);
 }

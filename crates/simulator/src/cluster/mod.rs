@@ -13,6 +13,7 @@ mod crm_simulate;
 mod crm_verify;
 mod fencing;
 mod format_timestamps;
+mod hand_over;
 mod heal_gate;
 mod heal_gate_lost_replica;
 mod ip_command;
@@ -72,6 +73,8 @@ pub fn program(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "stonith_admin" => (pacemaker_tools::stonith_admin, package),
         "check-cib" => (pacemaker_tools::check_cib, None),
         "push-cib" => (pacemaker_tools::push_cib, None),
+        "hand-over" => (hand_over::hand_over, None),
+        "query-lockstep-support" => (|_, _, _| crate::call_and_output::silent(), None),
         "query-agent" => (pacemaker_tools::query_agent, None),
         "query-authkey" => (setup_scripts::query_authkey, None),
         "make-authkey" => (setup_scripts::make_authkey, None),

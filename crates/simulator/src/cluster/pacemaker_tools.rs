@@ -11,14 +11,14 @@ use crate::world::World;
 use crate::{NodeName, Output};
 
 /// Exit status if no daemon answers (`CRM_EX_DISCONNECT`).
-const DISCONNECTED: i32 = 102;
+pub(super) const DISCONNECTED: i32 = 102;
 /// Exit status if the requested object does not exist (`CRM_EX_NOSUCH`).
 const NO_SUCH: i32 = 105;
 /// Exit status after a timeout (`CRM_EX_TIMEOUT`).
 const TIMED_OUT: i32 = 124;
 /// How long `cibadmin` waits for a DC.
 const WAIT_MS: u64 = 30_000;
-const NOT_CONNECTED: &str = "Could not connect to the CIB: Transport endpoint is not connected\nInit failed, could not perform requested operations\n";
+pub(super) const NOT_CONNECTED: &str = "Could not connect to the CIB: Transport endpoint is not connected\nInit failed, could not perform requested operations\n";
 
 /// Simulates `cibadmin --query`.
 pub fn cibadmin(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {

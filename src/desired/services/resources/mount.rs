@@ -45,6 +45,40 @@ impl FromWord for MountResource {
     }
 }
 
+impl MountResource {
+    /// The `Filesystem` agent and its parameters. The mount uses the local glusterd, and the nodes with bricks as
+    /// backup volfile servers. Other nodes are not listed: Pacemaker restarts the service when the list changes, so
+    /// adding a node would interrupt it.
+    ///
+    /// A lockstep volume has an agent that wraps `Filesystem`. Its client uses only the local glusterd, because the
+    /// daemon changes the quorum there.
+    pub(crate) fn agent_for(
+        &self,
+        storage: StorageSections<'_>,
+        in_lockstep: bool,
+    ) -> (Agent, BTreeMap<String, String>) {
+        let mut agent = heartbeat("Filesystem");
+        let Some(mount) = storage.mounts.get(&self.name) else { return (agent, BTreeMap::new()) };
+        let mut options = mount.options.clone();
+        if in_lockstep {
+            agent = lockstep::agent();
+        } else if !options.iter().any(|option| option.starts_with(BACKUP_SERVERS)) && storage.nodes.len() > 1 {
+            let bricks = storage.volumes.get(&mount.volume).map_or(&[][..], |volume| &volume.bricks);
+            let has_brick = |node: &NodeName| bricks.iter().any(|brick| brick.node == *node);
+            let servers = storage.nodes.iter().filter(|(name, _)| has_brick(name));
+            let servers: Vec<&str> = servers.map(|(name, node)| node.storage(name)).collect();
+            options.push(format!("{BACKUP_SERVERS}{}", servers.join(":")));
+        }
+        let parameters = BTreeMap::from([
+            ("device".to_owned(), format!("localhost:/{}", mount.volume)),
+            ("directory".to_owned(), mount.path.to_string()),
+            ("fstype".to_owned(), "glusterfs".to_owned()),
+            ("options".to_owned(), options.join(",")),
+        ]);
+        (agent, parameters)
+    }
+}
+
 impl ResourceType for MountResource {
     fn label(&self) -> &'static str {
         "mount"
@@ -69,32 +103,9 @@ impl ResourceType for MountResource {
         OutputMap::default().with("name", self.name.as_str())
     }
 
-    /// The `Filesystem` agent and its parameters. The mount uses the local glusterd, and the nodes with bricks as
-    /// backup volfile servers. Other nodes are not listed: Pacemaker restarts the service when the list changes, so
-    /// adding a node would interrupt it.
-    ///
-    /// A lockstep volume has an agent that wraps `Filesystem`. Its client uses only the local glusterd, because the
-    /// daemon changes the quorum there.
     fn agent(&self, storage: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
-        let mut agent = heartbeat("Filesystem");
-        let Some(mount) = storage.mounts.get(&self.name) else { return (agent, BTreeMap::new()) };
-        let mut options = mount.options.clone();
-        if storage.volumes.get(&mount.volume).is_some_and(Volume::uses_lockstep) {
-            agent = Agent::Ocf(lockstep::AGENT.0.to_owned(), lockstep::AGENT.1.to_owned());
-        } else if !options.iter().any(|option| option.starts_with(BACKUP_SERVERS)) && storage.nodes.len() > 1 {
-            let bricks = storage.volumes.get(&mount.volume).map_or(&[][..], |volume| &volume.bricks);
-            let has_brick = |node: &NodeName| bricks.iter().any(|brick| brick.node == *node);
-            let servers = storage.nodes.iter().filter(|(name, _)| has_brick(name));
-            let servers: Vec<&str> = servers.map(|(name, node)| node.storage(name)).collect();
-            options.push(format!("{BACKUP_SERVERS}{}", servers.join(":")));
-        }
-        let parameters = BTreeMap::from([
-            ("device".to_owned(), format!("localhost:/{}", mount.volume)),
-            ("directory".to_owned(), mount.path.to_string()),
-            ("fstype".to_owned(), "glusterfs".to_owned()),
-            ("options".to_owned(), options.join(",")),
-        ]);
-        (agent, parameters)
+        let volume = storage.mounts.get(&self.name).and_then(|mount| storage.volumes.get(&mount.volume));
+        self.agent_for(storage, volume.is_some_and(Volume::uses_lockstep))
     }
 
     fn manual_start(&self, storage: StorageSections<'_>, _: &ServiceName) -> Option<String> {

@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 use crate::lab::harness::{Client, Lab, report};
 use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
 
-const SPEC: &str = "lockstep.yaml";
+/// The replacement that turns lockstep off in the spec.
+pub const WITHOUT_LOCKSTEP: (&str, &str) = ("    replica: 2\n", "    replica: 2\n    lockstep: false\n");
 /// Fencing, a boot, and a resync that compares all files.
 const RECOVERS_WITHIN: Duration = Duration::from_secs(420);
 
@@ -27,13 +28,15 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    pub const SPEC: &str = "lockstep.yaml";
+
     /// Continues with the cluster of the previous test, or deploys a new one.
     pub fn deploy() -> Self {
-        Self::deploy_on(Lab::reuse(SPEC, &[]).unwrap_or_else(|| Lab::up(&NODES)))
+        Self::deploy_on(Lab::reuse(Self::SPEC, &[]).unwrap_or_else(|| Lab::up(&NODES)))
     }
 
     pub fn deploy_on(lab: Lab) -> Self {
-        let spec = lab.spec_from(SPEC, &[]);
+        let spec = lab.spec_from(Self::SPEC, &[]);
         lab.apply(&spec).exits(0);
         Self { lab, spec }
     }

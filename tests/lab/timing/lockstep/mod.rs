@@ -4,3 +4,4 @@ pub mod cluster;
 mod double_faults;
 pub mod faults;
 mod sessions;
+pub mod takeover;

@@ -7,7 +7,8 @@ use super::faults::Fault;
 use crate::lab::harness::{Lab, Release};
 use crate::lab::timing::failover::{NODES, STEADY_TIME};
 
-fn survive(cluster: &Cluster, fault: Fault, (node, survivor): (&str, &str)) {
+/// Causes a fault on `node`, lets the service run on the replica of `survivor`, and waits for the resync.
+pub fn survive(cluster: &Cluster, fault: Fault, (node, survivor): (&str, &str)) {
     fault.cause(&cluster.lab, node);
     cluster.wait_for_record(survivor, survivor);
     sleep(STEADY_TIME);

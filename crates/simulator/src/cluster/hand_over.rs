@@ -1,0 +1,40 @@
+//! Simulates the script that gives a running mount another resource agent.
+
+use super::xml_element::Element;
+use super::{pacemaker_daemons, pacemaker_tools};
+use crate::call_and_output::{Call, failed, silent};
+use crate::world::World;
+use crate::{NodeName, Output};
+
+/// Simulates `hand-over GROUP RESOURCE`, with the new resource on standard input. Each node probes it again.
+pub fn hand_over(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let ([group, id], Ok(new)) = (call.args, Element::parse(call.stdin)) else {
+        return failed(2, "hand-over: GROUP RESOURCE\n");
+    };
+    let Some(dc) = pacemaker_daemons::dc_of(world, at) else {
+        return failed(pacemaker_tools::DISCONNECTED, pacemaker_tools::NOT_CONNECTED);
+    };
+    let now_ms = world.clock_ms;
+    let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib else { return silent() };
+    let mut configuration = Element::clone(&cib.configuration);
+    let Some(members) = configuration.child_mut("resources").children.iter_mut().find(|it| it.id() == *group) else {
+        return failed(105, "Call cib_modify failed (-6): No such device or address\n");
+    };
+    members.children.retain(|child| child.id() != format!("bricklayer-hand-over-{group}"));
+    members.children.iter_mut().filter(|member| member.id() == *id).for_each(|member| member.clone_from(&new));
+    cib.configuration = configuration.into();
+    cib.record_patch(now_ms, at);
+    let config = cib.configuration.config();
+    let Some(primitive) = config.primitives().find(|primitive| primitive.id == *id) else { return silent() };
+    for name in pacemaker_daemons::pacemaker_peers(world, &dc) {
+        if let Some(started) = world.node_mut(&name).resources.get_mut(*id) {
+            (started.agent, started.parameters) = (primitive.kind.clone(), primitive.parameters.clone());
+        }
+        let history = pacemaker_daemons::probe(world, &name, primitive, None);
+        if let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib {
+            cib.status.entry(name).or_default().history.insert(primitive.id.clone(), history);
+        }
+    }
+    pacemaker_daemons::replicate(world, &dc);
+    silent()
+}

@@ -1,0 +1,139 @@
+//! Decides which volumes a plan treats as running in lockstep. The spec alone cannot tell:
+//!
+//! - The default applies only to a volume that bricklayer has created, and only once nothing would hold up the switch.
+//!   Until then, a degraded cluster is repaired and changed as one without lockstep.
+//! - A volume that runs in lockstep stays so for as long as the spec allows it.
+//! - A request, such as a drain, switches nothing on or off.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use super::PlanContext;
+use super::gluster::GlusterState;
+use super::heal_gate_state::takes_services;
+use super::lockstep::{MountAgent, awaits_switch, has_unit, was_served};
+use super::pacemaker::PacemakerState;
+use super::restore_omitted_objects::existing_volumes;
+use super::rgmanager::Rgmanager;
+use crate::desired::{Brick, Spec, Volume, lockstep as desired};
+use crate::model::{NodeName, Observed, VolumeName};
+use crate::tools::pacemaker::Cib;
+use crate::tools::{gluster, lockstep, systemd};
+
+/// Changes `spec`, which is that of `cx` with the objects that it omits. Returns the volumes to which the default does
+/// not apply in this cluster, each with the reason.
+pub(super) fn choose(
+    cx: &PlanContext<'_>,
+    cib: Option<&Cib>,
+    spec: &mut Cow<'_, Spec>,
+) -> BTreeMap<VolumeName, String> {
+    let mut reasons = BTreeMap::new();
+    let mut changed = Vec::new();
+    let of_services = spec.present_volumes().filter(|(name, _)| desired::service(spec, name).is_some());
+    for (name, volume) in of_services {
+        let is_request = cx.intent.request.is_some();
+        let uses_it = if is_in_use(cx, cib, name) {
+            let may_stay = || volume.lockstep.is_none() && desired::unmet_requirement(spec, name, volume).is_none();
+            volume.uses_lockstep() || is_request || may_stay()
+        } else if !volume.uses_lockstep() || (is_request && awaits_switch(cx, name, volume)) {
+            false
+        } else {
+            let reason = volume.lockstep.is_none().then(|| obstacle(cx, cib, name, volume)).flatten();
+            // Most clusters need no further queries if the default is assumed until all answers are there.
+            reasons.extend(reason.filter(|_| cx.is_complete()).map(|reason| (name.clone(), reason)));
+            !reasons.contains_key(name)
+        };
+        if uses_it != volume.uses_lockstep() {
+            changed.push((name.clone(), uses_it));
+        }
+    }
+    for (name, uses_it) in changed {
+        let set = |volume: &mut Volume| (volume.lockstep, volume.lockstep_by_default) = (None, uses_it);
+        spec.to_mut().volumes.entry(name).and_modify(set);
+    }
+    reasons
+}
+
+/// Whether the volume runs in lockstep, or has begun to switch.
+fn is_in_use(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName) -> bool {
+    let has_options = || {
+        let volumes = existing_volumes(cx);
+        volumes.known().and_then(|all| all.get(name.as_str())).is_some_and(|it| lockstep::has_options(&it.options))
+    };
+    let is_default = cx.spec.volumes.get(name).is_some_and(Volume::uses_lockstep);
+    cib.is_some_and(|cib| MountAgent::in_cib(cib, name) == MountAgent::Lockstep)
+        || (has_options() && (is_default || has_unit(cx, name)))
+}
+
+/// Why the default does not apply to a volume that does not run in lockstep yet.
+fn obstacle(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume: &Volume) -> Option<String> {
+    // Each of these sends queries, so all of them run.
+    let reasons = [
+        is_adopted(cx, cib, name, volume).then(|| {
+            "bricklayer has adopted it; if only its service writes to it, write `lockstep: true` in the volume"
+                .to_owned()
+        }),
+        unsupported_node(cx, volume),
+        other_mount(cx, name),
+        delay(cx, name, volume).map(|condition| format!("`bricklayer apply` turns that on once {condition}")),
+    ];
+    reasons.into_iter().flatten().next()
+}
+
+/// Such a volume can have clients that the spec does not know.
+fn is_adopted(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume: &Volume) -> bool {
+    let gluster = GlusterState::observed(cx);
+    let there = gluster.volumes.known().and_then(|volumes| volumes.get(name.as_str()));
+    let service = desired::service(cx.spec, name);
+    Rgmanager::observed(cx).is_some()
+        || cib.zip(service).is_some_and(|(cib, service)| cib.is_adopted(service.as_str()))
+        || there.is_some_and(|there| there.options.contains_key(gluster::ADOPTED))
+        || is_new_to_bricklayer(&gluster, name, volume)
+}
+
+/// Whether the volume is in use, and bricklayer has never set an option of it.
+pub(crate) fn is_new_to_bricklayer(gluster: &GlusterState, name: &VolumeName, volume: &Volume) -> bool {
+    let there = gluster.volumes.known().and_then(|volumes| volumes.get(name.as_str()));
+    there.is_some_and(|there| !there.options.contains_key(gluster::OWNED_OPTIONS)) && was_served(gluster, name, volume)
+}
+
+/// What a node of the volume is known to lack for the daemon.
+pub(crate) fn unsupported_node(cx: &PlanContext<'_>, volume: &Volume) -> Option<String> {
+    let query = lockstep::missing_support();
+    let answers: Vec<_> = desired::nodes(volume).map(|node| (node, cx.query(node, &query))).collect();
+    answers.iter().find_map(|(node, answer)| Some(format!("{node} lacks {}", answer.known()?.as_ref()?)))
+}
+
+/// A mount that the spec omits stays mounted.
+fn other_mount(cx: &PlanContext<'_>, name: &VolumeName) -> Option<String> {
+    let is_of_volume =
+        |mount: &systemd::OwnMount| mount.what.rsplit_once('/').is_some_and(|(_, it)| it == name.as_str());
+    cx.spec.nodes.keys().find_map(|node| {
+        let mounts = cx.query(node, &systemd::own_mounts());
+        Some(format!("{node} also mounts it on {}", mounts.known()?.iter().find(|it| is_of_volume(it))?.path))
+    })
+}
+
+/// What a volume that has data waits for.
+fn delay(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<String> {
+    let gluster = GlusterState::observed(cx);
+    let is_new = gluster.volumes.known().is_some() && !was_served(&gluster, name, volume);
+    let agent = MountAgent::observed(cx, name);
+    if agent == MountAgent::Missing || (agent == MountAgent::Unknown && is_new) {
+        return None;
+    }
+    let Observed::Known(pacemaker) = PacemakerState::observed(cx) else { return Some("Pacemaker runs".to_owned()) };
+    let is_away = |node: &&NodeName| !cx.answers(node) || !takes_services(&pacemaker, node);
+    if let Some(node) = cx.spec.nodes.keys().find(is_away) {
+        return Some(format!("{node} can run services"));
+    }
+    let service = desired::service(cx.spec, name)?;
+    if pacemaker.state.maintenance || pacemaker.cib.is_frozen(service.as_str()) {
+        return Some(format!("Pacemaker manages service {service}"));
+    }
+    let is_healed = |brick: &Brick| {
+        let dir = gluster.brick_dir(&brick.node, brick.path.as_str()).filter(|_| gluster.has_brick(name, brick));
+        dir.is_some_and(|dir| dir.process.is_some() && dir.pending == Some(0))
+    };
+    (!volume.bricks.iter().all(is_healed)).then(|| "the volume is healed".to_owned())
+}

@@ -1,0 +1,74 @@
+# Gathers the facts that Pacemaker has: its current run on this node, and the state and the report of the peer.
+# shellcheck disable=SC2034,SC2154
+
+start_time() { cut -d ' ' -f 22 "/proc/${1:-0}/stat" 2>/dev/null; }
+
+# read_run: whatever this node knows about its peer ends with its Pacemaker, because the peer may then go on alone.
+read_run() {
+  if [ -z "$started" ] || [ "$(start_time "$pacemaker")" != "$started" ]; then
+    pacemaker=$(systemctl show --property=MainPID --value pacemaker.service)
+    started=$(start_time "$pacemaker")
+  fi
+  this_run=${replica#*@}.${boot%%-*}.$started
+  if [ "$this_run" != "$run" ]; then
+    run=$this_run trusted=false noted_run=- step=start
+    save_state
+  fi
+}
+
+# query_cib: prints the peer's state and report, and the report and gate of this node, as Pacemaker has them.
+query_cib() {
+  timeout 5 cibadmin --query --xpath //node_state 2>/dev/null |
+    awk -v me="$me" -v peer="$peer_name" -v volume="$volume" '
+    function get(name) {
+      return match($0, " " name "=\"[^\"]*") ? substr($0, RSTART + length(name) + 3, RLENGTH - length(name) - 3) : ""
+    }
+    function or_dash(text) { return text == "" ? "-" : text }
+    /<node_state / { node = get("uname") }
+    /<node_state / && node == peer {
+      runs = get("crmd") !~ /^(offline|0)?$/
+      if (runs && get("join") == "member") state = get("expected") == "member" ? "member" : "leaving"
+      else if (!runs && get("expected") == "down") state = "off"
+    }
+    /<nvpair / { attribute[node, get("name")] = get("value") }
+    END {
+      print (state == "" ? "unknown" : state), or_dash(attribute[peer, "lockstep-" volume]),
+        or_dash(attribute[me, "lockstep-" volume]), or_dash(attribute[me, "healgate-" volume])
+    }'
+}
+
+read_peer() {
+  peer=unknown peer_report=- published_report=- published_gate=-
+  if [ -n "$started" ]; then
+    read -r peer peer_report published_report published_gate <<CIB
+$(query_cib)
+CIB
+  fi
+  case $peer-$peer_report in
+    member--) peer=unknown ;;
+    "leaving-$noted_run",*) peer=member ;;
+    leaving-*) peer=unknown ;;
+  esac
+  if [ "$peer" != member ]; then peer_report=-,-,0,none,0,down,start,false,false,false,false; fi
+  IFS=, read -r peer_run peer_echo peer_epoch peer_holder peer_since peer_brick peer_step peer_sealed peer_unclean \
+    peer_asks peer_detached _ <<REPORT
+$peer_report
+REPORT
+  peer_replica=$peer_name@${peer_run%%.*}
+  greeted=false heard=false
+  if [ "$peer_run" = "$noted_run" ]; then greeted=true; fi
+  if [ "$peer_echo" = "$run" ]; then heard=true; fi
+  interpret "$peer_holder" && peer_current=$meaning
+  interpret "$holder" && current=$meaning
+}
+
+# interpret HOLDER: sets meaning, to the value of `current` for the holder of a record.
+interpret() {
+  case $1 in
+    both | none) meaning=$1 ;;
+    "$replica") meaning=me ;;
+    "$peer_replica") meaning=peer ;;
+    "$peer_name"@*) if [ "$peer" = member ]; then meaning=lost; else meaning=peer; fi ;;
+    *) meaning=lost ;;
+  esac
+}

@@ -1,0 +1,56 @@
+//! Tests that a running service moves to lockstep under load and without a restart, and can leave it again.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use super::cluster::{Cluster, WITHOUT_LOCKSTEP};
+use super::faults::Fault;
+use super::sessions::survive;
+use crate::lab::harness::{Lab, Release};
+use crate::lab::timing::failover::{NODES, SERVICE, VIP};
+
+/// Moves the service of a new cluster to lockstep, and causes faults while it still uses the old mount.
+pub fn move_to_lockstep_and_back(release: Release) {
+    let lab = Lab::up_with(release, &NODES);
+    let plain = |lab: &Lab| lab.spec_from(Cluster::SPEC, &[WITHOUT_LOCKSTEP]);
+    lab.apply(&plain(&lab)).exits(0);
+    let cluster = Cluster { spec: lab.spec_from(Cluster::SPEC, &[]), lab };
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    // The client then gets its volfile from the other node.
+    lab.sh(active, "systemctl kill --kill-whom=main --signal=KILL glusterd; sleep 6");
+
+    let client = cluster.start_client();
+    assert_eq!(lab.plan(&cluster.spec).risky(), [""; 0]);
+    lab.apply(&cluster.spec).exits(0);
+    assert!(lab.succeeds(active, "grep -q '^1 3 both ' /var/lib/bricklayer/lockstep/data00/record"));
+    lab.bricklayer(&["status", &cluster.spec]).exits(0).prints(&format!("service restart {SERVICE}"));
+    survive(&cluster, Fault::BrickDies, (standby, active));
+    survive(&cluster, Fault::PowerCut, (standby, active));
+    survive(&cluster, Fault::BrickDies, (active, standby));
+    let log = client.stop();
+    log.assert_no_rows_lost(lab, VIP);
+    assert_eq!(log.sessions(), 1, "the client has lost its session");
+
+    let client = cluster.start_client();
+    Fault::BrickIsReset.cause(lab, standby);
+    sleep(Duration::from_millis(800));
+    Fault::PowerCut.cause(lab, active);
+    lab.wait_until_fenced(standby, active);
+    cluster.assert_intact(client);
+
+    let client = cluster.start_client();
+    assert_eq!(lab.apply(&plain(lab)).code, 3, "leaving lockstep is disruptive");
+    lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &plain(lab)]).exits(0);
+    for node in NODES {
+        let left = "nft list tables; ls /var/lib/bricklayer/lockstep; gluster volume info; crm_resource --list";
+        assert!(!lab.sh(node, left).contains("lockstep"));
+    }
+    lab.assert_all_resources_run();
+    client.stop().assert_no_rows_lost(lab, VIP);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_running_service_moves_to_lockstep_without_a_restart_and_is_safe_from_then_on() {
+    move_to_lockstep_and_back(Release::Bookworm);
+}
