@@ -229,7 +229,7 @@ impl StateNormalizer<'_> {
                 process,
                 databases,
                 written_ms: _,
-                lockstep: _,
+                indexed_ms: _,
             } = directory;
             let volume = volume_id.as_ref().map_or("none", |id| self.volume_name(id));
             format!(

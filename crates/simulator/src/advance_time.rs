@@ -142,11 +142,14 @@ pub fn start_bricks(world: &mut World, name: &NodeName) {
 /// the volume's ID.
 fn start_brick(world: &mut World, name: &NodeName, volume_id: &str, path: &str) {
     let port = 49_152 + u16::try_from(world.next_random() % 11_000).unwrap_or(0);
+    let now = world.clock_ms;
     let Some(node) = world.nodes.get_mut(name) else { return };
     let pid = node.new_pid();
     let has_id = |directory: &&mut Directory| directory.volume_id.as_deref() == Some(volume_id);
     if let Some(directory) = node.directory_mut(path).filter(has_id) {
-        directory.indexed = true;
+        if !directory.indexed {
+            (directory.indexed, directory.indexed_ms) = (true, now);
+        }
         directory.process.get_or_insert(super::disk_state::Process { pid, port, hangs: false });
     }
 }
@@ -195,7 +198,7 @@ fn heal(world: &mut World, entries: u64) {
                     continue;
                 }
                 for target in set.iter().filter(|target| *target != source) {
-                    heal_pair(world, &volume.name, (source, target), entries, left_behind);
+                    heal_pair(world, &volume, (source, target), entries, left_behind);
                 }
             }
         }
@@ -204,7 +207,7 @@ fn heal(world: &mut World, entries: u64) {
 
 fn heal_pair(
     world: &mut World,
-    volume: &str,
+    volume: &Volume,
     (source, target): (&BrickRef, &BrickRef),
     entries: u64,
     left_behind: u64,
@@ -213,7 +216,7 @@ fn heal_pair(
     let Some(key) = world.brick_key(&target.uuid, &target.path) else { return };
     let remaining = pending.saturating_sub(entries).max(left_behind.min(pending));
     if let Some(healer) = world.node_with(&source.uuid).cloned().filter(|_| remaining < pending) {
-        outage_logs::log_heal(world, &healer, volume, pending - remaining);
+        outage_logs::log_heal(world, &healer, &volume.name, pending - remaining);
     }
     on_brick(world, source, |directory| {
         if remaining == 0 {
@@ -225,7 +228,8 @@ fn heal_pair(
     if remaining == 0 {
         let databases = world.brick(&source.uuid, &source.path).map(|(_, directory)| directory.databases.clone());
         on_brick(world, target, |directory| {
-            directory.files = directory.files.max(files);
+            // The lockstep daemon has cleared the marks of the target, so its own changes are lost.
+            directory.files = if volume.has_self_heal_daemon() { directory.files.max(files) } else { files };
             directory.databases.extend(databases.unwrap_or_default());
         });
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::DataDirectory;
-use super::node_state::{Node, NodeName};
+use super::node_state::Node;
 use super::shared::Shared;
 
 /// The mount point of the root file system.
@@ -58,6 +58,9 @@ pub struct Directory {
     pub volume_id: Option<String>,
     /// Whether a brick process has ever run here and created `.glusterfs/indices`.
     pub indexed: bool,
+    /// When that happened. It distinguishes a brick from the one that it has replaced.
+    #[serde(default)]
+    pub indexed_ms: u64,
     /// The number of files.
     pub files: u64,
     /// When a client last wrote to the brick.
@@ -74,19 +77,6 @@ pub struct Directory {
     /// `PostgreSQL` databases by path relative to the brick.
     #[serde(default)]
     pub databases: BTreeMap<String, DataDirectory>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub lockstep: Option<LockstepRecord>,
-}
-
-/// Which replicas of a lockstep volume are current, as one node has recorded it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct LockstepRecord {
-    /// The record with the higher number is right.
-    pub epoch: u64,
-    /// The node with the only current replica. `None` if both are current.
-    pub only: Option<NodeName>,
-    pub since_ms: u64,
 }
 
 impl Directory {

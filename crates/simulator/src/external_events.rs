@@ -2,7 +2,8 @@
 //!
 //! Tests trigger them, and so do the simulated faults of the transport.
 
-use super::node_state::{Active, Node, Power};
+use super::cluster::lockstep;
+use super::node_state::{Active, BrickRef, Node, Power, Volume};
 use super::systemd;
 use super::world::{Cut, NoQuorum, World};
 use crate::NodeName;
@@ -22,6 +23,7 @@ impl World {
         node.mounts.clear();
         node.corosync = None;
         node.resources.clear();
+        node.lockstep.values_mut().for_each(lockstep::LockstepState::end_boot);
         node.pacemaker.daemon = None;
         if let Some(cib) = &mut node.pacemaker.cib {
             cib.close();
@@ -144,35 +146,50 @@ impl World {
     }
 
     /// Writes files to a volume as a client would, evenly distributed over its sets. Bricks that are down or full
-    /// become stale.
+    /// become stale. On a lockstep volume, the service's client writes them if it runs.
     ///
     /// # Errors
-    /// [`NoQuorum`] if no brick of a set can be written to, or no majority in a set of three or more. Also if
-    /// a lockstep volume lacks a brick that is recorded as current.
+    /// [`NoQuorum`] if no brick of a set can be written to, or no majority in a set of three or more. On a lockstep
+    /// volume, any client but the service's needs all bricks.
     pub fn write_files(&mut self, volume: &str, count: u64) -> Result<(), NoQuorum> {
-        let Some(volume) = self.volume(volume).filter(|volume| volume.started()).cloned() else {
-            return Err(NoQuorum);
+        if let Some(at) = self.nodes.keys().find(|at| lockstep::client_access(self, at, volume).is_some()).cloned() {
+            return self.write_in_lockstep(&at, volume, count);
+        }
+        let volume = self.volume(volume).filter(|volume| volume.started()).cloned().ok_or(NoQuorum)?;
+        let up: Vec<BrickRef> = volume.bricks.iter().filter(|brick| self.takes_writes(brick)).cloned().collect();
+        let needed = match volume.set_size() {
+            2 if volume.has_quorum_of_two() => 2,
+            0..=2 => 1,
+            size => size / 2 + 1,
         };
-        if !super::cluster::lockstep::acknowledges(self, &volume) {
+        let has_quorum = |set: &[BrickRef]| set.iter().filter(|brick| up.contains(brick)).count() >= needed;
+        if !volume.bricks.chunks(volume.set_size()).all(has_quorum) {
             return Err(NoQuorum);
         }
-        let sets: Vec<_> = volume.bricks.chunks(volume.set_size()).collect();
-        for set in &sets {
-            let up = set.iter().filter(|brick| self.takes_writes(brick)).count();
-            if up == 0 || (set.len() > 2 && up * 2 <= set.len()) {
-                return Err(NoQuorum);
-            }
-        }
-        let (share, remainder) = (count / sets.len() as u64, count % sets.len() as u64);
-        for (index, set) in sets.iter().enumerate() {
-            let files = share + u64::from((index as u64) < remainder);
-            self.write_to_set(set, files);
-        }
+        self.write_to_bricks(&volume, &up, count);
         Ok(())
     }
 
-    fn write_to_set(&mut self, set: &[super::node_state::BrickRef], files: u64) {
-        let (up, down): (Vec<_>, Vec<_>) = set.iter().partition(|brick| self.takes_writes(brick));
+    /// Writes files to a lockstep volume through the service's client on `at`.
+    ///
+    /// # Errors
+    /// [`NoQuorum`] if the write fails or has to wait, or if the client does not run.
+    pub fn write_in_lockstep(&mut self, at: &NodeName, volume: &str, count: u64) -> Result<(), NoQuorum> {
+        let up = lockstep::acknowledging_bricks(self, at, volume).ok_or(NoQuorum)?;
+        let volume = self.nodes[at].volume(volume).cloned().ok_or(NoQuorum)?;
+        self.write_to_bricks(&volume, &up, count);
+        Ok(())
+    }
+
+    fn write_to_bricks(&mut self, volume: &Volume, up: &[BrickRef], count: u64) {
+        let sets = (volume.bricks.len() / volume.set_size()) as u64;
+        for (index, set) in (0..).zip(volume.bricks.chunks(volume.set_size())) {
+            self.write_to_set(set, up, count / sets + u64::from(index < count % sets));
+        }
+    }
+
+    fn write_to_set(&mut self, set: &[BrickRef], up: &[BrickRef], files: u64) {
+        let (up, down): (Vec<_>, Vec<_>) = set.iter().partition(|brick| up.contains(brick));
         let now = self.clock_ms;
         let stale: Vec<String> = down.iter().filter_map(|brick| self.brick_key(&brick.uuid, &brick.path)).collect();
         for brick in up {

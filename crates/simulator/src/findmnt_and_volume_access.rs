@@ -1,6 +1,7 @@
 //! Simulates `findmnt`, and decides whether a client can mount and use a Gluster volume.
 
 use super::call_and_output::{Call, failed, printed};
+use super::disk_state::ActiveMount;
 use super::node_state::Node;
 use super::world::World;
 use crate::{NodeName, Output};
@@ -50,13 +51,16 @@ pub fn findmnt(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 pub fn query_clients(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let line = |pair: &[&str]| {
         let [volume, path] = pair else { return String::new() };
-        let timeout = world.nodes[at].mounts.get(*path).map(|mount| {
-            let ping = seconds(world, volume, "network.ping-timeout").unwrap_or(42);
-            mount.tcp_timeout.filter(|tcp| *tcp > 0).map_or(ping, |tcp| tcp.min(ping))
-        });
+        let timeout = world.nodes[at].mounts.get(*path).map(|mount| client_timeout(world, volume, mount));
         format!("{path}\t{}\n", timeout.map_or("-".to_owned(), |seconds| seconds.to_string()))
     };
     printed(call.args.chunks(2).map(line).collect::<String>())
+}
+
+/// How long the client of a mount waits for a silent brick, in seconds.
+pub(crate) fn client_timeout(world: &World, volume: &str, mount: &ActiveMount) -> u64 {
+    let ping = seconds(world, volume, "network.ping-timeout").unwrap_or(42);
+    mount.tcp_timeout.filter(|tcp| *tcp > 0).map_or(ping, |tcp| tcp.min(ping))
 }
 
 /// The `client.tcp-user-timeout` that a new mount of `HOST:/VOLUME` gets.

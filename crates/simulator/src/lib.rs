@@ -37,6 +37,7 @@ mod tests;
 
 pub use advance_time::start_bricks;
 pub use call_and_output::Output;
+pub use cluster::lockstep::{Access, client_access};
 pub use cluster::{
     CibCopy, Element, FenceMode, GateEvent, GateRule, dc_of, has_pending_fencing, has_votes, kill_corosync,
     kill_resource, pacemaker_peers, run_gate_agent, runs_pacemaker, would_disturb, would_lose_quorum,

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::cluster::lockstep::LockstepState;
 use super::cluster::{CorosyncDaemon, NodePacemaker, StartedResource};
 use super::disk_state::{ActiveMount, Directory, LocalFilesystem};
 use super::memo::Memo;
@@ -80,6 +81,9 @@ pub struct Node {
     /// What resource agents have started on this node, by resource ID.
     #[serde(default)]
     pub resources: BTreeMap<String, StartedResource>,
+    /// The state of the lockstep protocol, by volume.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub lockstep: BTreeMap<String, LockstepState>,
     /// When the simulated split-brain guard script next checks the replicas that it could not reach.
     #[serde(default)]
     pub guard_retry_ms: Option<u64>,
@@ -299,6 +303,13 @@ impl Volume {
         !self.options.iter().any(|(name, value)| name == "cluster.self-heal-daemon" && is_off(value))
     }
 
+    /// Whether the options make a client acknowledge a write only on two bricks.
+    #[must_use]
+    pub(crate) fn has_quorum_of_two(&self) -> bool {
+        let has = |option: (&str, &str)| self.options.iter().any(|(name, value)| (&**name, &**value) == option);
+        has(("cluster.quorum-type", "fixed")) && has(("cluster.quorum-count", "2"))
+    }
+
     #[must_use]
     pub fn started(&self) -> bool {
         self.status == STARTED
@@ -348,6 +359,7 @@ impl Node {
             corosync: None,
             pacemaker: NodePacemaker::default(),
             resources: BTreeMap::new(),
+            lockstep: BTreeMap::new(),
             guard_retry_ms: None,
             unplugged: BTreeSet::new(),
             sealed: BTreeSet::new(),

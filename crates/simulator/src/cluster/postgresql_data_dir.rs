@@ -27,7 +27,11 @@ pub(crate) fn volume_at(world: &World, at: &NodeName, path: &str) -> Option<(Str
     let name = mount.source.split_once(':')?.1.trim_start_matches('/').to_owned();
     let volume = world.volume(&name)?;
     let below = path.strip_prefix(point)?.trim_start_matches('/').to_owned();
-    (volume.started() && findmnt_and_volume_access::has_quorum(world, at, volume)).then_some((name, below))
+    let has_quorum = match super::lockstep::client_access(world, at, &name) {
+        Some(access) => access != super::lockstep::Access::Fails,
+        None => findmnt_and_volume_access::has_quorum(world, at, volume),
+    };
+    (volume.started() && has_quorum).then_some((name, below))
 }
 
 /// The database at `path`, read through the mount above it.

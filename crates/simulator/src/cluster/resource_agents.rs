@@ -152,8 +152,8 @@ fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentRes
     }
     let glusterfs = get("fstype") == "glusterfs";
     if !glusterfs
-        || !lockstep::may_mount(world, at, primitive)
         || !findmnt_and_volume_access::can_mount(world, at, &device, &options)
+        || !lockstep::start_client(world, at, primitive)
     {
         return (rc::ERROR, format!("Couldn't mount device [{device}] as {directory}"));
     }

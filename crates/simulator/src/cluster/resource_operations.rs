@@ -19,14 +19,14 @@ use crate::world::World;
 pub(in super::super) fn run_cluster(world: &mut World) {
     let idle = |node: &crate::node_state::Node| node.corosync.is_none() && node.pacemaker.daemon.is_none();
     if world.nodes.values().all(idle) {
-        return;
+        return lockstep::run_daemons(world);
     }
     join_after_heal::continue_joining(world);
     corosync_membership::update_membership(world);
+    lockstep::run_daemons(world);
     for dc in pacemaker_daemons::elect(world) {
         pacemaker_daemons::update_members(world, &dc);
         fencing::finish_fencing(world, &dc);
-        lockstep::run_daemons(world, &dc);
         finish_jobs(world, &dc);
         run_monitors(world, &dc);
         probe_new_resources(world, &dc);
@@ -45,24 +45,19 @@ fn finish_jobs(world: &mut World, dc: &NodeName) {
     let config = config_of(world, dc);
     for name in pacemaker_daemons::pacemaker_peers(world, dc) {
         let running = world.nodes[&name].pacemaker.daemon.iter().flat_map(|daemon| &daemon.jobs);
-        let due = running.filter(|(id, job)| job.until_ms <= now && !awaits_permission(world, &config, &name, id, job));
-        let due: Vec<String> = due.map(|(id, _)| id.clone()).collect();
-        let Some(daemon) = &mut world.node_mut(&name).pacemaker.daemon else { continue };
-        let jobs: Vec<(String, Job)> =
-            due.into_iter().filter_map(|id| daemon.jobs.remove(&id).map(|job| (id, job))).collect();
-        for (id, job) in jobs {
-            finish_operation(world, dc, &config, &name, &id, &job);
+        let due = running.filter(|(_, job)| job.until_ms <= now);
+        for (id, job) in due.map(|(id, job)| (id.clone(), job.clone())).collect::<Vec<_>>() {
+            let primitive = config.primitives().find(|primitive| primitive.id == id);
+            let goes_on = primitive.is_some_and(|primitive| lockstep::delays(world, &name, primitive, &job));
+            let Some(daemon) = &mut world.node_mut(&name).pacemaker.daemon else { continue };
+            if goes_on {
+                daemon.jobs.insert(id, Job { until_ms: now, ..job });
+            } else {
+                daemon.jobs.remove(&id);
+                finish_operation(world, dc, &config, &name, &id, &job);
+            }
         }
     }
-}
-
-/// Whether `job` is the start of a lockstep mount that waits for its daemon, and has not timed out.
-fn awaits_permission(world: &World, config: &Config, name: &NodeName, id: &str, job: &Job) -> bool {
-    let waits = |primitive: &CibPrimitive| {
-        let timeout_ms = primitive.operations.get("start").map_or(0, |start| start.timeout_ms);
-        !lockstep::may_mount(world, name, primitive) && world.clock_ms < job.since_ms + timeout_ms
-    };
-    job.task == OperationKind::Start && config.primitives().find(|primitive| primitive.id == id).is_some_and(waits)
 }
 
 fn finish_operation(world: &mut World, dc: &NodeName, config: &Config, name: &NodeName, id: &str, job: &Job) {
@@ -310,11 +305,15 @@ fn start_operation(world: &mut World, dc: &NodeName, config: &Config, task: Oper
 
 /// Deletes the failures of resources on all nodes and probes these resources again. Returns the number of failures.
 pub(super) fn clean_up(world: &mut World, at: &NodeName, primitives: &[CibPrimitive]) -> usize {
+    let Some(dc) = pacemaker_daemons::dc_of(world, at) else { return 0 };
+    clean_up_on(world, &dc, &pacemaker_daemons::pacemaker_peers(world, &dc), primitives)
+}
+
+pub(super) fn clean_up_on(world: &mut World, dc: &NodeName, nodes: &[NodeName], primitives: &[CibPrimitive]) -> usize {
     let mut count = 0;
-    let Some(dc) = pacemaker_daemons::dc_of(world, at) else { return count };
-    for name in pacemaker_daemons::pacemaker_peers(world, &dc) {
+    for name in nodes {
         for primitive in primitives {
-            let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib else { return count };
+            let Some(cib) = &mut world.node_mut(dc).pacemaker.cib else { return count };
             let state = cib.status.entry(name.clone()).or_default();
             let is_of_resource = |key: &String| {
                 let rest = key.strip_prefix("fail-count-").or_else(|| key.strip_prefix("last-failure-"));
@@ -328,15 +327,15 @@ pub(super) fn clean_up(world: &mut World, at: &NodeName, primitives: &[CibPrimit
             cib.record_status_change();
             if failed {
                 count += 1;
-                record_refresh(world, &dc, &name);
-                let history = pacemaker_daemons::probe(world, &name, primitive, None);
-                if let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib {
+                record_refresh(world, dc, name);
+                let history = pacemaker_daemons::probe(world, name, primitive, None);
+                if let Some(cib) = &mut world.node_mut(dc).pacemaker.cib {
                     cib.status.entry(name.clone()).or_default().history.insert(primitive.id.clone(), history);
                 }
             }
         }
     }
-    pacemaker_daemons::replicate(world, &dc);
+    pacemaker_daemons::replicate(world, dc);
     count
 }
 
