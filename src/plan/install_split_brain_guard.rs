@@ -3,13 +3,17 @@
 //! In a split-brain, each of two replicas has changes that the other lacks. A database that runs on one of them crashes
 //! as soon as the other comes online. A script on each node keeps glusterd from starting such a brick, even while
 //! bricklayer does not run. This planner installs the script, and explains why glusterd is not started.
+//!
+//! The script asks the process of the other brick. If that is stopped, this planner compares the replicas instead.
 
 use std::collections::BTreeMap;
 
 use super::ensure_file;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::{Brick, Spec, Volume, conditions, heal_gates, lockstep, subjects};
-use crate::model::{Cause, Difference, NodeName, Observed, Place, Step, Subject, SubjectKind, Verb, VolumeName};
+use crate::model::{
+    Cause, Command, Difference, NodeName, Observed, Place, Step, Subject, SubjectKind, Verb, VolumeName,
+};
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::awaits_switch;
 use crate::observed::{PlanContext, systemd_units};
@@ -22,7 +26,7 @@ pub(super) struct SplitBrainGuard;
 impl Planner for SplitBrainGuard {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         let guarded = guarded(cx.spec);
-        if guarded.is_empty() && lockstep::volumes(cx.spec).next().is_none() {
+        if !cx.spec.has_manager() || cx.spec.volumes.is_empty() {
             return;
         }
         let gluster = GlusterState::observed(cx);
@@ -33,15 +37,17 @@ impl Planner for SplitBrainGuard {
         let owner = format!("cluster {}", cx.spec.cluster);
         for name in cx.spec.nodes.keys() {
             let pairs = pairs(&gluster, &guarded, name);
-            // A lockstep volume has no pairs, but its bricks must also survive a crash of glusterd.
-            if pairs.is_empty() && lockstep::volumes_on(cx.spec, name).next().is_none() {
+            let unit = cx.query(name, &node::text_of(UNIT_FILE));
+            // A lockstep volume has no pairs, but its bricks must also survive a crash of glusterd. A volume that has got
+            // a third brick has none either, and the installed guard must forget its old ones.
+            let is_installed = unit.known().is_some_and(Option::is_some);
+            if pairs.is_empty() && lockstep::volumes_on(cx.spec, name).next().is_none() && !is_installed {
                 continue;
             }
             let replicas: Vec<GuardedPair<'_>> = pairs.iter().map(|pair| pair.parameters(cx.spec, &gluster)).collect();
             let text = split_brain_guard_unit::unit(&owner, &replicas);
             ensure_file::ensure_text(cx, (SCRIPT_FILE, name), split_brain_guard_unit::script(), node::write, found);
             // Without the script, the unit would keep glusterd from starting.
-            let unit = cx.query(name, &node::text_of(UNIT_FILE));
             let unit = ensure_file::compare((UNIT_FILE, name), &unit, &text, node::write, found);
             let is_written = unit.is_some();
             let mut switching = lockstep::volumes_on(cx.spec, name);
@@ -70,14 +76,24 @@ impl BrickPair<'_> {
     }
 }
 
-/// The volumes to check for split-brain before glusterd starts: those with a heal gate whose replicas may diverge.
+/// The volumes to check for split-brain before glusterd starts: those with a heal gate whose two replicas may diverge.
+///
+/// A brick's list does not show which replica lacks an entry. With three replicas, two that are up to date both list
+/// entries while the third is away. The guard would take that for a split-brain, and self-heal needs all bricks.
 fn guarded(spec: &Spec) -> BTreeMap<&VolumeName, &Volume> {
-    let may_diverge = |(_, volume): &(&VolumeName, &Volume)| volume.may_diverge();
+    let may_diverge = |(_, volume): &(&VolumeName, &Volume)| volume.may_diverge() && volume.set_size() == 2;
     if spec.has_manager() {
         heal_gates::volumes(spec).into_iter().filter(may_diverge).collect()
     } else {
         BTreeMap::new()
     }
+}
+
+/// The volumes that the installed guard checks. It keeps a lockstep volume until that is switched.
+fn checked<'a>(cx: &'a PlanContext<'_>) -> BTreeMap<&'a VolumeName, &'a Volume> {
+    let mut volumes = guarded(cx.spec);
+    volumes.extend(lockstep::volumes(cx.spec).filter(|(name, volume)| awaits_switch(cx, name, volume)));
+    volumes
 }
 
 /// The existing bricks of `node`, each with every other replica.
@@ -123,12 +139,30 @@ fn subject(name: &NodeName) -> Subject {
 
 /// The blocked step that keeps glusterd on node `name` stopped, if one of its bricks is or may be in split-brain.
 pub(super) fn why_not_started(cx: &PlanContext<'_>, name: &NodeName) -> Option<Step> {
-    let guarded = guarded(cx.spec);
+    let guarded = checked(cx);
     if guarded.is_empty() {
         return None;
     }
     let gluster = GlusterState::observed(cx);
     pairs(&gluster, &guarded, name).iter().find_map(|pair| why_not_served(cx.spec, &gluster, pair))
+}
+
+/// The command that starts glusterd on node `name`, if its guard would wait for stopped bricks that list nothing to
+/// heal. Starting these first would show clients only a stale replica, and their own glusterd may be waiting too.
+pub(super) fn start_despite_stopped_bricks(cx: &PlanContext<'_>, name: &NodeName) -> Option<Command> {
+    let guarded = checked(cx);
+    if guarded.is_empty() {
+        return None;
+    }
+    let gluster = GlusterState::observed(cx);
+    let listed_by_stopped = |brick: &Brick| {
+        gluster.brick_dir(&brick.node, brick.path.as_str()).filter(|dir| dir.process.is_none()).map(stale_elsewhere)
+    };
+    let waits =
+        |pair: &&BrickPair<'_>| listed_by_stopped(pair.own) > Some(0) && listed_by_stopped(pair.other) == Some(0);
+    let pairs = pairs(&gluster, &guarded, name);
+    let awaited: Vec<_> = pairs.iter().filter(waits).map(|pair| pair.parameters(cx.spec, &gluster)).collect();
+    (!awaited.is_empty()).then(|| split_brain_guard_unit::start_without(&awaited))
 }
 
 /// Whether the brick process of `own` is not running, and each brick has changes that the other lacks.
@@ -180,7 +214,7 @@ fn why_not_served(spec: &Spec, gluster: &GlusterState, BrickPair { name, own, ot
 
 /// The nodes whose glusterd stays stopped because a split-brain with the dead node `lost` cannot be ruled out.
 pub(super) fn nodes_waiting_for<'a>(cx: &'a PlanContext<'_>, lost: &NodeName) -> Vec<&'a NodeName> {
-    let guarded = guarded(cx.spec);
+    let guarded = checked(cx);
     if guarded.is_empty() {
         return Vec::new();
     }

@@ -13,7 +13,7 @@ use crate::observed::pacemaker::is_standby;
 use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, drained_node_messages};
 use crate::tools::node::{Family, NodeFacts};
-use crate::tools::{corosync, gluster, node, systemd};
+use crate::tools::{corosync, gluster, node, split_brain_guard_unit, systemd};
 
 /// How far the clocks of two nodes may differ, in seconds. Beyond that, file times of a replica differ noticeably.
 const CLOCK_SKEW_MAX: f64 = 5.0;
@@ -170,7 +170,9 @@ fn glusterd(cx: &PlanContext<'_>, name: &NodeName, units: &Units, found: &mut As
     if unit.active() {
         found.met(condition.clone());
     }
-    if unit.active_state == "activating" {
+    let override_guard = install_split_brain_guard::start_despite_stopped_bricks(cx, name).filter(|_| !unit.active());
+    // A guard that waits for a stopped brick keeps the unit in this state for most of the time.
+    if unit.active_state == "activating" && override_guard.is_none() {
         let wait = Step::wait(&subjects::node(name), Verb::Glusterd, format!("glusterd to start on {name}"), POLL);
         return found.add_step(wait.provides(condition));
     }
@@ -180,16 +182,20 @@ fn glusterd(cx: &PlanContext<'_>, name: &NodeName, units: &Units, found: &mut As
     if let Some(blocked) = install_split_brain_guard::why_not_started(cx, name).filter(|_| !unit.active()) {
         return found.add_step(blocked.provides(condition));
     }
+    let needs_current_guard = override_guard.is_some();
     let verb = if unit.active() { "enable" } else { "start" };
     let mut step = Step::run(
         &subjects::node(name),
         Verb::Glusterd,
         format!("{verb} glusterd on {name}"),
         Place::On(name.clone()),
-        systemd::enable_now(gluster::UNIT),
+        override_guard.unwrap_or_else(|| systemd::enable_now(gluster::UNIT)),
     )
     .requires(conditions::package_installed(name, gluster::PACKAGE))
     .provides(condition);
+    if needs_current_guard {
+        step = step.requires(conditions::file_written(split_brain_guard_unit::SCRIPT_FILE, name));
+    }
     if !unit.active() {
         let seen = if unit.loaded { unit.active_state.as_str() } else { "not installed" };
         step = step.because(Difference::changed(gluster::UNIT, seen, "active"));

@@ -48,6 +48,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 "adopt-peer",
                 "release-hold",
                 "heal-now",
+                "start-glusterd",
                 "make-brick",
                 "release-brick",
                 "write-hosts",

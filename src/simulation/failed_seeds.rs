@@ -43,7 +43,8 @@ pub const DAMAGED_PACEMAKER: &[&[u64]] = &[
     &[26, 27, 64, 83],
     // A database starts between two queries, before its roles exist.
     &[932],
-    GUARD_DEADLOCK,
+    // The brick of one node dies, and the other node reboots. Its split-brain guard waits for the dead brick.
+    &[4452, 10474, 10544, 12196, 18878, 19760],
 ];
 
 pub const SPEC_DELETIONS: &[&[u64]] = &[
@@ -84,14 +85,6 @@ const SPLIT_BRAIN: &[u64] =
 /// A cut of the storage network closes the gate of the standby, and ends before a write is missed. The active node
 /// fails before the gate has opened again, so no node takes over.
 const CLOSED_AFTER_SILENCE: &[u64] = &[6396, 7484, 8102, 15012, 16514];
-
-/// Like [`HEAL_GATE_GAPS`], for the test of damaged clusters.
-pub const DAMAGED_PACEMAKER_GAPS: &[(&str, &[u64])] =
-    &[("systemctl enable --now glusterd.service: it changed nothing", GUARD_DEADLOCK)];
-
-/// The brick of one node dies, and the other node reboots. Its split-brain guard waits for the dead brick, which `apply`
-/// does not start while that glusterd is down.
-const GUARD_DEADLOCK: &[u64] = &[4452, 10474, 10544, 12196, 18878, 19760];
 
 /// Requires a seed in `gaps` to fail with its violation. The result of any other seed stays as it is.
 pub fn expect_known_gap(gaps: &[(&str, &[u64])], seed: u64, result: Result<(), String>) -> Result<(), String> {

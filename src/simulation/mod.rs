@@ -18,6 +18,7 @@ mod adoption;
 pub(crate) mod cluster_gen;
 mod command_safety;
 mod compare_clusters;
+mod dead_brick_and_reboot;
 mod existing_pool;
 mod failed_seeds;
 pub(crate) mod harness;
@@ -95,8 +96,7 @@ fn the_first_plan_contains_every_step_to_create_a_cluster() {
 fn apply_converges_on_a_damaged_pacemaker_cluster() {
     check_seeds(14, failed_seeds::DAMAGED_PACEMAKER, "apply_converges_on_a_damaged_pacemaker_cluster", |seed| {
         let scenario = Scenario::damaged_with_pacemaker(seed);
-        let result = harness::with_paused_clock(scenario.converge(&Interference::None)).map(|_| ());
-        failed_seeds::expect_known_gap(failed_seeds::DAMAGED_PACEMAKER_GAPS, seed, result)
+        harness::with_paused_clock(scenario.converge(&Interference::None)).map(|_| ())
     });
 }
 

@@ -109,6 +109,8 @@ scripts! {
     HAND_OVER = include_str!("lockstep/hand-over.sh"), "hand-over";
     /// Starts glusterd although other replicas do not answer.
     GO_ON_ALONE = include_str!("scripts/go-on-alone.sh"), "go-on-alone";
+    /// Starts glusterd although bricks of other nodes are stopped.
+    START_GLUSTERD = include_str!("scripts/start-glusterd.sh"), "start-glusterd";
     /// Reports failures and recoveries from the node's logs.
     QUERY_HISTORY = include_str!("scripts/query-history.sh"), "query-history";
     /// Reports how much space and memory a benchmark may use.

@@ -50,3 +50,10 @@ pub fn unit(owner: &str, copies: &[GuardedPair<'_>]) -> String {
 pub fn start_without_peers() -> Command {
     Command::changes(Program::Script(scripts::GO_ON_ALONE), [] as [&str; 0])
 }
+
+/// Starts and enables glusterd without waiting for the other replicas of `pairs`. This applies only to this start.
+#[must_use]
+pub fn start_without(pairs: &[GuardedPair<'_>]) -> Command {
+    let bricks = pairs.iter().map(|pair| format!("{}:{}", pair.host, pair.there));
+    Command::changes(Program::Script(scripts::START_GLUSTERD), bricks)
+}

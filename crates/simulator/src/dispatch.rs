@@ -63,6 +63,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "query-mount-points" => files::query_mount_points,
         "query-clients" => findmnt_and_volume_access::query_clients,
         "make-mount-point" => files::make_mount_point,
+        "start-glusterd" => glusterd_start_guard::start_glusterd,
         "go-on-alone" => |world, node, _| glusterd_start_guard::go_on_alone(world, node),
         cluster::lockstep::PROGRAM if world.nodes[node].files.contains_key(name) => cluster::lockstep::run_command,
         "lease" => lease::lease,

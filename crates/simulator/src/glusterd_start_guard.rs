@@ -2,7 +2,7 @@
 //!
 //! On real nodes, the unit `glusterd.service` runs it as an `ExecCondition`.
 
-use super::call_and_output::silent;
+use super::call_and_output::{Call, silent};
 use super::node_state::Active;
 use super::world::World;
 use super::{findmnt_and_volume_access, systemd};
@@ -13,6 +13,8 @@ pub const UNIT: &str = "glusterd.service";
 pub const UNIT_FILE: &str = "/etc/systemd/system/glusterd.service.d/bricklayer.conf";
 /// This file overrides the split-brain guard: a user has confirmed that the other replicas are lost.
 const ALONE: &str = "/run/bricklayer/alone";
+/// This file lists the bricks of other nodes for which the split-brain guard does not wait.
+const STOPPED_BRICKS: &str = "/run/bricklayer/stopped-bricks";
 /// How long the split-brain guard delays glusterd after a brick was down.
 const NOTICE_DELAY_MS: u64 = 15_000;
 /// This file records that the split-brain guard has already delayed glusterd's restart. Real nodes do not have it.
@@ -91,9 +93,11 @@ fn decide(world: &World, at: &NodeName, [volume, path, other_host, other_path]: 
     let other_node = world.node_called(at, other_host).map(|name| &world.nodes[name]);
     let reachable = other_node
         .filter(|other| findmnt_and_volume_access::brick_answers(world, at, &other.glusterd.uuid, other_path));
+    let name = format!("{other_host}:{other_path}");
+    let is_stopped = node.files.get(STOPPED_BRICKS).is_some_and(|file| file.text.lines().any(|line| line == name));
     match reachable.and_then(|other| other.directory(other_path)) {
         Some(other) if other.pending() > 0 => Decision::SplitBrain,
-        None if !node.files.contains_key(ALONE) => Decision::Retry,
+        None if !node.files.contains_key(ALONE) && !is_stopped => Decision::Retry,
         _ => Decision::Serve,
     }
 }
@@ -103,4 +107,12 @@ pub(super) fn go_on_alone(world: &mut World, at: &NodeName) -> Output {
     world.node_mut(at).put(ALONE, "", "0644");
     let _ = systemd::start_unit(world, at, UNIT);
     silent()
+}
+
+/// Simulates `start-glusterd`, which lets glusterd start although these bricks of other nodes are stopped.
+pub(super) fn start_glusterd(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    world.node_mut(at).put(STOPPED_BRICKS, &call.args.join("\n"), "0644");
+    let output = systemd::systemctl(world, at, &Call { args: &["enable", "--now", UNIT], ..*call });
+    world.node_mut(at).files.remove(STOPPED_BRICKS);
+    output
 }

@@ -10,7 +10,8 @@
 #
 # Exit status 0: glusterd may start. 1: it may not. A person resolves a split-brain; a replica that does not answer is
 # asked again soon. If a person has confirmed that the other replicas are lost, the file `alone` exists. A node that
-# already serves the volume goes on.
+# already serves the volume goes on. A stopped brick never answers, so `apply` reads its list from its disk, and names it
+# in the file `stopped-bricks` if the list is empty.
 #
 # guard stop: ends the bricks. systemd leaves them alone, so that they survive a crash of glusterd; but a node that
 # shuts down must end them before its network, or clients wait for them until the ping-timeout. Where glusterd has
@@ -70,7 +71,7 @@ while [ $# -ge 4 ]; do
       echo "volume $volume is in split-brain: $own lists $count entries to heal on $host:$other, which lists $listed"
       exit 1
     fi
-  elif [ ! -e /run/bricklayer/alone ]; then
+  elif [ ! -e /run/bricklayer/alone ] && ! grep -Fqsx -- "$host:$other" /run/bricklayer/stopped-bricks; then
     echo "volume $volume may be in split-brain: $own lists $count entries to heal on $host:$other, which is not ready"
     waits=true
   fi

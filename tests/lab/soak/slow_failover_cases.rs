@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::lab::harness::{Client, Lab};
 use crate::lab::timing::failover::{
     SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load, deploy, deploy_on,
+    kill_standby_brick_and_cut_active_node,
 };
 
 /// How long it may take until Pacemaker reports failed fencing. The agent also waits for a node that does not power on
@@ -95,7 +96,7 @@ fn deploy_on_three_nodes(edits: &[(&str, &str)]) -> (Lab, String) {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn with_an_arbiter_a_power_cut_of_any_node_loses_no_rows() {
+fn with_an_arbiter_a_power_cut_of_any_node_loses_no_rows_even_after_a_brick_has_died() {
     let (lab, spec) = deploy_on_three_nodes(&[("replica: 2", "replica: 3\n    arbiter: 1")]);
     cut_power_under_load(&lab, "node01", "12 s", |_| lab.wait_for_service_on("node02", SERVICE));
     lab.wait_until_booted("node01");
@@ -103,6 +104,16 @@ fn with_an_arbiter_a_power_cut_of_any_node_loses_no_rows() {
     cut_power_under_load(&lab, "node03", "8 s", |_| lab.wait_until_fenced("node01", "node03"));
     lab.wait_until_booted("node03");
     apply_and_assert_recovered(&lab, &spec);
+
+    // The brick of node01 and the arbiter are a quorum, so the service needs neither the dead brick nor bricklayer.
+    let client = kill_standby_brick_and_cut_active_node(&lab);
+    lab.wait_until_within(RESTART_TIMEOUT * 2, "node03", &format!("pg_isready -h {VIP}"));
+    lab.sh("node02", "! pidof glusterfsd");
+    sleep(STEADY_TIME);
+    let log = client.stop();
+    log.assert_no_rows_lost(&lab, VIP);
+    apply_and_assert_recovered(&lab, &spec);
+    log.assert_no_rows_lost(&lab, VIP);
 }
 
 #[test]

@@ -49,6 +49,22 @@ pub fn cut_power_under_load(lab: &Lab, node: &str, goal: &str, over: impl Fn(Sys
     outage.duration
 }
 
+/// Starts a client, kills the brick of node02, and cuts the power of node01 after it has written without that brick.
+/// Returns when node01 has booted again.
+#[track_caller]
+pub fn kill_standby_brick_and_cut_active_node(lab: &Lab) -> Client {
+    let client = Client::start(lab, VIP);
+    sleep(STEADY_TIME);
+    lab.sh("node02", "kill -9 $(pgrep -x glusterfsd)");
+    lab.wait_until("node01", "ls /glvol00/brick/.glusterfs/indices/xattrop | grep -v '^xattrop-'");
+    // The power cut must not lose this list of stale entries.
+    lab.sh("node01", "sync --file-system /glvol00");
+    lab.run(&["cut", "node01"]).exits(0);
+    lab.wait_until_offline("node02", "node01");
+    lab.wait_until("node01", "test -e /run/sshd");
+    client
+}
+
 /// Applies the spec and asserts that nothing is left to change or heal and that the service is back on node01.
 #[track_caller]
 pub fn apply_and_assert_recovered(lab: &Lab, spec: &str) {

@@ -4,7 +4,9 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::harness::Lab;
-use crate::lab::timing::failover::{SERVICE, VIP, deploy};
+use crate::lab::timing::failover::{
+    SERVICE, VIP, apply_and_assert_recovered, deploy, kill_standby_brick_and_cut_active_node,
+};
 
 /// A spec edit that lets a node join before it is healed, so only the stale-replica check keeps the service off it.
 pub const JOIN_AT_BOOT: (&str, &str) = ("token: 3s, start: afterHeal", "token: 3s");
@@ -76,6 +78,18 @@ fn a_service_never_starts_on_a_stale_replica() {
         lab.gluster(&format!("volume reset data00 cluster.{option}"));
     }
     lab.sync_configuration(&["node01", "node02"]);
+    lab.keep_for_next_test();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn apply_starts_the_service_after_a_dead_brick_and_a_power_cut_of_the_active_node() {
+    let (lab, spec) = deploy(&[JOIN_AT_BOOT]);
+    let log = kill_standby_brick_and_cut_active_node(&lab).stop();
+    lab.wait_until("node01", "journalctl -q -b -u glusterd | grep 'may be in split-brain'");
+    apply_and_assert_recovered(&lab, &spec);
+    log.assert_no_rows_lost(&lab, VIP);
+    lab.sh("node01", "test ! -e /run/bricklayer/stopped-bricks");
     lab.keep_for_next_test();
 }
 
