@@ -90,6 +90,8 @@ fn assert_recovers(volume: &str, guard_waits: bool) {
         let sim = deploy(&[&spec]);
         kill_brick_and_reboot(&sim);
         assert_eq!(runs_glusterd(&sim, "node01"), !guard_waits, "{start}");
+        let has_joined = sim.world().nodes[&node("node01")].pacemaker.daemon.is_some();
+        assert!(has_joined || guard_waits, "{start}: node01 waits for a heal that cannot begin");
         assert_eq!(apply(&sim, &spec), Verdict::UpToDate, "{start}");
     }
 }

@@ -77,7 +77,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 }
 
 /// The shell scripts whose simulated output is not compared with the real one, each with the reason.
-const SCRIPTS_WITHOUT_STEPS: [&str; 17] = [
+const SCRIPTS_WITHOUT_STEPS: [&str; 18] = [
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
     // It prints the output of `gluster volume heal`. The lab's test of lost files runs it.
@@ -96,10 +96,12 @@ const SCRIPTS_WITHOUT_STEPS: [&str; 17] = [
     "pg-ctl",
     // Called by Pacemaker. `tests/scripts` tests its actions, and the lab's heal gate tests its effect.
     "healgate",
-    // Called by systemd before glusterd starts. The lab's partition tests cover it.
+    // Called by systemd before glusterd starts. The lab's tests without lockstep cover it.
     "guard",
     // Prints nothing, and is used only for disaster recovery.
     "go-on-alone",
+    // Prints nothing. The lab's test of a dead brick and a power cut without lockstep covers it.
+    "start-glusterd",
     // Its output differs in every run. `tests/samples` has a recording, and the lab's power cut test compares its
     // report with the outage that a client measured.
     "query-history",

@@ -7,9 +7,13 @@
 # Pacemaker after SETTLE seconds, no services are running, and Pacemaker starts without waiting for heals. Otherwise a
 # cluster would not start again after a power loss of all nodes. If another node runs Pacemaker, this node waits for its
 # bricks, but for no more than LIMIT seconds.
+#
+# Self-heal needs all bricks of a set. If one of three or more is offline, the others still have a quorum, and this may
+# be the only node that can run the service. So it waits for such a brick only as long as bricks take to start.
 set -eu
 settle=$1 limit=$2
 shift 2
+bricks_start=30
 
 clock() {
   read -r now _ </proc/uptime
@@ -31,8 +35,16 @@ is_healed() {
   healed=$(printf '%s\n' "$summary" | grep -c '<totalNumberOfEntries>0</totalNumberOfEntries>') || return 1
   [ "$bricks" -eq "$healed" ]
 }
+# lacks_spare_brick VOLUME: whether the last summary has an offline brick, in a volume with more than two in a set.
+lacks_spare_brick() {
+  printf '%s\n' "$summary" | grep '<status>' | grep -qv '<status>Connected<' || return 1
+  info=$(timeout 60 gluster --mode=script --xml volume info "$1") || return 1
+  case $info in *'<replicaCount>2<'*) return 1 ;; esac
+}
 are_healed() {
-  for volume; do is_healed "$volume" || return 1; done
+  for volume; do
+    is_healed "$volume" || { [ "$((now - began))" -ge "$bricks_start" ] && lacks_spare_brick "$volume"; } || return 1
+  done
 }
 # heal_now VOLUME...: self-heal skips entries that are locked, and by itself tries again only after ten minutes.
 heal_now() {
@@ -61,4 +73,4 @@ until are_healed "$@"; do
   fi
   sleep 2
 done
-join 'the bricks are healed'
+join 'no heal is left to wait for'

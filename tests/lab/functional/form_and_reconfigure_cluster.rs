@@ -173,7 +173,7 @@ fn a_node_joins_only_after_its_bricks_have_healed_and_both_join_after_a_total_po
     lab.sync_configuration(&NODES);
     lab.gluster("volume heal data00");
     assert_members(&lab);
-    lab.sh("node02", "journalctl -u bricklayer-join -o cat --no-pager | grep -q 'the bricks are healed'");
+    lab.sh("node02", "journalctl -u bricklayer-join -o cat --no-pager | grep -q 'no heal is left to wait for'");
 
     // Self-heal skips an entry that is locked. The node must not wait ten minutes for the next heal.
     lab.sh("node02", "systemctl stop pacemaker");

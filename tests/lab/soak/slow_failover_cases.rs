@@ -96,7 +96,7 @@ fn deploy_on_three_nodes(edits: &[(&str, &str)]) -> (Lab, String) {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn with_an_arbiter_a_power_cut_of_any_node_loses_no_rows_even_after_a_brick_has_died() {
+fn with_an_arbiter_a_power_cut_of_any_node_loses_no_rows() {
     let (lab, spec) = deploy_on_three_nodes(&[("replica: 2", "replica: 3\n    arbiter: 1")]);
     cut_power_under_load(&lab, "node01", "12 s", |_| lab.wait_for_service_on("node02", SERVICE));
     lab.wait_until_booted("node01");

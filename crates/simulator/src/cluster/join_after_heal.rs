@@ -7,6 +7,8 @@ use crate::{NodeName, findmnt_and_volume_access, systemd};
 
 pub const UNIT: &str = "bricklayer-join.service";
 const UNIT_FILE: &str = "/etc/systemd/system/bricklayer-join.service";
+/// How long the script waits for an offline brick that the volume can do without.
+const BRICKS_START_MS: u64 = 30_000;
 
 /// Starts the script of `bricklayer-join.service`. It starts Corosync at once and Pacemaker later.
 pub(in super::super) fn start_joining(world: &mut World, at: &NodeName) -> bool {
@@ -26,7 +28,11 @@ pub(super) fn continue_joining(world: &mut World) {
         let waited_ms = now.saturating_sub(since_ms);
         let has_peer = corosync_membership::running_daemon(world, &name)
             .is_some_and(|own| own.members.keys().any(|member| pacemaker_daemons::runs_pacemaker(world, member)));
-        let all_healed = || volumes.iter().all(|volume| is_volume_healed(world, &name, volume));
+        let is_ready = |volume: &String| {
+            is_volume_healed(world, &name, volume)
+                || (waited_ms >= BRICKS_START_MS && lacks_spare_brick(world, &name, volume))
+        };
+        let all_healed = || volumes.iter().all(is_ready);
         let is_due =
             if has_peer { all_healed() || waited_ms >= heal_timeout * 1000 } else { waited_ms >= settle * 1000 };
         if is_due {
@@ -56,5 +62,12 @@ fn is_volume_healed(world: &World, at: &NodeName, volume: &str) -> bool {
             let pending = world.brick(&brick.uuid, &brick.path).map(|(_, directory)| directory.pending());
             findmnt_and_volume_access::brick_answers(world, at, &brick.uuid, &brick.path) && pending == Some(0)
         })
+    })
+}
+
+/// Whether a brick does not answer, in a volume with more than two bricks in a set.
+fn lacks_spare_brick(world: &World, at: &NodeName, volume: &str) -> bool {
+    world.volume(volume).filter(|volume| volume.set_size() > 2).is_some_and(|volume| {
+        volume.bricks.iter().any(|brick| !findmnt_and_volume_access::brick_answers(world, at, &brick.uuid, &brick.path))
     })
 }
