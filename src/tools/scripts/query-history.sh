@@ -27,8 +27,9 @@ read_journal --unit=pacemaker --identifier=pacemaker-controld --identifier=pacem
     printf "event\t%s\t%s\t%s\n", at, identifier, $0
   }' | tail -n 5000
 
-# Print one line for each ten seconds of a heal, to limit the output.
-for log in /var/log/glusterfs/glustershd.log.1 /var/log/glusterfs/glustershd.log; do
+# Print one line for each ten seconds of a heal, to limit the output. A lockstep volume has a healer of its own.
+for log in /var/log/glusterfs/glustershd.log.1 /var/log/glusterfs/glustershd.log /var/log/glusterfs/lockstep-*.log.1 \
+  /var/log/glusterfs/lockstep-*.log; do
   [ ! -r "$log" ] || cat -- "$log"
 done | awk '
   / Completed (data|metadata|entry) selfheal on / {

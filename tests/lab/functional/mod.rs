@@ -19,7 +19,7 @@ mod migrate_from_rgmanager;
 mod node_off;
 mod postgres_ha_walkthrough;
 mod quorum_device;
-mod recover_from_one_replica;
+pub mod recover_from_one_replica;
 mod ssh;
 mod state_absent;
 mod volume_types;

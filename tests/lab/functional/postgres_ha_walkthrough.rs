@@ -44,6 +44,7 @@ fn follow_the_article(lab: &Lab) {
     assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
     assert!(lab.is_mounted("node01", "data00", "/gldata00"), "the service's volume is not mounted");
     lab.assert_all_resources_run();
+    assert!(lab.is_in_lockstep("data00"));
     // su - postgres -c "psql -l"
     assert_eq!(lab.databases(VIP), ["postgres", "template0", "template1"]);
     assert_eq!(lab.plan(&spec).code, 0);

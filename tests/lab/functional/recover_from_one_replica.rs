@@ -1,12 +1,14 @@
 //! Tests disaster recovery: all nodes lose power, and one of two does not come back. After an administrator has
 //! confirmed that the other node is off, the service starts from the only remaining replica.
 
+use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::lab::harness::report;
-use crate::lab::timing::failover::{SERVICE, VIP, deploy};
+use crate::lab::harness::{Lab, report};
+use crate::lab::timing::failover::{SERVICE, VIP, apply_and_assert_recovered, deploy};
+use crate::lab::timing::heal_gate::GATE_UPDATE_TIME;
 
-const COUNT: &str = "SELECT count(*) FROM kept";
+pub const COUNT: &str = "SELECT count(*) FROM kept";
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
@@ -25,6 +27,24 @@ fn a_service_is_recovered_on_a_drained_node_after_the_loss_of_the_other_node() {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn after_a_total_power_loss_the_service_is_recovered_without_the_lost_node() {
     let (lab, spec) = deploy(&[]);
+    recover_without_node02(&lab, &spec, "node02");
+    assert_eq!(lab.current_replica("node01", "data00"), "node01");
+    lab.psql(VIP, "INSERT INTO kept SELECT generate_series(1001, 2000)");
+
+    // The lost node is repaired. Its replica is outdated, and is resynced although it was current when the node failed.
+    lab.set_hypervisor_mode("works");
+    lab.run(&["boot", "node02"]).exits(0);
+    lab.wait_until_booted("node02");
+    apply_and_assert_recovered(&lab, &spec);
+    assert_eq!(lab.psql(VIP, COUNT).trim(), "2000");
+    lab.bricklayer(&["node", "drain", "node01", &spec]).exits(0);
+    assert_eq!(lab.psql(VIP, COUNT).trim(), "2000");
+}
+
+/// Writes 1000 rows, cuts the power of both nodes, boots node01, and recovers the service there. Before that, `status`
+/// must print `why_it_waits`.
+#[track_caller]
+pub fn recover_without_node02(lab: &Lab, spec: &str, why_it_waits: &str) {
     lab.psql(VIP, "CREATE TABLE kept AS SELECT generate_series(1, 1000) AS n");
     lab.run(&["cut", "node01", "node02"]).exits(0);
     lab.set_hypervisor_mode("refuses");
@@ -33,39 +53,26 @@ fn after_a_total_power_loss_the_service_is_recovered_without_the_lost_node() {
 
     // `status` names the command that unblocks the cluster.
     lab.wait_until("node01", "systemctl is-active --quiet pacemaker");
-    lab.bricklayer(&["status", &spec]).exits(2).prints("node confirm-off");
-    let refused = lab.bricklayer(&["node", "confirm-off", "node01", "--off", "node01", &spec]);
+    lab.bricklayer(&["status", spec]).exits(2).prints("node confirm-off");
+    let refused = lab.bricklayer(&["node", "confirm-off", "node01", "--off", "node01", spec]);
     refused.exits(3).prints("node01 answers, so it is not off");
-    lab.bricklayer(&["node", "confirm-off", "node02", &spec]).exits(1);
-    lab.bricklayer(&["node", "confirm-off", "node02", "--off", "node02", &spec])
+    lab.bricklayer(&["node", "confirm-off", "node02", spec]).exits(1);
+    lab.bricklayer(&["node", "confirm-off", "node02", "--off", "node02", spec])
         .exits(0)
         .prints("goes on without node02");
     lab.wait_until_within(
         Duration::from_secs(120),
         "node01",
-        "crm_mon -1 --output-as=xml | grep -q 'resource id=\"healgate-data00\".*role=\"Started\"'",
+        "attrd_updater --name healgate-data00 --query | grep -q 'value=.0.'",
     );
+    sleep(GATE_UPDATE_TIME);
     assert_eq!(lab.owner("node01", SERVICE), None, "the service started although its replica may be stale");
-    lab.bricklayer(&["status", &spec]).exits(2).prints("node02 is not available");
+    lab.bricklayer(&["status", spec]).exits(2).prints(why_it_waits);
 
-    let recover = ["service", "recover", SERVICE, "--from", "node01", "--off", "node02", &spec];
+    let recover = ["service", "recover", SERVICE, "--from", "node01", "--off", "node02", spec];
     let began = Instant::now();
     lab.bricklayer(&recover).exits(0).prints("service service01: started on node01");
     report(&format!("recovered in {:.1} s", began.elapsed().as_secs_f64()));
     assert_eq!(lab.psql(VIP, COUNT).trim(), "1000");
     lab.bricklayer(&recover).exits(0);
-
-    // The lost node is repaired. The data on its disk is older, and bricklayer does not touch it until an administrator
-    // deletes it.
-    lab.set_hypervisor_mode("works");
-    lab.run(&["boot", "node02"]).exits(0);
-    lab.wait_until_booted("node02");
-    lab.bricklayer(&["apply", "--yes", "--timeout", "15s", &spec]).prints("is no longer a brick of volume data00");
-    assert_eq!(lab.psql(VIP, COUNT).trim(), "1000");
-    lab.sh("node02", "rm -rf /glvol00/brick");
-    lab.apply(&spec).exits(0);
-    lab.assert_healed("data00");
-    assert_eq!(lab.plan(&spec).code, 0);
-    assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
-    assert_eq!(lab.psql(VIP, COUNT).trim(), "1000");
 }

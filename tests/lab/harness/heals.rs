@@ -1,4 +1,4 @@
-//! Checks with glusterd that a volume has nothing to heal.
+//! Checks with glusterd, and with the records of lockstep, that a volume has nothing to heal.
 
 use std::time::{Duration, Instant};
 
@@ -8,9 +8,15 @@ use super::{Lab, pause_before_next_check};
 const CHECKPOINT_TIME: Duration = Duration::from_secs(10);
 
 impl Lab {
-    /// Asserts that glusterd reports no pending heals for `volume`.
+    /// Asserts that glusterd reports no pending heals for `volume`, and that both replicas are current if it is in
+    /// lockstep.
     #[track_caller]
     pub fn assert_healed(&self, volume: &str) {
+        if self.is_in_lockstep(volume) {
+            for node in &self.nodes[..2] {
+                assert_eq!(self.current_replica(node, volume), "both", "the record on {node}");
+            }
+        }
         if let Err(info) = self.await_empty_heal_info(volume) {
             panic!("{info}");
         }
@@ -20,9 +26,12 @@ impl Lab {
     ///
     /// A client marks a file as clean up to a second after its last write. If it is unmounted before that, glusterd
     /// lists the file on both bricks until the next self-heal, although neither is stale. So this starts one, but only
-    /// if no brick blames the other.
+    /// if no brick blames the other. A lockstep volume has no self-heal, and must be left clean.
     #[track_caller]
     pub fn assert_healed_after_move(&self) {
+        if self.is_in_lockstep("data00") {
+            return self.assert_healed("data00");
+        }
         let Err(info) = self.await_empty_heal_info("data00") else { return };
         for node in ["node01", "node02"] {
             let blamed = self.sh(node, "find /glvol00/brick/.glusterfs/indices/xattrop -type f ! -name 'xattrop-*'");
@@ -30,6 +39,17 @@ impl Lab {
         }
         self.gluster("volume heal data00");
         self.assert_healed("data00");
+    }
+
+    pub fn is_in_lockstep(&self, volume: &str) -> bool {
+        self.succeeds(&self.nodes[0], &format!("systemctl is-enabled bricklayer-lockstep-{volume}"))
+    }
+
+    /// The node with the only current replica of a lockstep volume, or `both`, according to the record on `node`.
+    #[track_caller]
+    pub fn current_replica(&self, node: &str, volume: &str) -> String {
+        let record = self.sh(node, &format!("cat /var/lib/bricklayer/lockstep/{volume}/record"));
+        record.split([' ', '@']).nth(2).expect("a record has four fields").to_owned()
     }
 
     /// glusterd also lists files that are being written, such as `pg_control` during a checkpoint, so this retries for

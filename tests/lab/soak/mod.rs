@@ -1,9 +1,9 @@
 //! Tests that take too long to run for every change. The scripts in `tests/soak` run them.
 
 mod database_benchmarks;
+mod heal_gate;
 mod killed_applies;
 mod lockstep;
-mod ping_timeout_data_loss;
 mod power_cuts;
 mod replace_node;
 mod slow_failover_cases;

@@ -5,7 +5,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use crate::lab::harness::{Client, Lab, report};
-use crate::lab::timing::failover::{SERVICE, STEADY_TIME, VIP, deploy};
+use crate::lab::timing::failover::{SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy};
 
 /// The longest allowed interruption. Replacing the other node must not affect the service.
 const MAX_PAUSE: Duration = Duration::from_secs(3);
@@ -15,13 +15,15 @@ const MAX_PAUSE: Duration = Duration::from_secs(3);
 const REINSTALL: &str = "systemctl disable --now pacemaker corosync glusterd glvol00.mount
     rm -rf /etc/corosync/corosync.conf /etc/corosync/authkey /var/lib/corosync/* /var/lib/pacemaker/cib/*
     rm -rf /etc/bricklayer /usr/local/lib/bricklayer /usr/lib/ocf/resource.d/bricklayer
+    systemctl disable --now bricklayer-lockstep-data00
+    rm -rf /etc/systemd/system/bricklayer-lockstep-* /var/lib/bricklayer /run/bricklayer
     cd /var/lib/glusterd
     rm -rf glusterd.info options peers vols snaps bitd quotad scrub glustershd ss_brick
     mkfs.xfs -q -f -i size=512 /dev/vdb
     systemctl enable --now glvol00.mount";
 
 /// Starts a client and turns node02 into a new machine while it inserts rows.
-fn reinstall_node02_under_load(lab: &Lab) -> Client {
+pub fn reinstall_node02_under_load(lab: &Lab) -> Client {
     let client = Client::start(lab, VIP);
     sleep(STEADY_TIME);
     lab.sh("node02", REINSTALL);
@@ -30,7 +32,7 @@ fn reinstall_node02_under_load(lab: &Lab) -> Client {
 }
 
 #[track_caller]
-fn replace_node02(lab: &Lab, spec: &str) {
+pub fn replace_node02(lab: &Lab, spec: &str) {
     let began = Instant::now();
     lab.bricklayer(&["node", "replace", "node02", "--lost", "node02", spec])
         .exits(0)
@@ -42,9 +44,10 @@ fn replace_node02(lab: &Lab, spec: &str) {
 /// Asserts that the client was not interrupted and lost no row, and that the new replica is complete: the service moves
 /// to it.
 #[track_caller]
-fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client) {
+pub fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client) {
     let log = client.stop();
     log.assert_no_rows_lost(lab, VIP);
+    assert_eq!(log.sessions(), 1, "the client has lost its session");
     assert!(log.longest_outage().duration < MAX_PAUSE, "an outage of {:?}", log.longest_outage().duration);
     lab.bricklayer(&["node", "drain", "node01", spec]).exits(0);
     assert_eq!(lab.owner("node02", SERVICE).as_deref(), Some("node02"));
@@ -71,7 +74,7 @@ fn replacing_a_lost_node_under_load_loses_no_rows() {
 }
 
 /// A new brick path for node02.
-const NEW_BRICK_PATH: (&str, &str) = ("node02:/glvol00/brick", "node02:/glvol00/brick2");
+pub const NEW_BRICK_PATH: (&str, &str) = ("node02:/glvol00/brick", "node02:/glvol00/brick2");
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
@@ -82,10 +85,30 @@ fn replacing_a_lost_node_with_new_brick_paths_under_load_loses_no_rows() {
     let spec = lab.spec_from("postgres-ha-tuned.yaml", &[NEW_BRICK_PATH]);
     replace_node02(&lab, &spec);
     assert!(lab.gluster("volume info data00").contains("node02m:/glvol00/brick2\n"));
-    // The heal gate and glusterd's guard use the new path.
-    lab.sh("node01", "cibadmin --query | grep -q 'node02:/glvol00/brick2\"'");
-    lab.sh("node01", "grep -q 'node02m /glvol00/brick2$' /etc/systemd/system/glusterd.service.d/bricklayer.conf");
     lab.apply(&spec).exits(0);
     assert_eq!(lab.plan(&spec).code, 0);
     assert_nothing_lost(&lab, &spec, client);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn replacing_the_lost_brick_of_the_active_node_under_load_loses_no_rows() {
+    let (lab, spec) = deploy(&[]);
+    let client = Client::start(&lab, VIP);
+    sleep(STEADY_TIME);
+    lab.sh("node01", "kill -9 $(pgrep -x glusterfsd); sleep 1; rm -rf /glvol00/brick");
+    lab.wait_until("node01", "grep ' node02@' /var/lib/bricklayer/lockstep/data00/record");
+    sleep(STEADY_TIME);
+
+    lab.bricklayer(&["node", "replace", "node01", "--lost", "node01", &spec]).exits(0);
+    apply_and_assert_recovered(&lab, &spec);
+    sleep(STEADY_TIME);
+    let log = client.stop();
+    log.assert_no_rows_lost(&lab, VIP);
+    assert_eq!(log.sessions(), 1, "the client has lost its session");
+
+    // After a restart, the database has only the new brick to read from.
+    lab.bricklayer(&["node", "drain", "node02", &spec]).exits(0);
+    lab.bricklayer(&["service", "restart", SERVICE, &spec]).exits(0);
+    log.assert_no_rows_lost(&lab, VIP);
 }

@@ -1,14 +1,16 @@
-//! Tests failovers that take too long for `tests/gate`: nodes that do not power on again, fencing that fails, and a
-//! third node with a brick. `tests/soak/failover` runs them.
+//! Tests failovers that take too long for `tests/gate`: nodes that do not power on again, fencing that fails or hangs,
+//! Debian 13, and a third node with a brick. `tests/soak/failover` runs them.
 
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::lab::harness::{Client, Lab};
+use crate::lab::harness::{Client, Lab, Release};
+use crate::lab::timing::active_node_cut::survives_a_power_cut;
 use crate::lab::timing::failover::{
-    SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load, deploy, deploy_on,
+    NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load, deploy, deploy_on,
     kill_standby_brick_and_cut_active_node,
 };
+use crate::lab::timing::partition_safety::{database_start_time, end_hang_of_fencing, partition_under_load, reconnect};
 
 /// How long it may take until Pacemaker reports failed fencing. The agent also waits for a node that does not power on
 /// again.
@@ -16,29 +18,16 @@ const FENCING_FAILURE_TIMEOUT: Duration = Duration::from_secs(400);
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn failover_from_a_node_that_stays_off_requires_fencing_within_the_ping_timeout() {
+fn the_service_outlasts_the_loss_of_either_node_if_that_stays_off() {
     let (lab, spec) = deploy(&[]);
     lab.set_hypervisor_mode("only-off");
-    cut_power_under_load(&lab, "node02", "ping-timeout + 3 s", |_| lab.wait_until_fenced("node01", "node02"));
+    cut_power_under_load(&lab, "node02", "8 s, plus the time that the agent waits for the node to power on", |_| {
+        lab.wait_until_fenced("node01", "node02")
+    });
     assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
     lab.run(&["boot", "node02"]).exits(0);
     apply_and_assert_recovered(&lab, &spec);
 
-    // The fence agent waits for node01 to power on. That takes longer than the clients on node01 would have waited for
-    // node02, so node01 may have written alone and the service does not start.
-    lab.run(&["cut", "node01"]).exits(0);
-    lab.wait_until_fenced("node02", "node01");
-    lab.bricklayer(&["status", &spec]).exits(2).prints("service recover");
-    assert!(!lab.is_mounted("node02", "data00", "/gldata00"));
-    lab.run(&["boot", "node01"]).exits(0);
-    apply_and_assert_recovered(&lab, &spec);
-
-    // A longer ping-timeout allows the failover, but clients wait longer in other failures.
-    let spec = lab.spec_from("postgres-ha-tuned.yaml", &[LONG_PING_TIMEOUT]);
-    lab.apply(&spec).exits(0);
-    // The mounted volume keeps the old ping-timeout until the service restarts.
-    lab.bricklayer(&["service", "restart", SERVICE, &spec]).exits(0);
-    lab.apply(&spec).exits(0);
     cut_power_under_load(&lab, "node01", "12 s, plus the time that the agent waits for the node to power on", |_| {
         lab.wait_for_service_on("node02", SERVICE);
     });
@@ -48,10 +37,6 @@ fn failover_from_a_node_that_stays_off_requires_fencing_within_the_ping_timeout(
 
 /// The time limit for a crashed database to come back: enough for Pacemaker's next monitor action and a restart.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// A spec edit that makes the volume's ping-timeout longer than the fence agent's wait for a node to power on.
-const LONG_PING_TIMEOUT: (&str, &str) =
-    ("profile: postgresql", "profile: postgresql\n    options: {network.ping-timeout: 40}");
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
@@ -70,13 +55,37 @@ fn a_service_does_not_fail_over_while_fencing_fails() {
     assert!(!lab.is_mounted("node02", "data00", "/gldata00"), "two nodes have mounted the files of one database");
     lab.bricklayer(&["status", &spec]).exits(2);
 
-    // The service may resume on either node. If node01 was fenced later than its clients would have waited for node02,
-    // it may have written alone, and the service starts only after node01 has reported its state.
     lab.set_hypervisor_mode("works");
     lab.wait_until_fenced("node02", "node01");
+    lab.wait_for_service_on("node02", SERVICE);
     lab.wait_until_booted("node01");
     apply_and_assert_recovered(&lab, &spec);
     client.stop().assert_no_rows_lost(&lab, VIP);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn in_a_partition_a_session_outlasts_fencing_that_hangs() {
+    let (lab, spec) = deploy(&[]);
+    let since = database_start_time(&lab);
+    lab.block_hypervisor("node02");
+    lab.set_hypervisor_mode("hangs");
+    let log = partition_under_load(&lab, "node01", |_| {
+        end_hang_of_fencing(&lab);
+        lab.wait_until_fenced("node01", "node02");
+    });
+    assert_eq!(log.sessions(), 1, "the client has lost its session");
+    lab.wait_until_booted("node02");
+    lab.unblock_hypervisor("node02");
+    reconnect(&lab, &spec, "node01");
+    assert_eq!(database_start_time(&lab), since);
+    log.assert_no_rows_lost(&lab, VIP);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_power_cut_on_debian_13_loses_no_rows_and_the_service_fails_back_after_the_heal() {
+    survives_a_power_cut(Lab::up_with(Release::Trixie, &NODES));
 }
 
 /// Adds a third node with a brick and a vote, which never runs the service.

@@ -4,7 +4,9 @@ use std::thread::sleep;
 
 use crate::lab::harness::Lab;
 use crate::lab::timing::failover::{SERVICE, VIP, deploy};
-use crate::lab::timing::partition_safety::{OBSERVATION_TIME, database_start_time, partition_under_load, reconnect};
+use crate::lab::timing::partition_safety::{
+    OBSERVATION_TIME, database_start_time, end_hang_of_fencing, partition_under_load, reconnect,
+};
 
 /// Asserts that a fenced node boots, but neither starts the service nor fences the node that it cannot reach.
 #[track_caller]
@@ -22,6 +24,7 @@ fn in_a_partition_the_active_node_wins_the_fencing_race_and_keeps_its_service() 
     let since = database_start_time(&lab);
     let log = partition_under_load(&lab, "node01", |_| lab.wait_until_fenced("node01", "node02"));
     log.assert_no_rows_lost(&lab, VIP);
+    assert_eq!(log.sessions(), 1, "the client has lost its session");
     assert_waits_alone(&lab, "node02", "node01");
     reconnect(&lab, &spec, "node01");
     assert_eq!(database_start_time(&lab), since);
@@ -31,10 +34,14 @@ fn in_a_partition_the_active_node_wins_the_fencing_race_and_keeps_its_service() 
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn no_rows_are_lost_if_the_active_node_is_fenced_in_a_partition() {
+fn no_rows_are_lost_if_the_active_node_is_fenced_late_in_a_partition() {
     let (lab, spec) = deploy(&[]);
     lab.block_hypervisor("node01");
-    let log = partition_under_load(&lab, "node02", |_| lab.wait_for_service_on("node02", SERVICE));
+    lab.set_hypervisor_mode("hangs");
+    let log = partition_under_load(&lab, "node02", |_| {
+        end_hang_of_fencing(&lab);
+        lab.wait_for_service_on("node02", SERVICE);
+    });
     log.assert_no_rows_lost(&lab, VIP);
     assert_waits_alone(&lab, "node01", "node02");
     lab.unblock_hypervisor("node01");

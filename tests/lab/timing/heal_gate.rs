@@ -1,13 +1,16 @@
-//! Tests the heal gate, which prevents a service from starting on a stale replica.
+//! Tests the heal gate of two replicas without lockstep, which prevents a service from starting on a stale replica.
+//! `soak/heal_gate` has more of these tests.
 
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::lab::harness::Lab;
+use crate::lab::harness::{Lab, TUNED_SPEC};
 use crate::lab::timing::failover::{
-    SERVICE, VIP, apply_and_assert_recovered, deploy, kill_standby_brick_and_cut_active_node,
+    NODES, SERVICE, VIP, apply_and_assert_recovered, deploy_on, kill_standby_brick_and_cut_active_node,
 };
 
+/// A spec edit that protects the service with the heal gate's agent instead of lockstep.
+pub const WITHOUT_LOCKSTEP: (&str, &str) = ("replica: 2", "replica: 2\n    lockstep: false");
 /// A spec edit that lets a node join before it is healed, so only the stale-replica check keeps the service off it.
 pub const JOIN_AT_BOOT: (&str, &str) = ("token: 3s, start: afterHeal", "token: 3s");
 /// Options that enable automatic healing.
@@ -16,6 +19,12 @@ const SELF_HEAL_OPTIONS: [&str; 4] = ["self-heal-daemon", "data-self-heal", "ent
 pub const DAEMONS: &str = "glusterd corosync pacemaker";
 /// The heal gate's resource agents report within this time that a replica has become stale or up to date.
 pub const GATE_UPDATE_TIME: Duration = Duration::from_secs(15);
+
+/// Deploys `postgres-ha-tuned.yaml` with these edits and without lockstep, which the saved volume has.
+pub fn deploy_without_lockstep(edits: &[(&str, &str)]) -> (Lab, String) {
+    let edits = [&[WITHOUT_LOCKSTEP], edits].concat();
+    deploy_on(Lab::reuse(TUNED_SPEC, &edits).unwrap_or_else(|| Lab::up(&NODES)), &edits)
+}
 
 fn set_self_heal(lab: &Lab, how: &str) {
     for option in SELF_HEAL_OPTIONS {
@@ -42,7 +51,7 @@ pub fn gate_is_open(lab: &Lab, on: &str, node: &str) -> bool {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_service_never_starts_on_a_stale_replica() {
-    let (lab, spec) = deploy(&[JOIN_AT_BOOT]);
+    let (lab, spec) = deploy_without_lockstep(&[JOIN_AT_BOOT]);
     assert!(gate_is_open(&lab, "node02", "node01") && gate_is_open(&lab, "node02", "node02"));
     set_self_heal(&lab, "off");
     // node01 boots within seconds. Its brick must stay off until the rows are written.
@@ -84,29 +93,10 @@ fn a_service_never_starts_on_a_stale_replica() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn apply_starts_the_service_after_a_dead_brick_and_a_power_cut_of_the_active_node() {
-    let (lab, spec) = deploy(&[JOIN_AT_BOOT]);
+    let (lab, spec) = deploy_without_lockstep(&[JOIN_AT_BOOT]);
     let log = kill_standby_brick_and_cut_active_node(&lab).stop();
     lab.wait_until("node01", "journalctl -q -b -u glusterd | grep 'may be in split-brain'");
     apply_and_assert_recovered(&lab, &spec);
     log.assert_no_rows_lost(&lab, VIP);
     lab.sh("node01", "test ! -e /run/bricklayer/stopped-bricks");
-    lab.keep_for_next_test();
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn the_gate_opens_without_bricklayer_after_a_power_cut_lost_a_new_file() {
-    let (lab, _) = deploy(&[JOIN_AT_BOOT]);
-    lab.sh("node01", "echo before >/gldata00/new");
-    lab.run(&["cut", "node02"]).exits(0);
-    lab.sh("node01", "echo after >>/gldata00/new");
-    lab.wait_until_booted("node02");
-
-    // This reads the brick, because a lookup through a mount would restore the file.
-    lab.wait_until("node02", "grep -q after /glvol00/brick/new");
-    assert_eq!(lab.sh("node02", "cat /glvol00/brick/new"), "before\nafter\n");
-    lab.wait_until("node01", "attrd_updater -n healgate-data00 -N node02 -Q | grep -q 'value=.1.'");
-    assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
-    lab.assert_all_resources_run();
-    lab.keep_for_next_test();
 }

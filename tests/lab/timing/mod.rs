@@ -9,8 +9,5 @@ pub mod consecutive_power_cuts;
 pub mod drain_loses_no_rows;
 pub mod failover;
 pub mod heal_gate;
-pub mod heal_gate_edge_cases;
 pub mod lockstep;
 pub mod partition_safety;
-pub mod slow_fencing;
-pub mod trixie;

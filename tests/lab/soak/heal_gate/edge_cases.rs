@@ -5,8 +5,10 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use crate::lab::harness::{Client, report};
-use crate::lab::timing::failover::{SERVICE, VIP, apply_and_assert_recovered, deploy};
-use crate::lab::timing::heal_gate::{DAEMONS, GATE_UPDATE_TIME, JOIN_AT_BOOT, assert_service_waits, gate_is_open};
+use crate::lab::timing::failover::{SERVICE, VIP, apply_and_assert_recovered};
+use crate::lab::timing::heal_gate::{
+    DAEMONS, GATE_UPDATE_TIME, JOIN_AT_BOOT, assert_service_waits, deploy_without_lockstep, gate_is_open,
+};
 
 /// Counts the entries that a brick lists as stale on the other replica.
 const COUNT_STALE_ENTRIES: &str = "find /glvol00/brick/.glusterfs/indices/xattrop -type f ! -name 'xattrop-*' | wc -l";
@@ -17,7 +19,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(3);
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn no_service_starts_on_a_replica_that_missed_writes_while_its_storage_link_was_down() {
-    let (lab, spec) = deploy(&[JOIN_AT_BOOT]);
+    let (lab, spec) = deploy_without_lockstep(&[JOIN_AT_BOOT]);
     let client = Client::start(&lab, VIP);
     sleep(Duration::from_secs(3));
     assert!(gate_is_open(&lab, "node01", "node02"));
@@ -51,7 +53,7 @@ fn no_service_starts_on_a_replica_that_missed_writes_while_its_storage_link_was_
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn failures_of_the_heal_gate_do_not_disturb_a_running_service() {
-    let (lab, spec) = deploy(&[JOIN_AT_BOOT]);
+    let (lab, spec) = deploy_without_lockstep(&[JOIN_AT_BOOT]);
     let database_start_time = || lab.psql(VIP, "SELECT pg_postmaster_start_time()");
     let since = database_start_time();
     let client = Client::start(&lab, VIP);
@@ -82,5 +84,23 @@ fn failures_of_the_heal_gate_do_not_disturb_a_running_service() {
     assert!(log.longest_outage().duration < MAX_PAUSE, "an outage of {:?}", log.longest_outage().duration);
     assert_eq!(database_start_time(), since);
     apply_and_assert_recovered(&lab, &spec);
+    lab.keep_for_next_test();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_gate_opens_without_bricklayer_after_a_power_cut_lost_a_new_file() {
+    let (lab, _) = deploy_without_lockstep(&[JOIN_AT_BOOT]);
+    lab.sh("node01", "echo before >/gldata00/new");
+    lab.run(&["cut", "node02"]).exits(0);
+    lab.sh("node01", "echo after >>/gldata00/new");
+    lab.wait_until_booted("node02");
+
+    // This reads the brick, because a lookup through a mount would restore the file.
+    lab.wait_until("node02", "grep -q after /glvol00/brick/new");
+    assert_eq!(lab.sh("node02", "cat /glvol00/brick/new"), "before\nafter\n");
+    lab.wait_until("node01", "attrd_updater -n healgate-data00 -N node02 -Q | grep -q 'value=.1.'");
+    assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
+    lab.assert_all_resources_run();
     lab.keep_for_next_test();
 }

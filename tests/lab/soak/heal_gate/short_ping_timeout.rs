@@ -1,12 +1,12 @@
 //! Shows that the partition tests can detect data loss: with slow fencing, no row is lost if the ping-timeout is long
 //! enough, and rows are lost if it is too short. Also tests how the resulting split-brain is handled.
-//! `tests/soak/partition` runs it.
 
 use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::harness::Lab;
-use crate::lab::timing::failover::{SERVICE, VIP, apply_and_assert_recovered, deploy};
+use crate::lab::timing::failover::{SERVICE, VIP, apply_and_assert_recovered};
+use crate::lab::timing::heal_gate::deploy_without_lockstep;
 use crate::lab::timing::partition_safety::{database_start_time, partition_under_load, reconnect};
 
 /// Fencing so slow that a client with a short ping-timeout gives up the unresponsive brick before its node is off.
@@ -32,7 +32,7 @@ fn shorten_ping_timeout(lab: &Lab, spec: &str) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_ping_timeout_below_its_lower_bound_loses_acknowledged_rows() {
-    let (lab, spec) = deploy(&SLOW_FENCING);
+    let (lab, spec) = deploy_without_lockstep(&SLOW_FENCING);
     assert_eq!(rows_lost_in_partition(&lab), 0, "the computed ping-timeout is too short");
     lab.wait_until_booted("node01");
     lab.unblock_hypervisor("node01");
@@ -47,7 +47,7 @@ fn a_ping_timeout_below_its_lower_bound_loses_acknowledged_rows() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_split_brain_is_contained_and_resolved_while_the_service_runs() {
-    let (lab, spec) = deploy(&SLOW_FENCING);
+    let (lab, spec) = deploy_without_lockstep(&SLOW_FENCING);
     shorten_ping_timeout(&lab, &spec);
     lab.block_hypervisor("node01");
     partition_under_load(&lab, "node02", |_| lab.wait_for_service_on("node02", SERVICE));

@@ -1,0 +1,6 @@
+//! Tests two replicas without lockstep, as adopted volumes have them. `tests/soak/heal-gate` runs these tests.
+
+mod edge_cases;
+mod lost_node;
+mod short_ping_timeout;
+mod slow_fencing;
