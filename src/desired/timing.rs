@@ -46,8 +46,9 @@ const DEFAULT_PING_TIMEOUT: Duration = Duration::from_secs(42);
 /// The ping-timeout that GlusterFS recommends for virtual machines (`extras/group-virt.example`). With client quorum,
 /// it only determines how long files hang.
 const QUORUM_PING_TIMEOUT: Duration = Duration::from_secs(20);
-/// The ping-timeout with lockstep. The daemon ends a stall, so this only limits how long sessions outlast slow fencing:
-/// five minutes, and the time to detect the loss.
+/// How long sessions outlast slow fencing with lockstep: five minutes, and some time for the daemon to react.
+const LOCKSTEP_FENCING_TIME: Duration = Duration::from_secs(308);
+/// The ping-timeout with lockstep, unless the token needs a longer one. The daemon ends all other stalls.
 const LOCKSTEP_PING_TIMEOUT: Duration = Duration::from_secs(330);
 /// With less, a write could fail before the daemon has noticed a silent brick.
 const SHORTEST_LOCKSTEP_PING_TIMEOUT: Duration = Duration::from_secs(10);
@@ -186,8 +187,10 @@ pub fn derived_ping_timeout(spec: &Spec, volume: &Volume, times: &FenceTimes) ->
         return None;
     }
     if volume.uses_lockstep() {
-        let tolerated = operations::longest_tolerated_stall(spec, volume).unwrap_or(LOCKSTEP_PING_TIMEOUT);
-        return Some(tolerated.clamp(SHORTEST_LOCKSTEP_PING_TIMEOUT, LOCKSTEP_PING_TIMEOUT));
+        let needed = Duration::from_secs(spec.loss_detection_time().saturating_add(LOCKSTEP_FENCING_TIME).as_secs());
+        let wanted = needed.clamp(LOCKSTEP_PING_TIMEOUT, MAX_PING_TIMEOUT);
+        let tolerated = operations::longest_tolerated_stall(spec, volume).unwrap_or(wanted);
+        return Some(tolerated.clamp(SHORTEST_LOCKSTEP_PING_TIMEOUT, wanted));
     }
     if !volume.may_diverge() {
         return Some(QUORUM_PING_TIMEOUT);

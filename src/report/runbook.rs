@@ -63,6 +63,13 @@ fn overview(spec: &Spec) -> Chapter {
             commands.map(str::to_owned),
         ));
     }
+    for (name, _) in lockstep::volumes(spec).filter(|(_, volume)| volume.lockstep.is_none()) {
+        let says = format!(
+            "This runbook assumes that volume {name} runs in lockstep. If the unit is missing, write `lockstep: false` \
+             in a copy of the spec, and print the runbook from that."
+        );
+        steps.push(step(says, "a node with a brick", [format!("systemctl status {}", unit_name(name.as_str()))]));
+    }
     Chapter { title: "Check the state of the cluster".to_owned(), steps }
 }
 
@@ -397,7 +404,9 @@ mod tests {
 
     #[test]
     fn every_recovery_has_its_commands_with_the_names_of_the_spec() {
-        let text = commands_for(include_str!("../../specs/postgres-ha.yaml"));
+        let text = commands_for(
+            &include_str!("../../specs/postgres-ha.yaml").replace("replica: 2", "replica: 2\n    lockstep: false"),
+        );
         for command in [
             "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1\n",
             "stonith_admin --confirm NODE\n",
@@ -419,7 +428,8 @@ mod tests {
     #[test]
     fn every_brick_is_inspected_and_every_brick_of_a_lost_node_is_replaced() {
         let files = "\nvolumes:\n  files: {replica: 2, bricks: [node02:/files/brick, node01:/files/brick]}\n";
-        let spec = include_str!("../../specs/quickstart.yaml").replace("\nvolumes:\n", files);
+        let spec = include_str!("../../specs/quickstart.yaml").replace("replica: 2", "replica: 2\n    lockstep: false");
+        let spec = spec.replace("\nvolumes:\n", files);
         let text = commands_for(&spec.replace("node02:/bricks/data/brick", "node02:/other/brick"));
         for command in ["reset-brick files node02:", "reset-brick data node02:", "pg_controldata /other/brick/"] {
             assert!(text.contains(command), "{command} in\n{text}");

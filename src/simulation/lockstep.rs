@@ -1,6 +1,7 @@
-//! Checks how bricklayer deploys, observes and operates volumes with `lockstep: true`.
+//! Checks how bricklayer deploys, observes and operates volumes in lockstep.
 
 mod faults;
+mod leave;
 mod switch;
 
 use std::collections::BTreeMap;
@@ -17,7 +18,10 @@ use crate::tools::{join_after_heal, lockstep, split_brain_guard_unit};
 use crate::transport::simulated::{Active, Simulated, World};
 
 const FILE: &str = include_str!("../../specs/lockstep.yaml");
-const KEY: &str = "    lockstep: true\n";
+/// A line of the volume, after which tests add others.
+const KEY: &str = "    replica: 2\n";
+const ON: (&str, &str) = (KEY, "    replica: 2\n    lockstep: true\n");
+const OFF: (&str, &str) = (KEY, "    replica: 2\n    lockstep: false\n");
 const UNIT: &str = "bricklayer-lockstep-data00.service";
 const BRICK: &str = "/glvol00/brick";
 const NODES: [&str; 2] = ["node01", "node02"];
@@ -121,6 +125,17 @@ fn cib(sim: &Simulated) -> String {
     output.split_once("<status").expect("a CIB").0.to_owned()
 }
 
+/// Everything that decides how the service and its volume behave.
+fn behaviour(sim: &Simulated) -> String {
+    let units = [split_brain_guard_unit::UNIT_FILE, join_after_heal::UNIT_FILE];
+    let nodes = NODES.map(|name| {
+        let daemon = sim.world().nodes[&node(name)].units.get(UNIT).cloned();
+        (units.map(|path| file(sim, name, path)), daemon)
+    });
+    let cib = cib(sim);
+    format!("{:?} {:?} {nodes:?} {}", options(sim), mount(sim), cib.split_once("<configuration").unwrap().1)
+}
+
 #[test]
 fn a_new_cluster_gets_the_options_the_daemons_and_the_agent() {
     let (spec, sim) = deployed();
@@ -130,7 +145,10 @@ fn a_new_cluster_gets_the_options_the_daemons_and_the_agent() {
     let arguments = ["node01 node01m node02 node02m true", "node02 node02m node01 node01m false"];
     for (name, arguments) in NODES.into_iter().zip(arguments) {
         let unit = file(&sim, name, &lockstep::unit_file("data00")).unwrap();
-        assert!(unit.contains(&format!("\nExecStart={} run data00 {arguments}\n", lockstep::SCRIPT_FILE)), "{unit}");
+        assert!(
+            unit.contains(&format!("\nExecStart={} run data00 {arguments} /gldata00\n", lockstep::SCRIPT_FILE)),
+            "{unit}"
+        );
         assert!(runs_daemon(&sim, name));
         let guard = file(&sim, name, split_brain_guard_unit::UNIT_FILE).unwrap();
         assert!(guard.contains("KillMode=process") && !guard.contains("data00"), "{guard}");
@@ -190,7 +208,7 @@ fn a_daemon_that_runs_an_older_script_is_restarted_although_the_files_are_up_to_
 #[test]
 fn a_node_without_a_brick_gets_only_the_agent_and_never_runs_the_service() {
     let third = [("\nnodes:\n", "\nnodes:\n  node03: {id: 3}\n"), ("plugs: {", "plugs: {node03: vm3, ")];
-    let spec = spec_with(&[third[0], third[1], ("{restricted: true, ", "{")]);
+    let spec = spec_with(&[ON, third[0], third[1], ("{restricted: true, ", "{")]);
     let sim = deploy(&spec);
     assert!(file(&sim, "node03", lockstep::AGENT_FILE).is_some());
     assert_eq!(file(&sim, "node03", lockstep::SCRIPT_FILE), None);

@@ -135,7 +135,8 @@ mod tests {
     fn a_ping_timeout_must_be_longer_than_the_measured_fencing_time() {
         let text = include_str!("../../../specs/postgres-ha-tuned.yaml");
         let profile = "profile: postgresql";
-        let text = text.replace(profile, &format!("{profile}\n    options: {{network.ping-timeout: 15}}"));
+        let text = text
+            .replace(profile, &format!("{profile}\n    lockstep: false\n    options: {{network.ping-timeout: 15}}"));
         let spec = crate::spec::from_bytes("t", text.into_bytes()).spec.unwrap();
         let codes = |seconds: u64| {
             let times = spec.nodes.keys().map(|node| (node.clone(), std::time::Duration::from_secs(seconds)));

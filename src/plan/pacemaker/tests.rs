@@ -120,7 +120,7 @@ fn objects_without_a_database_do_not_wait_for_one() {
         assert!(!waits_for_database(first) && waits_for_database(then));
         assert!(first.provides.is_empty() && then.provides.iter().any(|given| given.state == SubjectState::Configured));
         let (before, after) = (pushed(first).0, pushed(then).0);
-        for early in ["id=\"kvmhost01\"", "id=\"healgate-data00-all\"", "stonith-enabled"] {
+        for early in ["id=\"kvmhost01\"", "stonith-enabled"] {
             assert!(before.contains(early) && after.contains(early), "{early}: {before}");
         }
         assert!(!before.contains(GROUP) && after.contains(GROUP));

@@ -267,8 +267,9 @@ mod tests {
 
     #[test]
     fn a_ping_timeout_for_a_slow_device_stays_while_its_fencing_time_is_unknown() {
-        let loaded = crate::spec::from_bytes("t", include_bytes!("../../../specs/postgres-ha-tuned.yaml").to_vec());
-        let spec = loaded.spec.unwrap();
+        let text = include_str!("../../../specs/postgres-ha-tuned.yaml")
+            .replace("replica: 2", "replica: 2\n    lockstep: false");
+        let spec = crate::spec::from_bytes("t", text.into()).spec.unwrap();
         let volume = spec.volumes.values().next().unwrap();
         let ping = |times: Option<&FenceTimes>, set: Option<&str>| {
             let set = set.map(|value| (PING_TIMEOUT.to_owned(), value.to_owned())).into_iter().collect();

@@ -1,49 +1,41 @@
-//! Checks that an existing service switches to lockstep as a whole or not at all, and never back by accident.
+//! Checks that an existing service switches to lockstep without a restart, and as a whole or not at all.
 
 use super::*;
-use crate::model::Risk;
 
 const AFTER_HEAL: (&str, &str) = ("onBoot", "afterHeal");
 
-fn without_lockstep() -> Spec {
-    spec_with(&[AFTER_HEAL, (KEY, "")])
-}
-
-/// A cluster that was deployed without lockstep, and the spec that turns it on.
+/// A cluster that was deployed without lockstep, and the spec that leaves it to the default.
 fn before_switch() -> (Spec, Simulated) {
     static WORLD: OnceLock<World> = OnceLock::new();
-    let world = WORLD.get_or_init(|| deploy(&without_lockstep()).world().clone());
+    let world = WORLD.get_or_init(|| deploy(&spec_with(&[AFTER_HEAL, OFF])).world().clone());
     (spec_with(&[AFTER_HEAL]), simulate(world.clone()))
 }
 
-/// Everything that decides how the service and its volume behave.
-fn behaviour(sim: &Simulated) -> String {
-    let units = [split_brain_guard_unit::UNIT_FILE, join_after_heal::UNIT_FILE];
-    let nodes = NODES.map(|name| {
-        let daemon = sim.world().nodes[&node(name)].units.get(UNIT).cloned();
-        (units.map(|path| file(sim, name, path)), daemon)
-    });
-    let cib = cib(sim);
-    format!("{:?} {:?} {nodes:?} {}", options(sim), mount(sim), cib.split_once("<configuration").unwrap().1)
+#[track_caller]
+fn assert_notice(sim: &Simulated, spec: &Spec, text: &str) {
+    let notices = status(sim, spec).notices;
+    assert!(notices.iter().any(|notice| notice.contains(text)), "{notices:#?}");
 }
 
 #[test]
-fn the_switch_changes_nothing_without_allow_disruptive_and_then_restarts_the_service() {
+fn an_ordinary_apply_switches_a_running_service_and_names_the_remount() {
     let (spec, sim) = before_switch();
-    let before = behaviour(&sim);
-    let report = harness::run_allowed(&sim, &spec, None, &Allow::default()).unwrap();
-    assert_blocked(&report.left, "service service01 restarts once to use lockstep");
-    assert_eq!(behaviour(&sim), before);
-    let status = status(&sim, &spec);
-    assert!(status.notices.iter().any(|notice| notice.contains("does not run in lockstep yet")), "{status:#?}");
-    assert_eq!(status.health, Health::Healthy);
-
-    apply_approved(&sim, &spec, &Allow([Risk::Disruptive].into()));
-    assert_eq!(mount(&sim).unwrap().1, "lockstep");
+    assert_notice(&sim, &spec, "does not run in lockstep: run `bricklayer apply`");
+    let (owner, _, since) = mount(&sim).unwrap();
+    apply_approved(&sim, &spec, &Allow::default());
+    sim.world().advance(60_000);
+    assert_eq!(mount(&sim).unwrap(), (owner, "lockstep".to_owned(), since));
     assert!(!cib(&sim).contains(r#"type="healgate""#));
     for path in [split_brain_guard_unit::UNIT_FILE, join_after_heal::UNIT_FILE] {
         assert!(!file(&sim, "node02", path).unwrap().contains("data00"), "{path}");
     }
+
+    assert_eq!(status(&sim, &spec).health, Health::Healthy);
+    assert_notice(&sim, &spec, "bricklayer service restart service01");
+    assert!(plan(&sim, &spec, None).findings.iter().any(|finding| finding.code == "old-mount"));
+    fulfil(&sim, &spec, Some(Request::Restart(node("service01"))));
+    sim.world().advance(5000);
+    assert_eq!((status(&sim, &spec).notices, plan(&sim, &spec, None).findings), (vec![], vec![]));
 }
 
 fn enable_maintenance_mode(sim: &Simulated) {
@@ -73,93 +65,87 @@ fn the_next_run_finishes_a_switch_whose_daemons_did_not_start() {
     assert_eq!(mount(&sim).unwrap().1, "lockstep");
 }
 
+/// What keeps a cluster from switching, each with the notice of `status`.
+const OBSTACLES: [(fn(&Simulated, &Spec), &str); 4] = [
+    (|sim, spec| fulfil(sim, spec, Some(Request::Freeze(node("service01")))), "Pacemaker manages service service01"),
+    (|sim, _| enable_maintenance_mode(sim), "Pacemaker manages service service01"),
+    (|sim, _| sim.world().cause_split_brain(&node("node01"), BRICK), "the volume is healed"),
+    (|sim, spec| fulfil(sim, spec, Some(Request::Drain(node("node02")))), "node02 can run services"),
+];
+
 #[test]
-fn the_switch_does_not_begin_while_it_could_not_finish() {
-    let (spec, sim) = before_switch();
-    let unchanged = |sim: &Simulated| {
-        let before = options(sim);
-        assert_eq!(harness::run(sim, &spec, None).unwrap().verdict, Verdict::Blocked);
-        assert_eq!((options(sim), runs_daemon(sim, "node01")), (before, false));
-    };
-    fulfil(&sim, &spec, Some(Request::Freeze(node("service01"))));
-    unchanged(&sim);
-
-    let (_, sim) = before_switch();
-    enable_maintenance_mode(&sim);
-    unchanged(&sim);
-
-    let (_, sim) = before_switch();
-    sim.world().cause_split_brain(&node("node01"), BRICK);
-    unchanged(&sim);
-
-    // Requests treat the volume as it is, so they work until the switch.
-    let (_, sim) = before_switch();
-    fulfil(&sim, &spec, Some(Request::Drain(node("node02"))));
-    unchanged(&sim);
-    fulfil(&sim, &spec, Some(Request::Resume(node("node02"))));
-    fulfil(&sim, &spec, None);
+fn a_switch_that_the_spec_asks_for_does_not_begin_while_it_could_not_finish() {
+    let spec = spec_with(&[AFTER_HEAL, ON]);
+    for (cause, _) in OBSTACLES {
+        let (_, sim) = before_switch();
+        cause(&sim, &spec);
+        let before = options(&sim);
+        assert_eq!(harness::run(&sim, &spec, None).unwrap().verdict, Verdict::Blocked);
+        assert_eq!((options(&sim), runs_daemon(&sim, "node01")), (before, false));
+    }
 }
 
 #[test]
-fn a_cluster_that_is_started_without_allow_disruptive_does_not_switch() {
-    let (spec, sim) = before_switch();
-    for name in NODES {
-        sim.by_hand(&node(name), "systemctl", &["stop", "pacemaker", "corosync"]);
+fn the_default_plans_nothing_until_the_cluster_can_switch() {
+    for (cause, condition) in OBSTACLES {
+        let (spec, sim) = before_switch();
+        cause(&sim, &spec);
+        let steps = describe(&plan(&sim, &spec, None));
+        assert!(!steps.contains("lockstep") && !steps.contains("/set"), "{steps}");
+        assert_notice(&sim, &spec, &format!("`bricklayer apply` turns that on once {condition}"));
     }
-    let before = options(&sim);
+}
+
+#[test]
+fn the_switch_waits_for_a_disruptive_change_of_the_same_run() {
+    let (_, sim) = before_switch();
+    let (spec, before) = (spec_with(&[AFTER_HEAL, ("192.168.7.99", "192.168.7.98")]), behaviour(&sim));
     assert_blocked(&harness::run_allowed(&sim, &spec, None, &Allow::default()).unwrap().left, "it is disruptive");
-    sim.world().advance(60_000);
-    assert_eq!((options(&sim), runs_daemon(&sim, "node01")), (before, false));
-    assert_eq!(mount(&sim).unwrap().1, "Filesystem");
-}
-
-#[test]
-fn a_spec_without_the_key_keeps_lockstep_also_while_pacemaker_is_off() {
-    let (_, sim) = deployed();
-    let (spec, before) = (spec_with(&[(KEY, "")]), behaviour(&sim));
-    assert_blocked(&harness::run(&sim, &spec, None).unwrap().left, "it runs in lockstep");
     assert_eq!(behaviour(&sim), before);
-    assert!(status(&sim, &spec).volumes[0].lockstep.is_some());
-
-    for name in NODES {
-        sim.by_hand(&node(name), "systemctl", &["stop", "pacemaker", "corosync"]);
-    }
-    assert_blocked(&harness::run(&sim, &spec, None).unwrap().left, "it runs in lockstep");
-    assert!(lockstep::has_options(&options(&sim)));
+    apply_approved(&sim, &spec, &Allow::all());
     assert_eq!(mount(&sim).unwrap().1, "lockstep");
 }
 
-/// The spec after all its services and mounts are replaced by `rest`.
-fn without_service(volume: &str, rest: &str) -> Spec {
-    let between = |from, to| &FILE[FILE.find(from).unwrap()..FILE.find(to).unwrap()];
-    let services = &FILE[FILE.find("\nservices:").unwrap()..];
-    spec_with(&[(KEY, volume), (between("\nmounts:", "\nfenceDevices:"), ""), (services, rest)])
-}
-
 #[test]
-fn the_daemons_are_removed_with_the_volume_or_with_its_service() {
-    for volume in ["    state: absent\n", ""] {
-        let (_, sim) = deployed();
-        let spec = without_service(volume, "\nservices: {service01: {state: absent}}\n");
-        // A volume does not stop while it is mounted, and Pacemaker unmounts it only after the first run.
-        let _ = harness::run(&sim, &spec, None).unwrap();
-        sim.world().advance(10_000);
-        fulfil(&sim, &spec, None);
-        for name in NODES {
-            assert_eq!((runs_daemon(&sim, name), file(&sim, name, &lockstep::unit_file("data00"))), (false, None));
-        }
-        let has_quorum =
-            sim.world().volume("data00").map(|it| it.options.iter().any(|(name, _)| name.contains("quorum")));
-        assert_eq!(has_quorum, volume.is_empty().then_some(false));
+fn a_cluster_that_is_off_starts_first_and_then_switches() {
+    let (spec, sim) = before_switch();
+    for name in NODES {
+        sim.by_hand(&node(name), "systemctl", &["stop", "pacemaker", "corosync"]);
     }
+    let report = harness::run_allowed(&sim, &spec, None, &Allow::default()).unwrap();
+    assert_eq!(
+        (report.verdict, &*mount(&sim).unwrap().1),
+        (Verdict::UpToDate, "lockstep"),
+        "{}",
+        describe(&report.left)
+    );
 }
 
 #[test]
-fn a_forgotten_service_keeps_its_daemons() {
-    let (_, sim) = deployed();
-    let (spec, before) = (without_service("", "\n"), mount(&sim));
-    fulfil(&sim, &spec, Some(Request::Forget(node("service01"))));
-    assert_blocked(&harness::run(&sim, &spec, None).unwrap().left, "still mounts it");
-    assert!(lockstep::has_options(&options(&sim)) && NODES.iter().all(|name| runs_daemon(&sim, name)));
-    assert_eq!(mount(&sim), before);
+fn an_adopted_volume_switches_only_if_the_spec_asks_for_it() {
+    let between = |from, to| &FILE[FILE.find(from).unwrap()..FILE.find(to).unwrap()];
+    let spec = spec_with(&[]);
+    let sim = simulate(cluster_gen::blank([&spec]));
+    let only_volume = [(between("\ncorosync:", "\nvolumes:"), ""), (&FILE[FILE.find("    profile:").unwrap()..], "")];
+    fulfil(&sim, &spec_with(&only_volume), None);
+    for _ in 0..2 {
+        fulfil(&sim, &spec, None);
+        assert_eq!(mount(&sim).unwrap().1, "Filesystem");
+    }
+    assert_notice(&sim, &spec, "write `lockstep: true`");
+    apply_approved(&sim, &spec_with(&[ON]), &Allow::default());
+    assert_eq!(plan(&sim, &spec, None).steps.len(), 1, "without the key, only the spec in the CIB changes");
+    fulfil(&sim, &spec, None);
+    assert_eq!(mount(&sim).unwrap().1, "lockstep");
+}
+
+#[test]
+fn status_says_that_the_promise_does_not_cover_writers_on_several_nodes() {
+    let spec = spec_with(&[("mounts:\n", "mounts:\n  shared: {volume: data00, path: /shared}\n")]);
+    let sim = deploy(&spec);
+    assert_eq!(mount(&sim).unwrap().1, "Filesystem");
+    assert_notice(&sim, &spec, "only one mount");
+    // The mount stays, although the spec omits it.
+    fulfil(&sim, &spec_with(&[]), None);
+    assert_notice(&sim, &spec_with(&[]), "node01 also mounts it on /shared");
 }

@@ -9,8 +9,10 @@ mod services;
 
 use super::*;
 
-/// A valid spec, which only has the warning `replica-2`.
+/// A valid spec without warnings.
 const POSTGRES_HA: &str = include_str!("../../../specs/postgres-ha.yaml");
+/// The replacement after which the safety of the volume depends on timeouts.
+const WITHOUT_LOCKSTEP: (&str, &str) = ("replica: 2", "replica: 2\n    lockstep: false");
 
 /// The text of `postgres-ha.yaml` after these replacements. Each old text must exist.
 #[track_caller]
@@ -70,10 +72,11 @@ fn with_nodes(count: usize) -> String {
 }
 
 #[test]
-fn the_postgresql_specs_only_warn_about_two_replicas() {
-    assert_eq!(findings_in(POSTGRES_HA), [""; 0]);
-    assert_eq!(findings_in(include_str!("../../../specs/postgres-ha-tuned.yaml")), [""; 0]);
-    let loaded = from_bytes("test.yaml", POSTGRES_HA.as_bytes().to_vec());
+fn two_replicas_get_a_warning_only_without_lockstep() {
+    for text in [POSTGRES_HA, include_str!("../../../specs/postgres-ha-tuned.yaml")] {
+        assert_eq!(from_bytes("test.yaml", text.into()).findings, []);
+    }
+    let loaded = from_bytes("test.yaml", postgres_ha_with(&[WITHOUT_LOCKSTEP]).into());
     assert!(loaded.spec.is_some());
     assert_eq!(loaded.findings.len(), 1);
     assert_eq!(

@@ -45,10 +45,11 @@ fn a_ping_timeout_shorter_than_detection_and_fencing_is_an_error_that_shows_the_
     );
     assert_findings_after(PROFILE, &option("network.ping-timeout: 31"), &[]);
     assert_findings_after(PROFILE, &option("network.ping-timeout: 43"), &[]);
-    assert_findings_after(PROFILE, &option("network.ping-timeout: 44"), &["ping-timeout @ network.ping-timeout: 44"]);
+    let longer = postgres_ha_with(&[WITHOUT_LOCKSTEP, (PROFILE, &option("network.ping-timeout: 44"))]);
+    assert_eq!(findings_in(&longer), ["ping-timeout @ network.ping-timeout: 44"]);
     let tuned = |ping: u32| {
         let option = option(&format!("network.ping-timeout: {ping}"));
-        findings_in(&postgres_ha_with(&[("token: 20s", "token: 3s"), (PROFILE, &option)]))
+        findings_in(&postgres_ha_with(&[WITHOUT_LOCKSTEP, ("token: 20s", "token: 3s"), (PROFILE, &option)]))
     };
     assert_eq!(tuned(11), ["ping-timeout-bound @ network.ping-timeout: 11"]);
     assert_eq!(tuned(12), [""; 0]);
@@ -117,8 +118,8 @@ fn operations_must_last_longer_than_two_ping_timeouts() {
 #[test]
 fn short_timeouts_of_other_resources_cause_warnings() {
     let more = |resource: &str| format!("{MOUNT}\n      - {resource}");
-    assert_findings_after(MOUNT, &more("lsb: {script: x, timeouts: {stop: 60s}}"), &["operation-timeout @ stop: 60s"]);
     let lsb = more("lsb: {script: x, timeouts: {stop: 60s}}");
+    assert_eq!(findings_in(&postgres_ha_with(&[WITHOUT_LOCKSTEP, (MOUNT, &lsb)])), ["operation-timeout @ stop: 60s"]);
     assert!(!is_rejected(MOUNT, &lsb), "the script may not access files");
     let short = "- ip: {address: 192.168.7.99/24, timeouts: {stop: 5s}}";
     assert_findings_after("- ip: {address: 192.168.7.99/24, monitorLink: true}", short, &["short-timeout @ stop: 5s"]);

@@ -8,7 +8,7 @@ use crate::desired::{Resource, Spec};
 use crate::model::NodeName;
 
 fn spec(replacements: &[(&str, &str)]) -> Spec {
-    let loaded = from_bytes("test.yaml", postgres_ha_with(replacements).into_bytes());
+    let loaded = from_bytes("test.yaml", postgres_ha_with(&[&[WITHOUT_LOCKSTEP], replacements].concat()).into_bytes());
     loaded.spec.unwrap_or_else(|| panic!("{:?}", loaded.findings))
 }
 
@@ -45,9 +45,11 @@ fn measured_fencing_times_change_the_ping_timeout_and_the_fence_delay() {
 
 #[test]
 fn there_is_no_fence_delay_with_a_third_vote() {
-    let three = from_bytes("test.yaml", with_nodes(3).into_bytes()).spec.unwrap();
+    let three = from_bytes("test.yaml", with_nodes(3).replace(WITHOUT_LOCKSTEP.0, WITHOUT_LOCKSTEP.1).into_bytes())
+        .spec
+        .unwrap();
     assert_eq!(timing::priority_fencing_delay(&three, &FenceTimes::new()), None);
-    let device = format!("{POSTGRES_HA}quorumDevice: {{host: qd1}}\n");
+    let device = postgres_ha_with(&[WITHOUT_LOCKSTEP]) + "quorumDevice: {host: qd1}\n";
     let device = from_bytes("test.yaml", device.into_bytes()).spec.unwrap();
     assert_eq!(timing::priority_fencing_delay(&device, &FenceTimes::new()), None);
     assert_eq!(derived(&device, &FenceTimes::new()), Some(41));
@@ -80,4 +82,17 @@ fn without_pacemaker_volumes_keep_the_default_ping_timeout() {
     assert_eq!(derived(&article, &FenceTimes::new()), None);
     let volume = article.volumes.values().next().unwrap();
     assert_eq!(timing::ping_timeout(&article, volume, &FenceTimes::new()).as_secs(), 42);
+}
+
+#[test]
+fn with_lockstep_the_ping_timeout_outlasts_five_minutes_of_fencing_unless_the_spec_sets_shorter_times() {
+    let ping = |replacements: &[(&str, &str)]| {
+        let loaded = from_bytes("test.yaml", postgres_ha_with(replacements).into_bytes());
+        assert_eq!(loaded.findings, []);
+        derived(&loaded.spec.unwrap(), &FenceTimes::new()).unwrap()
+    };
+    assert_eq!(ping(&[]), 330);
+    assert_eq!(ping(&[("token: 20s", "token: 1m")]), 370);
+    assert_eq!(ping(&[("- mount: gldata00", "- mount: {name: gldata00, timeouts: {stop: 121s}}")]), 50);
+    assert_eq!(ping(&[("    autostart: false", "    maxRestarts: 2\n    restartWindow: 5m")]), 140);
 }

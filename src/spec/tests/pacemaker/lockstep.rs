@@ -1,37 +1,49 @@
-//! Tests of the rules for `lockstep: true`. Each makes one mistake in `specs/lockstep.yaml`.
+//! Tests of the rules for `lockstep: true`, and of its default. Each makes one mistake in `specs/postgres-ha.yaml`.
 
 use super::*;
 
-const LOCKSTEP: &str = include_str!("../../../../specs/lockstep.yaml");
 const KEY: &str = "    lockstep: true\n";
+const REPLICA: &str = "    replica: ";
 const BRICKS: &str = "node02:/glvol00/brick]";
 
-/// Asserts all findings of the lockstep rules, each as `code @ underlined text`.
+fn uses_lockstep(text: &str) -> bool {
+    let spec = from_bytes("test.yaml", text.into()).spec;
+    spec.is_some_and(|spec| spec.volumes.values().any(crate::desired::Volume::uses_lockstep))
+}
+
+/// Asserts all findings of the lockstep rules, each as `code @ underlined text`. Without the key, there are none, and
+/// the volume uses lockstep only if it can.
 #[track_caller]
 fn assert_refused(replacements: &[(&str, &str)], expected: &[&str]) {
-    let text = replacements.iter().fold(LOCKSTEP.to_owned(), |text, (from, to)| {
-        assert!(text.contains(from), "the spec does not contain {from}");
-        text.replacen(from, to, 1)
-    });
-    let own: Vec<String> = findings_in(&text).into_iter().filter(|found| found.starts_with("lockstep-")).collect();
-    assert_eq!(own, expected, "\n{text}");
+    let text =
+        replacements.iter().fold(POSTGRES_HA.replace(REPLICA, &format!("{KEY}{REPLICA}")), |text, (from, to)| {
+            assert!(text.contains(from), "the spec does not contain {from}");
+            text.replacen(from, to, 1)
+        });
+    let own = |text: &str| findings_in(text).into_iter().filter(|it| it.starts_with("lockstep-")).collect::<Vec<_>>();
+    assert_eq!(own(&text), expected, "\n{text}");
+    let by_default = text.replace(KEY, "");
+    assert_eq!((own(&by_default), uses_lockstep(&by_default)), (vec![], expected.is_empty()), "\n{text}");
 }
 
 #[test]
-fn lockstep_has_no_split_brain_warning_and_no_minimum_ping_timeout() {
+fn lockstep_has_no_minimum_ping_timeout() {
     let options = "    options: {network.ping-timeout: 10, cluster.quorum-type: fixed, cluster.quorum-count: 2}\n";
-    for text in [LOCKSTEP.to_owned(), LOCKSTEP.replace(KEY, &format!("{KEY}{options}"))] {
-        let loaded = from_bytes("test.yaml", text.into_bytes());
-        assert!(loaded.findings.is_empty(), "{:?}", loaded.findings);
-    }
+    let text = POSTGRES_HA.replace(REPLICA, &format!("{KEY}{options}{REPLICA}"));
+    assert_eq!(from_bytes("test.yaml", text.into_bytes()).findings, []);
 }
 
 #[test]
-fn a_volume_without_lockstep_is_saved_without_the_key() {
-    let saved =
-        |text: &str| serde_json::to_string(&from_bytes("test.yaml", text.into()).spec.unwrap().volumes).unwrap();
-    assert!(saved(LOCKSTEP).contains(r#""lockstep":true"#));
-    assert!(!saved(&LOCKSTEP.replace("lockstep: true", "lockstep: false")).contains("lockstep"));
+fn the_default_is_not_saved_in_the_cib() {
+    let volumes = from_bytes("test.yaml", POSTGRES_HA.into()).spec.unwrap().volumes;
+    assert!(uses_lockstep(POSTGRES_HA) && !serde_json::to_string(&volumes).unwrap().contains("lockstep"));
+}
+
+#[test]
+fn the_default_keeps_no_service_away_from_a_node() {
+    let anywhere = with_nodes(3).replace("restricted: true, ", "");
+    assert!(uses_lockstep(&with_nodes(3)) && !uses_lockstep(&anywhere));
+    assert!(uses_lockstep(&anywhere.replace(REPLICA, &format!("{KEY}{REPLICA}"))));
 }
 
 #[test]
@@ -49,7 +61,8 @@ fn lockstep_requires_two_replicas_on_the_same_two_nodes() {
 
 #[test]
 fn lockstep_requires_fencing_and_a_strict_heal_gate() {
-    let devices = &LOCKSTEP[LOCKSTEP.find("fenceDevices:").unwrap()..LOCKSTEP.find("failoverDomains:").unwrap()];
+    let devices =
+        &POSTGRES_HA[POSTGRES_HA.find("fenceDevices:").unwrap()..POSTGRES_HA.find("failoverDomains:").unwrap()];
     assert_refused(&[(devices, "")], &["lockstep-fencing @ lockstep: true"]);
     let open = ("    resources:", "    healGate: prefer\n    acceptDataLoss: a cache\n    resources:");
     assert_refused(&[open], &["lockstep-gate @ healGate: prefer"]);
