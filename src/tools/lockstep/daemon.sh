@@ -11,40 +11,6 @@ umask 077
 LC_ALL=C
 export LC_ALL
 
-# publish: the report is for the peer and for `bricklayer status`, and the gate is for Pacemaker's scheduler.
-publish() {
-  if [ -z "$started" ] || [ -z "$replica" ]; then return; fi
-  report=$run,$noted_run,$epoch,$holder,$since,$brick,$step,$sealed,$unclean,$asks,$detached,$inherited
-  open=0
-  if $gate; then open=1; fi
-  if [ "$report" != "$published_report" ]; then set_attribute "lockstep-$volume" "$report"; fi
-  if [ "$open" != "$published_gate" ]; then set_attribute "healgate-$volume" "$open"; fi
-  if $gate && [ "$client" = none ]; then forget_refused_start; fi
-  keep_permanent_gate
-}
-
-# Pacemaker loses the gate for a moment if its attribute daemon crashes, and would stop the service. So the node with
-# the client also has a permanent attribute, which counts while the other one is missing.
-keep_permanent_gate() {
-  case $client in mounted | none) ;; *) return ;; esac
-  if [ "$permanent_for" = "$run.$client" ]; then return; fi
-  if [ "$client" = none ]; then
-    change_permanent "$me" --delete
-  else
-    change_permanent "$peer_name" --delete && change_permanent "$me" --update 1
-  fi && permanent_for=$run.$client
-}
-
-change_permanent() { timeout 5 crm_attribute --name "healgate-$volume" --lifetime forever --node "$@" >/dev/null 2>&1; }
-
-# Pacemaker never tries a node again on which a start has failed, even if only this daemon had refused it.
-forget_refused_start() {
-  { read -r resource <"$volatile/refused"; } 2>/dev/null || return
-  timeout 10 crm_resource --cleanup --resource "$resource" --node "$me" >/dev/null && rm -f -- "$volatile/refused"
-}
-
-set_attribute() { timeout 5 attrd_updater --name "$1" --update "$2" 2>/dev/null; }
-
 # keep_firewall: follows the record, and restores the rules if another program has removed them.
 keep_firewall() {
   if [ "$(print_firewall)" != "$firewall" ] || { [ "$reach" != both ] && ! has_firewall; }; then set_reach "$reach"; fi

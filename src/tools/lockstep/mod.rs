@@ -33,6 +33,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("links.sh"),
     include_str!("facts.sh"),
     include_str!("actions.sh"),
+    include_str!("publish.sh"),
     include_str!("daemon.sh")
 );
 

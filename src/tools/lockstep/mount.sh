@@ -81,7 +81,7 @@ await_permission() {
     if is_gate_closed; then closed=$((closed + 1)); else closed=0; fi
     if [ "$closed" -ge 8 ]; then
       echo "ocf-exit-reason:this node reaches no current replica of volume $volume" >&2
-      echo "${OCF_RESOURCE_INSTANCE-}" >"$volatile/refused"
+      : >"$volatile/disturbed"
       return 1
     fi
   done
@@ -97,6 +97,7 @@ mount_in_group() (
 
 # A mount fails or hangs if a brick or glusterd has failed since the permission. The daemon then decides again.
 start() {
+  rm -f -- "$volatile/unmounted"
   for attempt in 1 2 3 4 5 6 7 8 9 10; do
     end_clients
     if is_mounted; then umount -l -c -- "$OCF_RESKEY_directory"; fi
@@ -125,7 +126,8 @@ end_failed_mount() {
 stop() {
   rm -f -- "$volatile/request"
   end_failed_mount
-  "$filesystem" stop && end_clients
+  "$filesystem" stop && end_clients || return
+  if [ -d "$volatile" ]; then echo "${OCF_RESOURCE_INSTANCE-}" >"$volatile/unmounted"; fi
 }
 
 case ${1-} in
