@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../schemas/cluster.json
 #
-# Like specs/postgres-ha.yaml, but the two replicas run in lockstep: a write is acknowledged only on both bricks, and a
-# node continues alone only after the other one has yielded or is fenced. Slow fencing cannot lose a write.
+# Like specs/postgres-ha-tuned.yaml, but without failback: after a failover, the service stays on its new node. A node
+# joins the cluster as soon as it boots, because lockstep keeps the service off its replica until that is current.
 #
 apiVersion: bricklayer/v1
 cluster: cluster01-lockstep

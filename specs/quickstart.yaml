@@ -19,8 +19,7 @@ nodes:
 
 volumes:
   data:
-    # Each brick has a copy of every file. `validate` warns that two replicas cannot rule out a split-brain.
-    # specs/arbiter.yaml shows how to prevent it with a third, small brick.
+    # Each brick has a copy of every file. The two run in lockstep, so a failover loses no synced write.
     replica: 2
     bricks:
       - node01:/bricks/data/brick

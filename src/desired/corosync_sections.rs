@@ -37,6 +37,9 @@ pub enum Start {
     OnBoot,
     /// The node joins the cluster after its bricks are healed, or after 15 minutes at the latest. If no other node runs
     /// Pacemaker, the node joins immediately. Use this if services return to a node by themselves (`failback`).
+    ///
+    /// It waits only 30 s for an offline brick of a set with more than two bricks, and not at all for a volume in
+    /// lockstep.
     AfterHeal,
 }
 

@@ -407,6 +407,11 @@ mod tests {
         deployed_from(include_bytes!("../../specs/postgres-ha.yaml"))
     }
 
+    /// Like [`deployed`], and the service runs.
+    fn running() -> (Spec, Simulated) {
+        deployed_from(include_str!("../../specs/postgres-ha.yaml").replace("    autostart: false\n", "").as_bytes())
+    }
+
     fn deployed_from(spec: &[u8]) -> (Spec, Simulated) {
         let spec = crate::spec::from_bytes("t.yaml", spec.to_vec()).spec.unwrap();
         let mut world = cluster_gen::blank([&spec]);
@@ -433,7 +438,7 @@ mod tests {
 
     #[test]
     fn a_full_brick_is_reported_as_the_cause_of_entries_to_heal_and_a_nearly_full_one_as_a_notice() {
-        let (spec, sim) = deployed();
+        let (spec, sim) = running();
         let [one, two] = ["node01", "node02"].map(Machine::from);
         sim.world().leave_free(&two, BRICK, 100_000);
         let (status, _) = seen(&spec, &sim);
@@ -441,6 +446,7 @@ mod tests {
         assert!(!status.because.iter().any(|why| why.contains("full")), "{:?}", status.because);
 
         sim.world().leave_free(&two, BRICK, 32);
+        sim.world().advance(5000);
         sim.world().write_files("data00", 1).unwrap();
         let (status, plan) = seen(&spec, &sim);
         let full = "brick node02:/glvol00/brick is full (32 KiB free)";
@@ -463,9 +469,10 @@ mod tests {
 
     #[test]
     fn a_brick_that_does_not_answer_is_reported_as_the_cause_of_entries_to_heal() {
-        let (spec, sim) = deployed();
+        let (spec, sim) = running();
         let node = Machine::from("node02");
         sim.world().hang_brick(&node, BRICK);
+        sim.world().advance(30_000);
         sim.world().write_files("data00", 1).unwrap();
         let (status, plan) = seen(&spec, &sim);
         let silent = "brick node02:/glvol00/brick does not answer";

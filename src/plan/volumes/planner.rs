@@ -322,7 +322,7 @@ impl VolumePlanner<'_> {
             let step = Step::blocked(&self.subject(), Verb::Heal, summary, Cause::Refused, because, hint);
             return found.add_step(step.provides(conditions::volume_healed(self.name)));
         }
-        if let Some((cause, because, hint)) = self.obstacle(there) {
+        if let Some((cause, because, hint)) = self.obstacle(there, resync.is_some()) {
             let step = Step::blocked(&self.subject(), Verb::Heal, summary, cause, because, hint);
             return found.add_step(step.provides(conditions::volume_healed(self.name)));
         }
@@ -352,15 +352,16 @@ impl VolumePlanner<'_> {
     }
 
     /// Why entries cannot be healed, and what to do about it: a brick that lacks them is full or does not answer. The
-    /// other bricks of its set list the entries, and it lists none itself.
-    fn obstacle(&self, there: &gluster::VolumeInfo) -> Option<(Cause, String, String)> {
+    /// other bricks of its set list the entries, and it lists none itself. A resync needs all bricks, also if none lists
+    /// anything, and lockstep does not use a brick that refuses writes.
+    fn obstacle(&self, there: &gluster::VolumeInfo, is_resync: bool) -> Option<(Cause, String, String)> {
         let lists = |brick: &&gluster::BrickInfo| self.brick_dir(brick).is_some_and(|(_, dir)| dir.pending > Some(0));
         let set_size = volume_shape::set_size(volume_shape::of_existing(there));
-        let sets = there.bricks.chunks(set_size).filter(|set| set.iter().any(|brick| lists(&brick)));
+        let sets = there.bricks.chunks(set_size).filter(|set| is_resync || set.iter().any(|brick| lists(&brick)));
         sets.flatten().filter(|brick| !lists(brick)).find_map(|brick| {
             let (node, dir) = self.brick_dir(brick)?;
             let path = brick.path.as_str();
-            if let Some(because) = brick_health::full_message(node, path, dir).filter(|_| dir.free_kib < HEALABLE_KIB) {
+            if let Some(because) = brick_health::full_message(node, path, dir).filter(|_| is_resync || dir.free_kib < HEALABLE_KIB) {
                 let hint = "free space on its file system, or grow it; the heal then continues automatically";
                 return Some((Cause::Refused, because, hint.to_owned()));
             }

@@ -1,13 +1,15 @@
-//! Tests that this version takes over a cluster that a release has deployed, under load and without a restart.
-//! `tests/soak/upgrade` builds the release and runs this.
+//! Tests that this version takes over a cluster that a release has deployed, under load and without a restart, and
+//! that the release loses rows where lockstep does not. `tests/soak/upgrade` builds the release and runs this.
 
 use std::path::PathBuf;
 use std::thread::sleep;
+use std::time::Duration;
 
-use crate::lab::harness::{Client, Lab, Release, TUNED_SPEC};
+use crate::lab::harness::{Client, Lab, Release, TUNED_SPEC, report};
 use crate::lab::timing::failover::{
     NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load,
 };
+use crate::lab::timing::lockstep::faults::Fault;
 
 /// Prints the process IDs of the daemons, of the service's mount, and of the database's main process.
 const PROCESSES: &str = "\
@@ -15,11 +17,14 @@ for name in glusterd glusterfsd corosync pacemakerd; do echo $name $(pgrep -x $n
 echo mount $(pgrep -f '^/usr/sbin/glusterfs .* /gldata00$')
 echo postgres $(pgrep --oldest -x postgres)";
 
+fn in_release(path: &str) -> String {
+    let release = PathBuf::from(std::env::var("BRICKLAYER_RELEASE").expect("`tests/soak/upgrade` sets it"));
+    release.join(path).display().to_string()
+}
+
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_cluster_of_a_release_is_taken_over_under_load_without_a_restart() {
-    let release = PathBuf::from(std::env::var("BRICKLAYER_RELEASE").expect("`tests/soak/upgrade` sets it"));
-    let in_release = |path: &str| release.join(path).display().to_string();
     let lab = Lab::up_bare(Release::Bookworm, &NODES);
     lab.add_host_names();
     for node in NODES {
@@ -44,8 +49,32 @@ fn a_cluster_of_a_release_is_taken_over_under_load_without_a_restart() {
     assert_eq!(log.sessions(), 1, "the client had to connect again");
     assert_eq!(processes(), before);
     assert_eq!(lab.plan(&spec).code, 0);
+    assert!(lab.sh("node01", "crm_resource --list").contains("ocf:bricklayer:lockstep"));
 
     cut_power_under_load(&lab, "node01", "12 s", |_| lab.wait_for_service_on("node02", SERVICE));
     lab.wait_until_booted("node01");
     apply_and_assert_recovered(&lab, &spec);
+}
+
+/// The fault of `a_reset_connection_and_a_power_cut_of_the_active_node_lose_no_rows`. Without lockstep, it is a race
+/// with a monitor that runs every 5 s, so the test has three tries.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_release_without_lockstep_loses_rows_after_a_reset_connection_and_a_power_cut() {
+    let loses_rows = |_| {
+        let lab = Lab::up(&NODES);
+        let spec = lab.spec_from(&in_release(&format!("specs/{TUNED_SPEC}")), &[]);
+        lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
+        lab.wait_for_service_on("node01", SERVICE);
+        let client = Client::start(&lab, VIP);
+        sleep(STEADY_TIME);
+        Fault::BrickIsReset.cause(&lab, "node02");
+        sleep(Duration::from_millis(800));
+        Fault::PowerCut.cause(&lab, "node01");
+        sleep(Duration::from_secs(45));
+        let lost = client.stop().lost_rows(&lab, VIP).len();
+        report(&format!("{lost} acknowledged rows are lost"));
+        lost > 0
+    };
+    assert!((0..3).any(loses_rows));
 }
