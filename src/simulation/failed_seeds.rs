@@ -52,6 +52,7 @@ pub const SPEC_DELETIONS: &[&[u64]] = &[
     &[18079],
 ];
 
+/// The tests of lockstep run these seeds, too.
 pub const HEAL_GATE: &[&[u64]] = &[
     // Pacemaker restarts the database on a mounted volume, before the heal gate closes.
     &[968],
@@ -61,38 +62,15 @@ pub const HEAL_GATE: &[&[u64]] = &[
     &[1389],
     // The agent starts on a node that still has the permanent attribute.
     &[18251],
-    SPLIT_BRAIN,
-    CLOSED_AFTER_SILENCE,
+    // The client loses the up-to-date brick and writes to the stale one, while the agent on its node is not running.
+    &[3047, 5233, 6624, 6700, 7122, 7276, 7967, 10385, 11488, 13152, 15772, 15919, 18771, 19160],
+    // A cut of the storage network closes the gate of the standby. The active node fails before it has opened again.
+    &[6396, 7484, 8102, 15012, 16514],
 ];
+
+pub const LOCKSTEP: &[&[u64]] = &[];
 
 pub const FALSE_FENCING: &[&[u64]] = &[
     // The service runs nowhere after all faults are repaired.
     &[962, 1076],
 ];
-
-/// The seeds that still fail because of the design of the heal gate, each with its violation. The test requires that
-/// they fail, so that a fix must also shorten this list.
-pub const HEAL_GATE_GAPS: &[(&str, &[u64])] = &[
-    ("the service continues on a stale replica", SPLIT_BRAIN),
-    ("no node runs the service, although the replica on node02 is up to date", CLOSED_AFTER_SILENCE),
-];
-
-/// The client of the service loses the up-to-date brick and writes to the stale one, while the agent on its node is not
-/// running. The agent then finds a split-brain, in which it lets the service continue.
-const SPLIT_BRAIN: &[u64] =
-    &[3047, 5233, 6624, 6700, 7122, 7276, 7967, 10385, 11488, 13152, 15772, 15919, 18771, 19160];
-
-/// A cut of the storage network closes the gate of the standby, and ends before a write is missed. The active node
-/// fails before the gate has opened again, so no node takes over.
-const CLOSED_AFTER_SILENCE: &[u64] = &[6396, 7484, 8102, 15012, 16514];
-
-/// Requires a seed in `gaps` to fail with its violation. The result of any other seed stays as it is.
-pub fn expect_known_gap(gaps: &[(&str, &[u64])], seed: u64, result: Result<(), String>) -> Result<(), String> {
-    let Some((violation, _)) = gaps.iter().find(|(_, seeds)| seeds.contains(&seed)) else { return result };
-    // A message has the violation, or a heading and a list of them, and then the transcript of the run.
-    match result {
-        Err(message) if message.lines().take(2).any(|line| line.ends_with(violation)) => Ok(()),
-        Err(message) => Err(format!("expected `{violation}`, but {message}")),
-        Ok(()) => Err(format!("`{violation}` no longer occurs; remove the seed from the known gaps")),
-    }
-}

@@ -18,7 +18,7 @@ const DETECTION_MS: u64 = 9000;
 /// Injects a random fault, repairs something, or runs an `apply` that may crash. Fails if that `apply` is unsafe.
 pub fn inject(run: &mut FaultRun<'_>, rng: &mut Rng) -> Result<(), String> {
     let at = run.sim.clock().as_secs();
-    let only_storage_is_cut = is_only_storage_cut(&run.sim.world());
+    let only_storage_is_cut = !run.has_double_cuts && is_only_storage_cut(&run.sim.world());
     let fault = match rng.below(34) {
         0..=8 => change_power(&run.sim, rng),
         9..=18 => cut_network(&mut run.sim.world(), rng, only_storage_is_cut),
@@ -39,7 +39,7 @@ pub fn inject(run: &mut FaultRun<'_>, rng: &mut Rng) -> Result<(), String> {
 ///
 /// If Corosync or the cluster network also fails now, a node may write alone sooner than the heal gate expects. Its
 /// timer starts when the cluster loses the node, but the timers of Gluster clients start when the storage network
-/// fails. The heal gate does not protect against this, so the tests do not cause it.
+/// fails. The heal gate's agent does not protect against this, so only the tests of lockstep cause it.
 fn is_only_storage_cut(world: &World) -> bool {
     let [first, second] = NODES.map(node);
     let cut = |network| world.cut_on(&first, &second, Some(network));

@@ -1,4 +1,4 @@
-//! Creates the test cluster for the heal gate: two nodes, a replicated volume, and a database with a preferred node.
+//! Creates the test cluster: two nodes, a replicated volume, and a database with a preferred node.
 
 use std::sync::OnceLock;
 
@@ -17,7 +17,7 @@ nodes:
   node02: {id: 2, addresses: {cluster: node02h, storage: node02m}}
 corosync: {token: 3s}
 volumes:
-  data: {replica: 2, bricks: [node01:/bricks/data/brick, node02:/bricks/data/brick]}
+  data: {replica: 2, lockstep: false, bricks: [node01:/bricks/data/brick, node02:/bricks/data/brick]}
 mounts:
   data: {volume: data, path: /data}
 fenceDevices:
@@ -61,6 +61,11 @@ impl Fixture {
         FIXTURE.get_or_init(|| Self::create(SPEC.to_owned()))
     }
 
+    pub fn in_lockstep() -> &'static Self {
+        static FIXTURE: OnceLock<Fixture> = OnceLock::new();
+        FIXTURE.get_or_init(|| Self::create(SPEC.replacen("lockstep: false", "lockstep: true", 1)))
+    }
+
     /// The service without a heal gate. It also has no automatic failback, because a spec with both is invalid.
     pub fn without_gate() -> &'static Self {
         static FIXTURE: OnceLock<Fixture> = OnceLock::new();
@@ -81,6 +86,11 @@ impl Fixture {
         assert_eq!(report.verdict, Verdict::UpToDate, "{report:?}");
         let world = sim.world().clone();
         Self { spec, world }
+    }
+
+    /// The cluster with which the run of a seed begins.
+    pub fn world_for(&self, seed: u64) -> World {
+        World { overloaded: seed % 4 == 3, ..self.world.clone() }
     }
 
     /// How long a client waits for a brick that does not answer, in seconds.

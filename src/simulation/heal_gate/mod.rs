@@ -1,17 +1,26 @@
-//! Simulation tests of the heal gate. They check that after any combination of faults:
+//! Simulation tests of a service on two replicas under random faults. A client writes all the time through the node
+//! that runs the service. [`lockstep_promise`] has the tests for a volume in lockstep.
 //!
-//! - The service never starts from a stale replica, and never runs on two nodes.
-//! - The heal gate does not stop the service while its replica is up to date.
-//! - If the active node was fenced in time, another node whose replica is known to be up to date takes over soon.
-//! - The service runs again after all faults are repaired.
+//! The tests here are for a volume without lockstep, which only the heal gate's agent protects. Its client waits for a
+//! silent brick until the ping-timeout, and then writes alone. So the agent promises less:
 //!
-//! A client writes all the time through the node that runs the service. If a brick does not answer, the client waits
-//! for it until the ping-timeout. Other tests prove that these checks can fail: they repeat the faults without a heal
-//! gate, and with heal gates that each lack one rule.
+//! - The service never runs on two nodes, and never starts if its node has reached only stale replicas for some seconds.
+//! - A running service that loses the last up-to-date replica can write to the stale one. The agent then stops it, if
+//!   the agent has been running on that node since the first replica became stale. A user must choose a replica.
+//! - The agent does not stop the service while its replica is up to date.
+//! - If the active node was fenced in time, the other node takes over soon, if reports have confirmed its replica since
+//!   the last cut of the storage network.
+//! - The service runs again after all faults are repaired, unless each replica misses rows.
+//!
+//! The agent promises nothing if Corosync fails within seconds after the storage network. Other tests prove that these
+//! checks can fail: they repeat the faults without a heal gate, and with heal gates that each lack one rule.
 
 mod compare_with_script;
 mod fault_injector;
 mod fixture;
+mod gate_checks;
+mod lockstep_checks;
+mod lockstep_promise;
 mod random_fault_run;
 mod simulated_clients;
 mod takeover_deadline;
@@ -19,20 +28,21 @@ mod takeover_deadline;
 use std::sync::Mutex;
 
 use fixture::Fixture;
+use gate_checks::GateChecks;
 use random_fault_run::{FaultRun, FencingMode};
 
 use super::seeds::{self, check_seeds};
 use super::{failed_seeds, harness};
 use crate::model::{Request, ServiceName, Verdict};
-use crate::transport::simulated::{GateRule, Simulated};
+use crate::transport::simulated::{GateRule, Simulated, World};
 
 /// Injects random faults into a simulated cluster. `removed` disables one rule of the heal gate.
 fn run_faults(fixture: &Fixture, removed: Option<GateRule>, fencing: FencingMode, seed: u64) -> Result<(), String> {
-    let mut world = fixture.world.clone();
-    world.gate_without = removed;
-    world.overloaded = seed % 4 == 3;
-    let mut run = FaultRun::new(fixture, world, fencing);
-    run.execute(seed).map_err(|message| run.failure(&message))
+    let world = World { gate_without: removed, ..fixture.world_for(seed) };
+    let checks = GateChecks::new(fixture, &world, fencing);
+    let mut run = FaultRun::new(fixture, world, checks);
+    run.fencing = fencing;
+    run.execute(seed)
 }
 
 /// Substrings of the test failures for a service that ran on a stale replica, or was stopped although healthy.
@@ -54,8 +64,7 @@ fn causes(fixture: &Fixture, removed: Option<GateRule>, expected: &[&str]) -> bo
 fn the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_service_recovers() {
     let name = "the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_service_recovers";
     check_seeds(10, failed_seeds::HEAL_GATE, name, |seed| {
-        let result = run_faults(Fixture::with_gate(), None, FencingMode::Reliable, seed);
-        failed_seeds::expect_known_gap(failed_seeds::HEAL_GATE_GAPS, seed, result)
+        run_faults(Fixture::with_gate(), None, FencingMode::Reliable, seed)
     });
 }
 

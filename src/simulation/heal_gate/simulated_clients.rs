@@ -1,16 +1,17 @@
-//! Simulates the clients of a volume, and records which replicas miss acknowledged writes.
+//! Simulates the clients of a volume without lockstep, and records which replicas miss acknowledged writes.
 //!
 //! A client writes one row per second through each node that runs the service. Tests use this record to check the heal
 //! gate, which must keep services off stale replicas but sees only the bricks' lists of pending heals.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use super::fixture::{BRICK, NODES, other};
+use super::fixture::{BRICK, Fixture, NODES, other};
+use super::random_fault_run::Nodes;
 use crate::simulation::node;
 use crate::transport::simulated::World;
 
-#[derive(Default)]
 pub struct SimulatedClient {
+    ping_timeout_s: u64,
     /// How many acknowledged writes of the simulated client each stale replica lacks.
     missing_rows: BTreeMap<&'static str, u64>,
     /// Since when the client on one node cannot reach the brick on another, in seconds.
@@ -35,6 +36,14 @@ pub fn is_blamed(world: &World, name: &str) -> bool {
 }
 
 impl SimulatedClient {
+    pub fn new(fixture: &Fixture) -> Self {
+        Self {
+            ping_timeout_s: fixture.ping_timeout_s(),
+            missing_rows: BTreeMap::new(),
+            unreachable_since: BTreeMap::new(),
+        }
+    }
+
     pub fn is_stale(&self, name: &str) -> bool {
         self.missing_rows.contains_key(name)
     }
@@ -44,30 +53,28 @@ impl SimulatedClient {
         self.missing_rows.len() == NODES.len()
     }
 
-    /// Simulates one write to the volume from each node that runs the service. There is none in a split-brain, or while
-    /// the node waits for an unreachable brick.
-    pub fn write(&mut self, world: &mut World, active: &BTreeSet<&'static str>, ping_timeout_s: u64) {
-        for client in active {
-            let reachable = reachable_bricks(world, client);
-            // In a split-brain, GlusterFS rejects writes while both bricks are online.
-            let is_split = NODES.iter().all(|name| reachable.contains(name) && is_blamed(world, name));
-            if !self.must_wait(world, client, &reachable, ping_timeout_s) && !is_split {
-                self.write_row(world, &reachable);
-            }
+    /// Simulates one write from the node `client`, and returns whether it is acknowledged. It is not in a split-brain,
+    /// or while the node waits for an unreachable brick.
+    pub fn write(&mut self, world: &mut World, client: &'static str) -> bool {
+        let reachable = reachable_bricks(world, client);
+        // In a split-brain, GlusterFS rejects writes while both bricks are online.
+        let is_split = NODES.iter().all(|name| reachable.contains(name) && is_blamed(world, name));
+        let writes = !self.must_wait(world, client, &reachable) && !is_split && !reachable.is_empty();
+        if writes {
+            self.write_row(world, &reachable);
         }
+        writes
+    }
+
+    /// Ends the clients on all nodes but the `active` ones.
+    pub fn forget_all_but(&mut self, active: &Nodes) {
         self.unreachable_since.retain(|(client, _), _| active.contains(client));
     }
 
     /// Whether a write waits for an unreachable brick. That ends with the ping-timeout, or when the node of the brick
     /// is known to be fenced. There is no wait if only the process of the brick has ended, because then the kernel of
     /// its node closes the connection.
-    fn must_wait(
-        &mut self,
-        world: &World,
-        client: &'static str,
-        reachable: &[&'static str],
-        ping_timeout_s: u64,
-    ) -> bool {
+    fn must_wait(&mut self, world: &World, client: &'static str, reachable: &[&'static str]) -> bool {
         let now = world.clock_ms / 1000;
         let mut must_wait = false;
         for brick in NODES {
@@ -76,7 +83,7 @@ impl SimulatedClient {
                 continue;
             }
             let since = *self.unreachable_since.entry((client, brick)).or_insert(now);
-            must_wait |= now - since <= ping_timeout_s && !is_disconnected_by_gate(world, client, brick, since);
+            must_wait |= now - since <= self.ping_timeout_s && !is_disconnected_by_gate(world, client, brick, since);
         }
         must_wait
     }

@@ -29,6 +29,8 @@ pub struct Takeover {
     separated_since_ms: BTreeMap<&'static str, u64>,
     /// Since when the other node has been in the same cluster, in seconds.
     together_since: BTreeMap<&'static str, u64>,
+    /// When the brick of each node was last silent for the other node, in seconds.
+    last_silent: BTreeMap<&'static str, u64>,
     /// The nodes whose heal gate agent has confirmed the local replica as up to date, with Pacemaker's start time.
     up_to_date: BTreeMap<&'static str, u64>,
     /// The simulated time since which each node could have taken over the stopped service, in seconds.
@@ -37,8 +39,8 @@ pub struct Takeover {
 
 impl Takeover {
     pub fn new(fencing_deadline_ms: u64) -> Self {
-        let (separated_since_ms, together_since, up_to_date, possible_since) = Default::default();
-        Self { fencing_deadline_ms, separated_since_ms, together_since, up_to_date, possible_since }
+        let (separated_since_ms, together_since, last_silent, up_to_date, possible_since) = Default::default();
+        Self { fencing_deadline_ms, separated_since_ms, together_since, last_silent, up_to_date, possible_since }
     }
 
     /// Updates which nodes could take over the service. Call it every simulated second. `active` nodes run the service.
@@ -73,8 +75,16 @@ impl Takeover {
         // time.
         let cut = world.cut_on(&node(name), &node(other(name)), Some(STORAGE_NETWORK));
         let is_silent = sees_other(world, name) && cut.is_some_and(|cut| world.clock_ms >= cut.since_ms + SILENCE_MS);
+        let now = world.clock_ms / 1000;
+        if is_silent {
+            self.last_silent.insert(name, now);
+        }
+        // The silence has closed the gate, and only a later report opens it again.
+        let has_new_report = self.last_silent.get(name).is_none_or(|then| now > then + REPORT_S);
         match started_ms.filter(|_| is_up_to_date && !is_silent) {
-            Some(started_ms) if is_with_other(world, name) => drop(self.up_to_date.insert(name, started_ms)),
+            Some(started_ms) if is_with_other(world, name) && has_new_report => {
+                self.up_to_date.insert(name, started_ms);
+            }
             Some(started_ms) if self.up_to_date.get(name) == Some(&started_ms) => {}
             _ => drop(self.up_to_date.remove(name)),
         }

@@ -124,6 +124,7 @@ pub(super) fn forget_refused_start(world: &mut World, state: &mut LockstepState)
     let at = &state.setup.node;
     let Some(dc) = state.volatile.refused.as_ref().and_then(|_| pacemaker_daemons::dc_of(world, at)) else { return };
     let (config, id) = (resource_operations::config_of(world, &dc), state.volatile.refused.take());
-    let refused: Vec<_> = config.primitives().filter(|primitive| Some(&primitive.id) == id.as_ref()).cloned().collect();
-    resource_operations::clean_up_on(world, &dc, std::slice::from_ref(at), &refused);
+    // `crm_resource --cleanup` covers the whole group of a resource.
+    let group = config.resources.iter().find(|group| group.members.iter().any(|it| Some(&it.id) == id.as_ref()));
+    resource_operations::clean_up_on(world, &dc, std::slice::from_ref(at), group.map_or(&[], |group| &group.members));
 }
