@@ -68,7 +68,10 @@ pub const HEAL_GATE: &[&[u64]] = &[
     &[6396, 7484, 8102, 15012, 16514],
 ];
 
-pub const LOCKSTEP: &[&[u64]] = &[];
+pub const LOCKSTEP: &[&[u64]] = &[
+    // The only current brick dies, and the restart of the database on its mount fails.
+    &[43, 61, 62, 63, 130],
+];
 
 pub const FALSE_FENCING: &[&[u64]] = &[
     // The service runs nowhere after all faults are repaired.

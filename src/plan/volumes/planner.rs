@@ -361,7 +361,9 @@ impl VolumePlanner<'_> {
         sets.flatten().filter(|brick| !lists(brick)).find_map(|brick| {
             let (node, dir) = self.brick_dir(brick)?;
             let path = brick.path.as_str();
-            if let Some(because) = brick_health::full_message(node, path, dir).filter(|_| is_resync || dir.free_kib < HEALABLE_KIB) {
+            if let Some(because) =
+                brick_health::full_message(node, path, dir).filter(|_| is_resync || dir.free_kib < HEALABLE_KIB)
+            {
                 let hint = "free space on its file system, or grow it; the heal then continues automatically";
                 return Some((Cause::Refused, because, hint.to_owned()));
             }

@@ -79,6 +79,7 @@ pub fn stop(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agent
     let started = world.node_mut(at).resources.remove(&primitive.id);
     match (primitive.class.as_str(), primitive.kind.as_str()) {
         ("ocf", "Filesystem" | lockstep::AGENT) => {
+            lockstep::end_client(world, at, primitive);
             // The configuration may have changed since the start: unmount the directory that was mounted.
             let parameters = started.map_or_else(|| primitive.parameters.clone(), |started| started.parameters);
             if let Some(directory) = parameters.get("directory") {

@@ -7,7 +7,7 @@ use super::state::LockstepState;
 use crate::NodeName;
 use crate::cluster::cib_config::CibPrimitive;
 use crate::cluster::state::{Job, OperationKind};
-use crate::cluster::{heal_gate, pacemaker_daemons, resource_operations};
+use crate::cluster::{heal_gate, resource_operations};
 use crate::disk_state::is_below;
 use crate::world::World;
 
@@ -50,6 +50,7 @@ impl LockstepState {
         let start = jobs.find(|(id, job)| job.task == OperationKind::Start && is_mount(id));
         let since_ms = start.filter(|_| self.volatile.client.is_none()).map(|(_, job)| job.since_ms);
         if self.volatile.request.as_ref().map(|request| request.since_ms) != since_ms {
+            self.volatile.unmounted.take_if(|_| since_ms.is_some());
             self.volatile.request = since_ms.map(|since_ms| Request { since_ms, ..Request::default() });
         }
     }
@@ -93,9 +94,7 @@ fn awaits_mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive, volu
     if !request.granted {
         request.gate_closed_since_ms = is_gate_closed.then(|| request.gate_closed_since_ms.unwrap_or(now));
         let is_refused = request.gate_closed_since_ms.is_some_and(|since_ms| now >= since_ms + CLOSED_GATE_MS);
-        if is_refused {
-            state.refused = Some(primitive.id.clone());
-        }
+        state.disturbed |= is_refused;
         return !is_refused;
     }
     if can_mount {
@@ -119,12 +118,9 @@ pub(in crate::cluster) fn start_client(world: &mut World, at: &NodeName, primiti
     true
 }
 
-/// Pacemaker never tries a node again on which a start has failed. So the daemon deletes a failure that it has caused.
-pub(super) fn forget_refused_start(world: &mut World, state: &mut LockstepState) {
-    let at = &state.setup.node;
-    let Some(dc) = state.volatile.refused.as_ref().and_then(|_| pacemaker_daemons::dc_of(world, at)) else { return };
-    let (config, id) = (resource_operations::config_of(world, &dc), state.volatile.refused.take());
-    // `crm_resource --cleanup` covers the whole group of a resource.
-    let group = config.resources.iter().find(|group| group.members.iter().any(|it| Some(&it.id) == id.as_ref()));
-    resource_operations::clean_up_on(world, &dc, std::slice::from_ref(at), group.map_or(&[], |group| &group.members));
+/// Ends the service's client. Does nothing for other agents.
+pub(in crate::cluster) fn end_client(world: &mut World, at: &NodeName, primitive: &CibPrimitive) {
+    if let Some(state) = volume_of(primitive).and_then(|volume| world.node_mut(at).lockstep.get_mut(volume)) {
+        (state.volatile.client, state.volatile.unmounted) = (None, Some(primitive.id.clone()));
+    }
 }

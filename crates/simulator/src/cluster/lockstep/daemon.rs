@@ -1,8 +1,7 @@
 //! The lockstep daemon, as in `daemon.sh`: its start, its rounds, and its commands.
 
-use super::agent;
 use super::report::{self, Report};
-use super::rules::{self, Brick, Phase, Step};
+use super::rules::{self, Brick, Step};
 use super::state::{Holder, LockstepState, Record, Setup, Volatile};
 use crate::call_and_output::{Call, failed, silent};
 use crate::node_state::{BrickRef, Volume};
@@ -105,9 +104,7 @@ fn run_round(world: &mut World, state: &mut LockstepState) -> bool {
         inherited: state.volatile.client.as_ref().is_some_and(|client| client.inherited),
     };
     let has_published = report::publish(world, &state.setup, &report, decision.gate);
-    if decision.gate && facts.client == Phase::None {
-        agent::forget_refused_start(world, state);
-    }
+    state.forget_failed_start(world, facts, decision.gate);
     decision.action.is_some_and(|action| state.act(world, action, &seen)) || has_published
 }
 

@@ -12,6 +12,7 @@ mod agent;
 mod client;
 mod daemon;
 mod facts;
+mod failed_start;
 mod report;
 mod rules;
 mod state;
@@ -19,7 +20,7 @@ mod state;
 mod tests;
 
 pub use agent::AGENT;
-pub(super) use agent::{delays, start_client};
+pub(super) use agent::{delays, end_client, start_client};
 pub use client::{Access, acknowledging_bricks, client_access};
 pub(super) use daemon::run_daemons;
 pub use daemon::{PROGRAM, heals_from, run_command, start_daemon};

@@ -223,7 +223,7 @@ impl Facts {
         self.current != Current::Peer || self.peer_link == Link::Ok
     }
 
-    fn reaches_both(&self) -> bool {
+    pub fn reaches_both(&self) -> bool {
         self.link == Link::Ok && self.peer_link == Link::Ok
     }
 

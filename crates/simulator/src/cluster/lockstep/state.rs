@@ -119,8 +119,10 @@ pub struct Volatile {
     pub runs_healer: bool,
     pub client: Option<Client>,
     pub request: Option<Request>,
-    /// The resource whose start has failed only because the gate was closed.
-    pub refused: Option<String>,
+    /// Whether a start may have failed because the client lacked a brick.
+    pub disturbed: bool,
+    /// The resource of the mount, from its stop until its next start.
+    pub unmounted: Option<String>,
 }
 
 impl LockstepState {

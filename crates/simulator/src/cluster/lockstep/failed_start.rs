@@ -1,0 +1,43 @@
+//! Clears a failed start that a missing brick may have caused, as `publish.sh` does. Pacemaker would never try that node
+//! again.
+
+use super::rules::{Current, Facts, Link, Mode, Phase};
+use super::state::LockstepState;
+use crate::NodeName;
+use crate::cluster::state::OperationKind;
+use crate::cluster::{pacemaker_daemons, resource_operations};
+use crate::world::World;
+
+impl LockstepState {
+    pub(super) fn forget_failed_start(&mut self, world: &mut World, facts: &Facts, gate: bool) {
+        let state = &mut self.volatile;
+        if facts.client != Phase::None {
+            state.disturbed |= !gate || lacks_needed_brick(facts);
+        } else if let Some(resource) = state.unmounted.as_ref().filter(|_| gate && state.disturbed) {
+            state.disturbed = !clean_up_starts(world, &self.setup.node, resource);
+        }
+    }
+}
+
+fn lacks_needed_brick(facts: &Facts) -> bool {
+    match (facts.mode, facts.current) {
+        (Mode::Alone, Current::Me) => facts.link != Link::Ok,
+        (Mode::Alone, Current::Peer) => facts.peer_link != Link::Ok,
+        _ => !facts.reaches_both(),
+    }
+}
+
+/// Simulates `crm_resource --cleanup --operation start`, which covers the whole group. Returns whether it succeeds.
+fn clean_up_starts(world: &mut World, at: &NodeName, resource: &str) -> bool {
+    let Some(dc) = pacemaker_daemons::dc_of(world, at) else { return false };
+    let config = resource_operations::config_of(world, &dc);
+    let state = world.nodes[&dc].pacemaker.cib.as_ref().and_then(|cib| cib.status.get(at));
+    let has_failed_start = |id: &str| {
+        state.and_then(|state| state.history.get(id)?.failed()).is_some_and(|op| op.task == OperationKind::Start)
+    };
+    let group = config.resources.iter().filter(|group| group.members.iter().any(|member| member.id == resource));
+    let failed: Vec<_> =
+        group.flat_map(|group| &group.members).filter(|it| has_failed_start(&it.id)).cloned().collect();
+    resource_operations::clean_up_on(world, &dc, std::slice::from_ref(at), &failed);
+    true
+}
