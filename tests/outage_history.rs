@@ -59,7 +59,10 @@ fn history_covers_outages_that_no_node_was_left_to_report() {
         bricklayer(&["simulate", "boot", "node02"]);
         bricklayer(&["simulate", "pass", "2m"]);
         let output = bricklayer(&["status", "--history"]);
-        for expected in ["db was down for 10 min in total", "db started on node01 after 10 min of downtime"] {
+        // After a failover, node02 has the only current replica.
+        let started =
+            format!("db started on node0{} after 10 min of downtime", if seconds_between > 0 { 2 } else { 1 });
+        for expected in ["db was down for 10 min in total", &started] {
             assert!(output.contains(expected), "{seconds_between} s: {output}");
         }
     }

@@ -29,7 +29,7 @@ fn service_recover_starts_a_service_from_the_only_remaining_replica() {
     let output = bricklayer(0, &["node", "confirm-off", "node02", "--off", "node02"]);
     assert!(output.contains("the cluster goes on without node02"), "{output}");
     let status = bricklayer(2, &["status"]);
-    assert!(status.contains("service db is waiting") && status.contains("node02 is not available"), "{status}");
+    assert!(status.contains("service db is waiting") && status.contains("has started without node02"), "{status}");
 
     let output = bricklayer(0, &recover);
     assert!(output.contains("service db: started on node01"), "{output}");

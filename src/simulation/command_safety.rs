@@ -10,6 +10,11 @@ use crate::transport::simulated::{Active, Directory, Machine, World};
 pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
     let args: Vec<&str> = command.args.iter().map(String::as_str).collect();
     match (command.program.name(), args.as_slice()) {
+        // Only a mount with the lockstep agent depends on the daemon.
+        (lockstep::SCRIPT_FILE, ["remove", _]) if !has_lockstep_mount(world) => Risk::Safe,
+        ("systemctl", ["disable", "--now", .., unit]) if unit.contains("-lockstep-") && !has_lockstep_mount(world) => {
+            Risk::Safe
+        }
         // `corosync-cmapctl` cancels `wait_for_all`, so a node that is still running could write, too.
         ("format-device" | "corosync-cmapctl" | lockstep::SCRIPT_FILE, _)
         | (
@@ -48,6 +53,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 "adopt-peer",
                 "release-hold",
                 "heal-now",
+                "hand-over",
                 "start-glusterd",
                 "make-brick",
                 "release-brick",
@@ -68,6 +74,10 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
             Risk::Safe
         }
     }
+}
+
+fn has_lockstep_mount(world: &World) -> bool {
+    world.nodes.values().flat_map(|node| node.resources.values()).any(|it| it.agent == lockstep::AGENT.1)
 }
 
 fn is_active(world: &World, node: &Machine, unit: &str) -> bool {

@@ -1,6 +1,7 @@
 //! Checks how bricklayer deploys, observes and operates volumes in lockstep.
 
 mod faults;
+mod interrupted;
 mod leave;
 mod switch;
 
@@ -22,19 +23,17 @@ const FILE: &str = include_str!("../../specs/lockstep.yaml");
 const KEY: &str = "    replica: 2\n";
 const ON: (&str, &str) = (KEY, "    replica: 2\n    lockstep: true\n");
 const OFF: (&str, &str) = (KEY, "    replica: 2\n    lockstep: false\n");
+const SECRET: &str = "    secrets: {identity_file: {file: ./fence_virsh_key}}\n";
 const UNIT: &str = "bricklayer-lockstep-data00.service";
 const BRICK: &str = "/glvol00/brick";
 const NODES: [&str; 2] = ["node01", "node02"];
 
 /// `specs/lockstep.yaml` after these replacements, and without the key of the fence device.
 fn spec_with(replacements: &[(&str, &str)]) -> Spec {
-    let text = replacements.iter().fold(
-        FILE.replace("    secrets: {identity_file: {file: ./fence_virsh_key}}\n", ""),
-        |text, (from, to)| {
-            assert!(text.contains(from), "the spec does not contain {from}");
-            text.replacen(from, to, 1)
-        },
-    );
+    let text = replacements.iter().fold(FILE.replace(SECRET, ""), |text, (from, to)| {
+        assert!(text.contains(from), "the spec does not contain {from}");
+        text.replacen(from, to, 1)
+    });
     let loaded = crate::spec::from_bytes("lockstep.yaml", text.into());
     loaded.spec.unwrap_or_else(|| panic!("{:?}", loaded.findings))
 }

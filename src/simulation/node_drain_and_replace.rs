@@ -2,6 +2,8 @@
 //!
 //! A node is drained only if the others can work without it, and replaced only if other bricks have all its data. While
 //! it is drained, only `node resume` changes it.
+//!
+//! The tests in `lockstep` cover volumes in lockstep.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -23,7 +25,7 @@ transport: simulated
 nodes: {node01: {id: 1}, node02: {id: 2}, node03: {id: 3}}
 corosync: {token: 3s}
 volumes:
-  data: {replica: 2, bricks: [node01:/bricks/data/brick, node02:/bricks/data/brick]}
+  data: {replica: 2, lockstep: false, bricks: [node01:/bricks/data/brick, node02:/bricks/data/brick]}
   lone: {bricks: [node03:/bricks/lone/brick]}
 mounts:
   data: {volume: data, path: /data}

@@ -185,7 +185,11 @@ fn services_survive(seed: u64) -> Result<(), String> {
     if let Some(node) = &stale {
         sim.world().kill_brick(node, BRICK);
     }
-    sim.world().write_files("data", 100).map_err(|_| "no client can write".to_owned())?;
+    // In lockstep, the write waits until the dead brick is recorded as outdated.
+    let is_written = |()| sim.world().write_files("data", 100).is_ok();
+    if !(0..8).map(|second| sim.advance(Duration::from_secs(second.min(1)))).any(is_written) {
+        return fail("no client can write".to_owned());
+    }
     sim.advance(Duration::from_secs(if stale.is_some() { 20 } else { 1 }));
     let acknowledged = files(&sim.world());
     let moving: Vec<&str> =

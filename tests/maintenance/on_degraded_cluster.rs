@@ -2,14 +2,24 @@
 
 use std::fs;
 
-use crate::run_binary_helpers::{QUICKSTART, quickstart_arguments, run, run_quickstart, stdout_on_one_line};
+use crate::run_binary_helpers::{QUICKSTART, run, stdout_on_one_line};
 
 const RECOVER: [&str; 7] = ["service", "recover", "db", "--from", "node01", "--off", "node02"];
 
 #[test]
-fn if_the_other_node_is_lost_only_service_recover_starts_a_drained_node() {
+fn if_the_other_node_is_lost_only_service_recover_starts_a_drained_node_and_node_replace_adds_a_replica() {
+    recover_drained_node("");
+    let journal = recover_drained_node("    lockstep: false\n");
+    let last = |word: &str| journal.rfind(word).unwrap_or_else(|| panic!("{word}: {journal}"));
+    assert!(last("remove-brick") < last("standby"), "the service could have started beside the newer replica");
+}
+
+/// Adds `setting` to the volume of the quickstart. Returns the journal up to the recovery.
+fn recover_drained_node(setting: &str) -> String {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
+    let (spec, text) = (folder.path().join("spec.yaml"), fs::read_to_string(QUICKSTART).expect("it exists"));
+    fs::write(&spec, text.replace("    profile:", &format!("{setting}    profile:"))).expect("it is written");
+    let bricklayer = |code: i32, args: &[&str]| stdout_on_one_line(&run(&spec, folder.path(), args), code);
     bricklayer(0, &["apply", "--yes"]);
     bricklayer(0, &["node", "drain", "node01"]);
     let refused = bricklayer(3, &RECOVER);
@@ -17,30 +27,20 @@ fn if_the_other_node_is_lost_only_service_recover_starts_a_drained_node() {
     bricklayer(0, &["simulate", "cut", "node02"]);
 
     let refused = bricklayer(3, &["node", "resume", "node01"]);
-    let recover = format!("`bricklayer service recover db --from node01 {}`", quickstart_arguments(folder.path()));
+    let recover = format!("`bricklayer service recover db --from node01 --state-dir {}", folder.path().display());
     assert!(refused.contains("the replica on node01 may be stale") && refused.contains(&recover), "{refused}");
     assert!(bricklayer(2, &["status"]).contains("node01 is drained"));
 
     assert!(bricklayer(0, &RECOVER).contains("service db: started on node01"));
     assert!(!bricklayer(2, &["status"]).contains("drained"));
     let journal = fs::read_to_string(folder.path().join("quickstart/journal")).expect("a journal");
-    let last = |word: &str| journal.rfind(word).unwrap_or_else(|| panic!("{word}: {journal}"));
-    assert!(last("remove-brick") < last("standby"), "the service could have started beside the newer replica");
-}
 
-#[test]
-fn node_replace_adds_the_replica_that_service_recover_has_removed() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
-    bricklayer(0, &["apply", "--yes"]);
-    bricklayer(0, &["node", "drain", "node01"]);
-    bricklayer(0, &["simulate", "cut", "node02"]);
-    bricklayer(0, &RECOVER);
     bricklayer(0, &["simulate", "reinstall", "node02"]);
     bricklayer(0, &["simulate", "pass", "60s"]);
     bricklayer(0, &["node", "replace", "node02", "--lost", "node02"]);
     bricklayer(0, &["plan"]);
     bricklayer(0, &["service", "relocate", "db", "--to", "node02"]);
+    journal
 }
 
 #[test]

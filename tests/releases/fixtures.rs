@@ -123,20 +123,25 @@ fn assert_kept(path: &str, stored: &Value, now: &Value) {
     }
 }
 
-/// Whether the takeover of a cluster that `release` has deployed may need this step.
-fn is_upgrade(release: &str, step: &Value) -> bool {
+/// Whether the takeover of a cluster that a release has deployed may need this step.
+fn is_upgrade(step: &Value) -> bool {
     let (id, run) = (step["id"].as_str().unwrap(), &step["work"]["run"]);
     let mut fields = step["why"].as_array().unwrap().iter().map(|difference| difference["field"].as_str().unwrap());
     let is_expected = match id {
-        // Later releases derive longer timeouts.
-        "volume/data/set" | "cib/service/configure" => {
-            release == FIRST && fields.all(|field| field.ends_with("timeout"))
+        // The volume moves to lockstep, with longer timeouts and without the agent of the heal gate.
+        "volume/data/set" => fields.all(|field| field.ends_with("timeout") || field.starts_with("cluster.")),
+        "cib/service/configure" => {
+            fields.all(|field| ["timeout", "healgate", "on-fail", "stonith-max"].iter().any(|it| field.contains(it)))
         }
+        "volume/data/begin" => return step["work"]["wait"].is_object(),
+        "volume/data/mount" => true,
         "guard/node01/reload" | "guard/node02/reload" | "node/node01/install" | "node/node02/install" => true,
         _ => [
             "file//usr/local/lib/bricklayer/",
             "file//usr/lib/ocf/resource.d/bricklayer/",
             "file//etc/systemd/system/glusterd.service.d/",
+            "file//etc/systemd/system/bricklayer-lockstep-",
+            "unit/bricklayer-lockstep-",
         ]
         .iter()
         .any(|start| id.starts_with(start)),
@@ -171,19 +176,16 @@ fn a_deployed_cluster_is_taken_over_without_a_restart_and_can_fail_over() {
         let (started, journal) = (fixture.start_times(), fixture.read("state/service/journal"));
         fixture.expect(0, "status", "service.yaml");
         for step in fixture.json("plan -o json", "service.yaml")["steps"].as_array().unwrap() {
-            assert!(is_upgrade(&fixture.release, step), "{}: {}", step["id"], step["why"]);
+            assert!(is_upgrade(step), "{}: {}", step["id"], step["why"]);
         }
         fixture.expect(0, "apply --yes", "service.yaml");
         let warnings = fixture.expect(0, "plan", "service.yaml");
         assert_eq!(fixture.start_times(), started);
         assert!(fixture.read("state/service/journal").starts_with(&journal));
 
-        // Only a new mount gets the longer ping-timeout that fencing needs.
-        assert_eq!(warnings.contains("[old-ping-timeout]"), fixture.release == FIRST, "{warnings}");
-        if fixture.release == FIRST {
-            fixture.expect(0, "service restart db", "service.yaml");
-            fixture.expect(0, "apply --yes", "service.yaml");
-        }
+        // Only a new mount gets the longer timeout that slow fencing needs.
+        assert!(warnings.contains("[old-ping-timeout]"), "{warnings}");
+        assert!(fixture.json("status -o json", "service.yaml")["volumes"][0]["lockstep"].is_object());
         fixture.expect(0, "simulate cut node01", "service.yaml");
         fixture.expect(0, "simulate pass 2m", "service.yaml");
         let service = &fixture.json("service list -o json", "service.yaml")["services"][0];

@@ -8,7 +8,6 @@ use serde_json::Value;
 use super::format::{SavedCommand, SavedDifference, SavedPlan, SavedStep, SavedWork};
 use crate::desired::{Resource, Spec};
 use crate::model::Interval;
-use crate::tools::gluster;
 
 /// The paths of the files whose text is part of bricklayer, or their beginnings.
 const OWN_FILES: [&str; 3] = [
@@ -16,6 +15,8 @@ const OWN_FILES: [&str; 3] = [
     "/usr/lib/ocf/resource.d/bricklayer/",
     "/etc/systemd/system/glusterd.service.d/bricklayer.conf",
 ];
+/// The option with which bricklayer marks an adopted volume. Earlier releases did not.
+const ADOPTED: &str = "user.bricklayer.adopted";
 /// The volume options that the release of form 1 derived differently.
 const DERIVED_OPTIONS: [&str; 2] = ["client.tcp-user-timeout", "network.ping-timeout"];
 
@@ -43,7 +44,7 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
             !command.args.is_empty()
         }
         ("gluster", _) => {
-            if let Some(at) = command.args.iter().position(|word| word == gluster::ADOPTED) {
+            if let Some(at) = command.args.iter().position(|word| word == ADOPTED) {
                 command.args.drain(at..command.args.len().min(at + 2));
             }
             true

@@ -25,7 +25,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, f
     let is_interrupted = pacemaker.cib.top_level(service.as_str()).is_some_and(lockstep::is_in_hand_over);
     if !is_interrupted && MountAgent::in_cib(&pacemaker.cib, name) != MountAgent::Plain {
         if let Some((message, hint)) = remount_notice(cx.spec, pacemaker, name, volume) {
-            found.findings.warn(SpecPath::of(["services"]).at(service), "old-mount", message, hint);
+            found.findings.warn(SpecPath::of(["services"]).at(service), "old-ping-timeout", message, hint);
         }
         return;
     }
@@ -67,8 +67,8 @@ fn step(cx: &PlanContext<'_>, pacemaker: &PacemakerState, service: &ServiceName,
         Resource::Mount(mount) if cx.spec.mounts.get(&mount.name)?.volume == *name => Some((id, mount)),
         _ => None,
     })?;
-    let (agent, parameters) = mount.agent_for(cx.spec.storage(), true);
-    let resource = pacemaker::with_agent(pacemaker.cib.resource(&id)?.clone(), &agent, &parameters);
+    let (cib, agent) = (&pacemaker.cib, mount.agent_for(cx.spec.storage(), true));
+    let resource = pacemaker::with_other_agent(cib.resource(&id)?, cib.is_adopted(service.as_str()), agent);
     let summary = format!("hand the mount of service {service} over to lockstep");
     let command = lockstep::hand_over(service.as_str(), &resource);
     let step = Step::run(&subjects::volume(name), Verb::Mount, summary, Place::On(pacemaker.node.clone()), command);

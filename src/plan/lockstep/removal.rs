@@ -66,10 +66,11 @@ fn unused(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut 
 /// the units that check the heal at boot stay as they are, because GlusterFS does not heal the volume.
 fn leave(cx: &PlanContext<'_>, name: &VolumeName, current: &[Condition], found: &mut Assessment) {
     let configured = conditions::pacemaker_configured(cx.spec);
-    let paths = [split_brain_guard_unit::UNIT_FILE, join_after_heal::UNIT_FILE];
-    let units: Vec<Condition> = desired::nodes(&cx.spec.volumes[name])
-        .flat_map(|node| paths.map(|path| conditions::file_written(path, node)))
-        .collect();
+    let units = |path| desired::nodes(&cx.spec.volumes[name]).map(move |node| conditions::file_written(path, node));
+    // The node joins the cluster with the old unit meanwhile.
+    found.met.extend(units(join_after_heal::UNIT_FILE));
+    let units: Vec<Condition> =
+        [split_brain_guard_unit::UNIT_FILE, join_after_heal::UNIT_FILE].into_iter().flat_map(units).collect();
     for step in &mut found.steps {
         if let (Work::Run(run), true) = (&mut step.work, step.provides.contains(&configured)) {
             run.risk = run.risk.max(Risk::Disruptive);
@@ -77,7 +78,6 @@ fn leave(cx: &PlanContext<'_>, name: &VolumeName, current: &[Condition], found: 
             step.requires.extend(current.iter().cloned());
         } else if step.provides.iter().any(|it| units.contains(it)) {
             step.requires.push(configured.clone());
-            found.met.extend(step.provides.iter().cloned());
         }
     }
 }

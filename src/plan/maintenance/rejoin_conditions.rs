@@ -81,9 +81,9 @@ pub(super) fn unprotected_service<'a>(cx: &PlanContext<'a>, node: &NodeName) -> 
 /// bring that replica back or run `service recover`.
 pub(super) fn explain_stale_replicas(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
     for (name, volume) in volumes_on(cx.spec, node) {
-        let (Some(lost), Some(service)) = (lost_node(cx, volume, node), service_at_risk(cx.spec, name)) else {
-            continue;
-        };
+        let in_lockstep = lockstep::service(cx.spec, name).filter(|_| volume.uses_lockstep());
+        let service = service_at_risk(cx.spec, name).or(in_lockstep);
+        let (Some(lost), Some(service)) = (lost_node(cx, volume, node), service) else { continue };
         let healed = conditions::volume_healed(name);
         let Some(heal) = found.steps.iter_mut().find(|step| step.provides.contains(&healed)) else { continue };
         let because = format!("the replica on {node} may be stale, and {lost} is not available");

@@ -142,7 +142,7 @@ fn apply_starts_a_killed_brick_and_waits_for_its_resync() {
     }
 }
 
-fn reinstall(sim: &Simulated, spec: &Spec, name: &str) {
+pub(super) fn reinstall(sim: &Simulated, spec: &Spec, name: &str) {
     let blank = cluster_gen::blank([spec]).nodes.remove(&node(name)).unwrap();
     sim.world().nodes.insert(node(name), blank);
 }

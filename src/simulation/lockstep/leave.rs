@@ -3,7 +3,7 @@
 use super::*;
 use crate::model::Risk;
 
-fn has_left(sim: &Simulated) -> bool {
+pub(super) fn has_left(sim: &Simulated) -> bool {
     let has_unit = |name: &&str| file(sim, name, &lockstep::unit_file("data00")).is_some();
     mount(sim).unwrap().1 == "Filesystem" && !NODES.iter().any(has_unit) && !lockstep::has_options(&options(sim))
 }

@@ -32,7 +32,7 @@ fn an_ordinary_apply_switches_a_running_service_and_names_the_remount() {
 
     assert_eq!(status(&sim, &spec).health, Health::Healthy);
     assert_notice(&sim, &spec, "bricklayer service restart service01");
-    assert!(plan(&sim, &spec, None).findings.iter().any(|finding| finding.code == "old-mount"));
+    assert!(plan(&sim, &spec, None).findings.iter().any(|finding| finding.code == "old-ping-timeout"));
     fulfil(&sim, &spec, Some(Request::Restart(node("service01"))));
     sim.world().advance(5000);
     assert_eq!((status(&sim, &spec).notices, plan(&sim, &spec, None).findings), (vec![], vec![]));
@@ -91,7 +91,7 @@ fn the_default_plans_nothing_until_the_cluster_can_switch() {
         let (spec, sim) = before_switch();
         cause(&sim, &spec);
         let steps = describe(&plan(&sim, &spec, None));
-        assert!(!steps.contains("lockstep") && !steps.contains("/set"), "{steps}");
+        assert!(!steps.contains("lockstep daemon") && !steps.contains("/set"), "{steps}");
         assert_notice(&sim, &spec, &format!("`bricklayer apply` turns that on once {condition}"));
     }
 }
@@ -126,7 +126,8 @@ fn an_adopted_volume_switches_only_if_the_spec_asks_for_it() {
     let between = |from, to| &FILE[FILE.find(from).unwrap()..FILE.find(to).unwrap()];
     let spec = spec_with(&[]);
     let sim = simulate(cluster_gen::blank([&spec]));
-    let only_volume = [(between("\ncorosync:", "\nvolumes:"), ""), (&FILE[FILE.find("    profile:").unwrap()..], "")];
+    let rest = FILE[FILE.find("    profile:").unwrap()..].replace(SECRET, "");
+    let only_volume = [(between("\ncorosync:", "\nvolumes:"), ""), (&rest, "")];
     fulfil(&sim, &spec_with(&only_volume), None);
     for _ in 0..2 {
         fulfil(&sim, &spec, None);

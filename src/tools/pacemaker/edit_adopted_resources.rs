@@ -47,8 +47,7 @@ fn existing<'a>(live: &'a Element, id: &str) -> Option<&'a Element> {
 }
 
 /// The resource with this agent and these parameters. Its other parameters and settings stay.
-#[must_use]
-pub fn with_agent(mut resource: Element, agent: &Agent, parameters: &BTreeMap<String, String>) -> Element {
+pub(super) fn with_agent(mut resource: Element, agent: &Agent, parameters: &BTreeMap<String, String>) -> Element {
     let agent = match agent {
         Agent::Ocf(provider, name) => [("class", "ocf"), ("provider", provider), ("type", name)].to_vec(),
         Agent::Systemd(unit) => [("class", "systemd"), ("type", unit.as_str())].to_vec(),

@@ -23,12 +23,13 @@ pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};
 pub use edit_adopted_resources::{
     has_failback, is_preference, needed_stickiness, pacemaker_duration, parse_plugs, plugs, preferences, preferred_to,
-    stops_after_failures, timeout, with_agent,
+    stops_after_failures, timeout,
 };
 pub use fence_metadata::{Metadata, metadata};
 pub use first_cib::{has_run, seed};
 pub use render_and_merge_cib::{
-    candidate, gate_id, location_id, with_measured_times, with_monitors, with_request, without_service,
+    candidate, gate_id, location_id, with_measured_times, with_monitors, with_other_agent, with_request,
+    without_service,
 };
 pub use simulate_and_push::{ActionKind, DryRun, PredictedAction, dry_run, push};
 
