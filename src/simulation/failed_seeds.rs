@@ -71,6 +71,8 @@ pub const HEAL_GATE: &[&[u64]] = &[
 pub const LOCKSTEP: &[&[u64]] = &[
     // The only current brick dies, and the restart of the database on its mount fails.
     &[43, 61, 62, 63, 130],
+    // The same while no other node can run the service, so that the mount never stops.
+    &[126],
 ];
 
 pub const FALSE_FENCING: &[&[u64]] = &[

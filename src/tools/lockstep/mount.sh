@@ -144,6 +144,7 @@ case ${1-} in
       echo "ocf-exit-reason:the lockstep daemon of volume $volume controls no client of this mount" >&2
       exit "$ERROR"
     fi
+    if [ -d "$volatile" ]; then echo "${OCF_RESOURCE_INSTANCE-}" >"$volatile/monitored"; fi
     exec "$filesystem" monitor
     ;;
   *) exec "$filesystem" "$@" ;;

@@ -16,7 +16,8 @@ read_run() {
   fi
 }
 
-# query_cib: prints the peer's state and report, and the report and gate of this node, as Pacemaker has them.
+# query_cib: prints the peer's state and report, and the report and gate of this node, as Pacemaker has them. The last
+# word is whether a start has failed on this node.
 query_cib() {
   timeout 5 cibadmin --query --xpath //node_state 2>/dev/null |
     awk -v me="$me" -v peer="$peer_name" -v volume="$volume" '
@@ -31,16 +32,18 @@ query_cib() {
       else if (!runs && get("expected") == "down") state = "off"
     }
     /<nvpair / { attribute[node, get("name")] = get("value") }
+    /<nvpair / && node == me && get("name") ~ /^fail-count-.*#start_0$/ { has_failed_start = 1 }
     END {
       print (state == "" ? "unknown" : state), or_dash(attribute[peer, "lockstep-" volume]),
-        or_dash(attribute[me, "lockstep-" volume]), or_dash(attribute[me, "healgate-" volume])
+        or_dash(attribute[me, "lockstep-" volume]), or_dash(attribute[me, "healgate-" volume]),
+        (has_failed_start ? "true" : "false")
     }'
 }
 
 read_peer() {
-  peer=unknown peer_report=- published_report=- published_gate=-
+  peer=unknown peer_report=- published_report=- published_gate=- has_failed_start=false
   if [ -n "$started" ]; then
-    read -r peer peer_report published_report published_gate <<CIB
+    read -r peer peer_report published_report published_gate has_failed_start <<CIB
 $(query_cib)
 CIB
   fi

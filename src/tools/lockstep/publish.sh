@@ -28,14 +28,23 @@ keep_permanent_gate() {
 change_permanent() { timeout 5 crm_attribute --name "healgate-$volume" --lifetime forever --node "$@" >/dev/null 2>&1; }
 
 # Pacemaker never tries a node again on which a start has failed. If the client has lacked a brick that it needed, that
-# may have been the cause. So the daemon clears such a failure once the mount has stopped and could work again.
+# may have been the cause. So the daemon clears such a failure once the mount has stopped and could work again. If no
+# other node can run the service, Pacemaker keeps the mount. The daemon then clears the failure once that mount works.
 forget_failed_start() {
-  if [ "$client" != none ]; then
-    if ! $gate || lacks_needed_brick; then : >"$volatile/disturbed"; fi
-  elif $gate && [ -e "$volatile/disturbed" ] && { read -r resource <"$volatile/unmounted"; } 2>/dev/null; then
-    timeout 10 crm_resource --cleanup --resource "$resource" --operation start --node "$me" >/dev/null &&
-      rm -f -- "$volatile/disturbed"
+  if [ "$client" = none ]; then
+    if $gate; then clean_up_start unmounted; fi
+  elif ! $gate || lacks_needed_brick; then
+    : >"$volatile/disturbed"
+  elif [ "$client" = mounted ] && $has_failed_start; then
+    clean_up_start monitored
   fi
+}
+
+# clean_up_start FILE: the resource agent writes its resource's name to this file. The cleanup covers the whole group.
+clean_up_start() {
+  [ -e "$volatile/disturbed" ] && { read -r resource <"$volatile/$1"; } 2>/dev/null &&
+    timeout 10 crm_resource --cleanup --resource "$resource" --operation start --node "$me" >/dev/null &&
+    rm -f -- "$volatile/disturbed"
 }
 
 lacks_needed_brick() {
