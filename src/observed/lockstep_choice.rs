@@ -17,8 +17,9 @@ use super::restore_omitted_objects::existing_volumes;
 use super::rgmanager::Rgmanager;
 use crate::desired::{Brick, Spec, Volume, lockstep as desired};
 use crate::model::{NodeName, Observed, VolumeName};
+use crate::tools::lockstep::switch::{self, ClientProblem};
 use crate::tools::pacemaker::Cib;
-use crate::tools::{gluster, lockstep, systemd};
+use crate::tools::{gluster, lockstep};
 
 /// Changes `spec`, which is that of `cx` with the objects that it omits. Returns the volumes to which the default does
 /// not apply in this cluster, each with the reason.
@@ -68,16 +69,30 @@ fn is_in_use(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName) -> bool
 /// Why the default does not apply to a volume that does not run in lockstep yet.
 fn obstacle(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume: &Volume) -> Option<String> {
     // Each of these sends queries, so all of them run.
-    let reasons = [
-        is_adopted(cx, cib, name, volume).then(|| {
-            "bricklayer has adopted it; if only its service writes to it, write `lockstep: true` in the volume"
-                .to_owned()
-        }),
-        unsupported_node(cx, volume),
-        other_mount(cx, name),
-        delay(cx, name, volume).map(|condition| format!("`bricklayer apply` turns that on once {condition}")),
-    ];
-    reasons.into_iter().flatten().next()
+    let problems = client_problems(cx, name, volume);
+    let other_client = problems.iter().find_map(|(node, problem)| match problem {
+        ClientProblem::OtherMount(path) => Some(format!("{node} also mounts it on {path}")),
+        ClientProblem::OtherMachine(address) => Some(format!("it has a client at {address}")),
+        ClientProblem::Disconnected => None,
+    });
+    let adopted =
+        is_adopted(cx, cib, name, volume).then(|| "it was in use before bricklayer set up its service".to_owned());
+    let hint = "if only its service writes to it, write `lockstep: true` in the volume";
+    let shared = adopted.or(other_client).map(|reason| format!("{reason}; {hint}"));
+    let disconnected = problems.first().map(|(node, _)| format!("the client on {node} reaches both bricks"));
+    let delay =
+        delay(cx, name, volume).or(disconnected).map(|until| format!("`bricklayer apply` turns that on once {until}"));
+    shared.or(unsupported_node(cx, volume)).or(delay)
+}
+
+/// The spec does not show mounts that it omits, clients on other machines, or that an earlier release has adopted the
+/// volume.
+fn client_problems<'a>(cx: &PlanContext<'a>, name: &VolumeName, volume: &Volume) -> Vec<(&'a NodeName, ClientProblem)> {
+    let Some(mount) = desired::mount(cx.spec, name) else { return Vec::new() };
+    let hosts: Vec<&str> = desired::nodes(volume).map(|node| cx.spec.storage_of(node)).collect();
+    let query = switch::client_problems(name.as_str(), mount.path.as_str(), &hosts);
+    let on_node = |node| cx.query(node, &query).known().cloned().into_iter().flatten().map(move |it| (node, it));
+    cx.spec.nodes.keys().flat_map(on_node).collect()
 }
 
 /// Such a volume can have clients that the spec does not know.
@@ -99,19 +114,9 @@ pub(crate) fn is_new_to_bricklayer(gluster: &GlusterState, name: &VolumeName, vo
 
 /// What a node of the volume is known to lack for the daemon.
 pub(crate) fn unsupported_node(cx: &PlanContext<'_>, volume: &Volume) -> Option<String> {
-    let query = lockstep::missing_support();
+    let query = switch::missing_support();
     let answers: Vec<_> = desired::nodes(volume).map(|node| (node, cx.query(node, &query))).collect();
     answers.iter().find_map(|(node, answer)| Some(format!("{node} lacks {}", answer.known()?.as_ref()?)))
-}
-
-/// A mount that the spec omits stays mounted.
-fn other_mount(cx: &PlanContext<'_>, name: &VolumeName) -> Option<String> {
-    let is_of_volume =
-        |mount: &systemd::OwnMount| mount.what.rsplit_once('/').is_some_and(|(_, it)| it == name.as_str());
-    cx.spec.nodes.keys().find_map(|node| {
-        let mounts = cx.query(node, &systemd::own_mounts());
-        Some(format!("{node} also mounts it on {}", mounts.known()?.iter().find(|it| is_of_volume(it))?.path))
-    })
 }
 
 /// What a volume that has data waits for.

@@ -105,6 +105,8 @@ scripts! {
     ), "guard";
     /// Reports what a node lacks for the lockstep daemon.
     QUERY_LOCKSTEP_SUPPORT = include_str!("lockstep/query-support.sh"), "query-lockstep-support";
+    /// Reports the clients of a volume that keep it from moving to lockstep.
+    QUERY_LOCKSTEP_CLIENTS = include_str!("lockstep/query-clients.sh"), "query-lockstep-clients";
     /// Gives the mount of a running service to the lockstep agent.
     HAND_OVER = include_str!("lockstep/hand-over.sh"), "hand-over";
     /// Starts glusterd although other replicas do not answer.

@@ -77,7 +77,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 }
 
 /// The shell scripts whose simulated output is not compared with the real one, each with the reason.
-const SCRIPTS_WITHOUT_STEPS: [&str; 20] = [
+const SCRIPTS_WITHOUT_STEPS: [&str; 21] = [
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
     // It prints the output of `gluster volume heal`. The lab's test of lost files runs it.
@@ -98,8 +98,9 @@ const SCRIPTS_WITHOUT_STEPS: [&str; 20] = [
     "healgate",
     // Called by systemd before glusterd starts. The lab's tests without lockstep cover it.
     "guard",
-    // Both print nothing on the lab's nodes. The lab's test of the move to lockstep runs them.
+    // They print nothing for a healthy cluster. The lab's test of the move to lockstep runs them.
     "query-lockstep-support",
+    "query-lockstep-clients",
     "hand-over",
     // Prints nothing, and is used only for disaster recovery.
     "go-on-alone",

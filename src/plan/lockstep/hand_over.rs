@@ -2,7 +2,7 @@
 //! change of the CIB that is no transaction: in one, Pacemaker would restart the service.
 
 use super::daemon;
-use crate::desired::{MountResource, Resource, Volume, conditions, lockstep as desired, pacemaker_ids, subjects};
+use crate::desired::{MountResource, Resource, Spec, Volume, conditions, lockstep as desired, pacemaker_ids, subjects};
 use crate::model::{
     Condition, Difference, Hazard, Lane, Place, ServiceName, SpecPath, Step, SubjectState, Verb, VolumeName, Work,
 };
@@ -10,7 +10,8 @@ use crate::observed::PlanContext;
 use crate::observed::lockstep::{MountAgent, ReplicaRecord, remount_notice};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner_trait::{Assessment, POLL};
-use crate::tools::{lockstep, pacemaker};
+use crate::tools::lockstep::{self, switch};
+use crate::tools::pacemaker;
 
 /// Whether a transaction must leave this mount with the `Filesystem` agent, because it has not been handed over yet.
 pub(in crate::plan) fn keeps_plain_agent(cx: &PlanContext<'_>, mount: &MountResource) -> bool {
@@ -22,7 +23,9 @@ pub(in crate::plan) fn keeps_plain_agent(cx: &PlanContext<'_>, mount: &MountReso
 pub(super) fn assess(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut Assessment) {
     let seen = PacemakerState::observed(cx);
     let (Some(pacemaker), Some(service)) = (seen.known(), desired::service(cx.spec, name)) else { return };
-    let is_interrupted = pacemaker.cib.top_level(service.as_str()).is_some_and(lockstep::is_in_hand_over);
+    let Some((id, mount)) = mount_resource(cx.spec, service, name) else { return };
+    let group = pacemaker.cib.top_level(service.as_str());
+    let is_interrupted = group.is_some_and(|group| switch::interrupted_hand_overs(group).any(|it| it == id));
     if !is_interrupted && MountAgent::in_cib(&pacemaker.cib, name) != MountAgent::Plain {
         if let Some((message, hint)) = remount_notice(cx.spec, pacemaker, name, volume) {
             found.findings.warn(SpecPath::of(["services"]).at(service), "old-ping-timeout", message, hint);
@@ -35,7 +38,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, f
     for step in found.steps.iter_mut().filter(|step| step.provides.contains(&configured)) {
         step.requires.push(recorded.clone());
     }
-    let Some(step) = step(cx, pacemaker, service, name) else { return };
+    let Some(step) = step(cx, pacemaker, (service, name), &id, mount) else { return };
     let agents = cx.spec.nodes.keys().map(|node| conditions::file_written(lockstep::AGENT_FILE, node));
     let required = [recorded, conditions::has_dc(cx.spec), configured].into_iter().chain(agents);
     let step = required.fold(step, Step::requires);
@@ -60,17 +63,27 @@ fn await_record(pacemaker: &PacemakerState, name: &VolumeName, volume: &Volume, 
     recorded
 }
 
-fn step(cx: &PlanContext<'_>, pacemaker: &PacemakerState, service: &ServiceName, name: &VolumeName) -> Option<Step> {
-    let settings = &cx.spec.services[service];
+/// The resource of `service` that mounts the volume, with its id in Pacemaker.
+fn mount_resource<'a>(spec: &'a Spec, service: &ServiceName, name: &VolumeName) -> Option<(String, &'a MountResource)> {
+    let settings = &spec.services[service];
     let mut members = pacemaker_ids::members(service, settings).into_iter().zip(&settings.resources);
-    let (id, mount) = members.find_map(|(id, resource)| match resource {
-        Resource::Mount(mount) if cx.spec.mounts.get(&mount.name)?.volume == *name => Some((id, mount)),
+    members.find_map(|(id, resource)| match resource {
+        Resource::Mount(mount) if spec.mounts.get(&mount.name)?.volume == *name => Some((id, mount)),
         _ => None,
-    })?;
+    })
+}
+
+fn step(
+    cx: &PlanContext<'_>,
+    pacemaker: &PacemakerState,
+    (service, name): (&ServiceName, &VolumeName),
+    id: &str,
+    mount: &MountResource,
+) -> Option<Step> {
     let (cib, agent) = (&pacemaker.cib, mount.agent_for(cx.spec.storage(), true));
-    let resource = pacemaker::with_other_agent(cib.resource(&id)?, cib.is_adopted(service.as_str()), agent);
+    let resource = pacemaker::with_other_agent(cib.resource(id)?, cib.is_adopted(service.as_str()), agent);
     let summary = format!("hand the mount of service {service} over to lockstep");
-    let command = lockstep::hand_over(service.as_str(), &resource);
+    let command = switch::hand_over(service.as_str(), &resource);
     let step = Step::run(&subjects::volume(name), Verb::Mount, summary, Place::On(pacemaker.node.clone()), command);
     let difference = Difference::changed(format!("{id} type"), "Filesystem", lockstep::AGENT.1);
     Some(step.because(difference).in_lane(Lane::Cib).endangers(Hazard::Cluster))

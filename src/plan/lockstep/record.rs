@@ -21,14 +21,18 @@ pub(in crate::plan) fn wait_for_record(cx: &PlanContext<'_>, name: &VolumeName, 
     if record.as_ref().is_some_and(ReplicaRecord::is_in_sync) {
         return None;
     }
-    let summary = match record.as_ref().and_then(ReplicaRecord::only_current) {
-        Some(source) => format!("volume {name} to resync from {source}"),
-        None => format!("both replicas of volume {name} to be reported as current"),
-    };
-    let mut wait = Step::wait(&subjects::volume(name), Verb::Heal, summary, POLL);
+    let mut wait = Step::wait(&subjects::volume(name), Verb::Heal, summary(name, record.as_ref()), POLL);
     // The daemons exchange their reports through Pacemaker.
     for node in desired::nodes(volume) {
         wait = wait.requires(daemon::running(name, node)).requires(conditions::member_joined(cx.spec, node));
     }
     Some(wait.provides(conditions::volume_healed(name)).provisional_if(record.is_none()))
+}
+
+/// What a wait for two current replicas waits for.
+pub(super) fn summary(name: &VolumeName, record: Option<&ReplicaRecord<'_>>) -> String {
+    match record.and_then(ReplicaRecord::only_current) {
+        Some(source) => format!("volume {name} to resync from {source}"),
+        None => format!("both replicas of volume {name} to be reported as current"),
+    }
 }

@@ -1,7 +1,7 @@
 //! Removes the lockstep daemon of a volume that is deleted, or that no longer runs in lockstep.
 
-use super::daemon;
 use super::options::changes_options;
+use super::{daemon, record};
 use crate::desired::{Volume, VolumeState, conditions, lockstep as desired, subjects};
 use crate::model::{
     Cause, Condition, Difference, NodeName, Observed, Place, Risk, Step, SubjectState, Verb, VolumeName, Work,
@@ -47,19 +47,29 @@ fn unused(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut 
         required.push(subject.is(SubjectState::Stopped));
         return required;
     }
+    // A removal that has begun must end, because nothing heals the volume until then.
+    if !is_mounted && desired::nodes(volume).any(|node| is_disabled(cx, name, node)) {
+        return required;
+    }
     let mut current = vec![conditions::volume_healed(name)];
     let seen = PacemakerState::observed(cx);
-    let source = seen.known().and_then(|pacemaker| ReplicaRecord::of(pacemaker, name, volume).only_current());
-    if let Some(source) = source {
-        let wait = Step::wait(&subject, Verb::Settle, format!("volume {name} to resync from {source}"), POLL);
-        let wait = volume.bricks.iter().take(2).map(conditions::brick_served).fold(wait, Step::requires);
-        found.add_step(wait.provides(subject.is(SubjectState::UpToDate)));
+    let record = seen.known().map(|pacemaker| ReplicaRecord::of(pacemaker, name, volume));
+    if !record.as_ref().is_some_and(ReplicaRecord::is_in_sync) {
+        let wait = Step::wait(&subject, Verb::Settle, record::summary(name, record.as_ref()), POLL);
+        let bricks = volume.bricks.iter().take(2).map(conditions::brick_served);
+        let members = desired::nodes(volume).map(|node| conditions::member_joined(cx.spec, node));
+        found.add_step(bricks.chain(members).fold(wait, Step::requires).provides(subject.is(SubjectState::UpToDate)));
         current.push(subject.is(SubjectState::UpToDate));
     }
     if is_mounted && desired::service(cx.spec, name).is_some() {
         leave(cx, name, &current, found);
     }
     required.into_iter().chain(current).collect()
+}
+
+fn is_disabled(cx: &PlanContext<'_>, name: &VolumeName, node: &NodeName) -> bool {
+    let units = cx.query(node, &systemd::units([lockstep::unit_name(name.as_str()).as_str()]));
+    units.known().is_some_and(|units| !units.values().any(|unit| unit.enabled))
 }
 
 /// Makes the transaction that gives a service the plain agent back wait until both replicas are `current`. Until then,

@@ -15,8 +15,8 @@ use crate::observed::lockstep::{awaits_switch, has_options};
 use crate::observed::lockstep_choice::unsupported_node;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner_trait::Assessment;
-use crate::tools::lockstep;
-use crate::tools::pacemaker::Cib;
+use crate::tools::lockstep::switch::interrupted_hand_overs;
+use crate::tools::pacemaker::{self, Cib};
 
 fn changes_cib(step: &Step) -> bool {
     step.subject.kind == SubjectKind::Cib && matches!(step.verb, Verb::Configure | Verb::FirstConfigure)
@@ -94,12 +94,16 @@ fn obstacle(cx: &PlanContext<'_>, volumes: &[&VolumeName], found: &Assessment) -
     })
 }
 
-/// Why a service that a user has frozen cannot get the lockstep agent.
+/// Why the mount of a service cannot be handed over: a user has frozen the service, or the hand-over could not.
 pub(super) fn frozen(cib: &Cib, service: &ServiceName) -> Option<Blocked> {
     let group = cib.top_level(service.as_str())?;
-    (cib.is_frozen(service.as_str()) && !lockstep::is_in_hand_over(group)).then(|| Blocked {
-        cause: Cause::Refused,
-        because: format!("service {service} is frozen, so Pacemaker must not change its mount"),
-        hint: Some(format!("run `bricklayer service unfreeze {service}` first")),
-    })
+    let (because, hint) = if cib.is_frozen(service.as_str()) && interrupted_hand_overs(group).next().is_none() {
+        let because = format!("service {service} is frozen, so Pacemaker must not change its mount");
+        (because, format!("run `bricklayer service unfreeze {service}` first"))
+    } else {
+        let id = group.each("primitive").find(|member| pacemaker::meta(member, "maintenance").is_some())?.id();
+        let because = format!("resource {id} has its own `maintenance`, so Pacemaker would restart service {service}");
+        (because, format!("run `crm_resource --resource {id} --meta --delete-parameter maintenance` on a node"))
+    };
+    Some(Blocked { cause: Cause::Refused, because, hint: Some(hint) })
 }

@@ -22,6 +22,10 @@ fn leaving_lockstep_changes_nothing_without_allow_disruptive() {
 
         apply_approved(&sim, &spec, &Allow([Risk::Disruptive].into()));
         assert!(has_left(&sim));
+
+        let by_default = spec_with(&[]);
+        apply_approved(&sim, &by_default, &Allow::default());
+        assert_eq!((status(&sim, &by_default).health, &*mount(&sim).unwrap().1), (Health::Healthy, "lockstep"));
     }
 }
 

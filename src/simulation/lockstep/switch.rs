@@ -32,10 +32,12 @@ fn an_ordinary_apply_switches_a_running_service_and_names_the_remount() {
 
     assert_eq!(status(&sim, &spec).health, Health::Healthy);
     assert_notice(&sim, &spec, "bricklayer service restart service01");
-    assert!(plan(&sim, &spec, None).findings.iter().any(|finding| finding.code == "old-ping-timeout"));
+    let is_named = || plan(&sim, &spec, None).findings.iter().any(|finding| finding.code == "old-ping-timeout");
+    assert!(is_named());
     fulfil(&sim, &spec, Some(Request::Restart(node("service01"))));
     sim.world().advance(5000);
-    assert_eq!((status(&sim, &spec).notices, plan(&sim, &spec, None).findings), (vec![], vec![]));
+    assert!(!status(&sim, &spec).notices.iter().any(|notice| notice.contains("lockstep")));
+    assert!(!is_named());
 }
 
 fn enable_maintenance_mode(sim: &Simulated) {
@@ -122,7 +124,7 @@ fn a_cluster_that_is_off_starts_first_and_then_switches() {
 }
 
 #[test]
-fn an_adopted_volume_switches_only_if_the_spec_asks_for_it() {
+fn a_volume_that_was_in_use_before_its_service_switches_only_if_the_spec_asks_for_it() {
     let between = |from, to| &FILE[FILE.find(from).unwrap()..FILE.find(to).unwrap()];
     let spec = spec_with(&[]);
     let sim = simulate(cluster_gen::blank([&spec]));

@@ -72,7 +72,7 @@ rest() {
 }
 
 run_protocol() {
-  me=$1 own_host=$2 peer_name=$3 peer_host=$4 first=$5 mount_point=$6
+  me=$1 own_host=$2 peer_name=$3 peer_host=$4 first=$5 mount_point=$(readlink -m -- "$6")
   own_addresses='' peer_addresses='' started='' firewall='' client=none asks=false last_action=''
   next_check=0 quick_until=0 woken=false inherited=false permanent_for=''
   mkdir -p -- "$volatile" || exit
@@ -103,8 +103,16 @@ recover() {
   write_record "$((epoch / 2 * 2 + 1000000))" "$replica" && systemctl start "bricklayer-lockstep-$volume.service"
 }
 
-# remove: the unit goes last, because it shows that something is left.
+# remove: a later daemon must not take the old report for that of a running peer. The unit goes last, because it shows
+# that something is left.
 remove() {
+  if systemctl is-active --quiet pacemaker.service; then attrd_updater --name "lockstep-$volume" --delete || return; fi
+  # GlusterFS's own healer does not know the files that a resync has put aside.
+  mkdir -p -- "$volatile"
+  # shellcheck disable=SC2013 # the path of a brick is one word
+  for path in $(awk '$2 == "remote-subvolume" { print $3 }' "$volfile" 2>/dev/null); do
+    if [ -d "$path/.glusterfs/indices/deferred" ]; then (cd -- "$path" && restore_files) || return; fi
+  done
   for table in "$group" "$group.glusterd"; do nft delete table inet "$table" 2>/dev/null; done
   rm -rf -- "$stored" "$volatile" "$shared_volfile" "$client_volfile" "/etc/systemd/system/$group.service"
 }

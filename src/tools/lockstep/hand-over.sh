@@ -7,18 +7,20 @@ set -eu
 trap '' HUP PIPE
 group=$1 resource=$2
 primitive=$(cat)
-set="bricklayer-hand-over-$group"
+set="bricklayer-hand-over-$resource"
 
 is_probed() {
   members=$(crm_node --partition) && [ -n "$members" ] || return
   for node in $members; do
     history="//node_state[@uname='$node']//lrm_resource[@id='$resource'][@type='lockstep']"
-    cibadmin --query --xpath "$history/lrm_rsc_op[@op-status='0'][@rc-code='0' or @rc-code='7']" >/dev/null 2>&1 || return
+    cibadmin --query --xpath "$history/lrm_rsc_op[@op-status='0'][@rc-code='0' or @rc-code='7']" >/dev/null 2>&1 ||
+      return
   done
 }
 
 pair="<nvpair id='$set-maintenance' name='maintenance' value='true'/>"
-cibadmin --modify --scope resources --xml-text "<group id='$group'><meta_attributes id='$set'>$pair</meta_attributes></group>"
+cibadmin --modify --scope resources --xml-text \
+  "<group id='$group'><meta_attributes id='$set' score='INFINITY'>$pair</meta_attributes></group>"
 printf '%s\n' "$primitive" | cibadmin --replace --scope resources --xml-pipe
 crm_resource --refresh --force --resource "$resource" >/dev/null
 tries=0

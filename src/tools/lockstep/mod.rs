@@ -4,17 +4,16 @@
 //! are current, lets the local client continue alone once that is safe, and resyncs an outdated replica.
 
 mod report;
+pub mod switch;
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::LazyLock;
-use std::time::Duration;
 
 use sha2::{Digest, Sha256};
 
-use super::xml::Element;
-use super::{MARK, gluster_options, node, scripts, succeeded};
-use crate::model::{Agent, Command, Output, Program, Query, ReadError};
+use super::{MARK, gluster_options, node};
+use crate::model::{Agent, Command, Program, Query};
 
 pub use report::{CurrentReplicas, DaemonReport};
 
@@ -97,30 +96,6 @@ pub fn recover(volume: &str) -> Command {
 #[must_use]
 pub fn remove(volume: &str) -> Command {
     Command::changes(Program::Tool(SCRIPT_FILE), ["remove", volume])
-}
-
-/// What the node lacks to run the daemon. `None` if it has everything.
-#[must_use]
-pub fn missing_support() -> Query<Option<String>> {
-    fn read(output: &Output) -> Result<Option<String>, ReadError> {
-        succeeded(output, "coreutils")?;
-        Ok(output.stdout.lines().next().map(str::to_owned))
-    }
-    Query { command: Command::reads(Program::Script(scripts::QUERY_LOCKSTEP_SUPPORT), [""; 0]), read }
-}
-
-/// Replaces the resource of `group` that has the id of `mount`, and restarts nothing.
-#[must_use]
-pub fn hand_over(group: &str, mount: &Element) -> Command {
-    let command = Command::changes(Program::Script(scripts::HAND_OVER), [group, mount.id()]);
-    command.within(Duration::from_secs(180)).with_input(mount.to_string())
-}
-
-/// Whether [`hand_over`] was interrupted, and has left this group in maintenance.
-#[must_use]
-pub fn is_in_hand_over(group: &Element) -> bool {
-    let id = format!("bricklayer-hand-over-{}", group.id());
-    group.each("meta_attributes").any(|set| set.id() == id && !set.children.is_empty())
 }
 
 /// The systemd unit of the daemon for one volume on one node.

@@ -7,6 +7,7 @@ ERROR=1
 filesystem=${OCF_ROOT:-/usr/lib/ocf}/resource.d/heartbeat/Filesystem
 volume=${OCF_RESKEY_device-}
 volume=${volume##*/}
+directory=$(readlink -m -- "${OCF_RESKEY_directory:-/}")
 volatile=/run/bricklayer/lockstep-$volume
 group=/sys/fs/cgroup
 if [ -d "$group/unified" ]; then group=$group/unified; fi
@@ -53,7 +54,7 @@ metadata() {
 XML
 }
 
-is_mounted() { grep -qF " ${OCF_RESKEY_directory-} fuse.glusterfs " /proc/mounts; }
+is_mounted() { grep -qF " $directory fuse.glusterfs " /proc/mounts; }
 has_client() { grep -qs . "$group/cgroup.procs"; }
 
 # After a lazy unmount, the client runs for as long as a program has a file open.
@@ -100,7 +101,7 @@ start() {
   rm -f -- "$volatile/unmounted"
   for attempt in 1 2 3 4 5 6 7 8 9 10; do
     end_clients
-    if is_mounted; then umount -l -c -- "$OCF_RESKEY_directory"; fi
+    if is_mounted; then umount -l -c -- "$directory"; fi
     await_permission "$$.$attempt" || return "$ERROR"
     mount_in_group
     status=$?
@@ -115,12 +116,12 @@ start() {
 # If every request fails, `Filesystem` cannot find the programs that use the mount. Its stop would fail, and Pacemaker
 # would fence this node.
 end_failed_mount() {
-  if ! is_mounted || ls -- "$OCF_RESKEY_directory" >/dev/null 2>&1; then return; fi
-  find /proc/[0-9]*/cwd /proc/[0-9]*/fd -maxdepth 1 -lname "$OCF_RESKEY_directory" -print \
-    -o -lname "$OCF_RESKEY_directory/*" -print 2>/dev/null | cut -d / -f 3 | sort -u |
+  if ! is_mounted || ls -- "$directory" >/dev/null 2>&1; then return; fi
+  find /proc/[0-9]*/cwd /proc/[0-9]*/fd -maxdepth 1 -lname "$directory" -print \
+    -o -lname "$directory/*" -print 2>/dev/null | cut -d / -f 3 | sort -u |
     while read -r pid; do kill -s KILL "$pid" 2>/dev/null; done
   end_clients
-  umount -l -c -- "$OCF_RESKEY_directory"
+  umount -l -c -- "$directory"
 }
 
 stop() {

@@ -1,8 +1,9 @@
-//! Simulates the script that gives a running mount another resource agent.
+//! Simulates the scripts that move a running service to lockstep.
 
 use super::xml_element::Element;
 use super::{pacemaker_daemons, pacemaker_tools};
-use crate::call_and_output::{Call, failed, silent};
+use crate::call_and_output::{Call, failed, printed, silent};
+use crate::findmnt_and_volume_access::brick_answers;
 use crate::world::World;
 use crate::{NodeName, Output};
 
@@ -20,7 +21,7 @@ pub fn hand_over(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let Some(members) = configuration.child_mut("resources").children.iter_mut().find(|it| it.id() == *group) else {
         return failed(105, "Call cib_modify failed (-6): No such device or address\n");
     };
-    members.children.retain(|child| child.id() != format!("bricklayer-hand-over-{group}"));
+    members.children.retain(|child| child.id() != format!("bricklayer-hand-over-{id}"));
     members.children.iter_mut().filter(|member| member.id() == *id).for_each(|member| member.clone_from(&new));
     cib.configuration = configuration.into();
     cib.record_patch(now_ms, at);
@@ -37,4 +38,19 @@ pub fn hand_over(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
     pacemaker_daemons::replicate(world, &dc);
     silent()
+}
+
+/// Simulates `query-lockstep-clients VOLUME MOUNT_POINT HOST...`. A simulated volume has no clients on other machines.
+pub fn query_clients(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [volume, own, ..] = call.args else { return failed(2, "query-lockstep-clients: VOLUME MOUNT_POINT HOST...\n") };
+    let node = &world.nodes[at];
+    let bricks = node.volume(volume).map_or(&[][..], |volume| &volume.bricks);
+    let is_connected = bricks.iter().all(|brick| brick_answers(world, at, &brick.uuid, &brick.path));
+    let mounts = node.mounts.iter().filter(|(_, mount)| mount.source.rsplit([':', '/']).next() == Some(volume));
+    let line = |(path, _): (&String, _)| match (path == own, is_connected) {
+        (false, _) => format!("mount {path}\n"),
+        (true, false) => "disconnected\n".to_owned(),
+        (true, true) => String::new(),
+    };
+    printed(mounts.map(line).collect::<String>())
 }

@@ -74,7 +74,9 @@ pub fn program(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "check-cib" => (pacemaker_tools::check_cib, None),
         "push-cib" => (pacemaker_tools::push_cib, None),
         "hand-over" => (hand_over::hand_over, None),
+        // Simulated nodes have a recent kernel.
         "query-lockstep-support" => (|_, _, _| crate::call_and_output::silent(), None),
+        "query-lockstep-clients" => (hand_over::query_clients, None),
         "query-agent" => (pacemaker_tools::query_agent, None),
         "query-authkey" => (setup_scripts::query_authkey, None),
         "make-authkey" => (setup_scripts::make_authkey, None),

@@ -19,13 +19,17 @@ pub fn move_to_lockstep_and_back(release: Release) {
     // The client then gets its volfile from the other node.
     lab.sh(active, "systemctl kill --kill-whom=main --signal=KILL glusterd; sleep 6");
 
+    lab.sh(standby, "mount -t glusterfs localhost:/data00 /mnt");
+    lab.bricklayer(&["status", &cluster.spec]).prints(&format!("{standby} also mounts it on /mnt"));
+    lab.sh(standby, "umount /mnt");
+
     let client = cluster.start_client();
     assert_eq!(lab.plan(&cluster.spec).risky(), [""; 0]);
     lab.apply(&cluster.spec).exits(0);
     assert!(lab.succeeds(active, "grep -q '^1 3 both ' /var/lib/bricklayer/lockstep/data00/record"));
     lab.bricklayer(&["status", &cluster.spec]).exits(0).prints(&format!("service restart {SERVICE}"));
     survive(&cluster, Fault::BrickDies, (standby, active));
-    survive(&cluster, Fault::PowerCut, (standby, active));
+    survive(&cluster, Fault::LinkDown("storage"), (standby, active));
     survive(&cluster, Fault::BrickDies, (active, standby));
     let log = client.stop();
     log.assert_no_rows_lost(lab, VIP);
@@ -42,10 +46,12 @@ pub fn move_to_lockstep_and_back(release: Release) {
     assert_eq!(lab.apply(&plain(lab)).code, 3, "leaving lockstep is disruptive");
     lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &plain(lab)]).exits(0);
     for node in NODES {
-        let left = "nft list tables; ls /var/lib/bricklayer/lockstep; gluster volume info; crm_resource --list";
+        let left = "nft list tables; ls /var/lib/bricklayer/lockstep; cibadmin -Q | grep -e lockstep- -e type=";
         assert!(!lab.sh(node, left).contains("lockstep"));
     }
     lab.assert_all_resources_run();
+    lab.apply(&lab.spec_from(Cluster::SPEC, &[])).exits(0);
+    cluster.wait_until_resynced();
     client.stop().assert_no_rows_lost(lab, VIP);
 }
 

@@ -122,6 +122,11 @@ pub fn run_command(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
             let node = world.node_mut(at);
             node.lockstep.remove(*volume);
             node.files.remove(&format!("/etc/systemd/system/{UNIT_PREFIX}{volume}.service"));
+            let dc = crate::cluster::dc_of(world, at);
+            if let Some(cib) = dc.and_then(|dc| world.node_mut(&dc).pacemaker.cib.as_mut()) {
+                cib.status.entry(at.clone()).or_default().attributes.remove(&format!("lockstep-{volume}"));
+                cib.record_status_change();
+            }
             silent()
         }
         _ => failed(2, "usage: lockstep recover VOLUME | remove VOLUME\n"),

@@ -1,0 +1,26 @@
+# query-lockstep-clients VOLUME MOUNT_POINT HOST...: prints what this node knows against moving the volume to lockstep,
+# or nothing. The hosts are those of the bricks.
+#
+#   mount PATH       the volume is also mounted there
+#   client ADDRESS   another machine is connected to a brick of this node
+#   disconnected     the service's client lacks a brick, so its next write would fail
+set -u
+volume=$1 mount_point=$(readlink -m -- "$2")
+shift 2
+
+awk -v volume="$volume" -v own="$mount_point" '
+  $3 == "fuse.glusterfs" && $1 ~ ":/*" volume "(/|$)" && $2 != own { print "mount " $2 }' /proc/mounts
+
+known=$(for host; do getent ahosts "$host" | cut -d ' ' -f 1; done | tr '\n' ' ')
+for file in /var/run/gluster/vols/"$volume"/*.pid; do
+  { read -r pid <"$file"; } 2>/dev/null || continue
+  ss -Htnp state established 'dport != 24007' | awk -v pid="pid=$pid," -v known=" $known 127.0.0.1 ::1 " '
+    function address(end) { gsub(/^\[(::ffff:)?|\]?:[0-9]+$/, "", end); return end }
+    index($0, pid) && address($4) != address($3) && !index(known, " " address($4) " ") { print "client " address($4) }'
+done
+
+if grep -qF " $mount_point fuse.glusterfs " /proc/mounts; then
+  # shellcheck disable=SC2016 # the inner shell expands it
+  states=$(timeout 5 sh -c 'cat -- "$1"*/private' sh "$mount_point/.meta/graphs/active/$volume-client-") &&
+    ! printf '%s\n' "$states" | grep -qx 'connected = 0' || echo disconnected
+fi
