@@ -344,6 +344,7 @@ impl Lab {
                 node,
                 "journalctl -q --no-pager -u bricklayer-join -n 15; tail -n 15 /var/log/glusterfs/glustershd.log",
             );
+            self.try_sh(node, "journalctl -q --no-pager -o short-precise -u 'bricklayer-lockstep-*' -n 80");
             self.try_sh(node, "for volume in $(gluster volume list); do timeout 20 gluster volume heal $volume info | head -n 30; done");
             self.try_sh(
                 node,

@@ -27,7 +27,7 @@ fn a_service_is_recovered_on_a_drained_node_after_the_loss_of_the_other_node() {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn after_a_total_power_loss_the_service_is_recovered_without_the_lost_node() {
     let (lab, spec) = deploy(&[]);
-    recover_without_node02(&lab, &spec, "node02");
+    recover_without_node02(&lab, &spec, "node01 has started without node02, which may have newer writes");
     assert_eq!(lab.current_replica("node01", "data00"), "node01");
     lab.psql(VIP, "INSERT INTO kept SELECT generate_series(1001, 2000)");
 

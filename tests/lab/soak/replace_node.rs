@@ -48,10 +48,11 @@ pub fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client) {
     let log = client.stop();
     log.assert_no_rows_lost(lab, VIP);
     assert_eq!(log.sessions(), 1, "the client has lost its session");
-    assert!(log.longest_outage().duration < MAX_PAUSE, "an outage of {:?}", log.longest_outage().duration);
     lab.bricklayer(&["node", "drain", "node01", spec]).exits(0);
     assert_eq!(lab.owner("node02", SERVICE).as_deref(), Some("node02"));
     log.assert_no_rows_lost(lab, VIP);
+    let outage = log.longest_outage();
+    assert!(outage.duration < MAX_PAUSE, "an outage of {:?} at {:?}", outage.duration, outage.start);
 }
 
 #[test]
