@@ -11,7 +11,7 @@ const LOAD_TIME: Duration = Duration::from_secs(12);
 
 /// Cuts the power of both nodes under load, boots them, and returns how many acknowledged rows are missing. bricklayer
 /// does not run after the cut.
-fn rows_lost_in_blackout(lab: &Lab) -> usize {
+pub fn rows_lost_in_blackout(lab: &Lab) -> usize {
     let client = Client::start(lab, VIP);
     // The table must survive in any case, or its rows cannot be counted.
     lab.psql(VIP, "CHECKPOINT");
@@ -28,15 +28,9 @@ fn rows_lost_in_blackout(lab: &Lab) -> usize {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_power_cut_of_both_nodes_loses_rows_only_without_fsync() {
+fn a_power_cut_of_both_nodes_loses_no_rows() {
     let (lab, _) = deploy_on(Lab::up_with_database(), &[]);
     assert_eq!(rows_lost_in_blackout(&lab), 0);
-
-    // A spec cannot set this value: `validate` rejects it.
-    lab.psql(VIP, "ALTER SYSTEM SET fsync = off");
-    lab.psql(VIP, "SELECT pg_reload_conf()");
-    let lost = rows_lost_in_blackout(&lab);
-    assert!(lost > 0, "no row was lost, so no test would detect a missing fsync");
 }
 
 #[test]

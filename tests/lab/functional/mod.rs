@@ -3,7 +3,7 @@
 mod add_bricks;
 mod adopt;
 mod bench;
-mod blackout;
+pub mod blackout;
 mod brick_devices;
 mod bricklayer_package;
 mod concurrent_applies;

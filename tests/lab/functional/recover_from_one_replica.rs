@@ -12,19 +12,6 @@ pub const COUNT: &str = "SELECT count(*) FROM kept";
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_service_is_recovered_on_a_drained_node_after_the_loss_of_the_other_node() {
-    let (lab, spec) = deploy(&[]);
-    lab.psql(VIP, "CREATE TABLE kept AS SELECT generate_series(1, 1000) AS n");
-    lab.bricklayer(&["node", "drain", "node01", &spec]).exits(0);
-    lab.run(&["cut", "node02"]).exits(0);
-    lab.set_hypervisor_mode("refuses");
-    let recover = ["service", "recover", SERVICE, "--from", "node01", "--off", "node02", &spec];
-    lab.bricklayer(&recover).exits(0).prints("service service01: started on node01");
-    assert_eq!(lab.psql(VIP, COUNT).trim(), "1000");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn after_a_total_power_loss_the_service_is_recovered_without_the_lost_node() {
     let (lab, spec) = deploy(&[]);
     recover_without_node02(&lab, &spec, "node01 has started without node02, which may have newer writes");

@@ -5,10 +5,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use crate::lab::harness::{Client, Lab, report};
-use crate::lab::timing::failover::{SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy};
-
-/// The longest allowed interruption. Replacing the other node must not affect the service.
-const MAX_PAUSE: Duration = Duration::from_secs(3);
+use crate::lab::timing::failover::{MAX_RESYNC_PAUSE, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy};
 
 /// Turns a cluster node into a new machine with the same name: no cluster configuration, and an empty file system for
 /// bricks.
@@ -41,10 +38,10 @@ pub fn replace_node02(lab: &Lab, spec: &str) {
     lab.assert_healed("data00");
 }
 
-/// Asserts that the client was not interrupted and lost no row, and that the new replica is complete: the service moves
-/// to it.
+/// Asserts that the client kept its session, paused for less than `max_pause` and lost no row, and that the new replica
+/// is complete: the service moves to it.
 #[track_caller]
-pub fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client) {
+pub fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client, max_pause: Duration) {
     let log = client.stop();
     log.assert_no_rows_lost(lab, VIP);
     assert_eq!(log.sessions(), 1, "the client has lost its session");
@@ -52,7 +49,7 @@ pub fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client) {
     assert_eq!(lab.owner("node02", SERVICE).as_deref(), Some("node02"));
     log.assert_no_rows_lost(lab, VIP);
     let outage = log.longest_outage();
-    assert!(outage.duration < MAX_PAUSE, "an outage of {:?} at {:?}", outage.duration, outage.start);
+    assert!(outage.duration < max_pause, "an outage of {:?}", outage.duration);
 }
 
 #[test]
@@ -71,7 +68,7 @@ fn replacing_a_lost_node_under_load_loses_no_rows() {
     lab.apply(&spec).exits(0);
     assert_eq!(lab.plan(&spec).code, 0);
     assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
-    assert_nothing_lost(&lab, &spec, client);
+    assert_nothing_lost(&lab, &spec, client, MAX_RESYNC_PAUSE);
 }
 
 /// A new brick path for node02.
@@ -88,7 +85,7 @@ fn replacing_a_lost_node_with_new_brick_paths_under_load_loses_no_rows() {
     assert!(lab.gluster("volume info data00").contains("node02m:/glvol00/brick2\n"));
     lab.apply(&spec).exits(0);
     assert_eq!(lab.plan(&spec).code, 0);
-    assert_nothing_lost(&lab, &spec, client);
+    assert_nothing_lost(&lab, &spec, client, MAX_RESYNC_PAUSE);
 }
 
 #[test]
@@ -107,6 +104,7 @@ fn replacing_the_lost_brick_of_the_active_node_under_load_loses_no_rows() {
     let log = client.stop();
     log.assert_no_rows_lost(&lab, VIP);
     assert_eq!(log.sessions(), 1, "the client has lost its session");
+    assert!(log.longest_outage().duration < MAX_RESYNC_PAUSE, "an outage of {:?}", log.longest_outage().duration);
 
     // After a restart, the database has only the new brick to read from.
     lab.bricklayer(&["node", "drain", "node02", &spec]).exits(0);

@@ -1,9 +1,10 @@
-//! Tests failovers that take too long for `tests/gate`: nodes that do not power on again, fencing that fails or hangs,
-//! Debian 13, and a third node with a brick. `tests/soak/failover` runs them.
+//! Tests failovers that take too long for `tests/gate`: fence tests, nodes that do not power on again, fencing that
+//! fails or hangs, a drained survivor, Debian 13, and a third node with a brick. `tests/soak/failover` runs them.
 
 use std::thread::sleep;
 use std::time::Duration;
 
+use crate::lab::functional::recover_from_one_replica::COUNT;
 use crate::lab::harness::{Client, Lab, Release};
 use crate::lab::timing::active_node_cut::survives_a_power_cut;
 use crate::lab::timing::failover::{
@@ -32,6 +33,22 @@ fn the_service_outlasts_the_loss_of_either_node_if_that_stays_off() {
         lab.wait_for_service_on("node02", SERVICE);
     });
     lab.run(&["boot", "node01"]).exits(0);
+    apply_and_assert_recovered(&lab, &spec);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_power_cut_of_the_standby_node_loses_no_rows_and_does_not_move_the_service() {
+    let (lab, spec) = deploy(&[]);
+    for node in ["node02", "node01"] {
+        lab.bricklayer(&["fence", "test", node, "--yes", &spec]).exits(0).prints("and is back");
+        apply_and_assert_recovered(&lab, &spec);
+    }
+    lab.bricklayer(&["status", &spec]).exits(0);
+    // `wait_until_fenced` would match the earlier fence tests.
+    cut_power_under_load(&lab, "node02", "8 s", |_| lab.wait_until_offline("node01", "node02"));
+    assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
+    lab.wait_until_booted("node02");
     apply_and_assert_recovered(&lab, &spec);
 }
 
@@ -86,6 +103,19 @@ fn in_a_partition_a_session_outlasts_fencing_that_hangs() {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_power_cut_on_debian_13_loses_no_rows_and_the_service_fails_back_after_the_heal() {
     survives_a_power_cut(Lab::up_with(Release::Trixie, &NODES));
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_service_is_recovered_on_a_drained_node_after_the_loss_of_the_other_node() {
+    let (lab, spec) = deploy(&[]);
+    lab.psql(VIP, "CREATE TABLE kept AS SELECT generate_series(1, 1000) AS n");
+    lab.bricklayer(&["node", "drain", "node01", &spec]).exits(0);
+    lab.run(&["cut", "node02"]).exits(0);
+    lab.set_hypervisor_mode("refuses");
+    let recover = ["service", "recover", SERVICE, "--from", "node01", "--off", "node02", &spec];
+    lab.bricklayer(&recover).exits(0).prints("service service01: started on node01");
+    assert_eq!(lab.psql(VIP, COUNT).trim(), "1000");
 }
 
 /// Adds a third node with a brick and a vote, which never runs the service.

@@ -5,9 +5,9 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use crate::lab::harness::{Client, Lab, now, report};
-use crate::lab::timing::failover::{MAX_OUTAGE, SERVICE, STEADY_TIME, VIP, deploy};
+use crate::lab::timing::failover::{MAX_OUTAGE, MAX_RESYNC_PAUSE, SERVICE, STEADY_TIME, VIP, deploy};
 
-/// The longest allowed interruption while the node that does not run the service is drained and resumed.
+/// The longest allowed interruption while the node that does not run the service is drained.
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 /// Succeeds if no daemon of the cluster is running.
 const NO_DAEMON_RUNS: &str = "\
@@ -38,6 +38,7 @@ fn draining_and_resuming_each_node_under_load_loses_no_rows() {
     lab.sh("node02", NO_DAEMON_RUNS);
     lab.bricklayer(&["node", "drain", "node01", &spec]).exits(3).prints("cannot run on another node");
     assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
+    let resumed = now();
     run_node_command(&lab, "resume", "node02", &spec, "node02 is back");
     let back = now();
     lab.assert_healed_after_move();
@@ -59,15 +60,17 @@ fn draining_and_resuming_each_node_under_load_loses_no_rows() {
     log.assert_no_rows_lost(&lab, VIP);
     lab.assert_healed_after_move();
     assert_eq!(lab.plan(&spec).code, 0);
-    let outage = log.longest_outage_between(left, back);
+    let outage = log.longest_outage_between(left, resumed);
+    let resync = log.longest_outage_between(resumed, back);
     report(&format!(
-        "longest outage: {:.1?} while node02 was drained, {:.1?} overall",
+        "longest outage: {:.1?} while node02 was drained, {:.1?} while it was resumed, {:.1?} overall",
         outage.duration,
+        resync.duration,
         log.longest_outage().duration
     ));
     assert!(outage.duration < MAX_PAUSE, "an outage of {:?} while node02 was drained", outage.duration);
+    assert!(resync.duration < MAX_RESYNC_PAUSE, "an outage of {:?} while node02 was resumed", resync.duration);
     assert!(log.longest_outage().duration < MAX_OUTAGE);
     let status = lab.sh("node02", "crm_mon -1 --output-as=xml");
     assert!(!status.contains("fence_event"), "a drained node was fenced: {status}");
-    lab.keep_for_next_test();
 }

@@ -1,4 +1,4 @@
-//! Tests failovers after power cuts: no acknowledged row may be lost. The duration of each phase is reported.
+//! Deploys a database and causes failovers: no acknowledged row may be lost. The duration of each phase is reported.
 
 use std::thread::sleep;
 use std::time::{Duration, SystemTime};
@@ -14,6 +14,8 @@ pub const STEADY_TIME: Duration = Duration::from_secs(3);
 /// The longest allowed outage. The goals of the tests are shorter, but are only reported, because a busy machine may
 /// miss them.
 pub const MAX_OUTAGE: Duration = Duration::from_secs(60);
+/// The longest allowed pause when a replica returns. A resync pauses the client once, and gives up after this time.
+pub const MAX_RESYNC_PAUSE: Duration = Duration::from_secs(8);
 
 /// Like [`deploy_on`], on the cluster of the previous test if it has the same spec. Otherwise, this boots two new nodes
 /// that already have the volume and the database.
@@ -73,20 +75,4 @@ pub fn apply_and_assert_recovered(lab: &Lab, spec: &str) {
     lab.wait_for_service_on("node01", SERVICE);
     lab.bricklayer(&["status", spec]).exits(0);
     assert_eq!(lab.plan(spec).code, 0);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_power_cut_of_the_standby_node_loses_no_rows_and_does_not_move_the_service() {
-    let (lab, spec) = deploy(&[]);
-    for node in ["node02", "node01"] {
-        lab.bricklayer(&["fence", "test", node, "--yes", &spec]).exits(0).prints("and is back");
-        apply_and_assert_recovered(&lab, &spec);
-    }
-    lab.bricklayer(&["status", &spec]).exits(0);
-    // `wait_until_fenced` would match the earlier fence tests.
-    cut_power_under_load(&lab, "node02", "8 s", |_| lab.wait_until_offline("node01", "node02"));
-    assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
-    lab.wait_until_booted("node02");
-    apply_and_assert_recovered(&lab, &spec);
 }

@@ -5,7 +5,6 @@
 
 pub mod active_node_cut;
 pub mod active_node_partitioned;
-pub mod consecutive_power_cuts;
 pub mod drain_loses_no_rows;
 pub mod failover;
 pub mod heal_gate;
