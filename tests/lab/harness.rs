@@ -282,7 +282,8 @@ impl Lab {
     /// Whether the kernel lists `volume` as mounted at `path` on `node`.
     pub fn is_mounted(&self, node: &str, volume: &str, path: &str) -> bool {
         let found = self.try_sh(node, &format!("findmnt -n -t fuse.glusterfs -o SOURCE {path}"));
-        found.code == 0 && found.stdout.trim().ends_with(volume)
+        // The source of a mount in lockstep ends with its transport.
+        found.code == 0 && found.stdout.trim().trim_end_matches(".unix").ends_with(volume)
     }
 
     /// Waits until the client of a mount is connected to all bricks. It retries every three seconds, and files that are

@@ -23,7 +23,7 @@ fn the_service_outlasts_the_loss_of_either_node_if_that_stays_off() {
     let (lab, spec) = deploy(&[]);
     lab.set_hypervisor_mode("only-off");
     cut_power_under_load(&lab, "node02", "8 s, plus the time that the agent waits for the node to power on", |_| {
-        lab.wait_until_fenced("node01", "node02")
+        lab.wait_until_fenced("node01", "node02");
     });
     assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
     lab.run(&["boot", "node02"]).exits(0);
