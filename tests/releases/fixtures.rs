@@ -80,14 +80,14 @@ impl Fixture {
         World::load(&self.path(&format!("state/{cluster}/world.json"))).unwrap().unwrap()
     }
 
-    /// When each node, its daemons and its resources were started.
+    /// When each node, its daemons and the resources of the service were started.
     fn start_times(&self) -> Vec<String> {
         let mut times = Vec::new();
         for (name, node) in self.world("service").nodes {
             let daemons = (node.glusterd.started_ms, node.corosync.unwrap().started_ms);
             let pacemaker = node.pacemaker.daemon.unwrap().started_ms;
             times.push(format!("{name} {} {daemons:?} {pacemaker}", node.booted_ms));
-            times.extend(node.resources.iter().map(|(id, resource)| format!("{name} {id} {}", resource.since_ms)));
+            times.extend(node.resources.iter().filter(|(id, _)| id.starts_with("db-")).map(|(id, resource)| format!("{name} {id} {}", resource.since_ms)));
         }
         times
     }

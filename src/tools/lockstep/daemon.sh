@@ -113,8 +113,9 @@ remove() {
   for path in $(awk '$2 == "remote-subvolume" { print $3 }' "$volfile" 2>/dev/null); do
     if [ -d "$path/.glusterfs/indices/deferred" ]; then (cd -- "$path" && restore_files) || return; fi
   done
-  for table in "$group" "$group.glusterd"; do nft delete table inet "$table" 2>/dev/null; done
-  rm -rf -- "$stored" "$volatile" "$shared_volfile" "$client_volfile" "/etc/systemd/system/$group.service"
+  forget_inherited
+  nft delete table inet "$group" 2>/dev/null
+  rm -rf -- "$stored" "$volatile" "$client_volfile" "/etc/systemd/system/$group.service"
 }
 
 healer='' healer_heals_data=''

@@ -3,7 +3,7 @@
 #
 # - A socket stays in the control group in which it was made. So the firewall also matches the old ones, by their ports.
 # - It asks for the volfile of all clients, and not for one of its own.
-# - After a restart of this node's glusterd, it turns to the peer's, and never comes back by itself.
+# - After restarts of this node's glusterd, it turns to the peer's, and never comes back by itself.
 # shellcheck disable=SC2034,SC2154
 
 # find_plain_client: sets pid. Any user can start a program with these arguments, so it must belong to root.
@@ -38,8 +38,13 @@ read_inherited() {
   { read -r inherited_pid old_sockets <"$volatile/inherited"; } 2>/dev/null
   case "$clients " in
     *" $inherited_pid "*) inherited=true && read_inherited_ports ;;
-    *) if [ "$inherited_pid" != - ]; then rm -f -- "$volatile/inherited" "$shared_volfile"; fi ;;
+    *) if [ "$inherited_pid" != - ]; then forget_inherited; fi ;;
   esac
+}
+
+forget_inherited() {
+  nft delete table inet "$group.glusterd" 2>/dev/null
+  rm -f -- "$shared_volfile" "$volatile/redirected" "$volatile/inherited"
 }
 
 read_inherited_ports() {
@@ -66,9 +71,10 @@ uses_own_glusterd() {
 }
 
 # keep_own_glusterd: redirects the client's next connection to this node. The client also asks the peer's glusterd for
-# the ports of its bricks, so the rule is removed afterwards. The chain stays, because the connection needs it.
+# the ports of its bricks, so the rule is removed afterwards.
 keep_own_glusterd() {
   if $inherited && ! uses_own_glusterd; then
+    route_from_loopback
     set_redirection "$(inherited_ports='' && print_client_rules sport 'tcp dport 24007' redirect)" &&
       : >"$volatile/redirected" && client_sockets 'dport = 24007' -K state all >/dev/null
   elif [ -e "$volatile/redirected" ]; then
@@ -76,11 +82,20 @@ keep_own_glusterd() {
   fi
 }
 
+# The client keeps the source address of its first connection, 127.0.0.1. Without a route, the kernel refuses that for
+# the peer's address before any redirection.
+route_from_loopback() {
+  ip route replace default dev lo table 24007
+  ip rule add priority 24007 from 127.0.0.1 ipproto tcp dport 24007 table 24007 2>/dev/null
+}
+
+# set_redirection RULE: the kernel translates a connection only for as long as some rule uses `redirect`.
 set_redirection() {
   nft -f - <<RULES
 table inet $group.glusterd { chain output { type nat hook output priority -100; }; }
 flush table inet $group.glusterd
 table inet $group.glusterd { chain output {
+ip saddr 127.0.0.1 tcp dport 24007 redirect
 $1
 }; }
 RULES

@@ -16,8 +16,9 @@ pub fn move_to_lockstep_and_back(release: Release) {
     lab.apply(&plain(&lab)).exits(0);
     let cluster = Cluster { spec: lab.spec_from(Cluster::SPEC, &[]), lab };
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
-    // The client then gets its volfile from the other node.
-    lab.sh(active, "systemctl kill --kill-whom=main --signal=KILL glusterd; sleep 6");
+    // The client then asks only the other node for its volfile.
+    lab.sh(active, "for _ in 1 2 3; do systemctl kill --kill-whom=main --signal=KILL glusterd; sleep 5; done");
+    lab.sh(active, "grep -q 'next volfile server node02m' /var/log/gluster.log");
 
     lab.sh(standby, "mount -t glusterfs localhost:/data00 /mnt");
     lab.bricklayer(&["status", &cluster.spec]).prints(&format!("{standby} also mounts it on /mnt"));
