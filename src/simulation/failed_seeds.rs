@@ -73,6 +73,8 @@ pub const LOCKSTEP: &[&[u64]] = &[
     &[43, 61, 62, 63, 130],
     // The same while no other node can run the service, so that the mount never stops.
     &[126],
+    // Only Corosync starts again on the node that still has the mount.
+    &[7958, 21346, 24415, 27444, 38754, 43702, 53965, 60987, 62673, 84361, 87961, 88131, 93095],
 ];
 
 pub const FALSE_FENCING: &[&[u64]] = &[

@@ -39,8 +39,8 @@ pub use advance_time::start_bricks;
 pub use call_and_output::Output;
 pub use cluster::lockstep::{Access, client_access};
 pub use cluster::{
-    CibCopy, Element, FenceMode, GateEvent, GateRule, dc_of, has_pending_fencing, has_votes, kill_corosync,
-    kill_resource, pacemaker_peers, run_gate_agent, runs_pacemaker, would_disturb, would_lose_quorum,
+    CibCopy, CibNodeState, Element, FenceMode, GateEvent, GateRule, dc_of, has_pending_fencing, has_votes,
+    kill_corosync, kill_resource, pacemaker_peers, run_gate_agent, runs_pacemaker, would_disturb, would_lose_quorum,
 };
 pub use disk_state::{ActiveMount, Directory, LocalFilesystem};
 pub use findmnt_and_volume_access::{brick_answers, can_mount};

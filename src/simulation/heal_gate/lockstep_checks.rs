@@ -3,7 +3,7 @@
 //! The checks never read the daemons' records. They count the acknowledged rows, and compare that with the files on each
 //! brick. So they also work for a volume without lockstep, where they must fail.
 
-use simulator::{Access, client_access};
+use simulator::{Access, CibNodeState, client_access};
 
 use super::fixture::{BRICK, CLUSTER_NETWORK, Fixture, MOUNT_POINT, NODES, STORAGE_NETWORK, VOLUME, other};
 use super::random_fault_run::{Checks, Nodes, cib_of, has_joined, sees_other};
@@ -175,7 +175,7 @@ fn pacemaker_start(world: &World, name: &str) -> Option<u64> {
 
 fn has_fenced_other(world: &World, name: &str) -> bool {
     let state = cib_of(world, name).and_then(|cib| cib.status.get(&node(other(name))));
-    state.is_some_and(|state| !state.online && !state.expected)
+    state.is_some_and(CibNodeState::is_down)
 }
 
 /// Whether the node's daemon reports both replicas as current.

@@ -49,7 +49,7 @@ pub use qdevice::UNIT as QDEVICE;
 pub(crate) use qdevice::{end_qdevice, start_qdevice};
 pub use resource_operations::kill_resource;
 pub(crate) use resource_operations::run_cluster;
-pub use state::{CibCopy, CorosyncDaemon, DataDirectory, FenceMode, NodePacemaker, StartedResource};
+pub use state::{CibCopy, CibNodeState, CorosyncDaemon, DataDirectory, FenceMode, NodePacemaker, StartedResource};
 pub use xml_element::Element;
 
 use super::call_and_output::Fake;

@@ -198,6 +198,13 @@ fn become_dc(world: &mut World, dc: &NodeName, group: &[NodeName]) {
         own.fencing.extend(fencing);
     }
     write_own_options(own, &cluster, now, dc);
+    start_join_round(own);
+}
+
+/// When a new DC sends its join offers, it records each unseen node that has left as down, without fencing it
+/// (`join_make_offer` in Pacemaker's controller).
+fn start_join_round(cib: &mut CibCopy) {
+    cib.status.values_mut().for_each(|state| state.unseen &= state.in_ccm);
 }
 
 /// Lets nodes join, records those that are lost, and replicates the CIB.
@@ -229,7 +236,8 @@ pub(super) fn update_members(world: &mut World, dc: &NodeName) {
             continue;
         }
         let was_outside = known.is_some_and(|state| !state.in_ccm);
-        let mut state = CibNodeState { in_ccm, online, ..known.cloned().unwrap_or_default() };
+        let unseen = !joins && known.is_none_or(|state| state.unseen);
+        let mut state = CibNodeState { in_ccm, online, unseen, ..known.cloned().unwrap_or_default() };
         if joins {
             join(world, dc, &name, &mut state);
         }

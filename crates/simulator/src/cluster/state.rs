@@ -183,10 +183,21 @@ pub struct CibNodeState {
     pub member: bool,
     /// Whether Pacemaker expects the node to be a member. An expected node that is missing must be fenced.
     pub expected: bool,
+    /// Whether the DC has seen only the node's Corosync so far. The real CIB then has no `expected` at all.
+    #[serde(default)]
+    pub unseen: bool,
     /// Transient attributes, which a reboot removes.
     pub attributes: BTreeMap<String, String>,
     /// Operations by resource.
     pub history: BTreeMap<String, OperationHistory>,
+}
+
+impl CibNodeState {
+    /// Whether the node's Pacemaker is offline with `expected="down"`.
+    #[must_use]
+    pub fn is_down(&self) -> bool {
+        !(self.online || self.expected || self.unseen)
+    }
 }
 
 /// The latest operations on a resource of a node.

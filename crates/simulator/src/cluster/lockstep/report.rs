@@ -45,7 +45,7 @@ pub fn read_peer(world: &World, setup: &Setup) -> (Peer, Report) {
         Some(state) if state.online && state.member => {
             report_in(state, setup).map_or_else(Default::default, |report| (Peer::Member, report))
         }
-        Some(state) if !state.online && !state.expected => (Peer::Off, Report::default()),
+        Some(state) if state.is_down() => (Peer::Off, Report::default()),
         _ => Default::default(),
     }
 }
