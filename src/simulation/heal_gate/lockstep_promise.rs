@@ -19,7 +19,7 @@ fn new_run(fixture: &Fixture, seed: u64) -> FaultRun<'_> {
 }
 
 #[track_caller]
-fn assert_fails(result: Result<(), String>, violation: &str) {
+fn assert_fails(result: &Result<(), String>, violation: &str) {
     assert!(result.as_ref().is_err_and(|message| message.contains(violation)), "{result:?}");
 }
 
@@ -41,7 +41,7 @@ fn lockstep_keeps_every_acknowledged_write_after_any_faults_and_the_service_reco
 #[test]
 fn without_lockstep_the_same_faults_let_the_service_use_a_stale_replica() {
     for seed in [968, 3047] {
-        assert_fails(new_run(Fixture::with_gate(), seed).execute(seed), STALE);
+        assert_fails(&new_run(Fixture::with_gate(), seed).execute(seed), STALE);
     }
 }
 
@@ -71,5 +71,5 @@ fn fence_late(fixture: &Fixture) -> Result<(), String> {
 #[test]
 fn only_in_lockstep_does_the_survivor_take_over_however_late_fencing_succeeds() {
     assert_eq!(fence_late(Fixture::in_lockstep()), Ok(()));
-    assert_fails(fence_late(Fixture::with_gate()), "node02 can prove that its replica is current");
+    assert_fails(&fence_late(Fixture::with_gate()), "node02 can prove that its replica is current");
 }
