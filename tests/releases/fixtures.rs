@@ -87,7 +87,12 @@ impl Fixture {
             let daemons = (node.glusterd.started_ms, node.corosync.unwrap().started_ms);
             let pacemaker = node.pacemaker.daemon.unwrap().started_ms;
             times.push(format!("{name} {} {daemons:?} {pacemaker}", node.booted_ms));
-            times.extend(node.resources.iter().filter(|(id, _)| id.starts_with("db-")).map(|(id, resource)| format!("{name} {id} {}", resource.since_ms)));
+            times.extend(
+                node.resources
+                    .iter()
+                    .filter(|(id, _)| id.starts_with("db-"))
+                    .map(|(id, resource)| format!("{name} {id} {}", resource.since_ms)),
+            );
         }
         times
     }
@@ -134,14 +139,14 @@ fn is_upgrade(step: &Value) -> bool {
             fields.all(|field| ["timeout", "healgate", "on-fail", "stonith-max"].iter().any(|it| field.contains(it)))
         }
         "volume/data/begin" => return step["work"]["wait"].is_object(),
-        "volume/data/mount" => true,
-        "guard/node01/reload" | "guard/node02/reload" | "node/node01/install" | "node/node02/install" => true,
+        "volume/data/mount" | "node/node01/install" | "node/node02/install" => true,
         _ => [
             "file//usr/local/lib/bricklayer/",
             "file//usr/lib/ocf/resource.d/bricklayer/",
             "file//etc/systemd/system/glusterd.service.d/",
             "file//etc/systemd/system/bricklayer-lockstep-",
             "unit/bricklayer-lockstep-",
+            "guard/",
         ]
         .iter()
         .any(|start| id.starts_with(start)),

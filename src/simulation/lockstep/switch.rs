@@ -67,8 +67,10 @@ fn the_next_run_finishes_a_switch_whose_daemons_did_not_start() {
     assert_eq!(mount(&sim).unwrap().1, "lockstep");
 }
 
+type Event = fn(&Simulated, &Spec);
+
 /// What keeps a cluster from switching, each with the notice of `status`.
-const OBSTACLES: [(fn(&Simulated, &Spec), &str); 4] = [
+const OBSTACLES: [(Event, &str); 4] = [
     (|sim, spec| fulfil(sim, spec, Some(Request::Freeze(node("service01")))), "Pacemaker manages service service01"),
     (|sim, _| enable_maintenance_mode(sim), "Pacemaker manages service service01"),
     (|sim, _| sim.world().cause_split_brain(&node("node01"), BRICK), "the volume is healed"),
