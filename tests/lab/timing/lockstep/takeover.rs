@@ -9,6 +9,13 @@ use super::sessions::survive;
 use crate::lab::harness::{Lab, Release};
 use crate::lab::timing::failover::{NODES, SERVICE, VIP};
 
+/// Closes the client's connection to the local glusterd, as a restart does. Succeeds once the client has not come back,
+/// because it asks only the other node for its volfile.
+const TURN_TO_PEER: &str = "\
+local='src 127.0.0.1 and dport = 24007'
+ss -HtK \"$local\" >/dev/null; sleep 4
+! ss -Htnp state established \"$local\" | grep \"pid=$(pgrep -f '^/usr/sbin/glusterfs .* /gldata00$'),\"";
+
 /// Moves the service of a new cluster to lockstep, and causes faults while it still uses the old mount.
 pub fn move_to_lockstep_and_back(release: Release) {
     let lab = Lab::up_with(release, &NODES);
@@ -16,9 +23,7 @@ pub fn move_to_lockstep_and_back(release: Release) {
     lab.apply(&plain(&lab)).exits(0);
     let cluster = Cluster { spec: lab.spec_from(Cluster::SPEC, &[]), lab };
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
-    // The client then asks only the other node for its volfile.
-    lab.sh(active, "for _ in 1 2 3; do systemctl kill --kill-whom=main --signal=KILL glusterd; sleep 5; done");
-    lab.sh(active, "grep -q 'next volfile server node02m' /var/log/gluster.log");
+    lab.wait_until(active, TURN_TO_PEER);
 
     lab.sh(standby, "mount -t glusterfs localhost:/data00 /mnt");
     lab.bricklayer(&["status", &cluster.spec]).prints(&format!("{standby} also mounts it on /mnt"));
