@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::lab::harness::{Lab, TUNED_SPEC};
 use crate::lab::timing::failover::{
-    NODES, SERVICE, VIP, apply_and_assert_recovered, deploy_on, kill_standby_brick_and_cut_active_node,
+    NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy_on, kill_standby_brick_and_cut_active_node,
 };
 
 /// A spec edit that protects the service with the heal gate's agent instead of lockstep.
@@ -94,9 +94,10 @@ fn a_service_never_starts_on_a_stale_replica() {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn apply_starts_the_service_after_a_dead_brick_and_a_power_cut_of_the_active_node() {
     let (lab, spec) = deploy_without_lockstep(&[JOIN_AT_BOOT]);
-    let log = kill_standby_brick_and_cut_active_node(&lab).stop();
+    let client = kill_standby_brick_and_cut_active_node(&lab);
     lab.wait_until("node01", "journalctl -q -b -u glusterd | grep 'may be in split-brain'");
     apply_and_assert_recovered(&lab, &spec);
-    log.assert_no_rows_lost(&lab, VIP);
+    sleep(STEADY_TIME);
+    client.stop().assert_no_rows_lost(&lab, VIP);
     lab.sh("node01", "test ! -e /run/bricklayer/stopped-bricks");
 }
