@@ -34,6 +34,8 @@ impl Scenario {
         let with_pending_heal = |source: Side| {
             let mut state = State::first_start();
             (state[source].replica.blames_data, state[source.other()].replica.stale) = (true, true);
+            // Before the first record, only this mark shows which replica is stale. No rule can replace a lost one.
+            state[source].replica.blames_on_disk = true;
             state
         };
         match self {

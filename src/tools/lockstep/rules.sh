@@ -120,8 +120,10 @@ record_is_confirmed() {
 
 # Going on with one replica. A node becomes the only current one if its peer yields, or is off.
 
+# A brick that is down does not show its marks.
 peer_starts_first_record() {
-  agree && [ "$current" = none ] && [ "$peer_brick" != down ] && ! $blames && { $peer_asks || ! $first; }
+  agree && [ "$current" = none ] && [ "$brick" != down ] && [ "$peer_brick" != down ] && ! $blames &&
+    { $peer_asks || ! $first; }
 }
 
 own_brick_is_worse() { may_yield && [ "$brick" != up ] && [ "$brick" != "$peer_brick" ]; }

@@ -273,6 +273,7 @@ impl Facts {
     fn peer_starts_first_record(&self) -> bool {
         self.agree()
             && self.current == Current::None
+            && self.brick != Brick::Down
             && self.peer_brick != Brick::Down
             && !self.blames
             && (self.peer_asks || !self.first)
