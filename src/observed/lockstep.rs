@@ -108,6 +108,15 @@ pub(crate) fn volume_depending_on<'a>(cx: &PlanContext<'a>, node: &NodeName) -> 
     desired::volumes(cx.spec).find(depends).map(|(name, _)| name)
 }
 
+/// The node that a lockstep daemon waits for, because Pacemaker shows it as down without having fenced it.
+pub(crate) fn unfenced_node<'a>(spec: &'a Spec, pacemaker: &PacemakerState) -> Option<&'a NodeName> {
+    desired::volumes(spec).find_map(|(name, volume)| {
+        let reports = ReplicaRecord::of(pacemaker, name, volume).reports;
+        reports.values().flatten().find(|report| report.doubts_peer_is_off)?;
+        reports.into_iter().find(|(_, report)| report.is_none()).map(|(node, _)| node)
+    })
+}
+
 /// A message and a hint, if the service still uses the mount from before the switch. That mount keeps its TCP timeout.
 pub(crate) fn remount_notice(
     spec: &Spec,

@@ -16,7 +16,7 @@ use super::pacemaker::PacemakerState;
 use super::restore_omitted_objects::existing_volumes;
 use super::rgmanager::Rgmanager;
 use crate::desired::{Brick, Spec, Volume, lockstep as desired};
-use crate::model::{NodeName, Observed, VolumeName};
+use crate::model::{NodeName, Observed, UnknownReason, VolumeName};
 use crate::tools::lockstep::switch::{self, ClientProblem};
 use crate::tools::pacemaker::Cib;
 use crate::tools::{gluster, lockstep};
@@ -68,31 +68,42 @@ fn is_in_use(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName) -> bool
 
 /// Why the default does not apply to a volume that does not run in lockstep yet.
 fn obstacle(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume: &Volume) -> Option<String> {
+    let shared = |reason| format!("{reason}; if only its service writes to it, write `lockstep: true` in the volume");
+    if is_adopted(cx, cib, name, volume) {
+        return Some(shared("it was in use before bricklayer set up its service".to_owned()));
+    }
     // Each of these sends queries, so all of them run.
-    let problems = client_problems(cx, name, volume);
-    let other_client = problems.iter().find_map(|(node, problem)| match problem {
-        ClientProblem::OtherMount(path) => Some(format!("{node} also mounts it on {path}")),
-        ClientProblem::OtherMachine(address) => Some(format!("it has a client at {address}")),
-        ClientProblem::Disconnected => None,
+    let (clients, unsupported) = (client_problems(cx, name, volume), unsupported_node(cx, volume));
+    let problems = || clients.iter().filter_map(|(node, answer)| Some((node, answer.known()?)));
+    let other_client = problems().find_map(|(node, problems)| {
+        problems.iter().find_map(|problem| match problem {
+            ClientProblem::OtherMount(path) => Some(format!("{node} also mounts it on {path}")),
+            ClientProblem::OtherMachine(address) => Some(format!("it has a client at {address}")),
+            ClientProblem::Disconnected => None,
+        })
     });
-    let adopted =
-        is_adopted(cx, cib, name, volume).then(|| "it was in use before bricklayer set up its service".to_owned());
-    let hint = "if only its service writes to it, write `lockstep: true` in the volume";
-    let shared = adopted.or(other_client).map(|reason| format!("{reason}; {hint}"));
-    let disconnected = problems.first().map(|(node, _)| format!("the client on {node} reaches both bricks"));
-    let delay =
-        delay(cx, name, volume).or(disconnected).map(|until| format!("`bricklayer apply` turns that on once {until}"));
-    shared.or(unsupported_node(cx, volume)).or(delay)
+    let disconnected = problems().find(|(_, problems)| !problems.is_empty());
+    let disconnected = disconnected.map(|(node, _)| format!("the client on {node} reaches both bricks"));
+    let unlisted = clients.iter().find(|(_, answer)| answer.known().is_none() && awaits_switch(cx, name, volume));
+    let unlisted = unlisted.map(|(node, _)| format!("{node} can list the clients of the volume"));
+    let delay = delay(cx, name, volume).or(disconnected).or(unlisted);
+    other_client
+        .map(shared)
+        .or(unsupported)
+        .or(delay.map(|until| format!("`bricklayer apply` turns that on once {until}")))
 }
 
 /// The spec does not show mounts that it omits, clients on other machines, or that an earlier release has adopted the
 /// volume.
-fn client_problems<'a>(cx: &PlanContext<'a>, name: &VolumeName, volume: &Volume) -> Vec<(&'a NodeName, ClientProblem)> {
+fn client_problems<'a>(
+    cx: &PlanContext<'a>,
+    name: &VolumeName,
+    volume: &Volume,
+) -> Vec<(&'a NodeName, Observed<Vec<ClientProblem>>)> {
     let Some(mount) = desired::mount(cx.spec, name) else { return Vec::new() };
     let hosts: Vec<&str> = desired::nodes(volume).map(|node| cx.spec.storage_of(node)).collect();
     let query = switch::client_problems(name.as_str(), mount.path.as_str(), &hosts);
-    let on_node = |node| cx.query(node, &query).known().cloned().into_iter().flatten().map(move |it| (node, it));
-    cx.spec.nodes.keys().flat_map(on_node).collect()
+    cx.spec.nodes.keys().map(|node| (node, cx.query(node, &query))).collect()
 }
 
 /// Such a volume can have clients that the spec does not know.
@@ -112,11 +123,18 @@ pub(crate) fn is_new_to_bricklayer(gluster: &GlusterState, name: &VolumeName, vo
     there.is_some_and(|there| !there.options.contains_key(gluster::OWNED_OPTIONS)) && was_served(gluster, name, volume)
 }
 
-/// What a node of the volume is known to lack for the daemon.
+/// What a node of the volume lacks for the daemon, or why it could not be checked. A node that is away holds up the
+/// daemon's own steps.
 pub(crate) fn unsupported_node(cx: &PlanContext<'_>, volume: &Volume) -> Option<String> {
     let query = switch::missing_support();
     let answers: Vec<_> = desired::nodes(volume).map(|node| (node, cx.query(node, &query))).collect();
-    answers.iter().find_map(|(node, answer)| Some(format!("{node} lacks {}", answer.known()?.as_ref()?)))
+    answers.iter().find_map(|(node, answer)| match answer {
+        Observed::Known(lack) => Some(format!("{node} lacks {}", lack.as_deref()?)),
+        Observed::Unknown(why @ UnknownReason::Unreadable(..)) => {
+            Some(format!("its kernel could not be checked: {why}"))
+        }
+        Observed::Unknown(_) | Observed::Pending(_) => None,
+    })
 }
 
 /// What a volume that has data waits for.

@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use crate::desired::{Spec, Volume, lockstep as desired};
 use crate::model::{LockstepStatus, NodeName, ReplicaStatus, Status, VolumeName};
 use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{
-    ReplicaRecord, awaits_switch, is_daemon_running, is_member, needs_record, remount_notice,
+    ReplicaRecord, awaits_switch, has_options, is_daemon_running, is_member, needs_record, remount_notice,
+    unfenced_node,
 };
 use crate::observed::pacemaker::PacemakerState;
 
@@ -29,10 +31,25 @@ pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -
 }
 
 pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    if desired::volumes(cx.spec).next().is_none() {
+        return;
+    }
+    let seen = PacemakerState::observed(cx);
+    let Some(pacemaker) = seen.known() else { return };
+    if let Some(node) = unfenced_node(cx.spec, pacemaker) {
+        degraded.push(format!(
+            "{node} is lost but was not fenced, so no replica goes on alone; if {node} is off, run `bricklayer node \
+             confirm-off {node}`"
+        ));
+    }
     for (name, volume) in desired::volumes(cx.spec) {
-        let seen = PacemakerState::observed(cx);
-        let Some(pacemaker) = seen.known() else { continue };
-        if awaits_switch(cx, name, volume) {
+        let awaits_switch = awaits_switch(cx, name, volume);
+        if awaits_switch && has_options(&GlusterState::observed(cx), name.as_str()) {
+            degraded.push(format!(
+                "the move of volume {name} to lockstep is not complete, so its service cannot fail over: run \
+                 `bricklayer apply`"
+            ));
+        } else if awaits_switch {
             status.notices.push(uncovered(name, "run `bricklayer apply` to turn that on"));
         } else if needs_record(cx, name, volume) {
             degraded.extend(reasons(cx, pacemaker, name, volume));

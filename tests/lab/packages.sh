@@ -9,11 +9,11 @@ readonly NODE_PACKAGES=(
   systemd systemd-sysv systemd-container dbus openssh-server openssh-client
   iproute2 iputils-arping iputils-ping nftables psmisc procps
 )
-readonly PACKAGES=("${NODE_PACKAGES[@]}" dpkg-dev mmdebstrap openipmi python3)
+readonly PACKAGES=("${NODE_PACKAGES[@]}" dpkg-dev mmdebstrap openipmi python3 snmpd)
 # Units that these packages would start when this machine boots.
 readonly PACKAGE_UNITS=(glusterfs-server:glusterd corosync:corosync pacemaker:pacemaker
   corosync-qdevice:corosync-qdevice corosync-qnetd:corosync-qnetd postgresql-15:postgresql
-  openssh-server:ssh nftables:nftables openipmi:openipmi)
+  openssh-server:ssh nftables:nftables openipmi:openipmi snmpd:snmpd)
 readonly POLICY=/usr/sbin/policy-rc.d
 
 lab_packages() {

@@ -10,6 +10,7 @@ use crate::model::{
     Cause, Condition, Difference, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::corosync::waiting_for_all;
+use crate::observed::lockstep::unfenced_node;
 use crate::plan::install_split_brain_guard;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::corosync::stop_waiting;
@@ -54,7 +55,8 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut 
             step.at_risk(Risk::Destructive, format!("changes that only {node} has are missing")).provides(off(node)),
         );
     }
-    if waiting.is_empty() && member.is_none_or(|member| !member.unclean) {
+    let is_unfenced = unfenced_node(cluster.cx.spec, cluster.pacemaker) == Some(node);
+    if waiting.is_empty() && !is_unfenced && member.is_none_or(|member| !member.unclean) {
         if alone.is_empty() {
             found.met(off(node));
         }

@@ -59,6 +59,7 @@ fn the_next_run_finishes_a_switch_whose_daemons_did_not_start() {
     let report = with_paused_clock(harness::apply(&transport, &apply, |_| ())).unwrap();
     assert_ne!(report.verdict, Verdict::UpToDate);
     assert_eq!((lockstep::has_options(&options(&sim)), &*mount(&sim).unwrap().1), (true, "Filesystem"));
+    assert_eq!(status(&sim, &spec).health, Health::Degraded);
 
     // Nothing heals these entries until the daemons run.
     let blames = [(format!("node02:{BRICK}"), 10)].into();

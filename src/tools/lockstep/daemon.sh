@@ -73,7 +73,7 @@ rest() {
 
 run_protocol() {
   me=$1 own_host=$2 peer_name=$3 peer_host=$4 first=$5 mount_point=$(readlink -m -- "$6")
-  own_addresses='' peer_addresses='' started='' firewall='' client=none asks=false last_action=''
+  own_addresses='' peer_addresses='' started='' controller='' firewall='' client=none asks=false last_action=''
   next_check=0 quick_until=0 woken=false inherited=false permanent_for=''
   mkdir -p -- "$volatile" || exit
   trap 'woken=true' USR1

@@ -49,7 +49,10 @@ forget_inherited() {
 
 read_inherited_ports() {
   inherited_ports=$(ss -Htne state connected | awk -v old=" $old_sockets " '
-    match($0, / ino:[0-9]+/) && index(old, " " substr($0, RSTART + 5, RLENGTH - 5) " ") { sub(/.*:/, "", $4); print $4 }')
+    match($0, / ino:[0-9]+/) && index(old, " " substr($0, RSTART + 5, RLENGTH - 5) " ") {
+      sub(/.*:/, "", $4)
+      print $4
+    }')
 }
 
 # share_volfile: an inherited client needs the daemon's volfile once it goes alone. Every client of this glusterd gets

@@ -29,6 +29,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("marks.sh"),
     include_str!("healer.sh"),
     include_str!("peer.sh"),
+    include_str!("witness.sh"),
     include_str!("links.sh"),
     include_str!("facts.sh"),
     include_str!("actions.sh"),

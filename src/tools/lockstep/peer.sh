@@ -16,16 +16,18 @@ read_run() {
   fi
 }
 
-# query_cib: prints the peer's state and report, and the report and gate of this node, as Pacemaker has them. The last
-# word is whether a start has failed on this node.
+# query_cib: prints the peer's state and report, and the report and gate of this node, as Pacemaker has them. Then it
+# prints whether a start has failed on this node, and the DC.
 query_cib() {
-  timeout 5 cibadmin --query --xpath //node_state 2>/dev/null |
+  timeout 5 cibadmin --query 2>/dev/null |
     awk -v me="$me" -v peer="$peer_name" -v volume="$volume" '
     function get(name) {
       return match($0, " " name "=\"[^\"]*") ? substr($0, RSTART + length(name) + 3, RLENGTH - length(name) - 3) : ""
     }
     function or_dash(text) { return text == "" ? "-" : text }
+    /<cib / { dc_id = get("dc-uuid") }
     /<node_state / { node = get("uname") }
+    /<node_state / && get("id") == dc_id { dc = node }
     /<node_state / && node == peer {
       runs = get("crmd") !~ /^(offline|0)?$/
       if (runs && get("join") == "member") state = get("expected") == "member" ? "member" : "leaving"
@@ -36,17 +38,18 @@ query_cib() {
     END {
       print (state == "" ? "unknown" : state), or_dash(attribute[peer, "lockstep-" volume]),
         or_dash(attribute[me, "lockstep-" volume]), or_dash(attribute[me, "healgate-" volume]),
-        (has_failed_start ? "true" : "false")
+        (has_failed_start ? "true" : "false"), or_dash(dc)
     }'
 }
 
 read_peer() {
-  peer=unknown peer_report=- published_report=- published_gate=- has_failed_start=false
+  peer=unknown peer_report=- published_report=- published_gate=- has_failed_start=false dc=-
   if [ -n "$started" ]; then
-    read -r peer peer_report published_report published_gate has_failed_start <<CIB
+    read -r peer peer_report published_report published_gate has_failed_start dc <<CIB
 $(query_cib)
 CIB
   fi
+  check_witness
   case $peer-$peer_report in
     member--) peer=unknown ;;
     "leaving-$noted_run",*) peer=member ;;

@@ -1,5 +1,5 @@
 //! Parses the report that each lockstep daemon publishes as a node attribute:
-//! `RUN,ECHO,EPOCH,CURRENT,SINCE,BRICK,STEP,SEALED,UNCLEAN,ASKS,DETACHED,INHERITED`.
+//! `RUN,ECHO,EPOCH,CURRENT,SINCE,BRICK,STEP,SEALED,UNCLEAN,ASKS,DETACHED,INHERITED,DOUBTS`.
 
 use jiff::Timestamp;
 
@@ -25,6 +25,8 @@ pub struct DaemonReport {
     pub brick: String,
     /// Whether the service on this node has mounted the volume before it moved to lockstep.
     pub has_inherited_client: bool,
+    /// Whether Pacemaker shows the other node as down, but has neither fenced it nor seen it shut down.
+    pub doubts_peer_is_off: bool,
 }
 
 impl DaemonReport {
@@ -40,8 +42,15 @@ impl DaemonReport {
         };
         let since = since.parse().ok().filter(|seconds| *seconds > 0);
         let since = since.and_then(|seconds| Timestamp::from_second(seconds).ok());
-        let has_inherited_client = fields.get(11) == Some(&"true");
-        Some(Self { epoch: epoch.parse().ok()?, current, since, brick: brick.to_owned(), has_inherited_client })
+        let flag = |index: usize| fields.get(index) == Some(&"true");
+        Some(Self {
+            epoch: epoch.parse().ok()?,
+            current,
+            since,
+            brick: brick.to_owned(),
+            has_inherited_client: flag(11),
+            doubts_peer_is_off: flag(12),
+        })
     }
 }
 
@@ -58,10 +67,11 @@ mod tests {
             since: Timestamp::from_second(1_700_000_000).ok(),
             brick: "full".to_owned(),
             has_inherited_client: false,
+            doubts_peer_is_off: false,
         };
         assert_eq!(DaemonReport::parse(text), Some(report.clone()));
-        let inherited = DaemonReport { has_inherited_client: true, ..report };
-        assert_eq!(DaemonReport::parse(&format!("{text},false,true,more")), Some(inherited));
+        let inherited = DaemonReport { has_inherited_client: true, doubts_peer_is_off: true, ..report };
+        assert_eq!(DaemonReport::parse(&format!("{text},false,true,true,more")), Some(inherited));
         for broken in ["", "a1,b2,4,both", &text.replace(",4,", ",x,"), &text.replace("@9f3c", "")] {
             assert_eq!(DaemonReport::parse(broken), None, "{broken}");
         }

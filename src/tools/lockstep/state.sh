@@ -68,13 +68,14 @@ update_identity() {
 
 load_state() {
   run=- trusted=false noted_run=- step=start sealed_epoch=- mode=together reach=both unclean=true blamed_run=-
-  paused_at=0 cool_until=0 quorum_count=2 reads_from=-
+  paused_at=0 cool_until=0 quorum_count=2 reads_from=- controller_started=- witness=- seen_at=0
   if [ ! -e "$volatile/state" ]; then return; fi
   read -r run trusted noted_run step sealed_epoch mode reach unclean blamed_run paused_at cool_until quorum_count \
-    reads_from _ <"$volatile/state"
+    reads_from controller_started witness seen_at _ <"$volatile/state"
 }
 
 save_state() {
   echo "$run $trusted $noted_run $step $sealed_epoch $mode $reach $unclean $blamed_run $paused_at $cool_until" \
-    "$quorum_count $reads_from" >"$volatile/state.new" && mv -f -- "$volatile/state.new" "$volatile/state"
+    "$quorum_count $reads_from $controller_started $witness $seen_at" >"$volatile/state.new" &&
+    mv -f -- "$volatile/state.new" "$volatile/state"
 }

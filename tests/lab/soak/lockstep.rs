@@ -4,7 +4,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::harness::{Lab, Release, random_number, report, seed};
-use crate::lab::timing::failover::{NODES, VIP};
+use crate::lab::timing::failover::{NODES, SERVICE, VIP};
 use crate::lab::timing::lockstep::cluster::{Cluster, WITHOUT_LOCKSTEP};
 use crate::lab::timing::lockstep::faults::Fault;
 use crate::lab::timing::lockstep::takeover;
@@ -109,6 +109,46 @@ fn a_session_outlasts_five_minutes_of_fencing_the_standby() {
     cluster.lab.unblock_hypervisor(active);
     cluster.wait_for_record(active, active);
     assert_eq!(cluster.assert_intact(client), 1, "the client has lost its session");
+}
+
+/// The active node elects itself. Its Pacemaker then shows the standby node as down, because that node has only ever
+/// joined under the third one.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_node_that_is_cut_off_from_the_dc_does_not_write_alone() {
+    let lab = Lab::up(&["node01", "node02", "node03"]);
+    let node03 = "  node03: {id: 3, addresses: {management: 192.168.8.13, cluster: node03h, storage: node03m}}";
+    let edits = [
+        ("\n\ncorosync:", &*format!("\n{node03}\n\ncorosync:")),
+        ("RHCSvm02-gluster", "RHCSvm02-gluster, node03: RHCSvm03-gluster"),
+    ];
+    let spec = lab.spec_from(Cluster::SPEC, &edits);
+    lab.apply(&spec).exits(0);
+    let cluster = Cluster { lab, spec };
+    let lab = &cluster.lab;
+    // The node whose Pacemaker has run longest becomes the DC.
+    lab.sh("node01", "systemctl stop pacemaker");
+    lab.sh("node02", "systemctl restart pacemaker");
+    lab.wait_until("node02", "crmadmin --dc_lookup | grep -q node03");
+    lab.sh("node01", "systemctl start pacemaker");
+    cluster.wait_until_resynced();
+    let (active, standby) = cluster.active_and_standby();
+    let client = cluster.start_client();
+
+    lab.set_hypervisor_mode("refuses");
+    let cuts = [Fault::LinkDown("storage"), Fault::LinkDown("cluster")];
+    for cut in cuts {
+        cut.cause(lab, active);
+    }
+    lab.wait_until(active, &format!("cibadmin -Q | grep 'uname=\"{standby}\"' | grep -q 'expected=\"down\"'"));
+    sleep(Duration::from_secs(10));
+    lab.sh(active, "grep ' both ' /var/lib/bricklayer/lockstep/data00/record");
+    lab.set_hypervisor_mode("works");
+    lab.wait_for_service_on(standby, SERVICE);
+    for cut in cuts {
+        cut.repair(lab, active);
+    }
+    cluster.assert_intact(client);
 }
 
 /// The median of three runs of `pgbench`, in transactions per second.

@@ -8,9 +8,8 @@ use crate::lab::harness::{Lab, TUNED_SPEC};
 use crate::lab::timing::failover::{
     NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy_on, kill_standby_brick_and_cut_active_node,
 };
+use crate::lab::timing::lockstep::cluster::WITHOUT_LOCKSTEP;
 
-/// A spec edit that protects the service with the heal gate's agent instead of lockstep.
-pub const WITHOUT_LOCKSTEP: (&str, &str) = ("replica: 2", "replica: 2\n    lockstep: false");
 /// A spec edit that lets a node join before it is healed, so only the stale-replica check keeps the service off it.
 pub const JOIN_AT_BOOT: (&str, &str) = ("token: 3s, start: afterHeal", "token: 3s");
 /// Options that enable automatic healing.

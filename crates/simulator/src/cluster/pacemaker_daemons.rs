@@ -204,7 +204,9 @@ fn become_dc(world: &mut World, dc: &NodeName, group: &[NodeName]) {
 /// When a new DC sends its join offers, it records each unseen node that has left as down, without fencing it
 /// (`join_make_offer` in Pacemaker's controller).
 fn start_join_round(cib: &mut CibCopy) {
-    cib.status.values_mut().for_each(|state| state.unseen &= state.in_ccm);
+    for state in cib.status.values_mut().filter(|state| state.unseen && !state.in_ccm) {
+        (state.unseen, state.presumed_down) = (false, true);
+    }
 }
 
 /// Lets nodes join, records those that are lost, and replicates the CIB.
@@ -278,6 +280,7 @@ fn join(world: &mut World, dc: &NodeName, name: &NodeName, state: &mut CibNodeSt
     }
     state.member = true;
     state.expected = true;
+    state.presumed_down = false;
     state.attributes.insert("#feature-set".to_owned(), "3.16.1".to_owned());
     if let Some(daemon) = &mut world.node_mut(name).pacemaker.daemon {
         daemon.joined_ms = Some(now);

@@ -186,6 +186,9 @@ pub struct CibNodeState {
     /// Whether the DC has seen only the node's Corosync so far. The real CIB then has no `expected` at all.
     #[serde(default)]
     pub unseen: bool,
+    /// Whether the DC has recorded the node as down without fencing it or seeing it shut down.
+    #[serde(default)]
+    pub presumed_down: bool,
     /// Transient attributes, which a reboot removes.
     pub attributes: BTreeMap<String, String>,
     /// Operations by resource.

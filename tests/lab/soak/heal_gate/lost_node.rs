@@ -8,7 +8,8 @@ use crate::lab::soak::replace_node::{
     NEW_BRICK_PATH, assert_nothing_lost, reinstall_node02_under_load, replace_node02,
 };
 use crate::lab::timing::failover::{SERVICE, VIP};
-use crate::lab::timing::heal_gate::{WITHOUT_LOCKSTEP, deploy_without_lockstep};
+use crate::lab::timing::heal_gate::deploy_without_lockstep;
+use crate::lab::timing::lockstep::cluster::WITHOUT_LOCKSTEP;
 
 /// The longest allowed interruption. Replacing the other node must not affect the service.
 const MAX_PAUSE: Duration = Duration::from_secs(3);

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use crate::lab::harness::{Lab, TUNED_SPEC, report};
 use crate::lab::timing::failover::{SERVICE, VIP};
-use crate::lab::timing::heal_gate::{WITHOUT_LOCKSTEP, deploy_without_lockstep};
+use crate::lab::timing::heal_gate::deploy_without_lockstep;
+use crate::lab::timing::lockstep::cluster::WITHOUT_LOCKSTEP;
 use crate::lab::timing::partition_safety::{OBSERVATION_TIME, database_start_time, partition_under_load, reconnect};
 
 /// A short ping-timeout: it leaves no reserve for slow fencing, and the tests need not wait as long.

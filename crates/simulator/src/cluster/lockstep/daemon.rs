@@ -102,6 +102,7 @@ fn run_round(world: &mut World, state: &mut LockstepState) -> bool {
         asks: decision.asks,
         detached: seen.detached,
         inherited: state.volatile.client.as_ref().is_some_and(|client| client.inherited),
+        doubts: report::doubts_peer_is_off(world, &state.setup),
     };
     let has_published = report::publish(world, &state.setup, &report, decision.gate);
     state.forget_failed_start(world, facts, decision.gate);

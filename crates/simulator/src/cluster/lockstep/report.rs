@@ -36,18 +36,27 @@ pub struct Report {
     /// Whether no client on the sender's node writes to the outdated brick.
     pub detached: bool,
     pub inherited: bool,
+    pub doubts: bool,
 }
 
 /// The peer's state and its report, as this node's Pacemaker has them.
 pub fn read_peer(world: &World, setup: &Setup) -> (Peer, Report) {
-    let state = pacemaker_daemons::cib(world, &setup.node).and_then(|cib| cib.status.get(&setup.peer));
-    match state {
+    match peer_state(world, setup) {
         Some(state) if state.online && state.member => {
             report_in(state, setup).map_or_else(Default::default, |report| (Peer::Member, report))
         }
-        Some(state) if state.is_down() => (Peer::Off, Report::default()),
+        Some(state) if state.is_down() && !state.presumed_down => (Peer::Off, Report::default()),
         _ => Default::default(),
     }
+}
+
+/// Whether Pacemaker shows the peer as down without evidence that it is off.
+pub fn doubts_peer_is_off(world: &World, setup: &Setup) -> bool {
+    peer_state(world, setup).is_some_and(|state| state.is_down() && state.presumed_down)
+}
+
+fn peer_state<'a>(world: &'a World, setup: &Setup) -> Option<&'a CibNodeState> {
+    pacemaker_daemons::cib(world, &setup.node)?.status.get(&setup.peer)
 }
 
 fn report_in(state: &CibNodeState, setup: &Setup) -> Option<Report> {
@@ -101,6 +110,7 @@ impl Report {
             asks: next()? == "true",
             detached: next()? == "true",
             inherited: next()? == "true",
+            doubts: next()? == "true",
         })
     }
 }
@@ -111,7 +121,7 @@ impl fmt::Display for Report {
         let echo = echo.map_or_else(|| "-".to_owned(), |run| run.to_string());
         let (brick, step) = (name_of(&BRICKS, &self.brick), name_of(&STEPS, &self.step));
         write!(f, "{run},{echo},{epoch},{holder},{since},{brick},{step},")?;
-        write!(f, "{sealed},{unclean},{asks},{detached},{}", self.inherited)
+        write!(f, "{sealed},{unclean},{asks},{detached},{},{}", self.inherited, self.doubts)
     }
 }
 
