@@ -14,7 +14,6 @@ pub enum Fault {
     BrickIsFull,
     /// All connections to the node's brick are reset.
     BrickIsReset,
-    /// systemd starts the unit again.
     UnitDies(&'static str),
 }
 
@@ -38,10 +37,14 @@ impl Fault {
     /// Repairs the machine, as its administrator would. The service must come back without further help.
     pub fn repair(self, lab: &Lab, node: &str) {
         match self {
+            // Corosync's unit does not restart it, and neither does Pacemaker 3. systemd restarts the other units.
+            Self::UnitDies("corosync") => drop(lab.try_sh(node, "systemctl start corosync")),
             Self::PowerCut | Self::BrickIsReset | Self::UnitDies(_) => {}
             Self::LinkDown(network) => drop(lab.run(&["link", node, "up", network])),
             Self::BrickHangs => drop(lab.try_sh(node, &format!("kill -CONT {BRICK}"))),
-            Self::BrickIsFull => lab.wait_until(node, "rm -f /glvol00/filler"),
+            Self::BrickIsFull => {
+                lab.wait_until(node, "mountpoint -q /glvol00 && rm -f /glvol00/filler && sync -f /glvol00")
+            }
             // A new glusterd starts the bricks that do not run, and needs no other node for that.
             Self::BrickDies => {
                 let restart = "systemctl kill --kill-whom=main --signal=KILL glusterd; sleep 5";
