@@ -46,6 +46,7 @@ round() {
   keep_firewall
   keep_own_glusterd
   keep_volfile
+  end_stranded_client
   decide
   keep_healer
   publish

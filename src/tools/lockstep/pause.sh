@@ -28,6 +28,15 @@ thaw_readers() {
 
 unpause_clients() { thaw_readers && continue_programs; }
 
+# end_stranded_client: if the node with the only current replica leaves during a pause, the client can neither resume
+# nor go on alone. Its programs cannot stop while they wait, and Pacemaker admits no node until they have stopped.
+end_stranded_client() {
+  [ "$client-$mode-$current" = mounted-paused-peer ] && [ "$peer" != member ] && $overdue || return 0
+  echo "end the client: the node with the current replica has left during a pause"
+  for pid in $clients; do kill -s KILL "$pid"; done
+  unpause_clients
+}
+
 # A file that was opened while the client was alone is open on one brick only. The first request makes the client open
 # it on the other one, but can fail with a count of 2. So programs with open files wait until the daemon has sent it.
 

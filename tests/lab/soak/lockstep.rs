@@ -111,6 +111,27 @@ fn a_session_outlasts_five_minutes_of_fencing_the_standby() {
     assert_eq!(cluster.assert_intact(client), 1, "the client has lost its session");
 }
 
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_paused_service_stops_at_once_if_the_only_current_replica_loses_power() {
+    let cluster = Cluster::deploy();
+    let lab = &cluster.lab;
+    let (active, standby) = cluster.active_and_standby();
+    let client = cluster.start_client();
+    Fault::BrickDies.cause(lab, active);
+    cluster.wait_for_record(standby, standby);
+    sleep(Duration::from_secs(3));
+    lab.sh(active, "systemctl restart glusterd");
+    let state = "/run/bricklayer/lockstep-data00/state";
+    lab.sh(active, &format!("timeout 100 sh -c 'until grep -q paused {state}; do sleep 0.02; done'"));
+    // This keeps the resync from ending the pause.
+    lab.sh(standby, "systemctl kill --kill-whom=main --signal=STOP bricklayer-lockstep-data00");
+    sleep(Duration::from_secs(4));
+    Fault::PowerCut.cause(lab, standby);
+    lab.wait_until(active, "journalctl -u bricklayer-lockstep-data00 | grep -q 'end the client'");
+    cluster.assert_intact(client);
+}
+
 /// The active node elects itself. Its Pacemaker then shows the standby node as down, because that node has only ever
 /// joined under the third one.
 #[test]
