@@ -63,22 +63,22 @@ no_marks=000000000000000000000000
 # So high that no change under way can take the counter to zero.
 high=00010000
 
-# blame_listed METADATA: blames the other replica for the classified handles on the standard input. The data counter of
-# a directory makes the healer compare all of its entries.
+# blame_listed: blames the other replica for the classified handles on the standard input. The data counter of a
+# directory makes the healer compare all of its entries.
 blame_listed() {
   cat >"$volatile/listed" &&
-    paths_of file <"$volatile/listed" | write_marks "$blame" "$high${1}00000000" &&
-    paths_of other <"$volatile/listed" | write_marks "$blame" "00000000${1}00000000" &&
-    paths_of directory <"$volatile/listed" | write_marks "$blame" "$high$1$high" &&
+    paths_of file <"$volatile/listed" | write_marks "$blame" "$high${high}00000000" &&
+    paths_of other <"$volatile/listed" | write_marks "$blame" "00000000${high}00000000" &&
+    paths_of directory <"$volatile/listed" | write_marks "$blame" "$high$high$high" &&
     paths_of all <"$volatile/listed" | in_index xattrop touch
 }
 
 # GlusterFS syncs neither its marks, nor new names, nor appended data. After a power cut of either node, any file can
 # differ without a mark.
-blame_all() { list_all | classify | blame_listed "$high"; }
+blame_all() { list_all | classify | blame_listed; }
 
 # A file is only dirty, and not blamed, until a second after its last write. It stays so if the client fails meanwhile.
-blame_dirty() { list_index dirty | classify | blame_listed 00010001; }
+blame_dirty() { list_index dirty | classify | blame_listed; }
 
 clear_blame() {
   restore_files && list_index xattrop | classify | paths_of all | write_marks "$blame" "$no_marks" &&
@@ -112,13 +112,13 @@ list_leftovers() {
 }
 
 # The healer works through its index in no particular order. Before the client can use both bricks again, only names
-# and owners have to be healed. So files wait in a folder beside the index, unless GlusterFS has counted a change of
-# their metadata, as it does for a new file.
+# and owners have to be healed. So a file waits in a folder beside the index once its metadata is healed. Until then, a
+# copy that the healer has created belongs to root, and the service could not open it.
 defer_files() {
   mkdir -p .glusterfs/indices/deferred &&
-    list_index deferred | read_marks "$blame" | awk '$3 !~ /0000$/ { print $1 }' | move_entries deferred xattrop &&
+    list_index deferred | read_marks "$blame" | awk '$3 != "00000000" { print $1 }' | move_entries deferred xattrop &&
     list_index xattrop | classify | paths_of file | read_marks "$blame" |
-    awk '$2 != "00000000" && $3 ~ /0000$/ { print $1 }' | move_entries xattrop deferred
+    awk '$2 != "00000000" && $3 == "00000000" { print $1 }' | move_entries xattrop deferred
 }
 
 restore_files() { mkdir -p .glusterfs/indices/deferred && list_index deferred | move_entries deferred xattrop; }

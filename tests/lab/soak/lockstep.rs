@@ -132,6 +132,23 @@ fn a_paused_service_stops_at_once_if_the_only_current_replica_loses_power() {
     cluster.assert_intact(client);
 }
 
+/// The healer creates them again as root. The client needs both bricks long before their data is healed.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn files_that_a_power_cut_has_lost_have_their_owner_when_the_client_resumes() {
+    let cluster = Cluster::deploy();
+    let lab = &cluster.lab;
+    let (active, standby) = cluster.active_and_standby();
+    let write = "su postgres -c 'cd /gldata00/pgsql && for n in $(seq 100); do echo >>unsynced$n || exit; done'";
+    lab.sh(active, write);
+    Fault::PowerCut.cause(lab, standby);
+    let has_resumed = "journalctl -n 3 -u bricklayer-lockstep-data00 | grep -q ' resume:'";
+    lab.wait_until_within(Duration::from_secs(420), active, has_resumed);
+    lab.sh(standby, "! find /glvol00/brick/pgsql ! -user postgres | grep .");
+    lab.sh(active, write);
+    cluster.wait_until_resynced();
+}
+
 /// The active node elects itself. Its Pacemaker then shows the standby node as down, because that node has only ever
 /// joined under the third one.
 #[test]

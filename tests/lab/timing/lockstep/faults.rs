@@ -43,7 +43,7 @@ impl Fault {
             Self::LinkDown(network) => drop(lab.run(&["link", node, "up", network])),
             Self::BrickHangs => drop(lab.try_sh(node, &format!("kill -CONT {BRICK}"))),
             Self::BrickIsFull => {
-                lab.wait_until(node, "mountpoint -q /glvol00 && rm -f /glvol00/filler && sync -f /glvol00")
+                lab.wait_until(node, "mountpoint -q /glvol00 && rm -f /glvol00/filler && sync -f /glvol00");
             }
             // A new glusterd starts the bricks that do not run, and needs no other node for that.
             Self::BrickDies => {
