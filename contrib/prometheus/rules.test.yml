@@ -30,6 +30,7 @@ tests:
       - {series: 'bricklayer_reconcile_total{cluster="c1", result="up to date"}', values: "7x180"}
       - {series: 'bricklayer_spec_valid{file="c1.yaml"}', values: "0x180"}
       - {series: 'bricklayer_node_fencing_tested{cluster="c1", node="n1"}', values: "0x180"}
+      - {series: 'bricklayer_service_failover_ready{cluster="c1", service="db", node="n2", failure="crash"}', values: "0x180"}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 2h
@@ -38,6 +39,7 @@ tests:
           - {labels: '{alertname="BricklayerServiceUnknown"}', value: 1}
           - {labels: '{alertname="BricklayerQuorumLost"}', value: 1}
           - {labels: '{alertname="BricklayerSplitBrain"}', value: 1}
+          - {labels: '{alertname="BricklayerCannotFailOver"}', value: 1}
           - {labels: '{alertname="BricklayerNotRunning"}', value: 2}
           - {labels: '{alertname="BricklayerNodeUnreachable"}', value: 1}
           - {labels: '{alertname="BricklayerBrickDown"}', value: 1}
@@ -86,6 +88,8 @@ tests:
       - {series: 'bricklayer_reconcile_total{cluster="c1", result="up to date"}', values: "0+2x180"}
       - {series: 'bricklayer_spec_valid{file="c1.yaml"}', values: "1x180"}
       - {series: 'bricklayer_node_fencing_tested{cluster="c1", node="n1"}', values: "1x180"}
+      - {series: 'bricklayer_service_failover_ready{cluster="c1", service="db", node="n2", failure="crash"}', values: "1x60 0x10 1x109"}
+      - {series: 'bricklayer_service_failover_ready{cluster="c1", service="db", node="n3", failure="crash"}', values: "0x180"}
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertstate="firing"}[3h])
         eval_time: 3h

@@ -138,3 +138,11 @@ groups:
         annotations:
           summary: "Fencing of {{ $labels.node }} of {{ $labels.cluster }} was never tested"
           runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#fencing-was-never-tested
+
+      - alert: BricklayerCannotFailOver
+        expr: max by (cluster, service) (bricklayer_service_failover_ready{failure="crash"}) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "No other node can take over {{ $labels.service }} of {{ $labels.cluster }}"
+          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-service-cannot-fail-over

@@ -61,7 +61,7 @@ pub struct ApplyArgs {
     /// safe steps also install the scripts and packages of this version.
     #[arg(long, value_name = "FILE")]
     plan: Option<PathBuf>,
-    /// Start no more steps after this time
+    /// End the run after this time, also if a command still runs
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_duration)]
     timeout: Duration,
     /// How many clusters of a folder to change at the same time
@@ -222,7 +222,7 @@ async fn suggest_experiments(ui: &mut Ui, cluster: &mut dyn Cluster) {
     let command = |words: &str| cluster.arguments().command(&format!("bricklayer {words}"));
     let (cut, status) = (command(&format!("simulate cut {node}")), command("status"));
     let suggestions = match &running {
-        Some((service, _)) if !cluster.spec().fence_devices.is_empty() => {
+        Some((service, _)) if cluster.spec().has_fencing() => {
             let relocate = command(&format!("service relocate {service} --to {node}"));
             vec![
                 (format!("Cut the power of {node}, where service {service} runs:"), cut),

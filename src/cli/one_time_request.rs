@@ -16,7 +16,7 @@ use crate::view::{RunView, StepStream, Ui, apply_report};
 /// The command-line options shared by one-time commands such as `node drain` and `volume heal`.
 #[derive(Debug, Args)]
 pub struct RequestArgs {
-    /// Start no more steps after this time
+    /// End the run after this time, also if a command still runs
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_duration)]
     pub timeout: Duration,
     #[command(flatten)]

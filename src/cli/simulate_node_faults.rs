@@ -35,8 +35,10 @@ pub struct SimulateArgs {
 
 #[derive(Debug, Subcommand)]
 enum SimulateCommand {
-    /// Cut the power of a node
+    /// Cut the power of a node. Its management controller still answers, as after a crash
     Cut(SimulatedNodeArgs),
+    /// Pull the plug of a node. Its management controller loses power too, until `simulate boot`
+    Unplug(SimulatedNodeArgs),
     /// Switch a node on
     Boot(SimulatedNodeArgs),
     /// Replace a node by a new machine with empty disks and the same name and addresses
@@ -67,6 +69,7 @@ pub fn run(args: &SimulateArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<E
         SimulateCommand::Cut(args) => {
             change_node(ui, global, args, "has no power", |world, node| world.cut_power(node, None))
         }
+        SimulateCommand::Unplug(args) => change_node(ui, global, args, "is unplugged", World::pull_plug),
         SimulateCommand::Boot(args) => change_node(ui, global, args, "is on", World::boot),
         SimulateCommand::Reinstall(args) => change_node(ui, global, args, "is a new machine", World::reinstall),
         SimulateCommand::KillCorosync(args) => {
@@ -156,6 +159,10 @@ mod tests {
         assert_eq!(simulate(&["pass", "2m", path]).0, Ok(Exit::Success));
         let world = World::load(&folder.path().join(".bricklayer/toy/world.json")).unwrap().unwrap();
         assert!(world.nodes.values().all(|node| !node.is_on()) && world.clock_ms >= 120_000);
+        assert!(world.nodes.values().all(|node| !node.plug_pulled));
+        assert_eq!(simulate(&["unplug", "node01", path]).0, Ok(Exit::Success));
+        let world = World::load(&folder.path().join(".bricklayer/toy/world.json")).unwrap().unwrap();
+        assert!(world.nodes.values().all(|node| node.plug_pulled));
         assert!(simulate(&["boot", "node02", path]).0.is_err());
         let error = format!("{:?}", simulate(&["boot", path, "node01"]).0.unwrap_err());
         assert!(error.contains(&format!("write the node before the spec: `node01 {path}`")), "{error}");

@@ -23,6 +23,7 @@ pub struct Absent {
     pub fence_devices: BTreeSet<FenceDeviceName>,
     /// The nodes whose fence levels are removed.
     pub fence_levels: BTreeSet<NodeName>,
+    pub watchdog: bool,
     pub failover_domains: BTreeSet<DomainName>,
 }
 
@@ -34,6 +35,7 @@ impl Absent {
             quorum_device: reader.is_absent("quorumDevice"),
             fence_devices: reader.absent_objects("fenceDevices"),
             fence_levels: reader.absent_objects("fenceLevels"),
+            watchdog: reader.is_absent("watchdog"),
             failover_domains: reader.absent_objects("failoverDomains"),
         }
     }
@@ -41,8 +43,10 @@ impl Absent {
     /// Whether any of the objects to remove belongs to Corosync or Pacemaker. Nodes do not count: they may run only
     /// GlusterFS.
     pub(super) fn has_manager(&self) -> bool {
-        let Self { nodes: _, mounts: _, quorum_device, fence_devices, fence_levels, failover_domains } = self;
-        *quorum_device || !(fence_devices.is_empty() && fence_levels.is_empty() && failover_domains.is_empty())
+        let Self { nodes: _, mounts: _, quorum_device, fence_devices, fence_levels, watchdog, failover_domains } = self;
+        *quorum_device
+            || *watchdog
+            || !(fence_devices.is_empty() && fence_levels.is_empty() && failover_domains.is_empty())
     }
 }
 

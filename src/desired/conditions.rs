@@ -102,3 +102,13 @@ pub(crate) fn node_drained(node: &NodeName) -> Condition {
 pub(crate) fn node_resumed(node: &NodeName) -> Condition {
     Subject::new(SubjectKind::Resume, node).is(SubjectState::Complete)
 }
+
+/// The condition that sbd starts together with Corosync on `node`.
+pub(crate) fn sbd_enabled(node: &NodeName) -> Condition {
+    Subject::on(SubjectKind::Unit, "sbd.service", node).is(SubjectState::Installed)
+}
+
+/// The condition that sbd runs on `node` with the settings of the spec.
+pub(crate) fn sbd_ready(node: &NodeName) -> Condition {
+    Subject::on(SubjectKind::Unit, "sbd.service", node).is(SubjectState::Running)
+}

@@ -5,14 +5,10 @@ use crate::model::NodeName;
 use crate::tools::corosync::{Conf, NodeListEntry, QuorumDeviceSection};
 
 pub(crate) fn text<'a>(spec: &'a Spec) -> String {
-    let has_two_addresses = |node: &'a NodeName| spec.cluster_address_of(node) != spec.storage_of(node);
-    let two_links = spec.nodes.keys().all(has_two_addresses);
-    let member = |(name, node): (&'a NodeName, &Node)| {
-        let mut links = vec![spec.cluster_address_of(name)];
-        if two_links {
-            links.push(spec.storage_of(name));
-        }
-        NodeListEntry { name: name.as_str(), id: node.id.unwrap_or_default(), links }
+    let member = |(name, node): (&'a NodeName, &Node)| NodeListEntry {
+        name: name.as_str(),
+        id: node.id.unwrap_or_default(),
+        links: links(spec, name),
     };
     Conf {
         owner: &format!("cluster {}", spec.cluster),
@@ -23,6 +19,12 @@ pub(crate) fn text<'a>(spec: &'a Spec) -> String {
         device: spec.quorum_device.as_ref().map(device),
     }
     .text()
+}
+
+/// The address of `node` on each of Corosync's links.
+pub(crate) fn links<'a>(spec: &'a Spec, node: &'a NodeName) -> Vec<&'a str> {
+    let two_links = spec.nodes.keys().all(|node| spec.cluster_address_of(node) != spec.storage_of(node));
+    std::iter::once(spec.cluster_address_of(node)).chain(two_links.then(|| spec.storage_of(node))).collect()
 }
 
 fn device(device: &QuorumDevice) -> QuorumDeviceSection<'_> {

@@ -105,7 +105,7 @@ impl FenceDevice {
     }
 
     /// The nodes that this device can fence.
-    pub(super) fn targets(&self) -> impl Iterator<Item = &NodeName> {
+    pub(crate) fn targets(&self) -> impl Iterator<Item = &NodeName> {
         self.plugs.keys().chain(self.per_node.keys())
     }
 }

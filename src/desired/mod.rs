@@ -3,6 +3,7 @@
 //! The code here never queries a node, so that observation and planning can both use it.
 
 mod absent;
+pub(crate) mod agent_secrets;
 mod api_version_transport_hosts;
 pub(crate) mod conditions;
 pub(crate) mod corosync_conf;
@@ -10,6 +11,7 @@ mod corosync_sections;
 mod corosync_timeouts;
 pub(crate) mod database_lookups;
 mod failover_domains_section;
+pub(crate) mod fence_coverage;
 pub(crate) mod fence_resource_names;
 mod fencing_sections;
 #[cfg(test)]
@@ -33,6 +35,7 @@ pub mod timing;
 pub(crate) mod values_to_yaml;
 pub(crate) mod volume_shape;
 mod volumes_section;
+mod watchdog_section;
 mod word_or_map;
 
 use std::collections::BTreeMap;
@@ -60,6 +63,7 @@ pub use services::{
     SqlDatabase, SqlRole, Systemd, Timeouts,
 };
 pub use volumes_section::{Brick, Filesystem, Profile, Volume, VolumeState};
+pub use watchdog_section::Watchdog;
 
 use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName, NodeName, ServiceName, VolumeName};
 
@@ -69,7 +73,7 @@ use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName
 /// `status` list it. To remove an object, set its `state` to `absent`. No other key is needed then.
 ///
 /// Corosync and Pacemaker are configured only if the spec has one of the sections `corosync`, `quorumDevice`,
-/// `fenceDevices`, `fenceLevels`, `failoverDomains` and `services`.
+/// `fenceDevices`, `fenceLevels`, `watchdog`, `failoverDomains` and `services`.
 ///
 /// Paths of local files are relative to the spec. Durations have a unit: `500ms`, `20s` or `3m`. Unknown and duplicate
 /// keys, anchors, aliases, merge keys and tags are errors.
@@ -112,6 +116,10 @@ pub struct Spec {
     #[serde(default)]
     #[cfg_attr(test, schemars(with = "BTreeMap<NodeName, OrAbsent<Vec<Vec<FenceDeviceName>>>>"))]
     pub fence_levels: FenceLevels,
+    /// Fencing by the watchdog of each node, alone or after all fence devices have failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(with = "Option<OrAbsent<Watchdog>>"))]
+    pub watchdog: Option<Watchdog>,
     /// Turns fencing off, for clusters whose data may be lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fencing: Option<Fencing>,
@@ -149,6 +157,7 @@ impl Spec {
             quorum_device: None,
             fence_devices: BTreeMap::new(),
             fence_levels: BTreeMap::new(),
+            watchdog: None,
             fencing: None,
             failover_domains: BTreeMap::new(),
             services: BTreeMap::new(),
@@ -172,6 +181,7 @@ impl Spec {
             quorum_device: reader.optional("quorumDevice"),
             fence_devices: reader.objects("fenceDevices", None),
             fence_levels: reader.objects("fenceLevels", None),
+            watchdog: reader.optional("watchdog"),
             fencing: reader.optional("fencing"),
             failover_domains: reader.objects("failoverDomains", None),
             services: reader.objects("services", None),
@@ -199,6 +209,7 @@ impl Spec {
             quorum_device,
             fence_devices,
             fence_levels,
+            watchdog,
             fencing,
             failover_domains,
             services,
@@ -219,6 +230,7 @@ impl Spec {
             .with_any("mounts", with_absent(mounts, Mount::to_yaml, &absent.mounts))
             .with_any("fenceDevices", with_absent(fence_devices, FenceDevice::to_yaml, &absent.fence_devices))
             .with_any("fenceLevels", with_absent(fence_levels, levels, &absent.fence_levels))
+            .with_some("watchdog", watchdog.as_ref().map(Watchdog::to_yaml).or_else(|| absent.watchdog.then(removed)))
             .with_some("fencing", fencing.as_ref().map(Fencing::to_yaml))
             .with_any(
                 "failoverDomains",
@@ -238,7 +250,7 @@ fn placeholder_name() -> ClusterName {
 macro_rules! for_each_section {
     ($spec:expr, $function:path) => {
         for_each_section!($spec, $function; hosts, nodes, volumes, mounts, corosync, quorum_device, fence_devices,
-            fence_levels, fencing, failover_domains, services)
+            fence_levels, watchdog, fencing, failover_domains, services)
     };
     ($spec:expr, $function:path; $($section:ident),+) => {{
         // If the compiler suggests `..` here, add the new section to the list above instead.

@@ -2,16 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use super::{Filesystem, Resource, Spec, database_lookups, lockstep};
+use super::{Filesystem, Resource, Service, Spec, database_lookups, lockstep};
 use crate::model::{NodeName, PackageName};
+use crate::tools::fencing::{catalog, sbd};
 use crate::tools::helpers::{self, Helper};
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::postgresql::{self, ServerPrograms};
-use crate::tools::{corosync, fence_agent_catalog, gluster};
+use crate::tools::{corosync, gluster};
 
 /// The packages that GlusterFS may need, over all families of distributions.
 pub(crate) const GLUSTER: &[&str] =
     &["attr", "e2fsprogs", "glusterfs-client", "glusterfs-fuse", gluster::PACKAGE, "xfsprogs"];
+
+/// If it is installed, it restarts services after unattended upgrades.
+pub(crate) const NEEDRESTART: &str = "needrestart";
+const RESOURCE_AGENTS: &str = "resource-agents";
+/// Ubuntu has `IPaddr2` in the first package, and `Filesystem`, `pgsql` and `ethmonitor` in the second.
+const UBUNTU_RESOURCE_AGENTS: [&str; 2] = ["resource-agents-base", "resource-agents-extra"];
 
 /// The programs that the lockstep daemon runs.
 const LOCKSTEP: [Helper; 4] = [helpers::ATTR, helpers::IPROUTE, helpers::NFTABLES, helpers::PERL];
@@ -49,13 +56,32 @@ pub(crate) fn programs_needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeF
     of_helpers.into_iter().chain(here.flat_map(|(_, service)| &service.resources).flat_map(listed)).collect()
 }
 
+/// The packages without which `service` cannot start on a node.
+pub(crate) fn of_service<'a>(spec: &'a Spec, service: &'a Service, facts: &NodeFacts) -> impl Iterator<Item = &'a str> {
+    let helpers = service.resources.iter().flat_map(|resource| resource.settings().helpers());
+    let database = database_lookups::of_service(service).and_then(|it| ServerPrograms::of(facts, it.version));
+    let mut all: BTreeSet<&str> = helpers.filter_map(|helper| helper.package(facts)).collect();
+    all.extend(resource_agents(facts).iter().copied().chain(database.map(|programs| programs.package)));
+    all.extend(service.resources.iter().flat_map(listed));
+    all.extend(service.volumes(spec).filter_map(|_| gluster_client(facts.family)));
+    let is_supported = facts.family != Family::Other;
+    all.into_iter().filter(move |_| is_supported)
+}
+
+fn gluster_client(family: Family) -> Option<&'static str> {
+    match family {
+        Family::Debian => Some("glusterfs-client"),
+        Family::RedHat => Some("glusterfs-fuse"),
+        Family::Other => None,
+    }
+}
+
 fn helpers_used(spec: &Spec) -> impl Iterator<Item = Helper> {
     // `ss` finds bricks that hang, and closes the connections to a fenced node.
     let of_gluster = needs_gluster(spec).then_some(helpers::IPROUTE);
     let resources = spec.present_services().flat_map(|(_, service)| &service.resources);
     let of_resources = resources.flat_map(|resource| resource.settings().helpers()).copied();
-    let of_fencing =
-        spec.fence_devices.values().filter_map(|device| fence_agent_catalog::helper(device.agent.as_str()));
+    let of_fencing = spec.fence_devices.values().flat_map(|device| catalog::helpers(device.agent.as_str()));
     of_gluster.into_iter().chain(of_resources).chain(of_fencing)
 }
 
@@ -69,7 +95,7 @@ pub(crate) fn candidates(spec: &Spec) -> Vec<&str> {
     let all = GLUSTER.iter().copied().chain(pacemaker_candidates(spec)).chain(postgresql_candidates(spec));
     let of_lockstep = lockstep::volumes(spec).flat_map(|_| LOCKSTEP);
     let of_helpers: BTreeSet<&str> = helpers_used(spec).chain(of_lockstep).flat_map(Helper::candidates).collect();
-    all.chain(of_helpers).chain(of_services).collect()
+    all.chain(of_helpers).chain(of_services).chain([NEEDRESTART]).collect()
 }
 
 pub(crate) fn needs_gluster(spec: &Spec) -> bool {
@@ -78,11 +104,7 @@ pub(crate) fn needs_gluster(spec: &Spec) -> bool {
 
 /// The storage packages that `node` needs: GlusterFS, `attr`, and the mkfs programs for its bricks.
 fn gluster_needed(spec: &Spec, node: &NodeName, family: Family) -> Vec<&'static str> {
-    let client = match family {
-        Family::Debian => "glusterfs-client",
-        Family::RedHat => "glusterfs-fuse",
-        Family::Other => return Vec::new(),
-    };
+    let Some(client) = gluster_client(family) else { return Vec::new() };
     let bricks = spec.volumes.values().flat_map(|volume| &volume.bricks).filter(|brick| brick.node == *node);
     let made: BTreeSet<&str> = bricks.filter_map(|brick| brick.filesystem).map(Filesystem::package).collect();
     ["attr", client, gluster::PACKAGE].into_iter().chain(made).collect()
@@ -94,12 +116,10 @@ fn pacemaker_needed(spec: &Spec, node: &NodeFacts) -> Vec<&'static str> {
         return Vec::new();
     }
     let debian = (node.family == Family::Debian).then_some("pacemaker-cli-utils");
-    let agents = spec
-        .fence_devices
-        .values()
-        .map(|device| fence_agent_catalog::package(device.agent.as_str(), node.family, &node.os));
+    let agents =
+        spec.fence_devices.values().map(|device| catalog::package(device.agent.as_str(), node.family, &node.os));
     pacemaker_common(spec)
-        .chain(debian.filter(|_| spec.has_manager()))
+        .chain(debian.into_iter().chain(resource_agents(node).iter().copied()).filter(|_| spec.has_manager()))
         .chain(agents)
         .collect::<BTreeSet<_>>()
         .into_iter()
@@ -108,14 +128,21 @@ fn pacemaker_needed(spec: &Spec, node: &NodeFacts) -> Vec<&'static str> {
 
 /// All packages that Corosync, Pacemaker and the fence agents may need, in any distribution and release.
 pub(crate) fn pacemaker_candidates(spec: &Spec) -> Vec<&'static str> {
-    let debian = spec.has_manager().then_some("pacemaker-cli-utils");
-    let agents = spec.fence_devices.values().flat_map(|device| fence_agent_catalog::packages(device.agent.as_str()));
+    let by_distribution = ["pacemaker-cli-utils", RESOURCE_AGENTS].into_iter().chain(UBUNTU_RESOURCE_AGENTS);
+    let debian = by_distribution.filter(|_| spec.has_manager());
+    let agents = spec.fence_devices.values().flat_map(|device| catalog::packages(device.agent.as_str()));
     pacemaker_common(spec).chain(debian).chain(agents).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
+fn resource_agents(node: &NodeFacts) -> &'static [&'static str] {
+    if node.os.starts_with("ubuntu ") { &UBUNTU_RESOURCE_AGENTS } else { &[RESOURCE_AGENTS] }
+}
+
 fn pacemaker_common(spec: &Spec) -> impl Iterator<Item = &'static str> {
-    let manager = if spec.has_manager() { &["corosync", "pacemaker", "resource-agents"][..] } else { &[] };
-    manager.iter().copied().chain(spec.quorum_device.as_ref().map(|_| corosync::QDEVICE))
+    let manager = if spec.has_manager() { &["corosync", "pacemaker"][..] } else { &[] };
+    let daemons =
+        [spec.quorum_device.as_ref().map(|_| corosync::QDEVICE), spec.watchdog.as_ref().map(|_| sbd::PACKAGE)];
+    manager.iter().copied().chain(daemons.into_iter().flatten())
 }
 
 /// The PostgreSQL packages for the databases that may run on the node. Skips servers whose version is unknown.

@@ -15,6 +15,8 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Exception {
+    /// A port of a new node seems closed, although only the answers to the check are dropped.
+    ClosedPort,
     /// A failover domain fails back although a service could return to a stale replica.
     FailbackBeforeHeal,
     /// A volume resolves a split-brain of a database file by file.

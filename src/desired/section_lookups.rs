@@ -14,7 +14,7 @@ impl Spec {
     pub fn has_manager(&self) -> bool {
         self.corosync.is_some()
             || self.quorum_device.is_some()
-            || !self.fence_devices.is_empty()
+            || self.has_fencing()
             || !self.failover_domains.is_empty()
             || !self.services.is_empty()
             || self.absent.has_manager()

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Corosync, FailoverDomain, FenceDevice, FenceLevels, Fencing, Mount, MountState, QuorumDevice, Resource, Service,
-    Spec, Volume, fence_resource_names,
+    Spec, Volume, Watchdog, agent_secrets,
 };
 use crate::model::{ClusterName, DomainName, FenceDeviceName, MountName, NodeName, ServiceName, VolumeName};
 
@@ -37,6 +37,8 @@ pub(crate) struct SavedSpec {
     pub(crate) quorum_device: Option<QuorumDevice>,
     pub(crate) fence_devices: BTreeMap<FenceDeviceName, FenceDevice>,
     pub(crate) fence_levels: FenceLevels,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) watchdog: Option<Watchdog>,
     pub(crate) fencing: Option<Fencing>,
     pub(crate) failover_domains: BTreeMap<DomainName, FailoverDomain>,
     pub(crate) services: BTreeMap<ServiceName, Service>,
@@ -57,6 +59,7 @@ impl SavedSpec {
                 .map(|(name, device)| (name.clone(), without_secrets(name, device)))
                 .collect(),
             fence_levels: spec.fence_levels.clone(),
+            watchdog: spec.watchdog.clone(),
             fencing: spec.fencing.clone(),
             ..Self::default()
         };
@@ -64,7 +67,7 @@ impl SavedSpec {
             saved.volumes.extend(service.volumes(spec).map(cloned));
             saved.mounts.extend(service.mounts(&spec.mounts).map(cloned));
             saved.failover_domains.extend(domain(service, &spec.failover_domains).map(cloned));
-            saved.services.insert(name.clone(), without_roles(service.clone()));
+            saved.services.insert(name.clone(), without_references(service.clone()));
         }
         saved
     }
@@ -122,17 +125,21 @@ impl SavedSpec {
 fn without_secrets(name: &FenceDeviceName, device: &FenceDevice) -> FenceDevice {
     let mut device = device.clone();
     let secrets = std::mem::take(&mut device.secrets);
-    device.options.extend(secrets.keys().map(|option| fence_resource_names::secret_option(name, option)));
+    device.options.extend(secrets.keys().map(|option| agent_secrets::fence_option(name, option)));
     device
 }
 
-/// Removes database roles and databases from a service before it is saved. The service runs without them, and their
-/// password files may be deleted together with the lines of the spec.
-fn without_roles(mut service: Service) -> Service {
+/// Removes all references to secrets from a service before it is saved. It runs without its database roles and
+/// databases, whose password files may be deleted together with the lines of the spec.
+fn without_references(mut service: Service) -> Service {
     for resource in &mut service.resources {
-        if let Resource::Postgresql(server) = resource {
-            server.roles.clear();
-            server.databases.clear();
+        match resource {
+            Resource::Postgresql(server) => {
+                server.roles.clear();
+                server.databases.clear();
+            }
+            Resource::Ocf(ocf) => (ocf.parameters, ocf.secrets) = (ocf.all_parameters(), BTreeMap::new()),
+            _ => {}
         }
     }
     service

@@ -4,23 +4,21 @@
 //! fencing delay and the operation timeouts of Pacemaker, and the ping-timeout of every volume. Only this module adds
 //! them up, so that derived values, checks and messages agree.
 
+mod fencing;
 mod operations;
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use super::{FenceDevice, Spec, Volume};
-use crate::model::NodeName;
+use super::{Spec, Volume};
 use crate::tools::gluster_options;
-use crate::tools::pacemaker::pacemaker_duration;
 
+pub(crate) use fencing::device_delay;
+pub use fencing::{FenceTimes, fence_delay, priority_fencing_delay, reboot_timeout};
+pub(super) use fencing::{has_own_head_start, parse_longest_delay, shortens_head_start};
 pub(crate) use operations::longest_operation;
 pub(super) use operations::longest_ping_timeout;
 pub use operations::{min_io_timeout, operations, restart_window};
-
-/// How long it took to fence each node, as measured by `bricklayer fence test`.
-pub type FenceTimes = BTreeMap<NodeName, Duration>;
 
 /// The volume option that sets how long clients wait for an unresponsive brick before they continue without it.
 pub const PING_TIMEOUT: &str = "network.ping-timeout";
@@ -29,8 +27,6 @@ pub const PING_TIMEOUT: &str = "network.ping-timeout";
 /// With 0, the kernel decides. A change applies only to new mounts (`TCP_USER_TIMEOUT`, tcp(7)).
 pub const TCP_TIMEOUT: &str = "client.tcp-user-timeout";
 
-/// How long fencing takes if it has not been measured. An agent that logs in to a hypervisor took 4.05 s.
-const DEFAULT_FENCING_TIME: Duration = Duration::from_secs(4);
 /// A safety margin that is added to the time to fence a node, for delays that are not measured.
 const MARGIN: Duration = Duration::from_secs(2);
 /// How much longer than measured fencing may take without an outage. Fence devices often respond late, and a service
@@ -38,9 +34,6 @@ const MARGIN: Duration = Duration::from_secs(2);
 ///
 /// In return, clients wait longer by this time before they continue without an unresponsive brick.
 const FENCING_RESERVE: Duration = Duration::from_secs(12);
-/// The head start of the service's node when two nodes try to fence each other, so that it survives. The difference
-/// between the fencing times of the two nodes is added to it.
-const HEAD_START: Duration = Duration::from_secs(2);
 /// The default ping-timeout of GlusterFS (`gluster volume set help`).
 const DEFAULT_PING_TIMEOUT: Duration = Duration::from_secs(42);
 /// The ping-timeout that GlusterFS recommends for virtual machines (`extras/group-virt.example`). With client quorum,
@@ -109,57 +102,6 @@ impl fmt::Display for Seconds {
     }
 }
 
-/// How much longer Pacemaker waits before it fences the node that runs the service (`priority-fencing-delay`, Pacemaker
-/// Explained, "Cluster Options"). `None` if a third vote decides which node is fenced.
-///
-/// Without this delay, two nodes that lose contact can fence each other, or the idle node can fence the active one.
-/// Pacemaker's manual requires a value that is safely longer than the delays of the fence devices; this one is at least
-/// twice as long.
-#[must_use]
-pub fn priority_fencing_delay(spec: &Spec, times: &FenceTimes) -> Option<Duration> {
-    let can_race = spec.nodes.len() == 2 && spec.quorum_device.is_none() && !spec.fence_devices.is_empty();
-    can_race.then(|| {
-        let measured = || spec.nodes.keys().map(|node| times.get(node));
-        let difference = match (measured().max().flatten(), measured().min().flatten()) {
-            (Some(slowest), Some(fastest)) => slowest.saturating_sub(*fastest),
-            _ => Duration::ZERO,
-        };
-        difference.saturating_add(HEAD_START).max(device_delay(spec).saturating_mul(2))
-    })
-}
-
-/// The longest possible delay before fencing starts: the priority delay, and the delay of the fence devices.
-#[must_use]
-pub fn fence_delay(spec: &Spec, times: &FenceTimes) -> Duration {
-    priority_fencing_delay(spec, times).unwrap_or_default().saturating_add(device_delay(spec))
-}
-
-/// The longest delay in the options of the fence devices.
-pub(crate) fn device_delay(spec: &Spec) -> Duration {
-    let delays = spec.fence_devices.values().flat_map(|device| {
-        let per_node = device.per_node.values().map(|options| delay_of(options, device));
-        per_node.chain([delay_of(&device.options, device)])
-    });
-    delays.max().unwrap_or_default()
-}
-
-/// The fencing delay in `options`, or in the common options of the device (`pcmk_delay_*` of pacemaker-fenced(7),
-/// `delay` of every agent).
-fn delay_of(options: &BTreeMap<String, String>, device: &FenceDevice) -> Duration {
-    let delay = |name: &str| {
-        options.get(name).or_else(|| device.options.get(name)).and_then(|value| parse_longest_delay(value))
-    };
-    let by_pacemaker = delay("pcmk_delay_base").max(delay("pcmk_delay_max")).unwrap_or_default();
-    by_pacemaker.saturating_add(delay("delay").unwrap_or_default())
-}
-
-/// Parses the longest delay in an option value: `5s`, or a delay for each node such as `node01:5s;node02:0`.
-pub(super) fn parse_longest_delay(value: &str) -> Option<Duration> {
-    let times = value.split([';', ' ']).filter(|part| !part.is_empty());
-    let times = times.map(|part| pacemaker_duration(part.rsplit_once(':').map_or(part, |(_, time)| time)));
-    times.collect::<Option<Vec<_>>>()?.into_iter().max()
-}
-
 /// The time that the ping-timeout of `volume` must exceed. `None` if clients have a quorum, or if nodes are not fenced.
 ///
 /// After the ping-timeout, a node that is cut off writes to its own replica alone and acknowledges these writes. If it
@@ -167,15 +109,14 @@ pub(super) fn parse_longest_delay(value: &str) -> Option<Duration> {
 /// and ended in split-brain.
 #[must_use]
 pub fn time_to_fence(spec: &Spec, volume: &Volume, times: &FenceTimes) -> Option<TimeToFence> {
-    let needed = !spec.fence_devices.is_empty() && volume.may_diverge();
+    let needed = spec.has_fencing() && volume.may_diverge();
     needed.then(|| {
         let token = spec.effective_token();
-        let fencing = spec.nodes.keys().map(|node| times.get(node).copied().unwrap_or(DEFAULT_FENCING_TIME)).max();
         TimeToFence {
             token,
             consensus: spec.loss_detection_time().saturating_sub(token),
             delay: fence_delay(spec, times),
-            fencing: fencing.unwrap_or(DEFAULT_FENCING_TIME),
+            fencing: fencing::fencing_time(spec, times),
         }
     })
 }

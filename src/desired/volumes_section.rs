@@ -73,8 +73,8 @@ pub struct Volume {
     /// bricklayer sets the options for quorum and self-heal, and a `network.ping-timeout` of 330 unless you set one.
     ///
     /// By default, each volume that meets these requirements runs in lockstep, unless bricklayer has adopted it or its
-    /// service, or the service may run on a node without a brick. Write `true` for those. Turning it on restarts
-    /// nothing. Turning it off restarts the service once, and needs `--allow disruptive`.
+    /// service, or the service may run on a node without a brick. In these cases, write `true`. Turning it on
+    /// restarts nothing. Turning it off restarts the service once, and needs `--allow disruptive`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lockstep: Option<bool>,
     /// The value of `lockstep` if the spec has none. It depends on other sections, and on the cluster.

@@ -154,6 +154,7 @@ fn report_missing_sections(spec: &Spec, findings: &mut Findings) {
     let in_services = spec.present_services().flat_map(|(_, service)| service.mounts(&spec.mounts)).count();
     missing("mounts", in_services < spec.mounts.len(), "mounts that no service uses belong in /etc/fstab");
     missing("quorumDevice", spec.quorum_device.is_some(), "cman supports only a quorum disk, not a host with a vote");
+    missing("watchdog", spec.watchdog.is_some(), "cman does not fence with a watchdog");
     missing("hosts", spec.hosts == Hosts::Managed, "cluster.conf does not set /etc/hosts");
     let starts_after_heal = spec.corosync.as_ref().is_some_and(|corosync| corosync.start == Start::AfterHeal);
     missing("corosync", starts_after_heal, "cman starts at boot, and does not wait until the bricks are healed");

@@ -8,6 +8,7 @@ mod benchmark_report;
 mod command;
 mod desired_pacemaker_config;
 mod did_you_mean;
+mod failover;
 mod finding;
 mod import_report;
 mod key_explanation;
@@ -34,6 +35,7 @@ pub use desired_pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
 };
 pub use did_you_mean::{did_you_mean, nearest};
+pub use failover::{FailoverStatus, NodeFailure};
 pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPath};
 pub use import_report::{ImportReport, ImportResult, ImportedElement, Suggestion};
 pub use key_explanation::Explanation;

@@ -6,7 +6,8 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::{
-    AbsPath, ClusterName, Finding, MemberPhase, MountName, NodeName, ServiceName, ServicePhase, VolumeName, VolumePhase,
+    AbsPath, ClusterName, FailoverStatus, Finding, MemberPhase, MountName, NodeName, ServiceName, ServicePhase,
+    VolumeName, VolumePhase,
 };
 
 /// The observed state of a cluster.
@@ -60,6 +61,8 @@ pub struct ManagerStatus {
     pub quorum_device: Vec<QuorumDeviceStatus>,
     /// The services.
     pub services: Vec<ServiceStatus>,
+    /// Whether each running service can fail over to each other node that may run it.
+    pub failover: Vec<FailoverStatus>,
     /// Whether fencing works for each node.
     pub fencing: Vec<FencingStatus>,
     /// Past fencing actions, newest first.

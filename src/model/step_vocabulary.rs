@@ -145,6 +145,7 @@ pub enum Verb {
     Begin,
     Certify,
     Change,
+    Check,
     Cleanup,
     Configure,
     #[serde(rename = "first/configure")]

@@ -54,6 +54,16 @@ impl NodeMembership {
         self.text().is_some_and(|text| !text.starts_with(MARK) && !corosync::is_packaged(text))
     }
 
+    /// Whether the node has no configuration of its own yet.
+    pub(crate) fn is_new(&self) -> bool {
+        self.conf.known().is_some() && self.text().is_none_or(corosync::is_packaged)
+    }
+
+    /// Whether Corosync runs with the example configuration of its package.
+    pub(crate) fn runs_example(&self) -> bool {
+        self.cmap.known().is_some_and(|cmap| corosync::is_example(&cmap.keys))
+    }
+
     /// Whether the quorum device votes for the node. True if the spec has no device, because the daemon is not queried
     /// then.
     fn has_device_vote(&self) -> bool {

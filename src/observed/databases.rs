@@ -63,6 +63,21 @@ impl<'a> Database<'a> {
         self.cx.query(node, &query).known().cloned()
     }
 
+    /// Why the server would not start on `node` with `text` as its `postgresql.conf`.
+    pub(crate) fn settings_error(
+        &self,
+        node: &NodeName,
+        programs: &ServerPrograms,
+        text: &str,
+    ) -> Observed<Option<String>> {
+        let replica = self.mount().and_then(|(mount, below)| {
+            // Without redundancy, a file can be on any brick.
+            let volume = self.cx.spec.volumes.get(&mount.volume).filter(|it| it.bricks.len() == it.set_size())?;
+            Some(path(volume.bricks.iter().find(|brick| brick.node == *node)?, below))
+        });
+        self.cx.query(node, &postgresql::settings_error(programs, text, replica.as_deref()))
+    }
+
     /// The settings, roles and databases that the server on `node` reports.
     pub(crate) fn catalog(&self, node: &NodeName, programs: &ServerPrograms) -> Observed<Catalog> {
         let (desired, file) = (self.desired, settings_file(self.name));

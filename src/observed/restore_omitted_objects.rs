@@ -164,7 +164,11 @@ impl CompletedSpec<'_> {
     }
 
     fn fencing(&mut self, saved: &SavedSpec) -> Result<(), OmissionConflict> {
-        let unfenced = self.spec.fencing.is_none() && self.spec.fence_devices.is_empty();
+        if saved.watchdog.is_some() && self.spec.watchdog.is_none() && !self.spec.absent.watchdog {
+            let hint = "to remove it, write `watchdog: {state: absent}`";
+            self.put((SubjectKind::Section, &"watchdog"), hint, |spec| spec.watchdog.clone_from(&saved.watchdog))?;
+        }
+        let unfenced = self.spec.fencing.is_none() && !self.spec.has_fencing();
         if let Some(fencing) = saved.fencing.as_ref().filter(|_| unfenced && saved.fence_devices.is_empty()) {
             self.spec.to_mut().fencing = Some(fencing.clone());
         }
@@ -178,7 +182,8 @@ impl CompletedSpec<'_> {
         for (node, levels) in &saved.fence_levels {
             let there = |device| self.spec.fence_devices.contains_key(device);
             let usable = levels.iter().flatten().all(there);
-            if usable && !self.spec.fence_levels.contains_key(node) && !self.spec.absent.fence_levels.contains(node) {
+            let is_removed = self.spec.absent.fence_levels.contains(node) || self.spec.absent.nodes.contains(node);
+            if usable && !self.spec.fence_levels.contains_key(node) && !is_removed {
                 let hint = format!("to remove them, write `{node}: {{state: absent}}` below `fenceLevels`");
                 let add = |spec: &mut Spec| _ = spec.fence_levels.insert(node.clone(), levels.clone());
                 self.put((SubjectKind::Section, &format!("fenceLevels.{node}")), &hint, add)?;

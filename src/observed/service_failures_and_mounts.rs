@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use super::PlanContext;
 use super::pacemaker::PacemakerState;
-use crate::desired::Spec;
-use crate::model::{MountName, Observed, ServiceName};
+use crate::desired::{Spec, subjects};
+use crate::model::{MountName, NodeName, Observed, ServiceName, Verb};
 use crate::tools::pacemaker::{FailedOperation, MemberState, ResourceState};
+use crate::tools::postgresql;
 
 /// The mounts of services that existed before bricklayer managed them. Their mount points stay as they are.
 pub(crate) fn adopted_mounts<'a>(cx: &PlanContext<'a>) -> BTreeSet<&'a MountName> {
@@ -37,9 +38,32 @@ pub(crate) fn final_failure<'a>(
     failures.first().copied().filter(|_| needs_a_user)
 }
 
-pub(crate) fn describe_failure(
-    FailedOperation { resource, task, node, status, reason, .. }: &FailedOperation,
-) -> String {
-    let reason = if reason.is_empty() { status } else { reason };
+/// A failed start of a service on `node` after this run has changed the configuration. A request to start a service
+/// clears earlier failures before that.
+pub(crate) fn start_failure_of_this_run<'a>(
+    cx: &PlanContext<'_>,
+    pacemaker: &'a PacemakerState,
+    name: &'a ServiceName,
+    node: &NodeName,
+) -> Option<&'a FailedOperation> {
+    let has_configured = cx.intent.ran.contains(&subjects::cib(cx.spec).step_id(Verb::Configure));
+    let mut failures = pacemaker.state.failures_of(name.as_str());
+    failures.find(|failure| has_configured && failure.task == "start" && failure.node == node.as_str())
+}
+
+/// Describes a failed operation with the message of the program itself, if the agent has hidden it.
+pub(crate) fn describe_failure(cx: &PlanContext<'_>, pacemaker: &PacemakerState, failure: &FailedOperation) -> String {
+    let FailedOperation { resource, task, node, status, reason, .. } = failure;
+    let own_message = start_error(cx, pacemaker, failure);
+    let reason = own_message.as_ref().unwrap_or(if reason.is_empty() { status } else { reason });
     format!("{task} of {resource} failed on {node}: {reason}")
+}
+
+fn start_error(cx: &PlanContext<'_>, pacemaker: &PacemakerState, failure: &FailedOperation) -> Option<String> {
+    let cib = &pacemaker.cib;
+    let is_database = cib.parameter(&failure.resource, "pgctl") == Some(postgresql::CONTROL_FILE);
+    let log_file = cib.parameter(&failure.resource, "logfile").filter(|_| is_database && failure.task == "start")?;
+    let node = cx.spec.nodes.keys().find(|node| node.as_str() == failure.node)?;
+    let text = cx.query(node, &postgresql::start_error(log_file));
+    text.known()?.as_ref()?.lines().next().map(str::to_owned)
 }

@@ -18,6 +18,8 @@ pub(crate) const PACEMAKER: &str = "pacemaker.service";
 pub(crate) const CLUSTER: [&str; 2] = [COROSYNC, PACEMAKER];
 /// The daemon of the quorum device.
 pub(crate) const QDEVICE: &str = "corosync-qdevice.service";
+/// The daemon that resets a node which has lost its cluster.
+pub(crate) const SBD: &str = "sbd.service";
 /// The unit of the PostgreSQL package. In the Debian family, it controls all databases; in the Red Hat family, there is
 /// only one.
 pub(crate) const POSTGRESQL: &str = "postgresql.service";
@@ -50,7 +52,8 @@ fn queries(spec: &Spec) -> BTreeMap<NodeName, Query<BTreeMap<String, Unit>>> {
 fn query(spec: &Spec, node: &NodeName) -> Query<BTreeMap<String, Unit>> {
     let here = spec.mounts.values().filter(|mount| mount.is_on(node));
     let mounts: BTreeSet<String> = here.map(|mount| systemd::mount_unit_name(&mount.path)).collect();
-    let cluster = if spec.has_manager() { &[COROSYNC, QDEVICE, PACEMAKER, join_after_heal::UNIT][..] } else { &[] };
+    let cluster =
+        if spec.has_manager() { &[COROSYNC, QDEVICE, SBD, PACEMAKER, join_after_heal::UNIT][..] } else { &[] };
     let has_database = database_lookups::all(spec).next().is_some();
     let databases = if has_database { &[POSTGRESQL, POSTGRESQL_INSTANCES][..] } else { &[] };
     let daemons: Vec<String> = lockstep::volumes_on(spec, node).map(|name| unit_name(name.as_str())).collect();

@@ -16,8 +16,11 @@ mod tests;
 use super::assert_sections_have_planners::HasPlanner;
 use super::planner_trait::{Assessment, Planner};
 use crate::desired::{Corosync, QuorumDevice};
+use crate::model::{Condition, NodeName};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
+
+pub(super) use conditions::reloaded;
 
 pub(super) struct ClusterMembership;
 
@@ -37,4 +40,16 @@ impl Planner for ClusterMembership {
             start_after_heal::assess(&state, found);
         }
     }
+}
+
+/// The condition that `node` has the spec's `corosync.conf`. `None` if someone else writes that file.
+pub(super) fn has_desired_conf(cx: &PlanContext<'_>, node: &NodeName) -> Option<Condition> {
+    CorosyncState::observed(cx).filter(|state| !state.is_adopted()).map(|_| conditions::conf_written(node))
+}
+
+/// The conditions that no change of Corosync's settings is under way, so that a restarted member can join.
+pub(super) fn is_settled(cx: &PlanContext<'_>) -> Vec<Condition> {
+    let files: Vec<Condition> = cx.spec.nodes.keys().filter_map(|node| has_desired_conf(cx, node)).collect();
+    let loaded = (!files.is_empty()).then(|| reloaded(cx.spec));
+    files.into_iter().chain(loaded).collect()
 }

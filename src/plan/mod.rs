@@ -4,11 +4,11 @@
 //! may run, and `order` sorts the steps. A required condition counts as met only if it was observed to be met. That no
 //! step provides it is no evidence.
 
+mod agent_secrets;
 mod assert_sections_have_planners;
 mod bricks;
 mod corosync;
 mod ensure_file;
-mod fence_secret_files;
 mod heal_gate_agent;
 mod install_split_brain_guard;
 mod lockstep;
@@ -24,9 +24,11 @@ mod pacemaker;
 mod planner_trait;
 mod pool;
 mod postgresql;
+mod preflight;
 mod rgmanager_service_requests;
 mod safety;
 mod volumes;
+mod watchdog;
 
 use std::borrow::Cow;
 
@@ -45,8 +47,9 @@ static PLANNERS: &[&dyn Planner] = &[
     &volumes::Volumes,
     &install_split_brain_guard::SplitBrainGuard,
     &mounts::Mounts,
-    &fence_secret_files::Secrets,
+    &agent_secrets::Secrets,
     &postgresql::Databases,
+    &watchdog::Watchdogs,
     &corosync::ClusterMembership,
     &heal_gate_agent::HealGates,
     &pacemaker::PacemakerPlanner,
@@ -98,8 +101,11 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
     }
     if let Some(rgmanager) = Rgmanager::observed(&cx) {
         rgmanager_service_requests::assess(&cx, &rgmanager, &mut found);
-    } else if let Some(request) = &intent.request {
-        narrow_to_user_request::remove_unrelated_steps(&cx, request, &mut found);
+    } else {
+        if let Some(request) = &intent.request {
+            narrow_to_user_request::remove_unrelated_steps(&cx, request, &mut found);
+        }
+        preflight::assess(&cx, &mut found);
     }
     #[cfg(test)]
     mutation_hooks::remove_dependency(&cx, &mut found);

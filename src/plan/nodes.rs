@@ -6,12 +6,13 @@ use std::collections::BTreeMap;
 
 use super::assert_sections_have_planners::HasPlanner;
 use super::planner_trait::{Assessment, POLL, Planner};
-use super::{install_split_brain_guard, postgresql};
+use super::{ensure_file, install_split_brain_guard, postgresql};
 use crate::desired::{Hosts, Node, conditions, packages, subjects};
 use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, SpecPath, Step, UnknownReason, Verb};
 use crate::observed::pacemaker::is_standby;
 use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, drained_node_messages};
+use crate::tools::host::{NEEDRESTART_FILE, NEEDRESTART_TEXT};
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::{corosync, gluster, node, split_brain_guard_unit, systemd};
 
@@ -33,6 +34,9 @@ impl Planner for NodeBasics {
                 Observed::Known(facts) => {
                     release_hold(name, &facts, found);
                     install(cx, name, &facts, found);
+                    if facts.packages.contains_key(packages::NEEDRESTART) {
+                        ensure_file::ensure_text(cx, (NEEDRESTART_FILE, name), NEEDRESTART_TEXT, node::write, found);
+                    }
                     if packages::needs_gluster(cx.spec) {
                         glusterd(cx, name, &units, found);
                     }

@@ -16,6 +16,7 @@ mod heal_gate_steps;
 mod impact;
 mod limit_changes_to_adopted;
 mod link_monitors;
+mod readiness;
 mod recover_from_one_replica;
 mod recover_lockstep;
 mod requests;
@@ -60,6 +61,7 @@ impl Planner for PacemakerPlanner {
         if !cx.spec.has_manager() {
             return;
         }
+        readiness::disable_units(cx, found);
         match PacemakerState::observed(cx) {
             Observed::Known(pacemaker) => configure(&RunningCluster { cx, pacemaker: &pacemaker }, found),
             Observed::Pending(_) if cx.intent.request.is_some() => found.add_step(request_without_pacemaker(cx)),
@@ -163,6 +165,8 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
         return requests::assess(cluster, request, found);
     }
     warn_of_stray_constraints(cluster, found);
+    readiness::query_for_status(cluster);
+    readiness::remove_members(cluster, found);
     check_measured(spec, &pacemaker.fence_times(), &mut found.findings);
     if let Some((what, section)) = restore_omitted_objects::object_without_definition(spec, &pacemaker.cib) {
         return found.add_step(block_object_without_definition(cluster, &what, section));
@@ -186,6 +190,7 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     }
     cluster.apply(&stages, found);
     if stages.iter().all(|stage| stage.is_second) {
+        readiness::check_fence_devices(cluster, found);
         await_or_retry_start::retry_failed_devices(cluster, &config.fencers, found);
         link_monitors::retry_not_installed(cluster, &config.watchers, found);
     }
@@ -195,6 +200,9 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     }
     for group in &config.services {
         await_or_retry_start::assess_service(cluster, group, stages.is_empty(), found);
+    }
+    if stages.is_empty() {
+        await_or_retry_start::await_transition(cluster, found);
     }
 }
 

@@ -7,7 +7,7 @@ use crate::model::{
 };
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, corosync, heal_gate_state, required_fence_secrets, service_failures_and_mounts};
+use crate::observed::{PlanContext, agent_secrets, corosync, heal_gate_state, service_failures_and_mounts};
 use crate::tools::pacemaker::{FencingRecord, MemberState};
 
 pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: &mut Vec<String>) -> ManagerStatus {
@@ -22,7 +22,8 @@ pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: 
         members: spec.nodes.keys().map(|node| member(cx, pacemaker, node)).collect(),
         quorum_device: quorum_device(cx),
         services: spec.services.keys().map(|name| service(cx, pacemaker, name)).collect(),
-        fencing: if spec.fence_devices.is_empty() { Vec::new() } else { fencing(spec, pacemaker) },
+        failover: Vec::new(),
+        fencing: if spec.has_fencing() { fencing(spec, pacemaker) } else { Vec::new() },
         fenced: pacemaker.map(fenced).unwrap_or_default(),
         foreign: pacemaker.map(|s| s.cib.foreign().into_iter().map(str::to_owned).collect()).unwrap_or_default(),
     };
@@ -80,7 +81,8 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
     };
     let id = name.as_str();
     let members: Vec<_> = pacemaker.state.group(id).collect();
-    status.failure = pacemaker.state.failures_of(id).next().map(service_failures_and_mounts::describe_failure);
+    let failure = pacemaker.state.failures_of(id).next();
+    status.failure = failure.map(|it| service_failures_and_mounts::describe_failure(cx, pacemaker, it));
     let owner = pacemaker.state.owner(id);
     status.owner = owner.map(str::to_owned).or_else(|| members.iter().find_map(|member| member.on.first().cloned()));
     let target_role = pacemaker.cib.meta(id, "target-role").unwrap_or(Role::Started.word());
@@ -144,8 +146,8 @@ fn idle_devices(cx: &PlanContext<'_>, pacemaker: &PacemakerState, degraded: &mut
                 continue;
             }
             let failure = pacemaker.state.failures.iter().find(|failure| failure.resource == id);
-            let failure = failure.map(service_failures_and_mounts::describe_failure);
-            let why = required_fence_secrets::unreadable(cx, name, device).or(failure);
+            let failure = failure.map(|it| service_failures_and_mounts::describe_failure(cx, pacemaker, it));
+            let why = agent_secrets::unreadable(cx, name, device).or(failure);
             let why = why.map(|why| format!(": {why}")).unwrap_or_default();
             degraded.push(format!("fence device {id} does not run{why}"));
         }
@@ -194,11 +196,8 @@ fn add_reasons(
             }
             // A secret that cannot be read blocks the whole configuration.
             (Some(ServicePhase::NotConfigured), _) => {
-                let secret = cx
-                    .spec
-                    .fence_devices
-                    .iter()
-                    .find_map(|(name, it)| required_fence_secrets::unreadable(cx, name, it));
+                let secret =
+                    cx.spec.fence_devices.iter().find_map(|(name, it)| agent_secrets::unreadable(cx, name, it));
                 let why = secret.unwrap_or_else(|| "run `bricklayer apply`".to_owned());
                 degraded.push(format!("service {name} is not configured: {why}"));
             }

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use super::failover_status::{self, Reasons};
 use super::{lockstep_status, pacemaker_status, rgmanager_status};
 use crate::desired::{Brick, MountState, Volume, VolumeState, volume_shape};
 use crate::model::{
-    BrickStatus, Health, Installed, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView, Status,
-    VolumeName, VolumePhase, VolumeStatus,
+    BrickStatus, Health, Installed, ManagerStatus, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView,
+    Status, VolumeName, VolumePhase, VolumeStatus,
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::is_standby;
@@ -257,9 +258,10 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
     } else if cx.spec.has_manager() {
         let manager = pacemaker_status::status(cx, &mut degraded, &mut unknown);
         status.notices.extend(pacemaker_status::untested(&manager));
-        status.manager = Some(manager);
         status.notices.extend(databases::Database::all(cx).filter_map(|database| database.suggested_settings()));
         degraded.extend(databases::settings_not_in_force(cx));
+        let reasons = Reasons { degraded: &mut degraded, unknown: &mut unknown, notices: &mut status.notices };
+        status.manager = Some(ManagerStatus { failover: failover_status::status(cx, reasons), ..manager });
     }
     status.health = match (degraded.is_empty(), unknown.is_empty()) {
         (false, _) => Health::Degraded,

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::backoff::Jitter;
 use super::execute::{self, Executor, FinishedTask, Task, TaskResult};
@@ -39,6 +39,8 @@ const STALLED_AFTER: Duration = Duration::from_secs(20);
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a wait may repeat only its own queries, which miss changes that the run does not wait for.
 const MAX_POLLING_TIME: Duration = Duration::from_secs(6);
+/// How long after the time limit a run still waits for commands. They then continue on their nodes, as after a crash.
+const GRACE_PERIOD: Duration = Duration::from_secs(5);
 /// The pause before the next try to take a lease that another run has.
 const LEASE_RETRY_PAUSE: Duration = Duration::from_secs(2);
 
@@ -55,7 +57,7 @@ pub struct Reconciler<'a> {
     pub is_gone: fn(&str) -> bool,
     /// The seed for the jitter of pauses.
     pub seed: u64,
-    /// The time limit of the run. After it, no more steps start.
+    /// The time limit of the run. After it, no more steps start, and the run soon stops waiting for running ones.
     pub limit: Duration,
     /// How long the run may wait in total while it has no step to run.
     pub max_wait: Duration,
@@ -109,7 +111,9 @@ impl Reconciler<'_> {
         };
         session.take_leases_early(events).await;
         let (left, end) = session.run_to_end(events).await;
-        session.leases.release(self.transport).await;
+        let patience = session.time_left() + GRACE_PERIOD;
+        // A lease that is not released expires.
+        let _ = timeout(patience, session.leases.release(self.transport)).await;
         let Session { done, failed, facts, .. } = session;
         *observed = facts;
         let verdict = match (end, left.is_empty(), failed.is_empty()) {
@@ -129,7 +133,7 @@ enum RunEnd {
     NothingToRun,
     /// The time limit was reached, the run has waited too long, or the user interrupted it.
     Early,
-    /// The user interrupted an observation, so the current state is unknown.
+    /// The user or the time limit interrupted an observation, so the current state is unknown.
     DuringObservation,
 }
 
@@ -197,7 +201,10 @@ impl Session<'_> {
             if !tasks.is_empty() {
                 self.unknown_retries = 0;
                 self.idle_since = None;
-                self.run_tasks(&plan, tasks, events).await;
+                let patience = self.time_left() + GRACE_PERIOD;
+                if timeout(patience, self.run_tasks(&plan, tasks, events)).await.is_err() {
+                    return (plan, RunEnd::Early);
+                }
             } else if let Some(next) = self.next_observation(&plan, now, now - began) {
                 let on = plan.waiting().map(|step| (step.id.clone(), remaining(step))).collect();
                 events(RunEvent::Waiting { on });
@@ -231,13 +238,18 @@ impl Session<'_> {
         self.reconciler.transport.now()
     }
 
+    fn time_left(&self) -> Duration {
+        self.deadline.saturating_duration_since(self.now())
+    }
+
     fn must_end(&self) -> bool {
         *self.stop.borrow() || self.now() >= self.deadline
     }
 
-    /// Queries the nodes and makes the plan that follows `last`. Returns `None` if the user interrupts that.
+    /// Queries the nodes and makes the plan that follows `last`. Returns `None` if the user or the time
+    /// limit interrupts that.
     async fn next_plan(&mut self, last: Option<&Plan>) -> Option<Plan> {
-        let mut stop = self.stop.clone();
+        let (mut stop, patience) = (self.stop.clone(), self.time_left() + GRACE_PERIOD);
         let next = async {
             if let Some(last) = last {
                 if let Some(still_waiting) = self.poll(last).await {
@@ -249,7 +261,7 @@ impl Session<'_> {
         };
         tokio::select! {
             biased;
-            plan = next => Some(plan),
+            plan = timeout(patience, next) => plan.ok(),
             () = stopped(&mut stop) => None,
         }
     }

@@ -129,6 +129,15 @@ fn adopting_a_cluster_changes_nothing_but_the_record_of_what_bricklayer_manages(
 }
 
 #[test]
+fn an_adopted_cluster_keeps_the_timeout_of_its_watchdog() {
+    let with = |watchdog| format!("{}watchdog: {watchdog}\n", EXISTING.replace("{id: 2}", "{id: 2}, node03: {id: 3}"));
+    let sim = built_by_hand_like(&with("{timeout: 15s}"));
+    let first = plan(&sim, &parse(&with("{}")));
+    assert_eq!(differences(&first), [""; 0]);
+    assert!(first.is_up_to_date(), "{:#?}", first.steps);
+}
+
+#[test]
 fn an_edit_of_an_adopted_cluster_changes_only_that_setting() {
     let edited =
         parse(&EXISTING.replace("cache-size: 64MB", "cache-size: 128MB").replace("monitor: 40s", "monitor: 90s"));

@@ -31,8 +31,10 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
             Stdin::Text(configuration) if simulator::would_disturb(world, node, configuration) => Risk::Disruptive,
             _ => Risk::Safe,
         },
+        ("crm_node", [.., name]) if simulator::runs_pacemaker(world, &Machine::from(*name)) => Risk::Disruptive,
         ("gluster", [_, _, "volume", "stop", ..])
         | ("stonith_admin" | "stop-gluster", _)
+        | ("sbd", ["restart"])
         | ("crm_resource", ["--restart", ..])
         | ("crm_attribute", [.., "--update", _]) => Risk::Disruptive,
         ("systemctl", ["disable", "--now", "--", units @ ..] | ["disable", "--now", units @ ..])
@@ -40,10 +42,11 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         {
             Risk::Safe
         }
+        ("systemctl", ["disable", "sbd.service"]) | ("sbd", ["configure", ..]) => Risk::Safe,
         ("systemctl", [verb, ..]) if ["stop", "restart", "disable", "kill"].contains(verb) => Risk::Disruptive,
         (
             "gluster" | "replace-mount" | "systemctl" | "crm_resource" | "crm_attribute" | "corosync-cfgtool"
-            | "runuser",
+            | "crm_node" | "runuser",
             _,
         ) => Risk::Safe,
         (name, _) => {
@@ -62,6 +65,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 "remove-file",
                 "write-config",
                 "write-secret",
+                "write-cib-secret",
                 "set-key",
                 "make-authkey",
                 "seed-cib",

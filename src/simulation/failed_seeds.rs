@@ -81,3 +81,10 @@ pub const FALSE_FENCING: &[&[u64]] = &[
     // The service runs nowhere after all faults are repaired.
     &[962, 1076],
 ];
+
+pub const FAILOVER: &[&[u64]] = &[
+    // Corosync has just died on the other node, which still counts as a member.
+    &[28, 219],
+    // The first fence level hangs, and the second comes after the deadline of the heal gate.
+    &[667, 984],
+];

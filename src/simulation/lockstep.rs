@@ -38,11 +38,11 @@ fn spec_with(replacements: &[(&str, &str)]) -> Spec {
     loaded.spec.unwrap_or_else(|| panic!("{:?}", loaded.findings))
 }
 
-fn simulate(world: World) -> Simulated {
+pub(super) fn simulate(world: World) -> Simulated {
     Simulated::new(world).follow_time().taking_time()
 }
 
-fn deploy(spec: &Spec) -> Simulated {
+pub(super) fn deploy(spec: &Spec) -> Simulated {
     let sim = simulate(cluster_gen::blank([spec]));
     apply_approved(&sim, spec, &Allow::all());
     sim
@@ -56,12 +56,12 @@ fn deployed() -> (Spec, Simulated) {
     (spec, simulate(world.clone()))
 }
 
-fn plan(sim: &Simulated, spec: &Spec, request: Option<Request>) -> Plan {
+pub(super) fn plan(sim: &Simulated, spec: &Spec, request: Option<Request>) -> Plan {
     let intent = Intent { allow: Allow::all(), request, ..Intent::default() };
     with_paused_clock(observe(spec, &intent, sim, &WorldClock(sim), &mut Facts::default()))
 }
 
-fn describe(plan: &Plan) -> String {
+pub(super) fn describe(plan: &Plan) -> String {
     let line = |step: &PlannedStep| match &step.work {
         Work::Blocked(blocked) => format!("{}: {}", step.id, blocked.because),
         Work::Run(_) | Work::Wait(_) => format!("{}: {} ({:?})", step.id, step.summary, step.state),
@@ -69,7 +69,7 @@ fn describe(plan: &Plan) -> String {
     plan.steps.iter().map(line).collect::<Vec<_>>().join("\n")
 }
 
-fn status(sim: &Simulated, spec: &Spec) -> Status {
+pub(super) fn status(sim: &Simulated, spec: &Spec) -> Status {
     let (mut facts, intent) = (Facts::default(), Intent::default());
     with_paused_clock(observe(spec, &intent, sim, &WorldClock(sim), &mut facts));
     crate::report::status(&PlanContext::new(spec, &facts, &intent))
@@ -77,7 +77,7 @@ fn status(sim: &Simulated, spec: &Spec) -> Status {
 
 /// Runs only the steps of the first plan, as after a prompt. No command may fail, and the cluster must end up to date.
 #[track_caller]
-fn apply_approved(sim: &Simulated, spec: &Spec, allow: &Allow) {
+pub(super) fn apply_approved(sim: &Simulated, spec: &Spec, allow: &Allow) {
     let approval = Some(Approval::of(&plan(sim, spec, None)));
     let options =
         ApplyOptions { spec, allow, owner: "first", limit: Duration::from_secs(600), request: None, approval };

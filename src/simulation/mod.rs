@@ -9,6 +9,7 @@
 //! - If a command keeps failing, or a reply cannot be read, only the steps that depend on it are blocked. All others
 //!   run, and `apply` ends.
 //! - The same spec and observed state give the same plan, byte for byte. The same seed gives the same run.
+//! - If `status` reports that a service can fail over, each failure that it names ends in a failover.
 //! - These tests fail if any dependency or safety rule is removed from the planner.
 //!
 //! `cargo test` runs a few seeds of each test, `tests/gate` runs 2,000, and `tests/soak/simulation` runs any number.
@@ -21,6 +22,7 @@ mod compare_clusters;
 mod dead_brick_and_reboot;
 mod existing_pool;
 mod failed_seeds;
+mod failover;
 pub(crate) mod harness;
 mod heal_gate;
 mod helper_programs;
@@ -35,6 +37,7 @@ mod scenario;
 mod seeds;
 mod services_survive_spec_deletions;
 mod spec_gen;
+mod watchdog;
 
 use harness::Interference;
 use scenario::{NewCluster, Scenario, SingleFault};

@@ -66,13 +66,17 @@ fn complete(example: &str) -> String {
     let section = example.split(':').next().unwrap_or_default();
     let indented = |indent: &str| format!("{indent}{}\n", example.trim_end().replace('\n', &format!("\n{indent}")));
     let bricks = "bricks: [node01:/bricks/data00/brick, node02:/bricks/data00/brick]";
-    let pacemaker_sections = ["corosync", "quorumDevice", "fenceDevices", "fencing", "failoverDomains", "services"];
+    let pacemaker_sections =
+        ["corosync", "quorumDevice", "fenceDevices", "fencing", "watchdog", "failoverDomains", "services"];
     let needs_pacemaker = section == "resources" || pacemaker_sections.contains(&section);
     let mut parts = vec![
         ("transport", "transport: simulated\n".to_owned()),
         ("nodes", "nodes: {node01: {id: 1}, node02: {id: 2}}\n".to_owned()),
         ("volumes", format!("volumes: {{data00: {{{bricks}}}}}\n")),
     ];
+    if section == "watchdog" {
+        parts.push(("quorumDevice", "quorumDevice: {host: qd1}\n".to_owned()));
+    }
     if needs_pacemaker {
         parts.push(("mounts", "mounts: {gldata00: {volume: data00, path: /gldata00}}\n".to_owned()));
         parts.push(("failoverDomains", "failoverDomains: {dom01: {nodes: {node01: 1, node02: 2}}}\n".to_owned()));

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{field, rows, scripts, succeeded};
 use crate::model::{AbsPath, Command, NodeName, Output, Program, Query, ReadError};
 
-pub use conf::{Conf, Keys, NodeListEntry, QuorumDeviceSection, is_packaged, keys};
+pub use conf::{Conf, Keys, NodeListEntry, QuorumDeviceSection, is_example, is_packaged, keys};
 pub use quorum_device::{QDEVICE, QuorumDeviceState, certificate, certify, device};
 
 /// The name of the daemon, its package and its unit (without `.service`).

@@ -24,6 +24,17 @@ pub const MODPROBE: Helper = Helper { debian: &["kmod"], red_hat: &["kmod"] };
 pub const IPMITOOL: Helper = Helper { debian: &["ipmitool"], red_hat: &[] };
 /// `snmpget`, `snmpset` and `snmpwalk`.
 pub const SNMP: Helper = Helper { debian: &["snmp"], red_hat: &[] };
+pub const SSH: Helper = Helper { debian: &["openssh-client"], red_hat: &[] };
+pub const TELNET: Helper = Helper { debian: &["telnet", "inetutils-telnet"], red_hat: &["telnet"] };
+pub const GNUTLS: Helper = Helper { debian: &["gnutls-bin"], red_hat: &[] };
+pub const AMTTOOL: Helper = Helper { debian: &["amtterm"], red_hat: &[] };
+pub const POWERMAN: Helper = Helper { debian: &["powerman"], red_hat: &[] };
+pub const AZURE: Helper = Helper { debian: &["python3-azure"], red_hat: &[] };
+pub const NOVA: Helper = Helper { debian: &["python3-novaclient"], red_hat: &[] };
+pub const KEYSTONE: Helper = Helper { debian: &["python3-keystoneclient"], red_hat: &[] };
+pub const OPENSHIFT: Helper = Helper { debian: &["python3-openshift"], red_hat: &[] };
+/// The resource agents that call the API of a cloud.
+pub const CLOUD_AGENTS: Helper = Helper { debian: &[], red_hat: &["resource-agents-cloud"] };
 
 impl Helper {
     /// The package that `node` has or needs for this program.

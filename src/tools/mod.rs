@@ -5,11 +5,12 @@
 
 pub mod bench;
 pub mod corosync;
-pub mod fence_agent_catalog;
+pub mod fencing;
 pub mod gluster;
 pub mod gluster_options;
 pub mod heal_gate;
 pub mod helpers;
+pub mod host;
 pub mod join_after_heal;
 pub mod lockstep;
 pub mod mount_queries;

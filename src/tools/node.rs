@@ -46,6 +46,8 @@ pub struct NodeFacts {
     pub hold: bool,
     /// Whether rgmanager is installed, the cluster manager before Pacemaker.
     pub rgmanager: bool,
+    /// The user as whom commands run, unless that is root.
+    pub unprivileged_user: Option<String>,
     /// The version of each requested package that is installed.
     pub packages: BTreeMap<String, String>,
 }
@@ -90,6 +92,7 @@ fn read_node(output: &Output) -> Result<NodeFacts, ReadError> {
         memory_kib: get("memory")?.parse().map_err(|_| ReadError::Garbled("`memory` is not a number".to_owned()))?,
         hold: get("hold")? == "yes",
         rgmanager: facts.contains_key("rgmanager"),
+        unprivileged_user: facts.get("user").map(|user| (*user).to_owned()),
         packages,
     })
 }
@@ -275,7 +278,8 @@ pub enum PortState {
     Unresolved,
 }
 
-/// Connects from the node to each `host:port`.
+/// Connects from the node to each `host:port`, or sends packets to `host:port/udp`. A UDP port is never `Open`: with a
+/// program behind it, it is `Silent`.
 pub fn ports(targets: impl IntoIterator<Item = String>) -> Query<BTreeMap<String, PortState>> {
     Query { command: Command::reads(Program::Script(scripts::QUERY_PORTS), targets), read: read_ports }
 }

@@ -237,13 +237,20 @@ pub fn reload(programs: &ServerPrograms, data: &AbsPath) -> Command {
 
 /// Checks whether the server can start with `text` as its `postgresql.conf`. If not, the result is the reason.
 #[must_use]
-pub fn settings_error(programs: &ServerPrograms, text: &str) -> Query<Option<String>> {
-    let command = Command::reads(Program::Script(scripts::CHECK_SETTINGS), [USER, &programs.bin]).with_input(text);
+pub fn settings_error(programs: &ServerPrograms, text: &str, replica: Option<&str>) -> Query<Option<String>> {
+    let args = [USER, &programs.bin, replica.unwrap_or("-")];
+    let command = Command::reads(Program::Script(scripts::CHECK_SETTINGS), args).with_input(text);
     let read = |output: &Output| {
         succeeded(output, "sh")?;
         Ok(output.stdout.lines().next().map(str::to_owned))
     };
     Query { command, read }
+}
+
+/// Why the server with this log file did not start the last time, if it did not.
+#[must_use]
+pub fn start_error(log_file: &str) -> Query<Option<String>> {
+    super::node::text_of(&format!("{log_file}.error"))
 }
 
 /// Writes a configuration file that only root and `postgres` can read.
@@ -367,6 +374,7 @@ mod tests {
 
     fn node(os: &str, family: Family, packages: &[(&str, &str)]) -> NodeFacts {
         NodeFacts {
+            unprivileged_user: None,
             os: os.to_owned(),
             family,
             hostname: "node01".to_owned(),

@@ -50,6 +50,14 @@ scripts! {
     PUSH_CIB = concat!(include_str!("scripts/candidate.sh"), include_str!("scripts/push-cib.sh")), "push-cib";
     /// Prints the metadata of a fence agent.
     QUERY_AGENT = include_str!("scripts/query-agent.sh"), "query-agent";
+    /// Requests the power state of nodes from a fence device.
+    CHECK_FENCE_DEVICE = include_str!("fencing/check.sh"), "check-fence-device";
+    /// Reads and changes the settings of sbd, and restarts it together with the cluster.
+    SBD = concat!(include_str!("scripts/put.sh"), include_str!("fencing/sbd.sh")), "sbd";
+    /// Writes a secret that Pacemaker passes to an agent as a parameter.
+    WRITE_CIB_SECRET = concat!(include_str!("scripts/put.sh"), include_str!("scripts/write-cib-secret.sh")), "write-cib-secret";
+    /// Reports what can keep a new node from working: its firewall, its kernel and its package manager.
+    QUERY_HOST = concat!(include_str!("scripts/kernel.sh"), include_str!("scripts/query-host.sh")), "query-host";
     CHECK_SECRET = include_str!("scripts/check-secret.sh"), "check-secret";
     /// Writes a file that root and one group can read.
     WRITE_CONFIG = concat!(include_str!("scripts/put.sh"), include_str!("scripts/write-config.sh")), "write-config";
@@ -104,7 +112,7 @@ scripts! {
         include_str!("scripts/guard.sh")
     ), "guard";
     /// Reports what a node lacks for the lockstep daemon.
-    QUERY_LOCKSTEP_SUPPORT = include_str!("lockstep/query-support.sh"), "query-lockstep-support";
+    QUERY_LOCKSTEP_SUPPORT = concat!(include_str!("scripts/kernel.sh"), include_str!("lockstep/query-support.sh")), "query-lockstep-support";
     /// Reports the clients of a volume that keep it from moving to lockstep.
     QUERY_LOCKSTEP_CLIENTS = include_str!("lockstep/query-clients.sh"), "query-lockstep-clients";
     /// Gives the mount of a running service to the lockstep agent.

@@ -7,6 +7,11 @@ use crate::model::{Command, Output, Program, Query, ReadError, SecretRef};
 /// The mode of secret files on the nodes: only the owner can read and write them.
 const MODE: &str = "0600";
 
+/// The value of a parameter that Pacemaker replaces with the content of a file, each time it runs the agent.
+pub const CIB_SECRET: &str = "lrm://";
+/// The folder with these files. Each resource has a folder in it, with a file for each parameter.
+pub const CIB_SECRETS: &str = "/var/lib/pacemaker/lrm/secrets";
+
 /// How a file on a node compares with the secret it should contain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SecretFileState {
@@ -35,5 +40,6 @@ fn read_placed(output: &Output) -> Result<SecretFileState, ReadError> {
 
 #[must_use]
 pub fn write(path: &str, secret: &SecretRef) -> Command {
-    Command::changes(Program::Script(scripts::WRITE_SECRET), [path, MODE]).with_secret(secret.clone())
+    let script = if path.starts_with(CIB_SECRETS) { scripts::WRITE_CIB_SECRET } else { scripts::WRITE_SECRET };
+    Command::changes(Program::Script(script), [path, MODE]).with_secret(secret.clone())
 }

@@ -69,6 +69,32 @@ fn read_unit(block: &str) -> Result<(String, Unit), ReadError> {
     Ok((get("Id")?.to_owned(), unit))
 }
 
+/// A unit that Pacemaker starts, so that nothing else may.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ManagedUnit {
+    pub exists: bool,
+    pub starts_at_boot: bool,
+}
+
+/// `name` can also be an alias, or the name of an init script.
+#[must_use]
+pub fn managed_unit(name: &str) -> Query<ManagedUnit> {
+    fn read(output: &Output) -> Result<ManagedUnit, ReadError> {
+        succeeded(output, "systemd")?;
+        let get = |key: &str| output.stdout.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix('='));
+        let state = get("LoadState").ok_or_else(|| ReadError::Garbled("a unit without `LoadState`".to_owned()))?;
+        let starts_at_boot = match get("UnitFileState") {
+            Some("enabled") => true,
+            // systemd generates the unit of an init script, and links it if a runlevel has the script.
+            Some("generated") => get("WantedBy").is_some_and(|targets| !targets.is_empty()),
+            _ => false,
+        };
+        Ok(ManagedUnit { exists: state == "loaded", starts_at_boot })
+    }
+    let args = ["show", "--property=LoadState,UnitFileState,WantedBy", "--", name];
+    Query { command: Command::reads(Program::Tool(PROGRAM), args), read }
+}
+
 /// Starts a unit now and at every boot.
 #[must_use]
 pub fn enable_now(unit: &str) -> Command {

@@ -15,8 +15,8 @@ use prometheus_client::registry::{Registry, Unit};
 
 use super::plan_text::Tally;
 use crate::model::{
-    BrickStatus, ClusterName, FencedStatus, Health, ManagerStatus, MemberStatus, Plan, PlannedStep, Status, StepState,
-    VolumePhase, VolumeStatus,
+    BrickStatus, ClusterName, FencedStatus, Health, ManagerStatus, MemberStatus, NodeFailure, Plan, PlannedStep,
+    Status, StepState, VolumePhase, VolumeStatus,
 };
 
 pub use prometheus_text::CONTENT_TYPE;
@@ -111,6 +111,7 @@ pub fn text(metrics: &Metrics<'_>) -> String {
     families.add_health();
     families.add_nodes();
     families.add_services();
+    families.add_failover();
     families.add_storage();
     let mut text = String::new();
     let written = prometheus_text::encode(&mut text, &families.registry);
@@ -209,6 +210,19 @@ impl<'a> Families<'a> {
                 manager.members.iter().map(|MemberStatus { name: node, .. }| {
                     let is_owner = service.owner.as_deref() == Some(node.as_str());
                     sample([("service", &service.name), ("node", node)], is_owner)
+                })
+            })
+        });
+    }
+
+    fn add_failover(&mut self) {
+        let help = "Whether the node takes over the running service after this failure of the service's node";
+        self.of_manager("service_failover_ready", help, |manager| {
+            manager.failover.iter().filter(|it| it.ready.is_some()).flat_map(|it| {
+                NodeFailure::ALL.map(|failure| {
+                    let labels: [(_, &dyn Display); 3] =
+                        [("service", &it.service), ("node", &it.node), ("failure", &failure.word())];
+                    sample(labels, it.covers.contains(&failure))
                 })
             })
         });

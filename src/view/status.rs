@@ -3,9 +3,9 @@
 use super::plan_text::heading;
 use super::wrap_and_colour::{Paint, Piece, TextStyle, WrappedText, clean};
 use crate::model::{
-    BrickStatus, FencedStatus, FencingStatus, Finding, Health, Installed, LockstepStatus, ManagerStatus, MemberPhase,
-    MemberStatus, MountStatus, NodeName, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus,
-    ServicePhase, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size,
+    BrickStatus, FailoverStatus, FencedStatus, FencingStatus, Finding, Health, Installed, LockstepStatus,
+    ManagerStatus, MemberPhase, MemberStatus, MountStatus, NodeFailure, NodeName, NodeStatus, PeerStatus, PoolView,
+    QuorumDeviceStatus, ReplicaStatus, ServicePhase, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size,
 };
 
 type Cell = (Paint, String);
@@ -54,6 +54,7 @@ fn write_manager(page: &mut WrappedText, manager: &ManagerStatus) {
         members,
         quorum_device,
         services,
+        failover,
         fencing,
         fenced,
         foreign,
@@ -90,6 +91,15 @@ fn write_manager(page: &mut WrappedText, manager: &ManagerStatus) {
     };
     write_table(page, ["QUORUM DEVICE", "MEMBER", "VOTES", "CONNECTION"], quorum_device.iter().map(device));
     write_services(page, services);
+    let takeover = |failover: &FailoverStatus| {
+        let paint = match failover.ready {
+            Some(true) if failover.covers == NodeFailure::ALL => Paint::Good,
+            Some(false) => Paint::Bad,
+            Some(true) | None => Paint::Warn,
+        };
+        [plain(&failover.service), (paint, clean(&failover.verdict()))]
+    };
+    write_table(page, ["SERVICE", "FAILOVER"], failover.iter().map(takeover));
     let event = |FencedStatus { node, action, outcome, at }: &FencedStatus| {
         [plain(node), plain(action), plain(outcome), plain(at.as_deref().unwrap_or("-"))]
     };

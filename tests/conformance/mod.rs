@@ -77,7 +77,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 }
 
 /// The shell scripts whose simulated output is not compared with the real one, each with the reason.
-const SCRIPTS_WITHOUT_STEPS: [&str; 21] = [
+const SCRIPTS_WITHOUT_STEPS: [&str; 22] = [
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
     // It prints the output of `gluster volume heal`. The lab's test of lost files runs it.
@@ -86,6 +86,8 @@ const SCRIPTS_WITHOUT_STEPS: [&str; 21] = [
     "adopt-peer",
     // bricklayer does not call it: it is installed on the nodes, a unit runs it at boot, and it prints nothing.
     "bricklayer-join",
+    // It needs a watchdog and three votes. The lab's test of watchdog fencing runs it.
+    "sbd",
     // `tests/scripts` runs these on a real PostgreSQL server, which needs no lab.
     "query-catalog",
     "check-settings",

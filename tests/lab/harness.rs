@@ -5,6 +5,7 @@
 
 mod database_writer;
 mod failover_phases;
+mod guide;
 mod heals;
 mod kept_cluster;
 mod pacemaker_and_psql;
@@ -346,6 +347,8 @@ impl Lab {
                 "journalctl -q --no-pager -u bricklayer-join -n 15; tail -n 15 /var/log/glusterfs/glustershd.log",
             );
             self.try_sh(node, "journalctl -q --no-pager -o short-precise -u 'bricklayer-lockstep-*' -n 80");
+            self.try_sh(node, "grep -ahv 'system is \\|Consistent recovery' /var/log/postgresql/*.log | tail -n 20");
+            self.try_sh(node, "grep -ah '] [EW] ' /var/log/glusterfs/*data*.log | tail -n 30");
             self.try_sh(node, "for volume in $(gluster volume list); do timeout 20 gluster volume heal $volume info | head -n 30; done");
             self.try_sh(
                 node,

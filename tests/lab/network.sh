@@ -8,6 +8,8 @@ readonly NETWORKS=(management storage cluster)
 declare -rA SUBNET=([management]=192.168.8 [storage]=192.168.9 [cluster]=192.168.10)
 declare -rA NAME_SUFFIX=([management]="" [storage]=m [cluster]=h)
 readonly FLOATING_SUBNET=192.168.7
+# The addresses of fence devices. They belong to the admin host, and nodes reach them through the management network.
+readonly DEVICE_SUBNET=10.9.0
 
 admin_ns() { printf '%s-admin' "$LAB_NAME"; }
 node_ns() { printf '%s-%s' "$LAB_NAME" "$1"; }
@@ -47,21 +49,36 @@ admin_network() {
     ip -n "$ns" link set "$network" up
   done
   ip -n "$ns" address add "$FLOATING_SUBNET.1/24" dev management
+  # A device without power sends no reply, not even an error.
+  ip -n "$ns" route add blackhole "$DEVICE_SUBNET.0/24"
 }
 
-# Starts a command on the admin host, and waits until it listens on its port. It ends with the admin host.
-admin_daemon() {
-  local log=$1 port=$2 _
+device_address_add() { ip -n "$(admin_ns)" address replace "$1/32" dev management; }
+device_address_remove() { ip -n "$(admin_ns)" address flush dev management to "$1/32"; }
+
+# Starts a command on the admin host. It ends with the admin host.
+admin_spawn() {
   (
     keep_nothing_open
-    exec setsid --fork nsenter --net="/run/netns/$(admin_ns)" -- "${@:3}"
-  ) </dev/null >"$log" 2>&1
-  for _ in {1..300}; do
-    admin_listens "$port" && return
-    sleep 0.1
-  done
-  die "nothing listens on port $port of the admin host; see $log"
+    exec setsid --fork nsenter --net="/run/netns/$(admin_ns)" -- "${@:2}"
+  ) </dev/null >"$1" 2>&1
 }
+
+# Starts a command on the admin host, and waits until it listens on its port.
+admin_daemon() {
+  local log=$1 port=$2
+  admin_spawn "$log" "${@:3}"
+  await 30 admin_listens "$port" || die "nothing listens on port $port of the admin host; see $log"
+}
+
+# The argument is the daemon's directory, with its PID in the file "pid". The PID may have been reused for another
+# process, which does not have that directory in its arguments.
+admin_daemon_runs() {
+  local pid
+  { read -r pid <"$1/pid" && grep -qzF -- "$1" "/proc/$pid/cmdline"; } 2>/dev/null
+}
+
+admin_daemon_stop() { ! admin_daemon_runs "$1" || end_processes "$(<"$1/pid")"; }
 
 admin_listens() { [[ -n $(nsenter --net="/run/netns/$(admin_ns)" -- ss -Hlntu "sport = $1") ]]; }
 
@@ -108,6 +125,7 @@ node_addresses() {
   done
   # An address in the network of floating addresses, so that cluster software can find the interface for them.
   printf 'address add %s.%d/24 dev management\n' "$FLOATING_SUBNET" "$((10 + 10#${1#node}))"
+  printf 'route replace %s.0/24 via %s.1\n' "$DEVICE_SUBNET" "${SUBNET[management]}"
 }
 
 node_network_remove() {
@@ -128,12 +146,20 @@ node_link() {
   done
 }
 
-links_status() {
-  local network flags
+link_is_up() { [[ $(ip -n "$(admin_ns)" -o link show "$(port_of "$1" "$2")" 2>/dev/null) == *[\<,]UP[,\>]* ]]; }
+
+links_up() {
+  local network
   for network in "${NETWORKS[@]}"; do
-    flags=$(ip -n "$(admin_ns)" -o link show "$(port_of "$1" "$network")" 2>/dev/null) || flags=
+    ! link_is_up "$1" "$network" || printf '%s\n' "$network"
+  done
+}
+
+links_status() {
+  local network
+  for network in "${NETWORKS[@]}"; do
     printf ' %s %s %-4s' "$network" "$(node_address "$1" "$network")" \
-      "$([[ $flags == *[\<,]UP[,\>]* ]] && echo up || echo down)"
+      "$(link_is_up "$1" "$network" && echo up || echo down)"
   done
   printf '\n'
 }

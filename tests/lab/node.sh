@@ -36,6 +36,8 @@ node_is_running() {
     [[ " ${words[*]} " == *" --directory=$LAB_DIR/nodes/$1/root "* ]]
 }
 
+node_is_off() { ! node_is_running "$1"; }
+
 # Prints the PID of the node's init process, which is a child of systemd-nspawn, which is a child of the keeper. It is
 # read again each time, because it changes when the node reboots itself.
 node_leader() {
@@ -51,13 +53,19 @@ node_leader() {
   [[ ! /proc/$pid/ns/pid -ef /proc/$$/ns/pid ]] && printf '%d' "$pid"
 }
 
+# A fence device and a user may switch a node at the same time. The lock is held until the process ends.
+node_lock() {
+  [[ /proc/$BASHPID/fd/8 -ef $LAB_DIR/nodes/$1/lock ]] || exec 8>"$LAB_DIR/nodes/$1/lock"
+  flock 8
+}
+
 # Booting mounts nothing outside of the node, so it also works inside 'lab admin', where fence devices run it.
 node_boot() {
   local node=$1 dir started=${EPOCHREALTIME/./}
   dir=$(node_dir "$node")
-  exec 8>"$dir/lock" # a fence device and a user may boot it at the same time
-  flock 8
+  node_lock "$node"
   node_is_running "$node" && return
+  node_need_power "$node"
   disks_await_unmount "$dir"
   node_link "$node" up
   node_start "$node" "$dir"
@@ -116,9 +124,13 @@ node_start() {
 
 # The keeper runs this in a private mount namespace. The arguments after the node are those of systemd-nspawn.
 lab_spawn() {
+  local devices=()
   root_disk_mount "$(node_dir "$1")"
   root_mount "$(node_dir "$1")"
-  exec systemd-nspawn "${@:2}"
+  watchdog_stop "$1"
+  ! watchdog_runs "$1" || devices=(--bind="$(readlink "$(watchdog_dir "$1")/device"):/dev/watchdog")
+  # This keeps /proc/sys and /proc/sysrq-trigger read-only. Through them, a node could reboot this machine.
+  SYSTEMD_NSPAWN_API_VFS_WRITABLE=no exec systemd-nspawn "${devices[@]}" "${@:2}"
 }
 
 # Closes all inherited files, so that a lock that a caller holds during a lab command is released when the command ends,
@@ -164,6 +176,7 @@ node_cut() {
   node_link "$node" down
   disks_lose_unsynced "$(node_dir "$node")"
   node_kill "$node"
+  watchdog_stop "$node"
 }
 
 node_kill() {
@@ -182,6 +195,7 @@ node_kill() {
 node_remove() {
   local node=$1 dir group
   dir=$(node_dir "$node")
+  admin_daemon_stop "$(watchdog_dir "$node")" || return 1
   node_kill "$node" || return 1
   for group in $(node_groups "$node"); do
     [[ -d $group ]] || continue

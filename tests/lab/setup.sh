@@ -37,6 +37,7 @@ lab_setup() {
   node_hide_load "$root"
   node_units "$root"
   node_limit_corosync "$root"
+  node_limit_sbd "$root"
   [[ $(<"$dir/lower") != "$(bare_system)" ]] || node_make_bare "$node" "$root"
 }
 

@@ -3,7 +3,7 @@
 
 readonly SOURCE_PORT=3142
 # The source has these in addition to the packages of a prepared node.
-readonly HELPER_PACKAGES=(e2fsprogs ipmitool snmp)
+readonly HELPER_PACKAGES=(e2fsprogs ipmitool sbd snmp)
 
 source_dir() { printf '%s/%s-packages' "$SYSTEMS" "$(release)"; }
 source_url() { printf 'http://%s.1:%d/%s-packages' "${SUBNET[management]}" "$SOURCE_PORT" "$(release)"; }
@@ -22,6 +22,7 @@ source_fill() {
   dir=$(source_dir)
   mapfile -t names < <(cluster_packages)
   names+=("${HELPER_PACKAGES[@]}")
+  [[ $(release) == bookworm ]] || names+=(fence-agents-apc-snmp)
   [[ $(cat "$dir/names" 2>/dev/null) != "${names[*]}" ]] || return 0
   say "downloading the packages for bare nodes to $dir"
   rm -rf --one-file-system "$dir"
@@ -35,4 +36,17 @@ source_start() {
   admin_listens "$SOURCE_PORT" ||
     admin_daemon "$LAB_DIR/source.log" "$SOURCE_PORT" \
       /usr/bin/python3 -m http.server --directory "$SYSTEMS" "$SOURCE_PORT"
+}
+
+# Prepared nodes have this machine's mirrors, which they cannot reach.
+lab_source() {
+  local node
+  (($#)) || die "specify at least one node, for example: lab source node01 node02"
+  for node in "$@"; do need_made "$node"; done
+  source_start
+  for node in "$@"; do
+    # shellcheck disable=SC2016 # expanded by the inner shell
+    (node_in "$node" sh -ec 'rm -f /etc/apt/sources.list.d/*; echo "deb [trusted=yes] $0 ./" >/etc/apt/sources.list' \
+      "$(source_url)")
+  done
 }

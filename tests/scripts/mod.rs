@@ -2,6 +2,7 @@
 //! stand-ins. Tests that need the real program, or root, are ignored, and `tests/gate` runs them.
 
 mod disks;
+mod fence_check;
 mod healgate;
 mod pg_ctl;
 mod postgresql;

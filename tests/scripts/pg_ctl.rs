@@ -222,3 +222,15 @@ fn nothing_is_synced_after_a_clean_shutdown() {
         assert_eq!(state(unclean), (vec!["/b0".to_owned()], format!("{SYNCED} GIVEN ARGUMENTS")));
     }
 }
+
+#[test]
+fn a_failed_start_saves_the_error_of_this_start() {
+    let MountingNode { sandbox } = MountingNode::new();
+    let log = sandbox.write("log", "12:00 [1] FATAL:  an earlier error\n");
+    sandbox.fake_program("pg_ctl", &format!("echo '12:01 [2] FATAL:  no certificate' >>{log}; exit 1"));
+    let start = || sandbox.status(PG_CTL, &["-D", &sandbox.path("mount/data"), "-l", &log, "-W", "start"], "");
+    assert_eq!((start(), sandbox.read("log.error").as_str()), (1, "no certificate\n"));
+    sandbox.fake_program("pg_ctl", "");
+    assert_eq!(start(), 0);
+    assert!(!fs::exists(sandbox.path("log.error")).unwrap());
+}

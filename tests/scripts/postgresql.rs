@@ -145,13 +145,14 @@ fn check_settings_reports_invalid_settings() {
     let server = Server::start();
     let reason = |lines: &str| {
         let text = format!("include_if_exists '{}/postgresql.conf'\nhba_file = '/none'\n{lines}", server.data_dir());
-        let output = server.sandbox.run(scripts::CHECK_SETTINGS, &[USER, &server.bin], &text);
+        let output = server.sandbox.run(scripts::CHECK_SETTINGS, &[USER, &server.bin, &server.data_dir()], &text);
         assert!(output.status.success(), "{}", super::stderr(&output));
         String::from_utf8(output.stdout).unwrap()
     };
     assert_eq!(reason("shared_buffers = '256MB'\nshared_preload_libraries = 'auto_explain'\n"), "");
     assert_eq!(reason("shared_buffers = 'much'\n"), "invalid value for parameter \"shared_buffers\": \"much\"\n");
     assert!(reason("shared_bufers = '256MB'\n").starts_with("unrecognized configuration parameter \"shared_bufers\""));
+    assert_eq!(reason("ssl = on\n"), format!("ssl is on, but {USER} cannot read the ssl_cert_file \"server.crt\"\n"));
     let missing = "could not access file \"nowhere\" of shared_preload_libraries\n";
     assert_eq!(reason("shared_preload_libraries = 'auto_explain, nowhere'\n"), missing);
 }

@@ -3,8 +3,8 @@
 use super::call_and_output::{self, Call, Fake};
 use super::world::World;
 use super::{
-    brick_preparation_scripts, cluster, files, findmnt_and_volume_access, gluster, glusterd_start_guard, lease,
-    outage_logs, package_installation, query_scripts, rgmanager, systemd,
+    brick_preparation_scripts, cluster, files, findmnt_and_volume_access, gluster, glusterd_start_guard, host_setup,
+    lease, outage_logs, package_installation, query_scripts, rgmanager, systemd,
 };
 use crate::{NodeName, Output};
 
@@ -39,6 +39,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "cat" => files::cat,
         "grep" => files::grep,
         "query-node" => query_scripts::query_node,
+        "query-host" => host_setup::query_host,
         "query-bricks" => query_scripts::query_bricks,
         "ss" => query_scripts::ss,
         "getfattr" if has("attr") => query_scripts::getfattr,

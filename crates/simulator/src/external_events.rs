@@ -21,7 +21,7 @@ impl World {
             unit.active = Active::Inactive;
         }
         node.mounts.clear();
-        node.corosync = None;
+        (node.corosync, node.sbd) = (None, None);
         node.resources.clear();
         node.lockstep.values_mut().for_each(lockstep::LockstepState::end_boot);
         node.pacemaker.daemon = None;
@@ -31,14 +31,34 @@ impl World {
         node.files.retain(|path, _| !path.starts_with("/run/"));
     }
 
+    /// Cuts the power of a node and of its management controller, until [`Self::boot`].
+    pub fn pull_plug(&mut self, name: &NodeName) {
+        self.cut_power(name, None);
+        self.cancel_boot(name);
+        if let Some(node) = self.nodes.get_mut(name) {
+            node.plug_pulled = true;
+        }
+    }
+
+    /// Keeps a node off that would boot by itself, for example after its fencing.
+    pub fn cancel_boot(&mut self, name: &NodeName) {
+        if let Some(Power::Off { back_ms, .. }) = self.nodes.get_mut(name).map(|node| &mut node.power) {
+            *back_ms = None;
+        }
+    }
+
     /// Boots a node that is off, and starts its enabled units.
     pub fn boot(&mut self, name: &NodeName) {
         let now = self.clock_ms;
         let Some(node) = self.nodes.get_mut(name).filter(|node| !node.is_on()) else { return };
-        node.power = Power::On;
+        (node.power, node.plug_pulled) = (Power::On, false);
         node.booted_ms = now;
-        let enabled: Vec<String> =
-            node.units.iter().filter(|(_, unit)| unit.wanted_by.is_some()).map(|(name, _)| name.clone()).collect();
+        let enabled: Vec<String> = node
+            .units
+            .iter()
+            .filter(|(_, unit)| unit.wanted_by.as_ref().is_some_and(|by| by != super::cluster::COROSYNC))
+            .map(|(name, _)| name.clone())
+            .collect();
         // Like systemd, mount local file systems first. Otherwise glusterd would not find its bricks. Volumes are
         // mounted after glusterd has started, because it serves them.
         let (mounts, mut services): (Vec<_>, Vec<_>) =

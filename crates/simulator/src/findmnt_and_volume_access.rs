@@ -80,7 +80,9 @@ fn seconds(world: &World, volume: &str, option: &str) -> Option<u64> {
 pub fn can_mount(world: &World, at: &NodeName, source: &str, options: &str) -> bool {
     let Some((host, volume)) = source.split_once(':') else { return false };
     let client_packages = ["glusterfs-client", "glusterfs-fuse"];
-    if !client_packages.iter().any(|package| world.nodes[at].packages.contains_key(*package)) {
+    if world.nodes[at].host.lacks_fuse
+        || !client_packages.iter().any(|package| world.nodes[at].packages.contains_key(*package))
+    {
         return false;
     }
     let backups = options.split(',').find_map(|option| option.strip_prefix("backup-volfile-servers="));

@@ -12,6 +12,9 @@ pub fn lease(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let now = uptime_seconds(world, at);
     let node = world.node_mut(at);
     match call.args {
+        ["take", _, _] if node.host.user.is_some() => {
+            failed(1, "mkdir: cannot create directory '/run/bricklayer': Permission denied\n")
+        }
         ["take", owner, ttl] => {
             let Ok(ttl) = ttl.parse::<u64>() else { return failed(2, format!("lease: bad number: {ttl}\n")) };
             if let Some(other) = holder.filter(|holder| holder != owner) {

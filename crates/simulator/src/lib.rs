@@ -19,6 +19,7 @@ mod files;
 mod findmnt_and_volume_access;
 mod gluster;
 mod glusterd_start_guard;
+mod host_setup;
 mod lease;
 mod memo;
 mod node_state;
@@ -44,6 +45,7 @@ pub use cluster::{
 };
 pub use disk_state::{ActiveMount, Directory, LocalFilesystem};
 pub use findmnt_and_volume_access::{brick_answers, can_mount};
+pub use host_setup::{Firewall, HostSetup};
 pub use lease::lease_holder;
 pub use node_state::{Active, Alias, BrickRef, File, Node, NodeName, Peer, Volume};
 pub use world::{Cut, World, WorldFileError, mix};

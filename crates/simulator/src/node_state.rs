@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::cluster::lockstep::LockstepState;
 use super::cluster::{CorosyncDaemon, NodePacemaker, StartedResource};
 use super::disk_state::{ActiveMount, Directory, LocalFilesystem};
+use super::host_setup::HostSetup;
 use super::memo::Memo;
 use super::outage_logs::NodeLogs;
 use super::shared::Shared;
@@ -72,6 +73,19 @@ pub struct Node {
     pub clock_offset_ms: i64,
     pub booted_ms: u64,
     pub power: Power,
+    /// Whether the machine and its management controller have no power, so that no fence device can boot it.
+    #[serde(default)]
+    pub plug_pulled: bool,
+    /// The ports that the node's firewall drops, such as `5405/udp`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub closed_ports: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_watchdog: bool,
+    /// The sbd process, while it runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sbd: Option<crate::cluster::watchdog::SbdDaemon>,
+    #[serde(default, skip_serializing_if = "HostSetup::is_default")]
+    pub host: HostSetup,
     pub glusterd: Glusterd,
     /// The Corosync process, while it runs.
     #[serde(default)]
@@ -355,6 +369,11 @@ impl Node {
             clock_offset_ms: 0,
             booted_ms: 0,
             power: Power::On,
+            plug_pulled: false,
+            lacks_watchdog: false,
+            sbd: None,
+            closed_ports: BTreeSet::new(),
+            host: HostSetup::default(),
             glusterd: Glusterd::default(),
             corosync: None,
             pacemaker: NodePacemaker::default(),

@@ -1,4 +1,4 @@
-//! Simulates the scripts that install packages, and the package repositories of two distributions.
+//! Simulates the scripts that install packages, and the package repositories of three distributions.
 
 use super::call_and_output::{Call, failed, not_found, printed, silent};
 use super::node_state::{Active, Node, Unit};
@@ -9,6 +9,8 @@ use crate::{NodeName, Output};
 const POLICY: &str = "/usr/sbin/policy-rc.d";
 /// This line marks a `policy-rc.d` that bricklayer has created.
 const MARK: &str = "# bricklayer: hold";
+/// How long `install-packages` waits for the lock of dpkg.
+const LOCK_WAIT_MS: u64 = 120_000;
 /// A package in a repository: its name, its version, and the packages that are installed with it.
 type Package = (&'static str, &'static str, &'static [&'static str]);
 /// The simulated package repository of Debian 12.
@@ -27,13 +29,27 @@ const DEBIAN: &[Package] = &[
     ("pacemaker-cli-utils", "2.1.5-1+deb12u1", &[]),
     ("resource-agents", "1:4.12.0-2", &[]),
     ("psmisc", "23.6-1", &[]),
+    ("sbd", "1.5.2-1", &[]),
     ("iputils-arping", "3:20221126-1+deb12u1", &[]),
     ("ipmitool", "1.8.19-4+deb12u2", &[]),
+    ("inetutils-telnet", "2:2.4-2+deb12u1", &[]),
+    ("telnet", "0.17+2.4-2+deb12u1", &["inetutils-telnet"]),
     ("snmp", "5.9.3+dfsg-2", &[]),
     ("postgresql-15", "15.18-0+deb12u1", &["postgresql-client-15", "postgresql-common"]),
     ("postgresql-client-15", "15.18-0+deb12u1", &[]),
     ("postgresql-common", "248+deb12u1", &[]),
 ];
+/// The packages in which Ubuntu 24.04 differs from Debian 12.
+const UBUNTU: &[Package] = &[
+    ("fence-agents-base", "4.12.1-2~exp1ubuntu4", &[]),
+    ("fence-agents-extra", "4.12.1-2~exp1ubuntu4", &[]),
+    ("pacemaker", "2.1.6-5ubuntu2", &["corosync", "pacemaker-cli-utils"]),
+    ("resource-agents-base", "1:4.13.0-1ubuntu4", &[]),
+    ("resource-agents-extra", "1:4.13.0-1ubuntu4", &["resource-agents-base"]),
+    ("postgresql-16", "16.2-1ubuntu4", &["postgresql-common"]),
+];
+/// The packages of Debian 12 that Ubuntu 24.04 lacks.
+const NOT_IN_UBUNTU: [&str; 3] = ["postgresql-15", "postgresql-client-15", "resource-agents"];
 /// The simulated package repository of Enterprise Linux 9, including the `CentOS` Storage SIG.
 const REDHAT: &[Package] = &[
     ("attr", "2.5.1-3.el9", &[]),
@@ -51,6 +67,8 @@ const REDHAT: &[Package] = &[
     ("pacemaker-cli", "2.1.8-3.el9", &[]),
     ("resource-agents", "4.10.0-52.el9", &[]),
     ("psmisc", "23.4-3.el9", &[]),
+    ("sbd", "1.5.2-1.el9", &[]),
+    ("perl-POSIX", "1.94-481.el9", &[]),
     ("postgresql-server", "13.20-1.el9", &["postgresql"]),
     ("postgresql", "13.20-1.el9", &[]),
 ];
@@ -59,6 +77,7 @@ const PREINSTALLED: &[(&str, &str, &str)] = &[
     ("debian", "iproute2", "6.1.0-3"),
     ("debian", "kmod", "30+20221128-1"),
     ("debian", "nftables", "1.0.6-2+deb12u2"),
+    ("debian", "openssh-client", "1:9.2p1-2+deb12u7"),
     ("redhat", "iproute", "6.2.0-6.el9"),
     ("redhat", "iputils", "20210202-9.el9"),
     ("redhat", "kmod", "28-9.el9"),
@@ -75,11 +94,15 @@ const GROUPS: [(&str, &str); 2] =
 /// Simulates `install-packages FAMILY PACKAGE...`.
 pub fn install(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let Some((family, packages)) = call.args.split_first() else { return failed(2, "install-packages: FAMILY\n") };
+    if let Some((pid, _)) = world.nodes[at].host.package_lock {
+        world.hang_ms += LOCK_WAIT_MS;
+        return failed(1, format!("dpkg: error: dpkg frontend lock was locked by another process with pid {pid}\n"));
+    }
     let offered = world.packages.clone();
     let node = world.node_mut(at);
     let (manager, repository) = match *family {
-        "debian" => ("apt-get", DEBIAN),
-        "redhat" => ("dnf", REDHAT),
+        "debian" => ("apt-get", apt_repository(node)),
+        "redhat" => ("dnf", dnf_repository(node)),
         other => {
             let packages = packages.join(" ");
             return failed(
@@ -100,7 +123,7 @@ pub fn install(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         };
     }
     for package in packages {
-        node.install(package, repository);
+        node.install(package, &repository);
         if let Some(units) = offered.get(*package) {
             node.packages.entry((*package).to_owned()).or_insert_with(|| "1.0-1".to_owned());
             for unit in units {
@@ -112,6 +135,21 @@ pub fn install(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         node.files.remove(POLICY);
     }
     printed(format!("{} newly installed\n", packages.len()))
+}
+
+fn apt_repository(node: &Node) -> Vec<Package> {
+    if node.os != "ubuntu 24.04" {
+        return DEBIAN.to_vec();
+    }
+    // The first package with a name counts.
+    UBUNTU.iter().chain(DEBIAN).filter(|(name, ..)| !NOT_IN_UBUNTU.contains(name)).copied().collect()
+}
+
+fn dnf_repository(node: &Node) -> Vec<Package> {
+    let is_additional = |name: &str| {
+        ["corosync", "corosync-qdevice", "glusterfs-server", "pacemaker", "resource-agents"].contains(&name)
+    };
+    REDHAT.iter().filter(|(name, ..)| !node.host.lacks_repositories || !is_additional(name)).copied().collect()
 }
 
 /// Simulates `release-hold`: removes bricklayer's `policy-rc.d`, so that packages can start their services again.
@@ -156,6 +194,7 @@ impl Node {
                 }
             }
             "corosync-qdevice" => self.add_unit("corosync-qdevice.service"),
+            "sbd" => self.add_unit("sbd.service"),
             "pacemaker" => self.add_unit("pacemaker.service"),
             "postgresql-server" => self.add_unit("postgresql.service"),
             "postgresql-common" => {

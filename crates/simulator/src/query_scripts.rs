@@ -31,6 +31,9 @@ pub fn query_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         uptime / 1000,
         uptime % 1000 / 10,
     );
+    if let Some(user) = &node.host.user {
+        text.extend(["user\t", user, "\n"]);
+    }
     if node.packages.contains_key(rgmanager::PACKAGE) {
         text += "rgmanager\tyes\n";
     }
@@ -174,6 +177,11 @@ fn port_state(world: &World, at: &NodeName, target: &str) -> &'static str {
         return "silent";
     };
     let node = &world.nodes[name];
+    let is_udp = port.ends_with("/udp");
+    let is_closed = node.closed_ports.contains(&if is_udp { port.to_owned() } else { format!("{port}/tcp") });
+    if is_closed || (is_udp && node.corosync.is_some()) {
+        return "silent";
+    }
     let open = match port.parse::<u16>() {
         Ok(22) => true,
         Ok(24007) => node.serves(),

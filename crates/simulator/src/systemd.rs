@@ -226,7 +226,7 @@ pub(crate) fn start_unit(world: &mut World, at: &NodeName, unit: &str) -> Result
     }
     let text = unit_text(world, at, unit).map(str::to_owned);
     let started = match unit {
-        COROSYNC => cluster::start_corosync(world, at),
+        COROSYNC => cluster::watchdog::start_with_corosync(world, at) && cluster::start_corosync(world, at),
         JOIN => cluster::start_joining(world, at),
         QDEVICE => cluster::start_qdevice(world, at),
         PACEMAKER => cluster::start_corosync_for(world, at) && cluster::start_pacemaker(world, at),
@@ -289,6 +289,7 @@ fn stop_unit(world: &mut World, at: &NodeName, unit: &str) -> Result<(), UnitErr
             let _ = stop_unit(world, at, PACEMAKER);
             cluster::end_qdevice(world, at, Active::Inactive);
             cluster::end_corosync(world, at, true);
+            cluster::watchdog::stop_with_corosync(world, at);
         }
         QDEVICE => cluster::end_qdevice(world, at, Active::Inactive),
         _ => {}

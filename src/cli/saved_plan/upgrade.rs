@@ -10,13 +10,16 @@ use crate::desired::{Resource, Spec};
 use crate::model::Interval;
 
 /// The paths of the files whose text is part of bricklayer, or their beginnings.
-const OWN_FILES: [&str; 3] = [
+const OWN_FILES: [&str; 4] = [
+    "/etc/needrestart/conf.d/bricklayer.conf",
     "/usr/local/lib/bricklayer/",
     "/usr/lib/ocf/resource.d/bricklayer/",
     "/etc/systemd/system/glusterd.service.d/bricklayer.conf",
 ];
 /// The option with which bricklayer marks an adopted volume. Earlier releases did not.
 const ADOPTED: &str = "user.bricklayer.adopted";
+/// The times of fencing that later releases derive from the kind of device. The spec itself must not have changed.
+const DERIVED_FENCE_TIMES: [&str; 3] = ["priority-fencing-delay", "pcmk_reboot_timeout", "pcmk_reboot_retries"];
 /// The volume options that the release of form 1 derived differently.
 const DERIVED_OPTIONS: [&str; 2] = ["client.tcp-user-timeout", "network.ping-timeout"];
 
@@ -42,6 +45,14 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
             let packages = || resources(spec).flat_map(|resource| resource.settings().packages());
             command.args.retain(|name| packages().any(|package| package.as_str() == name));
             !command.args.is_empty()
+        }
+        ("push-cib", _) => {
+            let is_derived =
+                |line: &&str| DERIVED_FENCE_TIMES.iter().any(|name| line.contains(&format!("name=\"{name}\"")));
+            let text = command.stdin["text"].as_str().unwrap_or_default();
+            command.stdin["text"] = text.lines().filter(|line| !is_derived(line)).collect::<Vec<_>>().join("\n").into();
+            let is_derived = |it: &SavedDifference| DERIVED_FENCE_TIMES.iter().any(|name| it.field.ends_with(name));
+            step.why.is_empty() || !step.adopts.is_empty() || !step.why.iter().all(is_derived)
         }
         ("gluster", _) => {
             if let Some(at) = command.args.iter().position(|word| word == ADOPTED) {

@@ -1,8 +1,9 @@
 //! Checks the options of fence agents and the parameters of resource agents. Pacemaker stores them as XML, and passes
 //! them to an agent line by line.
 
-pub(in crate::desired) use crate::model::secret_masking::is_secret;
+use crate::model::secret_masking::is_secret;
 use crate::model::{Findings, SpecPath};
+use crate::tools::secret_files::CIB_SECRET;
 
 /// Whether an agent can receive `name: value`. If not, reports an error at `path`.
 pub(in crate::desired) fn check(name: &str, value: &str, path: &SpecPath, findings: &mut Findings) -> bool {
@@ -10,7 +11,7 @@ pub(in crate::desired) fn check(name: &str, value: &str, path: &SpecPath, findin
 }
 
 /// Whether `name` is a valid option name. If not, reports an error at `path`.
-pub(super) fn check_name(name: &str, path: &SpecPath, findings: &mut Findings) -> bool {
+pub(in crate::desired) fn check_name(name: &str, path: &SpecPath, findings: &mut Findings) -> bool {
     let is_first = |c: char| c.is_ascii_alphabetic() || c == '_';
     let is_valid = name.starts_with(is_first) && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c));
     if !is_valid {
@@ -39,10 +40,15 @@ pub(super) fn is_one_line(text: &str) -> bool {
     !text.chars().any(|c| c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}' | '\u{2028}' | '\u{2029}'))
 }
 
-/// Whether agents can also read this secret from a script. In the metadata of all agents with such options,
-/// `password_script` exists beside `password` and `passwd`, and `snmp_priv_passwd_script` beside `snmp_priv_passwd`.
-pub(super) fn has_script(name: &str) -> bool {
-    name.ends_with("password") || name.ends_with("passwd")
+/// Reports a secret that is written in the spec.
+pub(in crate::desired) fn reject_secret(name: &str, value: &str, path: &SpecPath, findings: &mut Findings) {
+    if is_secret(name) && value != CIB_SECRET {
+        let message = format!("`{name}` is a secret, and must not be in the spec");
+        let hint = format!(
+            "write the value to a file, and refer to it below `secrets:` with `{name}: {{file: ./{name}.secret}}`"
+        );
+        findings.error(path.clone(), "inline-secret", message, hint);
+    }
 }
 
 #[cfg(test)]

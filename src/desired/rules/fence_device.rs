@@ -9,7 +9,7 @@ use super::nodes;
 use crate::desired::timing::{self, Seconds};
 use crate::desired::{FenceDevice, Spec};
 use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath, did_you_mean};
-use crate::tools::fence_agent_catalog;
+use crate::tools::fencing::{DeviceKind, catalog};
 
 /// Fence device options that a spec must not set, because bricklayer or Pacemaker sets them.
 const RESERVED_OPTIONS: &[&str] =
@@ -47,7 +47,7 @@ pub(super) fn check(spec: &Spec, (name, device): (&FenceDeviceName, &FenceDevice
     check_plugs(spec, device, path, findings);
     check_per_node(spec, device, path, findings);
     check_location(spec, device, path, findings);
-    if let Some(metadata) = fence_agent_catalog::metadata(device.agent.as_str()) {
+    if let Some(metadata) = catalog::metadata(device.agent.as_str()) {
         let mut of_agent = Findings::default();
         check_fence_options(name, device, &metadata, &mut of_agent);
         // An invalid option is reported only once.
@@ -60,9 +60,8 @@ pub(super) fn check(spec: &Spec, (name, device): (&FenceDeviceName, &FenceDevice
 fn check_agent(agent: &str, path: SpecPath, findings: &mut Findings) {
     let is_word = |rest: &str| !rest.is_empty() && rest.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
     if agent.strip_prefix("fence_").is_some_and(is_word) {
-        if !fence_agent_catalog::names().any(|known| known == agent) {
-            let hint =
-                did_you_mean(agent, fence_agent_catalog::names(), "`ls /usr/sbin/fence_*` on a node lists all agents");
+        if !catalog::names().any(|known| known == agent) {
+            let hint = did_you_mean(agent, catalog::names(), "`ls /usr/sbin/fence_*` on a node lists all agents");
             findings.warn(path, "unknown-fence-agent", format!("Debian 12 and 13 have no fence agent `{agent}`"), hint);
         }
         return;
@@ -91,14 +90,16 @@ fn check_options(
             findings.error(path, "reserved-option", message, "remove it, and list the nodes in `plugs` or `perNode`");
         } else if matches!(name.as_str(), "port" | "plug") && !is_safe_plug(value) {
             report_invalid_plug(value, path, findings);
-        } else if agent_option_syntax::is_secret(name) {
-            let message = format!("`{name}` is a secret, and must not be in the spec");
-            let hint = format!(
-                "write the value to a file, and refer to it below `secrets:` with `{name}: {{file: ./{name}.secret}}`"
-            );
-            findings.error(path, "inline-secret", message, hint);
         } else if DELAY_OPTIONS.contains(&name.as_str()) {
             check_delay(spec, name, value, path, findings);
+        } else if name == "method"
+            && value == "cycle"
+            && DeviceKind::of(device.agent.as_str()) == DeviceKind::Controller
+        {
+            let message = "with `method: cycle`, the agent can report success before the node is off";
+            findings.warn(path, "unconfirmed-fencing", message, "remove `method`");
+        } else {
+            agent_option_syntax::reject_secret(name, value, &path, findings);
         }
     }
 }
@@ -113,12 +114,12 @@ fn check_delay(spec: &Spec, name: &str, value: &str, path: SpecPath, findings: &
             "write `5s`, or a delay for each node: `node01:5s;node02:0s`",
         );
     };
-    if delay.is_zero() {
+    if delay.is_zero() || timing::has_own_head_start(spec) {
         return;
     }
     let message = format!("`{name}` delays fencing, and so every failover, by {}", Seconds(delay));
     let hint = if spec.nodes.len() == 2 && spec.quorum_device.is_none() {
-        "remove it; Pacemaker already gives a head start to the node that runs the service"
+        "remove it, or delay only one node; the same delay for both gives neither a head start"
     } else {
         "remove it; with three votes or more, only nodes with quorum fence others"
     };
@@ -136,11 +137,6 @@ fn check_secrets(device: &FenceDevice, path: &SpecPath, findings: &mut Findings)
         if is_duplicate {
             let message = format!("`{name}` is also in `options` or `perNode`");
             findings.error(path, "secret-twice", message, "keep it only in `secrets`");
-        } else if agent_option_syntax::is_secret(name) && !agent_option_syntax::has_script(name) {
-            let message =
-                format!("fence agents accept `{name}` only as a plain value, which everyone in the cluster could read");
-            let hint = "use an option that accepts a file, or a password, which agents can read from a script";
-            findings.error(path, "secret-by-value", message, hint);
         }
     }
 }

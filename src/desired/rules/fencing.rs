@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::fence_device;
 use super::nodes;
-use crate::desired::{FenceDevice, Spec};
+use crate::desired::{FenceDevice, Spec, fence_coverage, timing};
 use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath, did_you_mean};
+use crate::tools::fencing::sbd;
 
 /// The highest fence level in Pacemaker (Pacemaker Explained, "Fencing Topologies").
 const MAX_LEVELS: usize = 9;
@@ -20,10 +21,40 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
         return;
     }
     let fenced: BTreeSet<&NodeName> = spec.fence_devices.values().flat_map(FenceDevice::targets).collect();
-    for node in spec.nodes.keys().filter(|node| !fenced.contains(node)) {
+    for node in spec.nodes.keys().filter(|node| !fenced.contains(node) && spec.watchdog.is_none()) {
         let message = format!("no fence device can fence {node}, so its services stay down if it fails");
         let hint = format!("add {node} to `plugs` or `perNode` of a fence device");
         findings.error(SpecPath::of(["fenceDevices"]), "unfenced-node", message, hint);
+    }
+    check_coverage(spec, findings);
+}
+
+/// These are warnings, because such clusters are deployed. `plan` refuses a new one with an ineffective device.
+fn check_coverage(spec: &Spec, findings: &mut Findings) {
+    let path = |device: &FenceDeviceName| SpecPath::of(["fenceDevices", device.as_str(), "agent"]);
+    let ineffective: BTreeSet<_> =
+        spec.nodes.keys().filter_map(|node| fence_coverage::ineffective_device(spec, node)).collect();
+    for device in &ineffective {
+        let (message, hint) = fence_coverage::why_ineffective(spec, device);
+        findings.warn(path(device), "ineffective-fencing", message, hint);
+    }
+    let exposed: Vec<&NodeName> =
+        spec.nodes.keys().filter(|node| fence_coverage::needs_own_power(spec, node)).collect();
+    let device = exposed.first().and_then(|node| fence_coverage::levels(spec, node).pop()?.pop());
+    if let Some(device) = device.filter(|_| ineffective.is_empty()) {
+        let nodes = exposed.iter().map(|node| node.as_str()).collect::<Vec<_>>().join(" or ");
+        let message = format!(
+            "a management controller loses power with its node, so nothing fails over after a pulled plug of {nodes}"
+        );
+        let hint =
+            "add a power switch as a second level in `fenceLevels`, or `watchdog: {}` if the cluster has three votes";
+        findings.warn(path(device), "controller-only", message, hint);
+    }
+    if timing::shortens_head_start(spec) {
+        let message = "the timeouts in the spec leave no room for the head start that the fence devices need, so two \
+                       nodes can switch each other off";
+        let hint = "remove `network.ping-timeout`, `timeouts` and `restartWindow`, which bricklayer derives";
+        findings.warn(SpecPath::of(["fenceDevices"]), "short-head-start", message, hint);
     }
 }
 
@@ -38,7 +69,11 @@ fn check_none(spec: &Spec, findings: &mut Findings) {
             let message = "`fencing` turns fencing off, but the spec has fence devices";
             findings.error(path, "fencing-none-with-devices", message, "remove either `fencing` or `fenceDevices`");
         }
-        None if spec.fence_devices.is_empty() => report_unfenced_services(spec, findings),
+        Some(_) if spec.watchdog.is_some() => {
+            let message = "`fencing` turns fencing off, but the spec has a watchdog";
+            findings.error(path, "fencing-none-with-devices", message, "remove either `fencing` or `watchdog`");
+        }
+        None if !spec.has_fencing() => report_unfenced_services(spec, findings),
         Some(_) | None => {}
     }
 }
@@ -65,8 +100,8 @@ fn check_levels(spec: &Spec, findings: &mut Findings) {
             let hint = "list the devices of each level: `[[bmc], [pdu]]`";
             findings.error(path.clone(), "empty-level", "a fence level has no devices", hint);
         }
-        if levels.len() > MAX_LEVELS {
-            let message = format!("{node} has {} fence levels, but Pacemaker supports only {MAX_LEVELS}", levels.len());
+        if levels.len() + usize::from(spec.watchdog.is_some()) > MAX_LEVELS {
+            let message = format!("{node} has more than the {MAX_LEVELS} fence levels that Pacemaker supports");
             findings.error(path.clone(), "too-many-levels", message, "remove the last levels");
         }
         if !node.as_str().starts_with(|c: char| c.is_ascii_alphabetic()) {
@@ -90,6 +125,10 @@ fn check_levels(spec: &Spec, findings: &mut Findings) {
 
 fn check_in_level(spec: &Spec, node: &NodeName, device: &FenceDeviceName, path: SpecPath, findings: &mut Findings) {
     match spec.fence_devices.get(device) {
+        None if device.as_str() == sbd::FENCE_DEVICE => {
+            let hint = "remove it here; the section `watchdog: {}` makes it the last level of every node";
+            findings.error(path, "unknown-fence-device", "the watchdog is not listed in `fenceLevels`", hint);
+        }
         None => {
             let all = "add it to `fenceDevices`, or write the name of an existing fence device";
             let hint = did_you_mean(device.as_str(), spec.fence_devices.keys().map(FenceDeviceName::as_str), all);

@@ -64,7 +64,7 @@ fn check_bricks(volume: &Volume, path: &SpecPath, findings: &mut Findings) {
 }
 
 fn check_fencing(spec: &Spec, path: &SpecPath, findings: &mut Findings) {
-    if spec.fence_devices.is_empty() || spec.fencing.is_some() {
+    if !spec.has_fencing() || spec.fencing.is_some() {
         let message = "lockstep requires fencing: a node continues alone only after a lost peer is switched off";
         let hint = "add `fenceDevices` for both nodes and leave out `fencing`, or remove `lockstep`";
         findings.error(path.clone(), "lockstep-fencing", message, hint);

@@ -23,6 +23,7 @@ mod services;
 mod transport;
 mod volume_options;
 mod volumes;
+mod watchdog;
 
 pub(crate) use cross_checks::check_measured;
 pub(crate) use fence_options::check_fence_options;
@@ -46,6 +47,7 @@ static RULES: &[fn(&Spec, &mut Findings)] = &[
     heal_gates::check,
     lockstep::check,
     fencing::check,
+    watchdog::check,
     failover_domains::check,
     services::check,
     id_conflicts::check,

@@ -68,7 +68,14 @@ pub(super) fn ocf(
         log.changed(member.definition, path, format!("`{name}` was left out, because it may contain a password"));
     }
     let agent = AgentName::new(format!("heartbeat:{agent}")).ok()?;
-    Some(Resource::Ocf(Ocf { agent, parameters, id: None, packages: Vec::new(), timeouts: Timeouts::default() }))
+    Some(Resource::Ocf(Ocf {
+        agent,
+        parameters,
+        secrets: BTreeMap::new(),
+        id: None,
+        packages: Vec::new(),
+        timeouts: Timeouts::default(),
+    }))
 }
 
 fn ip(member: &ResourceElement<'_>, path: &SpecPath, log: &mut ElementLog<'_>) -> Option<Resource> {

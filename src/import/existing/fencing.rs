@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::SpecBuilder;
 use super::services::parameters;
-use crate::desired::{FenceDevice, Fencing};
+use crate::desired::{FenceDevice, Fencing, Watchdog};
 use crate::import::password_files::may_have_secret;
 use crate::model::secret_masking::is_secret;
 use crate::model::{AgentName, FenceDeviceName, NodeName};
+use crate::tools::fencing::{DeviceKind, sbd};
 use crate::tools::pacemaker::{boolean, is_fence_device, plugs};
 use crate::tools::xml::Element;
 
@@ -25,15 +26,40 @@ impl SpecBuilder<'_> {
         }
         if is_off {
             self.spec.fencing = Some(Fencing { none: "it is off in the existing cluster".to_owned() });
+        } else if self.has_watchdog_last() {
+            self.spec.watchdog = Some(Watchdog::default());
         }
         self.fence_levels();
+    }
+
+    /// Whether Pacemaker relies on the watchdog as the section `watchdog` does: as the last resort for every node.
+    fn has_watchdog_last(&self) -> bool {
+        let wait = self.property("fencing-watchdog-timeout").or_else(|| self.property(sbd::WAIT));
+        let has_no_device = !self.section("resources").iter().any(is_fence_device);
+        let is_last = |node: &NodeName| {
+            let own = self.section("fencing-topology").iter().filter(|it| it.get("target") == Some(node.as_str()));
+            let last = own.max_by_key(|level| level.get("index").and_then(|index| index.parse::<u32>().ok()));
+            last.map_or(has_no_device, |level| level.get("devices") == Some(sbd::FENCE_DEVICE))
+        };
+        wait.is_some_and(|wait| sbd::parse_wait(&wait).is_some())
+            && !self.spec.fence_devices.contains_key(sbd::FENCE_DEVICE)
+            && self.spec.nodes.keys().all(is_last)
     }
 
     fn fence_device(&mut self, device: &Element) -> Result<(FenceDeviceName, FenceDevice), String> {
         let name = FenceDeviceName::new(device.id()).map_err(|error| error.to_string())?;
         let agent = AgentName::new(device.get("type").unwrap_or_default()).map_err(|error| error.to_string())?;
         let parameters = parameters(device);
-        let plugs: BTreeMap<NodeName, String> = plugs(&parameters)
+        let mut plugs = plugs(&parameters);
+        // Without a list, Pacemaker asks the device, which must know the nodes by their names.
+        if plugs.is_empty()
+            && !parameters.contains_key("port")
+            && !parameters.contains_key("plug")
+            && DeviceKind::of(agent.as_str()) != DeviceKind::Controller
+        {
+            plugs = self.spec.nodes.keys().map(|node| (node.to_string(), node.to_string())).collect();
+        }
+        let plugs: BTreeMap<NodeName, String> = plugs
             .into_iter()
             .filter_map(|(node, plug)| Some((NodeName::new(node).ok()?, plug)))
             .filter(|(node, _)| self.spec.nodes.contains_key(node))
@@ -67,6 +93,9 @@ impl SpecBuilder<'_> {
         // The levels of a node are managed together. If the spec lacks one of them, it has none.
         let mut incomplete: BTreeSet<String> = BTreeSet::new();
         for level in self.section("fencing-topology") {
+            if self.spec.watchdog.is_some() && level.get("devices") == Some(sbd::FENCE_DEVICE) {
+                continue;
+            }
             let devices = level
                 .get("devices")
                 .unwrap_or_default()

@@ -92,6 +92,7 @@ impl SpecBuilder<'_> {
                 true
             }
             ["quorumDevice", ..] => self.spec.quorum_device.take().is_some(),
+            ["watchdog", ..] => self.spec.watchdog.take().is_some(),
             ["corosync", ..] => self.spec.corosync.take().is_some(),
             _ => false,
         }

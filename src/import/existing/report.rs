@@ -98,7 +98,8 @@ impl SpecBuilder<'_> {
         let name = node.attribute("name").unwrap_or_default();
         let is_fencing = ["stonith-enabled", "fencing-enabled"].contains(&name);
         match name {
-            _ if is_fencing && (self.spec.fencing.is_some() || !self.spec.fence_devices.is_empty()) => None,
+            _ if is_fencing && (self.spec.fencing.is_some() || self.spec.has_fencing()) => None,
+            "stonith-watchdog-timeout" | "fencing-watchdog-timeout" if self.spec.watchdog.is_some() => None,
             _ if OF_PACEMAKER.contains(&name) => None,
             _ => Some("the spec has no such property".to_owned()),
         }

@@ -95,7 +95,14 @@ impl SpecBuilder<'_> {
                 };
                 let agent = agent(&format!("{provider}:{kind}"))?;
                 let parameters = self.public(member, parameters);
-                Ok(special.unwrap_or(Resource::Ocf(Ocf { agent, parameters, packages: Vec::new(), id, timeouts })))
+                Ok(special.unwrap_or(Resource::Ocf(Ocf {
+                    agent,
+                    parameters,
+                    secrets: BTreeMap::new(),
+                    packages: Vec::new(),
+                    id,
+                    timeouts,
+                })))
             }
             "" => Err(format!("its resource {} uses a template", member.id())),
             class => Err(format!("its resource {} has the class {class}", member.id())),

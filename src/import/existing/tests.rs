@@ -186,3 +186,36 @@ fn the_report_has_every_volume_and_option() {
     let starts = (1..).zip(VOLUMES.lines()).filter(|(_, text)| text.contains("<volume>") || text.contains("<option>"));
     assert!(elements.iter().filter_map(|element| element.line).eq(starts.map(|(line, _)| line)), "{elements:?}");
 }
+
+#[test]
+fn a_device_without_a_list_of_nodes_can_fence_all_of_them() {
+    let cib = CIB
+        .replace("fence_ipmilan", "fence_sbd")
+        .replace(r#"name="ip" value="10.0.0.9""#, r#"name="devices" value="/dev/sdb""#);
+    let cib: Vec<&str> = cib.lines().filter(|line| !line.contains("bmc-2") && !line.contains("bmc-3")).collect();
+    let spec = import(&[("cib.xml", &cib.join("\n"))]).spec;
+    assert_eq!(spec.fence_devices["bmc"].plugs.values().collect::<Vec<_>>(), ["web1", "web2"]);
+    assert!(!spec.exceptions.contains_key(&Exception::NoFencing));
+}
+
+#[test]
+fn a_watchdog_is_imported_if_it_is_the_last_resort_for_every_node() {
+    let cib = CIB
+        .replace(r#"name="no-quorum-policy" value="freeze""#, r#"name="stonith-watchdog-timeout" value="10s""#)
+        .replace(r#"id="far" uname="far" type="remote""#, r#"id="3" uname="web3""#)
+        .replace("web1,web2", "web1,web2,web3");
+    assert_eq!(import(&[("cib.xml", &cib)]).spec.watchdog, None, "Pacemaker would try only the controller");
+
+    let level = |node, index, device| {
+        format!(r#"<fencing-level id="{node}-{index}" target="{node}" index="{index}" devices="{device}"/>"#)
+    };
+    let levels = ["web1", "web2", "web3"].map(|node| level(node, 1, "bmc") + &level(node, 2, "watchdog")).concat();
+    let with_levels =
+        cib.replace("<rsc_defaults>", &format!("<fencing-topology>{levels}</fencing-topology><rsc_defaults>"));
+    let spec = import(&[("cib.xml", &with_levels)]).spec;
+    assert!(spec.watchdog.is_some() && spec.fence_levels["web3"].len() == 1);
+
+    let (start, end) = (cib.find(r#"<primitive id="bmc""#).unwrap(), cib.find("<group").unwrap());
+    let spec = import(&[("cib.xml", &[&cib[..start], &cib[end..]].concat())]).spec;
+    assert!(spec.watchdog.is_some() && !spec.exceptions.contains_key(&Exception::NoFencing));
+}

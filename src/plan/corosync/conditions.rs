@@ -11,7 +11,7 @@ pub(super) fn running_conf(spec: &Spec) -> Subject {
 }
 
 /// The condition that all members have loaded the reloadable settings of the desired `corosync.conf`.
-pub(super) fn reloaded(spec: &Spec) -> Condition {
+pub(in crate::plan) fn reloaded(spec: &Spec) -> Condition {
     running_conf(spec).is(SubjectState::InForce)
 }
 

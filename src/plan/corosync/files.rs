@@ -8,6 +8,7 @@ use super::start_members::report_unknown;
 use crate::desired::{Tls, conditions, subjects};
 use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Risk, Step, Subject, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
+use crate::observed::next_boot;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::corosync::{self, AuthKey, Keys};
 use crate::tools::{node as node_files, pacemaker};
@@ -121,9 +122,8 @@ fn keys(state: &CorosyncState<'_>, found: &mut Assessment) {
     let has_none = |membership: &NodeMembership| matches!(&membership.key, Observed::Known(key) if key.is_none());
     let lacking = state.nodes.iter().filter(|(_, membership)| has_none(membership));
     let lacking: Vec<&NodeName> = lacking.map(|(name, _)| *name).collect();
-    let digests: BTreeSet<&str> = holders.values().map(|key| key.digest.as_str()).collect();
-    if digests.len() > 1 {
-        return different_keys(&holders, &lacking, found);
+    if let Some(difference) = next_boot::different_keys(state) {
+        return different_keys(&difference, &holders, &lacking, found);
     }
     let source = match holders.keys().next() {
         Some(holder) => (*holder).clone(),
@@ -173,9 +173,13 @@ fn copy_key(from: &NodeName, to: &NodeName) -> Step {
     }
 }
 
-fn different_keys(holders: &BTreeMap<&NodeName, &AuthKey>, lacking: &[&NodeName], found: &mut Assessment) {
-    let names: Vec<&str> = holders.keys().map(|name| name.as_str()).collect();
-    let because = format!("{} have different Corosync keys: one may belong to another cluster", names.join(" and "));
+fn different_keys(
+    difference: &str,
+    holders: &BTreeMap<&NodeName, &AuthKey>,
+    lacking: &[&NodeName],
+    found: &mut Assessment,
+) {
+    let because = format!("{difference}: one may belong to another cluster");
     let hint = format!("delete {} where it is the wrong one", corosync::KEY);
     for name in holders.keys().chain(lacking) {
         let summary = format!("copy the Corosync key to {name}");

@@ -47,12 +47,6 @@ fn reload(state: &CorosyncState<'_>, found: &mut Assessment) {
             step = step.requires(device_removed(state.spec(), name)).endangers(Hazard::Quorum);
         }
     }
-    let changes_address = |difference: &Difference| {
-        difference.field.ends_with("_addr") && difference.from.is_some() && difference.to.is_some()
-    };
-    if why.values().any(changes_address) {
-        step = step.at_risk(Risk::Disruptive, "members lose contact with each other if a new address does not work");
-    }
     if let Some((now, desired)) = state.quorum_rises() {
         let impact = format!("quorum needs {desired} votes instead of {now} from now on");
         step = step.at_risk(Risk::Disruptive, impact).endangers(Hazard::Quorum);

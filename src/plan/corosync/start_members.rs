@@ -61,13 +61,33 @@ fn membership_of(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMe
         // An unreachable node does not come back while others wait for it.
         let missing = state.missing_for_quorum(node).into_iter();
         let others = missing.map(|other| conditions::daemon_running(other, corosync::DAEMON));
-        return found.add_step(others.fold(wait(&reason), Step::requires).provides(joined));
+        let step = others.fold(wait(&reason), Step::requires).provides(joined);
+        return found.add_step(unless_isolated(state, node, step));
     }
     found.add_step(start(state, node, membership));
     let wait = wait("the other members do not see it yet")
         .requires(conditions::daemon_running(node, corosync::DAEMON))
         .requires(conditions::daemon_running(node, pacemaker::DAEMON));
     found.add_step(wait.provides(joined).provisional_if(true));
+}
+
+/// Blocks the wait for `node` to join if running members have not seen it for a while. They connect within seconds.
+fn unless_isolated(state: &CorosyncState<'_>, node: &NodeName, wait: Step) -> Step {
+    let Some(own) = state.nodes[node].cmap.known() else { return wait };
+    let is_unseen = |other: &&NodeName| !own.members.contains(&state.nodes[other].id);
+    let unseen: Vec<&str> = state.running().map(|(other, _)| other).filter(is_unseen).map(NodeName::as_str).collect();
+    if unseen.is_empty() {
+        return wait;
+    }
+    if !state.cx.intent.stalled.contains(&wait.id) {
+        return wait.remaining(unseen.len() as u64, "members");
+    }
+    let because = format!("Corosync on {node} gets no packets from {}", unseen.join(", "));
+    let hint = format!(
+        "open UDP ports 5405 and 5406 between the nodes; `corosync-cfgtool -s` on {node} shows the addresses in use"
+    );
+    let summary = format!("let {node} join the cluster");
+    Step { provides: wait.provides, ..Step::blocked(&wait.subject, Verb::Join, summary, Cause::Unknown, because, hint) }
 }
 
 /// The step that starts Corosync and Pacemaker on `node`. If no cluster runs yet, it waits until all nodes have their
@@ -88,6 +108,7 @@ fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership
             .requires(conditions::package_installed(node, pacemaker::DAEMON))
             .provides(conditions::daemon_running(node, corosync::DAEMON))
             .provides(conditions::daemon_running(node, pacemaker::DAEMON));
+    step.requires.extend(state.spec().watchdog.as_ref().map(|_| conditions::sbd_enabled(node)));
     step = maintenance::healed_before_return(state.cx, node).into_iter().fold(step, Step::requires);
     for (other, there) in state.answering().filter(|(other, _)| first || *other == node) {
         step = step.requires(has_key(other)).requires(has_first_cib(state.spec(), other));

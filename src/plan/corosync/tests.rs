@@ -136,7 +136,7 @@ impl FakeNode {
                     "os\tdebian 12\nfamily\tdebian\nhostname\tn\nclock\t0.0\nuptime\t{up}.0\nmemory\t1\nhold\tno\n"
                 );
                 let line = |package: &&str| format!("package\t{package}\t1\n");
-                says(head + &packages.iter().map(line).collect::<String>())
+                says(head + &packages.iter().filter(|name| **name != "needrestart").map(line).collect::<String>())
             }
             ("systemctl", ["show", _, units @ ..]) => says(units.iter().map(|unit| self.unit(unit)).collect()),
             ("cat", [path]) => match self.files.get(*path) {

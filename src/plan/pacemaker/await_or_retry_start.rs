@@ -1,15 +1,15 @@
 //! The steps for services and fence devices that do not run yet: wait for them, retry them, or report their failure.
 
-use super::running_cluster_context::RunningCluster;
+use super::running_cluster_context::{POLL, RunningCluster};
 use super::{desired_services, heal_gate_steps};
-use crate::desired::{Resource, Service, Spec, conditions, pacemaker_ids, subjects};
+use crate::desired::{Resource, Service, conditions, pacemaker_ids, subjects};
 use crate::model::{
-    Cause, DesiredGroup, Fencer, Hazard, Lane, Role, Score, ServiceName, Step, Subject, SubjectKind, Verb,
+    Cause, DesiredGroup, Fencer, Hazard, Lane, NodeName, Role, Score, ServiceName, Step, Subject, SubjectKind, Verb,
 };
 use crate::observed::heal_gate_state;
-use crate::observed::service_failures_and_mounts::{describe_failure, final_failure};
+use crate::observed::service_failures_and_mounts::{describe_failure, final_failure, start_failure_of_this_run};
 use crate::plan::planner_trait::Assessment;
-use crate::tools::pacemaker::{self, FailedOperation};
+use crate::tools::pacemaker::{self, ActionKind, FailedOperation, PredictedAction};
 
 /// Adds the step for a service that is not in its desired state yet. `is_configured` says whether Pacemaker already has
 /// the configuration of `group`.
@@ -48,6 +48,10 @@ pub(super) fn retry_failed_devices(cluster: &RunningCluster<'_>, devices: &[Fenc
         let retry =
             Step::run(&subject, Verb::Cleanup, summary, cluster.place(), pacemaker::cleanup(id)).in_lane(Lane::Cib);
         if cluster.cx.intent.ran.contains(&retry.id) {
+            // The check of the device has the agent's own message.
+            if found.steps.iter().any(|step| step.verb == Verb::Check && step.subject.name == *id) {
+                continue;
+            }
             let summary = format!("start fence device {id}");
             let hint = "fix the cause: without fencing, services do not fail over when a node is lost";
             found.add_step(Step::blocked(
@@ -55,12 +59,33 @@ pub(super) fn retry_failed_devices(cluster: &RunningCluster<'_>, devices: &[Fenc
                 Verb::Start,
                 summary,
                 Cause::Failed,
-                describe_failure(failure),
+                describe_failure(cluster.cx, cluster.pacemaker, failure),
                 hint,
             ));
         } else {
             found.add_step(desired_services::add_fencing_requirements(cluster.cx, retry.endangers(Hazard::Fencing)));
         }
+    }
+}
+
+/// Waits until Pacemaker has carried out a change of this run. Until it begins, the services look as if they were done.
+pub(super) fn await_transition(cluster: &RunningCluster<'_>, found: &mut Assessment) {
+    let RunningCluster { cx, pacemaker } = *cluster;
+    let subject = subjects::cib(cx.spec);
+    let has_other_steps = found.steps.iter().any(|step| step.subject.kind == SubjectKind::Service);
+    if has_other_steps || !pacemaker.has_dc_with_quorum() || !cx.intent.ran.contains(&subject.step_id(Verb::Configure))
+    {
+        return;
+    }
+    let configuration = &pacemaker.cib.configuration;
+    let owned = pacemaker::owned_resources(configuration);
+    let is_pending = |action: &PredictedAction| {
+        let is_ours = owned.contains(action.object.as_str()) || pacemaker.cib.resource(&action.object).is_none();
+        is_ours && matches!(action.verb, ActionKind::Stop | ActionKind::Move | ActionKind::Restart)
+    };
+    let dry_run = cx.query(&pacemaker.node, &pacemaker::dry_run(&configuration.to_string()));
+    if dry_run.known().is_some_and(|dry_run| dry_run.actions.iter().any(is_pending)) {
+        found.add_step(Step::wait(&subject, Verb::Settle, "Pacemaker to carry out the change", POLL));
     }
 }
 
@@ -92,7 +117,7 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     let name = &group.id;
     let state = &cluster.pacemaker.state;
     if let Some(failure) = final_failure(cluster.pacemaker, cluster.cx.spec, name) {
-        return failed(cluster.cx.spec, name, failure);
+        return failed(cluster, name, failure);
     }
     if state.is_group_stopped(name.as_str())
         && let Some(closed) = heal_gate_state::why_closed(cluster.pacemaker, cluster.cx.spec, name)
@@ -107,8 +132,8 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     wait.remaining(u64::try_from(missing).unwrap_or(0), "resources")
 }
 
-fn failed(spec: &Spec, name: &ServiceName, failure: &FailedOperation) -> Step {
-    let hint = if lacks_package(&spec.services[name], name, failure) {
+fn failed(cluster: &RunningCluster<'_>, name: &ServiceName, failure: &FailedOperation) -> Step {
+    let hint = if lacks_package(&cluster.cx.spec.services[name], name, failure) {
         format!(
             "add its package to the resource in the spec (`packages: [NAME]`), run `bricklayer apply`, and then \
              `bricklayer service enable {name}`"
@@ -121,7 +146,7 @@ fn failed(spec: &Spec, name: &ServiceName, failure: &FailedOperation) -> Step {
         Verb::Start,
         format!("start service {name}"),
         Cause::Failed,
-        describe_failure(failure),
+        describe_failure(cluster.cx, cluster.pacemaker, failure),
         hint,
     )
 }
@@ -136,10 +161,21 @@ fn lacks_package(service: &Service, name: &ServiceName, failure: &FailedOperatio
     })
 }
 
+/// The blocked step for a relocation whose start has failed. Pacemaker then starts the service on another node.
+pub(super) fn failed_relocation(cluster: &RunningCluster<'_>, name: &ServiceName, to: &NodeName) -> Option<Step> {
+    let RunningCluster { cx, pacemaker } = *cluster;
+    let because = describe_failure(cx, pacemaker, start_failure_of_this_run(cx, pacemaker, name, to)?);
+    let (summary, hint) =
+        (format!("relocate service {name} to {to}"), "fix the cause, then run the same command again");
+    Some(Step::blocked(&subjects::service(name), Verb::Relocate, summary, Cause::Failed, because, hint))
+}
+
 /// Clears the failures of a service, so that Pacemaker retries it.
 pub(super) fn clear_failures(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessment) {
     let state = &cluster.pacemaker.state;
-    if state.failures_of(name.as_str()).next().is_some() {
+    let is_member = |id: &str| state.group(name.as_str()).any(|member| member.id == id);
+    let has_failed_probe = cluster.pacemaker.cib.not_installed.iter().any(|probe| is_member(&probe.resource));
+    if has_failed_probe || state.failures_of(name.as_str()).next().is_some() {
         let summary = format!("clear the failures of service {name}");
         let command = pacemaker::cleanup(name.as_str());
         let step = Step::run(&subjects::service(name), Verb::Cleanup, summary, cluster.place(), command);

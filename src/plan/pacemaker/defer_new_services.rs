@@ -4,6 +4,8 @@
 //!
 //! The second stage waits for the volume and the database, not for the first stage. If the first stage was not applied
 //! by then, its changes are applied together with the service.
+//!
+//! While a node waits to be fenced, the first stage has only the fence devices, because nothing else may change.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,6 +31,8 @@ pub(super) struct Stage {
     pub(super) changes: Vec<ObjectChange>,
     /// The new services left to a second CIB transaction, because their volume or database is not ready.
     pub(super) postponed: BTreeSet<ServiceName>,
+    /// Whether Pacemaker's configuration matches the spec after this transaction.
+    pub(super) is_last: bool,
     /// Whether this is the second CIB transaction, which adds the services whose volume or database was not ready.
     pub(super) is_second: bool,
     /// One "volume is usable" condition for each volume that the added services still wait for.
@@ -43,17 +47,13 @@ struct SplitInput {
     /// The services for the second transaction.
     later: BTreeSet<ServiceName>,
     awaited_volumes: Vec<Condition>,
+    awaits_fencing: bool,
 }
 
 impl Stage {
-    /// Whether Pacemaker's configuration matches the spec after this transaction.
-    pub(super) fn is_last(&self) -> bool {
-        self.postponed.is_empty()
-    }
-
     /// The verb in this CIB transaction's step ID. The last uses `Configure`, so that its ID is stable across plans.
     pub(super) fn verb(&self) -> Verb {
-        if self.is_last() { Verb::Configure } else { Verb::FirstConfigure }
+        if self.is_last { Verb::Configure } else { Verb::FirstConfigure }
     }
 
     /// The CIB transactions from `current` to `config`, without empty ones. New services that still lack their volume
@@ -67,21 +67,29 @@ impl Stage {
     ) -> Arc<Vec<Self>> {
         let later = later_services(cx, pacemaker, found);
         let awaited_volumes = later.iter().flat_map(|service| awaited_volumes(cx, service, found)).collect();
-        let input = SplitInput { current: Arc::clone(current), config: Arc::clone(config), later, awaited_volumes };
+        let awaits_fencing = pacemaker.is_some_and(|it| it.state.members.iter().any(|member| member.unclean));
+        let (current, config) = (Arc::clone(current), Arc::clone(config));
+        let input = SplitInput { current, config, later, awaited_volumes, awaits_fencing };
         cx.memo().call(Self::split_uncached, input)
     }
 
-    fn split_uncached(SplitInput { current, config, later, awaited_volumes }: &SplitInput) -> Vec<Self> {
+    fn split_uncached(input: &SplitInput) -> Vec<Self> {
+        let SplitInput { current, config, later, awaited_volumes, awaits_fencing } = input;
         let whole = pacemaker::candidate(current, config);
-        if later.is_empty() {
+        if later.is_empty() && !awaits_fencing {
             return Self::single(current, whole);
         }
         let mut config = PacemakerConfig::clone(config);
         config.services.retain(|group| !later.contains(&group.id));
+        if *awaits_fencing {
+            config.frozen.extend(config.services.iter().map(|group| group.id.clone()));
+            config.properties.clear();
+        }
         let first = pacemaker::candidate(current, &config);
-        let awaited_volumes = awaited_volumes.clone();
-        let second = Self::between(&first, whole).map(|stage| Self { is_second: true, awaited_volumes, ..stage });
-        let first = Self::between(current, first).map(|stage| Self { postponed: later.clone(), ..stage });
+        let (awaited_volumes, is_second) = (awaited_volumes.clone(), !later.is_empty());
+        let second = Self::between(&first, whole).map(|stage| Self { is_second, awaited_volumes, ..stage });
+        let is_last = later.is_empty() && second.is_none();
+        let first = Self::between(current, first).map(|stage| Self { postponed: later.clone(), is_last, ..stage });
         first.into_iter().chain(second).collect()
     }
 
@@ -98,6 +106,7 @@ impl Stage {
             changes,
             candidate,
             postponed: BTreeSet::new(),
+            is_last: true,
             is_second: false,
             awaited_volumes: Vec::new(),
         })

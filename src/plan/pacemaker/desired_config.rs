@@ -18,6 +18,13 @@ pub(super) fn desired_config(
     desired_services::add(cx, pacemaker, &mut config, found);
     if let Some(pacemaker) = pacemaker {
         limit_changes_to_adopted::reduce(cx.spec, pacemaker, &mut config);
+        for name in config.properties.keys().copied().collect::<Vec<_>>() {
+            if let Some(new_name) = pacemaker.cib.new_name(name) {
+                // An empty value removes a property.
+                let value = config.properties.insert(name, String::new()).unwrap_or_default();
+                config.properties.insert(new_name, value);
+            }
+        }
     }
     config
 }

@@ -3,24 +3,21 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::desired::{FenceDevice, fence_resource_names, lockstep, pacemaker_ids, timing};
+use crate::desired::{FenceDevice, Spec, agent_secrets, fence_coverage, lockstep, pacemaker_ids, timing};
 use crate::model::{FenceDeviceName, Fencer, NodeName, Operation, PacemakerConfig};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::watchdog::WatchdogState;
+use crate::tools::fencing::{DeviceKind, sbd};
 
 /// The monitor interval of fence devices.
 const MONITOR_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The monitor timeout of fence devices. It is long because agents may log in to busy machines.
+/// The shortest monitor timeout of fence devices. It is long because agents may log in to busy machines.
 const MONITOR_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How long fencing may take. Agents count a node that goes off and does not come on again as fenced, but only after 20
-/// checks, with a second between them and as long as each answer takes (`power_timeout` of the fencing library). With
-/// Pacemaker's default of 60 s, a busy hypervisor may fail the fencing, and with it the failover.
-const REBOOT_TIMEOUT: Duration = Duration::from_secs(150);
-
-/// How long fencing may take in a cluster with a volume in lockstep, where no write depends on it.
-const LOCKSTEP_REBOOT_TIMEOUT: Duration = Duration::from_secs(300);
+/// The default of `stonith-timeout`, which also limits the wait for a watchdog.
+const DEFAULT_FENCING_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The `resource-stickiness` of fence devices. Without it, Pacemaker moves a device away whenever a service starts on
 /// its node, which delays the service by a second.
@@ -38,28 +35,44 @@ pub(super) fn add(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, conf
     let spec = cx.spec;
     let times = pacemaker.map(PacemakerState::fence_times).unwrap_or_default();
     let has_lockstep = lockstep::volumes(spec).next().is_some();
-    let reboot_timeout = if has_lockstep { LOCKSTEP_REBOOT_TIMEOUT } else { REBOOT_TIMEOUT };
     for (name, device) in &spec.fence_devices {
-        config.fencers.extend(resources(name, device, reboot_timeout));
+        config.fencers.extend(resources(spec, name, device));
     }
     // By default, Pacemaker waits 15 minutes after ten failed attempts, and all writes would wait with it.
     if has_lockstep {
         config.properties.insert("stonith-max-attempts", "INFINITY".to_owned());
     }
-    for (node, levels) in &spec.fence_levels {
-        let level = |devices: &Vec<FenceDeviceName>| {
-            devices.iter().map(|device| resource_for(&spec.fence_devices, device, node)).collect()
+    for node in spec.nodes.keys().filter(|node| spec.watchdog.is_some() || spec.fence_levels.contains_key(*node)) {
+        let level = |devices: Vec<&FenceDeviceName>| {
+            devices.into_iter().map(|device| resource_for(&spec.fence_devices, device, node)).collect()
         };
-        config.levels.insert(node.clone(), levels.iter().map(level).collect());
+        let mut levels: Vec<Vec<String>> = fence_coverage::levels(spec, node).into_iter().map(level).collect();
+        if !levels.is_empty() {
+            // Without a level, Pacemaker uses the watchdog only for a node that has no device.
+            levels.extend(spec.watchdog.as_ref().map(|_| vec![sbd::FENCE_DEVICE.to_owned()]));
+            config.levels.insert(node.clone(), levels);
+        }
     }
-    if !spec.fence_devices.is_empty() || spec.fencing.is_some() {
-        config.properties.insert("stonith-enabled", (!spec.fence_devices.is_empty()).to_string());
+    if spec.has_fencing() || spec.fencing.is_some() {
+        config.properties.insert("stonith-enabled", spec.has_fencing().to_string());
     }
+    add_watchdog(cx, config);
     // If two nodes fence each other, the one that runs services should survive.
     let delay = timing::priority_fencing_delay(spec, &times).unwrap_or_default();
     config.properties.insert("priority-fencing-delay", format!("{}s", delay.as_secs_f64().ceil()));
     // Removes the value of the first CIB.
     config.properties.insert("dc-deadtime", String::new());
+}
+
+fn add_watchdog(cx: &PlanContext<'_>, config: &mut PacemakerConfig) {
+    if cx.spec.absent.watchdog {
+        config.properties.insert(sbd::WAIT, String::new());
+    }
+    let Some(wait) = WatchdogState::observed(cx).and_then(|state| state.desired_wait()) else { return };
+    config.properties.insert(sbd::WAIT, format!("{}s", wait.as_secs()));
+    if wait * 2 > DEFAULT_FENCING_TIMEOUT {
+        config.properties.insert("stonith-timeout", format!("{}s", wait.as_secs() * 2));
+    }
 }
 
 /// The id of the resource by which a device fences `node`.
@@ -70,22 +83,31 @@ fn resource_for(devices: &BTreeMap<FenceDeviceName, FenceDevice>, name: &FenceDe
     }
 }
 
-fn resources(name: &FenceDeviceName, device: &FenceDevice, reboot_timeout: Duration) -> Vec<Fencer> {
+fn resources(spec: &Spec, name: &FenceDeviceName, device: &FenceDevice) -> Vec<Fencer> {
+    let (kind, reboot_timeout) = (DeviceKind::of(device.agent.as_str()), timing::reboot_timeout(spec, device));
     let mut common = device.options.clone();
+    // Each try of a controller without power delays the next level by half a minute.
+    let has_next_level = |node| spec.watchdog.is_some() || fence_coverage::levels(spec, node).len() > 1;
+    if kind == DeviceKind::Controller && device.targets().all(has_next_level) {
+        common.entry("pcmk_reboot_retries".to_owned()).or_insert_with(|| "1".to_owned());
+    }
     common.entry("pcmk_reboot_timeout".to_owned()).or_insert_with(|| format!("{}s", reboot_timeout.as_secs()));
     if device.agent.as_str() == "fence_virsh" {
         for (option, value) in VIRSH {
             common.entry(option.to_owned()).or_insert_with(|| value.to_owned());
         }
     }
-    common.extend(device.secrets.keys().map(|option| fence_resource_names::secret_option(name, option)));
+    common.extend(device.secrets.keys().map(|option| agent_secrets::fence_option(name, option)));
     let resource = |id: String, own: BTreeMap<String, String>| {
         let mut parameters = common.clone();
         parameters.extend(own);
-        let monitor =
-            Operation { name: "monitor", interval: Some(MONITOR_INTERVAL), timeout: MONITOR_TIMEOUT, on_fail: None };
+        let timeout = MONITOR_TIMEOUT.max(kind.timing().status_timeout * 2);
+        let monitor = Operation { name: "monitor", interval: Some(MONITOR_INTERVAL), timeout, on_fail: None };
+        // A start is a status request too, and gets only 20 s by default.
+        let start = (timeout > MONITOR_TIMEOUT).then_some(Operation { name: "start", interval: None, ..monitor });
+        let operations = std::iter::once(monitor).chain(start).collect();
         let meta = BTreeMap::from([("resource-stickiness", STICKINESS.to_string())]);
-        Fencer { id, adopted: false, agent: device.agent.to_string(), parameters, meta, operations: vec![monitor] }
+        Fencer { id, adopted: false, agent: device.agent.to_string(), parameters, meta, operations }
     };
     if device.per_node.is_empty() {
         let map: Vec<String> = device.plugs.iter().map(|(node, plug)| format!("{node}:{plug}")).collect();

@@ -14,9 +14,11 @@ use crate::model::{
     Score, ServiceName, Step, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::service_failures_and_mounts::start_failure_of_this_run;
+use crate::observed::watchdog::WatchdogState;
 use crate::observed::{PlanContext, databases};
 use crate::plan::planner_trait::Assessment;
-use crate::plan::{fence_secret_files, heal_gate_agent, lockstep, mounts, postgresql, volumes};
+use crate::plan::{agent_secrets, heal_gate_agent, lockstep, mounts, postgresql, volumes};
 use crate::tools::pacemaker::DATABASE;
 
 /// The base location score of a node in a service's failover domain.
@@ -118,8 +120,11 @@ pub(super) fn requested(cx: &PlanContext<'_>, pacemaker: &PacemakerState, reques
                 group.requested.insert("is-managed", "true");
             }
         }
-        // The constraint exists only until the service has moved. Then it stays by itself.
-        Request::Relocate(_, to) if pacemaker.state.owner(name.as_str()) != Some(to.as_str()) => {
+        // The constraint exists only until the service has moved, or has failed to. Then it stays by itself.
+        Request::Relocate(_, to)
+            if pacemaker.state.owner(name.as_str()) != Some(to.as_str())
+                && start_failure_of_this_run(cx, pacemaker, name, to).is_none() =>
+        {
             group.node_scores.insert(to.clone(), Score::Always);
         }
         // While the service is down, a constraint keeps it from starting on another node.
@@ -218,13 +223,19 @@ pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<Servic
     let step = wrong_shape.fold(step, |step, (name, _)| step.requires(conditions::volume_shaped(name)));
     let mount_points = mounts::mount_points_sealed(cx);
     let agents = agent_installed(cx.spec);
-    add_fencing_requirements(cx, mount_points.into_iter().chain(agents).fold(step, Step::requires))
+    let trusts_watchdogs_more = WatchdogState::observed(cx).is_some_and(|state| state.shortens_wait());
+    let watchdogs = cx.spec.nodes.keys().filter(|_| trusts_watchdogs_more).map(conditions::sbd_ready);
+    add_fencing_requirements(cx, mount_points.into_iter().chain(agents).chain(watchdogs).fold(step, Step::requires))
 }
 
 /// Makes `step` require fence secrets and packages on all reachable nodes. Unreachable nodes must not block it, because
 /// they may need to be fenced.
 pub(super) fn add_fencing_requirements(cx: &PlanContext<'_>, step: Step) -> Step {
-    fence_secret_files::secrets_in_place(cx).into_iter().chain(packages_installed(cx)).fold(step, Step::requires)
+    fencing_requirements(cx).into_iter().fold(step, Step::requires)
+}
+
+pub(super) fn fencing_requirements(cx: &PlanContext<'_>) -> Vec<Condition> {
+    agent_secrets::secrets_in_place(cx).into_iter().chain(packages_installed(cx)).collect()
 }
 
 /// The conditions that the programs of all resources are installed, on each node that answers. Pacemaker does not

@@ -29,7 +29,7 @@ pub(in crate::plan) fn why_only_on(
         {
             reasons.push(format!("the replica of volume {volume} on {other} may be stale"));
         } else if let Some(failure) = pacemaker.state.failures_of(name.as_str()).find(|f| f.node == other.as_str()) {
-            reasons.push(describe_failure(failure));
+            reasons.push(describe_failure(cx, pacemaker, failure));
         } else {
             return None;
         }

@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::running_cluster_context::RunningCluster;
 use crate::desired::{
-    FenceDevice, MountResource, Recovery, Resource, Spec, fence_resource_names, pacemaker_ids, subjects,
+    FenceDevice, MountResource, Recovery, Resource, Spec, agent_secrets, fence_resource_names, pacemaker_ids, subjects,
 };
 use crate::model::{
     Cause, DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Request, Step, Subject,
     SubjectKind, Verb,
 };
+use crate::observed::agent_secrets::is_in_cib;
 use crate::observed::pacemaker::PacemakerState;
 use crate::tools::lockstep;
 use crate::tools::mount_queries::{BACKUP_SERVERS, client_options};
@@ -100,10 +101,10 @@ fn reduce_device(spec: &Spec, cib: &Cib, device: &mut Fencer) {
         fence_resource_names::resource_ids(name, desired).contains(&device.id)
     };
     let Some((name, desired)) = spec.fence_devices.iter().find(has_resource) else { return };
-    let is_in_cib = |option: &str| cib.parameter(&device.id, option).is_some();
-    let in_files = desired.secrets.keys().filter(|option| !is_in_cib(option));
+    let secrets = agent_secrets::of_device(name, desired);
+    let in_files = secrets.iter().filter(|secret| secret.resource == device.id && !is_in_cib(cib, secret));
     let file_options: BTreeSet<String> =
-        in_files.map(|option| fence_resource_names::secret_option(name, option).0).collect();
+        in_files.map(|secret| agent_secrets::fence_option(name, secret.option).0).collect();
     let is_in_spec = |option: &str| {
         desired.options.contains_key(option)
             || file_options.contains(option)
@@ -114,7 +115,11 @@ fn reduce_device(spec: &Spec, cib: &Cib, device: &mut Fencer) {
         "pcmk_host_map" | "pcmk_host_list" => {
             let plugs = with_plugs_of_foreign_nodes(spec, pacemaker::parse_plugs(value), &current);
             *value = plugs.iter().map(|(node, plug)| format!("{node}:{plug}")).collect::<Vec<_>>().join(";");
+            // A device without a list knows the nodes by their names.
             plugs != current
+                && !(current.is_empty()
+                    && plugs.iter().all(|(node, plug)| node == plug)
+                    && plugs.len() == spec.nodes.len())
         }
         option => is_in_spec(option),
     });

@@ -12,11 +12,15 @@ use crate::model::{
     Cause, Difference, Hazard, Lane, NodeName, Place, Request, Risk, ServiceName, Step, Subject, SubjectKind, Verb,
     VolumeName,
 };
+use crate::observed::fence_checks::FenceChecks;
 use crate::observed::heal_gate_state;
 use crate::observed::lockstep::volume_depending_on;
 use crate::plan::heal_gate_agent;
 use crate::plan::planner_trait::Assessment;
 use crate::tools::pacemaker::{self, MemberState};
+
+/// How long a fence test may take at least. Agents retry, and a machine has to boot.
+const SHORTEST_FENCING_DEADLINE: Duration = Duration::from_secs(180);
 
 pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mut Assessment) {
     if let Some(step) = frozen(cluster, request) {
@@ -35,9 +39,11 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
             update_heal_gates(cluster, found);
             return heal_gate_steps::wait_for_opening(cluster, found);
         }
-        Request::Enable(name) | Request::Relocate(name, _) => {
-            await_or_retry_start::clear_failures(cluster, name, found);
-        }
+        Request::Enable(name) => await_or_retry_start::clear_failures(cluster, name, found),
+        Request::Relocate(name, to) => match await_or_retry_start::failed_relocation(cluster, name, to) {
+            Some(blocked) => found.add_step(blocked),
+            None => await_or_retry_start::clear_failures(cluster, name, found),
+        },
         _ => {}
     }
     let Some(group) = desired_services::requested(cluster.cx, cluster.pacemaker, request) else { return };
@@ -254,7 +260,19 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
         let hint = format!("run `bricklayer volume heal {volume}`, which waits for the resync, then try again");
         return found.add_step(Step::blocked(&subject, Verb::Fence, summary, Cause::Unsafe, because, hint));
     }
-    let command = pacemaker::fence(node.as_str());
+    // A fencing that fails leaves the node off, or out of the cluster.
+    let checks = FenceChecks::observed(cluster.cx, cluster.pacemaker);
+    if let Some((_, because)) = checks.broken().find(|(path, _)| path.target == *node) {
+        let hint = "fix the device, run `bricklayer apply`, then try again";
+        return found.add_step(Step::blocked(&subject, Verb::Fence, summary, Cause::Unsafe, because, hint));
+    }
+    let spec = cluster.cx.spec;
+    let devices = spec.fence_devices.values().filter(|device| device.targets().any(|target| target == node));
+    let within: Duration = devices
+        .map(|device| timing::reboot_timeout(spec, device))
+        .chain(spec.watchdog_wait().map(|wait| wait * 2))
+        .sum();
+    let command = pacemaker::fence(node.as_str(), within.max(SHORTEST_FENCING_DEADLINE));
     let step = Step::run(&subject, Verb::Fence, summary, Place::On(on.clone()), command).in_lane(Lane::Cib);
     let mut step =
         step.endangers(Hazard::Cluster).at_risk(Risk::Disruptive, format!("{node} is switched off and on again"));

@@ -21,6 +21,7 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
     let summary = match objects[..] {
         [] if !adopts.is_empty() => format!("adopt {} in Pacemaker", adopts.join(", ")),
         [] => "save the spec in Pacemaker".to_owned(),
+        [one] if one.object == pacemaker::PROPERTIES => "set the properties of Pacemaker".to_owned(),
         [one] if one.presence == (false, true) => match relocation(cx, one) {
             Some((service, node)) => format!("bind service {service} to {node} while it moves"),
             None => format!("add {} to Pacemaker", one.object),
@@ -38,7 +39,7 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
         .in_lane(Lane::Cib)
         .endangers(if configures_only_fencing(stage) { Hazard::Fencing } else { Hazard::Cluster });
     let step = stage.awaited_volumes.iter().cloned().fold(step, Step::requires);
-    let step = if stage.is_last() { step.provides(conditions::pacemaker_configured(cx.spec)) } else { step };
+    let step = if stage.is_last { step.provides(conditions::pacemaker_configured(cx.spec)) } else { step };
     Step { why: stage.changes.iter().flat_map(differences).collect(), adopts, ..step }
 }
 
@@ -61,10 +62,12 @@ fn is_bookkeeping(change: &ObjectChange) -> bool {
         || (change.object == pacemaker::MEASURED && notes())
 }
 
-/// Whether a CIB transaction only adds or changes fence devices, apart from bricklayer's own metadata.
+/// Whether a CIB transaction only adds or changes fence devices and levels, apart from bricklayer's own metadata.
 fn configures_only_fencing(stage: &Stage) -> bool {
     let primitives = stage.candidate.child("resources").into_iter().flat_map(|resources| resources.each("primitive"));
-    let devices: Vec<&Element> = primitives.filter(|primitive| pacemaker::is_fence_device(primitive)).collect();
+    let levels = stage.candidate.child("fencing-topology").into_iter().flat_map(|all| &all.children);
+    let devices: Vec<&Element> =
+        primitives.filter(|primitive| pacemaker::is_fence_device(primitive)).chain(levels).collect();
     let is_device = |change: &ObjectChange| devices.iter().any(|device| device.id() == change.object);
     stage.changes.iter().all(|change| is_bookkeeping(change) || is_device(change))
         && stage.changes.iter().any(is_device)
@@ -156,6 +159,6 @@ impl RunningCluster<'_> {
         let spec = self.cx.spec;
         let summary = "configure Pacemaker";
         let step = Step::blocked(&subjects::cib(spec), stage.verb(), summary, cause, because, hint);
-        if stage.is_last() { step.provides(conditions::pacemaker_configured(spec)) } else { step }
+        if stage.is_last { step.provides(conditions::pacemaker_configured(spec)) } else { step }
     }
 }

@@ -6,13 +6,8 @@ use crate::desired::Hosts;
 use crate::model::{Cause, NodeName, Observed};
 use crate::observed::PlanContext;
 use crate::tools::gluster;
+use crate::tools::host::Ports;
 use crate::tools::node::{self, PortState};
-
-/// glusterd's port (glusterfs, `GF_DEFAULT_BASE_PORT`).
-const GLUSTERD: u16 = 24007;
-
-/// The first port of bricks (glusterd.vol, `base-port`).
-const FIRST_BRICK: u16 = 49152;
 
 /// Why two nodes cannot be peers, and what to do about it.
 pub(super) struct PeeringObstacle {
@@ -45,11 +40,7 @@ fn names(cx: &PlanContext<'_>, viewer: &NodeName) -> Option<PeeringObstacle> {
 
 /// Why the nodes cannot peer, if `viewer` cannot reach the glusterd port or the first brick port of `node`.
 pub(super) fn ports(cx: &PlanContext<'_>, viewer: &NodeName, node: &NodeName) -> Option<PeeringObstacle> {
-    let target = |port: u16| {
-        let address = cx.spec.storage_of(node);
-        if address.contains(':') { format!("[{address}]:{port}") } else { format!("{address}:{port}") }
-    };
-    let (glusterd, brick) = (target(GLUSTERD), target(FIRST_BRICK));
+    let [glusterd, brick] = [Ports::GLUSTERD, Ports::BRICKS].map(|ports| ports.on(cx.spec.storage_of(node)));
     let seen = cx.query(viewer, &node::ports([glusterd.clone(), brick.clone()]));
     // A port that refuses may have no program behind it yet. One that does not answer has a firewall in front of it.
     let listening = matches!(cx.query(node, &gluster::pool()), Observed::Known(_));

@@ -8,7 +8,7 @@ use crate::model::{
 };
 use crate::observed::databases::Database;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::fence_secret_files;
+use crate::plan::agent_secrets;
 use crate::plan::planner_trait::{Assessment, POLL};
 use crate::tools::pacemaker::timeout;
 use crate::tools::postgresql::{self, Catalog, PortOwner, ServerPrograms};
@@ -106,9 +106,8 @@ impl DatabaseServer<'_> {
         match self.database.cx.query(self.node, &postgresql::password(self.programs, port, name, password, salt)) {
             Observed::Known(same) if *same => return found.met(up_to_date(&subject)),
             Observed::Unknown(UnknownReason::NoAnswer(_, Failure::Secret(error))) => {
-                return found.add_step(
-                    fence_secret_files::unreadable(&subject, &summary, &error).provides(up_to_date(&subject)),
-                );
+                return found
+                    .add_step(agent_secrets::unreadable(&subject, &summary, &error).provides(up_to_date(&subject)));
             }
             Observed::Unknown(why) if stored.is_some() && why != UnknownReason::NotAsked => {
                 let summary = format!("the database of service {service} to check the password of role {name}");

@@ -87,7 +87,7 @@ fn block_if_rejected(
     if !is_installed {
         return step;
     }
-    let seen = database.cx.query(node, &postgresql::settings_error(programs, text));
+    let seen = database.settings_error(node, programs, text);
     let Some(reason) = seen.known().and_then(Option::as_ref) else { return step };
     let because = format!("PostgreSQL rejects the settings of service {}: {reason}", database.name);
     let hint = "correct `settings` in the spec; until then, the database keeps its current settings";

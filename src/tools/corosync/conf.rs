@@ -138,7 +138,12 @@ pub(super) fn by_name(settings: Keys) -> Keys {
 /// Whether `text` is the example `corosync.conf` from Debian's package, and not a user's configuration.
 #[must_use]
 pub fn is_packaged(text: &str) -> bool {
-    let keys = keys(text);
+    is_example(&keys(text))
+}
+
+/// Whether these are the settings of that example.
+#[must_use]
+pub fn is_example(keys: &Keys) -> bool {
     let addresses = keys.iter().filter(|(key, _)| key.starts_with("nodelist.") && key.ends_with("_addr"));
     let addresses: BTreeSet<&str> = addresses.map(|(_, address)| address.as_str()).collect();
     keys.get("totem.cluster_name").is_some_and(|name| name == "debian") && addresses == BTreeSet::from(["127.0.0.1"])

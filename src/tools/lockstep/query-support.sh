@@ -7,6 +7,8 @@ if [ ! -e "$cgroups/cgroup.procs" ]; then
   echo 'cgroup v2'
 elif ! printf '5.13\n%s\n' "$(uname -r)" | sort -CV; then
   echo 'Linux 5.13 or later'
+elif cannot_close_sockets; then
+  echo 'the kernel option CONFIG_INET_DIAG_DESTROY'
 elif command -v nft >/dev/null && ! nft --check -f - 2>/dev/null <<RULES; then
 table inet bricklayer-check { chain output {
 type nat hook output priority -100;

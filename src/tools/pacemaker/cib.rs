@@ -19,6 +19,16 @@ pub const DATABASE: &str = "bricklayer-database";
 /// The property set for bricklayer's own data: measured fencing times and saved service definitions.
 pub const MEASURED: &str = "bricklayer-properties";
 
+/// The cluster properties that Pacemaker 3.0.2 has renamed, each with its new name.
+const RENAMED: [(&str, &str); 4] = [
+    ("stonith-enabled", "fencing-enabled"),
+    ("stonith-timeout", "fencing-timeout"),
+    ("stonith-max-attempts", "fencing-max-attempts"),
+    ("stonith-watchdog-timeout", "fencing-watchdog-timeout"),
+];
+/// The feature set of Pacemaker 3.0.2.
+const HAS_NEW_NAMES: [u32; 3] = [3, 20, 5];
+
 /// The CIB of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cib {
@@ -26,6 +36,8 @@ pub struct Cib {
     pub admin_epoch: u64,
     /// The CIB's `epoch`, which every configuration change increases.
     pub epoch: u64,
+    /// The feature set of the DC, which has the oldest Pacemaker of all members: `[3, 16, 1]`.
+    pub feature_set: Vec<u32>,
     /// Whether the partition has quorum.
     pub quorate: bool,
     /// The CIB's `<configuration>` element: cluster properties, nodes, resources and constraints.
@@ -62,6 +74,12 @@ fn read_cib(output: &Output) -> Result<Cib, ReadError> {
         Ok(Cib {
             admin_epoch: number("admin_epoch")?,
             epoch: number("epoch")?,
+            feature_set: root
+                .attribute("crm_feature_set")
+                .unwrap_or_default()
+                .split('.')
+                .flat_map(str::parse)
+                .collect(),
             quorate: root.attribute("have-quorum") == Some("1"),
             configuration: configuration
                 .map(|node: Node<'_, '_>| Arc::new(Element::of(node)))
@@ -171,9 +189,19 @@ impl Cib {
         self.configuration.child("resources")?.children.iter().find(|resource| resource.id() == id)
     }
 
+    /// The value of a cluster property. `name` is the name in Pacemaker 2.
     #[must_use]
     pub fn property(&self, name: &str) -> Option<&str> {
-        self.configuration.child("crm_config")?.children.iter().find_map(|set| nvpair(set, name))
+        let find =
+            |name: &str| self.configuration.child("crm_config")?.children.iter().find_map(|set| nvpair(set, name));
+        self.new_name(name).and_then(find).or_else(|| find(name))
+    }
+
+    /// The name of a cluster property, if this Pacemaker deprecates the one of Pacemaker 2.
+    #[must_use]
+    pub fn new_name(&self, name: &str) -> Option<&'static str> {
+        let renamed = RENAMED.iter().find(|(old, _)| *old == name);
+        renamed.filter(|_| self.feature_set[..] >= HAS_NEW_NAMES[..]).map(|(_, new)| *new)
     }
 
     /// The default of a meta attribute for all resources.

@@ -38,6 +38,8 @@ pub struct MemberState {
     pub standby: bool,
     /// Whether the node is in maintenance mode, in which Pacemaker does not touch the resources on it.
     pub maintenance: bool,
+    /// Whether the node runs only `pacemaker-remoted`, and has no vote.
+    pub remote: bool,
 }
 
 impl MemberState {
@@ -192,6 +194,7 @@ fn member(node: Node<'_, '_>) -> MemberState {
         unclean: is(node, "unclean"),
         standby: is(node, "standby"),
         maintenance: is(node, "maintenance"),
+        remote: node.attribute("type").is_some_and(|kind| kind != "member"),
     }
 }
 

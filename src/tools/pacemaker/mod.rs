@@ -28,7 +28,7 @@ pub use edit_adopted_resources::{
 pub use fence_metadata::{Metadata, metadata};
 pub use first_cib::{has_run, seed};
 pub use render_and_merge_cib::{
-    candidate, gate_id, location_id, with_measured_times, with_monitors, with_other_agent, with_request,
+    PROPERTIES, candidate, gate_id, location_id, with_measured_times, with_monitors, with_other_agent, with_request,
     without_service,
 };
 pub use simulate_and_push::{ActionKind, DryRun, PredictedAction, dry_run, push};
@@ -46,8 +46,6 @@ pub const DAEMON: &str = "pacemaker";
 const DISCONNECTED: i32 = 102;
 /// How long Pacemaker's programs may take. They wait while the daemon elects a DC.
 const DEADLINE: Duration = Duration::from_secs(15);
-/// How long fencing on a user's request may take. Agents retry, and a machine has to boot.
-const FENCING_DEADLINE: Duration = Duration::from_secs(180);
 
 /// Turns a non-zero exit status of one of Pacemaker's programs into an error.
 fn check_status(output: &Output) -> Result<(), ReadError> {
@@ -94,8 +92,14 @@ pub fn standby(node: &str, standby: bool) -> Command {
 
 /// Fences a node: its fence device reboots the machine.
 #[must_use]
-pub fn fence(node: &str) -> Command {
-    let seconds = FENCING_DEADLINE.as_secs().to_string();
+pub fn fence(node: &str, within: Duration) -> Command {
+    let seconds = within.as_secs().to_string();
     let args = ["--reboot", node, "--timeout", &seconds];
-    Command::changes(Program::Tool("stonith_admin"), args).within(FENCING_DEADLINE + DEADLINE)
+    Command::changes(Program::Tool("stonith_admin"), args).within(within + DEADLINE)
+}
+
+/// Removes a node that has left the cluster for good. Otherwise, the next cold start waits until it is fenced.
+#[must_use]
+pub fn remove_node(node: &str) -> Command {
+    Command::changes(Program::Tool("crm_node"), ["--force", "--remove", node]).within(DEADLINE * 2)
 }

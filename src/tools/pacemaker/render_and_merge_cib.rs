@@ -17,7 +17,7 @@ use crate::model::{
 use crate::tools::xml::Element;
 
 /// The property set in which Pacemaker's own tools store cluster properties.
-const PROPERTIES: &str = "cib-bootstrap-options";
+pub const PROPERTIES: &str = "cib-bootstrap-options";
 /// The location score for nodes that pass a non-strict gate (a rule on a node attribute). It outweighs the failover
 /// domain and the stickiness of a service. The sum of several such scores is still less than INFINITY.
 const PREFERRED: &str = "200000";

@@ -173,6 +173,7 @@ fn a_new_service_gets_its_initial_role_and_keeps_later_changes() {
     let first = candidate(&empty, &config());
     let role = |configuration: &Element| {
         let cib = Cib {
+            feature_set: Vec::new(),
             not_installed: Vec::new(),
             admin_epoch: 0,
             epoch: 1,

@@ -7,7 +7,11 @@ candidate "$dir/cib"
 verify=0 simulate=0
 crm_verify --xml-file="$dir/cib.new" -V >"$dir/output" 2>&1 || verify=$?
 # crm_verify also fails if there are only warnings, for example for a running resource that is no longer configured.
-if [ "$verify" -ne 0 ] && grep -q 'Warnings found during check' "$dir/output"; then verify=0; fi
+# These are its summaries in Pacemaker 2, 3.0.0 and 3.0.2.
+if grep -qF -e 'Warnings found during check' -e 'Configuration invalid (with warnings)' \
+  -e 'Configuration may need attention' "$dir/output"; then
+  verify=0
+fi
 if [ "$verify" -eq 0 ]; then
   crm_simulate --xml-file="$dir/cib.new" --simulate --output-as=xml >"$dir/simulated" 2>>"$dir/output" || simulate=$?
 fi

@@ -28,6 +28,19 @@ get() {
     -o Acquire::http::Timeout=10 -o Acquire::https::Timeout=10 -o Acquire::Retries=1 -o APT::Update::Error-Mode=any \
     -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@" </dev/null
 }
+# complete_installation: apt-get refuses to work after an interrupted installation. Unlike apt-get, dpkg does not wait
+# for its lock.
+complete_installation() {
+  waited=0
+  until errors=$(dpkg --configure -a 2>&1 </dev/null); do
+    case $errors in *'lock was locked'* | *'is locked'*) waited=$((waited + 2)) ;; *) waited=999 ;; esac
+    if [ "$waited" -gt 120 ]; then
+      printf '%s\n' "$errors" | grep -m 1 'locked' >&2 || printf '%s\n' "$errors" >&2
+      return 1
+    fi
+    sleep 2
+  done
+}
 # Whether a name server answers. If none does, apt would ask again for each package, for many minutes in total.
 has_names() {
   if [ -n "${http_proxy-}" ] || apt-config dump | grep -qi '^acquire::.*proxy'; then return 0; fi
@@ -48,8 +61,7 @@ case $family in
     trap 'disable_new; release' EXIT
     trap 'exit 143' HUP INT TERM
     hold
-    # First complete an interrupted installation, because apt-get refuses to work until then.
-    dpkg --configure -a </dev/null
+    complete_installation
     # Update the package lists only if the installation fails. This is faster than always updating them first. Packages
     # that were downloaded before need no network.
     get --no-download install -- "$@" 2>/dev/null || {

@@ -19,10 +19,11 @@ set -u
 LC_ALL=C
 export LC_ALL
 
-data='' action=''
+data='' log='' action=''
 for word; do
   # The action is the last argument. Until the loop ends, this variable has the previous argument.
   if [ "$action" = -D ]; then data=$word; fi
+  if [ "$action" = -l ]; then log=$word; fi
   action=$word
 done
 
@@ -118,4 +119,12 @@ case $version in
     fi
     ;;
 esac
-exec "$real" "$@"
+if [ "$action" != start ] || [ -z "$log" ]; then exec "$real" "$@"; fi
+
+# The agent does not notice that the server has exited, and would wait until its timeout. Pacemaker limits this wait.
+rm -f -- "$log.error"
+logged=$(stat -c %s -- "$log" 2>/dev/null) || logged=0
+if "$real" "$@" -w -t 86400; then exit 0; fi
+tail -c "+$((logged + 1))" -- "$log" | grep -aE '(FATAL|PANIC):  ' | grep -av 'the database system is' |
+  sed -n '1s/^.*\(FATAL\|PANIC\):  //p' | tee -- "$log.error" >&2
+exit 1

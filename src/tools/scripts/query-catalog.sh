@@ -40,5 +40,5 @@ from pg_database where datname !~ '\s' order by datname;
 SQL
 
 # With an invalid value in FILE, the server keeps running, but cannot start again on any node.
-reason=$(settings_error "$1" "$2" -D "$4" -c "config_file=$5")
+reason=$(settings_error "$1" "$2" "$4" -D "$4" -c "config_file=$5")
 if [ -n "$reason" ]; then printf 'rejected\t%s\n' "$reason"; fi

@@ -19,6 +19,7 @@ hold=no
 if grep -qsx '# bricklayer: hold' /usr/sbin/policy-rc.d; then hold=yes; fi
 printf 'os\t%s %s\nfamily\t%s\nhostname\t%s\n' "$ID" "$VERSION_ID" "$family" "$hostname"
 printf 'clock\t%s\nuptime\t%s\nmemory\t%s\nhold\t%s\n' "$(date +%s.%N)" "$uptime" "$memory" "$hold"
+if [ "$(id -u)" != 0 ]; then printf 'user\t%s\n' "$(id -un)"; fi
 if command -v clustat >/dev/null; then printf 'rgmanager\tyes\n'; fi
 [ $# -gt 0 ] || exit 0
 

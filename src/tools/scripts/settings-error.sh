@@ -1,14 +1,33 @@
-# settings_error USER BIN OPTION...: prints why PostgreSQL would not start with these options, and nothing if it would.
+# certificate_error USER BIN DATADIR OPTION...: `postgres` reads the files for TLS only when it really starts. Relative
+# paths are not checked if DATADIR is `-`.
+certificate_error() {
+  user=$1 bin=$2 data=$3
+  shift 3
+  if [ "$(runuser -u "$user" -- "$bin/postgres" -C ssl "$@" 2>/dev/null)" != on ]; then return; fi
+  for setting in ssl_cert_file ssl_key_file ssl_ca_file; do
+    path=$(runuser -u "$user" -- "$bin/postgres" -C "$setting" "$@" 2>/dev/null)
+    case $path in
+      '') continue ;;
+      /*) if runuser -u "$user" -- test -r "$path"; then continue; fi ;;
+      *) if [ "$data" = - ] || [ -e "$data/$path" ]; then continue; fi ;;
+    esac
+    printf 'ssl is on, but %s cannot read the %s "%s"\n' "$user" "$setting" "$path"
+    return
+  done
+}
+
+# settings_error USER BIN DATADIR OPTION...: prints why PostgreSQL would not start with these options, or nothing.
 # This runs `postgres` as the system user USER, but only lets it parse its settings. It reads no data and starts no
 # server.
 settings_error() {
-  user=$1 bin=$2
-  shift 2
+  user=$1 bin=$2 data=$3
+  shift 3
   if ! output=$(runuser -u "$user" -- "$bin/postgres" -C shared_preload_libraries "$@" 2>&1); then
     reason=$(printf '%s\n' "$output" | sed -n 's/^.* LOG:  //p' | grep -v '^skipping missing configuration file' | head -n 1)
     printf '%s\n' "${reason:-$(printf '%s\n' "$output" | tail -n 1)}"
     return
   fi
+  certificate_error "$user" "$bin" "$data" "$@" | grep . && return
   # `postgres` loads libraries only when it really starts, so check here that they exist. Only `pg_config` knows their
   # directory, and not every node has it.
   libraries=$(printf '%s\n' "$output" | sed '/ LOG:  /d' | tr , '\n' | tr -d ' "')

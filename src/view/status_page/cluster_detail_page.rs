@@ -1,11 +1,11 @@
-//! The page of one cluster: its health, its nodes and volumes, pending changes, and recoveries.
+//! The page of one cluster: its health, its nodes, failovers and volumes, pending changes, and recoveries.
 
 use jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::widgets::{self, OverallState, Tone, badge, sentence};
 use super::{ClusterView, StatusPage, recent_outages, topology};
-use crate::model::{PlannedStep, Status, StepState, Work};
+use crate::model::{FailoverStatus, NodeFailure, PlannedStep, Status, StepState, Work};
 use crate::view::count;
 use crate::view::metrics::Snapshot;
 
@@ -26,6 +26,9 @@ pub fn cluster(cluster: &ClusterView<'_>, now: Timestamp) -> StatusPage {
     }
     let Some(observed @ Snapshot { status, .. }) = cluster.observed else { return page };
     page.add("nodes", "plain", &topology::nodes(status));
+    if let Some(manager) = status.manager.as_ref().filter(|manager| !manager.failover.is_empty()) {
+        page.add("failover", "card", &failover(&manager.failover));
+    }
     for volume in &status.volumes {
         let chart = cluster.heal_counts.chart(volume, now);
         page.add(&format!("volume-{}", volume.name), "card", &topology::volume(status, volume, &chart));
@@ -71,6 +74,28 @@ fn summary(cluster: &ClusterView<'_>, state: OverallState) -> Markup {
             }
             @if let Some(pending) = widgets::pending(cluster) { a href="#pending" { (pending) } }
             (widgets::checked(cluster))
+        }
+    }
+}
+
+fn failover(verdicts: &[FailoverStatus]) -> Markup {
+    let label = |verdict: &FailoverStatus| match verdict.ready {
+        Some(true) if verdict.covers == NodeFailure::ALL => (Tone::Good, "ready"),
+        Some(true) => (Tone::Warn, "partly ready"),
+        Some(false) => (Tone::Bad, "not ready"),
+        None => (Tone::Unknown, "unknown"),
+    };
+    html! {
+        h2 { "Failover" }
+        ul .list {
+            @for verdict in verdicts {
+                li {
+                    div .spread {
+                        span { b { (verdict.service) } " " (sentence(&verdict.verdict())) }
+                        (badge(label(verdict)))
+                    }
+                }
+            }
         }
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::*;
-use crate::model::{Health, ManagerStatus, ServicePhase, Status};
+use crate::model::{FailoverStatus, Health, ManagerStatus, NodeFailure, NodeName, ServiceName, ServicePhase, Status};
 use crate::view::plan_text::tests::plan_with_every_step_type;
 use crate::view::status::tests::{degraded, service};
 
@@ -71,6 +71,29 @@ fn unknown_values_are_shown_as_unknown() {
     status.volumes[0].heal_pending = None;
     let html = details(status);
     assert!(html.contains(">unknown</strong>") && html.contains(r#"node02</b> <span class="state">unknown"#), "{html}");
+}
+
+#[test]
+fn the_page_of_a_cluster_shows_where_each_service_can_fail_over_to() {
+    let page = |ready, covers: &[NodeFailure], missing: &[&str]| {
+        let (service, node) = (ServiceName::new("db").unwrap(), NodeName::new("node02").unwrap());
+        let missing = missing.iter().map(|gap| (*gap).to_owned()).collect();
+        let failover = vec![FailoverStatus { service, node, ready, covers: covers.to_vec(), missing }];
+        details(Status { manager: Some(ManagerStatus { failover, ..ManagerStatus::default() }), ..degraded() })
+    };
+    for (html, sentence, badge) in [
+        (
+            page(Some(true), &NodeFailure::ALL, &[]),
+            "can fail over to node02 after a crash or a pulled plug",
+            "good\">ready",
+        ),
+        (page(Some(true), &[NodeFailure::Crash], &[]), "but not a pulled plug", "warn\">partly ready"),
+        (page(Some(false), &[], &["run `<xmp>`"]), "node02: run <code>&lt;xmp&gt;</code>", "bad\">not ready"),
+        (page(None, &[], &["no answer"]), "may not be able to fail over to node02: no answer", "unknown\">unknown"),
+    ] {
+        assert!(html.contains(&format!("{sentence}</span><span class=\"badge {badge}<")), "{html}");
+    }
+    assert!(!details(degraded()).contains("Failover"));
 }
 
 #[test]

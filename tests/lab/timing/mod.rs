@@ -5,7 +5,6 @@
 
 pub mod active_node_cut;
 pub mod active_node_partitioned;
-pub mod drain_loses_no_rows;
 pub mod failover;
 pub mod heal_gate;
 pub mod lockstep;

@@ -52,6 +52,8 @@ fn query_node(command: &Command, version: &str) -> Output {
     let mut output =
         String::from("os\tdebian 12\nfamily\tdebian\nhostname\tn\nclock\t0.0\nuptime\t86400.00\nmemory\t1\nhold\tno\n");
     for package in command.args.iter() {
+        // A node with needrestart would also need its configuration file.
+        let version = if package == "needrestart" { "-" } else { version };
         let _ = writeln!(output, "package\t{package}\t{version}");
     }
     success(output)
@@ -64,6 +66,7 @@ fn empty(command: &Command) -> Output {
         "query-node" => query_node(command, "-"),
         "query-bricks" => lines(&|path| format!("{path}\tabsent\t/b\town\t-\t-\t-\t1000000\t900000\t-\n")),
         "query-names" => lines(&|name| format!("{name}\t10.9.0.1\n")),
+        "query-host" => success(""),
         "query-ports" => lines(&|port| format!("{port}\topen\n")),
         "query-mount-points" => lines(&|path| format!("{path}\tabsent\n")),
         "gluster" | "cibadmin" => failure(127, ""),

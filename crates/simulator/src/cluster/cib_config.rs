@@ -16,6 +16,8 @@ pub struct Config {
     /// The resources, sorted by priority, then in the order of the document.
     pub resources: Vec<CibResource>,
     pub locations: Vec<Location>,
+    /// The IDs of the devices in each fence level, by node and index.
+    pub levels: BTreeMap<(NodeName, u32), Vec<String>>,
 }
 
 /// A cluster node as configured in the CIB's `nodes` section.
@@ -88,14 +90,21 @@ impl Config {
         let mut options = BTreeMap::new();
         for pair in crm_config.children_named("cluster_property_set").flat_map(|set| set.children_named("nvpair")) {
             let (Some(name), Some(value)) = (pair.get("name"), pair.get("value")) else { continue };
-            options.entry(name.to_owned()).or_insert_with(|| value.to_owned());
+            // Pacemaker 3.0.2 has new names for the options of fencing.
+            let name = name.strip_prefix("fencing-").map_or_else(|| name.to_owned(), |rest| format!("stonith-{rest}"));
+            options.entry(name).or_insert_with(|| value.to_owned());
         }
         let nodes = section("nodes").children_named("node").filter_map(configured_node).collect();
         let mut resources: Vec<CibResource> = section("resources").children.iter().filter_map(resource).collect();
         // Pacemaker places and shows resources with a higher priority first.
         resources.sort_by_key(|resource| std::cmp::Reverse(resource.priority()));
         let locations = section("constraints").children_named("rsc_location").filter_map(location).collect();
-        Self { options, nodes, resources, locations }
+        let level = |level: &Element| {
+            let key = (NodeName::from(level.get("target")?), level.get("index")?.parse().ok()?);
+            Some((key, level.get("devices")?.split(',').map(str::to_owned).collect()))
+        };
+        let levels = section("fencing-topology").children_named("fencing-level").filter_map(level).collect();
+        Self { options, nodes, resources, locations, levels }
     }
 
     /// Whether an option is on; `default` if it is not set.
@@ -117,6 +126,12 @@ impl Config {
     /// Fence devices that are not disabled.
     pub fn fence_devices(&self) -> impl Iterator<Item = &CibPrimitive> {
         self.primitives().filter(|primitive| primitive.class == "stonith" && !primitive.is_stopped())
+    }
+
+    /// Whether the scheduler believes that nodes can be fenced.
+    #[must_use]
+    pub fn can_fence(&self) -> bool {
+        self.fence_devices().next().is_some() || self.is_on("have-watchdog", false)
     }
 
     /// The sum of the location constraints for a resource on a node. Stickiness is not included.

@@ -210,7 +210,18 @@ pub fn cfgtool(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 }
 
 fn reload(world: &mut World, at: &NodeName, members: &[NodeName]) -> Output {
-    if corosync_membership::corosync_conf(world, at).is_none() {
+    let running = corosync_membership::running_daemon(world, at).map(|corosync| corosync.conf.nodes().to_vec());
+    // An existing link of a node must keep its address.
+    let keeps_addresses = |conf: &CorosyncConf| {
+        let pairs = running.iter().flatten().flat_map(|old| conf.nodes().iter().map(move |new| (old, new)));
+        pairs.filter(|(old, new)| old.id == new.id).all(|(old, new)| {
+            let is_same = |(link, address): (_, &String)| {
+                new.addresses.get(link).is_none_or(|new| ip(world, at, new) == ip(world, at, address))
+            };
+            old.addresses.iter().all(is_same)
+        })
+    };
+    if corosync_membership::corosync_conf(world, at).is_none_or(|conf| !keeps_addresses(&conf)) {
         let stderr = "Could not reload configuration. Error CS_ERR_INVALID_PARAM\n".to_owned();
         return Output { status: 7, stdout: RELOADING.to_owned(), stderr };
     }

@@ -27,7 +27,7 @@ pub fn simulate(cib: &CibCopy, quorate: bool, dc: Option<&NodeName>, now_ms: u64
         actions.children.push(action.with("reason", reason));
         transition.children.push(Element::new("fencing_action").with("target", node).with("op", "reboot"));
     }
-    let startable = !config.is_on("stonith-enabled", true) || config.fence_devices().next().is_some();
+    let startable = !config.is_on("stonith-enabled", true) || config.can_fence();
     for (placement, cluster_on_node) in placements.iter().flat_map(|placement| split_clone(&cluster, placement)) {
         add_actions(&cluster_on_node, &placement, startable, &mut actions, &mut transition);
     }

@@ -170,7 +170,7 @@ fn semantic_errors(config: &Config) -> Vec<String> {
             ));
         }
     }
-    let fences = config.primitives().any(|primitive| primitive.class == "stonith");
+    let fences = config.primitives().any(|primitive| primitive.class == "stonith") || config.can_fence();
     let fencing = config.options.get("stonith-enabled").filter(|value| is_known(value));
     if fencing.is_none_or(|value| super::cib_config::is_true(value)) && !fences {
         let lines = [

@@ -1,24 +1,19 @@
-//! Simulates fencing: which device fences a node, how long that takes, and how the cluster reacts to the result.
+//! Simulates fencing: when Pacemaker fences a node, and how the cluster reacts to the result.
 
-use super::cib_config::{CibPrimitive, Config, duration_ms};
-use super::state::{CibNodeState, FenceMode, FencingEntry, NO_SUCH_FILE};
+use super::cib_config::{CibPrimitive, Config};
+use super::fence_devices::{self, missing_agent};
+use super::state::{CibNodeState, FenceMode, FencingEntry};
 use super::state_from_cib_status::ClusterState;
 use super::{corosync_membership, heal_gate_lost_replica, pacemaker_daemons, resource_operations};
 use crate::NodeName;
-use crate::node_state::{Active, Node};
+use crate::node_state::Active;
 use crate::outage_logs;
 use crate::world::World;
 
-/// How long a fence device takes. Measured with `fence_virsh`: 2 to 4 s.
-const DEVICE_MS: u64 = 2500;
-/// Default of `stonith-timeout`, for which Pacemaker waits for a device.
-const TIMEOUT_MS: u64 = 60_000;
 /// How long a node takes to boot.
 const BOOT_MS: u64 = 15_000;
 /// How long after a failure fencing is tried again.
 const RETRY_MS: u64 = 2000;
-/// The agents in the package `fence-agents` of Debian 12.
-const AGENTS: &str = include_str!("fence_agents.txt");
 
 /// Why a requested fencing failed.
 pub(super) enum FenceError {
@@ -87,13 +82,7 @@ fn new_fencing(
     delay_ms: u64,
 ) -> FencingEntry {
     let since_ms = world.clock_ms;
-    let base_ms = device_for(config, target).map_or(0, |device| base_delay_ms(device, target));
-    let takes_ms = match fence_mode(world, config, target) {
-        None => 0,
-        Some(FenceMode::Hangs) => config.duration_ms("stonith-timeout", TIMEOUT_MS),
-        Some(_) => DEVICE_MS,
-    };
-    let until_ms = since_ms + delay_ms + base_ms + takes_ms;
+    let until_ms = since_ms + delay_ms + fence_devices::attempt(world, by, config, target).takes_ms;
     FencingEntry {
         target: target.clone(),
         by: by.clone(),
@@ -117,7 +106,7 @@ pub(super) fn finish_fencing(world: &mut World, dc: &NodeName) {
         .collect();
     for (index, fencing) in due {
         let result = if pacemaker_daemons::runs_pacemaker(world, &fencing.by) {
-            use_device(world, &fencing.by, &config, &fencing.target)
+            fence_devices::attempt(world, &fencing.by, &config, &fencing.target).result
         } else {
             Err("Node executing the fencing was lost".to_owned())
         };
@@ -163,7 +152,7 @@ fn record_fencing_result(world: &mut World, dc: &NodeName, target: &NodeName, su
 
 /// Pacemaker exits on a node that is notified of its own fencing, and leaves all resources running. systemd does
 /// not restart it, because its unit has `RestartPreventExitStatus=100`.
-fn exit_pacemaker(world: &mut World, at: &NodeName) {
+pub(super) fn exit_pacemaker(world: &mut World, at: &NodeName) {
     pacemaker_daemons::end_pacemaker(world, at);
     if let Some(unit) = world.node_mut(at).units.get_mut(pacemaker_daemons::UNIT) {
         unit.active = Active::Failed;
@@ -175,26 +164,6 @@ fn exit_pacemaker(world: &mut World, at: &NodeName) {
 pub fn has_pending_fencing(world: &World) -> bool {
     let mut all = world.nodes.values().filter_map(|node| node.pacemaker.cib.as_ref()).flat_map(|cib| &cib.fencing);
     all.any(|fencing| fencing.success.is_none())
-}
-
-/// How the fence device for a node behaves; `None` if there is no device.
-fn fence_mode(world: &World, config: &Config, target: &NodeName) -> Option<FenceMode> {
-    device_for(config, target).map(|device| world.fence_modes.get(&device.id).copied().unwrap_or_default())
-}
-
-/// How the simulated fence device for `target` behaves when node `by` uses it, or the error message if it fails. The
-/// message is empty if there is no device.
-fn use_device(world: &World, by: &NodeName, config: &Config, target: &NodeName) -> Result<FenceMode, String> {
-    let Some(device) = device_for(config, target) else { return Err(String::new()) };
-    if let Some(error) = missing_agent(&world.nodes[by], &device.kind) {
-        return Err(error);
-    }
-    let mode = world.fence_modes.get(&device.id).copied().unwrap_or_default();
-    match if lacks_ipmitool(&world.nodes[by], &device.kind) { FenceMode::Fails } else { mode } {
-        FenceMode::Fails => Err("Fence agent returned error code 1".to_owned()),
-        FenceMode::Hangs => Err("Fence agent did not complete within 60s".to_owned()),
-        mode => Ok(mode),
-    }
 }
 
 /// Reboots the fenced node or turns it off, depending on the mode of its fence device.
@@ -210,7 +179,7 @@ fn operate_fence_device(world: &mut World, mode: FenceMode, target: &NodeName) {
 /// Turns a node off, and on again after `back_after_ms`.
 fn power_cycle(world: &mut World, target: &NodeName, back_after_ms: Option<u64>) {
     world.cut_power(target, back_after_ms);
-    let back = back_after_ms.map(|after| world.clock_ms + after);
+    let back = back_after_ms.filter(|_| !world.nodes[target].plug_pulled).map(|after| world.clock_ms + after);
     if let crate::node_state::Power::Off { back_ms, .. } = &mut world.node_mut(target).power {
         *back_ms = back;
     }
@@ -246,7 +215,7 @@ pub(super) fn fence_on_request(world: &mut World, at: &NodeName, target: &NodeNa
     let client = format!("stonith_admin.{}", 500 + pacemaker_daemons::id_of(world, at, at));
     let attempt = new_fencing(world, at, &config, target, client, 0);
     let takes_ms = attempt.until_ms - attempt.since_ms;
-    let result = use_device(world, at, &config, target);
+    let result = fence_devices::attempt(world, at, &config, target).result;
     let dc = pacemaker_daemons::dc_of(world, at).unwrap_or_else(|| at.clone());
     log_fencing(world, &dc, &attempt, "reboot", result.as_ref().err().map_or("OK (complete)", String::as_str));
     if let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib {
@@ -259,50 +228,10 @@ pub(super) fn fence_on_request(world: &mut World, at: &NodeName, target: &NodeNa
             operate_fence_device(world, mode, target);
             Ok(takes_ms)
         }
-        Err(reason) => Err(match device_for(&config, target) {
+        Err(reason) => Err(match fence_devices::levels(&config, target).concat().last() {
             None => FenceError::NoDevice,
             Some(device) if missing_agent(&world.nodes[at], &device.kind).is_some() => FenceError::NoAgent(reason),
             Some(_) => FenceError::Refused(reason),
         }),
     }
-}
-
-/// The error of Pacemaker if a fence agent is not installed on a node.
-pub(super) fn missing_agent(node: &Node, agent: &str) -> Option<String> {
-    let has = |package: &str| node.packages.contains_key(package);
-    let is_installed = (has("fence-agents") && AGENTS.lines().any(|name| name == agent))
-        || (has("fence-agents-virsh") && agent == "fence_virsh");
-    (!is_installed).then(|| format!("/usr/sbin/{agent}{NO_SUCH_FILE}"))
-}
-
-/// Whether a fence agent fails because it runs `ipmitool`, which Debian's package does not depend on.
-pub(super) fn lacks_ipmitool(node: &Node, agent: &str) -> bool {
-    let names = ["idrac", "ilo3", "ilo4", "ilo5", "imm", "ipmilan", "ipmilanplus"];
-    agent.strip_prefix("fence_").is_some_and(|name| names.contains(&name)) && node.version_of("ipmitool").is_none()
-}
-
-/// The first device that can fence the node.
-fn device_for<'a>(config: &'a Config, target: &NodeName) -> Option<&'a CibPrimitive> {
-    config.fence_devices().find(|device| can_fence(device, target))
-}
-
-/// Whether a device can fence a node. Without a host list, it can fence every node.
-fn can_fence(device: &CibPrimitive, target: &NodeName) -> bool {
-    let get = |name: &str| device.parameters.get(name).map(String::as_str);
-    match (get("pcmk_host_map"), get("pcmk_host_list")) {
-        (Some(map), _) => host_entries(map).any(|(node, _)| node == target.as_str()),
-        (None, Some(list)) => list.split([' ', ',', ';']).any(|node| node == target.as_str()),
-        _ => true,
-    }
-}
-
-fn host_entries(map: &str) -> impl Iterator<Item = (&str, &str)> {
-    map.split([';', ' ']).filter_map(|entry| entry.split_once(':').or_else(|| entry.split_once('=')))
-}
-
-/// `pcmk_delay_base`: one delay for all nodes, or one for each.
-fn base_delay_ms(device: &CibPrimitive, target: &NodeName) -> u64 {
-    let Some(value) = device.parameters.get("pcmk_delay_base") else { return 0 };
-    let node_delay = host_entries(value).find(|(node, _)| *node == target.as_str()).map(|(_, delay)| delay);
-    node_delay.or(Some(value.as_str())).and_then(duration_ms).unwrap_or(0)
 }

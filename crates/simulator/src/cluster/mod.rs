@@ -11,6 +11,7 @@ mod corosync_tools;
 mod crm_mon;
 mod crm_simulate;
 mod crm_verify;
+mod fence_devices;
 mod fencing;
 mod format_timestamps;
 mod hand_over;
@@ -34,6 +35,7 @@ mod state;
 mod state_from_cib_status;
 #[cfg(test)]
 mod tests;
+pub(crate) mod watchdog;
 mod xml_element;
 
 pub use corosync_membership::{UNIT as COROSYNC, has_votes, kill_corosync, would_lose_quorum};
@@ -71,6 +73,9 @@ pub fn program(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "crm_attribute" => (permanent_node_attributes::crm_attribute, package),
         "crm_resource" => (pacemaker_tools::crm_resource, package),
         "stonith_admin" => (pacemaker_tools::stonith_admin, package),
+        "crm_node" => (pacemaker_tools::crm_node, package),
+        "check-fence-device" => (fence_devices::check_fence_device, None),
+        "sbd" => (watchdog::script, None),
         "check-cib" => (pacemaker_tools::check_cib, None),
         "push-cib" => (pacemaker_tools::push_cib, None),
         "hand-over" => (hand_over::hand_over, None),
@@ -82,7 +87,7 @@ pub fn program(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "make-authkey" => (setup_scripts::make_authkey, None),
         "query-cib-folder" => (setup_scripts::query_cib_folder, None),
         "seed-cib" => (setup_scripts::seed_cib, None),
-        "write-secret" => (setup_scripts::write_secret, None),
+        "write-secret" | "write-cib-secret" => (setup_scripts::write_secret, None),
         "check-secret" => (setup_scripts::check_secret, None),
         "query-database" => (postgresql_data_dir::query_database, None),
         "query-control" => (postgresql_data_dir::query_control, None),

@@ -189,6 +189,7 @@ fn become_dc(world: &mut World, dc: &NodeName, group: &[NodeName]) {
             }
         }
     }
+    let has_sbd = world.nodes[dc].sbd.is_some();
     let pacemaker = &mut world.node_mut(dc).pacemaker;
     let own = pacemaker.cib.get_or_insert_with(CibCopy::default);
     if own.version < newest.version {
@@ -197,7 +198,7 @@ fn become_dc(world: &mut World, dc: &NodeName, group: &[NodeName]) {
         own.status.extend(status);
         own.fencing.extend(fencing);
     }
-    write_own_options(own, &cluster, now, dc);
+    write_own_options(own, &cluster, has_sbd, now, dc);
     start_join_round(own);
 }
 
@@ -364,9 +365,9 @@ pub(in super::super) fn start_corosync_for(world: &mut World, at: &NodeName) -> 
 }
 
 /// Sets the options that a new DC writes about itself. Each missing option is a separate change.
-fn write_own_options(cib: &mut CibCopy, cluster: &str, now: u64, dc: &NodeName) {
+fn write_own_options(cib: &mut CibCopy, cluster: &str, has_sbd: bool, now: u64, dc: &NodeName) {
     let own = [
-        ("have-watchdog", "false"),
+        ("have-watchdog", if has_sbd { "true" } else { "false" }),
         ("dc-version", VERSION),
         ("cluster-infrastructure", "corosync"),
         ("cluster-name", cluster),

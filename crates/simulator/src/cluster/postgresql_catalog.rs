@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use super::cib_config::is_true;
 use super::postgresql_data_dir;
 use super::state::{DataDirectory, StartedResource};
 use crate::call_and_output::{Call, failed, printed, silent};
+use crate::node_state::Node;
 use crate::world::World;
 use crate::{NodeName, Output};
 
@@ -62,16 +64,35 @@ fn megabytes(size: &str) -> Option<u64> {
 }
 
 /// Simulates `check-settings USER BIN`. It rejects only text for a setting in `SETTINGS` whose default is a number.
-pub fn check_settings(_: &mut World, _: &NodeName, call: &Call<'_>) -> Output {
+pub fn check_settings(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    printed(settings_error(&world.nodes[at], call.stdin).map(|error| error + "\n").unwrap_or_default())
+}
+
+/// The message with which the server exits on `node` if it has this `postgresql.conf`.
+pub(super) fn fatal_error(node: &Node, text: &str) -> Option<String> {
+    let all = settings(text);
+    let no_file = |path| format!("could not load server certificate file \"{path}\": No such file or directory");
+    invalid_value(&all).or_else(|| missing_certificate(node, &all).map(no_file))
+}
+
+fn settings_error(node: &Node, text: &str) -> Option<String> {
+    let all = settings(text);
+    let no_file = |path| format!("ssl is on, but postgres cannot read the ssl_cert_file \"{path}\"");
+    invalid_value(&all).or_else(|| missing_certificate(node, &all).map(no_file))
+}
+
+/// Simulated data directories have no certificates.
+fn missing_certificate<'a>(node: &Node, all: &'a BTreeMap<String, String>) -> Option<&'a str> {
+    let path = all.get("ssl_cert_file").map_or("server.crt", String::as_str);
+    (all.get("ssl").is_some_and(|value| is_true(value)) && !node.files.contains_key(path)).then_some(path)
+}
+
+fn invalid_value(all: &BTreeMap<String, String>) -> Option<String> {
     let begins_with_digit = |text: &str| text.trim_start_matches('-').starts_with(|c: char| c.is_ascii_digit());
-    let defaults: BTreeMap<&str, &str> = SETTINGS.lines().filter_map(|line| line.split_once('\t')).collect();
-    let is_wrong = |(name, value): &(String, String)| {
-        defaults.get(name.as_str()).is_some_and(|default| begins_with_digit(default) && !begins_with_digit(value))
-    };
-    match settings(call.stdin).into_iter().find(is_wrong) {
-        Some((name, value)) => printed(format!("invalid value for parameter \"{name}\": \"{value}\"\n")),
-        None => silent(),
-    }
+    let default = |name: &str| SETTINGS.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('\t'));
+    let is_wrong =
+        |(name, value): &(&String, &String)| !begins_with_digit(value) && default(name).is_some_and(begins_with_digit);
+    all.iter().find(is_wrong).map(|(name, value)| format!("invalid value for parameter \"{name}\": \"{value}\""))
 }
 
 /// Simulates `check-password USER BIN PORT ROLE`.

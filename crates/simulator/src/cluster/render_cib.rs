@@ -13,8 +13,10 @@ pub fn document(world: &World, at: &NodeName, cib: &CibCopy) -> String {
     let dc = pacemaker_daemons::dc_of(world, at).filter(|_| !cib.status.is_empty());
     let dc_id = dc.map(|dc| pacemaker_daemons::id_of(world, at, &dc));
     let quorate = u8::from(corosync_membership::has_votes(world, at));
+    let is_3_0_2 = world.nodes[at].version_of("pacemaker").is_some_and(|version| version.starts_with("3.0.2"));
+    let feature_set = if is_3_0_2 { "3.20.5" } else { "3.16.1" };
     let mut header: Vec<Attribute<'_>> = vec![
-        ("crm_feature_set", &"3.16.1"),
+        ("crm_feature_set", &feature_set),
         ("validate-with", &"pacemaker-3.9"),
         ("epoch", &epoch),
         ("num_updates", &num_updates),

@@ -1,9 +1,9 @@
 //! Simulates what resource and fence agents do on a node: they start and stop addresses, mounts, databases and units.
 
 use super::cib_config::CibPrimitive;
-use super::fencing::{lacks_ipmitool, missing_agent};
+use super::fence_devices::{agent_error, lacks_cib_secret, missing_agent};
 use super::state::{NO_SUCH_FILE, OperationKind, StartedResource, rc};
-use super::{lockstep, postgresql_data_dir};
+use super::{lockstep, postgresql_catalog, postgresql_data_dir};
 use crate::disk_state::{ActiveMount, is_below};
 use crate::node_state::{Active, Node};
 use crate::world::World;
@@ -46,6 +46,9 @@ pub fn start(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agen
     }
     let result = match (primitive.class.as_str(), primitive.kind.as_str()) {
         ("stonith", _) => fence_device(world, at, primitive),
+        _ if lacks_cib_secret(&world.nodes[at], &primitive.id, &primitive.parameters) => {
+            (rc::CONFIGURED, "Unable to load CIB secrets".to_owned())
+        }
         ("ocf", "Filesystem" | lockstep::AGENT) => mount(world, at, primitive),
         ("ocf", "pgsql") => database(world, at, primitive),
         ("ocf", "IPaddr2") if !primitive.parameters.contains_key("ip") => {
@@ -132,15 +135,9 @@ fn fence_device(world: &World, at: &NodeName, primitive: &CibPrimitive) -> Agent
     if let Some(error) = missing_agent(node, &primitive.kind) {
         return (rc::ERROR, error);
     }
-    if lacks_ipmitool(node, &primitive.kind) {
+    // Pacemaker does not record the agent's message.
+    if agent_error(node, &primitive.id, &primitive.kind, &primitive.parameters).is_some() {
         return (rc::ERROR, String::new());
-    }
-    for name in ["identity_file", "password_script"] {
-        // A password is the output of a command. Here this is `cat FILE`.
-        let path = primitive.parameters.get(name).map(|value| value.strip_prefix("cat ").unwrap_or(value));
-        if path.is_some_and(|path| !node.files.contains_key(path)) {
-            return (rc::ERROR, String::new());
-        }
     }
     (rc::OK, String::new())
 }
@@ -164,7 +161,7 @@ fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentRes
     (rc::OK, String::new())
 }
 
-fn database(world: &World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
+fn database(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
     let get = |name: &str| primitive.parameters.get(name).cloned();
     let pgctl = get("pgctl").unwrap_or_else(|| "/usr/bin/pg_ctl".to_owned());
     let is_our_wrapper = pgctl.starts_with("/usr/local/");
@@ -178,9 +175,32 @@ fn database(world: &World, at: &NodeName, primitive: &CibPrimitive) -> AgentResu
         return (rc::INSTALLED, format!("Configuration file {data}/postgresql.conf doesn't exist"));
     }
     // PostgreSQL's packaged unit uses the same port.
-    let packaged = world.nodes[at].units.get("postgresql.service");
-    if packaged.is_some_and(|unit| unit.active == Active::Active) {
+    let node = world.node_mut(at);
+    let is_port_taken = node.units.get("postgresql.service").is_some_and(|unit| unit.active == Active::Active);
+    let config = get("config").map(|path| node.files.get(&path));
+    let is_missing = config.is_some_and(|file| file.is_none());
+    let fatal = config.flatten().and_then(|file| postgresql_catalog::fatal_error(node, &file.text));
+    let fatal = fatal.or_else(|| selinux_error(node, &data));
+    // bricklayer's `pg_ctl` keeps the message of the server, which the agent discards.
+    if let Some(path) = get("logfile").filter(|_| is_our_wrapper).map(|log| log + ".error") {
+        node.files.remove(&path);
+        if let Some(message) = &fatal {
+            node.put(&path, &format!("{message}\n"), "644");
+        }
+    }
+    if is_missing || is_port_taken || fatal.is_some() {
         return (rc::ERROR, "Can't start PostgreSQL.".to_owned());
     }
     (rc::OK, String::new())
+}
+
+/// The policy has no rule that lets the server use a FUSE mount with its default label.
+fn selinux_error(node: &Node, data: &str) -> Option<String> {
+    let has_label = |mount: &StartedResource| {
+        let get = |name: &str| mount.parameters.get(name);
+        get("directory").is_some_and(|directory| is_below(directory, data))
+            && get("options").is_some_and(|options| options.contains(":postgresql_db_t:"))
+    };
+    (node.host.enforces_selinux && !node.resources.values().any(has_label))
+        .then(|| format!("could not read permissions of directory \"{data}\": Permission denied"))
 }

@@ -17,12 +17,15 @@ use crate::world::World;
 
 /// Updates Corosync and Pacemaker on all nodes to the current time.
 pub(in super::super) fn run_cluster(world: &mut World) {
-    let idle = |node: &crate::node_state::Node| node.corosync.is_none() && node.pacemaker.daemon.is_none();
+    let idle = |node: &crate::node_state::Node| {
+        node.corosync.is_none() && node.sbd.is_none() && node.pacemaker.daemon.is_none()
+    };
     if world.nodes.values().all(idle) {
         return lockstep::run_daemons(world);
     }
     join_after_heal::continue_joining(world);
     corosync_membership::update_membership(world);
+    super::watchdog::run(world);
     lockstep::run_daemons(world);
     for dc in pacemaker_daemons::elect(world) {
         pacemaker_daemons::update_members(world, &dc);

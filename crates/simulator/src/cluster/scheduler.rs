@@ -223,8 +223,7 @@ impl<I: Iterator> FirstMax for I {}
 pub fn next_steps(config: &Config, cluster: &ClusterState, placements: &[Placement]) -> Vec<ScheduledAction> {
     let mut steps = Vec::new();
     let nothing_to_fence = to_fence(config, cluster).is_empty();
-    let startable =
-        nothing_to_fence && (!config.is_on("stonith-enabled", true) || config.fence_devices().next().is_some());
+    let startable = nothing_to_fence && (!config.is_on("stonith-enabled", true) || config.can_fence());
     for placement in placements {
         let to_stop = required_stops(cluster, placement);
         if placement.members.iter().any(|member| cluster.is_busy(&member.id)) {

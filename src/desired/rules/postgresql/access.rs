@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use crate::desired::rules::agent_option_syntax;
 use crate::desired::{Cidr, Postgresql};
+use crate::model::secret_masking::is_secret;
 use crate::model::{Findings, SpecPath};
 
 /// Connection types for the network (PostgreSQL manual, "The `pg_hba.conf` File").
@@ -57,8 +58,7 @@ fn check_entry(entry: &HbaRule, path: SpecPath, findings: &mut Findings) {
         let hint = "write `scram-sha-256`, and add a role with a password to `roles`";
         findings.warn(path.clone(), "trust-beyond-loopback", message, hint);
     }
-    let is_secret =
-        |option: &String| option.split_once('=').is_some_and(|(name, _)| agent_option_syntax::is_secret(name));
+    let is_secret = |option: &String| option.split_once('=').is_some_and(|(name, _)| is_secret(name));
     if let Some((name, _)) = entry.options.iter().find(|option| is_secret(option)).and_then(|o| o.split_once('=')) {
         let message = format!("`{name}` is a secret, and must not be in the spec");
         findings.error(path, "inline-secret", message, "use an authentication method that needs no secret here");

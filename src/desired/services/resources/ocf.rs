@@ -9,8 +9,10 @@ use super::resource_type::{FileAccess, Operations, ResourceType, StorageSections
 use crate::desired::free_form_options_schema;
 use crate::desired::rules::agent_option_syntax;
 use crate::desired::values_to_yaml::{self, OutputMap};
-use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
+use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, SecretRef, ServiceName, SpecPath};
+use crate::tools::helpers::{self, Helper};
 use crate::tools::rgmanager_mappings::counterpart_of_agent;
+use crate::tools::secret_files::CIB_SECRET;
 use crate::tools::xml::Element;
 
 /// An OCF resource agent. Use it for programs without a resource type of their own.
@@ -31,6 +33,10 @@ pub struct Ocf {
     #[serde(default)]
     #[cfg_attr(test, schemars(schema_with = "free_form_options_schema::schema"))]
     pub parameters: BTreeMap<String, String>,
+    /// Parameters with secret values, each as a reference: `{test_passwd: {file: ./probe.password}}`. bricklayer stores
+    /// the values on the nodes, in files that only root can read. A changed value applies to the agent's next operation.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub secrets: BTreeMap<String, SecretRef>,
     /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the agent:
     /// `service01-apache`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -43,6 +49,14 @@ pub struct Ocf {
     pub timeouts: Timeouts,
 }
 
+impl Ocf {
+    /// The parameters in the CIB, in which each secret refers to its file.
+    pub(crate) fn all_parameters(&self) -> BTreeMap<String, String> {
+        let secrets = self.secrets.keys().map(|name| (name.clone(), CIB_SECRET.to_owned()));
+        self.parameters.clone().into_iter().chain(secrets).collect()
+    }
+}
+
 impl ResourceType for Ocf {
     fn label(&self) -> &str {
         self.agent.as_str().rsplit(':').next().unwrap_or_default()
@@ -50,6 +64,12 @@ impl ResourceType for Ocf {
 
     fn packages(&self) -> &[PackageName] {
         &self.packages
+    }
+
+    fn helpers(&self) -> &'static [Helper] {
+        let is_for_cloud =
+            ["aliyun-", "aws", "azure-events", "gcp-"].iter().any(|cloud| self.label().starts_with(cloud));
+        if is_for_cloud { &[helpers::CLOUD_AGENTS] } else { &[] }
     }
 
     /// Generic default timeouts, because the OCF agent can be any program.
@@ -72,10 +92,19 @@ impl ResourceType for Ocf {
         }
         for (name, value) in &self.parameters {
             let path = path.at("parameters").at(name);
-            if agent_option_syntax::check(name, value, &path, findings) && agent_option_syntax::is_secret(name) {
-                let message = format!("`{name}` is a secret, but everyone in the cluster could read it here");
-                let hint = "if the agent can read it from a file on the nodes, use that parameter instead";
-                findings.error(path, "inline-secret", message, hint);
+            if agent_option_syntax::check(name, value, &path, findings) {
+                agent_option_syntax::reject_secret(name, value, &path, findings);
+            }
+        }
+        for name in self.secrets.keys() {
+            let path = path.at("secrets").at(name);
+            if agent_option_syntax::check_name(name, &path, findings) && self.parameters.contains_key(name) {
+                findings.error(
+                    path,
+                    "secret-twice",
+                    format!("`{name}` is also in `parameters`"),
+                    "keep it only in `secrets`",
+                );
             }
         }
     }
@@ -84,11 +113,12 @@ impl ResourceType for Ocf {
         OutputMap::default()
             .with("agent", self.agent.as_str())
             .with_any("parameters", values_to_yaml::options(&self.parameters))
+            .with_any("secrets", values_to_yaml::objects(&self.secrets, values_to_yaml::secret))
     }
 
     fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
         let (provider, name) = self.agent.as_str().split_once(':').unwrap_or(("heartbeat", self.agent.as_str()));
-        (Agent::Ocf(provider.to_owned(), name.to_owned()), self.parameters.clone())
+        (Agent::Ocf(provider.to_owned(), name.to_owned()), self.all_parameters())
     }
 
     fn manual_start(&self, _: StorageSections<'_>, _: &ServiceName) -> Option<String> {
@@ -105,7 +135,10 @@ impl ResourceType for Ocf {
         let mut parameters = self.parameters.clone();
         let element = rgmanager_element(self.agent.as_str(), id, &mut parameters);
         if element.is_some() {
-            let missing = parameters.keys().map(|name| format!("`{name}` has no equivalent in rgmanager"));
+            let missing = parameters
+                .keys()
+                .chain(self.secrets.keys())
+                .map(|name| format!("`{name}` has no equivalent in rgmanager"));
             warnings.extend(missing);
         } else {
             warnings.push(format!("rgmanager has no agent for `{}`, so the resource is missing", self.agent));

@@ -69,7 +69,7 @@ fn secrets_must_be_references() {
     }
     assert_findings_after(OPTIONS, &secrets("identity_file: {file: ./key}"), &["secret-twice @ identity_file"]);
     assert_findings_after(OPTIONS, &secrets("'-x': {file: ./key}"), &["bad-name @ '-x'"]);
-    assert_findings_after(OPTIONS, &secrets("apikey: {file: ./key}"), &["secret-by-value @ apikey"]);
+    assert_findings_after(OPTIONS, &secrets("apikey: {file: ./key}"), &["unknown-fence-option @ apikey"]);
     assert_findings_after(
         OPTIONS,
         &secrets("snmp_priv_passwd: {file: ./key}"),
@@ -128,8 +128,11 @@ fn a_fence_device_must_not_run_on_the_node_that_it_fences() {
 fn fence_delays_are_reported_with_their_duration() {
     let delay = |delay: &str| format!("options: {{ip: 192.168.8.1, username: root, {delay}}}");
     assert_findings_after(OPTIONS, &delay("pcmk_delay_base: 12s"), &["static-fence-delay @ pcmk_delay_base: 12s"]);
-    let message = message(&[(OPTIONS, &delay("pcmk_delay_base: 'node01:12s;node02:0'"))], "static-fence-delay");
+    let message = message(&[(OPTIONS, &delay("pcmk_delay_base: 12s"))], "static-fence-delay");
     assert!(message.contains("by 12 s"), "{message}");
+    // These give one of two nodes a head start.
+    assert_findings_after(OPTIONS, &delay("pcmk_delay_base: 'node01:2s;node02:0'"), &[]);
+    assert_findings_after(OPTIONS, &delay("pcmk_delay_max: 2s"), &[]);
     assert_findings_after(OPTIONS, &delay("pcmk_delay_max: soon"), &["option-value @ pcmk_delay_max: soon"]);
     assert_findings_after(OPTIONS, &delay("delay: 0"), &[]);
 }

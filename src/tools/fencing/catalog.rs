@@ -6,14 +6,26 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use super::helpers::{self, Helper};
-use super::node::Family;
-use super::pacemaker::Metadata;
+use crate::tools::helpers::{self, Helper};
+use crate::tools::node::Family;
+use crate::tools::pacemaker::Metadata;
+
+/// The package of `fence_virt` and `fence_xvm` in every distribution.
+const VIRT: &str = "fence-virt";
+/// Ubuntu has the agents that it supports in the first package, and all others in the second.
+const UBUNTU: [&str; 2] = ["fence-agents-base", "fence-agents-extra"];
+/// The packages of Debian 13 whose agents are in Ubuntu's `fence-agents-base`.
+const UBUNTU_BASE: [&str; 5] =
+    ["fence-agents-ipmilan", "fence-agents-mpath", "fence-agents-sbd", "fence-agents-scsi", "fence-agents-virsh"];
 
 /// The package that contains `agent` on a distribution such as `debian 12`.
 #[must_use]
 pub fn package(agent: &str, family: Family, os: &str) -> &'static str {
     match (family, own_package(agent)) {
+        (_, Some(package @ (VIRT | "pacemaker"))) => package,
+        (_, package) if os.starts_with("ubuntu ") => {
+            UBUNTU[usize::from(package.is_none_or(|package| !UBUNTU_BASE.contains(&package)))]
+        }
         (Family::Debian, _) if has_single_package(os) => "fence-agents",
         (_, Some(package)) => package,
         (Family::RedHat, None) => "fence-agents-all",
@@ -23,18 +35,31 @@ pub fn package(agent: &str, family: Family, os: &str) -> &'static str {
 
 /// All packages that can contain `agent`, whatever the distribution is.
 pub fn packages(agent: &str) -> impl Iterator<Item = &'static str> {
-    ["fence-agents", "fence-agents-all"].into_iter().chain(own_package(agent))
+    ["fence-agents", "fence-agents-all"].into_iter().chain(UBUNTU).chain(own_package(agent))
 }
 
-/// The program with which `agent` reaches its device, if it has an option for the path of such a program. The single
-/// package with all agents depends on none of them.
+/// The programs and libraries with which `agent` reaches its device. The single package with all agents depends on none
+/// of them.
 #[must_use]
-pub fn helper(agent: &str) -> Option<Helper> {
-    words_of(agent)?.find_map(|option| match option {
+pub fn helpers(agent: &str) -> Vec<Helper> {
+    let by_name: &[Helper] = match agent {
+        "fence_amt" => &[helpers::AMTTOOL],
+        "fence_azure_arm" => &[helpers::AZURE],
+        "fence_ilo" | "fence_ilo2" => &[helpers::GNUTLS],
+        "fence_kubevirt" => &[helpers::OPENSHIFT],
+        "fence_openstack" => &[helpers::NOVA, helpers::KEYSTONE],
+        "fence_powerman" => &[helpers::POWERMAN],
+        _ => &[],
+    };
+    // Most agents have an option for the path of each program that they run.
+    let by_option = words_of(agent).into_iter().flatten().filter_map(|option| match option {
         "ipmitool_path" => Some(helpers::IPMITOOL),
         "snmpget_path" => Some(helpers::SNMP),
+        "ssh_path" => Some(helpers::SSH),
+        "telnet_path" => Some(helpers::TELNET),
         _ => None,
-    })
+    });
+    by_option.chain(by_name.iter().copied()).collect()
 }
 
 /// Whether a single package contains all agents. This is the case in Debian up to version 12, and in the distributions
@@ -48,7 +73,7 @@ fn has_single_package(os: &str) -> bool {
 /// The fence agents of Debian 12 and 13, as `tests/lab/record-names` has recorded them. Each line has the name of an
 /// agent, its package in Debian 13, and its options. Required options end with `!`. The first line has the options that
 /// `*` stands for in the others.
-const AGENTS: &str = include_str!("fence_agent_catalog/agents.txt");
+const AGENTS: &str = include_str!("agents.txt");
 
 /// The names of all known agents.
 pub fn names() -> impl Iterator<Item = &'static str> {
@@ -87,7 +112,9 @@ mod tests {
     #[test]
     fn the_package_depends_on_the_distribution() {
         assert_eq!(package("fence_virsh", Family::Debian, "debian 12"), "fence-agents");
-        assert_eq!(package("fence_virsh", Family::Debian, "ubuntu 24.04"), "fence-agents");
+        assert_eq!(package("fence_virsh", Family::Debian, "ubuntu 24.04"), "fence-agents-base");
+        assert_eq!(package("fence_pve", Family::Debian, "ubuntu 22.04"), "fence-agents-extra");
+        assert_eq!(package("fence_xvm", Family::Debian, "debian 12"), "fence-virt");
         assert_eq!(package("fence_virsh", Family::Debian, "debian 13"), "fence-agents-virsh");
         assert_eq!(package("fence_idrac", Family::Debian, "debian 13"), "fence-agents-ipmilan");
         assert_eq!(package("fence_of_my_own", Family::Debian, "debian 13"), "fence-agents");
@@ -98,14 +125,14 @@ mod tests {
 
     #[test]
     fn an_agent_needs_the_program_whose_path_it_takes() {
-        assert_eq!(helper("fence_idrac"), Some(helpers::IPMITOOL));
-        assert_eq!(helper("fence_apc_snmp"), Some(helpers::SNMP));
-        assert_eq!((helper("fence_redfish"), helper("fence_of_my_own")), (None, None));
+        assert_eq!(helpers("fence_idrac"), [helpers::IPMITOOL]);
+        assert_eq!(helpers("fence_apc"), [helpers::SSH, helpers::TELNET]);
+        assert_eq!((helpers("fence_redfish"), helpers("fence_of_my_own")), (vec![], vec![]));
     }
 
     #[test]
     fn the_recorded_metadata_is_that_of_the_real_agent() {
-        let recorded = include_str!("../../crates/simulator/src/cluster/fence_virsh.metadata.xml");
+        let recorded = include_str!("../../../crates/simulator/src/cluster/fence_virsh.metadata.xml");
         let virsh = metadata("fence_virsh").unwrap().parameters;
         let document = roxmltree::Document::parse(recorded).unwrap();
         let parameters = document.descendants().filter(|node| node.has_tag_name("parameter"));

@@ -1,19 +1,20 @@
-//! Plans the secrets of fence devices. Every node gets a file with each of them, because any node may have to fence
-//! another.
+//! Plans the secrets of fence agents and resource agents. Every node gets a file with each of them, because any node
+//! may have to fence another, and Pacemaker probes a resource on all nodes.
 
 use super::planner_trait::{Assessment, Planner};
+use crate::desired::conditions;
 use crate::model::{
     Cause, Condition, Difference, Failure, NodeName, Observed, Place, SecretError, SecretRef, Step, Subject,
     SubjectKind, SubjectState, UnknownReason, Verb,
 };
-use crate::observed::{PlanContext, required_fence_secrets};
+use crate::observed::{PlanContext, agent_secrets};
 use crate::tools::secret_files::{self, SecretFileState};
 
 pub(super) struct Secrets;
 
 impl Planner for Secrets {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
-        for (path, secret) in required_fence_secrets::in_files(cx) {
+        for (path, secret) in agent_secrets::in_files(cx) {
             for node in cx.spec.nodes.keys() {
                 place(cx, node, &path, secret, found);
             }
@@ -27,7 +28,7 @@ pub(super) fn secrets_in_place(cx: &PlanContext<'_>) -> Vec<Condition> {
     let answering: Vec<&NodeName> = cx.spec.nodes.keys().filter(|node| cx.answers(node)).collect();
     let on_nodes =
         |(path, _): (String, _)| answering.iter().map(move |node| subject(&path, node).is(SubjectState::Placed));
-    required_fence_secrets::in_files(cx).into_iter().flat_map(on_nodes).collect()
+    agent_secrets::in_files(cx).into_iter().flat_map(on_nodes).collect()
 }
 
 fn subject(path: &str, node: &NodeName) -> Subject {
@@ -49,7 +50,9 @@ fn place(cx: &PlanContext<'_>, node: &NodeName, path: &str, secret: &SecretRef, 
         Observed::Unknown(why) => return found.unknown(secrets_in_place, &why),
     };
     let step = Step::run(&subject, Verb::Place, summary, Place::On(node.clone()), secret_files::write(path, secret));
-    found.add_step(step.because(why).provides(secrets_in_place));
+    // The package creates the folders above the store, with other owners.
+    let package = path.starts_with(secret_files::CIB_SECRETS).then(|| conditions::package_installed(node, "pacemaker"));
+    found.add_step(package.into_iter().fold(step, Step::requires).because(why).provides(secrets_in_place));
 }
 
 /// The blocked step for a secret that bricklayer itself cannot read.

@@ -1,0 +1,90 @@
+//! Whether the resources of a service can start on a node: their programs, files and networks.
+
+use super::takeover::{Gaps, Takeover};
+use crate::desired::database_lookups::{access_file, settings_file};
+use crate::desired::{Ip, Resource, Service, packages};
+use crate::model::NodeName;
+use crate::observed::databases::Database;
+use crate::observed::lockstep::MountAgent;
+use crate::observed::{PlanContext, agent_secrets};
+use crate::tools::{lockstep, network, node, postgresql, systemd};
+
+pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
+    let Takeover { cx, service, to, .. } = *takeover;
+    check_installation(takeover, gaps);
+    for unit in managed_units(service) {
+        if gaps.need(&cx.query(to, &systemd::managed_unit(&unit))).is_some_and(|unit| !unit.exists) {
+            gaps.on_node.push(format!("{to} has no unit {unit}"));
+        }
+    }
+    for resource in &service.resources {
+        if let Resource::Ip(ip) = resource {
+            check_network(takeover, ip, gaps);
+        }
+    }
+    check_database(takeover, gaps);
+}
+
+/// The systemd units that Pacemaker starts for `service`, including those that systemd generates for init scripts.
+pub(crate) fn managed_units(service: &Service) -> impl Iterator<Item = String> {
+    service.resources.iter().filter_map(|resource| match resource {
+        Resource::Systemd(systemd) => Some(format!("{}.service", systemd.unit)),
+        Resource::Lsb(lsb) => Some(format!("{}.service", lsb.script.as_str().trim_end_matches(".sh"))),
+        _ => None,
+    })
+}
+
+/// Whether `node` also starts `unit` when it boots. Pacemaker then finds it on two nodes, and restarts the service.
+pub(crate) fn started_at_boot(cx: &PlanContext<'_>, node: &NodeName, unit: &str) -> bool {
+    cx.query(node, &systemd::managed_unit(unit)).known().is_some_and(|unit| unit.starts_at_boot)
+}
+
+/// Checks what `apply` installs.
+fn check_installation(takeover: &Takeover<'_>, gaps: &mut Gaps) {
+    let Takeover { cx, pacemaker, name, service, to, .. } = *takeover;
+    let secrets = agent_secrets::outdated_on(cx, to).into_iter();
+    let mut missing: Vec<String> = secrets.map(|path| format!("the current secret in {path}")).collect();
+    let facts = cx.node_facts(to);
+    // An adopted service may have got its programs in another way.
+    if let Some(facts) = gaps.need(&facts).filter(|_| !pacemaker.cib.is_adopted(name.as_str())) {
+        let lacking = packages::of_service(cx.spec, service, facts).filter(|it| !facts.packages.contains_key(*it));
+        missing.extend(lacking.map(|package| format!("the package {package}")));
+    }
+    let has_lockstep =
+        service.volumes(cx.spec).any(|(volume, _)| MountAgent::in_cib(&pacemaker.cib, volume) == MountAgent::Lockstep);
+    let mut files: Vec<String> = has_lockstep.then(|| lockstep::AGENT_FILE.to_owned()).into_iter().collect();
+    if Database::of_service(cx, name).is_some() {
+        files.extend([postgresql::CONTROL_FILE.to_owned(), settings_file(name), access_file(name)]);
+    }
+    missing.extend(files.into_iter().filter(|path| gaps.need(&cx.query(to, &node::text_of(path))) == Some(&None)));
+    if !missing.is_empty() {
+        gaps.on_node.push(format!("{to} lacks {}: run `bricklayer apply`", missing.join(", ")));
+    }
+}
+
+/// `IPaddr2` chooses the interface by its route. Some networks need none, and then the active node has none either.
+fn check_network(Takeover { cx, pacemaker, from, to, .. }: &Takeover<'_>, ip: &Ip, gaps: &mut Gaps) {
+    if let Some(interface) = &ip.interface {
+        // Pacemaker starts the service on a node without a link if no other is left, but no client reaches it there.
+        let link =
+            pacemaker.cib.attributes.get(to.as_str()).and_then(|all| all.get(&format!("ethmonitor-{interface}")));
+        if link.is_some_and(|link| link == "0") {
+            gaps.on_node.push(format!("{interface} has no link on {to}"));
+        }
+        return;
+    }
+    let query = network::interfaces_to(ip.address.address);
+    let has_route = |node| cx.query(node, &query).known().map(|interfaces| !interfaces.is_empty());
+    if (has_route(from), has_route(to)) == (Some(true), Some(false)) {
+        gaps.on_node.push(format!("{to} has no interface in the network of {}", ip.address.address));
+    }
+}
+
+fn check_database(Takeover { cx, name, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
+    let Some(database) = Database::of_service(cx, name) else { return };
+    let file = cx.query(to, &node::text_of(&settings_file(name)));
+    let (Some(programs), Some(Some(text))) = (database.programs(to), file.known()) else { return };
+    if let Some(Some(reason)) = gaps.need(&database.settings_error(to, &programs, text)) {
+        gaps.on_node.push(format!("PostgreSQL rejects its settings on {to}: {reason}"));
+    }
+}

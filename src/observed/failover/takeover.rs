@@ -1,0 +1,39 @@
+//! One possible takeover of a service, and what it lacks.
+
+use crate::desired::Service;
+use crate::model::{NodeName, Observed, ServiceName};
+use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+
+/// A service that would move from the node that runs it to another one.
+pub(super) struct Takeover<'a> {
+    pub(super) cx: &'a PlanContext<'a>,
+    pub(super) pacemaker: &'a PacemakerState,
+    pub(super) name: &'a ServiceName,
+    pub(super) service: &'a Service,
+    pub(super) from: &'a NodeName,
+    pub(super) to: &'a NodeName,
+}
+
+/// What a takeover lacks, one sentence each.
+#[derive(Default)]
+pub(crate) struct Gaps {
+    /// Faults of members, fence devices and replicas.
+    pub(crate) in_cluster: Vec<String>,
+    /// What keeps the service itself from starting on the node.
+    pub(crate) on_node: Vec<String>,
+    /// What could not be checked.
+    pub(crate) unknown: Vec<String>,
+}
+
+impl Gaps {
+    /// The value of a query. If there is none, that becomes a gap.
+    pub(super) fn need<'v, T>(&mut self, answer: &'v Observed<T>) -> Option<&'v T> {
+        match answer {
+            Observed::Known(value) => return Some(value),
+            Observed::Pending(condition) => self.on_node.push(format!("it is not true that {condition}")),
+            Observed::Unknown(why) => self.unknown.push(why.to_string()),
+        }
+        None
+    }
+}

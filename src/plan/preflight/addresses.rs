@@ -1,0 +1,62 @@
+//! Checks the addresses of Corosync's links and of the storage network.
+
+use super::obstacle::obstacle;
+use crate::desired::{packages, subjects};
+use crate::model::{Cause, Difference, NodeName, Step, Verb};
+use crate::observed::PlanContext;
+use crate::observed::corosync::CorosyncState;
+use crate::observed::next_boot::{loopback_names, unloaded_setting};
+use crate::tools::{gluster, node};
+
+/// Debian's installer writes `127.0.1.1 HOSTNAME` to `/etc/hosts`. Corosync then binds to that address.
+pub(super) fn loopback(cx: &PlanContext<'_>, viewer: &NodeName) -> Option<Step> {
+    let (name, loopback) = loopback_names(cx, viewer).into_iter().next()?;
+    let query = node::names([name.as_str()]);
+    let seen_by_others = cx.spec.nodes.keys().filter(|other| *other != viewer).find_map(|other| {
+        let is_remote = |address: &&String| address.parse().is_ok_and(|ip: std::net::IpAddr| !ip.is_loopback());
+        cx.query(other, &query).known()?.get(&name)?.iter().find(is_remote).cloned()
+    });
+    let hint = match seen_by_others.filter(|_| loopback == "127.0.1.1") {
+        Some(address) => format!("run `sed -i s/^127.0.1.1/{address}/ /etc/hosts` on {viewer}"),
+        None => format!(
+            "in /etc/hosts on {viewer}, give {name} the address at which the other nodes reach it; or write IP \
+             addresses in `addresses` of the nodes"
+        ),
+    };
+    Some(obstacle(
+        viewer,
+        "host name",
+        format!("{viewer} resolves {name} to {loopback}, which Corosync cannot use"),
+        hint,
+    ))
+}
+
+/// glusterd listens only on IPv4, unless someone who has installed it has changed `glusterd.vol`.
+pub(super) fn ipv6_storage(cx: &PlanContext<'_>, node: &NodeName) -> Option<Step> {
+    let address = cx.spec.nodes[node].storage(node);
+    let is_installed = cx.node_facts(node).known()?.packages.contains_key(gluster::PACKAGE);
+    (address.parse::<std::net::Ipv6Addr>().is_ok() && packages::needs_gluster(cx.spec) && !is_installed).then(|| {
+        let because = format!("GlusterFS would not listen on the IPv6 address {address}");
+        let hint = format!("give {node} an IPv4 address for storage: `addresses: {{storage: 192.168.9.11}}`");
+        obstacle(node, "storage address", because, hint)
+    })
+}
+
+/// A running Corosync rejects a new address for an existing link. Once the file has it, no node can rejoin after a boot.
+pub(super) fn changed_link(state: &CorosyncState<'_>) -> Option<Step> {
+    let is_intact = |node: &NodeName| state.nodes[node].is_ours() && unloaded_setting(state, node).is_none();
+    let (viewer, cmap) = state.running().find(|(node, _)| is_intact(node))?;
+    let mut links = cmap.keys.iter().filter(|(key, _)| key.starts_with("nodelist.") && key.ends_with("_addr"));
+    let (key, old, new) = links.find_map(|(key, old)| {
+        let new = state.desired.get(key).filter(|new| *new != old)?;
+        let resolved = state.cx.query(viewer, &node::names([old.as_str(), new.as_str()]));
+        let is_same = resolved.known().is_some_and(|all| all.get(old) == all.get(new));
+        (!is_same).then_some((key, old, new))
+    })?;
+    let because = format!("Corosync cannot change the address of a link from {old} to {new} while it runs");
+    let hint = "write the old address again; or run `systemctl stop corosync` on all nodes, which stops all services, \
+                and apply the new one";
+    let subject = subjects::cluster(state.spec());
+    let step = Step::blocked(&subject, Verb::Check, "change an address of Corosync", Cause::Refused, because, hint);
+    Some(step.part("addresses").because(Difference::changed(key, old, new)))
+}

@@ -1,0 +1,71 @@
+//! Refuses fencing that would not work. A cluster that already has it only gets the warnings of `validate` and `status`.
+
+use std::collections::BTreeSet;
+
+use super::obstacle::obstacle;
+use crate::desired::{fence_coverage, fence_resource_names, subjects};
+use crate::model::{Cause, FenceDeviceName, Observed, Step, Subject, SubjectKind, Verb};
+use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+use crate::observed::systemd_units::{self, SBD};
+use crate::tools::fencing::DeviceKind;
+use crate::tools::pacemaker;
+
+pub(super) fn obstacles(cx: &PlanContext<'_>) -> Vec<Step> {
+    let spec = cx.spec;
+    let ineffective: BTreeSet<&FenceDeviceName> =
+        spec.nodes.keys().filter_map(|node| fence_coverage::ineffective_device(spec, node)).collect();
+    let refuse = |name: &FenceDeviceName| {
+        let (because, hint) = fence_coverage::why_ineffective(spec, name);
+        let subject = Subject::new(SubjectKind::FenceDevice, name);
+        Step::blocked(&subject, Verb::Check, format!("add fence device {name}"), Cause::Refused, because, hint)
+    };
+    let ineffective = ineffective.into_iter().filter(|name| is_new_device(cx, name)).map(refuse);
+    ineffective.chain(without_daemon(cx)).chain(no_fencing(cx)).collect()
+}
+
+fn is_new_device(cx: &PlanContext<'_>, name: &FenceDeviceName) -> bool {
+    let device = &cx.spec.fence_devices[name];
+    let Observed::Known(pacemaker) = PacemakerState::observed(cx) else { return is_new_cluster(cx) };
+    let has_agent =
+        |id: &String| pacemaker.cib.resource(id).and_then(|it| it.get("type")) == Some(device.agent.as_str());
+    !fence_resource_names::resource_ids(name, device).iter().any(has_agent)
+}
+
+fn is_new_cluster(cx: &PlanContext<'_>) -> bool {
+    // `count` sends all queries in one round trip.
+    cx.spec.nodes.keys().filter(|node| cx.query(node, &pacemaker::has_run()).known() != Some(&false)).count() == 0
+}
+
+/// The agents of SBD only wait for the daemon on the lost node.
+fn without_daemon(cx: &PlanContext<'_>) -> Vec<Step> {
+    let mut devices = cx.spec.fence_devices.iter();
+    let needs_daemon =
+        devices.find(|(name, it)| DeviceKind::of(it.agent.as_str()) == DeviceKind::Sbd && is_new_device(cx, name));
+    let Some((_, device)) = needs_daemon else { return Vec::new() };
+    let lacks_daemon = |node: &&_| {
+        let units = systemd_units::of_node(cx, node);
+        units.known().is_some_and(|units| units.get(SBD).is_none_or(|unit| !unit.enabled && !unit.active()))
+    };
+    let refuse = |node| {
+        let because = format!("{} needs the sbd daemon, which is not enabled on {node}", device.agent);
+        let hint = format!(
+            "replace the device with `watchdog: {{}}`, which sets up sbd without a disk; or configure sbd on {node}, and \
+             run `systemctl enable sbd` there"
+        );
+        obstacle(node, "sbd daemon", because, hint)
+    };
+    device.targets().filter(lacks_daemon).map(refuse).collect()
+}
+
+/// The exception `no-fencing` leaves fencing as it is. A new Pacemaker has it turned on, and so starts nothing.
+fn no_fencing(cx: &PlanContext<'_>) -> Option<Step> {
+    let spec = cx.spec;
+    let is_undecided = !spec.has_fencing() && spec.fencing.is_none() && spec.present_services().next().is_some();
+    (is_undecided && is_new_cluster(cx)).then(|| {
+        let because = "the spec has no fence devices, and a new cluster starts no service without fencing";
+        let hint = "add `fenceDevices:`, or `fencing: {none: \"the reason\"}` if its data may be lost";
+        Step::blocked(&subjects::cluster(spec), Verb::Check, "set up fencing", Cause::Refused, because, hint)
+            .part("fencing")
+    })
+}

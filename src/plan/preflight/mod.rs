@@ -1,0 +1,54 @@
+//! Checks the servers before the first change, so that a run does not fail halfway or wait until its timeout.
+//!
+//! While there is an obstacle, the plan has nothing else: the other planners would draw wrong conclusions from such a
+//! node. Nodes that are already set up are not checked again; `status` reports their problems.
+
+mod addresses;
+mod fencing;
+mod host;
+mod obstacle;
+mod ports;
+mod watchdog;
+
+use super::planner_trait::Assessment;
+use crate::desired::packages;
+use crate::model::{NodeName, Request, Step};
+use crate::observed::PlanContext;
+use crate::observed::corosync::CorosyncState;
+use crate::tools::gluster;
+
+/// Replaces all steps with the obstacles, if there are any.
+pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
+    let mut obstacles: Vec<Step> = cx.spec.nodes.keys().filter_map(|node| host::login(cx, node)).collect();
+    let sets_up_nodes = matches!(cx.intent.request, None | Some(Request::Replace(_)));
+    // Once a step has run, the checks have passed.
+    if obstacles.is_empty() && sets_up_nodes && cx.intent.ran.is_empty() {
+        let corosync = CorosyncState::observed(cx);
+        let new = new_nodes(cx, corosync.as_ref());
+        for node in &new {
+            obstacles.extend(host::obstacles(cx, corosync.as_ref(), node, &mut found.findings));
+            obstacles.extend(addresses::loopback(cx, node));
+            obstacles.extend(addresses::ipv6_storage(cx, node));
+            obstacles.extend(ports::closed(cx, corosync.as_ref(), node, &mut found.findings));
+        }
+        obstacles.extend(watchdog::obstacles(cx));
+        if cx.intent.request.is_none() {
+            obstacles.extend(corosync.as_ref().and_then(addresses::changed_link));
+            obstacles.extend(fencing::obstacles(cx));
+        }
+    }
+    if !obstacles.is_empty() {
+        found.steps = obstacles;
+    }
+    host::warn_of_untested(cx, &mut found.findings);
+}
+
+/// The nodes that answer, and that are not part of a cluster yet.
+fn new_nodes<'a>(cx: &PlanContext<'a>, corosync: Option<&CorosyncState<'_>>) -> Vec<&'a NodeName> {
+    let is_new = |node: &&NodeName| match (cx.node_facts(node).known(), corosync) {
+        (None, _) => false,
+        (Some(_), Some(corosync)) => corosync.nodes[node].is_new(),
+        (Some(facts), None) => packages::needs_gluster(cx.spec) && !facts.packages.contains_key(gluster::PACKAGE),
+    };
+    cx.spec.nodes.keys().filter(is_new).collect()
+}

@@ -1,0 +1,13 @@
+//! Checks that `status` is right about the next failure, and that `plan` finds the problems of new servers.
+
+mod cluster;
+mod damage;
+mod distributions;
+mod fence_devices;
+mod gaps;
+mod new_servers;
+mod next_boot;
+mod promise;
+mod secrets;
+mod shapes;
+mod time_limit;

@@ -1,0 +1,97 @@
+//! Checks that `apply` finds the problems of new servers before the first change, and names the fix.
+
+use simulator::Firewall;
+
+use super::cluster::{Cluster, SMALL, assert_shows};
+use super::shapes::PAIR;
+
+#[test]
+fn a_user_without_root_is_pointed_to_sudo() {
+    let mut cluster = Cluster::blank(SMALL);
+    cluster.edit("transport: simulated", "transport: {ssh: {user: ops}}");
+    cluster.change_nodes(|node| node.host.user = Some("ops".to_owned()));
+    cluster.assert_refused(&["commands on node01 run as ops", "`sudo: true`"]);
+}
+
+#[test]
+fn a_node_name_that_resolves_to_loopback_is_refused() {
+    let cluster = Cluster::blank(SMALL);
+    cluster.change_node("node01", |node| node.put("/etc/hosts", "127.0.1.1\tnode01\n", "644"));
+    let fix = "`sed -i s/^127.0.1.1/10.0.0.1/ /etc/hosts` on node01";
+    cluster.assert_refused(&["node01 resolves node01 to 127.0.1.1", fix]);
+    cluster.change_node("node01", |node| node.put("/etc/hosts", "10.0.0.1\tnode01\n", "644"));
+    cluster.converge();
+}
+
+#[test]
+fn an_ipv6_storage_address_is_refused_on_a_node_without_glusterfs() {
+    let cluster = Cluster::blank(&PAIR.text().replace("storage: node01m", "storage: 'fd00::11'"));
+    cluster.assert_refused(&["would not listen on the IPv6 address fd00::11", "give node01 an IPv4 address"]);
+}
+
+#[test]
+fn the_running_example_of_debians_corosync_is_named_as_the_obstacle() {
+    let cluster = Cluster::blank(SMALL);
+    cluster.run("node01", "install-packages debian corosync");
+    cluster.run("node01", "systemctl enable --now corosync");
+    cluster.assert_refused(&["example configuration", "`systemctl stop corosync` on node01"]);
+    let plan = cluster.plan_text();
+    assert!(!plan.contains("node1") && !plan.contains("key"), "{plan}");
+    cluster.run("node01", "systemctl stop corosync");
+    cluster.converge();
+}
+
+fn with_closed_ports(firewall: Firewall, ports: &[&str]) -> Cluster {
+    let cluster = Cluster::blank(&PAIR.text());
+    cluster.change_node("node02", |node| {
+        node.host.firewall = firewall;
+        node.closed_ports = ports.iter().map(|port| (*port).to_owned()).collect();
+    });
+    cluster
+}
+
+#[test]
+fn closed_ports_are_refused_with_the_command_of_the_nodes_firewall() {
+    for (firewall, command) in [
+        (
+            Firewall::Firewalld,
+            "`firewall-cmd --permanent --add-port=5405/udp --add-port=24007/tcp && firewall-cmd --reload`",
+        ),
+        (Firewall::Ufw, "`ufw allow 5405/udp && ufw allow 24007/tcp`"),
+        (
+            Firewall::Nftables,
+            "`nft insert rule inet filter input udp dport 5405 accept && nft insert rule inet filter input tcp dport \
+             24007 accept`",
+        ),
+    ] {
+        let cluster = with_closed_ports(firewall, &["5405/udp", "24007/tcp"]);
+        cluster.assert_refused(&["node01 cannot reach 5405/udp, 24007/tcp on node02", command]);
+    }
+}
+
+#[test]
+fn a_closed_port_of_the_database_is_a_warning() {
+    let cluster = with_closed_ports(Firewall::Ufw, &["5432/tcp"]);
+    assert_eq!(cluster.plan().blocked().count(), 0);
+    assert_shows(&cluster.plan_text(), &["clients may not reach the database", "`ufw allow 5432/tcp`"]);
+}
+
+#[test]
+fn a_kernel_without_fuse_is_refused_only_if_the_node_mounts_a_volume() {
+    let without_fuse = |text: &str| {
+        let cluster = Cluster::blank(text);
+        cluster.change_node("node02", |node| node.host.lacks_fuse = true);
+        cluster
+    };
+    without_fuse(&PAIR.text()).assert_refused(&["node02 has no FUSE", "/dev/fuse"]);
+    assert_eq!(without_fuse(SMALL).plan().blocked().count(), 0);
+}
+
+#[test]
+fn the_process_with_the_lock_of_dpkg_is_named() {
+    let cluster = Cluster::blank(SMALL);
+    cluster.change_node("node02", |node| node.host.package_lock = Some((812, "unattended-upgr".to_owned())));
+    cluster.assert_refused(&["unattended-upgr has the lock of dpkg on node02", "`tail --pid=812 -f /dev/null`"]);
+    cluster.change_node("node02", |node| node.host.package_lock = None);
+    cluster.converge();
+}

@@ -1,0 +1,11 @@
+//! Fence agents: what each one needs and achieves, how the CIB uses them, and how to check that a device works.
+
+pub mod catalog;
+mod check;
+mod kind;
+pub mod sbd;
+mod topology;
+
+pub use check::{DeviceCheck, check};
+pub use kind::{DeviceKind, DeviceTiming};
+pub use topology::{ConfiguredDevice, devices, levels};

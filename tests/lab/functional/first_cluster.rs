@@ -1,0 +1,37 @@
+//! Follows `docs/first-cluster.md` on bare nodes, with the real agents for IPMI and for a power switch.
+
+use crate::lab::harness::{Lab, Release};
+
+const NODES: [&str; 2] = ["node01", "node02"];
+const READY: &str = "after a crash or a pulled plug";
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_guide_works_from_bare_nodes_to_a_pulled_plug() {
+    let lab = Lab::up_bare(Release::Bookworm, &NODES);
+    std::fs::write(lab.path("db.yaml"), lab.prepare_guide()).unwrap();
+    let commands = Lab::guide_commands();
+    let connect = commands.iter().find(|command| command.starts_with("psql ")).expect("the page connects");
+    let sql = |query: &str| lab.shell(&format!("PGPASSWORD=$(cat app.password) {connect} -XqAt -c '{query}'"));
+
+    for command in &commands {
+        match command.split(' ').take(2).collect::<Vec<_>>()[..] {
+            ["psql", _] => sql("CREATE TABLE kept AS SELECT 42").exits(0),
+            [_, "validate"] => lab.shell(command).exits(0).prints("no problems found"),
+            [_, "plan"] => lab.shell(command).exits(2),
+            [_, "status"] => lab.shell(command).exits(0).prints(READY),
+            [_, "fence"] => lab.shell(command).exits(0).prints("and is back"),
+            _ => lab.shell(command).exits(0),
+        };
+    }
+    for node in NODES {
+        lab.sh(node, "test $(journalctl -q --list-boots | wc -l) -ge 2");
+    }
+    lab.shell("bricklayer status db.yaml").exits(0).prints(READY);
+
+    let active = lab.owner("node01", "db").expect("the database runs");
+    let other = NODES.into_iter().find(|node| *node != active).unwrap();
+    lab.run(&["unplug", &active]).exits(0);
+    lab.wait_for_service_on(other, "db");
+    assert_eq!(sql("TABLE kept").exits(0).stdout.trim(), "42");
+}
