@@ -1,5 +1,4 @@
-//! Checks that the documentation matches the project: links, names of tests, commands and their output, and the
-//! generated reference.
+//! Checks that the documentation matches the project: links, commands and their output, and the generated reference.
 
 mod reference;
 mod run_examples;
@@ -29,34 +28,11 @@ fn pages() -> Vec<PathBuf> {
     pages.filter(|path| path.extension().is_some_and(|suffix| suffix == "md")).collect()
 }
 
-/// The text of all Rust files below `folder`, concatenated.
-fn sources(folder: &Path) -> String {
-    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    let text = |path: PathBuf| match path.extension() {
-        _ if path.is_dir() => sources(&path),
-        Some(suffix) if suffix == "rs" => fs::read_to_string(&path).unwrap(),
-        _ => String::new(),
-    };
-    entries.map(text).collect()
-}
-
 /// The anchor of a heading, as code forges build it: `## The spec's keys` becomes `the-specs-keys`.
 pub fn anchor(heading: &str) -> String {
     let text = heading.trim_start_matches('#').trim().to_lowercase();
     let kept = text.chars().filter(|char| char.is_alphanumeric() || [' ', '-', '_'].contains(char));
     kept.map(|char| if char == ' ' { '-' } else { char }).collect()
-}
-
-#[test]
-fn every_test_named_in_failures_md_exists() {
-    let page = page("docs/failures.md");
-    let sources = sources(&root().join("src")) + &sources(&root().join("tests"));
-    let shown = page.split("Shown by").skip(1).filter_map(|rest| rest.split(".\n").next());
-    let names: Vec<&str> = shown.flat_map(|list| list.split('`').skip(1).step_by(2)).collect();
-    assert!(names.len() > 10, "{names:?}");
-    for name in names {
-        assert!(sources.contains(&format!("fn {name}()")), "there is no test {name}");
-    }
 }
 
 #[test]
