@@ -6,7 +6,7 @@
 mod bench;
 pub mod cli;
 pub mod desired;
-mod export_rgmanager;
+pub(crate) mod features;
 mod import;
 pub mod model;
 pub mod observed;

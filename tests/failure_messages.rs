@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::run_binary_helpers::{QUICKSTART, run, stdout_on_one_line};
+use crate::binary::{QUICKSTART, run, stdout_on_one_line};
 
 /// Writes the quickstart's spec to `folder`, with `from` replaced by `to`, and returns its path.
 fn quickstart_with(folder: &Path, from: &str, to: &str) -> PathBuf {

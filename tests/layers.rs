@@ -10,6 +10,8 @@ use std::path::Path;
 
 use module_graph::{Segments, Sources, production};
 
+const FEATURES: &str = "features";
+
 /// For each layer, the layers that it may use.
 type Layers = BTreeMap<String, BTreeSet<String>>;
 
@@ -61,20 +63,35 @@ fn reachable<T: Ord + Clone>(graph: &BTreeMap<T, BTreeSet<T>>) -> BTreeMap<T, BT
 fn circles(dependencies: &BTreeMap<Segments, BTreeSet<Segments>>) -> BTreeSet<BTreeSet<Segments>> {
     let reachable = reachable(dependencies);
     let circle = |(module, reached): (&Segments, &BTreeSet<Segments>)| {
-        reached.iter().filter(|other| reachable[*other].contains(module)).cloned().collect()
+        reached.iter().filter(|other| reachable.get(*other).is_some_and(|it| it.contains(module))).cloned().collect()
     };
     reachable.iter().map(circle).filter(|circle: &BTreeSet<_>| !circle.is_empty()).collect()
 }
 
+/// The list of the features is left out. All layers use it, and through it the features, which use all layers.
 fn dependencies(sources: &Sources) -> BTreeMap<Segments, BTreeSet<Segments>> {
-    sources.modules().map(|module| (module.clone(), sources.dependencies(module))).collect()
+    let modules = sources.modules().filter(|module| **module != [FEATURES]);
+    modules.map(|module| (module.clone(), sources.dependencies(module))).collect()
+}
+
+#[track_caller]
+fn assert_no_circle(dependencies: &BTreeMap<Segments, BTreeSet<Segments>>, allowed_size: usize) {
+    let mut violations = Vec::new();
+    for circle in circles(dependencies).into_iter().filter(|circle| circle.len() > allowed_size) {
+        violations.push("These modules depend on each other. Move what they share to a file of its own:".to_owned());
+        for module in &circle {
+            let others: Vec<String> = dependencies[module].intersection(&circle).map(|it| it.join("::")).collect();
+            violations.push(format!("  {} uses {}", module.join("::"), others.join(", ")));
+        }
+    }
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 #[test]
 fn every_layer_uses_only_the_layers_that_the_drawing_allows() {
     let drawn = drawn(&map());
     let mut violations = Vec::new();
-    for (layer, used) in used(&Sources::read()) {
+    for (layer, used) in used(&Sources::read("src")) {
         for (other, example) in used {
             if !drawn.get(&layer).is_some_and(|allowed| allowed.contains(&other)) {
                 violations.push(format!("ARCHITECTURE.md does not allow {layer} → {other}: {example}"));
@@ -87,7 +104,7 @@ fn every_layer_uses_only_the_layers_that_the_drawing_allows() {
 #[test]
 fn the_drawing_has_every_layer_and_no_unused_arrow() {
     let map = map();
-    let used = used(&Sources::read());
+    let used = used(&Sources::read("src"));
     let used: Layers = used.into_iter().map(|(layer, used)| (layer, used.into_keys().collect())).collect();
     assert_eq!(drawn(&map), used);
     for layer in used.keys() {
@@ -97,30 +114,51 @@ fn the_drawing_has_every_layer_and_no_unused_arrow() {
 
 #[test]
 fn no_layer_uses_itself_through_others() {
-    for (layer, reached) in reachable(&drawn(&map())) {
+    let mut layers = drawn(&map());
+    layers.remove(FEATURES);
+    for (layer, reached) in reachable(&layers) {
         assert!(!reached.contains(&layer), "the drawing has a circle through {layer}");
     }
 }
 
 #[test]
 fn no_more_than_two_files_depend_on_each_other() {
-    let sources = Sources::read();
-    let dependencies = dependencies(&sources);
-    let mut violations = Vec::new();
-    for circle in circles(&dependencies).into_iter().filter(|circle| circle.len() > 2) {
-        violations.push("These files depend on each other. Move what they share to a file of its own:".to_owned());
-        for module in &circle {
-            let others: Vec<&str> =
-                dependencies[module].intersection(&circle).map(|other| sources.file(other)).collect();
-            violations.push(format!("  {} uses {}", sources.file(module), others.join(", ")));
-        }
+    assert_no_circle(&dependencies(&Sources::read("src")), 2);
+}
+
+#[test]
+fn the_simulator_has_no_circle() {
+    assert_no_circle(&dependencies(&Sources::read("crates/simulator/src")), 0);
+}
+
+#[test]
+fn no_planners_depend_on_each_other() {
+    let planner = |module: &Segments| module.get(..2).filter(|it| it[0] == "plan").map(<[String]>::to_vec);
+    let mut planners = BTreeMap::<_, BTreeSet<_>>::new();
+    for (module, used) in dependencies(&Sources::read("src")) {
+        let Some(own) = planner(&module) else { continue };
+        let others: Vec<Segments> = used.iter().filter_map(planner).filter(|other| *other != own).collect();
+        planners.entry(own).or_default().extend(others);
     }
-    assert!(violations.is_empty(), "{}", violations.join("\n"));
+    assert_no_circle(&planners, 0);
+}
+
+/// `bench` runs `pgbench`, and rgmanager has an agent of its own for the server.
+#[test]
+fn generic_code_does_not_use_postgresql() {
+    let sources = Sources::read("src");
+    let is_generic = |module: &&Segments| module.first().is_none_or(|it| it != FEATURES && it != "bench");
+    let uses_it = |module: &&Segments| {
+        let is_its_path = |path: &Segments| path.iter().any(|segment| segment == "postgresql");
+        sources.paths(module).iter().any(is_its_path) || sources.body(module).contains("Resource::Postgresql")
+    };
+    let files: Vec<&str> = sources.modules().filter(is_generic).filter(uses_it).map(|it| sources.file(it)).collect();
+    assert!(files.is_empty(), "add a method to `Feature` or `ResourceType` for {files:?}");
 }
 
 #[test]
 fn no_type_name_is_defined_twice() {
-    let sources = Sources::read();
+    let sources = Sources::read("src");
     let mut files = BTreeMap::<_, Vec<_>>::new();
     for module in sources.modules() {
         for name in sources.types(module) {

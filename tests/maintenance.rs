@@ -1,11 +1,11 @@
 //! Tests node maintenance on the embedded simulated cluster: nodes are drained, powered off, resumed and replaced.
-//! `tests/lab/timing/drain_loses_no_rows.rs` does the same with real daemons.
+//! `tests/lab/soak/drain.rs` does the same with real daemons.
 
 mod expand_stopped_volume;
 mod on_degraded_cluster;
 mod replace;
 
-use crate::run_binary_helpers::{quickstart_arguments, run_quickstart};
+use crate::binary::{quickstart_arguments, run_quickstart};
 
 #[test]
 fn a_drained_node_is_left_alone_until_it_is_resumed() {

@@ -1,7 +1,7 @@
 //! Tests `status --history` on the embedded simulated cluster after a node was lost and came back.
 //! `tests/lab/timing/active_node_cut.rs` tests it against the logs of real daemons.
 
-use crate::run_binary_helpers::run_quickstart;
+use crate::binary::run_quickstart;
 use serde_json::Value;
 
 #[test]

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use crate::run_binary_helpers::run;
+use crate::binary::run;
 
 /// Runs `bricklayer` on the spec in `folder`, asserts its exit code, and returns its output on one line.
 #[track_caller]

@@ -10,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::run_binary_helpers::{QUICKSTART, command, run, run_quickstart};
+use crate::binary::{QUICKSTART, command, run, run_quickstart};
 
 /// A process that runs until the test ends.
 pub struct BackgroundProcess(pub Child);

@@ -3,12 +3,13 @@
 //! A benchmark has no desired state, so it is a fixed sequence of commands and not a plan. Like steps, these commands
 //! need the lease of the node and are written to the journal.
 
-mod bottlenecks_and_advice;
-mod choose_data_size;
-mod choose_parameters;
+mod bottlenecks;
+mod data_size;
 mod error;
+mod parameters;
 mod runner;
+pub mod testbed;
 
-pub(crate) use choose_parameters::{BenchOptions, BenchSetup, testbed};
 pub(crate) use error::BenchError;
+pub(crate) use parameters::{BenchOptions, BenchSetup, testbed};
 pub(crate) use runner::{BenchEvent, BenchRunner};

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::bottlenecks_and_advice;
-use super::choose_parameters::BenchSetup;
+use super::bottlenecks;
 use super::error::BenchError;
+use super::parameters::BenchSetup;
+use crate::bench::testbed::{self, Sample, Testbed};
 use crate::model::{
     Allow, Benchmark, Command, Facts, Failure, Intent, NodeName, Outcome, Report, Request, Risk, Side, StepId, Verdict,
     Work, Workload,
@@ -12,7 +13,6 @@ use crate::model::{
 use crate::run::journal::JournalEntry;
 use crate::run::lease::Leases;
 use crate::run::reconcile::Reconciler;
-use crate::tools::bench::{self, Sample, Testbed};
 use crate::tools::error_message;
 
 /// A progress event of a benchmark: the result of one measurement that has just finished.
@@ -55,12 +55,12 @@ impl<'a> BenchRunner<'a> {
         self.clean().await?;
         self.execute(self.testbed.create_folders()).await?;
         let hosts: Vec<&str> = volume.bricks.iter().map(|brick| spec.storage_of(&brick.node)).collect();
-        let write_latency = bench::read_latency(&self.execute(self.testbed.latency(&hosts)).await?)?;
+        let write_latency = testbed::read_latency(&self.execute(self.testbed.latency(&hosts)).await?)?;
         let connection_note = self.create_databases().await?;
         let samples = self.measure_all(setup, events).await?;
         let compare = |&workload: &Workload| {
             let [on_volume, on_disk] = [Side::Replicated, Side::Local].map(|side| &samples[&(workload, side)]);
-            bottlenecks_and_advice::compare(workload, on_volume, on_disk, write_latency)
+            bottlenecks::compare(workload, on_volume, on_disk, write_latency)
         };
         let results: Vec<_> = setup.workloads.iter().map(compare).collect();
         Ok(Benchmark {
@@ -73,7 +73,7 @@ impl<'a> BenchRunner<'a> {
             effort: setup.effort,
             write_latency,
             notes: setup.notes.iter().cloned().chain(connection_note).collect(),
-            advice: bottlenecks_and_advice::advice(setup, volume, &results),
+            advice: bottlenecks::advice(setup, volume, &results),
             results,
         })
     }
@@ -90,7 +90,7 @@ impl<'a> BenchRunner<'a> {
         let Some(command) = self.testbed.create_databases() else { return Ok(None) };
         let note =
             "pgbench used the local socket: the role bricklayer_bench cannot log in at an address of the service";
-        Ok(bench::uses_socket(&self.execute(command).await?).then(|| note.to_owned()))
+        Ok(testbed::uses_socket(&self.execute(command).await?).then(|| note.to_owned()))
     }
 
     async fn clean(&mut self) -> Result<(), BenchError> {
@@ -98,7 +98,7 @@ impl<'a> BenchRunner<'a> {
         for command in self.testbed.clean() {
             let stdout = self.execute(command).await;
             let has_moved =
-                self.testbed.capacity.volume.is_some() && stdout.as_deref().is_ok_and(bench::has_skipped_volume);
+                self.testbed.capacity.volume.is_some() && stdout.as_deref().is_ok_and(testbed::has_skipped_volume);
             result = result.and(if has_moved { Err(BenchError::Moved(self.node.clone())) } else { stdout.map(drop) });
         }
         result
@@ -133,7 +133,7 @@ impl<'a> BenchRunner<'a> {
         tokio::select! {
             biased;
             Ok(_) = stop.wait_for(|stop| *stop) => Err(BenchError::Interrupted),
-            stdout = self.execute(command) => Ok(bench::read_sample(&stdout?)?),
+            stdout = self.execute(command) => Ok(testbed::read_sample(&stdout?)?),
         }
     }
 

@@ -3,43 +3,17 @@
 //! Each command has its own file with its arguments and a `run` function. The doc comments on arguments are the text of
 //! `--help`.
 
-mod apply;
-mod bench;
-mod cluster_session;
-mod complete_suggested_commands;
-mod completions;
+mod cluster;
+mod commands;
 mod error;
 mod exit_code;
-mod explain_spec_key;
-mod fence_test_command;
-mod for_each_spec;
-mod import;
-mod init;
+mod foreign_names;
 mod interrupt;
-mod kubectl_terraform_hints;
-mod lease_owner;
 mod logging;
-mod man;
-mod node;
-mod one_time_request;
-mod plan;
-#[cfg(feature = "simulator")]
-mod prepare_simulated_cluster;
-mod render_cluster_conf;
-mod runbook;
+mod options;
 mod saved_plan;
-mod schema;
-mod secret_checks;
-mod service;
-mod shared_options;
-#[cfg(feature = "simulator")]
-mod simulate_node_faults;
-mod spec_path_argument;
-mod state_folder;
-mod status;
-mod validate;
-mod volume_heal;
-mod watch;
+mod spec_argument;
+mod suggestions;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -48,11 +22,15 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use error::CliError;
 use exit_code::Exit;
+use foreign_names::{terraform_option, with_better_tips};
 use interrupt::Interrupt;
-use kubectl_terraform_hints::{terraform_option, with_better_tips};
 use logging::TextLog;
-use shared_options::{GlobalOptions, LogFormat, OutputFormat};
+use options::{GlobalOptions, LogFormat, OutputFormat};
 
+use crate::cli::commands::{
+    apply, bench, completions, explain, fence, import, init, man, node, plan, render, runbook, schema, service,
+    simulate, status, validate, volume, watch,
+};
 use crate::view::{Colour, Ui};
 
 /// Deploy and operate highly available services on GlusterFS
@@ -88,21 +66,21 @@ For a folder of specs, the worst result counts, in the order 1, 2, 3, 0.";
 enum CliCommand {
     Init(init::InitArgs),
     Import(import::ImportArgs),
-    Render(render_cluster_conf::RenderArgs),
+    Render(render::RenderArgs),
     Validate(validate::ValidateArgs),
     Plan(plan::PlanArgs),
     Apply(apply::ApplyArgs),
     Watch(watch::WatchArgs),
     Status(status::StatusArgs),
     Service(service::ServiceArgs),
-    Volume(volume_heal::VolumeArgs),
+    Volume(volume::VolumeArgs),
     Node(node::NodeArgs),
-    Fence(fence_test_command::FenceArgs),
+    Fence(fence::FenceArgs),
     Bench(bench::BenchArgs),
     Runbook(runbook::RunbookArgs),
     #[cfg(feature = "simulator")]
-    Simulate(simulate_node_faults::SimulateArgs),
-    Explain(explain_spec_key::ExplainArgs),
+    Simulate(simulate::SimulateArgs),
+    Explain(explain::ExplainArgs),
     Schema(schema::SchemaArgs),
     Completions(completions::CompletionsArgs),
     Man(man::ManArgs),
@@ -143,21 +121,21 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
     let result = match cli.command {
         CliCommand::Init(args) => init::run(&args, &mut ui, global.state_dir.as_deref()),
         CliCommand::Import(args) => block_on(import::run(&args, &mut ui)),
-        CliCommand::Render(args) => render_cluster_conf::run(&args, &mut ui),
+        CliCommand::Render(args) => render::run(&args, &mut ui),
         CliCommand::Validate(args) => validate::run(&args, &mut ui),
         CliCommand::Plan(args) => block_on(plan::run(&args, &mut ui, global)),
         CliCommand::Apply(args) => block_on(apply::run(&args, &mut ui, global)),
         CliCommand::Watch(args) => block_on(watch::run(&args, global)),
         CliCommand::Status(args) => block_on(status::run(&args, &mut ui, global)),
         CliCommand::Service(args) => block_on(service::run(&args, &mut ui, global)),
-        CliCommand::Volume(args) => block_on(volume_heal::run(&args, &mut ui, global)),
+        CliCommand::Volume(args) => block_on(volume::run(&args, &mut ui, global)),
         CliCommand::Node(args) => block_on(node::run(&args, &mut ui, global)),
-        CliCommand::Fence(args) => block_on(fence_test_command::run(&args, &mut ui, global)),
+        CliCommand::Fence(args) => block_on(fence::run(&args, &mut ui, global)),
         CliCommand::Bench(args) => block_on(bench::run(&args, &mut ui, global)),
         CliCommand::Runbook(args) => runbook::run(&args, &mut ui),
         #[cfg(feature = "simulator")]
-        CliCommand::Simulate(args) => simulate_node_faults::run(&args, &mut ui, global),
-        CliCommand::Explain(args) => explain_spec_key::run(&args, &mut ui),
+        CliCommand::Simulate(args) => simulate::run(&args, &mut ui, global),
+        CliCommand::Explain(args) => explain::run(&args, &mut ui),
         CliCommand::Schema(args) => schema::run(&args, &mut ui),
         CliCommand::Completions(args) => completions::run(&args, &mut ui, &Cli::command()),
         CliCommand::Man(args) => man::run(&args, &mut ui, Cli::command()),

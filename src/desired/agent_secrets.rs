@@ -1,10 +1,10 @@
 //! How the secrets of fence agents and resource agents reach the agent. Each is in a file on every node, and never in
 //! the CIB, which all members of the cluster can read.
 
-use super::{FenceDevice, Resource, Spec, fence_resource_names, pacemaker_ids};
+use super::{FenceDevice, Resource, Spec, fence_ids, pacemaker_ids};
 use crate::model::secret_masking::is_secret;
 use crate::model::{FenceDeviceName, SecretRef};
-use crate::tools::secret_files::{CIB_SECRET, CIB_SECRETS};
+use crate::tools::secrets::{CIB_SECRET, CIB_SECRETS};
 
 /// Options of fence agents that take a secret itself, although their names do not say so.
 const OTHER_SECRET_OPTIONS: [&str; 3] = ["access_key", "community", "hexadecimal_kg"];
@@ -47,7 +47,7 @@ pub(crate) fn of_device<'a>(name: &FenceDeviceName, device: &'a FenceDevice) -> 
             AgentSecret { resource: resource.clone(), option, reference, path, pointer }
         })
     };
-    fence_resource_names::resource_ids(name, device).into_iter().flat_map(of_resource).collect()
+    fence_ids::resource_ids(name, device).into_iter().flat_map(of_resource).collect()
 }
 
 /// The parameter that points a fence agent to a secret, with its value.

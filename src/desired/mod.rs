@@ -2,68 +2,52 @@
 //!
 //! The code here never queries a node, so that observation and planning can both use it.
 
-mod absent;
 pub(crate) mod agent_secrets;
-mod api_version_transport_hosts;
 pub(crate) mod conditions;
 pub(crate) mod corosync_conf;
-mod corosync_sections;
-mod corosync_timeouts;
-pub(crate) mod database_lookups;
-mod failover_domains_section;
 pub(crate) mod fence_coverage;
-pub(crate) mod fence_resource_names;
-mod fencing_sections;
-#[cfg(test)]
-mod free_form_options_schema;
+pub(crate) mod fence_ids;
+pub(crate) mod format;
 pub(crate) mod heal_gates;
 pub mod lockstep;
+mod lookups;
 pub(crate) mod mount_unit;
-mod mounts_section;
-mod nodes_section;
 pub(crate) mod pacemaker_ids;
 pub(crate) mod packages;
-mod rule_exceptions;
-mod rules;
-mod section_lookups;
-pub(crate) mod section_reader;
-mod services;
-pub(crate) mod spec_saved_in_cib;
+pub(crate) mod rules;
+pub(crate) mod saved_spec;
+pub(crate) mod sections;
 pub(crate) mod subjects;
 mod target_role;
 pub mod timing;
-pub(crate) mod values_to_yaml;
 pub(crate) mod volume_shape;
-mod volumes_section;
-mod watchdog_section;
-mod word_or_map;
 
 use std::collections::BTreeMap;
 
+use format::reader::SectionReader;
+use format::yaml::{OutputMap, OutputValue, choice, names, objects};
 #[cfg(test)]
-use absent::OrAbsent;
-use absent::{removed, with_absent};
-use section_reader::SectionReader;
+use sections::absent::OrAbsent;
+use sections::absent::{removed, with_absent};
 use serde::{Deserialize, Serialize};
-use values_to_yaml::{OutputMap, OutputValue, choice, names, objects};
 
-pub use absent::Absent;
-pub use api_version_transport_hosts::{ApiVersion, Hosts, SshSpec, TransportSpec};
-pub use corosync_sections::{Algorithm, Corosync, QuorumDevice, Start, Tls};
-pub use failover_domains_section::FailoverDomain;
-pub use fencing_sections::{FenceDevice, FenceLevels, Fencing};
-pub use mounts_section::{Mount, MountState};
-pub use nodes_section::{Addresses, NetworkAddress, Node};
-pub use rule_exceptions::{Exception, Exceptions};
+pub use crate::features::watchdog::spec::Watchdog;
 pub use rules::check_all;
 pub(crate) use rules::{check_fence_options, check_measured, is_mitigated, secrets};
-pub(crate) use services::FileAccess;
-pub use services::{
-    Cidr, HealGate, Ip, Lsb, MountResource, Ocf, Operations, Postgresql, Recovery, Resource, Service, ServiceState,
-    SqlDatabase, SqlRole, Systemd, Timeouts,
+pub use sections::absent::Absent;
+pub use sections::corosync::{Algorithm, Corosync, QuorumDevice, Start, Tls};
+pub use sections::exceptions::{Exception, Exceptions};
+pub use sections::failover_domains::FailoverDomain;
+pub use sections::fencing::{FenceDevice, FenceLevels, Fencing};
+pub use sections::header::{ApiVersion, Hosts, SshSpec, TransportSpec};
+pub use sections::mounts::{Mount, MountState};
+pub use sections::nodes::{Addresses, NetworkAddress, Node};
+pub(crate) use sections::services::FileAccess;
+pub use sections::services::{
+    Cidr, HealGate, Ip, Lsb, MountResource, Ocf, Operations, Recovery, Resource, Service, ServiceState, Systemd,
+    Timeouts,
 };
-pub use volumes_section::{Brick, Filesystem, Profile, Volume, VolumeState};
-pub use watchdog_section::Watchdog;
+pub use sections::volumes::{Brick, Filesystem, Profile, Volume, VolumeState};
 
 use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName, NodeName, ServiceName, VolumeName};
 
@@ -244,18 +228,3 @@ impl Spec {
 fn placeholder_name() -> ClusterName {
     ClusterName::new("unread").expect("`unread` is a valid cluster name")
 }
-
-/// Calls a generic function with each spec section that describes state on the nodes. It destructures [`Spec`] without
-/// `..`, so a new field does not compile until it is listed here.
-macro_rules! for_each_section {
-    ($spec:expr, $function:path) => {
-        for_each_section!($spec, $function; hosts, nodes, volumes, mounts, corosync, quorum_device, fence_devices,
-            fence_levels, watchdog, fencing, failover_domains, services)
-    };
-    ($spec:expr, $function:path; $($section:ident),+) => {{
-        // If the compiler suggests `..` here, add the new section to the list above instead.
-        let Spec { api_version: _, cluster: _, transport: _, exceptions: _, absent: _, $($section),+ } = $spec;
-        $($function($section);)+
-    }};
-}
-pub(crate) use for_each_section;

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{Filesystem, Resource, Service, Spec, database_lookups, lockstep};
+use super::{Filesystem, Resource, Service, Spec, lockstep};
+use crate::features;
+use crate::features::watchdog::sbd;
 use crate::model::{NodeName, PackageName};
-use crate::tools::fencing::{catalog, sbd};
-use crate::tools::helpers::{self, Helper};
+use crate::tools::fencing::catalog;
+use crate::tools::node::helpers::{self, Helper};
 use crate::tools::node::{Family, NodeFacts};
-use crate::tools::postgresql::{self, ServerPrograms};
 use crate::tools::{corosync, gluster};
 
 /// The packages that GlusterFS may need, over all families of distributions.
@@ -34,7 +35,8 @@ pub(crate) fn needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeFacts) -> 
     if needs_gluster(spec) {
         packages.extend(gluster_needed(spec, node, facts.family));
     }
-    packages.extend(postgresql_needed(spec, node, facts));
+    let here = spec.present_services().filter(|(_, service)| spec.eligible_nodes(service).contains(&node));
+    packages.extend(here.flat_map(|(_, service)| servers(service, facts)));
     for package in programs_needed(spec, node, facts) {
         if !packages.contains(&package) {
             packages.push(package);
@@ -59,9 +61,8 @@ pub(crate) fn programs_needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeF
 /// The packages without which `service` cannot start on a node.
 pub(crate) fn of_service<'a>(spec: &'a Spec, service: &'a Service, facts: &NodeFacts) -> impl Iterator<Item = &'a str> {
     let helpers = service.resources.iter().flat_map(|resource| resource.settings().helpers());
-    let database = database_lookups::of_service(service).and_then(|it| ServerPrograms::of(facts, it.version));
     let mut all: BTreeSet<&str> = helpers.filter_map(|helper| helper.package(facts)).collect();
-    all.extend(resource_agents(facts).iter().copied().chain(database.map(|programs| programs.package)));
+    all.extend(resource_agents(facts).iter().copied().chain(servers(service, facts)));
     all.extend(service.resources.iter().flat_map(listed));
     all.extend(service.volumes(spec).filter_map(|_| gluster_client(facts.family)));
     let is_supported = facts.family != Family::Other;
@@ -85,6 +86,10 @@ fn helpers_used(spec: &Spec) -> impl Iterator<Item = Helper> {
     of_gluster.into_iter().chain(of_resources).chain(of_fencing)
 }
 
+fn servers<'a>(service: &'a Service, facts: &NodeFacts) -> Vec<&'a str> {
+    service.resources.iter().filter_map(|resource| resource.settings().server_package(facts)).collect()
+}
+
 fn listed(resource: &Resource) -> impl Iterator<Item = &str> {
     resource.settings().packages().iter().map(PackageName::as_str)
 }
@@ -92,7 +97,8 @@ fn listed(resource: &Resource) -> impl Iterator<Item = &str> {
 /// All packages that any node may need. Each node is asked for all of them in one query.
 pub(crate) fn candidates(spec: &Spec) -> Vec<&str> {
     let of_services = spec.present_services().flat_map(|(_, service)| &service.resources).flat_map(listed);
-    let all = GLUSTER.iter().copied().chain(pacemaker_candidates(spec)).chain(postgresql_candidates(spec));
+    let of_features = features::all().flat_map(|feature| feature.package_candidates(spec));
+    let all = GLUSTER.iter().copied().chain(pacemaker_candidates(spec)).chain(of_features);
     let of_lockstep = lockstep::volumes(spec).flat_map(|_| LOCKSTEP);
     let of_helpers: BTreeSet<&str> = helpers_used(spec).chain(of_lockstep).flat_map(Helper::candidates).collect();
     all.chain(of_helpers).chain(of_services).chain([NEEDRESTART]).collect()
@@ -143,22 +149,4 @@ fn pacemaker_common(spec: &Spec) -> impl Iterator<Item = &'static str> {
     let daemons =
         [spec.quorum_device.as_ref().map(|_| corosync::QDEVICE), spec.watchdog.as_ref().map(|_| sbd::PACKAGE)];
     manager.iter().copied().chain(daemons.into_iter().flatten())
-}
-
-/// The PostgreSQL packages for the databases that may run on the node. Skips servers whose version is unknown.
-fn postgresql_needed(spec: &Spec, name: &NodeName, node: &NodeFacts) -> Vec<&'static str> {
-    let here = database_lookups::all(spec).filter(|(_, service, _)| spec.eligible_nodes(service).contains(&name));
-    here.filter_map(|(.., database)| Some(ServerPrograms::of(node, database.version)?.package)).collect()
-}
-
-/// The packages of all database servers, and those whose version must be the same on every node.
-fn postgresql_candidates(spec: &Spec) -> Vec<&'static str> {
-    let mut all: Vec<&str> =
-        database_lookups::all(spec).flat_map(|(.., database)| postgresql::packages(database.version)).collect();
-    if !all.is_empty() {
-        all.extend(postgresql::ORDERING_PACKAGES);
-    }
-    all.sort_unstable();
-    all.dedup();
-    all
 }

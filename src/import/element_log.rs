@@ -4,12 +4,12 @@ use std::collections::HashMap;
 
 use roxmltree::{Node, NodeId};
 
-use super::parse_and_classify_xml::SourceFile;
+use super::source::SourceFile;
 use crate::model::{ImportResult, ImportedElement, SpecPath, Suggestion};
 use crate::spec::Comments;
 
 /// Records whether each XML element of one file was imported, changed, dropped or left unmanaged, and why.
-pub(super) struct ElementLog<'a> {
+pub(crate) struct ElementLog<'a> {
     pub file: &'a SourceFile<'a>,
     results: HashMap<NodeId, (ImportResult, Vec<String>)>,
     suggestions: Vec<Suggestion>,
@@ -17,7 +17,7 @@ pub(super) struct ElementLog<'a> {
 }
 
 /// The report about one imported file.
-pub(super) struct Notes {
+pub(crate) struct Notes {
     pub elements: Vec<ImportedElement>,
     pub suggestions: Vec<Suggestion>,
     pub comments: Comments,

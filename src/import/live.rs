@@ -8,7 +8,7 @@ use crate::tools::corosync::{self, Cmap, Keys};
 use crate::tools::gluster::{self, Pool};
 use crate::tools::pacemaker::{self, Cib};
 use crate::tools::xml::Element;
-use crate::tools::{mount_queries, node};
+use crate::tools::{mount, node};
 
 /// The queries for each node, in the order of the fields of [`Answers`]. All of them only read.
 #[must_use]
@@ -19,8 +19,8 @@ pub fn queries() -> Vec<Command> {
         corosync::cmap().command,
         gluster::pool().command,
         gluster::volumes().command,
-        node::text_of(mount_queries::FSTAB).command,
-        mount_queries::gluster_mounts().command,
+        node::text_of(mount::FSTAB).command,
+        mount::gluster_mounts().command,
     ]
 }
 
@@ -57,11 +57,8 @@ impl Answers {
             pool: parse(address, &gluster::pool(), pool)?,
             volumes: parse(address, &gluster::volumes(), volumes)?.map(|_| volumes.stdout.clone()),
             mounts: MountTables {
-                fstab: parse(address, &node::text_of(mount_queries::FSTAB), fstab)?.flatten().unwrap_or_default(),
-                mounted: parse(address, &mount_queries::gluster_mounts(), mounted)?
-                    .unwrap_or_default()
-                    .into_keys()
-                    .collect(),
+                fstab: parse(address, &node::text_of(mount::FSTAB), fstab)?.flatten().unwrap_or_default(),
+                mounted: parse(address, &mount::gluster_mounts(), mounted)?.unwrap_or_default().into_keys().collect(),
             },
         })
     }

@@ -2,22 +2,22 @@
 //!
 //! Everything here is a pure function of the configuration. The command line reads the files, and writes the result.
 
-mod cluster_conf;
-mod draft;
-mod element_log;
+pub(crate) mod draft;
+pub(crate) mod element_log;
 mod existing;
 pub mod live;
-mod names;
-mod parse_and_classify_xml;
-mod password_files;
+pub(crate) mod names;
+pub(crate) mod password_files;
+pub(crate) mod source;
 
 pub use draft::Draft;
-pub use parse_and_classify_xml::ImportError;
 pub use password_files::SecretFiles;
+pub use source::ImportError;
 
 use existing::Observations;
-use parse_and_classify_xml::{SourceFile, SourceKind};
+use source::{SourceFile, SourceKind};
 
+use crate::features::rgmanager::import;
 use crate::model::Source;
 
 /// Imports the configuration in `files`. Passwords are added to `secrets`.
@@ -33,7 +33,7 @@ fn from_sources(files: &[Source], observed: Observations, secrets: SecretFiles) 
     let parsed = files.iter().map(|file| SourceFile::parse(&file.name, &file.text)).collect::<Result<Vec<_>, _>>()?;
     parsed.iter().try_for_each(check_size)?;
     match &parsed[..] {
-        [file] if file.kind == SourceKind::ClusterConf => cluster_conf::import(file, secrets),
+        [file] if file.kind == SourceKind::ClusterConf => import::import(file, secrets),
         files => {
             let of = |kind| files.iter().filter(move |file| file.kind == kind);
             let (cib, volumes) = (of(SourceKind::Cib).next(), of(SourceKind::VolumeInfo).next());

@@ -3,7 +3,7 @@
 use crate::model::InvalidName;
 
 /// Finds a free name that is valid for `N` and similar to `wanted`: `db-1` for `db 1`, and `service-1st` for `1st`.
-pub(super) fn free_name<N>(wanted: &str, kind: &str, is_taken: impl Fn(&str) -> bool) -> N
+pub(crate) fn free_name<N>(wanted: &str, kind: &str, is_taken: impl Fn(&str) -> bool) -> N
 where
     N: TryFrom<String, Error = InvalidName>,
 {

@@ -9,7 +9,7 @@ use crate::model::SecretRef;
 use crate::model::secret_masking::is_secret;
 
 /// Whether a parameter may have a secret: as its value, or within a command line, a list of options or a URL.
-pub(super) fn may_have_secret(name: &str, value: &str) -> bool {
+pub(crate) fn may_have_secret(name: &str, value: &str) -> bool {
     let (name, value) = (name.to_lowercase(), value.to_lowercase());
     let last_word = name.rsplit(['_', '-']).next().unwrap_or_default();
     let is_named = is_secret(&name) || ["community", "pass", "pw", "pwd", "token"].contains(&last_word);

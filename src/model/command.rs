@@ -22,6 +22,14 @@ pub struct Script {
     pub text: &'static str,
 }
 
+/// Makes a [`Script`] from its name and the files with its text. Parts that several scripts share come first.
+macro_rules! script {
+    ($name:literal, $($file:literal),+ $(,)?) => {
+        $crate::model::Script { name: $name, text: concat!($(include_str!($file)),+) }
+    };
+}
+pub(crate) use script;
+
 // Names are unique, so two scripts with the same name are the same script.
 impl PartialEq for Script {
     fn eq(&self, other: &Self) -> bool {

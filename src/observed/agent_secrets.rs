@@ -8,7 +8,7 @@ use crate::desired::FenceDevice;
 use crate::desired::agent_secrets::{self, AgentSecret};
 use crate::model::{Failure, FenceDeviceName, NodeName, Observed, SecretRef, UnknownReason};
 use crate::tools::pacemaker::Cib;
-use crate::tools::secret_files::{self, SecretFileState};
+use crate::tools::secrets::{self, SecretFileState};
 
 /// Whether an adopted fence device has its own value for the secret's option, which it keeps.
 pub(crate) fn is_in_cib(cib: &Cib, secret: &AgentSecret<'_>) -> bool {
@@ -30,7 +30,7 @@ pub(crate) fn in_files<'a>(cx: &PlanContext<'a>) -> BTreeMap<String, &'a SecretR
 /// The paths of the secrets that `node` is known to lack, or to have in another version.
 pub(crate) fn outdated_on(cx: &PlanContext<'_>, node: &NodeName) -> Vec<String> {
     let is_outdated = |(path, secret): &(String, &SecretRef)| {
-        cx.query(node, &secret_files::check(path, secret)).known().is_some_and(|file| *file != SecretFileState::Same)
+        cx.query(node, &secrets::check(path, secret)).known().is_some_and(|file| *file != SecretFileState::Same)
     };
     in_files(cx).into_iter().filter(is_outdated).map(|(path, _)| path).collect()
 }
@@ -38,7 +38,7 @@ pub(crate) fn outdated_on(cx: &PlanContext<'_>, node: &NodeName) -> Vec<String> 
 /// The reason why a secret of a fence device cannot be read, if there is one.
 pub(crate) fn unreadable(cx: &PlanContext<'_>, name: &FenceDeviceName, device: &FenceDevice) -> Option<String> {
     let secrets = agent_secrets::of_device(name, device);
-    let checks = secrets.iter().map(|secret| secret_files::check(&secret.path, secret.reference));
+    let checks = secrets.iter().map(|secret| secrets::check(&secret.path, secret.reference));
     let mut answers = checks.flat_map(|check| cx.spec.nodes.keys().map(move |node| cx.query(node, &check)));
     answers.find_map(|answer| match answer {
         Observed::Unknown(UnknownReason::NoAnswer(_, Failure::Secret(error))) => Some(error.to_string()),

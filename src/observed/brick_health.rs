@@ -6,8 +6,9 @@ use super::PlanContext;
 use super::gluster::GlusterState;
 use crate::desired::Brick;
 use crate::model::{NodeName, VolumeName, human_size};
-use crate::tools::node::{self, BrickDir, PathKind};
-use crate::tools::{gluster, network};
+use crate::tools::disks::{BrickDir, PathKind};
+use crate::tools::node::network;
+use crate::tools::{disks, gluster};
 
 /// A brick refuses writes once less than 1/`FULL` of its space is free (`storage.reserve`, 1 % by default).
 const FULL: u64 = 100;
@@ -56,7 +57,7 @@ pub(crate) fn awaits_heal_list(cx: &PlanContext<'_>, gluster: &GlusterState, nam
         return false;
     };
     let set = volume.bricks.chunks(volume.set_size()).find(|set| set.contains(brick)).unwrap_or_default();
-    let has_files = |one: &Brick| cx.query(&one.node, &node::coded_version(&one.path)).known().copied();
+    let has_files = |one: &Brick| cx.query(&one.node, &disks::coded_version(&one.path)).known().copied();
     // All queries first, so that they need one round trip.
     let all: Vec<_> = set.iter().map(|one| (one == brick, has_files(one))).collect();
     !all.contains(&(true, Some(true))) && all.iter().any(|(own, has)| !own && *has != Some(false))

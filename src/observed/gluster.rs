@@ -10,8 +10,8 @@ use super::PlanContext;
 use super::pool::TrustedPool;
 use crate::desired::{Brick, Spec, Volume, volume_shape};
 use crate::model::{AbsPath, NodeName, NodeQuery, Observed, Query, UnknownReason, VolumeName};
-use crate::tools::gluster;
-use crate::tools::node::{self, BrickDir};
+use crate::tools::disks::BrickDir;
+use crate::tools::{disks, gluster};
 
 pub(crate) struct GlusterState {
     pub(crate) pool: Rc<TrustedPool>,
@@ -71,7 +71,7 @@ impl GlusterState {
         }
         for (node, paths) in paths {
             let Some(Observed::Known(dirs)) = self.brick_dirs.get(&node) else { continue };
-            if let Observed::Known(more) = cx.query(&node, &node::bricks(&paths)) {
+            if let Observed::Known(more) = cx.query(&node, &disks::bricks(&paths)) {
                 let all = dirs.iter().chain(more.iter()).map(|(path, dir)| (path.clone(), dir.clone()));
                 let all = Observed::Known(Arc::new(all.collect()));
                 self.brick_dirs.insert(node, all);
@@ -205,7 +205,7 @@ fn brick_queries(spec: &Spec) -> Vec<(NodeName, Query<BTreeMap<String, BrickDir>
     for brick in spec.present_volumes().flat_map(|(_, volume)| &volume.bricks) {
         paths.entry(&brick.node).or_default().insert(&brick.path);
     }
-    paths.into_iter().map(|(name, paths)| (name.clone(), node::bricks(paths))).collect()
+    paths.into_iter().map(|(name, paths)| (name.clone(), disks::bricks(paths))).collect()
 }
 
 /// Pairs each brick of the spec with the existing brick at its position. `None` if the volume differs from the spec in

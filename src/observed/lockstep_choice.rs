@@ -9,13 +9,13 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::PlanContext;
+use super::gates::takes_services;
 use super::gluster::GlusterState;
-use super::heal_gate_state::takes_services;
 use super::lockstep::{MountAgent, awaits_switch, has_unit, was_served};
+use super::omitted::existing_volumes;
 use super::pacemaker::PacemakerState;
-use super::restore_omitted_objects::existing_volumes;
-use super::rgmanager::Rgmanager;
 use crate::desired::{Brick, Spec, Volume, lockstep as desired};
+use crate::features::rgmanager::state::Rgmanager;
 use crate::model::{NodeName, Observed, UnknownReason, VolumeName};
 use crate::tools::lockstep::switch::{self, ClientProblem};
 use crate::tools::pacemaker::Cib;

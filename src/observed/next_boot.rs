@@ -10,7 +10,7 @@ use super::systemd_units::{self, SBD};
 use crate::desired::corosync_conf;
 use crate::model::NodeName;
 use crate::tools::corosync::{self, Keys};
-use crate::tools::fencing::sbd;
+use crate::tools::fencing::self_fencing;
 use crate::tools::node;
 
 /// The names by which Corosync knows a node, and that `viewer` resolves to a loopback address, each with that address.
@@ -68,7 +68,7 @@ pub(crate) fn stale_members<'a>(cx: &PlanContext<'_>, pacemaker: &'a PacemakerSt
 
 /// The nodes that would boot without sbd, although Pacemaker relies on their watchdogs.
 fn nodes_without_sbd<'a>(cx: &'a PlanContext<'_>, pacemaker: &PacemakerState) -> impl Iterator<Item = &'a NodeName> {
-    let is_needed = sbd::configured_wait(&pacemaker.cib).is_some();
+    let is_needed = self_fencing::configured_wait(&pacemaker.cib).is_some();
     cx.spec.nodes.keys().filter(move |node| {
         is_needed
             && systemd_units::of_node(cx, node).known().and_then(|units| units.get(SBD)).is_some_and(|it| !it.enabled)

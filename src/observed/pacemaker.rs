@@ -1,5 +1,8 @@
 //! The state of Pacemaker as one member reports it: the DC, or else a member with quorum.
 
+use std::collections::BTreeSet;
+
+use crate::model::MountName;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -103,6 +106,15 @@ impl PacemakerState {
 pub(crate) fn is_standby(cx: &PlanContext<'_>, node: &NodeName) -> bool {
     cx.spec.has_manager()
         && PacemakerState::observed(cx).known().is_some_and(|pacemaker| pacemaker.cib.is_standby(node.as_str()))
+}
+
+/// The mounts of services that existed before bricklayer managed them. Their mount points stay as they are.
+pub(crate) fn adopted_mounts<'a>(cx: &PlanContext<'a>) -> BTreeSet<&'a MountName> {
+    let spec = cx.spec;
+    let pacemaker = (!spec.services.is_empty()).then(|| PacemakerState::observed(cx));
+    let Some(pacemaker) = pacemaker.as_ref().and_then(Observed::known) else { return BTreeSet::new() };
+    let adopted = spec.present_services().filter(|(name, _)| pacemaker.cib.is_adopted(name.as_str()));
+    adopted.flat_map(|(_, service)| service.mounts(&spec.mounts)).map(|(name, _)| name).collect()
 }
 
 #[cfg(test)]

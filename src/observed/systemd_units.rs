@@ -1,16 +1,18 @@
-//! The state of the systemd units of glusterd, mounts, the cluster and databases on each node.
+//! The state of the systemd units of glusterd, mounts, the cluster and features on each node.
 //!
 //! One query covers all of them, because its cost is the number of programs that it starts on the node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanContext;
-use super::plan_context::ResultsByNode;
-use crate::desired::{Spec, database_lookups, lockstep};
+use super::context::ResultsByNode;
+use crate::desired::{Spec, lockstep};
+use crate::features;
 use crate::model::{NodeName, NodeQuery, Observed, Query};
+use crate::tools::corosync::join_unit;
+use crate::tools::gluster;
 use crate::tools::lockstep::unit_name;
 use crate::tools::systemd::{self, Unit};
-use crate::tools::{gluster, join_after_heal};
 
 pub(crate) const COROSYNC: &str = "corosync.service";
 pub(crate) const PACEMAKER: &str = "pacemaker.service";
@@ -20,11 +22,6 @@ pub(crate) const CLUSTER: [&str; 2] = [COROSYNC, PACEMAKER];
 pub(crate) const QDEVICE: &str = "corosync-qdevice.service";
 /// The daemon that resets a node which has lost its cluster.
 pub(crate) const SBD: &str = "sbd.service";
-/// The unit of the PostgreSQL package. In the Debian family, it controls all databases; in the Red Hat family, there is
-/// only one.
-pub(crate) const POSTGRESQL: &str = "postgresql.service";
-/// The pattern for the systemd units of individual `PostgreSQL` instances in the Debian family.
-const POSTGRESQL_INSTANCES: &str = "postgresql@*.service";
 
 /// The observed systemd units of one node, by name.
 pub(crate) type Units = Observed<BTreeMap<String, Unit>>;
@@ -52,15 +49,11 @@ fn queries(spec: &Spec) -> BTreeMap<NodeName, Query<BTreeMap<String, Unit>>> {
 fn query(spec: &Spec, node: &NodeName) -> Query<BTreeMap<String, Unit>> {
     let here = spec.mounts.values().filter(|mount| mount.is_on(node));
     let mounts: BTreeSet<String> = here.map(|mount| systemd::mount_unit_name(&mount.path)).collect();
-    let cluster =
-        if spec.has_manager() { &[COROSYNC, QDEVICE, SBD, PACEMAKER, join_after_heal::UNIT][..] } else { &[] };
-    let has_database = database_lookups::all(spec).next().is_some();
-    let databases = if has_database { &[POSTGRESQL, POSTGRESQL_INSTANCES][..] } else { &[] };
+    let cluster = if spec.has_manager() { &[COROSYNC, QDEVICE, SBD, PACEMAKER, join_unit::UNIT][..] } else { &[] };
+    let of_features = features::all().flat_map(|feature| feature.units(spec)).copied();
     let daemons: Vec<String> = lockstep::volumes_on(spec, node).map(|name| unit_name(name.as_str())).collect();
     let mounts = mounts.iter().chain(&daemons).map(String::as_str);
-    systemd::units(
-        std::iter::once(gluster::UNIT).chain(mounts).chain(cluster.iter().copied()).chain(databases.iter().copied()),
-    )
+    systemd::units(std::iter::once(gluster::UNIT).chain(mounts).chain(cluster.iter().copied()).chain(of_features))
 }
 
 /// glusterd's unit among those of a node.
@@ -74,5 +67,5 @@ pub(crate) fn running_cluster_units(units: &Units) -> Vec<&'static str> {
         let unit = units.known().and_then(|units| units.get(*unit));
         unit.is_some_and(|unit| unit.active() || ["activating", "reloading"].contains(&unit.active_state.as_str()))
     };
-    [join_after_heal::UNIT, QDEVICE, PACEMAKER, COROSYNC].into_iter().filter(runs).collect()
+    [join_unit::UNIT, QDEVICE, PACEMAKER, COROSYNC].into_iter().filter(runs).collect()
 }

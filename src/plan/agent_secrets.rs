@@ -1,14 +1,14 @@
 //! Plans the secrets of fence agents and resource agents. Every node gets a file with each of them, because any node
 //! may have to fence another, and Pacemaker probes a resource on all nodes.
 
-use super::planner_trait::{Assessment, Planner};
+use super::planner::{Assessment, Planner};
 use crate::desired::conditions;
 use crate::model::{
     Cause, Condition, Difference, Failure, NodeName, Observed, Place, SecretError, SecretRef, Step, Subject,
     SubjectKind, SubjectState, UnknownReason, Verb,
 };
 use crate::observed::{PlanContext, agent_secrets};
-use crate::tools::secret_files::{self, SecretFileState};
+use crate::tools::secrets::{self, SecretFileState};
 
 pub(super) struct Secrets;
 
@@ -39,7 +39,7 @@ fn place(cx: &PlanContext<'_>, node: &NodeName, path: &str, secret: &SecretRef, 
     let subject = subject(path, node);
     let secrets_in_place = subject.is(SubjectState::Placed);
     let summary = format!("write the secret {path} on {node}");
-    let why = match cx.query(node, &secret_files::check(path, secret)) {
+    let why = match cx.query(node, &secrets::check(path, secret)) {
         Observed::Known(seen) if *seen == SecretFileState::Same => return found.met(secrets_in_place),
         Observed::Known(seen) if *seen == SecretFileState::Absent => Difference::new(path, "current version"),
         Observed::Known(_) => Difference::changed(path, "outdated", "current version"),
@@ -49,14 +49,14 @@ fn place(cx: &PlanContext<'_>, node: &NodeName, path: &str, secret: &SecretRef, 
         }
         Observed::Unknown(why) => return found.unknown(secrets_in_place, &why),
     };
-    let step = Step::run(&subject, Verb::Place, summary, Place::On(node.clone()), secret_files::write(path, secret));
+    let step = Step::run(&subject, Verb::Place, summary, Place::On(node.clone()), secrets::write(path, secret));
     // The package creates the folders above the store, with other owners.
-    let package = path.starts_with(secret_files::CIB_SECRETS).then(|| conditions::package_installed(node, "pacemaker"));
+    let package = path.starts_with(secrets::CIB_SECRETS).then(|| conditions::package_installed(node, "pacemaker"));
     found.add_step(package.into_iter().fold(step, Step::requires).because(why).provides(secrets_in_place));
 }
 
 /// The blocked step for a secret that bricklayer itself cannot read.
-pub(super) fn unreadable(subject: &Subject, summary: &str, error: &SecretError) -> Step {
+pub(crate) fn unreadable(subject: &Subject, summary: &str, error: &SecretError) -> Step {
     let (because, hint) = error.message_and_hint();
     Step::blocked(subject, Verb::Place, summary, Cause::Refused, because, hint)
 }

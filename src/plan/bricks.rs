@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::planner_trait::{Assessment, POLL, Planner};
+use super::planner::{Assessment, POLL, Planner};
 use crate::desired::{Brick, Filesystem, Volume, conditions, subjects};
 use crate::model::{
     AbsPath, Cause, Condition, Difference, NodeName, Observed, Place, Risk, SpecPath, Step, SubjectState,
@@ -15,8 +15,8 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{full_message, is_blank, nearly_full_message};
 use crate::observed::gluster::GlusterState;
-use crate::tools::node::{self, BlockDevice, BrickDir, DeviceContent, PathKind};
-use crate::tools::{gluster, systemd};
+use crate::tools::disks::{BlockDevice, BrickDir, DeviceContent, PathKind};
+use crate::tools::{disks, gluster, systemd};
 
 pub(super) struct Bricks;
 
@@ -61,7 +61,7 @@ fn devices(
     bricks: &[(&VolumeName, &Brick)],
 ) -> Option<Observed<BTreeMap<String, BlockDevice>>> {
     let devices: BTreeSet<&AbsPath> = bricks.iter().filter_map(|(_, brick)| brick.device.as_ref()).collect();
-    (!devices.is_empty()).then(|| cx.query(node, &node::devices(devices)))
+    (!devices.is_empty()).then(|| cx.query(node, &disks::devices(devices)))
 }
 
 /// Plans one brick of one volume.
@@ -211,7 +211,7 @@ impl BrickPlanner<'_> {
     fn release_unused_volume_id(&self, id: &str) -> Step {
         let (path, node) = (&self.brick.path, &self.brick.node);
         let summary = format!("remove the leftover volume ID from {path} on {node}");
-        let command = node::release_brick(path);
+        let command = disks::release_brick(path);
         Step::run(&subjects::brick(self.brick), Verb::Release, summary, Place::On(node.clone()), command)
             .because(Difference::removed("volume ID of the empty directory", id))
     }
@@ -266,7 +266,7 @@ impl BrickPlanner<'_> {
             Verb::Make,
             format!("create brick directory {} on {node}", self.brick.path),
             Place::On(node.clone()),
-            node::make_brick(&self.brick.path, mount.as_ref()),
+            disks::make_brick(&self.brick.path, mount.as_ref()),
         )
         .because(Difference::new("directory", self.brick.path.as_str()))
         .provides(conditions::brick_ready(self.brick))
@@ -339,7 +339,7 @@ impl BrickPlanner<'_> {
             Verb::Format,
             format!("format {device} with {name} on {}", self.brick.node),
             Place::On(self.brick.node.clone()),
-            node::format(device, name),
+            disks::format(device, name),
         )
         .because(Difference::changed(device.as_str(), "blank", name))
         .requires(conditions::package_installed(&self.brick.node, filesystem.package()))

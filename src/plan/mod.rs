@@ -4,40 +4,38 @@
 //! may run, and `order` sorts the steps. A required condition counts as met only if it was observed to be met. That no
 //! step provides it is no evidence.
 
-mod agent_secrets;
-mod assert_sections_have_planners;
+pub(crate) mod agent_secrets;
 mod bricks;
-mod corosync;
-mod ensure_file;
-mod heal_gate_agent;
-mod install_split_brain_guard;
+pub(crate) mod corosync;
+pub(crate) mod files;
+mod gate_agent;
 mod lockstep;
 mod maintenance;
 mod mounts;
 #[cfg(test)]
 pub(crate) mod mutation_hooks;
-mod narrow_to_user_request;
 mod nodes;
 mod omission_conflicts;
 mod order;
 mod pacemaker;
-mod planner_trait;
+pub(crate) mod planner;
 mod pool;
-mod postgresql;
-mod preflight;
-mod rgmanager_service_requests;
+pub(crate) mod preflight;
+mod rejoin;
+mod requests;
 mod safety;
+mod split_brain;
 mod volumes;
-mod watchdog;
 
 use std::borrow::Cow;
 
 use crate::desired::Spec;
+use crate::features;
+use crate::features::rgmanager::{self, state::Rgmanager};
 use crate::model::{Blocked, Cause, Facts, Intent, PendingQueries, Plan, Risk, Step, Work};
 use crate::observed::PlanContext;
-use crate::observed::restore_omitted_objects::OmittedObjects;
-use crate::observed::rgmanager::Rgmanager;
-use planner_trait::{Assessment, Planner};
+use crate::observed::omitted::OmittedObjects;
+use planner::{Assessment, Planner};
 
 /// All planners, in the order in which a plan lists their steps.
 static PLANNERS: &[&dyn Planner] = &[
@@ -45,17 +43,26 @@ static PLANNERS: &[&dyn Planner] = &[
     &pool::Peers,
     &bricks::Bricks,
     &volumes::Volumes,
-    &install_split_brain_guard::SplitBrainGuard,
+    &split_brain::SplitBrainGuard,
     &mounts::Mounts,
     &agent_secrets::Secrets,
-    &postgresql::Databases,
-    &watchdog::Watchdogs,
+    &Features,
     &corosync::ClusterMembership,
-    &heal_gate_agent::HealGates,
+    &gate_agent::HealGates,
     &pacemaker::PacemakerPlanner,
     &lockstep::Lockstep,
     &maintenance::Maintenance,
 ];
+
+struct Features;
+
+impl Planner for Features {
+    fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        for feature in features::all() {
+            feature.assess(cx, found);
+        }
+    }
+}
 
 /// Makes a plan, and returns the queries to send next.
 ///
@@ -99,11 +106,11 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
     for planner in PLANNERS {
         planner.assess(&cx, &mut found);
     }
-    if let Some(rgmanager) = Rgmanager::observed(&cx) {
-        rgmanager_service_requests::assess(&cx, &rgmanager, &mut found);
+    if let Some(seen) = Rgmanager::observed(&cx) {
+        rgmanager::requests::assess(&cx, &seen, &mut found);
     } else {
         if let Some(request) = &intent.request {
-            narrow_to_user_request::remove_unrelated_steps(&cx, request, &mut found);
+            requests::remove_unrelated_steps(&cx, request, &mut found);
         }
         preflight::assess(&cx, &mut found);
     }

@@ -1,4 +1,4 @@
-//! Removes one dependency or one safety rule from the planner, for the mutation tests (`simulation/planner_mutation_tests.rs`).
+//! Removes one dependency or one safety rule from the planner, for the mutation tests (`simulation/mutations.rs`).
 //!
 //! The removed part is set for each thread, so that tests can run in parallel.
 
@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::future::Future;
 
-use super::planner_trait::Assessment;
+use super::planner::Assessment;
 use super::safety::{RULES, SafetyRule};
 use crate::model::{Command, Condition, Step, SubjectKind, SubjectState, Verb, Work};
 use crate::observed::PlanContext;

@@ -3,7 +3,7 @@
 
 use crate::desired::Spec;
 use crate::model::{Cause, Request, Step, Subject, SubjectKind, Verb};
-use crate::observed::restore_omitted_objects::OmissionConflict;
+use crate::observed::omitted::OmissionConflict;
 
 /// Refuses `service forget` for a service that is still in the spec.
 pub(super) fn refuse_to_forget(spec: &Spec, request: &Request) -> Option<Step> {

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
-use super::planner_trait::Assessment;
+use super::planner::Assessment;
 use crate::model::{
     Approval, Blocked, Cause, Condition, PlannedStep, Step, StepId, StepState, Subject, SubjectKind, UnknownReason,
     Verb, Work,

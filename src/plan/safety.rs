@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::planner_trait::Assessment;
+use super::planner::Assessment;
 use crate::desired::conditions;
 use crate::model::{
     Blocked, Cause, Hazard, Lane, NodeName, Observed, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
@@ -15,7 +15,7 @@ use crate::observed::PlanContext;
 use crate::observed::corosync::missing_member;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::pool::unreachable_but_connected;
-use crate::tools::{gluster, mount_queries};
+use crate::tools::{gluster, mount};
 
 /// The polling interval while waiting for glusterd to detect a lost peer, or for fencing to finish.
 const NOTICE_POLL: Duration = Duration::from_secs(3);
@@ -234,7 +234,7 @@ fn mounts_of<'a>(
 ) -> impl Iterator<Item = (&'a NodeName, Result<Option<String>, UnknownReason>)> {
     let source = |source: &String| source.rsplit_once([':', '/']).is_some_and(|(_, name)| name == volume.as_str());
     cx.spec.nodes.keys().map(move |node| {
-        let mounted = match cx.query(node, &mount_queries::gluster_mounts()) {
+        let mounted = match cx.query(node, &mount::gluster_mounts()) {
             Observed::Known(mounted) => Ok(mounted.iter().find(|(_, from)| source(from)).map(|(path, _)| path.clone())),
             // A node without the packages for mounting it cannot have it mounted.
             Observed::Pending(_) => Ok(None),

@@ -4,7 +4,6 @@ mod failover_status;
 mod lockstep_status;
 mod outage_history;
 mod pacemaker_status;
-mod rgmanager_status;
 mod runbook;
 mod status;
 

@@ -10,7 +10,7 @@ use crate::model::{
     Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, NodeName, Reason, ServiceName, VolumeName,
 };
 use crate::observed::PlanContext;
-use crate::tools::outage_logs::{self, HealedEntries, NodeHistory, PacemakerEvent};
+use crate::tools::logs::{self, HealedEntries, NodeHistory, PacemakerEvent};
 
 /// Log entries about the loss of one node within this time count as one outage. Clocks may differ a little.
 const TOGETHER: SignedDuration = SignedDuration::from_secs(60);
@@ -41,7 +41,7 @@ pub fn history(cx: &PlanContext<'_>) -> History {
     let mut logs = ClusterLogs::default();
     let (mut unreachable_nodes, mut asked_at) = (Vec::new(), None);
     for node in cx.spec.nodes.keys() {
-        match cx.query_even_if_drained(node, &outage_logs::node_history()).known() {
+        match cx.query_even_if_drained(node, &logs::node_history()).known() {
             Some(past) => {
                 asked_at = asked_at.max(Some(past.clock));
                 logs.add(node, past);
@@ -425,7 +425,7 @@ mod tests {
         let mut facts = Facts::default();
         for (node, output) in answers {
             let answer = Answer::new(Ok(output.clone()), Timestamp::UNIX_EPOCH);
-            facts.record(&NodeName::new(*node).unwrap(), outage_logs::node_history().command, answer);
+            facts.record(&NodeName::new(*node).unwrap(), logs::node_history().command, answer);
         }
         history(&PlanContext::new(&spec, &facts, &Intent::default()))
     }

@@ -1,13 +1,13 @@
 //! The part of `status` about Pacemaker: members, services and fencing, and why the cluster is not healthy.
 
-use crate::desired::{ServiceState, Spec, fence_resource_names};
+use crate::desired::{ServiceState, Spec, fence_ids};
 use crate::model::{
     FencedStatus, FencingStatus, ManagerStatus, MemberPhase, MemberStatus, NodeName, Observed, QuorumDeviceStatus,
     Role, ServiceName, ServicePhase, ServiceStatus,
 };
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, agent_secrets, corosync, heal_gate_state, service_failures_and_mounts};
+use crate::observed::{PlanContext, agent_secrets, corosync, failures, gates};
 use crate::tools::pacemaker::{FencingRecord, MemberState};
 
 pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: &mut Vec<String>) -> ManagerStatus {
@@ -82,22 +82,20 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
     let id = name.as_str();
     let members: Vec<_> = pacemaker.state.group(id).collect();
     let failure = pacemaker.state.failures_of(id).next();
-    status.failure = failure.map(|it| service_failures_and_mounts::describe_failure(cx, pacemaker, it));
+    status.failure = failure.map(|it| failures::describe_failure(cx, pacemaker, it));
     let owner = pacemaker.state.owner(id);
     status.owner = owner.map(str::to_owned).or_else(|| members.iter().find_map(|member| member.on.first().cloned()));
     let target_role = pacemaker.cib.meta(id, "target-role").unwrap_or(Role::Started.word());
     let should_run = spec.services[name].should_run(Some(target_role));
     let is_stopped = pacemaker.state.is_group_stopped(id);
     if should_run && is_stopped {
-        status.waits_for = heal_gate_state::why_closed(pacemaker, spec, name).map(heal_gate_state::ClosedGate::message);
+        status.waits_for = gates::why_closed(pacemaker, spec, name).map(gates::ClosedGate::message);
     }
     let state = match owner {
         _ if pacemaker.cib.resource(id).is_none() => ServicePhase::NotConfigured,
         _ if pacemaker.cib.is_frozen(id) => ServicePhase::Frozen,
         Some(_) if should_run => ServicePhase::Started,
-        None if should_run && service_failures_and_mounts::final_failure(pacemaker, spec, name).is_some() => {
-            ServicePhase::Failed
-        }
+        None if should_run && failures::final_failure(pacemaker, spec, name).is_some() => ServicePhase::Failed,
         None if status.waits_for.is_some() => ServicePhase::Waiting,
         None if should_run => ServicePhase::Starting,
         None if is_stopped => ServicePhase::Stopped,
@@ -141,12 +139,12 @@ fn fenced(pacemaker: &PacemakerState) -> Vec<FencedStatus> {
 /// Adds a reason to `degraded` for each fence device that does not run.
 fn idle_devices(cx: &PlanContext<'_>, pacemaker: &PacemakerState, degraded: &mut Vec<String>) {
     for (name, device) in &cx.spec.fence_devices {
-        for id in fence_resource_names::resource_ids(name, device) {
+        for id in fence_ids::resource_ids(name, device) {
             if pacemaker.state.resources.iter().any(|resource| resource.id == id && resource.active) {
                 continue;
             }
             let failure = pacemaker.state.failures.iter().find(|failure| failure.resource == id);
-            let failure = failure.map(|it| service_failures_and_mounts::describe_failure(cx, pacemaker, it));
+            let failure = failure.map(|it| failures::describe_failure(cx, pacemaker, it));
             let why = agent_secrets::unreadable(cx, name, device).or(failure);
             let why = why.map(|why| format!(": {why}")).unwrap_or_default();
             degraded.push(format!("fence device {id} does not run{why}"));

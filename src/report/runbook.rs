@@ -5,10 +5,11 @@
 use std::collections::BTreeSet;
 
 use crate::desired::heal_gates::brick_parameter;
-use crate::desired::{Brick, Resource, Service, Spec, Volume, VolumeState, lockstep, pacemaker_ids};
+use crate::desired::{Brick, Service, Spec, Volume, VolumeState, lockstep, pacemaker_ids};
+use crate::features;
 use crate::model::{Chapter, Command, Instruction, NodeName, Runbook, ServiceName, VolumeName};
 use crate::tools::lockstep::{AGENT_FILE, SCRIPT_FILE, attribute, recover, unit_file, unit_name};
-use crate::tools::{corosync, gluster, heal_gate, node, pacemaker, postgresql};
+use crate::tools::{corosync, gluster, heal_gate, node, pacemaker};
 
 const ANY: &str = "any node";
 
@@ -119,29 +120,15 @@ fn heal_volume(spec: &Spec, name: &VolumeName, volume: &Volume) -> Chapter {
     let lists: BTreeSet<String> = lists.collect();
     let says = "The same without glusterd: a brick has one file here for each entry that is stale on another replica.";
     steps.push(step(says, "each node with a brick", lists));
-    if spec.services.values().any(|service| service.resources.iter().any(|r| matches!(r, Resource::Postgresql(_)))) {
+    if spec.services.values().any(|service| service.resources.iter().any(|r| r.settings().is_database())) {
         steps.push(step(
             "Never resolve the split-brain of a database file by file: keep one whole replica. Compare how recent the \
              replicas are, then remove the other one as described below.",
             "each node with a brick",
-            database_ages(spec, volume),
+            features::all().flat_map(|feature| feature.age_commands(spec, volume)),
         ));
     }
     Chapter { title: format!("Volume {name} is not healed"), steps }
-}
-
-/// The commands that show, on each brick, how recent its replica of a database is.
-fn database_ages(spec: &Spec, volume: &Volume) -> BTreeSet<String> {
-    let mounts = spec.mounts.values().filter(|mount| spec.volumes.get(&mount.volume) == Some(volume));
-    let resources = || spec.services.values().flat_map(|service| &service.resources);
-    let data = mounts.flat_map(|mount| {
-        resources().filter_map(move |resource| match resource {
-            Resource::Postgresql(database) => database.data_dir.as_str().strip_prefix(mount.path.as_str()),
-            _ => None,
-        })
-    });
-    let on_bricks = data.flat_map(|below| volume.bricks.iter().map(move |brick| format!("{}{below}", brick.path)));
-    on_bricks.map(|data_dir| format!("{} {data_dir}", postgresql::program_for("pg_controldata", &data_dir))).collect()
 }
 
 /// The commands that show how many entries each replicated volume without lockstep has to heal.

@@ -3,20 +3,21 @@
 use std::collections::BTreeMap;
 
 use super::failover_status::{self, Reasons};
-use super::{lockstep_status, pacemaker_status, rgmanager_status};
+use super::{lockstep_status, pacemaker_status};
 use crate::desired::{Brick, MountState, Volume, VolumeState, volume_shape};
+use crate::features;
+use crate::features::rgmanager::state::Rgmanager;
 use crate::model::{
     BrickStatus, Health, Installed, ManagerStatus, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView,
     Status, VolumeName, VolumePhase, VolumeStatus,
 };
 use crate::observed::gluster::GlusterState;
+use crate::observed::omitted::OmittedObjects;
 use crate::observed::pacemaker::is_standby;
-use crate::observed::restore_omitted_objects::OmittedObjects;
-use crate::observed::rgmanager::Rgmanager;
 use crate::observed::systemd_units::{self, Units};
-use crate::observed::{PlanContext, brick_health, databases, drained_node_messages};
+use crate::observed::{PlanContext, brick_health, drained};
 use crate::tools::gluster::{self, PeerState, Pool};
-use crate::tools::mount_queries;
+use crate::tools::mount;
 
 /// Builds the report for `bricklayer status` from the query results that planning has collected.
 #[must_use]
@@ -171,7 +172,7 @@ fn mounts(cx: &PlanContext<'_>) -> Vec<MountStatus> {
             continue;
         }
         for node in mount.on(cx.spec) {
-            let mounted = cx.query(node, &mount_queries::gluster_mounts());
+            let mounted = cx.query(node, &mount::gluster_mounts());
             let mounted =
                 mounted.known().map(|mounts: &BTreeMap<String, String>| mounts.contains_key(mount.path.as_str()));
             found.push(MountStatus {
@@ -192,9 +193,9 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
     let mut unknown = Vec::new();
     for node in &status.nodes {
         if node.drained == Some(true) {
-            degraded.push(drained_node_messages::message(&node.name));
+            degraded.push(drained::message(&node.name));
         } else if !node.reachable && is_standby(cx, &node.name) {
-            let hint = drained_node_messages::resume_hint(&node.name);
+            let hint = drained::resume_hint(&node.name);
             degraded.push(format!("{} does not answer and is in standby: once it is on, {hint}", node.name));
         } else if !node.reachable {
             unknown.push(format!("{} does not answer", node.name));
@@ -237,11 +238,8 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
                 mutual_staleness(&volume.name, desired, &own).filter(|_| volume.lockstep.is_none())
             {
                 degraded.push(split_brain);
-                degraded.extend(databases::replica_ages(
-                    cx,
-                    &volume.name,
-                    gluster.bricks(&volume.name, desired).iter(),
-                ));
+                let bricks: Vec<_> = gluster.bricks(&volume.name, desired).iter().collect();
+                degraded.extend(features::all().flat_map(|feature| feature.replica_ages(cx, &volume.name, &bricks)));
             }
         }
     }
@@ -250,7 +248,7 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
         degraded.push(format!("{} is not mounted on {}", mount.path, mount.node));
     }
     if let Some(seen) = Rgmanager::observed(cx) {
-        status.manager = Some(rgmanager_status::status(cx, &seen, &mut degraded, &mut unknown));
+        status.manager = Some(features::rgmanager::status::status(cx, &seen, &mut degraded, &mut unknown));
         status.notices.push(format!(
             "rgmanager is installed on {}, so `plan` and `apply` are blocked until the cluster is migrated",
             seen.node_names()
@@ -258,8 +256,8 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
     } else if cx.spec.has_manager() {
         let manager = pacemaker_status::status(cx, &mut degraded, &mut unknown);
         status.notices.extend(pacemaker_status::untested(&manager));
-        status.notices.extend(databases::Database::all(cx).filter_map(|database| database.suggested_settings()));
-        degraded.extend(databases::settings_not_in_force(cx));
+        status.notices.extend(features::all().flat_map(|feature| feature.notices(cx)));
+        degraded.extend(features::all().flat_map(|feature| feature.problems(cx)));
         let reasons = Reasons { degraded: &mut degraded, unknown: &mut unknown, notices: &mut status.notices };
         status.manager = Some(ManagerStatus { failover: failover_status::status(cx, reasons), ..manager });
     }
@@ -529,7 +527,7 @@ mod tests {
         let (spec, sim) = deployed();
         let (mut facts, intent) = (Facts::default(), Intent::default());
         with_paused_clock(observe(&spec, &intent, &sim, &WorldClock(&sim), &mut facts));
-        let look = crate::tools::node::bricks([&AbsPath::new(BRICK).unwrap()]).command;
+        let look = crate::tools::disks::bricks([&AbsPath::new(BRICK).unwrap()]).command;
         let silence = Answer::new(Err(Failure::TimedOut(look.deadline)), jiff::Timestamp::UNIX_EPOCH);
         facts.record(&NodeName::new("node02").unwrap(), look, silence);
         let status = status(&PlanContext::new(&spec, &facts, &intent));

@@ -10,10 +10,11 @@ use futures::future::join_all;
 
 use super::journal::{Journal, JournalEntry};
 use super::observe::Clock;
+use crate::features::rgmanager::clustat;
 use crate::model::{
     Command, Failure, Hazard, Lane, Lease, NodeName, Outcome, PlannedStep, Run, SecretError, Step, StepId, Work,
 };
-use crate::tools::{self, Judgement, rgmanager};
+use crate::tools::{self, Judgement};
 use crate::transport::Transport;
 
 /// A step that is about to run on a node.
@@ -134,7 +135,7 @@ fn task_result(command: &Command, outcome: Outcome) -> TaskResult {
         // Another step may still create the file on the other node. A missing secret has to come from the user.
         Err(failure @ Failure::Secret(SecretError::NoFile(..))) => TaskResult::Later(failure.to_string()),
         Err(failure @ (Failure::Untrusted(_) | Failure::Secret(_))) => TaskResult::Refused(failure.to_string()),
-        Err(failure @ (Failure::Lost(_) | Failure::TimedOut(_))) if rgmanager::is_restart(command) => {
+        Err(failure @ (Failure::Lost(_) | Failure::TimedOut(_))) if clustat::is_restart(command) => {
             TaskResult::RetriesExhausted(format!("it may have run already: {failure}"))
         }
         Err(failure) => TaskResult::Later(failure.to_string()),
@@ -144,7 +145,7 @@ fn task_result(command: &Command, outcome: Outcome) -> TaskResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tools::rgmanager::{ServiceAction, control};
+    use crate::features::rgmanager::clustat::{ServiceAction, control};
 
     #[test]
     fn a_service_is_not_restarted_again_if_it_may_have_been_restarted() {

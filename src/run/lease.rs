@@ -11,10 +11,11 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::time::{Instant, timeout};
 
-use crate::model::Program;
-use crate::model::{Command, Failure, Lease, NodeName, Output};
-use crate::tools::scripts;
+use crate::model::{Command, Failure, Lease, NodeName, Output, Program, Script, script};
 use crate::transport::Transport;
+
+/// Takes, renews and releases a node's lease, the expiring lock that lets only one bricklayer run change the node.
+const LEASE: Script = script!("lease", "lease.sh");
 
 /// How long a lease is valid after it was taken or renewed.
 const TTL: Duration = Duration::from_secs(60);
@@ -148,7 +149,7 @@ impl Leases {
 
 async fn run_script(transport: &dyn Transport, node: &NodeName, args: [&str; 3]) -> Result<Output, Failure> {
     let args = args.into_iter().filter(|arg| !arg.is_empty());
-    let command = Command::changes(Program::Script(scripts::LEASE), args).within(Duration::from_secs(20));
+    let command = Command::changes(Program::Script(LEASE), args).within(Duration::from_secs(20));
     let mut outcomes = transport.run(node, &[command], None).await;
     outcomes.pop().unwrap_or_else(|| Err(Failure::Lost("no result".into())))
 }

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::{command_safety, compare_clusters};
+use super::{command_safety, comparison};
 use crate::desired::Spec;
 use crate::model::{
     Allow, Approval, Command, Effect, Failure, Intent, Lease, NodeName, Outcome, Output, Program, Report, Request,
@@ -20,7 +20,7 @@ use crate::model::{
 use crate::run::journal::Journal;
 use crate::run::observe::Clock;
 use crate::run::reconcile::Reconciler;
-use crate::tools::{self, Judgement, scripts};
+use crate::tools::{self, Judgement};
 use crate::transport::Transport;
 use crate::transport::simulated::{Machine, Simulated};
 
@@ -170,12 +170,14 @@ impl<'a> RecordingTransport<'a> {
         if let Some(reason) = command_safety::unsafe_state(&self.sim.world()) {
             self.log().violations.push(format!("after {description}: {reason}"));
         }
-        let changed_nothing = || compare_clusters::is_same(&before, &self.sim.world(), self.spec, &machine);
+        let changed_nothing = || comparison::is_same(&before, &self.sim.world(), self.spec, &machine);
         let failure = match &outcome {
             Err(failure) => Some(failure.to_string()),
             Ok(output) => match tools::judge(command, output) {
                 // Pacemaker may start a service between the plan and this command, which runs again later if needed.
-                Judgement::Busy(_) if command.program == Program::Script(scripts::MAKE_MOUNT_POINT) => return outcome,
+                Judgement::Busy(_) if command.program == Program::Script(crate::tools::mount::MAKE_MOUNT_POINT) => {
+                    return outcome;
+                }
                 Judgement::Done => None,
                 Judgement::Busy(reason) | Judgement::Refused(reason) | Judgement::RetriesExhausted(reason) => {
                     Some(reason)

@@ -12,39 +12,38 @@
 //! - If `status` reports that a service can fail over, each failure that it names ends in a failover.
 //! - These tests fail if any dependency or safety rule is removed from the planner.
 //!
-//! `cargo test` runs a few seeds of each test, `tests/gate` runs 2,000, and `tests/soak/simulation` runs any number.
+//! `cargo test` runs a few seeds of each test, `tests/gate` runs 1,000, and `tests/soak/simulation` runs any number.
 //! All of them also run the seeds that have ever failed.
 
 mod adoption;
+mod approval;
 pub(crate) mod cluster_gen;
 mod command_safety;
-mod compare_clusters;
-mod dead_brick_and_reboot;
+mod comparison;
+mod dead_brick;
+mod deleted_lines;
 mod existing_pool;
 mod failed_seeds;
 mod failover;
 pub(crate) mod harness;
 mod heal_gate;
 mod helper_programs;
-mod lockstep;
-mod node_drain_and_replace;
-mod omission_removes_nothing;
-mod only_approved_steps_run;
+pub(crate) mod lockstep;
+mod maintenance;
+mod mutations;
+mod omissions;
 mod pacemaker_gen;
-mod planner_mutation_tests;
 mod polling;
 mod scenario;
 mod seeds;
-mod services_survive_spec_deletions;
 mod spec_gen;
-mod watchdog;
 
 use harness::Interference;
 use scenario::{NewCluster, Scenario, SingleFault};
 use seeds::check_seeds;
 
 /// Parses a node name, either of the operator or of the simulator.
-fn node<Name: TryFrom<String>>(name: &str) -> Name {
+pub(crate) fn node<Name: TryFrom<String>>(name: &str) -> Name {
     Name::try_from(name.to_owned()).ok().expect("a valid name")
 }
 
@@ -151,7 +150,7 @@ fn a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps() {
 #[test]
 #[ignore = "takes minutes; `tests/gate` runs it"]
 fn every_dependency_and_safety_rule_of_the_planner_is_needed() {
-    if let Err(message) = planner_mutation_tests::check_all_detected(280, 59) {
+    if let Err(message) = mutations::check_all_detected(280, 59) {
         panic!("{message}");
     }
 }

@@ -34,7 +34,7 @@ fn every_example_spec_refers_to_the_json_schema() {
 #[test]
 fn examples_in_doc_comments_are_valid() {
     let mut count = 0;
-    for file in sources(&project("src/desired")) {
+    for file in ["src/desired", "src/features"].into_iter().flat_map(|folder| sources(&project(folder))) {
         let name = file.display().to_string();
         let source = fs::read_to_string(&file).unwrap();
         for example in examples_in(&source) {

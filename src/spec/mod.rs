@@ -10,9 +10,6 @@
 
 mod explain;
 pub(crate) mod schema;
-mod tree_to_spec;
-mod validate_and_locate;
-mod write;
 mod yaml_deserializer;
 mod yaml_parser;
 mod yaml_tree;
@@ -23,7 +20,7 @@ use std::path::{Path, PathBuf};
 
 pub use explain::{UnknownKey, explain, explain_all};
 pub use schema::SCHEMA;
-pub use write::{Comments, write};
+pub use writer::{Comments, write};
 pub use yaml_parser::MAX_SIZE;
 
 use crate::desired::{self, Spec};
@@ -170,10 +167,10 @@ fn from_text(text: &str) -> (Option<Spec>, Vec<Located>) {
     let (root, mut findings) = yaml_parser::parse(text);
     let mut spec = None;
     if let Some(root) = root {
-        match tree_to_spec::read(&root) {
+        match reader::read(&root) {
             Ok(mut parsed) => {
                 findings.append(&mut parsed.findings);
-                findings.extend(validate_and_locate::check(&mut parsed, &root));
+                findings.extend(validation::check(&mut parsed, &root));
                 spec = parsed.invalid.is_empty().then_some(parsed.spec);
             }
             Err(finding) => findings.push(*finding),
@@ -204,5 +201,8 @@ pub fn starter(cluster: &str) -> String {
 
 #[cfg(test)]
 mod example_tests;
+mod reader;
 #[cfg(test)]
 mod tests;
+mod validation;
+mod writer;

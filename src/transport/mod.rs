@@ -7,12 +7,12 @@
 
 mod batch;
 mod local;
-mod postgresql_password;
 mod quote;
-mod resolve_secret_references;
 mod shell_process;
 mod ssh;
 
+pub(crate) mod scram;
+mod secrets;
 #[cfg(feature = "simulator")]
 pub mod simulated;
 
@@ -26,8 +26,8 @@ use tracing::field::Empty;
 
 pub use local::Local;
 pub(crate) use quote::quoted;
-pub(crate) use resolve_secret_references::check_secret;
-pub use resolve_secret_references::{WithSecrets, read_secret};
+pub(crate) use secrets::check_secret;
+pub use secrets::{WithSecrets, read_secret};
 pub use ssh::{Login, Ssh};
 
 use crate::model::{Command, Effect, Lease, NodeName, Outcome};

@@ -2,7 +2,7 @@
 //! steps were printed when they ended (see `progress`).
 
 use super::plan_text;
-use super::wrap_and_colour::{Paint, TextStyle, WrappedText, count, format_elapsed};
+use super::text::{Paint, TextStyle, WrappedText, count, format_elapsed};
 use crate::model::{Failed, Plan, Report, Verdict};
 
 /// How many of the remaining steps are listed.

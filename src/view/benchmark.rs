@@ -1,7 +1,7 @@
 //! The text output of `bench`: a table that compares the volume with a local disk, and advice.
 
 use super::status::write_table;
-use super::wrap_and_colour::{Paint, TextStyle, WrappedText, count};
+use super::text::{Paint, TextStyle, WrappedText, count};
 use crate::model::{Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency};
 
 #[must_use]

@@ -6,7 +6,7 @@ use std::ops::Range;
 use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
 use serde::Serialize;
 
-use super::wrap_and_colour::is_c1;
+use super::text::is_c1;
 use crate::model::{Located, Severity, Source, SpecPath};
 
 /// The column at which findings are wrapped, so that terminals and mails need not wrap them again.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::wrap_and_colour::clean;
+use super::text::clean;
 use crate::model::{Condition, Place, Plan, PlannedStep, StepId, StepState, Work};
 
 /// Formats a plan in the DOT language.

@@ -1,6 +1,6 @@
 //! The text output of `explain`: the meaning, type, default and example of a key, and the keys below it.
 
-use super::wrap_and_colour::{Paint, TextStyle, WrappedText};
+use super::text::{Paint, TextStyle, WrappedText};
 use crate::model::Explanation;
 
 #[must_use]

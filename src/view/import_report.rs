@@ -1,7 +1,7 @@
 //! The output of `import`: what differs from the imported configuration, as text or as JSON.
 
 use super::json::Document;
-use super::wrap_and_colour::{Paint, TextStyle, WrappedText, count};
+use super::text::{Paint, TextStyle, WrappedText, count};
 use crate::model::{ImportReport, ImportResult, ImportedElement, Suggestion};
 
 /// Formats the import report: each changed, dropped or unmanaged element, the suggestions, and the totals.

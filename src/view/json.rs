@@ -4,7 +4,7 @@
 
 use serde::Serialize;
 
-use super::wrap_and_colour::is_c1;
+use super::text::is_c1;
 use crate::model::Plan;
 
 pub const API_VERSION: &str = "bricklayer/v1";

@@ -5,6 +5,7 @@
 
 pub mod apply_report;
 pub mod benchmark;
+mod buffer;
 pub mod diagnostics;
 pub mod dot;
 pub mod explain;
@@ -12,7 +13,6 @@ pub mod import_report;
 pub mod json;
 pub mod metrics;
 pub mod outage_history;
-mod per_cluster_output_buffer;
 mod plan_overview;
 mod plan_symbols;
 pub mod plan_text;
@@ -20,15 +20,15 @@ mod progress;
 pub mod runbook;
 pub mod status;
 pub mod status_page;
-mod wrap_and_colour;
+mod text;
 
 use std::io::{self, BufRead, BufReader, ErrorKind, IsTerminal, Write};
 
-use per_cluster_output_buffer::Target;
+use buffer::Target;
 
-pub use per_cluster_output_buffer::OutputBlock;
+pub use buffer::OutputBlock;
 pub use progress::{RunView, StepStream};
-pub use wrap_and_colour::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
+pub use text::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
 
 /// When to use colours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]

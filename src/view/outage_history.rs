@@ -6,7 +6,7 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 
 use super::plan_text::heading;
-use super::wrap_and_colour::{Paint, TextStyle, WrappedText};
+use super::text::{Paint, TextStyle, WrappedText};
 use crate::model::{Absence, AbsenceCause, FenceAttempt, History, Interruption, NodeName, Reason, ServiceName};
 
 /// Formats the outage history for `status --history`. The newest outage is last, where a terminal shows it.

@@ -1,6 +1,6 @@
 //! The symbols (`+`, `-`, `~`) and colours of changes, for both the short and the detailed output of `plan`.
 
-use super::wrap_and_colour::{Paint, Piece};
+use super::text::{Paint, Piece};
 use crate::model::{Difference, Risk, Step, Work};
 
 /// A symbol with its colour.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::plan_overview;
 use super::plan_symbols::{difference, risk_paint, symbol};
-use super::wrap_and_colour::{Paint, TextStyle, WrappedText, count};
+use super::text::{Paint, TextStyle, WrappedText, count};
 use crate::model::secret_masking::masked;
 use crate::model::{
     Difference, Finding, Place, Plan, PlannedStep, Risk, Run, Severity, Stdin, Step, StepId, StepState, Wait, Work,

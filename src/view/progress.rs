@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::Ui;
-use super::wrap_and_colour::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
+use super::text::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
 use crate::model::{NodeName, Place, Plan, RunEvent, StepId, Work};
 
 /// How often the spinners move.

@@ -1,6 +1,6 @@
 //! The text output of `runbook`: a Markdown document, to print or to store next to the spec.
 
-use super::wrap_and_colour::{Paint, TextStyle, WrappedText};
+use super::text::{Paint, TextStyle, WrappedText};
 use crate::model::{Chapter, Instruction, Runbook};
 
 #[must_use]

@@ -1,7 +1,7 @@
 //! The text output of `status`: the health of the cluster with its reasons, and a table for each type of object.
 
 use super::plan_text::heading;
-use super::wrap_and_colour::{Paint, Piece, TextStyle, WrappedText, clean};
+use super::text::{Paint, Piece, TextStyle, WrappedText, clean};
 use crate::model::{
     BrickStatus, FailoverStatus, FencedStatus, FencingStatus, Finding, Health, Installed, LockstepStatus,
     ManagerStatus, MemberPhase, MemberStatus, MountStatus, NodeFailure, NodeName, NodeStatus, PeerStatus, PoolView,

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use tokio::sync::{Semaphore, watch};
 
-use super::last_state_and_counters::Tick;
 use super::log_dedup::ChangeLog;
 use super::log_event::LogEvent;
+use super::memory::Tick;
 use super::recovery_detector::RecoveryDetector;
 use super::tick_pauses::{Pace, TickResult};
-use super::worker_trait::{RunSettings, Worker, WorkerFactory};
+use super::worker::{RunSettings, Worker, WorkerFactory};
 use super::{WatchSettings, stopped};
 use crate::desired::Spec;
 use crate::model::RunEvent;

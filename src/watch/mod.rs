@@ -15,11 +15,8 @@
 //! - Each change of state is logged once.
 
 mod cluster_tick;
-mod last_state_and_counters;
 mod log_dedup;
 mod log_event;
-mod notify_systemd;
-mod on_change_hook;
 mod recovery_detector;
 mod scheduler;
 mod server;
@@ -27,7 +24,6 @@ mod spec_files;
 mod state_changes;
 mod tick_pauses;
 mod triggers;
-mod worker_trait;
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -43,7 +39,7 @@ use tokio::time::{Instant, sleep_until};
 
 pub use server::Requests;
 pub use triggers::{SystemTriggers, Trigger, Triggers};
-pub use worker_trait::{RunSettings, Worker, WorkerFactory};
+pub use worker::{RunSettings, Worker, WorkerFactory};
 
 use crate::desired::TransportSpec;
 use crate::model::Allow;
@@ -52,12 +48,12 @@ use crate::view::count;
 use crate::view::metrics::{self, ClusterMetrics, Metrics};
 use crate::view::status_page::{self, ClusterView};
 use cluster_tick::WatchedCluster;
-use last_state_and_counters::{Record, Tick};
-use notify_systemd::SystemdNotifier;
-use on_change_hook::Notifier;
+use hook::Notifier;
+use memory::{Record, Tick};
 use scheduler::Scheduler;
 use server::{Content, Page, PageRequest};
 use spec_files::SpecFiles;
+use systemd::SystemdNotifier;
 use tick_pauses::{Pace, TickResult};
 
 /// The buckets of the histogram of reconcile durations, in seconds. Without changes, a reconcile takes less than one.
@@ -396,5 +392,9 @@ fn hash(path: &Path) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
+mod hook;
+mod memory;
+mod systemd;
 #[cfg(test)]
 mod tests;
+mod worker;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::scripts::catalog;
 use bricklayer::model::{AbsPath, Command, NodeName, Program};
-use bricklayer::tools::scripts;
 
 /// The programs on the nodes that bricklayer calls.
 const TOOLS: [&str; 13] = [
@@ -216,7 +216,7 @@ fn parse_command(call: &str) -> Command {
     let mut words = split_words(call);
     let name = words.remove(0);
     let tool = TOOLS.iter().find(|tool| **tool == name).map(|tool| Program::Tool(tool));
-    let script = scripts::ALL.iter().find(|script| script.name == name).map(|script| Program::Script(*script));
+    let script = catalog::all().iter().find(|script| script.name == name).map(|script| Program::Script(*script));
     let program = tool.or(script).unwrap_or_else(|| panic!("bricklayer does not call `{name}`"));
     if name == "gluster" {
         words.splice(0..0, ["--mode=script".to_owned(), "--xml".to_owned()]);

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command as Process, Stdio};
 
-use bricklayer::tools::scripts;
+use crate::scripts::catalog;
 
 use self::command_list_parser::{CLUSTER_MANAGER, CommandList, ListLine, STORAGE};
 use self::simulated_and_lab_drivers::{LAB, LabCluster, SimulatedCluster};
@@ -122,9 +122,9 @@ fn every_script_is_part_of_a_command_list_or_listed_as_an_exception() {
     let steps: Vec<ListLine> = [STORAGE, CLUSTER_MANAGER].iter().flat_map(CommandList::steps).collect();
     let used: BTreeSet<&str> =
         steps.iter().filter_map(ListLine::command).map(|command| command.program.name()).collect();
-    let missing: Vec<&str> =
-        scripts::ALL.iter().map(|script| script.name).filter(|name| !used.contains(name)).collect();
-    assert_eq!(missing, SCRIPTS_WITHOUT_STEPS);
+    let missing: BTreeSet<&str> =
+        catalog::all().iter().map(|script| script.name).filter(|name| !used.contains(name)).collect();
+    assert_eq!(missing, SCRIPTS_WITHOUT_STEPS.into());
 }
 
 /// Removes the event of a race in Pacemaker. After `stonith_admin --reboot`, the controller learns at the same moment

@@ -28,11 +28,11 @@ struct Import {
 }
 
 impl Sources {
-    /// Reads all modules that `src/lib.rs` declares, directly or not.
-    pub fn read() -> Self {
+    /// Reads all modules that the `lib.rs` in `folder` declares, directly or not.
+    pub fn read(folder: &str) -> Self {
         let root = Path::new(env!("CARGO_MANIFEST_DIR"));
         let mut modules = BTreeMap::new();
-        let mut unread = vec![(Segments::new(), "src/lib.rs".to_owned())];
+        let mut unread = vec![(Segments::new(), format!("{folder}/lib.rs"))];
         while let Some((module, file)) = unread.pop() {
             let text = fs::read_to_string(root.join(&file)).unwrap_or_else(|error| panic!("{file}: {error}"));
             let folder = ["lib.rs", "mod.rs"].iter().find_map(|name| file.strip_suffix(name));
@@ -61,6 +61,11 @@ impl Sources {
 
     pub fn file(&self, module: &[String]) -> &str {
         &self.0[module].file
+    }
+
+    /// The code of a module without its imports and comments.
+    pub fn body(&self, module: &[String]) -> &str {
+        &self.0[module].body
     }
 
     /// The names of the structs, enums, traits and type aliases that a module defines at its top level.

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::run_binary_helpers::{QUICKSTART, run, stdout_on_one_line};
+use crate::binary::{QUICKSTART, run, stdout_on_one_line};
 
 const RECOVER: [&str; 7] = ["service", "recover", "db", "--from", "node01", "--off", "node02"];
 

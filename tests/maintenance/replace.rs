@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use crate::run_binary_helpers::run;
+use crate::binary::run;
 
 /// A simulated cluster whose spec the test edits.
 pub(super) struct EditableCluster {

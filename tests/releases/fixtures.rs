@@ -9,8 +9,8 @@ use serde_json::Value;
 use simulator::World;
 use tempfile::TempDir;
 
+use crate::binary::{command, stdout_on_one_line};
 use crate::docs::root;
-use crate::run_binary_helpers::{command, stdout_on_one_line};
 
 /// The release that wrote the first form of all stored formats.
 const FIRST: &str = "467d71d";

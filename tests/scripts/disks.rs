@@ -4,7 +4,7 @@
 use std::fs;
 use std::process::Command;
 
-use bricklayer::tools::scripts;
+use crate::scripts::catalog;
 
 use super::sandbox::Sandbox;
 use super::stderr;
@@ -31,8 +31,8 @@ impl Drop for Disk {
 #[test]
 fn only_a_block_device_counts_as_a_device() {
     let sandbox = Sandbox::new();
-    assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &["/dev/no-such"]), "/dev/no-such\tabsent\t-\n");
-    assert_eq!(sandbox.status(scripts::FORMAT_DEVICE, &["/dev/null", "ext4"], ""), 3);
+    assert_eq!(sandbox.stdout(catalog::script("query-devices"), &["/dev/no-such"]), "/dev/no-such\tabsent\t-\n");
+    assert_eq!(sandbox.status(catalog::script("format-device"), &["/dev/null", "ext4"], ""), 3);
 }
 
 #[test]
@@ -41,22 +41,22 @@ fn format_device_refuses_a_device_that_is_not_blank() {
     let sandbox = Sandbox::new();
     let disk = Disk::new(&sandbox);
     let disk = disk.0.as_str();
-    assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &[disk]), format!("{disk}\tblank\t-\n"));
+    assert_eq!(sandbox.stdout(catalog::script("query-devices"), &[disk]), format!("{disk}\tblank\t-\n"));
     for kind in ["xfs", "ext4"] {
-        sandbox.stdout(scripts::FORMAT_DEVICE, &[disk, kind]);
-        assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &[disk]), format!("{disk}\t{kind}\t-\n"));
-        let again = sandbox.run(scripts::FORMAT_DEVICE, &[disk, kind], "");
+        sandbox.stdout(catalog::script("format-device"), &[disk, kind]);
+        assert_eq!(sandbox.stdout(catalog::script("query-devices"), &[disk]), format!("{disk}\t{kind}\t-\n"));
+        let again = sandbox.run(catalog::script("format-device"), &[disk, kind], "");
         assert!(again.status.code() == Some(3) && stderr(&again).contains(kind), "{again:?}");
         assert!(Command::new("wipefs").args(["-q", "-a", disk]).status().unwrap().success());
     }
     assert!(Command::new("mkswap").args(["-q", disk]).status().unwrap().success());
-    assert_eq!(sandbox.stdout(scripts::QUERY_DEVICES, &[disk]), format!("{disk}\tswap\t-\n"));
-    assert_eq!(sandbox.status(scripts::FORMAT_DEVICE, &[disk, "ext4"], ""), 3);
+    assert_eq!(sandbox.stdout(catalog::script("query-devices"), &[disk]), format!("{disk}\tswap\t-\n"));
+    assert_eq!(sandbox.status(catalog::script("format-device"), &[disk, "ext4"], ""), 3);
 }
 
 #[test]
 fn make_mount_point_refuses_a_path_that_is_mounted() {
-    assert_eq!(Sandbox::new().status(scripts::MAKE_MOUNT_POINT, &["/proc"], ""), 75);
+    assert_eq!(Sandbox::new().status(catalog::script("make-mount-point"), &["/proc"], ""), 75);
 }
 
 #[test]
@@ -64,18 +64,25 @@ fn make_mount_point_refuses_a_path_that_is_mounted() {
 fn make_mount_point_seals_only_an_empty_directory() {
     let sandbox = Sandbox::new();
     let path = sandbox.path("mnt");
-    let state =
-        || sandbox.stdout(scripts::QUERY_MOUNT_POINTS, &[&path]).trim_end().rsplit('\t').next().unwrap().to_owned();
+    let state = || {
+        sandbox
+            .stdout(catalog::script("query-mount-points"), &[&path])
+            .trim_end()
+            .rsplit('\t')
+            .next()
+            .unwrap()
+            .to_owned()
+    };
     assert_eq!(state(), "absent");
     fs::create_dir(&path).unwrap();
     assert_eq!(state(), "open");
     sandbox.write("mnt/file", "");
     assert_eq!(state(), "used");
-    assert_eq!(sandbox.status(scripts::MAKE_MOUNT_POINT, &[&path], ""), 3);
+    assert_eq!(sandbox.status(catalog::script("make-mount-point"), &[&path], ""), 3);
     fs::remove_file(sandbox.path("mnt/file")).unwrap();
-    sandbox.stdout(scripts::MAKE_MOUNT_POINT, &[&path]);
+    sandbox.stdout(catalog::script("make-mount-point"), &[&path]);
     assert_eq!(state(), "sealed");
     assert!(fs::write(sandbox.path("mnt/file"), "").is_err());
-    assert_eq!(sandbox.status(scripts::MAKE_MOUNT_POINT, &[&path], ""), 0);
+    assert_eq!(sandbox.status(catalog::script("make-mount-point"), &[&path], ""), 0);
     assert!(Command::new("chattr").args(["-i", &path]).status().unwrap().success());
 }

@@ -1,6 +1,6 @@
 //! Tests `check-fence-device` with a stand-in for the agent.
 
-use bricklayer::tools::scripts::CHECK_FENCE_DEVICE;
+use crate::scripts::catalog;
 
 use super::sandbox::Sandbox;
 
@@ -12,7 +12,8 @@ fn with_agent(text: &str) -> Sandbox {
 }
 
 fn check(sandbox: &Sandbox, options: &str) -> String {
-    let output = sandbox.run(CHECK_FENCE_DEVICE, &["pdu", "fence_test", "20", "node02", "port=2"], options);
+    let output =
+        sandbox.run(catalog::script("check-fence-device"), &["pdu", "fence_test", "20", "node02", "port=2"], options);
     assert!(output.status.success(), "{}", super::stderr(&output));
     String::from_utf8(output.stdout).unwrap()
 }

@@ -9,8 +9,8 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
+use crate::scripts::catalog;
 use bricklayer::model::Script;
-use bricklayer::tools::scripts::HEALGATE;
 use tempfile::TempDir;
 
 use super::sandbox::Sandbox;
@@ -105,7 +105,7 @@ impl SandboxPair {
     }
 
     fn run_agent(&self, name: &str, action: &str) -> i32 {
-        self.node(name).status(HEALGATE, &[action], "")
+        self.node(name).status(catalog::script("healgate"), &[action], "")
     }
 
     /// Runs the monitor action on both nodes `count` times. The pause gives each report a new timestamp.
@@ -235,7 +235,7 @@ fn values(gates: [&str; 2]) -> [Option<String>; 2] {
 #[test]
 fn the_agent_describes_and_validates_its_parameters() {
     let mut sandbox = Sandbox::new();
-    let metadata = sandbox.stdout(HEALGATE, &["meta-data"]);
+    let metadata = sandbox.stdout(catalog::script("healgate"), &["meta-data"]);
     let metadata = roxmltree::Document::parse_with_options(
         &metadata,
         roxmltree::ParsingOptions { allow_dtd: true, ..roxmltree::ParsingOptions::default() },
@@ -247,14 +247,14 @@ fn the_agent_describes_and_validates_its_parameters() {
     };
     assert_eq!(named("action"), ["start", "stop", "monitor", "notify", "validate-all", "meta-data"]);
     assert_eq!(named("parameter"), ["volume", "sets", "hosts", "mounts", "quorum", "patience"]);
-    assert_eq!(sandbox.status(HEALGATE, &["promote"], ""), UNIMPLEMENTED);
-    assert_eq!(sandbox.status(HEALGATE, &["validate-all"], ""), CONFIGURED);
+    assert_eq!(sandbox.status(catalog::script("healgate"), &["promote"], ""), UNIMPLEMENTED);
+    assert_eq!(sandbox.status(catalog::script("healgate"), &["validate-all"], ""), CONFIGURED);
     let right = [("OCF_RESKEY_volume", "v"), ("OCF_RESKEY_sets", "n:/b"), ("OCF_RESKEY_hosts", "n=h")];
     sandbox.environment = right.map(|(name, value)| (name, value.to_owned())).into();
-    assert_eq!(sandbox.status(HEALGATE, &["validate-all"], ""), SUCCESS);
+    assert_eq!(sandbox.status(catalog::script("healgate"), &["validate-all"], ""), SUCCESS);
     for (name, value) in [("OCF_RESKEY_quorum", "two"), ("OCF_RESKEY_patience", "6.4")] {
         sandbox.environment.push((name, value.to_owned()));
-        assert_eq!(sandbox.status(HEALGATE, &["validate-all"], ""), CONFIGURED);
+        assert_eq!(sandbox.status(catalog::script("healgate"), &["validate-all"], ""), CONFIGURED);
         sandbox.environment.pop();
     }
 }
@@ -524,7 +524,8 @@ echo "$value $longest"
 
 #[test]
 fn without_notifications_short_monitors_open_the_gate_if_fencing_ends_before_the_deadline() {
-    let script = Script { name: "monitors", text: [HEALGATE.text, MONITORS_DURING_FENCING].concat().leak() };
+    let script =
+        Script { name: "monitors", text: [catalog::script("healgate").text, MONITORS_DURING_FENCING].concat().leak() };
     let run = |deadline: u32, first_monitor: u32, fenced: u32| {
         let mut sandbox = Sandbox::new();
         sandbox.environment = vec![
@@ -648,8 +649,8 @@ fn a_stalled_heal_is_restarted_at_doubling_intervals_while_the_sibling_can_be_re
     let node = cluster.node("node01");
     // The lock is free, and each check runs in the foreground.
     let agent = Script {
-        text: HEALGATE.text.replace("resume_stalled_heal\n  ) &", "resume_stalled_heal\n  )").leak(),
-        ..HEALGATE
+        text: catalog::script("healgate").text.replace("resume_stalled_heal\n  ) &", "resume_stalled_heal\n  )").leak(),
+        ..catalog::script("healgate")
     };
     node.fake_program("flock", "");
     let restarts_after = |rounds: usize| {

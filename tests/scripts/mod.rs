@@ -1,6 +1,7 @@
 //! Tests the scripts that run on the nodes with a real `sh`, in a [`Sandbox`]. Programs of the cluster's packages have
 //! stand-ins. Tests that need the real program, or root, are ignored, and `tests/gate` runs them.
 
+pub mod catalog;
 mod disks;
 mod fence_check;
 mod healgate;
@@ -13,8 +14,6 @@ use std::net::TcpListener;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 use std::process::{Command, Output};
-
-use bricklayer::tools::scripts;
 
 use self::sandbox::Sandbox;
 
@@ -35,7 +34,7 @@ fn names_in(path: &str) -> Vec<String> {
 
 #[test]
 fn every_script_parses_in_sh_and_bash() {
-    for script in scripts::ALL {
+    for script in catalog::all() {
         let sandbox = Sandbox::new();
         let file = sandbox.write(script.name, script.text);
         for shell in ["sh", "bash"] {
@@ -47,7 +46,7 @@ fn every_script_parses_in_sh_and_bash() {
 #[test]
 #[ignore = "needs shellcheck"]
 fn every_script_passes_shellcheck() {
-    for script in scripts::ALL {
+    for script in catalog::all() {
         let sandbox = Sandbox::new();
         let file = sandbox.write(script.name, script.text);
         let checked = Command::new("shellcheck").args(["-s", "sh", &file]).output().expect("shellcheck is installed");
@@ -61,7 +60,7 @@ fn write_file_sets_content_and_mode_and_leaves_no_temporary_file() {
     fs::create_dir(sandbox.path("etc")).unwrap();
     let path = sandbox.path("etc/a b");
     for text in ["first\n", "it's 'second'\n\nno newline", ""] {
-        assert_eq!(sandbox.status(scripts::WRITE_FILE, &[&path, "0640"], text), 0);
+        assert_eq!(sandbox.status(catalog::script("write-file"), &[&path, "0640"], text), 0);
         assert_eq!((fs::read_to_string(&path).unwrap().as_str(), mode(&path)), (text, 0o640));
     }
     assert_eq!(names_in(&sandbox.path("etc")), ["a b"]);
@@ -69,12 +68,12 @@ fn write_file_sets_content_and_mode_and_leaves_no_temporary_file() {
     symlink(&path, sandbox.path("etc/link")).unwrap();
     fs::create_dir(sandbox.path("etc/dir")).unwrap();
     for other in ["etc/link", "etc/dir"] {
-        assert_eq!(sandbox.status(scripts::WRITE_FILE, &[&sandbox.path(other), "0644"], "x"), 1);
-        assert_eq!(sandbox.status(scripts::REMOVE_FILE, &[&sandbox.path(other)], ""), 1);
+        assert_eq!(sandbox.status(catalog::script("write-file"), &[&sandbox.path(other), "0644"], "x"), 1);
+        assert_eq!(sandbox.status(catalog::script("remove-file"), &[&sandbox.path(other)], ""), 1);
     }
     assert_eq!(fs::read_to_string(&path).unwrap(), "");
     for _ in 0..2 {
-        assert_eq!(sandbox.status(scripts::REMOVE_FILE, &[&path], ""), 0);
+        assert_eq!(sandbox.status(catalog::script("remove-file"), &[&path], ""), 0);
     }
     assert_eq!(names_in(&sandbox.path("etc")), ["dir", "link"]);
 }
@@ -82,7 +81,7 @@ fn write_file_sets_content_and_mode_and_leaves_no_temporary_file() {
 #[test]
 fn write_hosts_changes_only_its_own_block() {
     let sandbox = Sandbox::with_folders(&["etc"]);
-    let write = |text: &str| sandbox.status(scripts::WRITE_HOSTS, &["cluster01"], text);
+    let write = |text: &str| sandbox.status(catalog::script("write-hosts"), &["cluster01"], text);
     let (begin, end) = ("# bricklayer cluster01: begin", "# bricklayer cluster01: end");
 
     sandbox.write("etc/hosts", "127.0.0.1 localhost\n\n");
@@ -116,7 +115,7 @@ fn write_hosts_changes_only_its_own_block() {
 #[test]
 fn a_lease_has_one_owner_until_it_is_released_or_expires() {
     let sandbox = Sandbox::new();
-    let lease = |args: &[&str]| sandbox.run(scripts::LEASE, args, "");
+    let lease = |args: &[&str]| sandbox.run(catalog::script("lease"), args, "");
     assert!(lease(&["take", "a", "100"]).status.success());
     assert!(lease(&["take", "a", "100"]).status.success());
     let refused = lease(&["take", "b", "100"]);
@@ -148,7 +147,7 @@ fn a_lease_has_one_owner_until_it_is_released_or_expires() {
 #[test]
 fn a_lease_is_not_taken_over_while_a_step_of_the_previous_run_is_active() {
     let sandbox = Sandbox::new();
-    let lease = |args: &[&str]| sandbox.run(scripts::LEASE, args, "");
+    let lease = |args: &[&str]| sandbox.run(catalog::script("lease"), args, "");
     assert!(lease(&["take", "a", "100"]).status.success());
     sandbox.write("run/bricklayer/step", "install-packages\n");
     let mut step =
@@ -173,7 +172,7 @@ fn lease_files_are_accessible_only_to_root() {
     // Earlier versions created the lock file with mode 0644.
     sandbox.write("run/bricklayer/lock", "");
     fs::set_permissions(sandbox.path("run/bricklayer/lock"), fs::Permissions::from_mode(0o644)).unwrap();
-    assert_eq!(sandbox.status(scripts::LEASE, &["take", "a", "100"], ""), 0);
+    assert_eq!(sandbox.status(catalog::script("lease"), &["take", "a", "100"], ""), 0);
     for file in ["lock", "step", "lease"] {
         assert_eq!(mode(&sandbox.path(&format!("run/bricklayer/{file}"))), 0o600, "{file}");
     }
@@ -184,13 +183,13 @@ fn query_node_reports_the_system_and_package_versions() {
     let sandbox = Sandbox::with_folders(&["etc"]);
     // The script selects this machine's package manager by that file.
     fs::copy("/etc/os-release", sandbox.path("etc/os-release")).unwrap();
-    let output = sandbox.stdout(scripts::QUERY_NODE, &["no-such-package", "coreutils"]);
+    let output = sandbox.stdout(catalog::script("query-node"), &["no-such-package", "coreutils"]);
     let keys: Vec<&str> = output.lines().map(|line| line.split('\t').next().unwrap()).collect();
     assert_eq!(keys, ["os", "family", "hostname", "clock", "uptime", "memory", "hold", "package", "package"]);
     let has_line = |line: &'static str| output.lines().any(|it| it.starts_with(line));
     assert!(has_line("package\tno-such-package\t-") && !has_line("package\tcoreutils\t-"), "{output}");
     sandbox.fake_program("clustat", "");
-    assert!(sandbox.stdout(scripts::QUERY_NODE, &[]).ends_with("\nrgmanager\tyes\n"));
+    assert!(sandbox.stdout(catalog::script("query-node"), &[]).ends_with("\nrgmanager\tyes\n"));
 }
 
 const VOLUME_ID_ATTRIBUTE: &str = "trusted.glusterfs.volume-id";
@@ -202,7 +201,8 @@ const VOLUME_ID: &str = "01234567-89ab-cdef-0123-456789abcdef";
 fn query_bricks_reads_the_volume_id_from_an_extended_attribute() {
     let sandbox = Sandbox::with_folders(&["brick"]);
     let brick = sandbox.path("brick");
-    let volume_id = || sandbox.stdout(scripts::QUERY_BRICKS, &[&brick]).split('\t').nth(4).unwrap().to_owned();
+    let volume_id =
+        || sandbox.stdout(catalog::script("query-bricks"), &[&brick]).split('\t').nth(4).unwrap().to_owned();
     assert_eq!(volume_id(), "-");
     let tagged = Command::new("setfattr").args(["-n", VOLUME_ID_ATTRIBUTE, "-v", VOLUME_ID_HEX, &brick]).status();
     assert!(tagged.unwrap().success());
@@ -230,7 +230,7 @@ fn query_bricks_reports_the_state_of_each_path() {
     sandbox.write(&format!("run/gluster/vols/data00/node-01{dashed}.pid"), &format!("{}\n", server.id()));
     sandbox.write(&format!("var/lib/glusterd/vols/data00/bricks/node-01:{dashed}"), "");
 
-    let output = sandbox.stdout(scripts::QUERY_BRICKS, &[&absent, &dir, &file]);
+    let output = sandbox.stdout(catalog::script("query-bricks"), &[&absent, &dir, &file]);
     let rows: Vec<Vec<&str>> = output.lines().map(|line| line.split('\t').collect()).collect();
     let pid = server.id().to_string();
     let fields = |row: &Vec<&str>| [row[0], row[1], row[4], row[5], row[6], row[9]].map(str::to_owned);
@@ -243,13 +243,13 @@ fn query_bricks_reports_the_state_of_each_path() {
     }
     server.kill().unwrap();
     server.wait().unwrap();
-    assert!(sandbox.stdout(scripts::QUERY_BRICKS, &[&dir]).contains("\t2\t-\t"));
+    assert!(sandbox.stdout(catalog::script("query-bricks"), &[&dir]).contains("\t2\t-\t"));
 }
 
 #[test]
 fn query_names_and_query_ports_report_in_argument_order() {
     let sandbox = Sandbox::new();
-    let output = sandbox.stdout(scripts::QUERY_NAMES, &["no-such-host.invalid", "127.0.0.1", "localhost"]);
+    let output = sandbox.stdout(catalog::script("query-names"), &["no-such-host.invalid", "127.0.0.1", "localhost"]);
     let lines: Vec<&str> = output.lines().collect();
     assert_eq!(lines[..2], ["no-such-host.invalid\t-", "127.0.0.1\t127.0.0.1"]);
     assert!(lines[2].starts_with("localhost\t") && lines[2] != "localhost\t-");
@@ -257,7 +257,8 @@ fn query_names_and_query_ports_report_in_argument_order() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let open = listener.local_addr().unwrap().to_string();
     let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
-    let output = sandbox.stdout(scripts::QUERY_PORTS, &["no-such-host.invalid:1", &open, "255.255.255.255:1", &closed]);
+    let output = sandbox
+        .stdout(catalog::script("query-ports"), &["no-such-host.invalid:1", &open, "255.255.255.255:1", &closed]);
     let expected =
         format!("no-such-host.invalid:1\tunresolved\n{open}\topen\n255.255.255.255:1\tsilent\n{closed}\trefused\n");
     assert_eq!(output, expected);
@@ -268,19 +269,19 @@ fn make_brick_requires_the_mount_point_to_be_mounted() {
     let sandbox = Sandbox::new();
     let path = sandbox.path("a/b");
     for _ in 0..2 {
-        assert_eq!(sandbox.status(scripts::MAKE_BRICK, &[&path, "-"], ""), 0);
+        assert_eq!(sandbox.status(catalog::script("make-brick"), &[&path, "-"], ""), 0);
     }
     assert!(Path::new(&path).is_dir());
     let below = sandbox.path("a/b/brick");
-    let refused = sandbox.run(scripts::MAKE_BRICK, &[&below, &path], "");
+    let refused = sandbox.run(catalog::script("make-brick"), &[&below, &path], "");
     assert!(refused.status.code() == Some(1) && stderr(&refused).contains("not a mount point"), "{refused:?}");
-    assert_eq!(sandbox.status(scripts::MAKE_BRICK, &["/elsewhere", &path], ""), 1);
+    assert_eq!(sandbox.status(catalog::script("make-brick"), &["/elsewhere", &path], ""), 1);
     assert!(!Path::new(&below).exists());
 
     // Every user can write to this mount, also in a container.
     let mounted = tempfile::tempdir_in("/dev/shm").unwrap();
     let brick = mounted.path().join("x/brick");
-    assert_eq!(sandbox.status(scripts::MAKE_BRICK, &[brick.to_str().unwrap(), "/dev/shm"], ""), 0);
+    assert_eq!(sandbox.status(catalog::script("make-brick"), &[brick.to_str().unwrap(), "/dev/shm"], ""), 0);
     assert!(brick.is_dir());
 }
 
@@ -293,7 +294,7 @@ fn install_packages_prevents_services_from_starting() {
         sandbox.fake_program(program, "");
     }
     sandbox.fake_program("apt-get", &format!("{held}{}", sandbox.path("calls")));
-    assert_eq!(sandbox.status(scripts::INSTALL_PACKAGES, &["debian", "glusterfs-server"], ""), 0);
+    assert_eq!(sandbox.status(catalog::script("install-packages"), &["debian", "glusterfs-server"], ""), 0);
     assert!(calls().contains("policy: 101") && calls().contains("install -- glusterfs-server"), "{}", calls());
     assert!(names_in(&sandbox.path("usr/sbin")).is_empty());
 
@@ -301,35 +302,37 @@ fn install_packages_prevents_services_from_starting() {
     let enabled = format!("echo cron.service enabled enabled; cat {} 2>/dev/null", sandbox.path("new"));
     sandbox.fake_program("systemctl", &format!("[ \"$1\" != list-unit-files ] || {{ {enabled}; }}"));
     sandbox.fake_program("apt-get", &format!("echo nginx.service enabled enabled >{}", sandbox.path("new")));
-    assert_eq!(sandbox.status(scripts::INSTALL_PACKAGES, &["debian", "nginx"], ""), 0);
+    assert_eq!(sandbox.status(catalog::script("install-packages"), &["debian", "nginx"], ""), 0);
     let disabled: Vec<String> = calls().lines().filter(|line| line.contains("disable")).map(str::to_owned).collect();
     assert_eq!(disabled, ["systemctl --quiet disable nginx.service"]);
 
     sandbox.fake_program("apt-get", "exit 100");
     fs::remove_file(sandbox.path("calls")).unwrap();
-    assert_eq!(sandbox.status(scripts::INSTALL_PACKAGES, &["debian", "x"], ""), 100);
+    assert_eq!(sandbox.status(catalog::script("install-packages"), &["debian", "x"], ""), 100);
     let apt = calls().lines().rfind(|line| line.starts_with("apt-get")).unwrap_or_default().to_owned();
     assert!(apt.ends_with("update"), "{apt}");
     assert!(names_in(&sandbox.path("usr/sbin")).is_empty());
 
     sandbox.write("usr/sbin/policy-rc.d", "#!/bin/sh\nexit 0\n");
     sandbox.fake_program("apt-get", "");
-    for (script, args) in [(scripts::INSTALL_PACKAGES, &["debian", "x"][..]), (scripts::RELEASE_HOLD, &[])] {
+    for (script, args) in
+        [(catalog::script("install-packages"), &["debian", "x"][..]), (catalog::script("release-hold"), &[])]
+    {
         assert_eq!(sandbox.status(script, args, ""), 0);
         assert_eq!(sandbox.read("usr/sbin/policy-rc.d"), "#!/bin/sh\nexit 0\n");
     }
     sandbox.write("usr/sbin/policy-rc.d", "#!/bin/sh\n# bricklayer: hold\nexit 101\n");
-    assert!(sandbox.stdout(scripts::QUERY_NODE, &[]).contains("hold\tyes\n"));
-    assert_eq!(sandbox.status(scripts::RELEASE_HOLD, &[], ""), 0);
-    assert!(sandbox.stdout(scripts::QUERY_NODE, &[]).contains("hold\tno\n"));
-    assert_eq!(sandbox.status(scripts::INSTALL_PACKAGES, &["other", "x"], ""), 1);
+    assert!(sandbox.stdout(catalog::script("query-node"), &[]).contains("hold\tyes\n"));
+    assert_eq!(sandbox.status(catalog::script("release-hold"), &[], ""), 0);
+    assert!(sandbox.stdout(catalog::script("query-node"), &[]).contains("hold\tno\n"));
+    assert_eq!(sandbox.status(catalog::script("install-packages"), &["other", "x"], ""), 1);
 }
 
 #[test]
 fn replace_mount_unmounts_before_it_changes_the_unit_file() {
     let sandbox = Sandbox::new();
     let unit = sandbox.write("data.mount", "old");
-    let replace = || sandbox.status(scripts::REPLACE_MOUNT, &["data.mount", &unit, "0644"], "new");
+    let replace = || sandbox.status(catalog::script("replace-mount"), &["data.mount", &unit, "0644"], "new");
     sandbox.fake_program("systemctl", "case $1 in stop) exit 1;; esac");
     assert_eq!((replace(), sandbox.read("data.mount").as_str()), (1, "old"));
     fs::remove_file(sandbox.path("calls")).unwrap();
@@ -345,16 +348,16 @@ fn replace_mount_unmounts_before_it_changes_the_unit_file() {
 fn the_corosync_key_is_created_once_and_reported_as_a_hash_prefix() {
     let sandbox = Sandbox::with_folders(&["etc/corosync"]);
     sandbox.fake_root_ownership();
-    assert_eq!(sandbox.stdout(scripts::QUERY_AUTHKEY, &[]), "-\t-\t-\n");
-    assert_eq!(sandbox.stdout(scripts::MAKE_AUTHKEY, &[]), "");
+    assert_eq!(sandbox.stdout(catalog::script("query-authkey"), &[]), "-\t-\t-\n");
+    assert_eq!(sandbox.stdout(catalog::script("make-authkey"), &[]), "");
     let key = fs::read(sandbox.path("etc/corosync/authkey")).unwrap();
     assert_eq!((key.len(), mode(&sandbox.path("etc/corosync/authkey"))), (256, 0o400));
-    assert_eq!(sandbox.stdout(scripts::MAKE_AUTHKEY, &[]), "");
+    assert_eq!(sandbox.stdout(catalog::script("make-authkey"), &[]), "");
     assert_eq!(fs::read(sandbox.path("etc/corosync/authkey")).unwrap(), key);
     fs::remove_file(sandbox.path("etc/corosync/authkey")).unwrap();
     fs::write(sandbox.path("etc/corosync/authkey"), "abc").unwrap();
     fs::set_permissions(sandbox.path("etc/corosync/authkey"), fs::Permissions::from_mode(0o644)).unwrap();
-    assert_eq!(sandbox.stdout(scripts::QUERY_AUTHKEY, &[]), "ba7816bf8f01cfea\t644\troot:root\n");
+    assert_eq!(sandbox.stdout(catalog::script("query-authkey"), &[]), "ba7816bf8f01cfea\t644\troot:root\n");
 }
 
 #[test]
@@ -367,18 +370,18 @@ fn seed_cib_writes_a_cib_only_if_pacemaker_has_never_run() {
         "echo '<cib epoch=\"1\"><configuration>\n<crm_config/>\n<nodes/></configuration></cib>'",
     );
     sandbox.fake_program("systemctl", "echo active");
-    assert_eq!(sandbox.stdout(scripts::QUERY_CIB_FOLDER, &[]), "empty\n");
-    assert_eq!(sandbox.status(scripts::SEED_CIB, &["2"], ""), 0);
+    assert_eq!(sandbox.stdout(catalog::script("query-cib-folder"), &[]), "empty\n");
+    assert_eq!(sandbox.status(catalog::script("seed-cib"), &["2"], ""), 0);
     assert!(names_in(&folder).is_empty(), "seed-cib wrote a file although Pacemaker is running");
     sandbox.fake_program("systemctl", "echo inactive");
-    assert_eq!(sandbox.status(scripts::SEED_CIB, &["2"], ""), 0);
+    assert_eq!(sandbox.status(catalog::script("seed-cib"), &["2"], ""), 0);
     let seed = fs::read_to_string(&file).unwrap();
     let nvpair = r#"<nvpair id="cib-bootstrap-options-dc-deadtime" name="dc-deadtime" value="2s"/>"#;
     assert!(seed.starts_with("<cib epoch=\"1\">") && seed.contains(nvpair) && seed.contains("<nodes/>"), "{seed}");
     assert_eq!((names_in(&folder), mode(&file)), (vec!["cib.xml".to_owned()], 0o600));
     assert!(sandbox.read("calls").contains(&format!("chown -- hacluster:haclient {folder}/.cib.xml.")));
-    assert_eq!(sandbox.stdout(scripts::QUERY_CIB_FOLDER, &[]), "used\n");
-    assert_eq!(sandbox.status(scripts::SEED_CIB, &["9"], ""), 0);
+    assert_eq!(sandbox.stdout(catalog::script("query-cib-folder"), &[]), "used\n");
+    assert_eq!(sandbox.status(catalog::script("seed-cib"), &["9"], ""), 0);
     assert_eq!(fs::read_to_string(&file).unwrap(), seed);
 }
 
@@ -387,14 +390,14 @@ fn write_secret_is_atomic_and_supports_base64() {
     let sandbox = Sandbox::new();
     let path = sandbox.path("folder/key");
     sandbox.fake_root_ownership();
-    assert_eq!(sandbox.status(scripts::WRITE_SECRET, &[&path, "0400"], "one"), 0);
+    assert_eq!(sandbox.status(catalog::script("write-secret"), &[&path, "0400"], "one"), 0);
     assert!(sandbox.read("calls").starts_with(&format!("chown -- root:root {}", sandbox.path("folder/.key."))));
     assert_eq!((sandbox.read("folder/key").as_str(), mode(&path)), ("one", 0o400));
-    let bytes = |text: &str| sandbox.status(scripts::WRITE_SECRET, &[&path, "0400", "base64"], text);
+    let bytes = |text: &str| sandbox.status(catalog::script("write-secret"), &[&path, "0400", "base64"], text);
     assert_eq!(bytes("AAEC\n/w=="), 0);
     assert_eq!(fs::read(&path).unwrap(), [0, 1, 2, 255]);
     assert_ne!(bytes("AAEC!!"), 0);
-    assert_ne!(sandbox.status(scripts::WRITE_SECRET, &[&path, "0400", "hex"], "00"), 0);
+    assert_ne!(sandbox.status(catalog::script("write-secret"), &[&path, "0400", "hex"], "00"), 0);
     assert_eq!(
         (fs::read(&path).unwrap(), names_in(&sandbox.path("folder"))),
         (vec![0, 1, 2, 255], vec!["key".to_owned()])
@@ -407,11 +410,11 @@ fn check_secret_compares_content_and_mode() {
     sandbox.fake_root_ownership();
     let path = sandbox.path("etc/secrets/bmc.password");
     let check = |secret: &str| {
-        let output = sandbox.run(scripts::CHECK_SECRET, &[&path, "0600"], secret);
+        let output = sandbox.run(catalog::script("check-secret"), &[&path, "0600"], secret);
         assert!(output.status.success(), "{}", stderr(&output));
         String::from_utf8(output.stdout).unwrap()
     };
-    let write = |secret: &str| assert_eq!(sandbox.status(scripts::WRITE_SECRET, &[&path, "0600"], secret), 0);
+    let write = |secret: &str| assert_eq!(sandbox.status(catalog::script("write-secret"), &[&path, "0600"], secret), 0);
     assert_eq!(check("s3cret"), "absent\n");
     write("s3cret");
     assert_eq!((check("s3cret").as_str(), mode(&path)), ("same\n", 0o600));
@@ -426,14 +429,16 @@ fn check_secret_compares_content_and_mode() {
     fs::remove_file(&path).unwrap();
     symlink("/dev/null", &path).unwrap();
     assert_eq!(check(""), "differs\n");
-    assert_eq!(sandbox.status(scripts::WRITE_SECRET, &[&path, "0600"], "x"), 1);
+    assert_eq!(sandbox.status(catalog::script("write-secret"), &[&path, "0600"], "x"), 1);
 }
 
 #[test]
 fn set_key_changes_one_key_and_keeps_all_other_lines() {
     let sandbox = Sandbox::new();
     let path = sandbox.path("new/createcluster.conf");
-    let set = |value: &str| assert_eq!(sandbox.status(scripts::SET_KEY, &[&path, "create_main_cluster", value], ""), 0);
+    let set = |value: &str| {
+        assert_eq!(sandbox.status(catalog::script("set-key"), &[&path, "create_main_cluster", value], ""), 0)
+    };
     set("false");
     assert_eq!(fs::read_to_string(&path).unwrap(), "create_main_cluster = false\n");
     let foreign = "# create_main_cluster = true\nssl = on\n  create_main_cluster= true\nstart_conf = 'a\\n'\n\
@@ -457,7 +462,7 @@ fn query_database_distinguishes_a_database_from_other_content() {
     let look = |names: &[&str]| {
         let paths: Vec<String> = names.iter().map(|name| sandbox.path(name)).collect();
         let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
-        sandbox.stdout(scripts::QUERY_DATABASE, &paths).replace(&sandbox.path(""), "")
+        sandbox.stdout(catalog::script("query-database"), &paths).replace(&sandbox.path(""), "")
     };
     assert_eq!(look(&["db"]), "db\tpresent\t15\t-\tno\n");
     fs::write(sandbox.path("db/global/pg_control"), [7_711_868_116_490_944_626_u64.to_ne_bytes(), [0; 8]].concat())
@@ -483,7 +488,7 @@ fn adopt_peer_refuses_a_glusterd_that_already_has_volumes_or_peers() {
     let [old, one, three] =
         ["0", "1", "3"].map(|digit| format!("{0}-{1}-{1}-{1}-{0}{1}", digit.repeat(8), digit.repeat(4)));
     let peers = [format!("{one}=node01m"), format!("{three}=node03m")];
-    let adopt = || sandbox.status(scripts::ADOPT_PEER, &[&old, &peers[0], &peers[1]], "");
+    let adopt = || sandbox.status(catalog::script("adopt-peer"), &[&old, &peers[0], &peers[1]], "");
     for existing in ["vols/data00", "peers/stranger"] {
         let path = sandbox.write(&format!("var/lib/glusterd/{existing}"), "");
         assert_eq!(adopt(), 3, "{existing}");

@@ -4,7 +4,7 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 
-use bricklayer::tools::scripts::PG_CTL;
+use crate::scripts::catalog;
 
 use super::sandbox::Sandbox;
 
@@ -81,7 +81,10 @@ impl MountingNode {
     fn calls(&self, action: &str) -> (Vec<String>, String) {
         let _ = fs::remove_file(self.sandbox.path("calls"));
         let data = self.sandbox.path("mount/data");
-        assert_eq!(self.sandbox.status(PG_CTL, &["-D", &data, "-o", "-c port=1", "-W", action], ""), 0);
+        assert_eq!(
+            self.sandbox.status(catalog::script("pg-ctl"), &["-D", &data, "-o", "-c port=1", "-W", action], ""),
+            0
+        );
         let calls = self.sandbox.read("calls");
         let of = |name: &str| calls.lines().filter_map(|line| line.strip_prefix(name)).map(str::to_owned).collect();
         let synced: Vec<String> = of("sync -f -- ");
@@ -228,7 +231,9 @@ fn a_failed_start_saves_the_error_of_this_start() {
     let MountingNode { sandbox } = MountingNode::new();
     let log = sandbox.write("log", "12:00 [1] FATAL:  an earlier error\n");
     sandbox.fake_program("pg_ctl", &format!("echo '12:01 [2] FATAL:  no certificate' >>{log}; exit 1"));
-    let start = || sandbox.status(PG_CTL, &["-D", &sandbox.path("mount/data"), "-l", &log, "-W", "start"], "");
+    let start = || {
+        sandbox.status(catalog::script("pg-ctl"), &["-D", &sandbox.path("mount/data"), "-l", &log, "-W", "start"], "")
+    };
     assert_eq!((start(), sandbox.read("log.error").as_str()), (1, "no certificate\n"));
     sandbox.fake_program("pg_ctl", "");
     assert_eq!(start(), 0);

@@ -5,8 +5,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
+use crate::scripts::catalog;
 use bricklayer::model::Script;
-use bricklayer::tools::scripts;
 
 use super::sandbox::Sandbox;
 
@@ -73,7 +73,7 @@ impl Server {
     fn catalog(&self) -> Vec<String> {
         let output = self
             .sandbox
-            .stdout(scripts::QUERY_CATALOG, &[USER, &self.bin, PORT, &self.data_dir(), &self.config_file()]);
+            .stdout(catalog::script("query-catalog"), &[USER, &self.bin, PORT, &self.data_dir(), &self.config_file()]);
         let reported = |line: &&str| {
             ["rejected", "overridden"].iter().any(|kind| line.starts_with(kind))
                 || line.starts_with("setting") && !line.ends_with("\t-")
@@ -123,7 +123,7 @@ fn query_catalog_reports_settings_that_need_a_restart_or_are_rejected() {
     assert_eq!(server.catalog(), [rejected]);
     server.control("stop");
     let args = [USER, &server.bin, PORT, &server.data_dir(), &server.config_file()];
-    assert_eq!(server.sandbox.status(scripts::QUERY_CATALOG, &args, ""), 2);
+    assert_eq!(server.sandbox.status(catalog::script("query-catalog"), &args, ""), 2);
 }
 
 #[test]
@@ -145,7 +145,8 @@ fn check_settings_reports_invalid_settings() {
     let server = Server::start();
     let reason = |lines: &str| {
         let text = format!("include_if_exists '{}/postgresql.conf'\nhba_file = '/none'\n{lines}", server.data_dir());
-        let output = server.sandbox.run(scripts::CHECK_SETTINGS, &[USER, &server.bin, &server.data_dir()], &text);
+        let output =
+            server.sandbox.run(catalog::script("check-settings"), &[USER, &server.bin, &server.data_dir()], &text);
         assert!(output.status.success(), "{}", super::stderr(&output));
         String::from_utf8(output.stdout).unwrap()
     };
@@ -169,27 +170,27 @@ fn roles_and_databases_are_created_without_logging_password_verifiers() {
     server.control("reload");
     let done = (0, String::new());
     for _ in 0..2 {
-        assert_eq!(server.run_script(scripts::SET_ROLE_PASSWORD, &["my-app"], VERIFIER), done);
-        assert_eq!(server.run_script(scripts::SET_DATABASE_OWNER, &["shop", "my-app"], ""), done);
+        assert_eq!(server.run_script(catalog::script("set-role-password"), &["my-app"], VERIFIER), done);
+        assert_eq!(server.run_script(catalog::script("set-database-owner"), &["shop", "my-app"], ""), done);
     }
-    let check = |role, verifier: &str| server.run_script(scripts::CHECK_PASSWORD, &[role], verifier).1;
+    let check = |role, verifier: &str| server.run_script(catalog::script("check-password"), &[role], verifier).1;
     assert_eq!(check("my-app", VERIFIER), "same\n");
     assert_eq!(check("my-app", &VERIFIER.replace("4096", "4097")), "differs\n");
     assert_eq!(check("nobody", VERIFIER), "differs\n");
     let args = [USER, &server.bin, PORT, &server.data_dir(), &server.config_file()];
-    let catalog = server.sandbox.stdout(scripts::QUERY_CATALOG, &args);
+    let catalog = server.sandbox.stdout(catalog::script("query-catalog"), &args);
     assert!(catalog.contains("role\tmy-app\t4096:aGRUFMn+is0op0bhAz/ZIw==\n"), "{catalog}");
     assert!(catalog.contains("role\tpostgres\t-\n") && catalog.contains("database\tshop\tmy-app\n"), "{catalog}");
-    assert_eq!(server.run_script(scripts::SET_DATABASE_OWNER, &["shop", "postgres"], ""), done);
-    assert!(server.sandbox.stdout(scripts::QUERY_CATALOG, &args).contains("database\tshop\tpostgres\n"));
+    assert_eq!(server.run_script(catalog::script("set-database-owner"), &["shop", "postgres"], ""), done);
+    assert!(server.sandbox.stdout(catalog::script("query-catalog"), &args).contains("database\tshop\tpostgres\n"));
 
     // Role names are quoted, and only valid verifiers become part of an SQL statement.
-    assert_eq!(server.run_script(scripts::SET_ROLE_PASSWORD, &["x\"; drop role \"my-app"], VERIFIER), done);
+    assert_eq!(server.run_script(catalog::script("set-role-password"), &["x\"; drop role \"my-app"], VERIFIER), done);
     assert_eq!(check("my-app", VERIFIER), "same\n");
     for odd in ["", "hunter2", "SCRAM-SHA-256$'; drop role \"my-app\"; --", "SCRAM-SHA-256$`id`"] {
-        assert_eq!(server.run_script(scripts::SET_ROLE_PASSWORD, &["other"], odd).0, 1, "{odd}");
+        assert_eq!(server.run_script(catalog::script("set-role-password"), &["other"], odd).0, 1, "{odd}");
     }
-    let (status, error) = server.run_script(scripts::SET_ROLE_PASSWORD, &["none"], VERIFIER);
+    let (status, error) = server.run_script(catalog::script("set-role-password"), &["none"], VERIFIER);
     assert!(status != 0 && !error.contains("GSMdL"), "{error}");
     let log = server.sandbox.read("log");
     assert!(log.contains("create database shop") && !log.contains("GSMdL"), "{log}");

@@ -5,8 +5,8 @@ use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Output, Stdio};
 
+use crate::scripts::catalog;
 use bricklayer::model::Script;
-use bricklayer::tools::scripts;
 use tempfile::TempDir;
 
 use super::stderr;
@@ -100,7 +100,7 @@ impl Sandbox {
 #[test]
 fn no_script_keeps_a_path_of_the_real_system() {
     let sandbox = Sandbox::new();
-    for script in scripts::ALL {
+    for script in catalog::all() {
         // Without the sandbox's own path, which can be below `/var` or `/run` itself.
         let text = sandbox.relocated(script.text).replace(&sandbox.path(""), "");
         for folder in SYSTEM_FOLDERS {

@@ -1,12 +1,19 @@
 //! Runs programs on simulated machines: maps the name of each program to its fake, and adds its run time.
 
-use super::call_and_output::{self, Call, Fake};
-use super::world::World;
-use super::{
-    brick_preparation_scripts, cluster, files, findmnt_and_volume_access, gluster, glusterd_start_guard, host_setup,
-    lease, outage_logs, package_installation, query_scripts, rgmanager, systemd,
-};
-use crate::{NodeName, Output};
+use crate::corosync::{self, authkey, qdevice};
+use crate::fencing::{devices, sbd_script, stonith_admin};
+use crate::gluster::cli::{self, peers};
+use crate::gluster::{self, brick_queries, brick_setup};
+use crate::host::{self, files, findmnt, ip, lease, logs, packages, queries, secrets};
+use crate::lockstep::{self, hand_over};
+use crate::pacemaker::tools::{cibadmin, crm_attribute, crm_mon, crm_node, crm_resource, first_cib};
+use crate::postgresql::{catalog, data_directory};
+use crate::program::{self, Call};
+use crate::systemd::systemctl;
+use crate::{NodeName, Output, World, rgmanager};
+
+/// A fake program. It changes the simulated cluster and prints the same as the real program.
+type Fake = fn(&mut World, &NodeName, &Call<'_>) -> Output;
 
 impl World {
     /// Runs a simulated program on a node. Also returns how many milliseconds it hangs beyond its usual run time.
@@ -15,11 +22,11 @@ impl World {
     pub fn run(&mut self, node: &NodeName, program: &str, args: &[&str], stdin: &str) -> (Output, u64) {
         self.owed_ms += run_time_ms(program);
         if !self.nodes.contains_key(node) {
-            return (call_and_output::failed(255, format!("no such node: {node}\n")), 0);
+            return (program::failed(255, format!("no such node: {node}\n")), 0);
         }
         let output = match fake(self, node, program) {
             Some(fake) => fake(self, node, &Call { args, stdin }),
-            None => call_and_output::not_found(program),
+            None => program::not_found(program),
         };
         (output, std::mem::take(&mut self.hang_ms))
     }
@@ -28,48 +35,48 @@ impl World {
 /// The fake for a program, if the package that contains the program is installed on the node.
 fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
     let has = |package: &str| world.nodes[node].packages.contains_key(package);
-    if has(rgmanager::PACKAGE) {
-        return rgmanager::fake(name);
+    if has(rgmanager::state::PACKAGE) {
+        return rhel6_fake(name);
     }
     Some(match name {
-        "gluster" if has("glusterfs-cli") => gluster::gluster,
-        "heal-now" if has("glusterfs-cli") => gluster::heal_now,
-        "systemctl" => systemd::systemctl,
-        "findmnt" => findmnt_and_volume_access::findmnt,
+        "gluster" if has("glusterfs-cli") => cli::command::gluster,
+        "heal-now" if has("glusterfs-cli") => cli::command::heal_now,
+        "systemctl" => systemctl::systemctl,
+        "findmnt" => findmnt::findmnt,
         "cat" => files::cat,
         "grep" => files::grep,
-        "query-node" => query_scripts::query_node,
-        "query-host" => host_setup::query_host,
-        "query-bricks" => query_scripts::query_bricks,
-        "ss" => query_scripts::ss,
-        "getfattr" if has("attr") => query_scripts::getfattr,
-        "query-devices" => query_scripts::query_devices,
-        "query-names" => query_scripts::query_names,
-        "query-ports" => query_scripts::query_ports,
-        "query-history" => outage_logs::query_history,
+        "query-node" => queries::query_node,
+        "query-host" => host::setup::query_host,
+        "query-bricks" => brick_queries::query_bricks,
+        "ss" => brick_queries::ss,
+        "getfattr" if has("attr") => brick_queries::getfattr,
+        "query-devices" => queries::query_devices,
+        "query-names" => queries::query_names,
+        "query-ports" => queries::query_ports,
+        "query-history" => logs::query_history,
         "write-file" => files::write_file,
         "remove-file" => files::remove_file,
         "write-hosts" => files::write_hosts,
-        "install-packages" => package_installation::install,
-        "release-hold" => package_installation::release_hold,
-        "stop-gluster" => systemd::stop_gluster,
-        "make-brick" => brick_preparation_scripts::make_brick,
-        "release-brick" => brick_preparation_scripts::release_brick,
-        "adopt-peer" => gluster::adopt_peer,
-        "format-device" => brick_preparation_scripts::format_device,
+        "install-packages" => packages::install,
+        "release-hold" => packages::release_hold,
+        "stop-gluster" => gluster::service::stop_gluster,
+        "make-brick" => brick_setup::make_brick,
+        "release-brick" => brick_setup::release_brick,
+        "adopt-peer" => peers::adopt_peer,
+        "format-device" => brick_setup::format_device,
         "replace-mount" => files::replace_mount,
         "base64" => files::base64,
         "write-config" => files::write_config,
         "set-key" => files::set_key,
         "query-mount-points" => files::query_mount_points,
-        "query-clients" => findmnt_and_volume_access::query_clients,
+        "query-clients" => gluster::client::query_clients,
         "make-mount-point" => files::make_mount_point,
-        "start-glusterd" => glusterd_start_guard::start_glusterd,
-        "go-on-alone" => |world, node, _| glusterd_start_guard::go_on_alone(world, node),
-        cluster::lockstep::PROGRAM if world.nodes[node].files.contains_key(name) => cluster::lockstep::run_command,
+        "start-glusterd" => gluster::service::start_glusterd,
+        "go-on-alone" => |world, node, _| gluster::service::go_on_alone(world, node),
+        lockstep::unit::PROGRAM if world.nodes[node].files.contains_key(name) => lockstep::commands::run_command,
         "lease" => lease::lease,
         _ => {
-            let (fake, package) = cluster::program(name)?;
+            let (fake, package) = cluster_fake(name)?;
             return package.is_none_or(has).then_some(fake);
         }
     })
@@ -83,4 +90,63 @@ fn run_time_ms(program: &str) -> u64 {
         "install-packages" => 8000,
         _ => 10,
     }
+}
+
+/// The simulation of the program `name` on a RHEL 6 node. `None` if such a node lacks the program.
+fn rhel6_fake(name: &str) -> Option<Fake> {
+    Some(match name {
+        "cat" => files::cat,
+        "query-node" => queries::query_node,
+        "query-names" => queries::query_names,
+        "lease" => lease::lease,
+        "clustat" => rgmanager::tools::clustat,
+        "clusvcadm" => rgmanager::tools::clusvcadm,
+        _ => return None,
+    })
+}
+
+/// The fake program called `name`, and the package that installs it. bricklayer's own scripts and the programs of the
+/// base system have no package.
+fn cluster_fake(name: &str) -> Option<(Fake, Option<&'static str>)> {
+    let package = Some("pacemaker");
+    Some(match name {
+        "corosync-cmapctl" => (corosync::tools::cmapctl, Some("corosync")),
+        "corosync-cfgtool" => (corosync::tools::cfgtool, Some("corosync")),
+        "corosync-quorumtool" => (corosync::tools::quorumtool, Some("corosync")),
+        "corosync-qdevice-tool" => (qdevice::tool, Some("corosync-qdevice")),
+        "certutil" => (qdevice::certutil, Some("corosync-qdevice")),
+        "cibadmin" => (cibadmin::cibadmin, package),
+        "crm_mon" => (crm_mon::crm_mon, package),
+        "crm_attribute" => (crm_attribute::crm_attribute, package),
+        "crm_resource" => (crm_resource::crm_resource, package),
+        "stonith_admin" => (stonith_admin::stonith_admin, package),
+        "crm_node" => (crm_node::crm_node, package),
+        "check-fence-device" => (devices::check_fence_device, None),
+        "sbd" => (sbd_script::script, None),
+        "check-cib" => (cibadmin::check_cib, None),
+        "push-cib" => (cibadmin::push_cib, None),
+        "hand-over" => (hand_over::hand_over, None),
+        // Simulated nodes have a recent kernel.
+        "query-lockstep-support" => (|_, _, _| program::silent(), None),
+        "query-lockstep-clients" => (hand_over::query_clients, None),
+        "query-agent" => (devices::query_agent, None),
+        "query-authkey" => (authkey::query_authkey, None),
+        "make-authkey" => (authkey::make_authkey, None),
+        "query-cib-folder" => (first_cib::query_cib_folder, None),
+        "seed-cib" => (first_cib::seed_cib, None),
+        "write-secret" | "write-cib-secret" => (secrets::write_secret, None),
+        "check-secret" => (secrets::check_secret, None),
+        "query-database" => (data_directory::query_database, None),
+        "query-control" => (data_directory::query_control, None),
+        "make-database" => (data_directory::make_database, None),
+        "query-server" => (data_directory::query_server, None),
+        "query-catalog" => (catalog::query_catalog, None),
+        "check-settings" => (catalog::check_settings, None),
+        "check-password" => (catalog::check_password, None),
+        "set-role-password" => (catalog::set_role_password, None),
+        "set-database-owner" => (catalog::set_database_owner, None),
+        "runuser" => (data_directory::runuser, None),
+        "ip" => (ip::ip, None),
+        _ => return None,
+    })
 }

@@ -7,46 +7,52 @@
 //!
 //! Time is simulated: each program takes some, and [`World::advance`] adds more. A [`Store`] keeps a world in a file,
 //! which several processes can use at the same time.
+//!
+//! Each program has a folder, and no files import each other in a circle. The types of a program's state are at the
+//! bottom, in its `state.rs`, and do not use [`World`]. `world/` combines them. The programs and daemons that change a
+//! world are above it. `dispatch.rs` and `time.rs`, which run them, are on top.
 
-mod advance_time;
-mod brick_preparation_scripts;
-mod call_and_output;
-mod cluster;
-mod disk_state;
+mod corosync;
 mod dispatch;
-mod external_events;
-mod files;
-mod findmnt_and_volume_access;
+mod events;
+mod fencing;
 mod gluster;
-mod glusterd_start_guard;
-mod host_setup;
-mod lease;
-mod memo;
-mod node_state;
-mod outage_logs;
-mod package_installation;
-mod query_scripts;
+mod heal_gate;
+mod host;
+mod lockstep;
+mod pacemaker;
+mod postgresql;
+mod program;
 mod rgmanager;
-mod shared;
+mod store;
 mod systemd;
+mod time;
 mod world;
-mod world_file;
-mod world_format;
 
 #[cfg(test)]
 mod tests;
 
-pub use advance_time::start_bricks;
-pub use call_and_output::Output;
-pub use cluster::lockstep::{Access, client_access};
-pub use cluster::{
-    CibCopy, CibNodeState, Element, FenceMode, GateEvent, GateRule, dc_of, has_pending_fencing, has_votes,
-    kill_corosync, kill_resource, pacemaker_peers, run_gate_agent, runs_pacemaker, would_disturb, would_lose_quorum,
-};
-pub use disk_state::{ActiveMount, Directory, LocalFilesystem};
-pub use findmnt_and_volume_access::{brick_answers, can_mount};
-pub use host_setup::{Firewall, HostSetup};
-pub use lease::lease_holder;
-pub use node_state::{Active, Alias, BrickRef, File, Node, NodeName, Peer, Volume};
-pub use world::{Cut, World, WorldFileError, mix};
-pub use world_file::Store;
+pub use corosync::quorum::{has_votes, would_lose_quorum};
+pub use events::faults::{kill_corosync, kill_resource};
+pub use fencing::fencer::has_pending_fencing;
+pub use fencing::state::FenceMode;
+pub use gluster::bricks::start_bricks;
+pub use gluster::client::{brick_answers, can_mount};
+pub use gluster::state::{BrickRef, Peer, Volume};
+pub use heal_gate::agent::{GateEvent, run_gate_agent};
+pub use heal_gate::rules::GateRule;
+pub use host::disk::{ActiveMount, Directory, LocalFilesystem};
+pub use host::lease::lease_holder;
+pub use host::state::{File, Firewall, HostSetup};
+pub use lockstep::client::{Access, client_access};
+pub use pacemaker::cib::state::{CibCopy, CibNodeState};
+pub use pacemaker::cib::xml::Element;
+pub use pacemaker::partition::{dc_of, pacemaker_peers, runs_pacemaker};
+pub use pacemaker::tools::cibadmin::would_disturb;
+pub use program::Output;
+pub use store::file::{Store, WorldFileError};
+pub use systemd::state::Active;
+pub use world::hash::mix;
+pub use world::name::NodeName;
+pub use world::node::{Alias, Node};
+pub use world::state::{Cut, World};

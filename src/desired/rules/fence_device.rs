@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use super::agent_option_syntax;
 use super::fence_options::check_fence_options;
-use super::nodes;
+use super::{agent_options, nodes};
 use crate::desired::timing::{self, Seconds};
 use crate::desired::{FenceDevice, Spec};
 use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath, did_you_mean};
@@ -81,7 +80,7 @@ fn check_options(
 ) {
     for (name, value) in options {
         let path = path.at(name);
-        if !agent_option_syntax::check(name, value, &path, findings) {
+        if !agent_options::check(name, value, &path, findings) {
             continue;
         }
         let is_plug = matches!(name.as_str(), "port" | "plug") && !device.plugs.is_empty();
@@ -99,7 +98,7 @@ fn check_options(
             let message = "with `method: cycle`, the agent can report success before the node is off";
             findings.warn(path, "unconfirmed-fencing", message, "remove `method`");
         } else {
-            agent_option_syntax::reject_secret(name, value, &path, findings);
+            agent_options::reject_secret(name, value, &path, findings);
         }
     }
 }
@@ -131,7 +130,7 @@ fn check_secrets(device: &FenceDevice, path: &SpecPath, findings: &mut Findings)
         let path = path.at("secrets").at(name);
         let has_option = |options: &BTreeMap<String, String>| options.contains_key(name);
         let is_duplicate = has_option(&device.options) || device.per_node.values().any(has_option);
-        if !agent_option_syntax::check_name(name, &path, findings) {
+        if !agent_options::check_name(name, &path, findings) {
             continue;
         }
         if is_duplicate {

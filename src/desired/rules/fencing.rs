@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::fence_device;
-use super::nodes;
+use super::{fence_device, nodes};
 use crate::desired::{FenceDevice, Spec, fence_coverage, timing};
 use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath, did_you_mean};
-use crate::tools::fencing::sbd;
+use crate::tools::fencing::self_fencing;
 
 /// The highest fence level in Pacemaker (Pacemaker Explained, "Fencing Topologies").
 const MAX_LEVELS: usize = 9;
@@ -125,7 +124,7 @@ fn check_levels(spec: &Spec, findings: &mut Findings) {
 
 fn check_in_level(spec: &Spec, node: &NodeName, device: &FenceDeviceName, path: SpecPath, findings: &mut Findings) {
     match spec.fence_devices.get(device) {
-        None if device.as_str() == sbd::FENCE_DEVICE => {
+        None if device.as_str() == self_fencing::FENCE_DEVICE => {
             let hint = "remove it here; the section `watchdog: {}` makes it the last level of every node";
             findings.error(path, "unknown-fence-device", "the watchdog is not listed in `fenceLevels`", hint);
         }

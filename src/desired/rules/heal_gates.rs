@@ -1,7 +1,7 @@
 //! Checks the heal gates of services. A database must not start on a stale replica unless the spec says why data may be
 //! lost.
 
-use crate::desired::{HealGate, Resource, Service, Spec};
+use crate::desired::{HealGate, Service, Spec};
 use crate::model::{Findings, ServiceName, SpecPath};
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
@@ -16,7 +16,7 @@ fn check_service(spec: &Spec, name: &ServiceName, service: &Service, findings: &
     let path = SpecPath::of(["services"]).at(name);
     let reason = service.accept_data_loss.as_deref().map(str::trim);
     let is_open = service.heal_gate != HealGate::Strict;
-    let has_database = service.resources.iter().any(|resource| matches!(resource, Resource::Postgresql(_)));
+    let has_database = service.resources.iter().any(|resource| resource.settings().is_database());
     let diverging = service.redundant_volumes(spec).find(|(_, volume)| volume.may_diverge());
     match (is_open, reason) {
         (_, Some("")) => {

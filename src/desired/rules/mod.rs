@@ -2,10 +2,10 @@
 //!
 //! A rule never queries a node. Only [`check_measured`] needs more than the spec: how long it took to fence each node.
 
-pub(super) mod agent_option_syntax;
+pub(crate) mod agent_options;
 mod corosync;
 mod cross_checks;
-mod downgrade_excepted_errors;
+mod exceptions;
 mod failover_domains;
 mod fence_device;
 mod fence_options;
@@ -13,25 +13,24 @@ mod fencing;
 mod floating_addresses;
 mod heal_gates;
 mod id_conflicts;
-mod list_secrets;
 mod lockstep;
 mod mounts;
-mod nodes;
+pub(crate) mod nodes;
 mod path_conflicts;
-mod postgresql;
-mod services;
+mod secrets;
+pub(crate) mod services;
 mod transport;
 mod volume_options;
 mod volumes;
-mod watchdog;
 
 pub(crate) use cross_checks::check_measured;
 pub(crate) use fence_options::check_fence_options;
-pub(crate) use list_secrets::secrets;
 pub(crate) use lockstep::unmet_requirement;
+pub(crate) use secrets::secrets;
 pub(crate) use volumes::is_mitigated;
 
 use super::Spec;
+use crate::features;
 use crate::model::Findings;
 
 /// All validation rules, in the order in which they run.
@@ -42,17 +41,22 @@ static RULES: &[fn(&Spec, &mut Findings)] = &[
     path_conflicts::check,
     volumes::check,
     mounts::check,
-    postgresql::check,
+    check_features,
     corosync::check,
     heal_gates::check,
     lockstep::check,
     fencing::check,
-    watchdog::check,
     failover_domains::check,
     services::check,
     id_conflicts::check,
     cross_checks::check,
 ];
+
+fn check_features(spec: &Spec, findings: &mut Findings) {
+    for feature in features::all() {
+        feature.check(spec, findings);
+    }
+}
 
 /// Returns all errors and warnings for `spec`.
 #[must_use]
@@ -61,6 +65,6 @@ pub fn check_all(spec: &Spec) -> Findings {
     for check in RULES {
         check(spec, &mut findings);
     }
-    downgrade_excepted_errors::apply(spec, &mut findings);
+    exceptions::apply(spec, &mut findings);
     findings
 }

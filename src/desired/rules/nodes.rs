@@ -146,7 +146,7 @@ pub(super) fn require<'a>(
 }
 
 /// The node that has `address` as one of its names or addresses.
-pub(super) fn at_address<'a>(spec: &'a Spec, address: &str) -> Option<&'a NodeName> {
+pub(crate) fn at_address<'a>(spec: &'a Spec, address: &str) -> Option<&'a NodeName> {
     let ip = address.parse::<IpAddr>().ok();
     // An IP address can be written in several ways, and a name in upper or lower case.
     let is_same =

@@ -9,17 +9,17 @@ use crate::desired::{
 use crate::model::{DomainName, Findings, MountName, NodeName, ServiceName, SpecPath, did_you_mean};
 
 /// A resource of a service, and its position in the spec.
-pub(super) struct ServiceResource<'a> {
-    pub(super) service_name: &'a ServiceName,
-    pub(super) service: &'a Service,
+pub(crate) struct ServiceResource<'a> {
+    pub(crate) service_name: &'a ServiceName,
+    pub(crate) service: &'a Service,
     /// The index of the resource in the list of its service.
-    pub(super) index: usize,
-    pub(super) resource: &'a Resource,
-    pub(super) path: SpecPath,
+    pub(crate) index: usize,
+    pub(crate) resource: &'a Resource,
+    pub(crate) path: SpecPath,
 }
 
 /// All resources of all services without `state: absent`.
-pub(super) fn all_resources(spec: &Spec) -> impl Iterator<Item = ServiceResource<'_>> {
+pub(crate) fn all_resources(spec: &Spec) -> impl Iterator<Item = ServiceResource<'_>> {
     spec.present_services().flat_map(|(service_name, service)| {
         let path = SpecPath::of(["services"]).at(service_name).at("resources");
         service.resources.iter().enumerate().map(move |(index, resource)| {

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::desired::{FenceDevice, Service, Spec, Timeouts, fence_coverage, lockstep};
+use crate::features::watchdog::sbd;
 use crate::model::NodeName;
-use crate::tools::fencing::{DeviceKind, DeviceTiming, sbd};
+use crate::tools::fencing::{DeviceKind, DeviceTiming};
 use crate::tools::pacemaker::pacemaker_duration;
 
 /// How long it took to fence each node, as measured by `bricklayer fence test`.

@@ -8,7 +8,7 @@ use crate::desired::{FenceDevice, Fencing, Watchdog};
 use crate::import::password_files::may_have_secret;
 use crate::model::secret_masking::is_secret;
 use crate::model::{AgentName, FenceDeviceName, NodeName};
-use crate::tools::fencing::{DeviceKind, sbd};
+use crate::tools::fencing::{DeviceKind, self_fencing};
 use crate::tools::pacemaker::{boolean, is_fence_device, plugs};
 use crate::tools::xml::Element;
 
@@ -34,15 +34,15 @@ impl SpecBuilder<'_> {
 
     /// Whether Pacemaker relies on the watchdog as the section `watchdog` does: as the last resort for every node.
     fn has_watchdog_last(&self) -> bool {
-        let wait = self.property("fencing-watchdog-timeout").or_else(|| self.property(sbd::WAIT));
+        let wait = self.property("fencing-watchdog-timeout").or_else(|| self.property(self_fencing::WAIT));
         let has_no_device = !self.section("resources").iter().any(is_fence_device);
         let is_last = |node: &NodeName| {
             let own = self.section("fencing-topology").iter().filter(|it| it.get("target") == Some(node.as_str()));
             let last = own.max_by_key(|level| level.get("index").and_then(|index| index.parse::<u32>().ok()));
-            last.map_or(has_no_device, |level| level.get("devices") == Some(sbd::FENCE_DEVICE))
+            last.map_or(has_no_device, |level| level.get("devices") == Some(self_fencing::FENCE_DEVICE))
         };
-        wait.is_some_and(|wait| sbd::parse_wait(&wait).is_some())
-            && !self.spec.fence_devices.contains_key(sbd::FENCE_DEVICE)
+        wait.is_some_and(|wait| self_fencing::parse_wait(&wait).is_some())
+            && !self.spec.fence_devices.contains_key(self_fencing::FENCE_DEVICE)
             && self.spec.nodes.keys().all(is_last)
     }
 
@@ -93,7 +93,7 @@ impl SpecBuilder<'_> {
         // The levels of a node are managed together. If the spec lacks one of them, it has none.
         let mut incomplete: BTreeSet<String> = BTreeSet::new();
         for level in self.section("fencing-topology") {
-            if self.spec.watchdog.is_some() && level.get("devices") == Some(sbd::FENCE_DEVICE) {
+            if self.spec.watchdog.is_some() && level.get("devices") == Some(self_fencing::FENCE_DEVICE) {
                 continue;
             }
             let devices = level

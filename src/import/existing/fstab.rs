@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{MountTables, SpecBuilder};
 use crate::desired::{Mount, MountState};
 use crate::model::{AbsPath, ImportResult, ImportedElement, NodeName, VolumeName};
-use crate::tools::mount_queries::{self, FSTAB, FstabMount};
+use crate::tools::mount::{self, FSTAB, FstabMount};
 
 impl SpecBuilder<'_> {
     /// Imports the mounts in each node's `/etc/fstab`. Import the services first, so that their mount points are
@@ -13,7 +13,7 @@ impl SpecBuilder<'_> {
     pub(super) fn fstab(&mut self, tables: &BTreeMap<NodeName, MountTables>) {
         let mut found: BTreeMap<FstabMount, BTreeSet<NodeName>> = BTreeMap::new();
         for (node, tables) in tables {
-            let all = mount_queries::fstab(&tables.fstab).into_iter();
+            let all = mount::fstab(&tables.fstab).into_iter();
             for mount in all.filter(|mount| self.why_unmanaged(mount, tables).is_none()) {
                 found.entry(mount).or_default().insert(node.clone());
             }
@@ -42,7 +42,7 @@ impl SpecBuilder<'_> {
         let mut elements = Vec::new();
         for (node, tables) in tables {
             for (line, text) in (1..).zip(tables.fstab.lines()) {
-                let Some(mount) = mount_queries::fstab(text).pop() else { continue };
+                let Some(mount) = mount::fstab(text).pop() else { continue };
                 let is_here = |other: &&Mount| other.nodes.as_ref().is_none_or(|nodes| nodes.contains(node));
                 let is_in_spec = self.spec.mounts.values().filter(is_here).any(|it| it.path.as_str() == mount.path);
                 let rejected = (!is_in_spec).then_some("bricklayer does not accept its path or its options");

@@ -6,7 +6,6 @@
 mod failover_domains;
 mod fencing;
 mod fstab;
-mod make_valid;
 mod report;
 mod services;
 mod suggestions;
@@ -17,13 +16,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use roxmltree::Node as XmlNode;
 
 use super::names::free_name;
-use super::parse_and_classify_xml::SourceFile;
+use super::source::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
 use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
 use crate::model::{ClusterName, NodeName};
-use crate::tools::lockstep;
-use crate::tools::pacemaker;
 use crate::tools::xml::Element;
+use crate::tools::{lockstep, pacemaker};
 
 /// The state of a running cluster that is neither in the CIB nor in `gluster volume info`.
 #[derive(Clone, Debug, Default)]
@@ -173,3 +171,4 @@ fn text<'a>(parent: XmlNode<'a, '_>, name: &str) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests;
+mod validity;

@@ -4,7 +4,7 @@ use roxmltree::Node as XmlNode;
 
 use super::volumes::{option_id, volume_id};
 use super::{SpecBuilder, text};
-use crate::import::parse_and_classify_xml::SourceFile;
+use crate::import::source::SourceFile;
 use crate::model::{ImportResult, ImportedElement};
 use crate::tools::pacemaker::{MEASURED, OWNED, is_preference};
 use crate::tools::xml::Element;

@@ -8,7 +8,7 @@ use crate::desired::{
 };
 use crate::import::password_files::may_have_secret;
 use crate::model::{AbsPath, AgentName, Interval, ResourceId, ServiceName, VolumeName};
-use crate::tools::mount_queries::{BACKUP_SERVERS, client_options};
+use crate::tools::mount::{BACKUP_SERVERS, client_options};
 use crate::tools::pacemaker::{is_fence_device, meta, pacemaker_duration, stops_after_failures, timeout};
 use crate::tools::xml::Element;
 

@@ -3,7 +3,7 @@
 use super::takeover::{Gaps, Takeover};
 use crate::model::NodeFailure;
 use crate::observed::fence_checks::{self, FenceChecks, PathState};
-use crate::observed::heal_gate_state::has_rule;
+use crate::observed::gates::has_rule;
 use crate::tools::fencing::{self, ConfiguredDevice, DeviceKind};
 use crate::tools::heal_gate;
 

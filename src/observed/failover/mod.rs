@@ -4,7 +4,7 @@ mod fencing;
 mod placement;
 mod programs;
 mod storage;
-mod takeover;
+pub(crate) mod takeover;
 
 use super::corosync::quorate_without;
 use super::pacemaker::PacemakerState;

@@ -1,13 +1,13 @@
 //! Whether the resources of a service can start on a node: their programs, files and networks.
 
 use super::takeover::{Gaps, Takeover};
-use crate::desired::database_lookups::{access_file, settings_file};
 use crate::desired::{Ip, Resource, Service, packages};
+use crate::features;
 use crate::model::NodeName;
-use crate::observed::databases::Database;
 use crate::observed::lockstep::MountAgent;
 use crate::observed::{PlanContext, agent_secrets};
-use crate::tools::{lockstep, network, node, postgresql, systemd};
+use crate::tools::node::{self, network};
+use crate::tools::{lockstep, systemd};
 
 pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
     let Takeover { cx, service, to, .. } = *takeover;
@@ -22,7 +22,9 @@ pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
             check_network(takeover, ip, gaps);
         }
     }
-    check_database(takeover, gaps);
+    for feature in features::all() {
+        feature.check_takeover(takeover, gaps);
+    }
 }
 
 /// The systemd units that Pacemaker starts for `service`, including those that systemd generates for init scripts.
@@ -53,9 +55,7 @@ fn check_installation(takeover: &Takeover<'_>, gaps: &mut Gaps) {
     let has_lockstep =
         service.volumes(cx.spec).any(|(volume, _)| MountAgent::in_cib(&pacemaker.cib, volume) == MountAgent::Lockstep);
     let mut files: Vec<String> = has_lockstep.then(|| lockstep::AGENT_FILE.to_owned()).into_iter().collect();
-    if Database::of_service(cx, name).is_some() {
-        files.extend([postgresql::CONTROL_FILE.to_owned(), settings_file(name), access_file(name)]);
-    }
+    files.extend(features::all().flat_map(|feature| feature.files(cx.spec, name)));
     missing.extend(files.into_iter().filter(|path| gaps.need(&cx.query(to, &node::text_of(path))) == Some(&None)));
     if !missing.is_empty() {
         gaps.on_node.push(format!("{to} lacks {}: run `bricklayer apply`", missing.join(", ")));
@@ -77,14 +77,5 @@ fn check_network(Takeover { cx, pacemaker, from, to, .. }: &Takeover<'_>, ip: &I
     let has_route = |node| cx.query(node, &query).known().map(|interfaces| !interfaces.is_empty());
     if (has_route(from), has_route(to)) == (Some(true), Some(false)) {
         gaps.on_node.push(format!("{to} has no interface in the network of {}", ip.address.address));
-    }
-}
-
-fn check_database(Takeover { cx, name, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
-    let Some(database) = Database::of_service(cx, name) else { return };
-    let file = cx.query(to, &node::text_of(&settings_file(name)));
-    let (Some(programs), Some(Some(text))) = (database.programs(to), file.known()) else { return };
-    if let Some(Some(reason)) = gaps.need(&database.settings_error(to, &programs, text)) {
-        gaps.on_node.push(format!("PostgreSQL rejects its settings on {to}: {reason}"));
     }
 }

@@ -3,8 +3,8 @@
 use super::takeover::{Gaps, Takeover};
 use crate::desired::{Brick, HealGate, Volume};
 use crate::model::VolumeName;
+use crate::observed::gates::has_rule;
 use crate::observed::gluster::GlusterState;
-use crate::observed::heal_gate_state::has_rule;
 use crate::observed::lockstep::{MountAgent, ReplicaRecord, has_options, is_daemon_running};
 use crate::observed::{brick_health, systemd_units};
 use crate::tools::gluster::pool;

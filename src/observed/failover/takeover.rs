@@ -6,13 +6,13 @@ use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 
 /// A service that would move from the node that runs it to another one.
-pub(super) struct Takeover<'a> {
-    pub(super) cx: &'a PlanContext<'a>,
-    pub(super) pacemaker: &'a PacemakerState,
-    pub(super) name: &'a ServiceName,
-    pub(super) service: &'a Service,
-    pub(super) from: &'a NodeName,
-    pub(super) to: &'a NodeName,
+pub(crate) struct Takeover<'a> {
+    pub(crate) cx: &'a PlanContext<'a>,
+    pub(crate) pacemaker: &'a PacemakerState,
+    pub(crate) name: &'a ServiceName,
+    pub(crate) service: &'a Service,
+    pub(crate) from: &'a NodeName,
+    pub(crate) to: &'a NodeName,
 }
 
 /// What a takeover lacks, one sentence each.
@@ -28,7 +28,7 @@ pub(crate) struct Gaps {
 
 impl Gaps {
     /// The value of a query. If there is none, that becomes a gap.
-    pub(super) fn need<'v, T>(&mut self, answer: &'v Observed<T>) -> Option<&'v T> {
+    pub(crate) fn need<'v, T>(&mut self, answer: &'v Observed<T>) -> Option<&'v T> {
         match answer {
             Observed::Known(value) => return Some(value),
             Observed::Pending(condition) => self.on_node.push(format!("it is not true that {condition}")),

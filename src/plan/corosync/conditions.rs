@@ -3,7 +3,7 @@
 use crate::desired::{Spec, conditions};
 use crate::model::{Condition, NodeName, Subject, SubjectKind, SubjectState};
 use crate::tools::corosync;
-use crate::tools::join_after_heal::{SCRIPT_FILE, UNIT_FILE};
+use crate::tools::corosync::join_unit::{SCRIPT_FILE, UNIT_FILE};
 
 /// Identifies the configuration loaded by the running Corosync daemons as the object of a plan step.
 pub(super) fn running_conf(spec: &Spec) -> Subject {

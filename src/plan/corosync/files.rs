@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::conditions::{self as own, conf_written, has_certificate, has_first_cib, has_key};
-use super::start_members::report_unknown;
+use super::members::report_unknown;
 use crate::desired::{Tls, conditions, subjects};
 use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Risk, Step, Subject, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::next_boot;
-use crate::plan::planner_trait::Assessment;
+use crate::plan::planner::Assessment;
 use crate::tools::corosync::{self, AuthKey, Keys};
 use crate::tools::{node as node_files, pacemaker};
 

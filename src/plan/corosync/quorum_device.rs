@@ -8,7 +8,7 @@ use crate::desired::{QuorumDevice, Tls, conditions};
 use crate::model::{Cause, Condition, Difference, Hazard, NodeName, Observed, Place, Step, SubjectState, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::systemd_units::QDEVICE;
-use crate::plan::planner_trait::{Assessment, POLL};
+use crate::plan::planner::{Assessment, POLL};
 use crate::tools::corosync::{self, QuorumDeviceState};
 use crate::tools::systemd;
 

@@ -8,8 +8,8 @@ use crate::model::{
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::MountAgent;
 use crate::observed::{PlanContext, systemd_units};
-use crate::plan::ensure_file;
-use crate::plan::planner_trait::Assessment;
+use crate::plan::files;
+use crate::plan::planner::Assessment;
 use crate::tools::lockstep::{self, DaemonUnit, SCRIPT_FILE};
 use crate::tools::{node, systemd};
 
@@ -74,7 +74,7 @@ impl NodeDaemon<'_> {
             // The unit has the host names of the bricks.
             seen = Observed::Unknown(why.clone());
         }
-        let step = ensure_file::compare((&path, self.node), &seen, &self.unit.text(), node::write, found);
+        let step = files::compare((&path, self.node), &seen, &self.unit.text(), node::write, found);
         let is_written = step.is_some();
         // The unit reports the version of the script, so the script comes first.
         found.steps.extend(step.map(|step| step.requires(conditions::file_written(SCRIPT_FILE, self.node))));

@@ -9,7 +9,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::lockstep::{MountAgent, ReplicaRecord, remount_notice};
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::planner_trait::{Assessment, POLL};
+use crate::plan::planner::{Assessment, POLL};
 use crate::tools::lockstep::{self, switch};
 use crate::tools::pacemaker;
 

@@ -4,7 +4,7 @@ use crate::desired::{Volume, conditions, lockstep as desired, subjects};
 use crate::model::{Observed, Step, SubjectKind, Verb, VolumeName, Work};
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{has_options, was_served};
-use crate::plan::planner_trait::Assessment;
+use crate::plan::planner::Assessment;
 
 /// Whether `step` runs a command that changes options of the volume.
 pub(super) fn changes_options(step: &Step, volume: &VolumeName) -> bool {

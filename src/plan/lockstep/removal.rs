@@ -10,8 +10,9 @@ use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{MountAgent, ReplicaRecord, has_options};
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::planner_trait::{Assessment, POLL};
-use crate::tools::{join_after_heal, lockstep, node, split_brain_guard_unit, systemd};
+use crate::plan::planner::{Assessment, POLL};
+use crate::tools::corosync::join_unit;
+use crate::tools::{guard, lockstep, node, systemd};
 
 /// The options of the protocol show that a volume may have daemons. So they stay until the daemons are gone.
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -78,9 +79,8 @@ fn leave(cx: &PlanContext<'_>, name: &VolumeName, current: &[Condition], found: 
     let configured = conditions::pacemaker_configured(cx.spec);
     let units = |path| desired::nodes(&cx.spec.volumes[name]).map(move |node| conditions::file_written(path, node));
     // The node joins the cluster with the old unit meanwhile.
-    found.met.extend(units(join_after_heal::UNIT_FILE));
-    let units: Vec<Condition> =
-        [split_brain_guard_unit::UNIT_FILE, join_after_heal::UNIT_FILE].into_iter().flat_map(units).collect();
+    found.met.extend(units(join_unit::UNIT_FILE));
+    let units: Vec<Condition> = [guard::UNIT_FILE, join_unit::UNIT_FILE].into_iter().flat_map(units).collect();
     for step in &mut found.steps {
         if let (Work::Run(run), true) = (&mut step.work, step.provides.contains(&configured)) {
             run.risk = run.risk.max(Risk::Disruptive);

@@ -14,7 +14,7 @@ use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{awaits_switch, has_options};
 use crate::observed::lockstep_choice::unsupported_node;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::planner_trait::Assessment;
+use crate::plan::planner::Assessment;
 use crate::tools::lockstep::switch::interrupted_hand_overs;
 use crate::tools::pacemaker::{self, Cib};
 

@@ -9,9 +9,9 @@ use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{ReplicaRecord, is_daemon_running, needs_record, volume_depending_on};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units::{self, Units};
-use crate::observed::{PlanContext, corosync, drained_node_messages};
+use crate::observed::{PlanContext, corosync, drained};
 use crate::plan::pacemaker::{wait_for_services, why_only_on};
-use crate::plan::planner_trait::Assessment;
+use crate::plan::planner::Assessment;
 use crate::tools::corosync::cmap;
 use crate::tools::gluster;
 
@@ -305,7 +305,7 @@ impl<'a> DrainCandidate<'a> {
         let dirs = self.gluster.brick_dirs.get(holder);
         if let Some(Observed::Unknown(why)) = dirs {
             let why = match why {
-                UnknownReason::Drained(node) => drained_node_messages::message(node),
+                UnknownReason::Drained(node) => drained::message(node),
                 other => other.to_string(),
             };
             return Err(unknown(format!("the state of brick {called} of volume {volume} is unknown: {why}")));

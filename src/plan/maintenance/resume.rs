@@ -2,7 +2,6 @@
 //!
 //! The regular planners provide most steps. This module adds two: ending standby and removing the drain marker.
 
-use super::rejoin_conditions::{drained_survivor, healed_before_return, unprotected_service};
 use crate::desired::{Brick, VolumeState, conditions};
 use crate::model::{
     Cause, Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind,
@@ -10,7 +9,8 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::planner_trait::Assessment;
+use crate::plan::planner::Assessment;
+use crate::plan::rejoin::{drained_survivor, healed_before_return, unprotected_service};
 use crate::tools::{node as files, pacemaker};
 
 fn subject(node: &NodeName) -> Subject {

@@ -9,11 +9,11 @@ use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::pool::TrustedPool;
 use crate::observed::systemd_units::Units;
-use crate::plan::planner_trait::{Assessment, POLL};
-use crate::tools::mount_queries::MountPointState;
+use crate::plan::planner::{Assessment, POLL};
+use crate::tools::mount::MountPointState;
 use crate::tools::pacemaker::ResourceState;
 use crate::tools::systemd::{self, Unit};
-use crate::tools::{MARK, mount_queries, node};
+use crate::tools::{MARK, mount, node};
 
 /// Plans one mount on one node.
 pub(super) struct MountPlanner<'a> {
@@ -48,20 +48,20 @@ impl ObservedMount {
 impl MountPlanner<'_> {
     /// Checks that an `/etc/fstab` entry has the volume and options of the spec, and blocks if not. Never edits fstab.
     fn compare_with_fstab(&self, mounted: Condition, found: &mut Assessment) {
-        let table = match self.cx.query(self.node, &node::text_of(mount_queries::FSTAB)) {
+        let table = match self.cx.query(self.node, &node::text_of(mount::FSTAB)) {
             Observed::Known(table) => table,
             Observed::Unknown(why) => return found.unknown(mounted, &why),
             Observed::Pending(_) => return,
         };
-        let all = mount_queries::fstab((*table).as_deref().unwrap_or_default());
-        let options = mount_queries::client_options(&self.mount.options.join(","));
+        let all = mount::fstab((*table).as_deref().unwrap_or_default());
+        let options = mount::client_options(&self.mount.options.join(","));
         let is_same =
-            |mount: &mount_queries::FstabMount| mount.volume == self.mount.volume.as_str() && mount.options == options;
+            |mount: &mount::FstabMount| mount.volume == self.mount.volume.as_str() && mount.options == options;
         if all.iter().find(|mount| mount.path == self.mount.path.as_str()).is_none_or(is_same) {
             return found.met(mounted);
         }
         let summary = format!("mount {} at {} on {}", self.mount.volume, self.mount.path, self.node);
-        let because = format!("{} on {} mounts it in another way", mount_queries::FSTAB, self.node);
+        let because = format!("{} on {} mounts it in another way", mount::FSTAB, self.node);
         let hint = "change the line there, or unmount it and remove the line: bricklayer then writes a mount unit";
         found.add_step(
             Step::blocked(&self.subject(), Verb::Foreign, summary, Cause::Refused, because, hint).provides(mounted),
@@ -79,7 +79,7 @@ impl MountPlanner<'_> {
     /// Queries the mount's unit file, unit state and whether it is mounted. `None` if any of these is unknown.
     pub(super) fn observe(&self, units: &Units, found: &mut Assessment) -> Option<ObservedMount> {
         let text = self.cx.query(self.node, &systemd::mount_unit(&self.mount.path));
-        let mounted = self.cx.query(self.node, &mount_queries::gluster_mounts());
+        let mounted = self.cx.query(self.node, &mount::gluster_mounts());
         let (text, units, mounted) = match (text, units, mounted) {
             (Observed::Known(text), Observed::Known(units), Observed::Known(mounted)) => (text, units, mounted),
             (Observed::Unknown(why), ..) | (.., Observed::Unknown(why)) => {
@@ -165,7 +165,7 @@ impl MountPlanner<'_> {
 
     /// Whether a Pacemaker service used this mount before. Only such mounts get a write-protected mount point.
     fn was_used_by_service(&self, now: &ObservedMount) -> bool {
-        let points = self.cx.query(self.node, &mount_queries::mount_points([&self.mount.path]));
+        let points = self.cx.query(self.node, &mount::mount_points([&self.mount.path]));
         let point = points.known().and_then(|points| points.get(self.mount.path.as_str()));
         point == Some(&MountPointState::Sealed) || (now.mounted && self.cx.spec.has_manager())
     }

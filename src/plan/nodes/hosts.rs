@@ -9,7 +9,7 @@ use std::fmt::Write;
 use crate::desired::{Hosts, Spec, conditions, subjects};
 use crate::model::{Condition, Difference, NodeName, Observed, Place, Step, Verb};
 use crate::observed::PlanContext;
-use crate::plan::planner_trait::Assessment;
+use crate::plan::planner::Assessment;
 use crate::tools::{corosync, gluster, node};
 
 /// The desired lines of bricklayer's block in `/etc/hosts`: every address in the spec with a name and an IP.

@@ -4,15 +4,15 @@
 //! The other nodes wait to protect the data. After a power loss of all nodes, the missing node may have newer data. As
 //! long as it was not fenced, it may still write. Only somebody who has checked that it has no power can rule that out.
 
-use super::running_cluster_context::RunningCluster;
+use super::context::RunningCluster;
 use crate::desired::conditions;
 use crate::model::{
     Cause, Condition, Difference, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::corosync::waiting_for_all;
 use crate::observed::lockstep::unfenced_node;
-use crate::plan::install_split_brain_guard;
-use crate::plan::planner_trait::Assessment;
+use crate::plan::planner::Assessment;
+use crate::plan::split_brain;
 use crate::tools::corosync::stop_waiting;
 use crate::tools::pacemaker;
 
@@ -48,9 +48,9 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut 
                 .provides(conditions::member_joined(cluster.cx.spec, waiter)),
         );
     }
-    let alone = install_split_brain_guard::nodes_waiting_for(cluster.cx, node);
+    let alone = split_brain::nodes_waiting_for(cluster.cx, node);
     for waiter in &alone {
-        let step = install_split_brain_guard::serve_without(waiter, node);
+        let step = split_brain::serve_without(waiter, node);
         found.add_step(
             step.at_risk(Risk::Destructive, format!("changes that only {node} has are missing")).provides(off(node)),
         );

@@ -1,11 +1,11 @@
 //! The configuration that Pacemaker should have according to the spec.
 
-use super::{desired_fencing, desired_services, limit_changes_to_adopted};
-use crate::desired::spec_saved_in_cib::SavedSpec;
+use super::{adopted, desired_fencing, desired_services};
+use crate::desired::saved_spec::SavedSpec;
 use crate::model::PacemakerConfig;
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::planner_trait::Assessment;
+use crate::plan::planner::Assessment;
 
 pub(super) fn desired_config(
     cx: &PlanContext<'_>,
@@ -17,7 +17,7 @@ pub(super) fn desired_config(
     desired_fencing::add(cx, pacemaker, &mut config);
     desired_services::add(cx, pacemaker, &mut config, found);
     if let Some(pacemaker) = pacemaker {
-        limit_changes_to_adopted::reduce(cx.spec, pacemaker, &mut config);
+        adopted::reduce(cx.spec, pacemaker, &mut config);
         for name in config.properties.keys().copied().collect::<Vec<_>>() {
             if let Some(new_name) = pacemaker.cib.new_name(name) {
                 // An empty value removes a property.

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::desired::{FenceDevice, Spec, agent_secrets, fence_coverage, lockstep, pacemaker_ids, timing};
+use crate::features::watchdog::state::WatchdogState;
 use crate::model::{FenceDeviceName, Fencer, NodeName, Operation, PacemakerConfig};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::watchdog::WatchdogState;
-use crate::tools::fencing::{DeviceKind, sbd};
+use crate::tools::fencing::{DeviceKind, self_fencing};
 
 /// The monitor interval of fence devices.
 const MONITOR_INTERVAL: Duration = Duration::from_secs(60);
@@ -49,7 +49,7 @@ pub(super) fn add(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, conf
         let mut levels: Vec<Vec<String>> = fence_coverage::levels(spec, node).into_iter().map(level).collect();
         if !levels.is_empty() {
             // Without a level, Pacemaker uses the watchdog only for a node that has no device.
-            levels.extend(spec.watchdog.as_ref().map(|_| vec![sbd::FENCE_DEVICE.to_owned()]));
+            levels.extend(spec.watchdog.as_ref().map(|_| vec![self_fencing::FENCE_DEVICE.to_owned()]));
             config.levels.insert(node.clone(), levels);
         }
     }
@@ -66,10 +66,10 @@ pub(super) fn add(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, conf
 
 fn add_watchdog(cx: &PlanContext<'_>, config: &mut PacemakerConfig) {
     if cx.spec.absent.watchdog {
-        config.properties.insert(sbd::WAIT, String::new());
+        config.properties.insert(self_fencing::WAIT, String::new());
     }
     let Some(wait) = WatchdogState::observed(cx).and_then(|state| state.desired_wait()) else { return };
-    config.properties.insert(sbd::WAIT, format!("{}s", wait.as_secs()));
+    config.properties.insert(self_fencing::WAIT, format!("{}s", wait.as_secs()));
     if wait * 2 > DEFAULT_FENCING_TIMEOUT {
         config.properties.insert("stonith-timeout", format!("{}s", wait.as_secs() * 2));
     }

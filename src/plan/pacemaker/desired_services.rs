@@ -2,23 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{heal_gate_steps, limit_changes_to_adopted, link_monitors};
+use super::{adopted, gate_rules, link_monitors};
 use crate::desired::heal_gates::agent_installed;
 use crate::desired::timing::{self, FenceTimes};
 use crate::desired::{
     FailoverDomain, Operations, Recovery, Resource, Service, ServiceState, Spec, conditions, pacemaker_ids, packages,
     subjects,
 };
+use crate::features;
+use crate::features::watchdog::state::WatchdogState;
 use crate::model::{
     Agent, Condition, DesiredGroup, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Request, Role,
     Score, ServiceName, Step, Verb,
 };
+use crate::observed::PlanContext;
+use crate::observed::failures::start_failure_of_this_run;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::service_failures_and_mounts::start_failure_of_this_run;
-use crate::observed::watchdog::WatchdogState;
-use crate::observed::{PlanContext, databases};
-use crate::plan::planner_trait::Assessment;
-use crate::plan::{agent_secrets, heal_gate_agent, lockstep, mounts, postgresql, volumes};
+use crate::plan::planner::Assessment;
+use crate::plan::{agent_secrets, gate_agent, lockstep, mounts, volumes};
 use crate::tools::pacemaker::DATABASE;
 
 /// The base location score of a node in a service's failover domain.
@@ -47,10 +48,10 @@ pub(super) fn add(
             group.gates.insert(format!("ethmonitor-{link}"), gate);
             interfaces.insert(link);
         }
-        group.gates.extend(heal_gate_steps::rules(cx, pacemaker, name, service, found));
+        group.gates.extend(gate_rules::rules(cx, pacemaker, name, service, found));
         config.services.push(group);
     }
-    config.watchers.extend(heal_gate_agent::agents(cx, &times));
+    config.watchers.extend(gate_agent::agents(cx, &times));
     config.watchers.extend(interfaces.iter().map(|interface| link_monitors::resource(interface)));
 }
 
@@ -70,7 +71,7 @@ pub(super) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName
         meta.insert("migration-threshold", threshold.to_string());
         meta.insert("failure-timeout", window());
     }
-    if let Some(identifier) = databases::identifier(cx, name) {
+    if let Some(identifier) = features::all().find_map(|feature| feature.data_identifier(cx, name)) {
         meta.insert(DATABASE, identifier);
     }
     let role = match service.state {
@@ -108,7 +109,7 @@ pub(super) fn requested(cx: &PlanContext<'_>, pacemaker: &PacemakerState, reques
     };
     let service = cx.spec.services.get(name)?;
     let mut group = DesiredGroup { role: None, ..group(cx, &pacemaker.fence_times(), name, service) };
-    limit_changes_to_adopted::reduce_request(pacemaker, request, &mut group);
+    adopted::reduce_request(pacemaker, request, &mut group);
     match request {
         Request::Enable(_) => group.role = Some(Role::Started),
         Request::Disable(_) => group.role = Some(Role::Stopped),
@@ -185,17 +186,14 @@ fn agent(cx: &PlanContext<'_>, service: &ServiceName, resource: &Resource) -> (A
         return mount.agent_for(cx.spec.storage(), false);
     }
     let (agent, mut parameters) = resource.settings().agent(cx.spec.storage(), service);
-    if let Resource::Postgresql(_) = resource {
-        parameters.extend(postgresql::program_parameters(cx, service));
-    }
+    parameters.extend(features::all().flat_map(|feature| feature.parameters(cx, service, resource)));
     (agent, parameters)
 }
 
-/// Whether a failed stop of `resource` must not get its node fenced. In resource-agents 4.16, `pgsql` fails to stop if
-/// the data directory returns errors, as a volume in lockstep does while its only current replica is away. The stop of
-/// that mount ends the database.
+/// Whether a failed stop of `resource` must not get its node fenced. The files on a volume in lockstep return errors
+/// while its only current replica is away. The stop of that mount ends the program.
 fn may_fail_to_stop(spec: &Spec, service: &Service, resource: &Resource) -> bool {
-    matches!(resource, Resource::Postgresql(_)) && service.volumes(spec).any(|(_, volume)| volume.uses_lockstep())
+    resource.settings().needs_files_to_stop() && service.volumes(spec).any(|(_, volume)| volume.uses_lockstep())
 }
 
 fn operations(service: &Service, limits: Operations, may_fail_to_stop: bool) -> Vec<Operation> {
@@ -213,7 +211,7 @@ fn operations(service: &Service, limits: Operations, may_fail_to_stop: bool) -> 
 pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<ServiceName>, step: Step) -> Step {
     let services = cx.spec.present_services().filter(|(name, _)| !postponed.contains(*name));
     let step = services.fold(step, |step, (name, service)| {
-        let step = postgresql::add_requirements(cx, name, step);
+        let step = features::all().flat_map(|feature| feature.requirements(cx, name)).fold(step, Step::requires);
         lockstep::requirements(cx.spec, service).into_iter().fold(step, Step::requires)
     });
     // The heal gate follows from the shape. If only the spec lacks the `replica` of a volume, the volume must keep its

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::running_cluster_context::RunningCluster;
+use super::context::RunningCluster;
 use crate::desired::{ServiceState, pacemaker_ids};
 use crate::model::{NodeName, Request, Risk, ServiceName};
 use crate::tools::pacemaker::{self, ActionKind, PredictedAction};

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::running_cluster_context::RunningCluster;
+use super::context::RunningCluster;
 use crate::desired::{Ip, Resource, Service, conditions, pacemaker_ids};
 use crate::model::{
     Agent, Cause, Difference, Lane, Observed, Operation, Primitive, ServiceName, SpecPath, Step, Subject, SubjectKind,
     Verb,
 };
 use crate::observed::PlanContext;
-use crate::plan::planner_trait::Assessment;
-use crate::tools::{helpers, network, pacemaker};
+use crate::plan::planner::Assessment;
+use crate::tools::node::{helpers, network};
+use crate::tools::pacemaker;
 
 /// The network interfaces to watch with ethmonitor, for the service's IP addresses that have `monitorLink`.
 pub(super) fn interfaces(

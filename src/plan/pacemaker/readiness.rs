@@ -1,9 +1,9 @@
 //! Plans what a failover needs beyond the configuration: fence devices that work, units that only Pacemaker starts, and
 //! no members that have left for good.
 
+use super::context::RunningCluster;
 use super::desired_services;
-use super::running_cluster_context::RunningCluster;
-use crate::desired::{conditions, fence_resource_names, subjects};
+use crate::desired::{conditions, fence_ids, subjects};
 use crate::model::{
     Cause, Difference, Hazard, Lane, NodeName, Place, SpecPath, Step, Subject, SubjectKind, UnknownReason, Verb,
 };
@@ -12,7 +12,7 @@ use crate::observed::fence_checks::{FenceChecks, FencePath, PathState};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, failover, next_boot};
 use crate::plan::corosync;
-use crate::plan::planner_trait::Assessment;
+use crate::plan::planner::Assessment;
 use crate::tools::{pacemaker, systemd};
 
 /// Sends the queries that only `status` reads. It has no others than those of a plan.
@@ -21,7 +21,7 @@ pub(super) fn query_for_status(RunningCluster { cx, pacemaker }: &RunningCluster
     failover::of_all_services(cx, pacemaker);
     next_boot::problems(cx, pacemaker);
     for failure in &pacemaker.state.failures {
-        crate::observed::service_failures_and_mounts::describe_failure(cx, pacemaker, failure);
+        crate::observed::failures::describe_failure(cx, pacemaker, failure);
     }
 }
 
@@ -32,8 +32,7 @@ pub(super) fn check_fence_devices(RunningCluster { cx, pacemaker }: &RunningClus
         return;
     }
     let devices = cx.spec.fence_devices.iter();
-    let ids: Vec<String> =
-        devices.flat_map(|(name, device)| fence_resource_names::resource_ids(name, device)).collect();
+    let ids: Vec<String> = devices.flat_map(|(name, device)| fence_ids::resource_ids(name, device)).collect();
     for (FencePath { device, from, target }, state) in &FenceChecks::observed(cx, pacemaker).0 {
         let (cause, because) = match state {
             _ if !ids.contains(device) => continue,

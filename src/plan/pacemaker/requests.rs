@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
-use super::defer_new_services::Stage;
-use super::running_cluster_context::RunningCluster;
-use super::{await_or_retry_start, confirm_off, desired_services, heal_gate_steps, recover_from_one_replica};
+use super::context::RunningCluster;
+use super::stages::Stage;
+use super::{confirm_off, desired_services, gate_rules, recovery, starts};
 use crate::desired::heal_gates::strict_volumes;
-use crate::desired::spec_saved_in_cib::SavedSpec;
+use crate::desired::saved_spec::SavedSpec;
 use crate::desired::{Spec, conditions, subjects, timing};
 use crate::model::{
     Cause, Difference, Hazard, Lane, NodeName, Place, Request, Risk, ServiceName, Step, Subject, SubjectKind, Verb,
     VolumeName,
 };
 use crate::observed::fence_checks::FenceChecks;
-use crate::observed::heal_gate_state;
+use crate::observed::gates;
 use crate::observed::lockstep::volume_depending_on;
-use crate::plan::heal_gate_agent;
-use crate::plan::planner_trait::Assessment;
+use crate::plan::gate_agent;
+use crate::plan::planner::Assessment;
 use crate::tools::pacemaker::{self, MemberState};
 
 /// How long a fence test may take at least. Agents retry, and a machine has to boot.
@@ -29,20 +29,20 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
     match request {
         Request::Fence(node, since) => return fence(cluster, node, since.as_deref(), found),
         Request::ConfirmOff(node) => return confirm_off::assess(cluster, node, found),
-        Request::Recover(name, from) => return recover_from_one_replica::assess(cluster, name, from, found),
+        Request::Recover(name, from) => return recovery::assess(cluster, name, from, found),
         Request::Measured(node, ms) => return save_fence_time(cluster, node, *ms, found),
         Request::Forget(name) => return forget(cluster, name, found),
         // `maintenance` plans these, with their steps for Pacemaker.
         Request::Drain(_) => return,
-        Request::Resume(_) => return heal_gate_steps::wait_for_opening(cluster, found),
+        Request::Resume(_) => return gate_rules::wait_for_opening(cluster, found),
         Request::Replace(_) => {
             update_heal_gates(cluster, found);
-            return heal_gate_steps::wait_for_opening(cluster, found);
+            return gate_rules::wait_for_opening(cluster, found);
         }
-        Request::Enable(name) => await_or_retry_start::clear_failures(cluster, name, found),
-        Request::Relocate(name, to) => match await_or_retry_start::failed_relocation(cluster, name, to) {
+        Request::Enable(name) => starts::clear_failures(cluster, name, found),
+        Request::Relocate(name, to) => match starts::failed_relocation(cluster, name, to) {
             Some(blocked) => found.add_step(blocked),
-            None => await_or_retry_start::clear_failures(cluster, name, found),
+            None => starts::clear_failures(cluster, name, found),
         },
         _ => {}
     }
@@ -61,7 +61,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
     }
     if let Request::Relocate(name, to) = request
         && let Some(volume) = volume_with_closed_gate(cluster, name, to)
-        && let Some(wait) = heal_gate_steps::wait_for_gate(cluster, (name, volume), to, found)
+        && let Some(wait) = gate_rules::wait_for_gate(cluster, (name, volume), to, found)
     {
         return found.add_step(wait);
     }
@@ -87,7 +87,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, request: &Request, found: &mu
             cluster.add_once(step, found);
         }
         Request::Freeze(_) | Request::Unfreeze(_) => {}
-        _ => await_or_retry_start::assess_service(cluster, &group, stages.is_empty(), found),
+        _ => starts::assess_service(cluster, &group, stages.is_empty(), found),
     }
 }
 
@@ -119,7 +119,7 @@ fn frozen(cluster: &RunningCluster<'_>, request: &Request) -> Option<Step> {
 /// Updates the brick paths in the configuration of the heal gates after a brick was replaced.
 fn update_heal_gates(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let configuration = &cluster.pacemaker.cib.configuration;
-    let agents = heal_gate_agent::agents(cluster.cx, &cluster.pacemaker.fence_times());
+    let agents = gate_agent::agents(cluster.cx, &cluster.pacemaker.fence_times());
     let candidate = pacemaker::with_monitors(configuration, &agents);
     cluster.apply(&Stage::single(configuration, candidate), found);
 }
@@ -132,7 +132,7 @@ fn volume_with_closed_gate<'a>(
 ) -> Option<&'a VolumeName> {
     let elsewhere = cluster.pacemaker.state.owner(name.as_str()) != Some(to.as_str());
     let service = cluster.cx.spec.services.get(name).filter(|_| elsewhere)?;
-    heal_gate_state::volume_with_closed_gate(cluster.pacemaker, cluster.cx.spec, service, to.as_str())
+    gates::volume_with_closed_gate(cluster.pacemaker, cluster.cx.spec, service, to.as_str())
 }
 
 /// Why a service cannot move to a node, or would not stay there.

@@ -1,7 +1,7 @@
 //! The steps that change Pacemaker's configuration, each in one transaction after a dry run.
 
-use super::defer_new_services::Stage;
-use super::running_cluster_context::RunningCluster;
+use super::context::RunningCluster;
+use super::stages::Stage;
 use super::{desired_services, impact};
 use crate::desired::{conditions, subjects};
 use crate::model::{
@@ -9,7 +9,7 @@ use crate::model::{
     UnknownReason,
 };
 use crate::observed::PlanContext;
-use crate::plan::planner_trait::Assessment;
+use crate::plan::planner::Assessment;
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 

@@ -6,7 +6,7 @@ use crate::desired::Hosts;
 use crate::model::{Cause, NodeName, Observed};
 use crate::observed::PlanContext;
 use crate::tools::gluster;
-use crate::tools::host::Ports;
+use crate::tools::node::host::Ports;
 use crate::tools::node::{self, PortState};
 
 /// Why two nodes cannot be peers, and what to do about it.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::obstacle::obstacle;
-use crate::desired::{fence_coverage, fence_resource_names, subjects};
+use crate::desired::{fence_coverage, fence_ids, subjects};
 use crate::model::{Cause, FenceDeviceName, Observed, Step, Subject, SubjectKind, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -29,7 +29,7 @@ fn is_new_device(cx: &PlanContext<'_>, name: &FenceDeviceName) -> bool {
     let Observed::Known(pacemaker) = PacemakerState::observed(cx) else { return is_new_cluster(cx) };
     let has_agent =
         |id: &String| pacemaker.cib.resource(id).and_then(|it| it.get("type")) == Some(device.agent.as_str());
-    !fence_resource_names::resource_ids(name, device).iter().any(has_agent)
+    !fence_ids::resource_ids(name, device).iter().any(has_agent)
 }
 
 fn is_new_cluster(cx: &PlanContext<'_>) -> bool {

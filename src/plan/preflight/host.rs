@@ -1,16 +1,15 @@
 //! Checks a node by itself: the login, the kernel, the package manager, and a Corosync that already runs.
 
 use super::obstacle::obstacle;
-use crate::desired::{TransportSpec, database_lookups, heal_gates, packages};
+use crate::desired::{TransportSpec, heal_gates, packages};
+use crate::features;
 use crate::model::{Findings, NodeName, Observed, SpecPath, Step, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
-use crate::tools::host::{self, HostSetup, KernelFeature, Repository};
+use crate::tools::node::host::{self, HostSetup, KernelFeature, Repository};
 
 /// The distributions on which the tests run.
 const TESTED: [&str; 2] = ["debian 12", "debian 13"];
-/// The mount option that lets PostgreSQL use a volume under SELinux.
-const DATABASE_CONTEXT: &str = "context=system_u:object_r:postgresql_db_t:s0";
 
 pub(super) fn login(cx: &PlanContext<'_>, node: &NodeName) -> Option<Step> {
     let facts = cx.node_facts(node);
@@ -53,7 +52,11 @@ pub(super) fn obstacles(
             return example.into_iter().collect();
         }
     };
-    let others = [kernel(cx, node, &setup, findings), package_manager(cx, node, &setup), selinux(cx, node, &setup)];
+    let others = [
+        kernel(cx, node, &setup, findings),
+        package_manager(cx, node, &setup),
+        features::all().find_map(|feature| feature.obstacle_on(cx, node, &setup)),
+    ];
     example.into_iter().chain(others.into_iter().flatten()).collect()
 }
 
@@ -97,18 +100,4 @@ fn package_manager(cx: &PlanContext<'_>, node: &NodeName, setup: &HostSetup) -> 
         let because = format!("{node} does not use the repositories with the packages of a cluster");
         obstacle(node, "package manager", because, format!("run `{}` on {node}", commands.join(" && ")))
     })
-}
-
-fn selinux(cx: &PlanContext<'_>, node: &NodeName, setup: &HostSetup) -> Option<Step> {
-    let here = database_lookups::all(cx.spec).filter(|(_, service, _)| cx.spec.eligible_nodes(service).contains(&node));
-    let mut mounts = here.filter_map(|(.., database)| Some(database_lookups::data_mount(cx.spec, database)?.0));
-    let unlabelled = mounts.find(|mount| !mount.options.iter().any(|option| option.starts_with("context=")));
-    let mount = unlabelled.filter(|_| setup.enforces_selinux)?;
-    let because = format!("SELinux on {node} does not let PostgreSQL use {}", mount.path);
-    Some(obstacle(
-        node,
-        "SELinux policy",
-        because,
-        format!("add `\"{DATABASE_CONTEXT}\"` to the `options` of that mount"),
-    ))
 }

@@ -6,12 +6,12 @@
 mod addresses;
 mod fencing;
 mod host;
-mod obstacle;
+pub(crate) mod obstacle;
 mod ports;
-mod watchdog;
 
-use super::planner_trait::Assessment;
+use super::planner::Assessment;
 use crate::desired::packages;
+use crate::features;
 use crate::model::{NodeName, Request, Step};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
@@ -31,7 +31,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
             obstacles.extend(addresses::ipv6_storage(cx, node));
             obstacles.extend(ports::closed(cx, corosync.as_ref(), node, &mut found.findings));
         }
-        obstacles.extend(watchdog::obstacles(cx));
+        obstacles.extend(features::all().flat_map(|feature| feature.obstacles(cx)));
         if cx.intent.request.is_none() {
             obstacles.extend(corosync.as_ref().and_then(addresses::changed_link));
             obstacles.extend(fencing::obstacles(cx));

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::obstacle::obstacle;
-use crate::desired::{Exception, Spec, corosync_conf, database_lookups, packages};
+use crate::desired::{Exception, Spec, corosync_conf, packages};
 use crate::model::{Findings, NodeName, SpecPath, Step};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
-use crate::tools::host::{self, Firewall, Ports};
+use crate::tools::node::host::{self, Firewall, Ports};
 use crate::tools::node::{self, PortState};
 
 pub(super) fn closed(
@@ -58,8 +58,9 @@ fn for_nodes<'a>(spec: &'a Spec, node: &'a NodeName, is_corosync_off: bool) -> V
 }
 
 fn for_clients<'a>(spec: &'a Spec, node: &'a NodeName) -> Vec<(&'a str, Ports)> {
-    let here = database_lookups::all(spec).filter(|(_, service, _)| spec.eligible_nodes(service).contains(&node));
-    here.map(|(.., database)| (spec.nodes[node].management(node), Ports::tcp(database.port))).collect()
+    let here = spec.present_services().filter(|(_, service)| spec.eligible_nodes(service).contains(&node));
+    let ports = here.flat_map(|(_, service)| &service.resources).filter_map(|resource| resource.settings().port());
+    ports.map(|port| (spec.nodes[node].management(node), Ports::tcp(port))).collect()
 }
 
 fn how_to_open(cx: &PlanContext<'_>, node: &NodeName, ports: &BTreeSet<Ports>) -> String {

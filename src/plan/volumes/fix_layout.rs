@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use super::steps::VolumePlanner;
 use crate::model::{Cause, Command, Condition, Difference, Observed, Step, SubjectState, Verb};
 use crate::observed::pool::unreachable_but_connected;
-use crate::plan::planner_trait::{Assessment, POLL};
+use crate::plan::planner::{Assessment, POLL};
 use crate::tools::gluster::{self, FixLayoutStatus, LAYOUT};
 
 /// The value of the `user.*` volume option that tracks `rebalance fix-layout`, while that is still due.

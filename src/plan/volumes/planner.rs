@@ -10,15 +10,14 @@ use crate::desired::{Brick, VolumeState, conditions, volume_shape};
 use crate::model::{
     Cause, Difference, Hazard, NodeName, Observed, Request, Risk, Step, SubjectState, UnknownReason, Verb,
 };
-use crate::observed::brick_health;
 use crate::observed::gluster::heal_queries;
 use crate::observed::lockstep_choice::is_new_to_bricklayer;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::systemd_units;
+use crate::observed::{brick_health, systemd_units};
 use crate::plan::lockstep::wait_for_record;
-use crate::plan::planner_trait::{Assessment, POLL};
+use crate::plan::planner::{Assessment, POLL};
+use crate::tools::disks::{BrickDir, PathKind};
 use crate::tools::gluster;
-use crate::tools::node::{BrickDir, PathKind};
 
 /// How long glusterd has to start its bricks by itself, in seconds. It may start a brick, learn that the volume was
 /// changed meanwhile, and start it again (measured: 6 s, once 12 s).

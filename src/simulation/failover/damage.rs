@@ -2,7 +2,7 @@
 
 use super::cluster::Cluster;
 use super::shapes::BRICK;
-use crate::desired::fence_resource_names;
+use crate::desired::fence_ids;
 use crate::simulation::seeds::Rng;
 use crate::transport::simulated::{Active, FenceMode, Machine};
 
@@ -49,7 +49,7 @@ pub fn cause(rng: &mut Rng, cluster: &Cluster) -> Vec<String> {
 
 fn break_fence_device(rng: &mut Rng, cluster: &Cluster, _: &Machine) -> String {
     let devices = cluster.spec.fence_devices.iter();
-    let ids: Vec<String> = devices.flat_map(|(name, it)| fence_resource_names::resource_ids(name, it)).collect();
+    let ids: Vec<String> = devices.flat_map(|(name, it)| fence_ids::resource_ids(name, it)).collect();
     if ids.is_empty() {
         return "no fence device".to_owned();
     }
@@ -110,7 +110,7 @@ fn kill_corosync(_: &mut Rng, cluster: &Cluster, node: &Machine) -> String {
 
 fn reject_settings(rng: &mut Rng, cluster: &Cluster, node: &Machine) -> String {
     let line = *rng.pick(&["ssl = on", "max_connections = many"]);
-    let path = crate::desired::database_lookups::settings_file(&crate::simulation::node("db"));
+    let path = crate::features::postgresql::lookups::settings_file(&crate::simulation::node("db"));
     cluster.change_node(node.as_str(), |node| {
         if let Some(file) = node.files.get_mut(&path) {
             file.text = format!("{}{line}\n", file.text);

@@ -4,7 +4,7 @@ use super::cluster::{Cluster, SMALL, assert_shows, without_devices};
 use super::shapes::{Fencing, Layout, PAIR, Shape};
 use crate::model::{Health, NodeFailure};
 use crate::simulation::node;
-use crate::tools::host::NEEDRESTART_FILE;
+use crate::tools::node::host::NEEDRESTART_FILE;
 
 fn blank_on(os: &str, family: &str, text: &str) -> Cluster {
     let cluster = Cluster::blank(text);

@@ -83,7 +83,7 @@ fn ssl_without_a_certificate_is_refused_and_the_database_still_fails_over() {
 #[test]
 fn a_relocation_ends_as_soon_as_the_start_fails_and_shows_the_message_of_postgresql() {
     let cluster = PAIR.deployed();
-    let path = crate::desired::database_lookups::settings_file(&node("db"));
+    let path = crate::features::postgresql::lookups::settings_file(&node("db"));
     let settings = cluster.file("node02", &path).unwrap();
     let write = |text: String| cluster.change_node("node02", |node| node.files.get_mut(&path).unwrap().text = text);
     write(format!("{settings}ssl = on\n"));

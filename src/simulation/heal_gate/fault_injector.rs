@@ -3,8 +3,8 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
+use super::fault_run::{FaultRun, FencingMode};
 use super::fixture::{BRICK, CLUSTER_NETWORK, FENCE_DEVICE, NODES, STORAGE_NETWORK, VOLUME, other};
-use super::random_fault_run::{FaultRun, FencingMode};
 use crate::model::Allow;
 use crate::simulation::harness::{ApplyOptions, RecordingTransport, apply, with_paused_clock};
 use crate::simulation::node;

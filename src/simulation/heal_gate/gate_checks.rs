@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::fault_run::{Checks, FencingMode, Nodes, cib_of, has_joined, sees_other};
 use super::fixture::{Fixture, GATE, MOUNT_POINT, NODES, other};
-use super::random_fault_run::{Checks, FencingMode, Nodes, cib_of, has_joined, sees_other};
 use super::simulated_clients::{SimulatedClient, is_blamed, reachable_bricks};
 use super::takeover_deadline::Takeover;
 use crate::simulation::node;

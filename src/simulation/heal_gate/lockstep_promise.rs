@@ -4,9 +4,9 @@
 //! - A node that can prove that its replica is current runs the service, however late fencing succeeds.
 //! - Once all faults are repaired, the service runs again without a user, and both replicas are current.
 
+use super::fault_run::{FaultRun, FencingMode, active_nodes};
 use super::fixture::{FENCE_DEVICE, Fixture, NODES};
 use super::lockstep_checks::LockstepChecks;
-use super::random_fault_run::{FaultRun, FencingMode, active_nodes};
 use crate::simulation::seeds::check_seeds;
 use crate::simulation::{failed_seeds, node};
 use crate::transport::simulated::FenceMode;

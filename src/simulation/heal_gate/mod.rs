@@ -15,21 +15,21 @@
 //! The agent promises nothing if Corosync fails within seconds after the storage network. Other tests prove that these
 //! checks can fail: they repeat the faults without a heal gate, and with heal gates that each lack one rule.
 
-mod compare_with_script;
 mod fault_injector;
+mod fault_run;
 mod fixture;
 mod gate_checks;
 mod lockstep_checks;
 mod lockstep_promise;
-mod random_fault_run;
+mod script_comparison;
 mod simulated_clients;
 mod takeover_deadline;
 
 use std::sync::Mutex;
 
+use fault_run::{FaultRun, FencingMode};
 use fixture::Fixture;
 use gate_checks::GateChecks;
-use random_fault_run::{FaultRun, FencingMode};
 
 use super::seeds::{self, check_seeds};
 use super::{failed_seeds, harness};
@@ -86,7 +86,7 @@ fn the_simulated_agent_makes_the_same_decisions_as_the_script() {
         20,
         &[],
         "the_simulated_agent_makes_the_same_decisions_as_the_script",
-        compare_with_script::check_decisions,
+        script_comparison::check_decisions,
     );
 }
 
@@ -94,7 +94,7 @@ fn the_simulated_agent_makes_the_same_decisions_as_the_script() {
 fn the_comparison_with_the_script_covers_every_rule_of_the_heal_gate() {
     for rule in GateRule::ALL {
         let changes_decision =
-            |seed| compare_with_script::simulate(Some(rule), seed) != compare_with_script::simulate(None, seed);
+            |seed| script_comparison::simulate(Some(rule), seed) != script_comparison::simulate(None, seed);
         assert!((0..2000).any(changes_decision), "{rule:?}");
     }
 }
@@ -102,7 +102,7 @@ fn the_comparison_with_the_script_covers_every_rule_of_the_heal_gate() {
 /// The agent's parameter `patience`: the deadline for fencing, after which a lost node may have written alone.
 fn fencing_deadline_ms(sim: &Simulated) -> u64 {
     let world = sim.world();
-    let config = random_fault_run::cib_of(&world, fixture::NODES[0]).expect("Pacemaker runs").configuration.config();
+    let config = fault_run::cib_of(&world, fixture::NODES[0]).expect("Pacemaker runs").configuration.config();
     let agent =
         config.primitives().find(|primitive| primitive.id == fixture::GATE).expect("the heal gate is configured");
     agent.parameters["patience"].parse().expect("the value is a number")

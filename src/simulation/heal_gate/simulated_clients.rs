@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use super::fault_run::Nodes;
 use super::fixture::{BRICK, Fixture, NODES, other};
-use super::random_fault_run::Nodes;
 use crate::simulation::node;
 use crate::transport::simulated::World;
 

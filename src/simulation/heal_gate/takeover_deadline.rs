@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::fault_run::{cib_of, has_joined, sees_other};
 use super::fixture::{NODES, STORAGE_NETWORK, other};
-use super::random_fault_run::{cib_of, has_joined, sees_other};
 use crate::simulation::node;
 use crate::transport::simulated::World;
 

@@ -26,7 +26,7 @@ fn an_ordinary_apply_switches_a_running_service_and_names_the_remount() {
     sim.world().advance(60_000);
     assert_eq!(mount(&sim).unwrap(), (owner, "lockstep".to_owned(), since));
     assert!(!cib(&sim).contains(r#"type="healgate""#));
-    for path in [split_brain_guard_unit::UNIT_FILE, join_after_heal::UNIT_FILE] {
+    for path in [guard::UNIT_FILE, join_unit::UNIT_FILE] {
         assert!(!file(&sim, "node02", path).unwrap().contains("data00"), "{path}");
     }
 

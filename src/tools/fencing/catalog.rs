@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use crate::tools::helpers::{self, Helper};
 use crate::tools::node::Family;
+use crate::tools::node::helpers::{self, Helper};
 use crate::tools::pacemaker::Metadata;
 
 /// The package of `fence_virt` and `fence_xvm` in every distribution.
@@ -132,7 +132,7 @@ mod tests {
 
     #[test]
     fn the_recorded_metadata_is_that_of_the_real_agent() {
-        let recorded = include_str!("../../../crates/simulator/src/cluster/fence_virsh.metadata.xml");
+        let recorded = include_str!("../../../crates/simulator/src/fencing/fence_virsh.metadata.xml");
         let virsh = metadata("fence_virsh").unwrap().parameters;
         let document = roxmltree::Document::parse(recorded).unwrap();
         let parameters = document.descendants().filter(|node| node.has_tag_name("parameter"));

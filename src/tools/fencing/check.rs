@@ -5,8 +5,11 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use super::topology::ConfiguredDevice;
-use crate::model::{Command, Output, Program, Query, ReadError};
-use crate::tools::{rows, scripts, succeeded};
+use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
+use crate::tools::{rows, succeeded};
+
+/// Requests the power state of nodes from a fence device.
+const CHECK_FENCE_DEVICE: Script = script!("check-fence-device", "check.sh");
 
 /// Options that would change the request, or make the agent log its secrets.
 const OMITTED_OPTIONS: [&str; 8] =
@@ -44,7 +47,7 @@ pub fn check(device: &ConfiguredDevice<'_>, targets: &[&str]) -> Query<BTreeMap<
     // A quick failure is tried again, and another check may run first.
     let each = limit + Duration::from_secs(10);
     let deadline = each.saturating_mul(u32::try_from(targets.len() + 1).unwrap_or(u32::MAX));
-    let command = Command::reads(Program::Script(scripts::CHECK_FENCE_DEVICE), args);
+    let command = Command::reads(Program::Script(CHECK_FENCE_DEVICE), args);
     Query { command: command.with_input(options).within(deadline), read }
 }
 

@@ -3,7 +3,7 @@
 pub mod catalog;
 mod check;
 mod kind;
-pub mod sbd;
+pub mod self_fencing;
 mod topology;
 
 pub use check::{DeviceCheck, check};

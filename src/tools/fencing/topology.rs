@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::kind::DeviceKind;
-use super::sbd;
+use crate::tools::fencing::self_fencing;
 use crate::tools::pacemaker::{self, Cib};
 use crate::tools::xml::Element;
 
@@ -51,10 +51,14 @@ pub fn devices(cib: &Cib) -> Vec<ConfiguredDevice<'_>> {
             parameters: cib.parameters(device.id()),
         })
         .collect();
-    if sbd::configured_wait(cib).is_none() {
+    if self_fencing::configured_wait(cib).is_none() {
         all.retain(|device| !device.is_watchdog());
-    } else if cib.resource(sbd::FENCE_DEVICE).is_none() {
-        all.push(ConfiguredDevice { id: sbd::FENCE_DEVICE, agent: WATCHDOG_AGENT, parameters: BTreeMap::new() });
+    } else if cib.resource(self_fencing::FENCE_DEVICE).is_none() {
+        all.push(ConfiguredDevice {
+            id: self_fencing::FENCE_DEVICE,
+            agent: WATCHDOG_AGENT,
+            parameters: BTreeMap::new(),
+        });
     }
     all
 }

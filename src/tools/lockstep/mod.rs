@@ -19,7 +19,7 @@ pub use report::{CurrentReplicas, DaemonReport};
 
 pub const SCRIPT_FILE: &str = "/usr/local/lib/bricklayer/lockstep";
 pub const SCRIPT: &str = concat!(
-    include_str!("../scripts/brick.sh"),
+    include_str!("../gluster/brick.sh"),
     include_str!("rules.sh"),
     include_str!("state.sh"),
     include_str!("client.sh"),

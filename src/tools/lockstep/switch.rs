@@ -2,9 +2,16 @@
 
 use std::time::Duration;
 
-use crate::model::{Command, Output, Program, Query, ReadError};
+use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
+use crate::tools::succeeded;
 use crate::tools::xml::Element;
-use crate::tools::{scripts, succeeded};
+
+/// Reports what a node lacks for the lockstep daemon.
+const QUERY_LOCKSTEP_SUPPORT: Script = script!("query-lockstep-support", "../node/kernel.sh", "query-support.sh");
+/// Reports the clients of a volume that keep it from moving to lockstep.
+const QUERY_LOCKSTEP_CLIENTS: Script = script!("query-lockstep-clients", "query-clients.sh");
+/// Gives the mount of a running service to the lockstep agent.
+const HAND_OVER: Script = script!("hand-over", "hand-over.sh");
 
 /// What the node lacks to run the daemon. `None` if it has everything.
 #[must_use]
@@ -13,7 +20,7 @@ pub fn missing_support() -> Query<Option<String>> {
         succeeded(output, "coreutils")?;
         Ok(output.stdout.lines().next().map(str::to_owned))
     }
-    Query { command: Command::reads(Program::Script(scripts::QUERY_LOCKSTEP_SUPPORT), [""; 0]), read }
+    Query { command: Command::reads(Program::Script(QUERY_LOCKSTEP_SUPPORT), [""; 0]), read }
 }
 
 /// A client of a volume that lockstep would disturb.
@@ -41,13 +48,13 @@ pub fn client_problems(volume: &str, mount_point: &str, hosts: &[&str]) -> Query
         output.stdout.lines().map(problem).collect()
     }
     let args = [volume, mount_point].into_iter().chain(hosts.iter().copied());
-    Query { command: Command::reads(Program::Script(scripts::QUERY_LOCKSTEP_CLIENTS), args), read }
+    Query { command: Command::reads(Program::Script(QUERY_LOCKSTEP_CLIENTS), args), read }
 }
 
 /// Replaces the resource of `group` that has the id of `mount`, and restarts nothing.
 #[must_use]
 pub fn hand_over(group: &str, mount: &Element) -> Command {
-    let command = Command::changes(Program::Script(scripts::HAND_OVER), [group, mount.id()]);
+    let command = Command::changes(Program::Script(HAND_OVER), [group, mount.id()]);
     command.within(Duration::from_secs(180)).with_input(mount.to_string())
 }
 

@@ -2,8 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{Command, Output, Program, Query, ReadError};
-use crate::tools::{error_message, scripts, xml};
+use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
+use crate::tools::{error_message, xml};
+
+/// Prints the metadata of a fence agent.
+const QUERY_AGENT: Script = script!("query-agent", "query-agent.sh");
 
 /// The metadata of a fence agent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -14,7 +17,7 @@ pub struct Metadata {
 
 #[must_use]
 pub fn metadata(agent: &str) -> Query<Metadata> {
-    Query { command: Command::reads(Program::Script(scripts::QUERY_AGENT), [agent]), read }
+    Query { command: Command::reads(Program::Script(QUERY_AGENT), [agent]), read }
 }
 
 fn read(output: &Output) -> Result<Metadata, ReadError> {

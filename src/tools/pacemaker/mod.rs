@@ -4,34 +4,34 @@
 //! on all of them. A new configuration is applied in one transaction with the script `push-cib`, which fails if the CIB
 //! has changed since planning.
 
+mod adopted;
 mod cib;
 mod compare;
 mod crm_mon;
-mod edit_adopted_resources;
 mod fence_metadata;
 mod first_cib;
-mod render_and_merge_cib;
-mod simulate_and_push;
+mod push;
+mod render;
 #[cfg(test)]
 mod tests;
 
+pub use adopted::{
+    has_failback, is_preference, needed_stickiness, pacemaker_duration, parse_plugs, plugs, preferences, preferred_to,
+    stops_after_failures, timeout,
+};
 pub use cib::{
     ADOPTED, Cib, DATABASE, MEASURED, OWNED, boolean, cib, excluded, has_created_resources, is_fence_device, meta,
     owned_resources,
 };
 pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};
-pub use edit_adopted_resources::{
-    has_failback, is_preference, needed_stickiness, pacemaker_duration, parse_plugs, plugs, preferences, preferred_to,
-    stops_after_failures, timeout,
-};
 pub use fence_metadata::{Metadata, metadata};
 pub use first_cib::{has_run, seed};
-pub use render_and_merge_cib::{
+pub use push::{ActionKind, DryRun, PredictedAction, dry_run, push};
+pub use render::{
     PROPERTIES, candidate, gate_id, location_id, with_measured_times, with_monitors, with_other_agent, with_request,
     without_service,
 };
-pub use simulate_and_push::{ActionKind, DryRun, PredictedAction, dry_run, push};
 
 use std::time::Duration;
 

@@ -405,11 +405,11 @@ fn objects(changes: &[&Difference], group: &OverviewSection) -> String {
 #[cfg(test)]
 mod tests {
     use super::super::super::plan_text::{Caption, plan as print};
-    use super::super::super::wrap_and_colour::TextStyle;
     use crate::model::{
         ClusterName, Command, Difference, NodeName, Place, Plan, PlannedStep, Program, Risk, Step, StepState, Subject,
         SubjectKind, Verb,
     };
+    use crate::view::text::TextStyle;
 
     fn plan(steps: impl IntoIterator<Item = Step>) -> Plan {
         let steps = steps.into_iter().map(|step| PlannedStep { step, state: StepState::Ready }).collect();

@@ -3,7 +3,6 @@
 //! A page is a list of parts. While a browser shows it, `page.js` replaces the parts that have changed. `maud` escapes
 //! all text, so a node cannot add markup. All links are relative, so that a reverse proxy can use any path.
 
-mod cluster_detail_page;
 mod fleet;
 mod heal_chart;
 mod recent_outages;
@@ -17,7 +16,7 @@ use jiff::Timestamp;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use serde_json::json;
 
-pub use cluster_detail_page::{cluster, not_watched};
+pub use cluster_page::{cluster, not_watched};
 pub use fleet::fleet;
 pub use heal_chart::HealCounts;
 
@@ -110,5 +109,6 @@ impl StatusPage {
     }
 }
 
+mod cluster_page;
 #[cfg(test)]
 mod tests;

@@ -221,7 +221,8 @@ fn a_removed_node_leaves_pacemaker(cluster: &mut Cluster) {
     cluster.edit(THIRD_LEVELS, "");
     cluster.edit(", node03: RHCSvm03-gluster", "");
     cluster.run("apply --allow disruptive").exits(0).prints("remove node03 from Pacemaker");
-    cluster.lab.sh("node01", "! crm_mon -1 | grep node03 && ! crm_node --list | grep node03");
+    // A cold start reads the CIB. `crm_node --list` shows a cache that keeps the node until Pacemaker restarts.
+    cluster.lab.sh("node01", "! crm_mon -1 | grep node03 && ! cibadmin --query --scope nodes | grep node03");
     cluster.run("status").exits(0).prints(READY);
 }
 

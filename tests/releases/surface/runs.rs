@@ -9,7 +9,7 @@ use std::process::Output;
 use serde_json::Value;
 
 use super::{Surface, json, sources};
-use crate::run_binary_helpers::{QUICKSTART, run, run_quickstart};
+use crate::binary::{QUICKSTART, run, run_quickstart};
 use crate::watch::{get, lockstep_metrics, start_listening, wait_for};
 
 /// Takes a simulated cluster from its deployment to the loss of all nodes.

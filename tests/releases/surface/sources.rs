@@ -23,9 +23,9 @@ pub fn add(surface: &mut Surface) {
     add_log_events(&all, surface);
     let variables = ["env::var(", "env::var_os("].iter().flat_map(|function| calls(&all, function));
     surface.extend(variables.filter_map(|call| string(&all, call[0])).map(|name| format!("variable {name}")));
-    let verbs = variants("src/model/step_vocabulary.rs", "Verb");
+    let verbs = variants("src/model/vocabulary.rs", "Verb");
     surface.extend(verbs.iter().map(|verb| format!("step verb {verb}")));
-    let exceptions = variants("src/desired/rule_exceptions.rs", "Exception");
+    let exceptions = variants("src/desired/sections/exceptions.rs", "Exception");
     surface.extend(exceptions.iter().map(|key| format!("spec .exceptions.{key}: string")));
 }
 

@@ -1,0 +1,75 @@
+//! Decides whether a client can mount and use a Gluster volume.
+
+use super::state::Volume;
+use crate::host::disk::ActiveMount;
+use crate::program::{Call, printed};
+use crate::{NodeName, Output, World};
+
+/// Simulates `query-clients [VOLUME PATH]...`.
+pub fn query_clients(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let line = |pair: &[&str]| {
+        let [volume, path] = pair else { return String::new() };
+        let timeout = world.nodes[at].mounts.get(*path).map(|mount| client_timeout(world, volume, mount));
+        format!("{path}\t{}\n", timeout.map_or("-".to_owned(), |seconds| seconds.to_string()))
+    };
+    printed(call.args.chunks(2).map(line).collect::<String>())
+}
+
+/// How long the client of a mount waits for a silent brick, in seconds.
+pub(crate) fn client_timeout(world: &World, volume: &str, mount: &ActiveMount) -> u64 {
+    let ping = seconds(world, volume, "network.ping-timeout").unwrap_or(42);
+    mount.tcp_timeout.filter(|tcp| *tcp > 0).map_or(ping, |tcp| tcp.min(ping))
+}
+
+/// The `client.tcp-user-timeout` that a new mount of `HOST:/VOLUME` gets.
+pub(crate) fn tcp_timeout(world: &World, source: &str) -> Option<u64> {
+    seconds(world, source.split_once(":/")?.1, "client.tcp-user-timeout")
+}
+
+/// The value of a volume option in seconds, if it is set.
+fn seconds(world: &World, volume: &str, option: &str) -> Option<u64> {
+    let options = &world.volume(volume)?.options;
+    options.iter().find(|(name, _)| name == option)?.1.parse().ok()
+}
+
+/// Whether `at` can mount `HOST:/VOLUME`. This requires a reachable glusterd that has started the volume, and a
+/// quorum of bricks.
+#[must_use]
+pub fn can_mount(world: &World, at: &NodeName, source: &str, options: &str) -> bool {
+    let Some((host, volume)) = source.split_once(':') else { return false };
+    let client_packages = ["glusterfs-client", "glusterfs-fuse"];
+    if world.nodes[at].host.lacks_fuse
+        || !client_packages.iter().any(|package| world.nodes[at].packages.contains_key(*package))
+    {
+        return false;
+    }
+    let backups = options.split(',').find_map(|option| option.strip_prefix("backup-volfile-servers="));
+    let hosts = std::iter::once(host).chain(backups.into_iter().flat_map(|list| list.split(':')));
+    let servers = hosts.filter_map(|host| world.node_called(at, host));
+    let volume = volume.trim_start_matches('/');
+    servers
+        .filter(|server| world.reaches(at, server) && world.nodes[*server].serves())
+        .filter_map(|server| world.nodes[server].volume(volume))
+        .any(|volume| volume.started() && has_quorum(world, at, volume))
+}
+
+/// Whether `at` can reach a quorum of bricks in every set of a volume.
+#[must_use]
+pub(crate) fn has_quorum(world: &World, at: &NodeName, volume: &Volume) -> bool {
+    volume.bricks.chunks(volume.set_size()).all(|set| {
+        let up = set.iter().filter(|brick| brick_answers(world, at, &brick.uuid, &brick.path)).count();
+        let needed = match (volume.disperse, set.len()) {
+            (0, 0..=2) => 1,
+            (0, len) => len / 2 + 1,
+            (len, _) => len - volume.redundancy,
+        };
+        up >= needed
+    })
+}
+
+/// Whether clients on `at` can use a brick.
+#[must_use]
+pub fn brick_answers(world: &World, at: &NodeName, uuid: &str, path: &str) -> bool {
+    let is_reachable = world.node_with(uuid).is_some_and(|node| world.reaches(at, node));
+    is_reachable && world.brick_is_up(uuid, path)
+}

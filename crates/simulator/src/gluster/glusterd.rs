@@ -1,0 +1,65 @@
+//! Simulates the start of glusterd, and how it adopts the volume configurations of its peers.
+
+use super::bricks::{self, start_bricks};
+use super::state::Volume;
+use crate::world::state::PeerConnection;
+use crate::{NodeName, World};
+
+pub(crate) fn start_glusterd(world: &mut World, at: &NodeName) {
+    let (uuid, now) = (world.uuid(), world.clock_ms);
+    let node = world.node_mut(at);
+    if node.glusterd.uuid.is_empty() {
+        node.glusterd.uuid = uuid;
+    }
+    node.glusterd.started_ms = now;
+    node.glusterd.bricks_from_peers.clear();
+    node.glusterd.shd_pid = node.new_pid();
+    bricks::start_bricks(world, at);
+}
+
+/// Each glusterd adopts newer volume configurations from its connected peers.
+pub(crate) fn sync_glusterds(world: &mut World) {
+    let mut configurations = world.nodes.values().map(|node| {
+        let volumes = node.glusterd.volumes.iter();
+        volumes.map(|volume| (&volume.name, volume.version))
+    });
+    if configurations.next().is_none_or(|first| configurations.all(|other| other.eq(first.clone()))) {
+        return;
+    }
+    let names: Vec<NodeName> = world.nodes.keys().cloned().collect();
+    for reader in &names {
+        if !world.nodes[reader].serves() {
+            continue;
+        }
+        for volume in newer_volumes(world, reader) {
+            let glusterd = &mut world.node_mut(reader).glusterd;
+            if glusterd.volumes.iter().all(|known| known.name != volume.name) {
+                let own_bricks = volume.bricks.iter().filter(|brick| brick.uuid == glusterd.uuid);
+                glusterd.bricks_from_peers.extend(own_bricks.map(|brick| brick.path.clone()));
+            }
+            glusterd.store_volume(volume);
+            start_bricks(world, reader);
+        }
+    }
+}
+
+/// The newest configuration of each volume that is newer on a connected peer than on `reader`.
+fn newer_volumes(world: &World, reader: &NodeName) -> Vec<Volume> {
+    let mut newer: Vec<Volume> = Vec::new();
+    for (name, peer, connection) in world.members(reader) {
+        if connection != PeerConnection::Connected || peer.rejected || peer.settles_ms > world.clock_ms {
+            continue;
+        }
+        for volume in &world.nodes[&name].glusterd.volumes {
+            let known = world.nodes[reader].volume(&volume.name).map(|known| known.version);
+            let found = newer.iter().find(|found| found.name == volume.name).map(|found| found.version);
+            if known.max(found).is_none_or(|version| version < volume.version) {
+                newer.retain(|found| found.name != volume.name);
+                // glusterd reads a peer's configuration into a new table, which reverses the order of the options.
+                let options = volume.options.iter().rev().cloned().collect();
+                newer.push(Volume { options, ..volume.clone() });
+            }
+        }
+    }
+    newer
+}

@@ -1,0 +1,76 @@
+//! The rounds of the lockstep daemon, as in `daemon.sh`.
+
+use super::report::{self, Report};
+use super::rules::{self, Brick, Step};
+use super::state::LockstepState;
+use crate::gluster::state::{BrickRef, Volume};
+use crate::systemd::state::Active;
+use crate::world::node::Node;
+use crate::{NodeName, World};
+
+/// The most rounds of each daemon in one step of the simulated time. A daemon that has acted starts its next round at
+/// once.
+const ROUNDS: usize = 16;
+
+/// Updates the clients to the current time, and runs the daemons in turn until all of them wait. An overloaded node
+/// manages only one round, so that faults also hit the middle of an exchange.
+pub(crate) fn run_daemons(world: &mut World) {
+    let nodes = world.nodes.iter().filter(|(_, node)| !node.lockstep.is_empty() && node.is_on());
+    let names: Vec<NodeName> = nodes.map(|(name, _)| name.clone()).collect();
+    for _ in 0..if world.overloaded { 1 } else { ROUNDS } {
+        let mut is_busy = false;
+        for name in &names {
+            let mut states = std::mem::take(&mut world.node_mut(name).lockstep);
+            for state in states.values_mut() {
+                is_busy |= run_round(world, state);
+            }
+            world.node_mut(name).lockstep = states;
+        }
+        if !is_busy {
+            return;
+        }
+    }
+}
+
+/// Returns whether the daemon has acted, or published something new.
+fn run_round(world: &mut World, state: &mut LockstepState) -> bool {
+    state.run_client(world);
+    state.update_request(world);
+    state.volatile.runs_healer = false;
+    if !state.runs_daemon(&world.nodes[&state.setup.node]) {
+        return false;
+    }
+    state.inherit_client(world);
+    let Some(seen) = state.observe(world) else { return false };
+    let facts = &seen.facts;
+    let decision = rules::decide(facts);
+    state.volatile.runs_healer = facts.step == Step::Healing && facts.is_source() && facts.brick != Brick::Down;
+    let report = Report {
+        run: state.volatile.run,
+        echo: state.volatile.noted_run,
+        record: state.record.clone(),
+        brick: facts.brick,
+        step: facts.step,
+        sealed: facts.sealed,
+        unclean: facts.unclean,
+        asks: decision.asks,
+        detached: seen.detached,
+        inherited: state.volatile.client.as_ref().is_some_and(|client| client.inherited),
+        doubts: report::doubts_peer_is_off(world, &state.setup),
+    };
+    let has_published = report::publish(world, &state.setup, &report, decision.gate);
+    state.forget_failed_start(world, facts, decision.gate);
+    decision.action.is_some_and(|action| state.act(world, action, &seen)) || has_published
+}
+
+/// Whether a daemon's healer copies from the brick `source` now.
+pub fn heals_from(world: &World, volume: &Volume, source: &BrickRef) -> bool {
+    let state = world.node_with(&source.uuid).and_then(|node| world.nodes[node].lockstep.get(&volume.name));
+    state.is_some_and(|state| state.volatile.runs_healer)
+}
+
+impl LockstepState {
+    fn runs_daemon(&self, node: &Node) -> bool {
+        node.units.get(&self.setup.unit).is_some_and(|unit| unit.active == Active::Active)
+    }
+}

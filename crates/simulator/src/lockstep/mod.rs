@@ -1,0 +1,23 @@
+//! Simulates the lockstep protocol (`docs/lockstep.md`). Most modules mirror a script in `src/tools/lockstep`.
+//!
+//! A daemon gathers facts from its own node and its own CIB, decides with the shipped rules, and acts on the record,
+//! the client and the bricks. Some things are simpler than on real nodes, and only `crates/lockstep-model` covers them:
+//!
+//! - An action is never interrupted.
+//! - A write is on a brick's disk at once. A write that is not acknowledged reaches no brick.
+//! - A brick counts its files, so names and data heal together.
+
+mod actions;
+pub(crate) mod agent;
+pub(crate) mod client;
+pub(crate) mod commands;
+pub(crate) mod daemon;
+mod facts;
+mod failed_start;
+pub(crate) mod hand_over;
+mod report;
+mod rules;
+pub(crate) mod state;
+#[cfg(test)]
+mod tests;
+pub(crate) mod unit;

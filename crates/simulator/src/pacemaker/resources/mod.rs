@@ -1,0 +1,7 @@
+//! Simulates how Pacemaker places, starts, monitors and stops resources.
+
+pub(crate) mod agents;
+pub(crate) mod cleanup;
+pub(crate) mod operations;
+pub(crate) mod probes;
+pub(crate) mod scheduler;

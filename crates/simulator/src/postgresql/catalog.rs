@@ -1,0 +1,176 @@
+//! Simulates bricklayer's scripts that query and change the settings, roles and databases of `PostgreSQL`.
+
+use std::collections::BTreeMap;
+
+use super::data_directory;
+use super::state::DataDirectory;
+use crate::pacemaker::cib::config::is_true;
+use crate::pacemaker::state::StartedResource;
+use crate::program::{Call, failed, printed, silent};
+use crate::world::node::Node;
+use crate::{NodeName, Output, World};
+
+/// The settings of `PostgreSQL` 15 that need a restart to change, as its `initdb` leaves them.
+const SETTINGS: &str = include_str!("postgresql.settings.tsv");
+/// The `PostgreSQL` memory and WAL size settings that `query-catalog` reports, with their defaults.
+const SIZES: [(&str, &str); 5] = [
+    ("effective_cache_size", "4GB"),
+    ("maintenance_work_mem", "64MB"),
+    ("max_wal_size", "1GB"),
+    ("min_wal_size", "80MB"),
+    ("shared_buffers", "128MB"),
+];
+
+/// Simulates `query-catalog USER BIN PORT DATADIR FILE`.
+pub fn query_catalog(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [_user, _bin, port, _data, file] = call.args else {
+        return failed(2, "query-catalog: USER BIN PORT DATADIR FILE\n");
+    };
+    let Some(server) = server(world, at, port) else { return refused(port) };
+    let text = world.nodes[at].files.get(*file).map_or("", |file| file.text.as_str());
+    let database = server.parameters.get("pgdata").and_then(|data| data_directory::database_at(world, at, data));
+    let included = database.map_or("", |database| &database.config);
+    let [started, now] = [&server.config, text].map(|text| settings(&[included, text].concat()));
+    let line = |(name, default): (&str, &str)| {
+        let in_force = started.get(name).map_or(default, String::as_str);
+        let waiting = match now.get(name).map(String::as_str) {
+            Some(value) if value != in_force => value,
+            None if in_force != default => "default",
+            _ => "-",
+        };
+        format!("setting\t{name}\t{in_force}\t{waiting}\n")
+    };
+    let settings = SETTINGS.lines().filter_map(|line| line.split_once('\t')).map(line);
+    let size = |(name, default): (&str, &str)| {
+        let in_force = if name == "shared_buffers" { &started } else { &now };
+        Some(format!("size\t{name}\t{}\n", megabytes(in_force.get(name).map_or(default, String::as_str))?))
+    };
+    let sizes = SIZES.into_iter().filter_map(size);
+    let role = |(name, verifier): (&String, &String)| {
+        let salt = verifier.split('$').nth(1).unwrap_or("-");
+        format!("role\t{name}\t{salt}\n")
+    };
+    let roles = database.iter().flat_map(|database| &database.roles).map(role);
+    let owner = |(name, owner): (&String, &String)| format!("database\t{name}\t{owner}\n");
+    let databases = database.iter().flat_map(|database| &database.databases).map(owner);
+    printed(settings.chain(sizes).chain(roles).chain(databases).collect::<String>())
+}
+
+fn megabytes(size: &str) -> Option<u64> {
+    match size.strip_suffix("GB") {
+        Some(gigabytes) => gigabytes.parse::<u64>().ok()?.checked_mul(1024),
+        None => size.strip_suffix("MB")?.parse().ok(),
+    }
+}
+
+/// Simulates `check-settings USER BIN`. It rejects only text for a setting in `SETTINGS` whose default is a number.
+pub fn check_settings(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    printed(settings_error(&world.nodes[at], call.stdin).map(|error| error + "\n").unwrap_or_default())
+}
+
+/// The message with which the server exits on `node` if it has this `postgresql.conf`.
+pub(super) fn fatal_error(node: &Node, text: &str) -> Option<String> {
+    let all = settings(text);
+    let no_file = |path| format!("could not load server certificate file \"{path}\": No such file or directory");
+    invalid_value(&all).or_else(|| missing_certificate(node, &all).map(no_file))
+}
+
+fn settings_error(node: &Node, text: &str) -> Option<String> {
+    let all = settings(text);
+    let no_file = |path| format!("ssl is on, but postgres cannot read the ssl_cert_file \"{path}\"");
+    invalid_value(&all).or_else(|| missing_certificate(node, &all).map(no_file))
+}
+
+/// Simulated data directories have no certificates.
+fn missing_certificate<'a>(node: &Node, all: &'a BTreeMap<String, String>) -> Option<&'a str> {
+    let path = all.get("ssl_cert_file").map_or("server.crt", String::as_str);
+    (all.get("ssl").is_some_and(|value| is_true(value)) && !node.files.contains_key(path)).then_some(path)
+}
+
+fn invalid_value(all: &BTreeMap<String, String>) -> Option<String> {
+    let begins_with_digit = |text: &str| text.trim_start_matches('-').starts_with(|c: char| c.is_ascii_digit());
+    let default = |name: &str| SETTINGS.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('\t'));
+    let is_wrong =
+        |(name, value): &(&String, &String)| !begins_with_digit(value) && default(name).is_some_and(begins_with_digit);
+    all.iter().find(is_wrong).map(|(name, value)| format!("invalid value for parameter \"{name}\": \"{value}\""))
+}
+
+/// Simulates `check-password USER BIN PORT ROLE`.
+pub fn check_password(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [_user, _bin, port, role] = call.args else { return failed(2, "check-password: USER BIN PORT ROLE\n") };
+    let Some(server) = server(world, at, port) else { return refused(port) };
+    let database = server.parameters.get("pgdata").and_then(|data| data_directory::database_at(world, at, data));
+    let stored = database.and_then(|database| database.roles.get(*role));
+    printed(if stored.map(String::as_str) == Some(call.stdin.trim_end()) { "same\n" } else { "differs\n" })
+}
+
+/// Simulates `set-role-password USER BIN PORT ROLE`.
+pub fn set_role_password(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [_user, _bin, port, role] = call.args else { return failed(2, "set-role-password: USER BIN PORT ROLE\n") };
+    let verifier = call.stdin.trim_end().to_owned();
+    if !verifier.starts_with("SCRAM-SHA-256$") {
+        return failed(1, "standard input is not a SCRAM-SHA-256 verifier\n");
+    }
+    change(world, at, port, |database| _ = database.roles.insert((*role).to_owned(), verifier))
+}
+
+/// Simulates `set-database-owner USER BIN PORT DATABASE OWNER`.
+pub fn set_database_owner(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [_user, _bin, port, name, owner] = call.args else {
+        return failed(2, "set-database-owner: USER BIN PORT DATABASE OWNER\n");
+    };
+    let data = server(world, at, port).and_then(|server| server.parameters.get("pgdata"));
+    let database = data.and_then(|data| data_directory::database_at(world, at, data));
+    if database.is_some_and(|database| !database.roles.contains_key(*owner)) {
+        return failed(3, format!("ERROR:  role \"{owner}\" does not exist\n"));
+    }
+    change(world, at, port, |database| _ = database.databases.insert((*name).to_owned(), (*owner).to_owned()))
+}
+
+/// Changes the database that is served on `port`. Writes to the volume only if `change` has changed something.
+fn change(world: &mut World, at: &NodeName, port: &str, change: impl FnOnce(&mut DataDirectory)) -> Output {
+    let data = server(world, at, port).and_then(|server| server.parameters.get("pgdata"));
+    let location = data.and_then(|data| {
+        Some((data_directory::volume_at(world, at, data)?, data_directory::database_at(world, at, data)?.clone()))
+    });
+    let Some(((name, below), before)) = location else { return refused(port) };
+    let mut after = before.clone();
+    change(&mut after);
+    if after != before {
+        let Some(volume) = world.volume(&name).cloned() else { return refused(port) };
+        if world.write_files(&name, 1).is_err() {
+            return failed(3, "ERROR:  could not write to file: Read-only file system\n");
+        }
+        data_directory::store_database(world, at, &volume, &below, &after);
+    }
+    silent()
+}
+
+/// The server that answers on `port` of a node.
+fn server<'a>(world: &'a World, at: &NodeName, port: &str) -> Option<&'a StartedResource> {
+    let listens = |resource: &&StartedResource| {
+        resource.agent == "pgsql" && resource.parameters.get("pgport").map_or("5432", String::as_str) == port
+    };
+    let server = world.nodes[at].resources.values().find(listens)?;
+    data_directory::volume_at(world, at, server.parameters.get("pgdata")?)?;
+    Some(server)
+}
+
+fn refused(port: &str) -> Output {
+    failed(
+        2,
+        format!(
+            "psql: error: connection to server on socket \"/var/run/postgresql/.s.PGSQL.{port}\" failed: No such file or \
+             directory\n\tIs the server running locally and accepting connections on that socket?\n"
+        ),
+    )
+}
+
+/// The settings in a `postgresql.conf`. If a setting occurs twice, the last line counts.
+fn settings(text: &str) -> BTreeMap<String, String> {
+    let setting = |line: &str| {
+        let (name, value) = line.split_once(" = ")?;
+        Some((name.to_ascii_lowercase(), value.trim_matches('\'').replace("''", "'")))
+    };
+    text.lines().filter_map(setting).collect()
+}

@@ -1,0 +1,4 @@
+//! Saves and loads simulated clusters.
+
+pub(crate) mod file;
+mod format;

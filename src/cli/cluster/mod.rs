@@ -1,0 +1,10 @@
+//! What all commands need to work on the cluster of a spec.
+
+pub(crate) mod lease_owner;
+pub(crate) mod request;
+pub(crate) mod secret_checks;
+pub(crate) mod session;
+#[cfg(feature = "simulator")]
+pub(crate) mod simulation;
+pub(crate) mod specs;
+pub(crate) mod state_folder;

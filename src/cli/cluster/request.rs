@@ -1,0 +1,128 @@
+//! One-time requests, such as `service relocate` and `node drain`: shared arguments, prompts and output.
+
+use std::path::Path;
+use std::time::Duration;
+
+use clap::Args;
+
+use super::session::open;
+use super::specs::{Cluster, single_spec};
+use crate::cli::commands::apply::{apply_with_progress, exit_for, parse_duration, require_answer};
+use crate::cli::spec_argument::SpecFileArg;
+use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
+use crate::model::{Allow, NodeName, Report, Request, Risk, Verdict, did_you_mean};
+use crate::view::{RunView, StepStream, Ui, apply_report};
+
+/// The command-line options shared by one-time commands such as `node drain` and `volume heal`.
+#[derive(Debug, Args)]
+pub struct RequestArgs {
+    /// End the run after this time, also if a command still runs
+    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_duration)]
+    pub timeout: Duration,
+    #[command(flatten)]
+    pub path: SpecFileArg,
+}
+
+/// Opens the cluster of the only spec at `path`, runs `command` for it, and closes its connections.
+pub async fn with_cluster(
+    ui: &mut Ui,
+    path: &Path,
+    global: &GlobalOptions,
+    command: impl AsyncFnOnce(&mut Ui, &mut dyn Cluster, &Interrupt) -> Result<Exit, CliError>,
+) -> Result<Exit, CliError> {
+    let file = single_spec(path, "this command")?;
+    let interrupt = Interrupt::listen()?;
+    let mut cluster = open(ui, &file, global)?;
+    let exit = command(ui, &mut cluster, &interrupt).await;
+    cluster.close().await;
+    exit
+}
+
+/// Runs the steps for `request`. The user has asked for the interruption that the request causes, so it needs no
+/// `--allow`.
+pub async fn run_request(
+    request: Request,
+    timeout: Duration,
+    ui: &mut Ui,
+    cluster: &mut dyn Cluster,
+    interrupt: &Interrupt,
+) -> Result<Report, CliError> {
+    let risks = match request {
+        // The user has confirmed the data loss by typing the name of the node.
+        Request::ConfirmOff(_) | Request::Recover(..) | Request::Replace(_) => {
+            [Risk::Disruptive, Risk::Destructive].into()
+        }
+        _ => [Risk::Disruptive].into(),
+    };
+    cluster.request(request);
+    let progress = RunView::on(ui, StepStream::Messages);
+    apply_with_progress(timeout, (ui, progress), cluster, (&Allow(risks), None), interrupt).await
+}
+
+/// Asks the user to confirm that `node` is off, unless `confirmed` from the command line contains its name.
+pub fn confirm_off(ui: &mut Ui, node: &NodeName, confirmed: &[String]) -> Result<bool, CliError> {
+    let question = format!(
+        "The cluster will continue without {node}. If {node} is still running, both sides can write, and data is lost. \
+         Have you checked that {node} has no power?"
+    );
+    let hint = format!("add `--off {node}` if you have checked that it has no power");
+    confirm_node(ui, node, confirmed, &question, &hint)
+}
+
+/// Asks the user to confirm that the replica on `node` may be discarded, unless `confirmed` contains its name.
+pub fn confirm_discard(ui: &mut Ui, node: &NodeName, confirmed: &[String]) -> Result<bool, CliError> {
+    let question = format!(
+        "The replica on {node} will be discarded. Changes that no other replica has are lost. Discard the replica on \
+         {node}?"
+    );
+    confirm_node(ui, node, confirmed, &question, &format!("add `--discard {node}` to discard its replica"))
+}
+
+/// Asks the user to confirm that the disks of `node` are lost, unless `confirmed` contains its name.
+pub fn confirm_lost(ui: &mut Ui, node: &NodeName, confirmed: &[String]) -> Result<bool, CliError> {
+    let question = format!(
+        "{node} will be set up as a new machine, and its bricks will be filled from the other replicas. Data that only \
+         the old disks have is lost. Are the old disks lost?"
+    );
+    confirm_node(ui, node, confirmed, &question, &format!("add `--lost {node}` if its old disks are lost"))
+}
+
+fn confirm_node(
+    ui: &mut Ui,
+    node: &NodeName,
+    confirmed: &[String],
+    question: &str,
+    hint: &str,
+) -> Result<bool, CliError> {
+    if confirmed.iter().any(|name| name == node.as_str()) {
+        return Ok(true);
+    }
+    require_answer(ui.ask_for(question, node.as_str()), hint)
+}
+
+/// Prints `success` if the request was completed, or else the report of the run.
+pub fn print_result(ui: &mut Ui, cluster: &dyn Cluster, report: &Report, success: &str) -> Result<Exit, CliError> {
+    let text = match report.verdict {
+        Verdict::UpToDate => apply_report::result(success, ui.data_style()),
+        _ => apply_report::report(report, cluster.label(), ui.data_style()),
+    };
+    ui.data(&text)?;
+    Ok(exit_for(report.verdict))
+}
+
+/// Finds the object with the name that the user has typed. `kind` is its type in error messages: `node`.
+pub fn find_by_name<'a, N: std::borrow::Borrow<str>>(
+    kind: &str,
+    typed: &str,
+    mut names: impl Iterator<Item = &'a N> + Clone,
+) -> Result<&'a N, CliError> {
+    let all: Vec<&str> = names.clone().map(std::borrow::Borrow::borrow).collect();
+    let available = match all.len() {
+        0 => format!("the spec has no {kind}s"),
+        _ => format!("the spec has {}", all.join(", ")),
+    };
+    names.find(|name| (*name).borrow() == typed).ok_or_else(|| {
+        let hint = did_you_mean(typed, all.iter().copied(), available);
+        CliError::new(format!("there is no {kind} `{typed}` in the spec")).hint(hint)
+    })
+}

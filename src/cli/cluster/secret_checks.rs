@@ -1,0 +1,37 @@
+//! Checks the secrets of a spec before a command uses it, so that a missing file is not found after half of a run.
+
+use std::path::Path;
+
+use crate::desired;
+use crate::model::{Findings, SecretError, Severity};
+use crate::spec::LoadedSpec;
+use crate::transport::{check_secret, read_secret};
+
+/// The longest secret that Pacemaker reads, up to version 3.0.0.
+const LONGEST_VALUE: usize = 254;
+
+/// Adds a finding to `loaded` for each unusable secret. A secret that is missing or unreadable on this machine gets the
+/// severity `missing`; all others are errors.
+///
+/// The paths of secret files are relative to the folder of `file`, which contains the spec.
+pub(crate) fn check(loaded: &mut LoadedSpec, file: &Path, missing: Severity) {
+    let Some(spec) = &loaded.spec else { return };
+    let folder = file.parent().unwrap_or(Path::new(""));
+    let mut findings = Findings::default();
+    for secret in desired::secrets(spec) {
+        let is_too_long = |text: String| text.trim_end().contains('\n') || text.trim_end().len() > LONGEST_VALUE;
+        if secret.is_by_value && read_secret(secret.reference, folder).is_ok_and(is_too_long) {
+            let message = format!("Pacemaker passes only one line of up to {LONGEST_VALUE} bytes to an agent");
+            findings.error(secret.path, "secret-by-value", message, "use an option of the agent that takes a file");
+            continue;
+        }
+        let Err(error) = check_secret(secret.reference, secret.is_password, folder) else { continue };
+        let (message, hint) = error.message_and_hint();
+        if missing == Severity::Warning && matches!(error, SecretError::Unreadable(..) | SecretError::NoVariable(_)) {
+            findings.warn(secret.path, "missing-secret", message, hint);
+        } else {
+            findings.error(secret.path, "unusable-secret", message, hint);
+        }
+    }
+    loaded.add(findings);
+}

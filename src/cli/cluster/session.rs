@@ -1,0 +1,285 @@
+//! Opens the cluster of a spec: prepares its state folder and its connections, and runs plans and the reconcile loop.
+
+use std::collections::BTreeMap;
+use std::collections::hash_map::RandomState;
+use std::hash::{BuildHasher, Hasher};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use futures::future::LocalBoxFuture;
+use jiff::Timestamp;
+use tokio::sync::watch;
+
+use super::specs::{ApplyRun, Cluster, for_each_spec, read};
+use super::{lease_owner, state_folder};
+use crate::cli::suggestions::SpecArguments;
+use crate::cli::{CliError, Exit, GlobalOptions};
+use crate::desired::{Spec, SshSpec, TransportSpec};
+use crate::model::{Allow, ClusterName, Facts, History, Intent, NodeName, Plan, Report, Request, RunEvent, Status};
+use crate::observed::PlanContext;
+use crate::report;
+use crate::run::journal::Journal;
+use crate::run::observe::{Clock, answered, observe};
+use crate::run::reconcile::Reconciler;
+use crate::transport::{Local, Login, Ssh, Transport, WithSecrets};
+use crate::view::Ui;
+
+/// The clock of this machine.
+struct SystemClock;
+
+impl Clock for SystemClock {
+    fn now(&self) -> Timestamp {
+        Timestamp::now()
+    }
+}
+
+/// A cluster with its spec and the connections to its nodes.
+pub struct OpenCluster {
+    spec: Spec,
+    arguments: SpecArguments,
+    transport: Box<dyn Transport>,
+    state_folder: PathBuf,
+    /// The cached query results from which the last plan was made. The next `apply` starts with them.
+    observed: Facts,
+    request: Option<Request>,
+}
+
+/// Reads the spec in `file` and opens its cluster.
+pub fn open(ui: &mut Ui, file: &Path, global: &GlobalOptions) -> Result<OpenCluster, CliError> {
+    OpenCluster::new(read(ui, file)?, file, global.state_dir.as_deref())
+}
+
+/// Reads each spec at `path` with `read`, opens its cluster, runs `command` for it, and closes its connections.
+pub async fn for_each_cluster(
+    ui: &mut Ui,
+    path: &Path,
+    global: &GlobalOptions,
+    mut read: impl FnMut(&mut Ui, &Path) -> Result<Spec, CliError>,
+    mut command: impl AsyncFnMut(&mut Ui, &mut dyn Cluster) -> Result<Exit, CliError>,
+) -> Result<Exit, CliError> {
+    let open = |ui: &mut Ui, file: &Path| {
+        let cluster = OpenCluster::new(read(ui, file)?, file, global.state_dir.as_deref())?;
+        Ok(Box::new(cluster) as Box<dyn Cluster>)
+    };
+    for_each_spec(ui, path, open, async |ui: &mut Ui, cluster: &mut dyn Cluster| {
+        let exit = command(ui, cluster).await;
+        cluster.close().await;
+        exit
+    })
+    .await
+}
+
+/// Creates the transport that the spec asks for. Paths in the spec are relative to `spec_folder`.
+#[cfg_attr(not(feature = "simulator"), expect(unused_variables, reason = "only the simulator uses `state_folder`"))]
+fn open_transport(spec: &Spec, spec_folder: &Path, state_folder: &Path) -> io::Result<Box<dyn Transport>> {
+    let transport: Box<dyn Transport> = match &spec.transport {
+        TransportSpec::Local => Box::new(Local),
+        #[cfg(feature = "simulator")]
+        TransportSpec::Simulated => Box::new(super::simulation::open(spec, state_folder).map_err(io::Error::other)?),
+        #[cfg(not(feature = "simulator"))]
+        TransportSpec::Simulated => {
+            return Err(io::Error::other("this build of bricklayer does not include the simulator"));
+        }
+        TransportSpec::Ssh(ssh) => Box::new(Ssh::new(login(ssh, spec_folder)?, management_addresses(spec))?),
+    };
+    Ok(Box::new(WithSecrets::new(transport, spec_folder)))
+}
+
+/// How to log in to the nodes. Paths in the spec are relative to `spec_folder`.
+pub(crate) fn login(ssh: &SshSpec, spec_folder: &Path) -> io::Result<Login> {
+    let SshSpec { user, port, identity_file, known_hosts, sudo } = ssh;
+    let absolute = |path: &PathBuf| std::path::absolute(spec_folder.join(path));
+    Ok(Login {
+        user: user.clone(),
+        port: *port,
+        identity_file: identity_file.as_ref().map(absolute).transpose()?,
+        known_hosts: known_hosts.as_ref().map(absolute).transpose()?,
+        sudo: *sudo,
+    })
+}
+
+fn management_addresses(spec: &Spec) -> BTreeMap<NodeName, String> {
+    spec.nodes.iter().map(|(name, node)| (name.clone(), node.management(name).to_owned())).collect()
+}
+
+impl OpenCluster {
+    /// Opens the cluster of `spec`, which was read from `file`. Does not connect to any node yet.
+    pub fn new(spec: Spec, file: &Path, state_dir: Option<&Path>) -> Result<Self, CliError> {
+        let state_folder = state_folder::path(state_dir, file, &spec.cluster);
+        state_folder::prepare(&state_folder)?;
+        let spec_folder = file.parent().unwrap_or(Path::new(""));
+        let transport = open_transport(&spec, spec_folder, &state_folder)
+            .map_err(|error| CliError::new(format!("cannot prepare the connections to the nodes: {error}")))?;
+        let arguments = SpecArguments::of(file, state_dir);
+        Ok(Self { spec, arguments, transport, state_folder, observed: Facts::default(), request: None })
+    }
+
+    /// Takes over the open connections of `previous` if both specs have the same nodes and the same transport.
+    /// Otherwise returns `previous`, which the caller has to close.
+    #[must_use]
+    pub fn reuse_connections(&mut self, previous: Self) -> Option<Self> {
+        let (new, old) = (&self.spec, &previous.spec);
+        // A simulated cluster is always opened again: a new spec can add nodes and disks to it.
+        let is_same_transport = new.transport == old.transport && new.transport != TransportSpec::Simulated;
+        let is_same_cluster = new.cluster == old.cluster && management_addresses(new) == management_addresses(old);
+        if !is_same_transport || !is_same_cluster {
+            return Some(previous);
+        }
+        self.transport = previous.transport;
+        None
+    }
+
+    pub(crate) fn journal(&self) -> Result<Journal, CliError> {
+        let path = self.state_folder.join("journal");
+        Journal::open(&path)
+            .map_err(|error| CliError::new(format!("cannot write the journal {}: {error}", path.display())))
+    }
+
+    /// Creates the reconcile loop for this cluster. It starts no more steps after `limit`.
+    pub(crate) fn reconciler<'a>(
+        &'a self,
+        journal: &'a Journal,
+        limit: Duration,
+        stop: watch::Receiver<bool>,
+    ) -> Reconciler<'a> {
+        Reconciler {
+            spec: &self.spec,
+            transport: self.transport.as_ref(),
+            clock: &SystemClock,
+            journal,
+            owner: lease_owner::owner(random()),
+            is_gone: lease_owner::is_gone,
+            seed: random(),
+            limit,
+            max_wait: limit,
+            stop,
+        }
+    }
+
+    /// Calls `read` repeatedly, running the node queries that it requests, until none is missing. Returns its result.
+    pub(crate) async fn query<T>(&self, read: impl Fn(&PlanContext<'_>) -> T) -> T {
+        let intent = Intent::default();
+        let draft = |facts: &Facts| {
+            let cx = PlanContext::new(&self.spec, facts, &intent);
+            (read(&cx), cx.into_queries())
+        };
+        answered(self.transport.as_ref(), &SystemClock, &mut Facts::default(), draft).await
+    }
+
+    async fn observe(&self, intent: &Intent) -> (Plan, Facts) {
+        let mut facts = Facts::default();
+        let plan = observe(&self.spec, intent, self.transport.as_ref(), &SystemClock, &mut facts).await;
+        (plan, facts)
+    }
+
+    fn status_of(&self, observed: &Facts) -> Status {
+        let intent = Intent::default();
+        self.arguments.complete_status(report::status(&PlanContext::new(&self.spec, observed, &intent)))
+    }
+}
+
+impl Cluster for OpenCluster {
+    fn name(&self) -> &ClusterName {
+        &self.spec.cluster
+    }
+
+    fn label(&self) -> Option<&'static str> {
+        self.transport.label()
+    }
+
+    fn spec(&self) -> &Spec {
+        &self.spec
+    }
+
+    fn arguments(&self) -> &SpecArguments {
+        &self.arguments
+    }
+
+    fn request(&mut self, request: Request) {
+        self.request = Some(request);
+    }
+
+    fn ignore_lockstep_default(&mut self) {
+        self.spec.volumes.values_mut().for_each(|volume| volume.lockstep_by_default = false);
+    }
+
+    fn plan<'a>(&'a mut self, allow: &'a Allow) -> LocalBoxFuture<'a, Plan> {
+        Box::pin(async {
+            let intent = Intent { allow: allow.clone(), request: self.request.clone(), ..Intent::default() };
+            let (plan, observed) = self.observe(&intent).await;
+            self.observed = observed;
+            self.arguments.complete_plan(plan)
+        })
+    }
+
+    fn apply<'a>(&'a mut self, run: ApplyRun<'a>) -> LocalBoxFuture<'a, Result<Report, CliError>> {
+        Box::pin(async move {
+            let (journal, mut observed) = (self.journal()?, std::mem::take(&mut self.observed));
+            let reconciler = Reconciler { max_wait: run.max_wait, ..self.reconciler(&journal, run.timeout, run.stop) };
+            let (allow, approval) = (run.allow.clone(), run.approval);
+            let intent = Intent { allow, approval, request: self.request.clone(), ..Intent::default() };
+            let mut events = |event| {
+                (run.events)(match event {
+                    RunEvent::Planned(plan) => RunEvent::Planned(self.arguments.complete_plan(plan)),
+                    event => event,
+                });
+            };
+            let report = reconciler.run_after(&mut observed, intent, &mut events).await;
+            self.observed = observed;
+            Ok(Report { left: self.arguments.complete_plan(report.left), ..report })
+        })
+    }
+
+    fn close(&mut self) -> LocalBoxFuture<'_, ()> {
+        self.transport.close()
+    }
+
+    fn status(&mut self) -> LocalBoxFuture<'_, Status> {
+        Box::pin(async {
+            let (_, observed) = self.observe(&Intent::default()).await;
+            self.status_of(&observed)
+        })
+    }
+
+    fn take_status(&mut self) -> Status {
+        let status = self.status_of(&self.observed);
+        self.observed.keep_only_queries();
+        status
+    }
+
+    fn history(&mut self) -> LocalBoxFuture<'_, History> {
+        Box::pin(self.query(report::history))
+    }
+}
+
+/// A random number from the keys that the standard library generates for each process. Not for secrets.
+pub fn random() -> u64 {
+    RandomState::new().build_hasher().finish()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::spec;
+
+    fn open_cluster(folder: &Path, text: &str) -> OpenCluster {
+        let spec = spec::from_bytes("a.yaml", text.into()).spec.unwrap();
+        OpenCluster::new(spec, &folder.join("a.yaml"), None).unwrap()
+    }
+
+    #[test]
+    fn connections_are_reused_only_if_the_addresses_of_the_nodes_are_the_same() {
+        let folder = tempfile::tempdir().unwrap();
+        let ssh = |address: &str, volume: &str| {
+            format!(
+                "apiVersion: bricklayer/v1\ncluster: c1\ntransport: {{ssh: {{user: root}}}}\n\
+                 nodes: {{n1: {{addresses: {{management: {address}}}}}}}\n\
+                 volumes: {{{volume}: {{bricks: [n1:/bricks/b]}}}}\n"
+            )
+        };
+        let previous = || open_cluster(folder.path(), &ssh("10.0.0.1", "v1"));
+        assert!(open_cluster(folder.path(), &ssh("10.0.0.1", "v2")).reuse_connections(previous()).is_none());
+        assert!(open_cluster(folder.path(), &ssh("10.0.0.2", "v1")).reuse_connections(previous()).is_some());
+    }
+}

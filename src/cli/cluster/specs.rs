@@ -1,0 +1,313 @@
+//! The clusters that a command works on: reads their specs, and runs the command for each of them.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use futures::future::LocalBoxFuture;
+use tokio::sync::watch;
+
+use super::secret_checks;
+use crate::cli::suggestions::{SpecArguments, shell_word};
+use crate::cli::{CliError, Exit};
+use crate::desired::Spec;
+use crate::model::{
+    Allow, Approval, ClusterName, History, Located, Plan, Report, Request, RunEvent, Severity, Source, Status,
+};
+use crate::spec::{self, LoadedSpec};
+use crate::view::{Ui, count, diagnostics};
+
+/// A cluster that commands can observe and change. It is a trait, so that tests can run commands with a fake cluster.
+pub trait Cluster {
+    fn name(&self) -> &ClusterName;
+
+    /// The text after the name in headings: `simulated`, or `None` for real nodes.
+    fn label(&self) -> Option<&'static str>;
+
+    fn spec(&self) -> &Spec;
+
+    /// The spec path and `--state-dir` to append to the commands that hints suggest for this cluster.
+    fn arguments(&self) -> &SpecArguments;
+
+    /// Limits all later plans to the steps for one user request, such as a drain, instead of the whole spec.
+    fn request(&mut self, request: Request);
+
+    /// Makes all later plans move no volume to lockstep, unless the spec asks for it.
+    fn ignore_lockstep_default(&mut self) {}
+
+    /// Observes the nodes and makes a plan.
+    fn plan<'a>(&'a mut self, allow: &'a Allow) -> LocalBoxFuture<'a, Plan>;
+
+    /// Changes the nodes until they match the spec, or until the run has to end.
+    fn apply<'a>(&'a mut self, run: ApplyRun<'a>) -> LocalBoxFuture<'a, Result<Report, CliError>>;
+
+    /// Observes the nodes and returns their state.
+    fn status(&mut self) -> LocalBoxFuture<'_, Status>;
+
+    /// Builds the status from the query results cached by the last plan, then discards them. Contacts no node.
+    fn take_status(&mut self) -> Status;
+
+    /// Reads past outages from the logs of the nodes.
+    fn history(&mut self) -> LocalBoxFuture<'_, History>;
+
+    /// Closes the connections.
+    fn close(&mut self) -> LocalBoxFuture<'_, ()> {
+        Box::pin(std::future::ready(()))
+    }
+}
+
+/// The permissions, time limits and event callback for one run of the reconcile loop.
+pub struct ApplyRun<'a> {
+    pub allow: &'a Allow,
+    /// The steps that the user has approved. `None` permits every step that `allow` permits.
+    pub approval: Option<Approval>,
+    /// After this time, no more steps start.
+    pub timeout: Duration,
+    /// How long the run may wait in total while it has no step to run.
+    pub max_wait: Duration,
+    pub events: &'a mut (dyn FnMut(RunEvent) + Send),
+    /// Becomes `true` when the run should end. Steps that are already running end normally.
+    pub stop: watch::Receiver<bool>,
+}
+
+/// Runs `command` for each spec at `path`, and returns the worst exit code. An error in one spec is printed, and the
+/// others still run. If two specs define the same cluster, the second one is refused.
+pub async fn for_each_spec(
+    ui: &mut Ui,
+    path: &Path,
+    mut open: impl FnMut(&mut Ui, &Path) -> Result<Box<dyn Cluster>, CliError>,
+    mut command: impl AsyncFnMut(&mut Ui, &mut dyn Cluster) -> Result<Exit, CliError>,
+) -> Result<Exit, CliError> {
+    let mut worst = Exit::Success;
+    let mut defined: Vec<(PathBuf, ClusterName)> = Vec::new();
+    for (index, file) in spec::files(path)?.iter().enumerate() {
+        if index > 0 {
+            ui.message("\n");
+        }
+        let opened = open(ui, file).and_then(|cluster| {
+            refuse_duplicate(file, cluster.name(), &defined)?;
+            defined.push((file.clone(), cluster.name().clone()));
+            Ok(cluster)
+        });
+        let exit = match opened {
+            Ok(mut cluster) => command(ui, cluster.as_mut()).await,
+            Err(error) => Err(error),
+        };
+        worst = worst.max(exit.unwrap_or_else(|error| error.print(ui)));
+    }
+    Ok(worst)
+}
+
+/// Returns an error if another file in `defined` already defines `cluster`.
+pub fn refuse_duplicate(
+    file: &Path,
+    cluster: &ClusterName,
+    defined: &[(PathBuf, ClusterName)],
+) -> Result<(), CliError> {
+    let others = defined.iter().filter(|(other, _)| other != file).map(|(other, name)| (other.as_path(), name));
+    spec::check_only_spec_of(cluster, others).map_err(|duplicate| {
+        CliError::new(format!("{} is refused: {duplicate}", file.display())).hint("define each cluster in one file")
+    })
+}
+
+/// Reads the spec in `file`. Errors in it are printed in full. Warnings are only counted, and `validate` prints them.
+pub fn read(ui: &mut Ui, file: &Path) -> Result<Spec, CliError> {
+    accept(ui, file, spec::load(file)?)
+}
+
+/// Reads the spec in `file`, and refuses it if one of its secrets cannot be read on this machine.
+pub fn read_with_secrets(ui: &mut Ui, file: &Path) -> Result<Spec, CliError> {
+    let mut loaded = spec::load(file)?;
+    secret_checks::check(&mut loaded, file, Severity::Error);
+    accept(ui, file, loaded)
+}
+
+fn accept(ui: &mut Ui, file: &Path, loaded: LoadedSpec) -> Result<Spec, CliError> {
+    let open_warnings = loaded.open_warnings();
+    let LoadedSpec { spec, source, findings } = loaded;
+    let name = &source.name;
+    let Some(spec) = spec else {
+        if serde_json::from_str::<serde_json::Value>(&source.text).is_ok_and(|json| json["steps"].is_array()) {
+            let hint = format!("to run its steps, give `apply` the spec and `--plan {}`", shell_word(file));
+            return Err(CliError::new(format!("{name} is a saved plan, not a spec")).hint(hint));
+        }
+        show_errors(ui, &source, findings);
+        return Err(CliError::new(format!("{name} is invalid, so nothing was run")));
+    };
+    if open_warnings > 0 {
+        let warnings = count(open_warnings, "warning");
+        let hint = SpecArguments::of(file, None).complete("run `bricklayer validate` to see details");
+        ui.warning(&format!("{name} has {warnings}; {hint}"));
+    }
+    Ok(spec)
+}
+
+/// Prints why a spec is invalid. Its warnings are left out, because they would hide the errors.
+pub fn show_errors(ui: &mut Ui, source: &Source, mut findings: Vec<Located>) {
+    findings.retain(|located| located.finding.severity == Severity::Error);
+    ui.message(&diagnostics::human(source, &findings, ui.message_style().colour));
+}
+
+/// The only spec at `path`, which can also be its folder. Returns an error if there are several. `what` is the option
+/// or command that accepts only one.
+pub fn single_spec(path: &Path, what: &str) -> Result<PathBuf, CliError> {
+    let mut files = spec::files(path)?;
+    match files.len() {
+        1 => Ok(files.remove(0)),
+        n => Err(CliError::new(format!("{what} works with one spec, but {} contains {n}", path.display()))
+            .hint("pass the path of one spec instead of the folder")),
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod testing {
+    //! A fake cluster for the tests of commands.
+
+    use std::sync::LazyLock;
+
+    use super::*;
+    use crate::model::{Cause, PlannedStep, Step, StepState, Subject, SubjectKind, Verb, Verdict};
+
+    /// A test cluster that always returns `plan` and `verdict`, and counts how often it is applied.
+    pub struct FakeCluster {
+        pub plan: Plan,
+        pub verdict: Verdict,
+        pub runs: usize,
+    }
+
+    /// A step that is blocked because it was not in the approved plan.
+    fn unapproved_step() -> PlannedStep {
+        let because = "it was not in the approved plan";
+        let step = Step::blocked(
+            &Subject::new(SubjectKind::Volume, "data01"),
+            Verb::Start,
+            "start it",
+            Cause::NotApproved,
+            because,
+            "",
+        );
+        PlannedStep { step, state: StepState::Blocked }
+    }
+
+    impl Cluster for FakeCluster {
+        fn name(&self) -> &ClusterName {
+            &self.plan.cluster
+        }
+        fn label(&self) -> Option<&'static str> {
+            None
+        }
+        fn spec(&self) -> &Spec {
+            static SPEC: LazyLock<Spec> =
+                LazyLock::new(|| spec::from_bytes("t", spec::starter("c1").into_bytes()).spec.unwrap());
+            &SPEC
+        }
+        fn arguments(&self) -> &SpecArguments {
+            static ARGUMENTS: LazyLock<SpecArguments> = LazyLock::new(|| SpecArguments::of(Path::new("db.yaml"), None));
+            &ARGUMENTS
+        }
+        fn request(&mut self, _: Request) {}
+        fn plan<'a>(&'a mut self, _: &'a Allow) -> LocalBoxFuture<'a, Plan> {
+            Box::pin(async { self.plan.clone() })
+        }
+        fn apply<'a>(&'a mut self, run: ApplyRun<'a>) -> LocalBoxFuture<'a, Result<Report, CliError>> {
+            self.runs += 1;
+            // An unsettled run has found another step that it needs.
+            let steps = match (self.verdict, run.approval) {
+                (Verdict::Unfinished, Some(_)) => vec![unapproved_step()],
+                _ => vec![],
+            };
+            let left = Plan { steps, findings: vec![], ..self.plan.clone() };
+            let report =
+                Report { verdict: self.verdict, done: vec![], failed: vec![], left, took: Duration::from_secs(1) };
+            Box::pin(async { Ok(report) })
+        }
+        fn status(&mut self) -> LocalBoxFuture<'_, Status> {
+            Box::pin(async { self.take_status() })
+        }
+        fn take_status(&mut self) -> Status {
+            crate::view::status::tests::degraded()
+        }
+        fn history(&mut self) -> LocalBoxFuture<'_, History> {
+            Box::pin(async { crate::view::outage_history::tests::eventful() })
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::view::testing;
+
+    #[test]
+    fn a_folder_with_several_specs_is_not_a_single_spec() {
+        let folder = tempfile::tempdir().unwrap();
+        for name in ["a.yaml", "b.yml"] {
+            fs::write(folder.path().join(name), "").unwrap();
+        }
+        assert!(single_spec(folder.path(), "--plan").is_err());
+        assert!(single_spec(&folder.path().join("a.yaml"), "--plan").is_ok());
+    }
+
+    #[test]
+    fn the_errors_of_an_invalid_spec_are_printed() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("a.yaml");
+        let (mut ui, _, err) = testing::ui(None);
+        fs::write(&file, "apiVersion: bricklayer/v1\nclutser: c1\n").unwrap();
+        assert!(read(&mut ui, &file).is_err());
+        assert!(err.text().contains("clutser: c1"), "{}", err.text());
+        fs::write(&file, spec::starter("c1")).unwrap();
+        assert_eq!(read(&mut ui, &file).unwrap().cluster.as_str(), "c1");
+    }
+
+    #[tokio::test]
+    async fn one_invalid_spec_does_not_stop_the_others_and_the_worst_exit_code_is_returned() {
+        let folder = tempfile::tempdir().unwrap();
+        for name in ["a.yaml", "b.yaml", "c.yaml"] {
+            fs::write(folder.path().join(name), "").unwrap();
+        }
+        let (mut ui, _, err) = testing::ui(None);
+        let open = |_: &mut Ui, file: &Path| -> Result<Box<dyn Cluster>, CliError> {
+            if file.ends_with("a.yaml") {
+                return Err(CliError::new("a.yaml is invalid"));
+            }
+            Ok(Box::new(fake_cluster(file.file_stem().and_then(|name| name.to_str()).unwrap())))
+        };
+        let mut calls = 0;
+        let exit = for_each_spec(&mut ui, folder.path(), open, async |_: &mut Ui, _: &mut dyn Cluster| {
+            calls += 1;
+            Ok(Exit::Blocked)
+        });
+        assert_eq!(exit.await, Ok(Exit::Error));
+        assert_eq!(calls, 2);
+        assert!(err.text().contains("error: a.yaml is invalid\n"));
+    }
+
+    fn fake_cluster(name: &str) -> super::testing::FakeCluster {
+        let plan = Plan {
+            cluster: ClusterName::new(name).unwrap(),
+            ..crate::view::plan_text::tests::plan_with_every_step_type()
+        };
+        super::testing::FakeCluster { plan, verdict: crate::model::Verdict::UpToDate, runs: 0 }
+    }
+
+    #[tokio::test]
+    async fn the_second_spec_of_a_cluster_is_refused() {
+        let folder = tempfile::tempdir().unwrap();
+        for name in ["a.yaml", "b.yaml"] {
+            fs::write(folder.path().join(name), "").unwrap();
+        }
+        let (mut ui, _, err) = testing::ui(None);
+        let open = |_: &mut Ui, _: &Path| Ok(Box::new(fake_cluster("c1")) as Box<dyn Cluster>);
+        let mut calls = 0;
+        let exit = for_each_spec(&mut ui, folder.path(), open, async |_: &mut Ui, _: &mut dyn Cluster| {
+            calls += 1;
+            Ok(Exit::Success)
+        });
+        assert_eq!((exit.await, calls), (Ok(Exit::Error), 1));
+        // The position of the line breaks depends on the path of the temporary folder.
+        let text = err.text().split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(text.contains("cluster c1 is already defined in"), "{text}");
+    }
+}

@@ -1,0 +1,22 @@
+//! One module for each command, with its arguments.
+
+pub(crate) mod apply;
+pub(crate) mod bench;
+pub(crate) mod completions;
+pub(crate) mod explain;
+pub(crate) mod fence;
+pub(crate) mod import;
+pub(crate) mod init;
+pub(crate) mod man;
+pub(crate) mod node;
+pub(crate) mod plan;
+pub(crate) mod render;
+pub(crate) mod runbook;
+pub(crate) mod schema;
+pub(crate) mod service;
+#[cfg(feature = "simulator")]
+pub(crate) mod simulate;
+pub(crate) mod status;
+pub(crate) mod validate;
+pub(crate) mod volume;
+pub(crate) mod watch;

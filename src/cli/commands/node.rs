@@ -1,0 +1,138 @@
+//! `node`: takes a node out of service, brings it back, replaces it, or confirms that it is off.
+
+use clap::{Args, Subcommand};
+use clap_complete::engine::ArgValueCandidates;
+
+use super::completions;
+use crate::cli::cluster::request::{
+    RequestArgs, confirm_lost, confirm_off, find_by_name, print_result, run_request, with_cluster,
+};
+use crate::cli::{CliError, Exit, GlobalOptions};
+use crate::model::Request;
+use crate::view::Ui;
+
+/// Drain, resume or replace a node, or confirm that it is off
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  bricklayer node drain node02
+  bricklayer node resume node02
+  bricklayer node replace node02 clusters/db.yaml")]
+pub struct NodeArgs {
+    #[command(subcommand)]
+    command: NodeCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum NodeCommand {
+    /// Take a node out of service, so that you can switch it off
+    ///
+    /// Moves its services to other nodes, waits until all volumes are healed, and stops Pacemaker, Corosync and the
+    /// bricks on the node. The node stays drained until you run `bricklayer node resume`, even if it reboots. `apply`
+    /// and `watch` leave it alone.
+    ///
+    /// The command is refused if the cluster needs the node, for example for quorum, or because another replica of its
+    /// data is stale or offline. If it was interrupted, run it again to continue.
+    Drain(DrainArgs),
+    /// Bring a drained node back into service
+    ///
+    /// Starts the bricks of the node and waits until they are healed. Then the node joins the cluster, and services can
+    /// run on it again. If the command was interrupted, run it again to continue.
+    Resume(DrainArgs),
+    /// Rebuild a node that has lost its disks, on a new machine with the same name and addresses
+    ///
+    /// First install the new machine, and mount an empty file system for each brick. If a brick gets a new path,
+    /// replace the old path in the spec. The command then adds the machine to the trusted pool in place of the lost
+    /// one, fills its bricks from the other replicas, one replica set at a time, and lets the node join the cluster.
+    ///
+    /// The command is refused while another replica of the lost data is offline. If it was interrupted, run it again to
+    /// continue.
+    ///
+    /// The command also moves the bricks of a healthy node to new paths, unless an old brick has changes that the other
+    /// replicas lack.
+    Replace(ReplaceArgs),
+    /// Confirm that a node is off, so that the cluster continues without it
+    ///
+    /// If a node cannot be fenced, the other nodes do not take over its services, because it could still write. After a
+    /// power failure of the whole cluster, the others wait until all nodes are back, because a missing node could have
+    /// newer data. With this command, the other nodes stop waiting in both cases.
+    ///
+    /// Use it only if you have checked that the node has no power. If the node is still running, both sides write, and
+    /// data is lost.
+    ConfirmOff(ConfirmOffArgs),
+}
+
+#[derive(Debug, Args)]
+struct DrainArgs {
+    /// The name of the node
+    #[arg(value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
+    node: String,
+    #[command(flatten)]
+    options: RequestArgs,
+}
+
+#[derive(Debug, Args)]
+struct ReplaceArgs {
+    /// The name of the node
+    #[arg(value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
+    node: String,
+    /// Repeat the name of the node to confirm without a prompt that its old disks are lost
+    #[arg(long, value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
+    lost: Vec<String>,
+    #[command(flatten)]
+    options: RequestArgs,
+}
+
+#[derive(Debug, Args)]
+struct ConfirmOffArgs {
+    /// The name of the node
+    #[arg(value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
+    node: String,
+    /// Repeat the name of the node to confirm without a prompt that it has no power
+    #[arg(long, value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
+    off: Vec<String>,
+    #[command(flatten)]
+    options: RequestArgs,
+}
+
+pub async fn run(args: &NodeArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
+    let (NodeCommand::Drain(DrainArgs { node, options })
+    | NodeCommand::Resume(DrainArgs { node, options })
+    | NodeCommand::Replace(ReplaceArgs { node, options, .. })
+    | NodeCommand::ConfirmOff(ConfirmOffArgs { node, options, .. })) = &args.command;
+    with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
+        let node = find_by_name("node", node, cluster.spec().nodes.keys())?.clone();
+        let is_confirmed = match &args.command {
+            NodeCommand::Drain(_) | NodeCommand::Resume(_) => true,
+            NodeCommand::Replace(ReplaceArgs { lost, .. }) => confirm_lost(ui, &node, lost)?,
+            NodeCommand::ConfirmOff(ConfirmOffArgs { off, .. }) => confirm_off(ui, &node, off)?,
+        };
+        if !is_confirmed {
+            ui.message("nothing was run\n");
+            return Ok(Exit::Differs);
+        }
+        let (request, success) = match &args.command {
+            NodeCommand::Drain(_) => {
+                let resume = format!("run `bricklayer node resume {node}` to bring it back");
+                let resume = cluster.arguments().complete(&resume);
+                (Request::Drain(node.clone()), format!("{node} is drained and can be switched off; {resume}"))
+            }
+            NodeCommand::Resume(_) => (Request::Resume(node.clone()), format!("{node} is back in service")),
+            NodeCommand::Replace(_) => {
+                (Request::Replace(node.clone()), format!("{node} has taken the place of the lost machine"))
+            }
+            NodeCommand::ConfirmOff(_) => {
+                (Request::ConfirmOff(node.clone()), format!("the cluster goes on without {node}"))
+            }
+        };
+        let is_resume = matches!(request, Request::Resume(_));
+        let report = run_request(request, options.timeout, ui, cluster, interrupt).await?;
+        let success = if is_resume && report.done.is_empty() {
+            format!("{node} was not drained; nothing was changed")
+        } else {
+            success
+        };
+        print_result(ui, cluster, &report, &success)
+    })
+    .await
+}

@@ -1,0 +1,77 @@
+//! Shows the state of each replica and asks for confirmation, before `service recover` discards all replicas but one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write;
+
+use crate::cli::CliError;
+use crate::cli::cluster::request::{confirm_discard, confirm_off};
+use crate::cli::cluster::specs::Cluster;
+use crate::desired::{Spec, Volume};
+use crate::model::{BrickStatus, MemberPhase, NodeName, ServiceName, Status, VolumeName};
+use crate::view::Ui;
+
+/// Returns whether the user has confirmed every node whose replica is discarded, at a prompt or on the command line
+/// (`off` and `discard`).
+pub async fn confirm(
+    ui: &mut Ui,
+    cluster: &mut dyn Cluster,
+    (service, from): (&ServiceName, &NodeName),
+    (off, discard): (&[String], &[String]),
+) -> Result<bool, CliError> {
+    let status = cluster.status().await;
+    ui.message(&describe_replicas(&status, cluster.spec(), service, from));
+    for node in other_nodes(cluster.spec(), service, from) {
+        let is_confirmed = if is_split_brain(&status, &volumes(cluster.spec(), service), &node, from) {
+            confirm_discard(ui, &node, discard)
+        } else {
+            confirm_off(ui, &node, off)
+        };
+        if !is_confirmed? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// The volumes that a service mounts.
+fn volumes<'a>(spec: &'a Spec, service: &ServiceName) -> BTreeMap<&'a VolumeName, &'a Volume> {
+    spec.services.get(service).into_iter().flat_map(|service| service.volumes(spec)).collect()
+}
+
+/// Whether both `node` and `from` have pending heal entries for the same volume, which indicates a split-brain.
+fn is_split_brain(status: &Status, volumes: &BTreeMap<&VolumeName, &Volume>, node: &NodeName, from: &NodeName) -> bool {
+    let has_pending_entries = |node: &NodeName, volume: &VolumeName| {
+        let mut bricks = status.bricks.iter().filter(|brick| brick.node == *node && brick.volume == *volume);
+        bricks.any(|brick| brick.pending.is_some_and(|pending| pending > 0))
+    };
+    volumes.keys().any(|volume| has_pending_entries(node, volume) && has_pending_entries(from, volume))
+}
+
+/// The nodes other than `from` that have a replica of a volume of the service.
+fn other_nodes(spec: &Spec, service: &ServiceName, from: &NodeName) -> BTreeSet<NodeName> {
+    let nodes = volumes(spec, service).into_values().flat_map(|volume| &volume.bricks).map(|brick| &brick.node);
+    nodes.filter(|node| *node != from).cloned().collect()
+}
+
+fn describe_replicas(status: &Status, spec: &Spec, service: &ServiceName, from: &NodeName) -> String {
+    let volumes = volumes(spec, service);
+    let mut text = format!("Service {service} will start from the replica on {from}:\n");
+    for brick in status.bricks.iter().filter(|brick| volumes.contains_key(&brick.volume)) {
+        let BrickStatus { node, path, volume, .. } = brick;
+        let action = if node == from { "keep" } else { "discard" };
+        let _ = writeln!(text, "  {action:7}  {node}:{path} of volume {volume}: {}", describe_brick(status, brick));
+    }
+    text + &format!("Writes that were acknowledged while {from} was offline are lost.\n")
+}
+
+fn describe_brick(status: &Status, brick: &BrickStatus) -> String {
+    let member = status.manager.iter().flat_map(|manager| &manager.members).find(|member| member.name == brick.node);
+    let node = member.and_then(|member| member.state).map_or("state unknown", MemberPhase::word);
+    let state = match brick.online {
+        Some(true) => "online",
+        Some(false) => "offline",
+        None => "state unknown",
+    };
+    let entries = brick.pending.map_or_else(|| "an unknown number".to_owned(), |pending| pending.to_string());
+    format!("brick {state}, other replicas lack {entries} of its entries; node {node}")
+}

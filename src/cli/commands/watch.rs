@@ -1,0 +1,202 @@
+//! `watch`: keeps clusters up to date. The loop is in `src/watch`; this file runs it with the clusters of real specs.
+
+use std::net::SocketAddr;
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use futures::future::LocalBoxFuture;
+use jiff::Timestamp;
+
+use super::apply::{AllowedRisk, allow, parse_duration};
+use crate::cli::cluster::session::{OpenCluster, random};
+use crate::cli::cluster::specs::{ApplyRun, Cluster};
+use crate::cli::spec_argument::SpecFileArg;
+use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
+use crate::desired::Spec;
+use crate::model::{Allow, History, Plan, Report, SecretRef, Status};
+use crate::spec::STANDARD_INPUT;
+use crate::transport::read_secret;
+use crate::view::plan_text;
+use crate::watch::{self, Requests, RunSettings, SystemTriggers, WatchSettings, Worker, WorkerFactory};
+
+/// Keep clusters up to date: check them regularly, and correct what differs from the specs
+///
+/// Checks each cluster at every interval, and immediately when its spec changes or on SIGHUP. Runs only safe steps,
+/// unless `--allow` permits more. Other changes are logged as blocked. If a spec becomes invalid, its last valid
+/// version remains in use.
+///
+/// Each event is logged once. On SIGTERM or Ctrl-C, `watch` finishes the running steps and exits.
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  bricklayer watch
+  bricklayer watch --interval 10s --allow disruptive clusters/
+  bricklayer watch --dry-run --log-format json clusters/
+  bricklayer watch --listen 127.0.0.1:9750 clusters/
+
+Exit codes:
+  0  Stopped by SIGTERM or Ctrl-C
+  1  Error")]
+pub struct WatchArgs {
+    /// How often to check each cluster, at most once per second
+    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_interval)]
+    interval: Duration,
+    /// Only log what differs, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// How many clusters to check, and how many to change, at the same time
+    ///
+    /// So that unreachable clusters delay no others, a check stops counting after one second. It does not count at all
+    /// if a node did not answer the last time. The limit for changes always applies.
+    #[arg(long, value_name = "N", default_value = "8")]
+    parallel: NonZeroUsize,
+    /// Also run steps with these risks, separated by commas
+    #[arg(long, value_name = "RISKS", value_delimiter = ',')]
+    allow: Vec<AllowedRisk>,
+    /// Serve a status page, metrics and health checks over HTTP at this address
+    ///
+    /// `/` shows the state of all clusters in a browser, and `/metrics` to Prometheus. `/healthz` succeeds while
+    /// `watch` works, and `/readyz` once it has checked every cluster. No request runs a command on a node.
+    #[arg(long, value_name = "ADDRESS:PORT")]
+    listen: Option<SocketAddr>,
+    /// Serve the status page and metrics only to clients that send the token in this file
+    ///
+    /// They can send it as a bearer token or as a password. Required if other machines can reach the address of
+    /// `--listen`. Only the owner may have access to the file.
+    #[arg(long, value_name = "FILE", requires = "listen")]
+    token_file: Option<PathBuf>,
+    /// Run this shell command for each change of a cluster's health, of a node's reachability, and of a service's state
+    ///
+    /// The command gets the change as JSON on its standard input, and is killed after 30 s. See `docs/metrics.md`.
+    #[arg(long, value_name = "COMMAND")]
+    on_change: Option<String>,
+    #[command(flatten)]
+    path: SpecFileArg,
+}
+
+fn parse_interval(text: &str) -> Result<Duration, String> {
+    match parse_duration(text)? {
+        interval if interval < Duration::from_secs(1) => Err("the interval must be at least `1s`".to_owned()),
+        interval => Ok(interval),
+    }
+}
+
+/// Watches the specs at the path until SIGTERM or Ctrl-C.
+pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliError> {
+    if args.path.as_os_str() == STANDARD_INPUT {
+        return Err(CliError::new("`watch` reads its specs again and again, so it needs a file instead of `-`"));
+    }
+    let interrupt = Interrupt::listen()?;
+    let _deferred = interrupt.defer();
+    let mut triggers =
+        SystemTriggers::of(&args.path).map_err(|error| CliError::new(format!("cannot listen for signals: {error}")))?;
+    let mut requests = match args.listen {
+        Some(address) => listen(address, args.token_file.as_deref()).await?,
+        None => Requests::none(),
+    };
+    let settings = WatchSettings {
+        interval: args.interval,
+        allow: allow(&args.allow),
+        dry_run: args.dry_run,
+        parallel: args.parallel,
+        seed: random(),
+        now: Timestamp::now,
+        reads_history: args.listen.is_some(),
+        on_change: args.on_change.clone(),
+    };
+    let opener = ClusterWorkerFactory { state_dir: global.state_dir.clone() };
+    watch::run(&args.path, &settings, &opener, &mut triggers, &mut requests, interrupt.stop()).await?;
+    Ok(Exit::Success)
+}
+
+/// Accepts HTTP requests at `address`.
+async fn listen(address: SocketAddr, token_file: Option<&Path>) -> Result<Requests, CliError> {
+    if token_file.is_none() && !address.ip().to_canonical().is_loopback() {
+        let message = format!("other machines can reach {address}, so `--listen` needs a token");
+        return Err(CliError::new(message).hint("add `--token-file FILE`, or listen at 127.0.0.1"));
+    }
+    let read = |file: &Path| read_secret(&SecretRef::File(file.to_owned()), Path::new(""));
+    let token =
+        token_file.map(read).transpose().map_err(|error| CliError::new(format!("cannot use the token: {error}")))?;
+    let (requests, address) = Requests::listen(address, token.as_deref().map(str::trim))
+        .await
+        .map_err(|error| CliError::new(format!("cannot listen at {address}: {error}")))?;
+    tracing::info!(
+        target: "bricklayer::watch", what = "listens",
+        "the status page is at http://{address}/ and the metrics are at /metrics"
+    );
+    Ok(requests)
+}
+
+struct ClusterWorkerFactory {
+    state_dir: Option<PathBuf>,
+}
+
+impl WorkerFactory for ClusterWorkerFactory {
+    fn open(&self, file: &Path, spec: Spec) -> Result<Box<dyn Worker>, String> {
+        let cluster = OpenCluster::new(spec, file, self.state_dir.as_deref()).map_err(|error| error.to_string())?;
+        Ok(Box::new(ClusterWorker { cluster, file: file.to_owned(), state_dir: self.state_dir.clone() }))
+    }
+}
+
+/// A cluster with everything that is needed to open it again when its spec changes.
+struct ClusterWorker {
+    cluster: OpenCluster,
+    file: PathBuf,
+    state_dir: Option<PathBuf>,
+}
+
+impl Worker for ClusterWorker {
+    fn heading(&self) -> String {
+        plan_text::heading(self.cluster.name().as_str(), self.cluster.label())
+    }
+
+    fn replace_spec(&mut self, spec: Spec) -> LocalBoxFuture<'_, Result<(), String>> {
+        Box::pin(async {
+            let new =
+                OpenCluster::new(spec, &self.file, self.state_dir.as_deref()).map_err(|error| error.to_string())?;
+            let previous = std::mem::replace(&mut self.cluster, new);
+            if let Some(mut previous) = self.cluster.reuse_connections(previous) {
+                previous.close().await;
+            }
+            Ok(())
+        })
+    }
+
+    fn plan<'a>(&'a mut self, allow: &'a Allow) -> LocalBoxFuture<'a, Plan> {
+        self.cluster.plan(allow)
+    }
+
+    fn apply<'a>(&'a mut self, settings: RunSettings<'a>) -> LocalBoxFuture<'a, Result<Report, String>> {
+        let RunSettings { allow, timeout, max_wait, events, stop } = settings;
+        Box::pin(async move {
+            let run = ApplyRun { allow, approval: None, timeout, max_wait, events, stop };
+            self.cluster.apply(run).await.map_err(|error| error.to_string())
+        })
+    }
+
+    fn status(&mut self) -> Status {
+        self.cluster.take_status()
+    }
+
+    fn history(&mut self) -> LocalBoxFuture<'_, History> {
+        self.cluster.history()
+    }
+
+    fn close(&mut self) -> LocalBoxFuture<'_, ()> {
+        self.cluster.close()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_interval_below_one_second_is_refused() {
+        assert_eq!(parse_interval("30s"), Ok(Duration::from_secs(30)));
+        assert!(["0s", "500ms", "often"].iter().all(|text| parse_interval(text).is_err()));
+    }
+}

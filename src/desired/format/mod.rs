@@ -1,0 +1,7 @@
+//! How the values of a spec are read and written.
+
+#[cfg(test)]
+pub(crate) mod options_schema;
+pub(crate) mod reader;
+pub(crate) mod short_form;
+pub(crate) mod yaml;

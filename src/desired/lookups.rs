@@ -1,0 +1,120 @@
+//! Follows the references between the sections of a spec, such as from a service to its volumes.
+//!
+//! These methods need the whole spec. They are here so that the file of a section does not depend on all others.
+
+use std::collections::BTreeSet;
+
+use super::sections::services::StorageSections;
+use super::{Brick, FailoverDomain, Mount, Resource, Service, ServiceState, Spec, Volume, VolumeState};
+use crate::model::{MountName, NodeName, ServiceName, VolumeName};
+
+impl Spec {
+    /// Whether the spec configures Corosync and Pacemaker. If not, bricklayer leaves both as they are.
+    #[must_use]
+    pub fn has_manager(&self) -> bool {
+        self.corosync.is_some()
+            || self.quorum_device.is_some()
+            || self.has_fencing()
+            || !self.failover_domains.is_empty()
+            || !self.services.is_empty()
+            || self.absent.has_manager()
+    }
+
+    /// All names and addresses of `node` in the spec.
+    pub(crate) fn names_of(&self, node: &NodeName) -> BTreeSet<String> {
+        let Some(configured) = self.nodes.get(node) else { return BTreeSet::new() };
+        let mut names = BTreeSet::from([node.to_string(), configured.management(node).to_owned()]);
+        for address in [&configured.addresses.cluster, &configured.addresses.storage].into_iter().flatten() {
+            names.insert(address.name.to_string());
+            names.extend(address.ip.map(|ip| ip.to_string()));
+        }
+        names
+    }
+
+    /// Whether `name` is a name or an address of `node` in the spec.
+    pub(crate) fn is_called(&self, node: &NodeName, name: &str) -> bool {
+        self.names_of(node).contains(name)
+    }
+
+    /// The address that GlusterFS uses for `node`.
+    pub(crate) fn storage_of<'a>(&'a self, node: &'a NodeName) -> &'a str {
+        self.nodes.get(node).map_or(node.as_str(), |configured| configured.storage(node))
+    }
+
+    /// The name or address that Corosync uses for `node`. The default is its storage address.
+    pub(crate) fn cluster_address_of<'a>(&'a self, node: &'a NodeName) -> &'a str {
+        let configured = self.nodes.get(node).and_then(|node| node.addresses.cluster.as_ref());
+        configured.map_or_else(|| self.storage_of(node), |address| address.name.as_str())
+    }
+
+    /// The volumes without `state: absent`. The entry of a removed volume may still contain its old configuration.
+    pub(crate) fn present_volumes(&self) -> impl Iterator<Item = (&VolumeName, &Volume)> {
+        self.volumes.iter().filter(|(_, volume)| volume.state != VolumeState::Absent)
+    }
+
+    #[must_use]
+    pub fn domain_of(&self, service: &Service) -> Option<&FailoverDomain> {
+        self.failover_domains.get(service.failover_domain.as_ref()?)
+    }
+
+    /// The nodes on which `service` may run: first the nodes of its failover domain, then all others unless the domain
+    /// is restricted. A lockstep volume limits them to the nodes of its bricks.
+    pub(crate) fn eligible_nodes<'a>(&'a self, service: &Service) -> Vec<&'a NodeName> {
+        let domain = self.domain_of(service);
+        let is_member = |node: &&NodeName| domain.is_some_and(|domain| domain.nodes.contains_key(*node));
+        let others =
+            self.nodes.keys().filter(|node| !is_member(node) && domain.is_none_or(|domain| !domain.restricted));
+        self.nodes.keys().filter(is_member).chain(others).filter(|node| self.can_mount(service, node)).collect()
+    }
+
+    /// Whether `node` has a brick of each lockstep volume of `service`.
+    pub(crate) fn can_mount(&self, service: &Service, node: &NodeName) -> bool {
+        service.volumes(self).all(|(_, volume)| !volume.uses_lockstep() || volume.has_brick_on(node))
+    }
+
+    /// The services without `state: absent`. The entry of a removed service may still contain its old configuration.
+    pub(crate) fn present_services(&self) -> impl Iterator<Item = (&ServiceName, &Service)> {
+        self.services.iter().filter(|(_, service)| service.state != Some(ServiceState::Absent))
+    }
+
+    /// Whether a service lists the mount. Pacemaker then mounts it, and only on the node on which the service runs.
+    pub(crate) fn is_managed(&self, mount: &MountName) -> bool {
+        let is_listed = |resource: &Resource| matches!(resource, Resource::Mount(listed) if listed.name == *mount);
+        self.present_services().flat_map(|(_, service)| &service.resources).any(is_listed)
+    }
+
+    pub(crate) fn storage(&self) -> StorageSections<'_> {
+        StorageSections { nodes: &self.nodes, volumes: &self.volumes, mounts: &self.mounts }
+    }
+}
+
+impl Brick {
+    /// The name of the brick in GlusterFS: `node01m:/glvol00/brick`.
+    pub(crate) fn gluster_name(&self, spec: &Spec) -> String {
+        format!("{}:{}", spec.storage_of(&self.node), self.path)
+    }
+}
+
+impl Mount {
+    /// The nodes of `spec` that can mount the volume.
+    pub(crate) fn on<'a>(&'a self, spec: &'a Spec) -> Vec<&'a NodeName> {
+        match &self.nodes {
+            Some(nodes) => nodes.iter().filter(|node| spec.nodes.contains_key(*node)).collect(),
+            None => spec.nodes.keys().collect(),
+        }
+    }
+}
+
+impl Service {
+    pub fn volumes<'a>(&'a self, spec: &'a Spec) -> impl Iterator<Item = (&'a VolumeName, &'a Volume)> {
+        self.mounts(&spec.mounts).filter_map(|(_, mount)| spec.volumes.get_key_value(&mount.volume))
+    }
+
+    /// The volumes of the service that survive the loss of a brick.
+    pub(crate) fn redundant_volumes<'a>(
+        &'a self,
+        spec: &'a Spec,
+    ) -> impl Iterator<Item = (&'a VolumeName, &'a Volume)> {
+        self.volumes(spec).filter(|(_, volume)| volume.is_redundant())
+    }
+}

@@ -1,0 +1,149 @@
+//! The part of the spec that each apply saves in the CIB, so that a service keeps running if a later spec omits it.
+//!
+//! `observed/omitted.rs` restores the omitted objects from this saved copy.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    Corosync, FailoverDomain, FenceDevice, FenceLevels, Fencing, Mount, MountState, QuorumDevice, Service, Spec,
+    Volume, Watchdog, agent_secrets,
+};
+use crate::model::{ClusterName, DomainName, FenceDeviceName, MountName, NodeName, ServiceName, VolumeName};
+
+/// The version of the saved spec. Form 1 of the records on nodes had none. Form 2 is written without `formatVersion`,
+/// because adding the field would change the CIB of every cluster; later forms must write it.
+pub(crate) const FORMAT_VERSION: u64 = 2;
+
+/// The format version of a saved spec, if a newer bricklayer has written it.
+pub(crate) fn newer_version(text: &str) -> Option<u64> {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Header {
+        format_version: u64,
+    }
+    let Header { format_version } = serde_json::from_str(text).ok()?;
+    (format_version > FORMAT_VERSION).then_some(format_version)
+}
+
+/// The sections of the spec that configure Corosync and Pacemaker, and the volumes and mounts that services use.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(crate) struct SavedSpec {
+    pub(crate) cluster: Option<ClusterName>,
+    pub(crate) nodes: BTreeSet<NodeName>,
+    pub(crate) corosync: Option<Corosync>,
+    pub(crate) quorum_device: Option<QuorumDevice>,
+    pub(crate) fence_devices: BTreeMap<FenceDeviceName, FenceDevice>,
+    pub(crate) fence_levels: FenceLevels,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) watchdog: Option<Watchdog>,
+    pub(crate) fencing: Option<Fencing>,
+    pub(crate) failover_domains: BTreeMap<DomainName, FailoverDomain>,
+    pub(crate) services: BTreeMap<ServiceName, Service>,
+    mounts: BTreeMap<MountName, Mount>,
+    volumes: BTreeMap<VolumeName, Volume>,
+}
+
+impl SavedSpec {
+    pub(crate) fn new(spec: &Spec) -> Self {
+        let mut saved = Self {
+            cluster: Some(spec.cluster.clone()),
+            nodes: spec.nodes.keys().cloned().collect(),
+            corosync: spec.corosync.clone(),
+            quorum_device: spec.quorum_device.clone(),
+            fence_devices: spec
+                .fence_devices
+                .iter()
+                .map(|(name, device)| (name.clone(), without_secrets(name, device)))
+                .collect(),
+            fence_levels: spec.fence_levels.clone(),
+            watchdog: spec.watchdog.clone(),
+            fencing: spec.fencing.clone(),
+            ..Self::default()
+        };
+        for (name, service) in spec.present_services() {
+            saved.volumes.extend(service.volumes(spec).map(cloned));
+            saved.mounts.extend(service.mounts(&spec.mounts).map(cloned));
+            saved.failover_domains.extend(domain(service, &spec.failover_domains).map(cloned));
+            saved.services.insert(name.clone(), without_references(service.clone()));
+        }
+        saved
+    }
+
+    /// Parses the spec that an earlier apply saved in the CIB. `None` if the JSON is invalid or has a newer format.
+    pub(crate) fn read(text: &str) -> Option<Self> {
+        serde_json::from_str(text).ok().filter(|_| newer_version(text).is_none())
+    }
+
+    pub(crate) fn text(&self) -> String {
+        serde_json::to_string(self).expect("names are strings")
+    }
+
+    /// Removes a service from the saved spec, and the objects that only this service used.
+    pub(crate) fn forget(&mut self, service: &ServiceName) {
+        self.services.remove(service);
+        let used: BTreeSet<MountName> = self
+            .services
+            .values()
+            .flat_map(|service| service.mounts(&self.mounts))
+            .map(|(name, _)| name.clone())
+            .collect();
+        self.mounts.retain(|name, _| used.contains(name));
+        let volumes: BTreeSet<&VolumeName> = self.mounts.values().map(|mount| &mount.volume).collect();
+        self.volumes.retain(|name, _| volumes.contains(name));
+        let domains: BTreeSet<&DomainName> =
+            self.services.values().filter_map(|service| service.failover_domain.as_ref()).collect();
+        self.failover_domains.retain(|name, _| domains.contains(name));
+    }
+
+    /// Adds a saved service to `spec`, and the objects that it refers to unless `spec` has them.
+    pub(crate) fn add_service(&self, name: &ServiceName, service: &Service, spec: &mut Spec) {
+        for (name, mount) in service.mounts(&self.mounts) {
+            let state = if spec.absent.mounts.contains(name) { MountState::Absent } else { mount.state };
+            spec.mounts.entry(name.clone()).or_insert_with(|| Mount { state, ..mount.clone() });
+            if let Some(volume) = self.volumes.get(&mount.volume) {
+                spec.volumes.entry(mount.volume.clone()).or_insert_with(|| volume.clone());
+            }
+        }
+        let mut service = service.clone();
+        if let Some((name, domain)) = domain(&service, &self.failover_domains) {
+            if spec.absent.failover_domains.contains(name) {
+                service.failover_domain = None;
+            } else {
+                spec.failover_domains.entry(name.clone()).or_insert_with(|| domain.clone());
+            }
+        }
+        spec.services.insert(name.clone(), service);
+    }
+}
+
+/// The fence device as it is saved in the CIB: its options point to the secret files on the nodes. References to
+/// secrets are never read back from the CIB, because they name files on the operator's machine, and every node can
+/// change the CIB.
+fn without_secrets(name: &FenceDeviceName, device: &FenceDevice) -> FenceDevice {
+    let mut device = device.clone();
+    let secrets = std::mem::take(&mut device.secrets);
+    device.options.extend(secrets.keys().map(|option| agent_secrets::fence_option(name, option)));
+    device
+}
+
+/// Removes all references to secrets from a service before it is saved.
+fn without_references(mut service: Service) -> Service {
+    for resource in &mut service.resources {
+        resource.settings_mut().forget_secrets();
+    }
+    service
+}
+
+fn cloned<K: Clone, V: Clone>((key, value): (&K, &V)) -> (K, V) {
+    (key.clone(), value.clone())
+}
+
+fn domain<'a>(
+    service: &Service,
+    all: &'a BTreeMap<DomainName, FailoverDomain>,
+) -> Option<(&'a DomainName, &'a FailoverDomain)> {
+    all.get_key_value(service.failover_domain.as_ref()?)
+}

@@ -1,0 +1,92 @@
+//! Objects that the spec removes with `state: absent`.
+//!
+//! Such an entry needs no other key, so the spec may not say how the object was configured. Volumes, services and
+//! mounts with a `path` keep their `state` in their own types.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+
+#[cfg(test)]
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+
+use crate::desired::format::reader::SectionReader;
+use crate::desired::format::yaml::{self, OutputMap, OutputValue};
+use crate::model::{DomainName, FenceDeviceName, MountName, NodeName};
+
+/// The names of the objects to remove.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Absent {
+    pub nodes: BTreeSet<NodeName>,
+    /// The mounts to remove whose entry has no `path`. Those with a `path` are in `Spec::mounts`.
+    pub mounts: BTreeSet<MountName>,
+    pub quorum_device: bool,
+    pub fence_devices: BTreeSet<FenceDeviceName>,
+    /// The nodes whose fence levels are removed.
+    pub fence_levels: BTreeSet<NodeName>,
+    pub watchdog: bool,
+    pub failover_domains: BTreeSet<DomainName>,
+}
+
+impl Absent {
+    pub(crate) fn read(reader: &mut impl SectionReader) -> Self {
+        Self {
+            nodes: reader.absent_objects("nodes"),
+            mounts: reader.absent_objects("mounts"),
+            quorum_device: reader.is_absent("quorumDevice"),
+            fence_devices: reader.absent_objects("fenceDevices"),
+            fence_levels: reader.absent_objects("fenceLevels"),
+            watchdog: reader.is_absent("watchdog"),
+            failover_domains: reader.absent_objects("failoverDomains"),
+        }
+    }
+
+    /// Whether any of the objects to remove belongs to Corosync or Pacemaker. Nodes do not count: they may run only
+    /// GlusterFS.
+    pub(crate) fn has_manager(&self) -> bool {
+        let Self { nodes: _, mounts: _, quorum_device, fence_devices, fence_levels, watchdog, failover_domains } = self;
+        *quorum_device
+            || *watchdog
+            || !(fence_devices.is_empty() && fence_levels.is_empty() && failover_domains.is_empty())
+    }
+}
+
+/// The YAML for an object to remove: `{state: absent}`.
+pub(crate) fn removed() -> OutputMap {
+    OutputMap::default().with("state", "absent")
+}
+
+/// Builds a YAML section with an entry for each object, and `{state: absent}` for each name in `absent`.
+pub(crate) fn with_absent<Name: Display, T, V: Into<OutputValue>>(
+    objects: &BTreeMap<Name, T>,
+    written: impl Fn(&T) -> V,
+    absent: &BTreeSet<Name>,
+) -> OutputMap {
+    let present = yaml::objects(objects, written);
+    absent.iter().fold(present, |map, name| map.with(name, removed()))
+}
+
+/// The schema of an object that can be removed: `T`, or a map with `state: absent`.
+#[cfg(test)]
+pub(crate) struct OrAbsent<T>(std::marker::PhantomData<T>);
+
+#[cfg(test)]
+impl<T: JsonSchema> JsonSchema for OrAbsent<T> {
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        format!("{}OrAbsent", T::schema_name()).into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let present = generator.subschema_for::<T>();
+        let absent = json_schema!({
+            "description": "Removes this object. No other key is needed.",
+            "type": "object",
+            "properties": { "state": { "const": "absent" } },
+            "required": ["state"]
+        });
+        json_schema!({ "anyOf": [present, absent] })
+    }
+}

@@ -1,0 +1,115 @@
+//! The sections `fenceDevices`, `fenceLevels` and `fencing` of a spec.
+//!
+//! A fence device switches off an unreachable node before another node takes over its services. Without fencing, both
+//! nodes could write to the replicas of one database at the same time. So a spec with services on replicated data must
+//! have a fence device for every node, or give the reason why not.
+
+use std::collections::BTreeMap;
+
+#[cfg(test)]
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::{Deserialize, Serialize};
+
+#[cfg(test)]
+use crate::desired::format::options_schema;
+use crate::desired::format::yaml::{self, OutputMap};
+use crate::model::{AgentName, FenceDeviceName, NodeName, SecretRef};
+
+/// A device that can switch nodes off and on, such as a hypervisor, a management controller or a power switch.
+///
+/// If one device can switch several nodes, list them in `plugs`:
+///
+/// ```yaml
+/// fenceDevices:
+///   kvmhost01:
+///     agent: fence_virsh
+///     options: {ip: 192.168.8.1, username: root, identity_file: /etc/cluster/fence_virsh_key}
+///     plugs: {node01: RHCSvm01-gluster, node02: RHCSvm02-gluster}
+/// ```
+///
+/// If each node has a device of its own, list what differs in `perNode`:
+///
+/// ```yaml
+/// fenceDevices:
+///   bmc:
+///     agent: fence_ipmilan
+///     options: {username: fence, lanplus: "1"}
+///     secrets: {password: {file: ./bmc.pw}}
+///     perNode: {node01: {ip: 10.9.0.1}, node02: {ip: 10.9.0.2}}
+/// ```
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct FenceDevice {
+    /// The fence agent, a program on the nodes: `fence_ipmilan`. `ls /usr/sbin/fence_*` lists the installed agents.
+    pub agent: AgentName,
+    /// The options of the agent. `fence_ipmilan -o metadata` lists those of `fence_ipmilan`. Write options with secret
+    /// values in `secrets` instead.
+    #[serde(default)]
+    #[cfg_attr(test, schemars(schema_with = "options_schema::schema"))]
+    pub options: BTreeMap<String, String>,
+    /// Options with secret values, each as a reference: `{password: {file: ./bmc.pw}}`. bricklayer stores the values on
+    /// the nodes, in files that only root can read.
+    #[serde(default)]
+    pub secrets: BTreeMap<String, SecretRef>,
+    /// The nodes that this device can switch, each with the name that the device uses for it: an outlet or a virtual
+    /// machine. A device needs either `plugs` or `perNode`.
+    #[serde(default)]
+    #[cfg_attr(test, schemars(schema_with = "options_schema::schema"))]
+    pub plugs: BTreeMap<NodeName, String>,
+    /// For nodes with a device of their own: the options that differ by node, such as the address of the management
+    /// controller.
+    #[serde(default)]
+    #[cfg_attr(test, schemars(schema_with = "per_node"))]
+    pub per_node: BTreeMap<NodeName, BTreeMap<String, String>>,
+}
+
+/// Turns fencing off, for clusters whose data may be lost.
+///
+/// ```yaml
+/// fencing: {none: "a test cluster without data"}
+/// ```
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Fencing {
+    /// The reason why nodes are not fenced. Without fencing, a node that loses contact can continue to write while
+    /// another node runs its services, which corrupts replicated data.
+    pub none: String,
+}
+
+/// The fence levels of each node, tried in order. All devices of a level must succeed.
+pub type FenceLevels = BTreeMap<NodeName, Vec<Vec<FenceDeviceName>>>;
+
+impl Fencing {
+    pub(crate) fn to_yaml(&self) -> OutputMap {
+        OutputMap::default().with("none", self.none.as_str())
+    }
+}
+
+impl FenceDevice {
+    pub(crate) fn to_yaml(&self) -> OutputMap {
+        let Self { agent, options, secrets, plugs, per_node } = self;
+        let secrets =
+            secrets.iter().fold(OutputMap::default(), |map, (name, secret)| map.with(name, yaml::secret(secret)));
+        let per_node =
+            per_node.iter().fold(OutputMap::default(), |map, (node, options)| map.with(node, yaml::options(options)));
+        OutputMap::default()
+            .with("agent", agent.as_str())
+            .with_any("options", yaml::options(options))
+            .with_any("secrets", secrets)
+            .with_any("plugs", yaml::options(plugs))
+            .with_any("perNode", per_node)
+    }
+
+    /// The nodes that this device can fence.
+    pub(crate) fn targets(&self) -> impl Iterator<Item = &NodeName> {
+        self.plugs.keys().chain(self.per_node.keys())
+    }
+}
+
+#[cfg(test)]
+fn per_node(generator: &mut SchemaGenerator) -> Schema {
+    let values = options_schema::schema(generator);
+    json_schema!({ "type": "object", "additionalProperties": values })
+}

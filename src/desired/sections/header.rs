@@ -1,0 +1,192 @@
+//! The first keys of a spec: its format version, how bricklayer connects to the nodes, and who manages `/etc/hosts`.
+
+use std::path::PathBuf;
+
+#[cfg(test)]
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::{Error, MapAccess};
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::desired::format::short_form::{MapReader, word_or_map};
+use crate::desired::format::yaml::{OutputMap, OutputValue};
+use crate::model::{Findings, SpecPath};
+
+/// The version of the spec format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+pub enum ApiVersion {
+    /// The only version so far.
+    #[serde(rename = "bricklayer/v1")]
+    V1,
+}
+
+/// Who adds the node names to `/etc/hosts`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub enum Hosts {
+    /// You make sure that the names resolve, for example in your DNS. bricklayer only checks them.
+    #[default]
+    Unmanaged,
+    /// bricklayer adds all names from `addresses` in a marked block of `/etc/hosts` on every node. Each one needs an
+    /// `ip`.
+    Managed,
+}
+
+/// How bricklayer connects to the nodes. There is no default, so that a spec never changes real nodes by accident.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum TransportSpec {
+    /// A simulated cluster inside bricklayer.
+    Simulated,
+    /// This machine is the only node.
+    Local,
+    /// bricklayer connects to the nodes through the `ssh` program of this machine.
+    Ssh(SshSpec),
+}
+
+/// How to log in to the nodes. Every key that you leave out follows your own SSH configuration.
+///
+/// ```yaml
+/// transport:
+///   ssh:
+///     user: root
+///     port: 22
+///     identityFile: ./keys/id_ed25519
+///     knownHosts: ./keys/known_hosts
+///     sudo: false
+/// ```
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct SshSpec {
+    /// The user to log in as: root, or a user who can run `sudo` without a password. By default, your SSH configuration
+    /// decides.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// The port of the SSH server on the nodes. By default, your SSH configuration decides.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub port: Option<u16>,
+    /// The private key, as a path relative to the spec. By default, your SSH configuration decides.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub identity_file: Option<PathBuf>,
+    /// The file with the known host keys, as a path relative to the spec. By default, your SSH configuration decides.
+    /// Host keys are always checked.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub known_hosts: Option<PathBuf>,
+    /// Whether to run commands with `sudo -n`. Set it to `true` if `user` is not root. The default is `false`.
+    pub sudo: bool,
+}
+
+impl<'de> Deserialize<'de> for TransportSpec {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct TransportMap;
+        impl<'de> MapReader<'de, TransportSpec> for TransportMap {
+            fn read<A: MapAccess<'de>>(self, mut entries: A) -> Result<TransportSpec, A::Error> {
+                let transport = match entries.next_key::<String>()?.as_deref() {
+                    Some("ssh") => TransportSpec::Ssh(entries.next_value()?),
+                    Some(other) => return Err(A::Error::custom(unknown_transport(other))),
+                    None => return Err(A::Error::custom(unknown_transport("{}"))),
+                };
+                match entries.next_key::<String>()? {
+                    None => Ok(transport),
+                    Some(_) => Err(A::Error::custom("a spec has exactly one transport; remove the others")),
+                }
+            }
+        }
+        let word = |word: &str| match word {
+            "simulated" => Ok(Self::Simulated),
+            "local" => Ok(Self::Local),
+            "ssh" => Ok(Self::Ssh(SshSpec::default())),
+            other => Err(unknown_transport(other)),
+        };
+        word_or_map(deserializer, "`ssh`, `local`, `simulated` or `ssh: {…}`", word, TransportMap)
+    }
+}
+
+impl TransportSpec {
+    pub(crate) fn check(&self, findings: &mut Findings) {
+        if let Self::Ssh(ssh) = self {
+            check_ssh(ssh, &SpecPath::of(["transport", "ssh"]), findings);
+        }
+    }
+
+    /// The hint for a spec without a transport.
+    pub(crate) const HINT: &str = "write how to connect to the nodes: `transport: {ssh: {user: root}}`, \
+                                   `transport: local`, or `transport: simulated` to try things out";
+
+    pub(crate) fn to_yaml(&self) -> OutputValue {
+        match self {
+            Self::Simulated => "simulated".into(),
+            Self::Local => "local".into(),
+            Self::Ssh(ssh) if *ssh == SshSpec::default() => "ssh".into(),
+            Self::Ssh(ssh) => OutputMap::default().with("ssh", ssh.to_yaml()).into(),
+        }
+    }
+}
+
+impl SshSpec {
+    fn to_yaml(&self) -> OutputMap {
+        let Self { user, port, identity_file, known_hosts, sudo } = self;
+        let path = |path: &Option<PathBuf>| path.as_ref().map(|path| OutputValue::from(&*path.to_string_lossy()));
+        OutputMap::default()
+            .with_some("user", user.as_deref())
+            .with_some("port", port.map(u32::from))
+            .with_some("identityFile", path(identity_file))
+            .with_some("knownHosts", path(known_hosts))
+            .with_some("sudo", sudo.then_some(true))
+    }
+}
+
+fn unknown_transport(word: &str) -> String {
+    format!("`{word}` is not a transport; write `ssh: {{user: root}}`, `local` or `simulated`")
+}
+
+#[cfg(test)]
+impl JsonSchema for TransportSpec {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Transport".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let ssh = generator.subschema_for::<SshSpec>();
+        json_schema!({
+            "description": concat!(
+                "How bricklayer connects to the nodes:\n\n",
+                "- `ssh: {user: root}` connects through SSH. `ssh` alone uses your SSH configuration.\n",
+                "- `local` is for a cluster whose only node is this machine.\n",
+                "- `simulated` is for trying things out. bricklayer then simulates all nodes."
+            ),
+            "oneOf": [
+                { "enum": ["ssh", "local", "simulated"] },
+                { "type": "object", "properties": { "ssh": ssh }, "required": ["ssh"], "additionalProperties": false }
+            ]
+        })
+    }
+}
+
+fn check_ssh(ssh: &SshSpec, path: &SpecPath, findings: &mut Findings) {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "_-.@".contains(c);
+    if let Some(user) = &ssh.user
+        && (user.is_empty() || user.starts_with('-') || !user.chars().all(is_allowed))
+    {
+        let hint = "use letters, digits and `_ - . @`, not starting with `-`";
+        findings.error(path.at("user"), "bad-name", format!("`{user}` is not a valid user name"), hint);
+    }
+    if ssh.port == Some(0) {
+        findings.error(
+            path.at("port"),
+            "bad-value",
+            "port 0 is not a valid port",
+            "write the port of the SSH server, usually 22",
+        );
+    }
+    for (key, file) in [("identityFile", &ssh.identity_file), ("knownHosts", &ssh.known_hosts)] {
+        let text = file.as_ref().map(|file| file.to_string_lossy());
+        if text.is_some_and(|text| text.is_empty() || text.starts_with('-') || text.contains(['%', '"', '\n'])) {
+            let hint =
+                "write an absolute path or one relative to the spec, without `%` and `\"`, not starting with `-`";
+            findings.error(path.at(key), "bad-value", format!("ssh does not accept the path in `{key}`"), hint);
+        }
+    }
+}

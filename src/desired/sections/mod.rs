@@ -1,0 +1,12 @@
+//! The types of a spec, with one file for each section.
+
+pub(crate) mod absent;
+pub(crate) mod corosync;
+pub(crate) mod exceptions;
+pub(crate) mod failover_domains;
+pub(crate) mod fencing;
+pub(crate) mod header;
+pub(crate) mod mounts;
+pub(crate) mod nodes;
+pub(crate) mod services;
+pub(crate) mod volumes;

@@ -1,0 +1,147 @@
+//! The section `nodes` of a spec, with the addresses of each node.
+
+use std::net::IpAddr;
+
+#[cfg(test)]
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::MapAccess;
+use serde::de::value::MapAccessDeserializer;
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::desired::format::short_form::{MapReader, word_or_map};
+use crate::desired::format::yaml::{OutputMap, OutputValue};
+use crate::model::{Address, NodeName};
+
+/// A node of the cluster.
+///
+/// ```yaml
+/// nodes:
+///   node01: {id: 1, addresses: {management: 192.168.8.11, cluster: node01h, storage: node01m}}
+///   node02: {id: 2, addresses: {management: 192.168.8.12, cluster: node02h, storage: node02m}}
+/// ```
+///
+/// To remove a node from the cluster, stop Pacemaker and Corosync there, set its `state` to `absent`, and run
+/// `bricklayer apply`. Then run `gluster peer detach NODE`. If a member of the cluster is missing from the spec without
+/// `state: absent`, the configuration of Corosync is not changed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct Node {
+    /// The id of the node in Corosync, from 1. Required if the spec configures Corosync or Pacemaker. Do not change it
+    /// later.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(range(min = 1)))]
+    pub id: Option<u32>,
+    /// The addresses of the node. Only needed if the node has several networks, or if its name does not resolve.
+    pub addresses: Addresses,
+}
+
+/// The addresses of a node on each network. By default, Corosync uses the storage address, GlusterFS uses the
+/// management address, and bricklayer uses the node's name.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct Addresses {
+    /// The address to which bricklayer connects. The default is the node's name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub management: Option<Address>,
+    /// The address that Corosync uses. The default is the storage address. If it differs from the storage address on
+    /// every node, Corosync uses the storage network as a second link.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<NetworkAddress>,
+    /// The address that GlusterFS uses for the peer and its bricks. The default is the management address.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub storage: Option<NetworkAddress>,
+}
+
+/// The address of a node on a network.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct NetworkAddress {
+    pub name: Address,
+    /// The IP address of `name`, if the spec contains it. `hosts: managed` writes it to `/etc/hosts`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ip: Option<IpAddr>,
+}
+
+/// An address as a name with its IP address.
+///
+/// ```yaml
+/// storage: {name: node01m, ip: 192.168.9.11}
+/// ```
+#[derive(Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(deny_unknown_fields)]
+struct NetworkAddressMap {
+    /// The host name.
+    name: Address,
+    /// The IP address of `name`. With `hosts: managed`, bricklayer writes both to `/etc/hosts` on every node.
+    ip: IpAddr,
+}
+
+impl<'de> Deserialize<'de> for NetworkAddress {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct AddressReader;
+        impl<'de> MapReader<'de, NetworkAddress> for AddressReader {
+            fn read<A: MapAccess<'de>>(self, entries: A) -> Result<NetworkAddress, A::Error> {
+                let NetworkAddressMap { name, ip } =
+                    NetworkAddressMap::deserialize(MapAccessDeserializer::new(entries))?;
+                Ok(NetworkAddress { name, ip: Some(ip) })
+            }
+        }
+        let from_word = |word: &str| Address::new(word).map(|name| Self { name, ip: None }).map_err(|e| e.to_string());
+        word_or_map(deserializer, "a host name, an IP address, or `{name: …, ip: …}`", from_word, AddressReader)
+    }
+}
+
+#[cfg(test)]
+impl JsonSchema for NetworkAddress {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "NetworkAddress".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let address = generator.subschema_for::<Address>();
+        let address_with_ip = generator.subschema_for::<NetworkAddressMap>();
+        json_schema!({
+            "description": concat!(
+                "The address of a node on a network: a host name, an IP address, ",
+                "or both: `{name: node01m, ip: 192.168.9.11}`."
+            ),
+            "oneOf": [address, address_with_ip]
+        })
+    }
+}
+
+impl NetworkAddress {
+    fn to_yaml(&self) -> OutputValue {
+        let name = self.name.as_str();
+        match self.ip {
+            None => name.into(),
+            Some(ip) => OutputMap::default().with("name", name).with("ip", ip.to_string().as_str()).into(),
+        }
+    }
+}
+
+impl Node {
+    pub(crate) fn to_yaml(&self) -> OutputMap {
+        let Self { id, addresses: Addresses { management, cluster, storage } } = self;
+        let addresses = OutputMap::default()
+            .with_some("management", management.as_ref().map(Address::as_str))
+            .with_some("cluster", cluster.as_ref().map(NetworkAddress::to_yaml))
+            .with_some("storage", storage.as_ref().map(NetworkAddress::to_yaml));
+        OutputMap::default().with_some("id", *id).with_any("addresses", addresses)
+    }
+
+    /// The address to which bricklayer connects.
+    #[must_use]
+    pub fn management<'a>(&'a self, name: &'a NodeName) -> &'a str {
+        self.addresses.management.as_ref().map_or(name.as_str(), Address::as_str)
+    }
+
+    /// The address of the node as a GlusterFS peer.
+    #[must_use]
+    pub fn storage<'a>(&'a self, name: &'a NodeName) -> &'a str {
+        self.addresses.storage.as_ref().map_or_else(|| self.management(name), |address| address.name.as_str())
+    }
+}

@@ -1,0 +1,150 @@
+//! The section `services` of a spec.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::desired::Mount;
+use crate::desired::format::yaml::{OutputMap, OutputValue, choice, word};
+use crate::model::{DomainName, Interval, MountName};
+
+pub use crate::features::{Cidr, Ip, Lsb, MountResource, Ocf, Operations, Resource, Systemd, Timeouts};
+pub(crate) use crate::features::{FileAccess, StorageSections};
+
+/// A group of resources that always run together on one node. They start in the order of the list and stop in reverse
+/// order. If the node fails, Pacemaker starts the service on another node.
+///
+/// ```yaml
+/// services:
+///   service01:
+///     failoverDomain: dom01
+///     autostart: false
+///     resources:
+///       - ip: {address: 192.168.7.99/24, monitorLink: true}
+///       - mount: gldata00
+///       - postgresql: {dataDir: /gldata00/pgsql}
+/// ```
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Service {
+    /// The failover domain, which determines the nodes for this service. By default, the service may run on any node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failover_domain: Option<DomainName>,
+    /// Whether the service starts as soon as it is configured for the first time. After that, use
+    /// `bricklayer service enable` and `bricklayer service disable`. The default is `true`.
+    #[serde(default = "default_autostart")]
+    pub autostart: bool,
+    /// Whether the service runs. By default, it keeps the state that `bricklayer service enable` or
+    /// `bricklayer service disable` has set. If you set `started` or `stopped` here, every `bricklayer apply` restores
+    /// that state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state: Option<ServiceState>,
+    /// What Pacemaker does if a running resource of the service fails. The default is `restart`.
+    #[serde(default)]
+    pub recovery: Recovery,
+    /// With `recovery: restart`, how often the service is restarted on one node before it moves to another one. By
+    /// default, it is always restarted on the same node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(range(min = 1)))]
+    pub max_restarts: Option<u32>,
+    /// How long Pacemaker remembers a failure. After this time without another failure, Pacemaker forgets all earlier
+    /// failures. The default is `10m`, or more if starting or stopping a resource may take longer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restart_window: Option<Interval>,
+    /// Whether the service may start on a node with a stale replica, which lacks recent writes. The default is
+    /// `strict`.
+    #[serde(default)]
+    pub heal_gate: HealGate,
+    /// The reason why recent writes may be lost: `a cache that can be rebuilt`. Required if `healGate` is `prefer` or
+    /// `off` and the service has a database on a volume without client quorum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accept_data_loss: Option<String>,
+    /// The resources of the service, in the order in which they start. Required unless `state` is `absent`.
+    #[serde(default)]
+    pub resources: Vec<Resource>,
+}
+
+impl Service {
+    pub(crate) fn to_yaml(&self) -> OutputMap {
+        let Self {
+            failover_domain,
+            autostart,
+            state,
+            recovery,
+            max_restarts,
+            restart_window,
+            heal_gate,
+            accept_data_loss,
+            resources,
+        } = self;
+        OutputMap::section()
+            .with_some("failoverDomain", failover_domain.as_ref().map(DomainName::as_str))
+            .with_some("autostart", (!autostart).then_some(false))
+            .with_some("state", state.as_ref().map(word))
+            .with_some("recovery", choice(recovery))
+            .with_some("maxRestarts", *max_restarts)
+            .with_some("restartWindow", restart_window.map(|window| OutputValue::from(window.to_string().as_str())))
+            .with_some("healGate", choice(heal_gate))
+            .with_some("acceptDataLoss", accept_data_loss.as_deref())
+            .with_any("resources", OutputValue::rows(resources.iter().map(Resource::to_yaml)))
+    }
+
+    /// The mounts in `all` that the service uses.
+    pub fn mounts<'a>(
+        &'a self,
+        all: &'a BTreeMap<MountName, Mount>,
+    ) -> impl Iterator<Item = (&'a MountName, &'a Mount)> {
+        self.resources.iter().filter_map(|resource| match resource {
+            Resource::Mount(mount) => all.get_key_value(&mount.name),
+            _ => None,
+        })
+    }
+}
+
+fn default_autostart() -> bool {
+    true
+}
+
+/// Whether a service is started, stopped or removed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub enum ServiceState {
+    /// The service is started.
+    Started,
+    /// The service is stopped.
+    Stopped,
+    /// The service is removed from Pacemaker, which stops it. Its data remains. Set its mounts to `absent` too, or
+    /// systemd mounts them on every node.
+    Absent,
+}
+
+/// What Pacemaker does if a running resource of a service fails.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub enum Recovery {
+    /// Restart the resource on the same node. If it does not start there, move the service to another node.
+    #[default]
+    Restart,
+    /// Move the service to another node.
+    Relocate,
+    /// Stop the service. It stays stopped until you run `bricklayer service enable`.
+    Disable,
+}
+
+/// Whether a service may run on a stale replica, which lacks recent writes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub enum HealGate {
+    /// The service starts only on a node with an up-to-date replica.
+    #[default]
+    Strict,
+    /// The service prefers a node with an up-to-date replica. If there is none, it starts on a stale one, and recent
+    /// writes are lost.
+    Prefer,
+    /// The service starts on any node. If its replica is stale, recent writes are lost.
+    Off,
+}

@@ -1,0 +1,328 @@
+//! The section `volumes` of a spec: the layout, bricks and options of each volume.
+
+use std::collections::BTreeMap;
+
+#[cfg(test)]
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{Error, MapAccess};
+use serde::{Deserialize, Deserializer, Serialize};
+
+#[cfg(test)]
+use crate::desired::format::options_schema;
+use crate::desired::format::short_form::{MapReader, word_or_map};
+use crate::desired::format::yaml::{self, OutputMap, OutputValue, choice, word};
+use crate::model::{AbsPath, NodeName};
+use crate::tools::gluster_options;
+
+/// A GlusterFS volume. With `replica`, several bricks have a copy of each file. With `disperse`, files are
+/// erasure-coded. With neither, each file is on a single brick and is lost with it.
+///
+/// ```yaml
+/// volumes:
+///   data00:
+///     replica: 2
+///     bricks: [node01:/glvol00/brick, node02:/glvol00/brick]
+///     profile: db-workload
+///     options: {network.ping-timeout: 20}
+/// ```
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Volume {
+    /// The number of bricks in a replica set, including an arbiter. All bricks of a set store the same files. Two
+    /// replicas cannot rule out a split-brain, so prefer `3`, with or without an arbiter.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(range(min = 2)))]
+    pub replica: Option<u32>,
+    /// Write `1` to make the last brick of each replica set an arbiter, which stores file names and metadata but no
+    /// data. It prevents split-brain without the disk space of a third copy. Requires `replica: 3`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(range(min = 1, max = 1)))]
+    pub arbiter: Option<u32>,
+    /// The number of bricks in a disperse set, including redundancy. Each file is erasure-coded and distributed across
+    /// the bricks of one set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(range(min = 3)))]
+    pub disperse: Option<u32>,
+    /// The number of bricks of a disperse set that can fail without data loss. The default is 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(range(min = 1)))]
+    pub redundancy: Option<u32>,
+    /// The bricks. Their order determines the sets: with `replica: 3`, the first three bricks are the first replica
+    /// set. The bricks of a set must be on different nodes.
+    #[serde(default)]
+    pub bricks: Vec<Brick>,
+    /// A group of options for a workload. An option in `options` takes precedence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub profile: Option<Profile>,
+    /// Volume options as `gluster volume set` accepts them. If you remove an option from the spec, bricklayer resets
+    /// it. It does not change options that were set in another way. `features.shard` is never reset, because large
+    /// files would then appear truncated.
+    ///
+    /// If the spec configures Pacemaker, bricklayer sets `network.ping-timeout` on redundant volumes, unless you do.
+    /// The value leaves enough time to fence a lost node.
+    #[serde(default)]
+    #[cfg_attr(test, schemars(schema_with = "options_schema::schema"))]
+    pub options: BTreeMap<String, String>,
+    /// Whether two replicas run in lockstep, so that no order of faults and no slow fencing loses an acknowledged write.
+    /// A write is acknowledged only on both bricks. A node continues alone only after the other one has yielded or is
+    /// fenced.
+    ///
+    /// Requires `replica: 2` on two nodes, fence devices, and exactly one mount, in a service with a strict heal gate.
+    /// bricklayer sets the options for quorum and self-heal, and a `network.ping-timeout` of 330 unless you set one.
+    ///
+    /// By default, each volume that meets these requirements runs in lockstep, unless bricklayer has adopted it or its
+    /// service, or the service may run on a node without a brick. In these cases, write `true`. Turning it on
+    /// restarts nothing. Turning it off restarts the service once, and needs `--allow disruptive`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lockstep: Option<bool>,
+    /// The value of `lockstep` if the spec has none. It depends on other sections, and on the cluster.
+    #[serde(skip)]
+    pub lockstep_by_default: bool,
+    /// Whether bricks may be on the root file system of a node. Only for trying things out: full bricks then fill up
+    /// the root file system. The default is `false`.
+    #[serde(default)]
+    pub allow_root_partition: bool,
+    /// Whether the volume is started. The default is `started`.
+    #[serde(default)]
+    pub state: VolumeState,
+}
+
+impl Volume {
+    pub(crate) fn to_yaml(&self) -> OutputMap {
+        let Self {
+            replica,
+            arbiter,
+            disperse,
+            redundancy,
+            bricks,
+            profile,
+            options,
+            lockstep,
+            lockstep_by_default: _,
+            allow_root_partition,
+            state,
+        } = self;
+        OutputMap::default()
+            .with_some("replica", *replica)
+            .with_some("arbiter", *arbiter)
+            .with_some("disperse", *disperse)
+            .with_some("redundancy", *redundancy)
+            .with_any("bricks", bricks.iter().map(Brick::to_yaml).collect::<OutputValue>())
+            .with_some("profile", profile.as_ref().map(word))
+            .with_any("options", yaml::options(options))
+            .with_some("lockstep", *lockstep)
+            .with_some("allowRootPartition", allow_root_partition.then_some(true))
+            .with_some("state", choice(state))
+    }
+
+    /// Whether the volume uses the lockstep protocol. Every decision about the protocol starts here.
+    pub(crate) fn uses_lockstep(&self) -> bool {
+        self.lockstep.unwrap_or(self.lockstep_by_default) && self.state != VolumeState::Absent
+    }
+
+    pub(crate) fn has_brick_on(&self, node: &NodeName) -> bool {
+        self.bricks.iter().any(|brick| brick.node == *node)
+    }
+
+    /// Whether the volume survives the loss of a brick.
+    pub(crate) fn is_redundant(&self) -> bool {
+        self.disperse.is_some() || self.replica.is_some_and(|count| count > 1)
+    }
+
+    /// Whether clients that cannot reach each other can each write to a different replica, which causes split-brain.
+    /// That is so for replicated volumes without client quorum. By default, clients need more than half of the replicas
+    /// if there are three or more, but only one of two (`gluster volume set help`, `cluster.quorum-type`). A disperse
+    /// set rejects writes if too few bricks are available. With lockstep, only one node at a time may write alone.
+    pub(crate) fn may_diverge(&self) -> bool {
+        if self.uses_lockstep() {
+            return false;
+        }
+        let (Some(replica @ 2..), None) = (self.replica, self.disperse) else { return false };
+        let options = self.configured_options();
+        let kind = options.get("cluster.quorum-type").map(|kind| kind.to_ascii_lowercase());
+        match kind.as_deref() {
+            None => replica == 2,
+            Some("auto") => false,
+            Some("fixed") => {
+                let count = options.get("cluster.quorum-count").and_then(|count| count.parse::<u32>().ok());
+                count.is_none_or(|count| u64::from(count) * 2 <= u64::from(replica))
+            }
+            Some(_) => true,
+        }
+    }
+
+    /// The configured options: those of the profile, overridden by `options`.
+    pub(crate) fn configured_options(&self) -> BTreeMap<String, String> {
+        let groups: &[&[(&str, &str)]] = match self.profile {
+            None => &[],
+            Some(Profile::DbWorkload) => &[gluster_options::DB_WORKLOAD],
+            Some(Profile::Postgresql) => &[gluster_options::DB_WORKLOAD, gluster_options::POSTGRESQL],
+            Some(Profile::Virt) => &[gluster_options::VIRT],
+        };
+        let own = self.options.iter().map(|(name, value)| (name.clone(), value.clone()));
+        groups
+            .iter()
+            .copied()
+            .flatten()
+            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
+            .chain(own)
+            .collect()
+    }
+}
+
+/// Whether a volume is started, stopped or deleted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub enum VolumeState {
+    /// The volume exists and is started.
+    #[default]
+    Started,
+    /// The volume exists and is stopped.
+    Stopped,
+    /// The volume is deleted. The files in its bricks remain on the nodes.
+    Absent,
+}
+
+/// A group of options for a workload. `db-workload` and `virt` are from `extras/group-*` in the GlusterFS sources.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum Profile {
+    /// For the files of a database: turns off most caching in clients, and honors direct I/O.
+    DbWorkload,
+    /// For PostgreSQL: `db-workload` without `features.ctime`, which makes commits faster.
+    Postgresql,
+    /// For the disk images of virtual machines.
+    Virt,
+}
+
+/// A directory on a node that stores data of a volume.
+///
+/// ```yaml
+/// bricks:
+///   - node01:/glvol00/brick
+///   - {node: node02, path: /bricks/data00/brick, device: /dev/vdb, filesystem: xfs}
+/// ```
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Brick {
+    pub node: NodeName,
+    pub path: AbsPath,
+    /// The block device with the file system of the brick. It is formatted if it is blank.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub device: Option<AbsPath>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub filesystem: Option<Filesystem>,
+}
+
+impl Brick {
+    fn to_yaml(&self) -> OutputValue {
+        let Self { node, path, device, filesystem } = self;
+        let Some(device) = device else { return format!("{node}:{path}").as_str().into() };
+        OutputMap::default()
+            .with("node", node.as_str())
+            .with("path", path.as_str())
+            .with("device", device.as_str())
+            .with_some("filesystem", filesystem.filter(|kind| *kind != Filesystem::default()).map(Filesystem::name))
+            .into()
+    }
+}
+
+/// The file system of a brick.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub enum Filesystem {
+    /// XFS, with the inode size of 512 bytes that GlusterFS recommends.
+    #[default]
+    Xfs,
+    /// ext4.
+    Ext4,
+}
+
+impl Filesystem {
+    /// The name that mkfs and mount use.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Xfs => "xfs",
+            Self::Ext4 => "ext4",
+        }
+    }
+
+    /// The package with the mkfs program for this file system. It has the same name in all supported distributions.
+    pub(crate) fn package(self) -> &'static str {
+        match self {
+            Self::Xfs => "xfsprogs",
+            Self::Ext4 => "e2fsprogs",
+        }
+    }
+}
+
+/// A brick for which bricklayer can also format and mount a device.
+#[derive(Deserialize)]
+#[cfg_attr(test, derive(JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct BrickMap {
+    /// The name of the node: `node01`.
+    node: NodeName,
+    /// The directory of the brick. Use a directory below a mount point, not the mount point itself:
+    /// `/bricks/data00/brick`.
+    path: AbsPath,
+    /// A block device for the brick: `/dev/vdb`. bricklayer formats it only if it is blank, and mounts it on the parent
+    /// directory of `path`. By default, the file system at `path` is used as it is.
+    device: Option<AbsPath>,
+    /// The file system to create on `device`. The default is `xfs`.
+    filesystem: Option<Filesystem>,
+}
+
+impl<'de> Deserialize<'de> for Brick {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct BrickReader;
+        impl<'de> MapReader<'de, Brick> for BrickReader {
+            fn read<A: MapAccess<'de>>(self, entries: A) -> Result<Brick, A::Error> {
+                let BrickMap { node, path, device, filesystem } =
+                    BrickMap::deserialize(MapAccessDeserializer::new(entries))?;
+                if filesystem.is_some() && device.is_none() {
+                    return Err(A::Error::custom(
+                        "`filesystem` requires a `device`; add `device: /dev/…`, or remove `filesystem`",
+                    ));
+                }
+                let filesystem = device.as_ref().map(|_| filesystem.unwrap_or_default());
+                Ok(Brick { node, path, device, filesystem })
+            }
+        }
+        word_or_map(deserializer, "`node:/path` or a map with `node` and `path`", parse_brick, BrickReader)
+    }
+}
+
+fn parse_brick(word: &str) -> Result<Brick, String> {
+    let (node, path) = word.split_once(':').ok_or_else(|| format!("`{word}` is not a brick; write `node:/path`"))?;
+    Ok(Brick {
+        node: NodeName::new(node).map_err(|e| e.to_string())?,
+        path: AbsPath::new(path).map_err(|e| e.to_string())?,
+        device: None,
+        filesystem: None,
+    })
+}
+
+#[cfg(test)]
+impl JsonSchema for Brick {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Brick".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let map = generator.subschema_for::<BrickMap>();
+        json_schema!({
+            "description": concat!(
+                "A directory on a node that stores data of a volume: `node:/path`, ",
+                "or a map that can also name a `device` to format and mount."
+            ),
+            "oneOf": [{ "type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9.-]*:(/[A-Za-z0-9_+@=.-]+)+$" }, map]
+        })
+    }
+}

@@ -1,0 +1,107 @@
+//! The trait through which validation, planning and `status` reach a feature.
+
+use std::collections::BTreeSet;
+
+use crate::desired::{Brick, Resource, Spec, Volume};
+use crate::model::{Condition, Findings, NodeName, ServiceName, Step, VolumeName};
+use crate::observed::PlanContext;
+use crate::observed::failover::takeover::{Gaps, Takeover};
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::planner::Assessment;
+use crate::tools::node::NodeFacts;
+use crate::tools::node::host::HostSetup;
+use crate::tools::pacemaker::FailedOperation;
+
+/// A type of resource, or an optional section of the spec. Every method is called for every spec, so it first looks up
+/// whether the spec uses the feature. By default, a method adds nothing.
+#[allow(unused_variables, reason = "the names document the arguments")]
+pub(crate) trait Feature: Sync {
+    /// Finds mistakes in the spec.
+    fn check(&self, spec: &Spec, findings: &mut Findings) {}
+
+    /// The packages whose versions it reads. Each node is asked for all packages in one query.
+    fn package_candidates(&self, spec: &Spec) -> Vec<&'static str> {
+        Vec::new()
+    }
+
+    /// The systemd units whose state it reads. Each node is asked for all units in one query.
+    fn units(&self, spec: &Spec) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// Blocked steps for what it cannot do in this cluster. While there is one, nothing is changed.
+    fn obstacles(&self, cx: &PlanContext<'_>) -> Vec<Step> {
+        Vec::new()
+    }
+
+    /// The same for a node that is not set up yet.
+    fn obstacle_on(&self, cx: &PlanContext<'_>, node: &NodeName, setup: &HostSetup) -> Option<Step> {
+        None
+    }
+
+    /// Plans its steps, as `Planner::assess` does. They follow those for storage, and precede those for Corosync.
+    fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {}
+
+    /// What must hold before packages are installed on `node`.
+    fn before_install(&self, spec: &Spec, node: &NodeName, facts: &NodeFacts) -> Option<Condition> {
+        None
+    }
+
+    /// What must hold before Pacemaker gets the configuration of `service`.
+    fn requirements(&self, cx: &PlanContext<'_>, service: &ServiceName) -> Vec<Condition> {
+        Vec::new()
+    }
+
+    /// Whether the data of `service` was observed to exist. Until then, the rest of the cluster is configured without it.
+    fn has_data(&self, cx: &PlanContext<'_>, service: &ServiceName) -> bool {
+        true
+    }
+
+    /// Identifies the data of `service`. The CIB keeps it, so that lost data is never replaced by empty data.
+    fn data_identifier(&self, cx: &PlanContext<'_>, service: &ServiceName) -> Option<String> {
+        None
+    }
+
+    /// The parameters of the agent of `resource` that depend on the nodes.
+    fn parameters(&self, cx: &PlanContext<'_>, service: &ServiceName, resource: &Resource) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
+    /// The files without which a node cannot take over `service`.
+    fn files(&self, spec: &Spec, service: &ServiceName) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Adds what else would prevent a takeover.
+    fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps) {}
+
+    /// Why the cluster is degraded, for `status`.
+    fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Advice for `status`.
+    fn notices(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The program's own message for a failed operation, if its agent has hidden it.
+    fn own_message(
+        &self,
+        cx: &PlanContext<'_>,
+        pacemaker: &PacemakerState,
+        failure: &FailedOperation,
+    ) -> Option<String> {
+        None
+    }
+
+    /// Describes how recent its data on each of `bricks` is, for a user who has to choose one replica.
+    fn replica_ages(&self, cx: &PlanContext<'_>, volume: &VolumeName, bricks: &[&Brick]) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The commands that show the same without bricklayer, for the runbook.
+    fn age_commands(&self, spec: &Spec, volume: &Volume) -> BTreeSet<String> {
+        BTreeSet::new()
+    }
+}

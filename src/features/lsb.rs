@@ -1,0 +1,75 @@
+//! The resource `lsb`: an init script.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::resource_type::{FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
+use crate::desired::format::yaml::OutputMap;
+use crate::model::{Agent, AgentName, PackageName, ResourceId, ServiceName, SpecPath};
+
+/// An init script: `lsb: glmount`. To set timeouts, write a map instead of the name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Lsb {
+    /// The name of the script in `/etc/init.d`: `glmount`.
+    pub script: AgentName,
+    /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the script:
+    /// `service01-glmount`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<ResourceId>,
+    /// The packages with the script: `[nginx]`. bricklayer installs them on every node that may run the service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub packages: Vec<PackageName>,
+    /// How long operations on the script may take.
+    #[serde(default)]
+    pub timeouts: Timeouts,
+}
+
+impl FromWord for Lsb {
+    #[cfg(test)]
+    type Word = AgentName;
+    const EXPECTED: &'static str = "the name of an init script, or a map with `script`";
+    fn from_word(word: &str) -> Result<Self, String> {
+        let script = AgentName::new(word).map_err(|error| error.to_string())?;
+        Ok(Self { script, id: None, packages: Vec::new(), timeouts: Timeouts::default() })
+    }
+}
+
+impl ResourceType for Lsb {
+    fn label(&self) -> &str {
+        self.script.as_str()
+    }
+
+    fn packages(&self) -> &[PackageName] {
+        &self.packages
+    }
+
+    /// Long default timeouts, because rgmanager had no timeout for init scripts. It also checked them every 30 s.
+    fn default_operations(&self) -> Operations {
+        Operations::seconds(300, 300, 60, 30)
+    }
+
+    fn secrets(&self, _: &SpecPath) -> Vec<LocatedSecret<'_>> {
+        Vec::new()
+    }
+
+    fn forget_secrets(&mut self) {}
+
+    fn file_access(&self) -> FileAccess {
+        FileAccess::Possible
+    }
+
+    fn to_yaml(&self) -> OutputMap {
+        OutputMap::default().with("script", self.script.as_str())
+    }
+
+    fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
+        (Agent::Lsb(self.script.to_string()), BTreeMap::new())
+    }
+
+    fn manual_start(&self, _: StorageSections<'_>, _: &ServiceName) -> Option<String> {
+        Some(format!("/etc/init.d/{} start", self.script))
+    }
+}

@@ -1,0 +1,186 @@
+//! The features: the types of resources, and optional sections of the spec. Each has a file or a folder here.
+//!
+//! A type of resource implements `ResourceType`, and has a line in `resource_types!`. If it has rules, steps or a status
+//! of its own, that line also names its `Feature`. A section is a field of `Spec`, and its `Feature` is in `SECTIONS`.
+//! Other code reaches both through this file.
+
+mod feature;
+mod ip;
+mod lsb;
+mod mount;
+mod ocf;
+pub mod postgresql;
+mod resource_type;
+pub mod rgmanager;
+mod systemd;
+pub mod watchdog;
+
+#[cfg(test)]
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::{Error, MapAccess};
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::desired::format::short_form::{MapReader, word_or_map};
+use crate::desired::format::yaml::{self, OutputMap, OutputValue};
+use crate::model::ResourceId;
+
+use feature::Feature;
+pub use ip::{Cidr, Ip};
+pub use lsb::Lsb;
+pub use mount::MountResource;
+pub use ocf::Ocf;
+pub(crate) use resource_type::{FileAccess, LocatedSecret, ResourceType, StorageSections};
+pub use resource_type::{Operations, Timeouts};
+use resource_type::{SpecForm, WordOr};
+pub use systemd::Systemd;
+
+/// Defines `Resource` and how it is read. For each type: its key in the spec, its variant with its settings, and how
+/// these are written, and its `Feature`, if any. All settings have an `id` and `timeouts`.
+macro_rules! resource_types {
+    ($($key:literal => $variant:ident($settings:ty) read as $written:ty $(=> $feature:path)?,)+) => {
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+        pub enum Resource {
+            $(#[serde(rename = $key)] $variant($settings),)+
+        }
+
+        const KEYS: &[&str] = &[$($key),+];
+
+        static OF_RESOURCES: &[&dyn Feature] = &[$($(&$feature,)?)+];
+
+        impl Resource {
+            /// The key that names the type of the resource in the spec.
+            pub(crate) fn key(&self) -> &'static str {
+                match self {
+                    $(Self::$variant(_) => $key,)+
+                }
+            }
+
+            /// The service resource's settings, through the trait that all resource types implement.
+            pub(crate) fn settings(&self) -> &dyn ResourceType {
+                match self {
+                    $(Self::$variant(settings) => settings,)+
+                }
+            }
+
+            pub(crate) fn settings_mut(&mut self) -> &mut dyn ResourceType {
+                match self {
+                    $(Self::$variant(settings) => settings,)+
+                }
+            }
+
+            /// The id of the resource in Pacemaker, if the spec sets it.
+            pub(crate) fn id(&self) -> Option<&ResourceId> {
+                match self {
+                    $(Self::$variant(settings) => settings.id.as_ref(),)+
+                }
+            }
+
+            pub(crate) fn timeouts(&self) -> &Timeouts {
+                match self {
+                    $(Self::$variant(settings) => &settings.timeouts,)+
+                }
+            }
+
+            /// Reads the settings of a resource of type `key`. `None` if there is no such resource type.
+            fn read<'de, A: MapAccess<'de>>(key: &str, entries: &mut A) -> Result<Option<Self>, A::Error> {
+                Ok(Some(match key {
+                    $($key => Self::$variant(entries.next_value::<$written>()?.read()),)+
+                    _ => return Ok(None),
+                }))
+            }
+
+            /// Writes the settings in the shortest form that the type of the resource allows.
+            fn write(&self, settings: OutputMap) -> OutputValue {
+                match self {
+                    $(Self::$variant(_) => <$written as SpecForm<$settings>>::write(settings),)+
+                }
+            }
+
+            #[cfg(test)]
+            fn schemas(generator: &mut SchemaGenerator) -> Vec<(&'static str, Schema)> {
+                vec![$(($key, generator.subschema_for::<$written>())),+]
+            }
+        }
+    };
+}
+
+resource_types! {
+    "ip" => Ip(Ip) read as Ip,
+    "mount" => Mount(MountResource) read as WordOr<MountResource>,
+    "postgresql" => Postgresql(postgresql::Postgresql) read as postgresql::Postgresql => postgresql::Databases,
+    "systemd" => Systemd(Systemd) read as WordOr<Systemd>,
+    "lsb" => Lsb(Lsb) read as WordOr<Lsb>,
+    "ocf" => Ocf(Ocf) read as Ocf,
+}
+
+static SECTIONS: &[&dyn Feature] = &[&watchdog::Watchdogs];
+
+/// All features, in the order in which a plan lists their steps.
+pub(crate) fn all() -> impl Iterator<Item = &'static dyn Feature> {
+    OF_RESOURCES.iter().chain(SECTIONS).copied()
+}
+
+impl Resource {
+    /// The resource as an item of the list `resources`.
+    pub(crate) fn to_yaml(&self) -> OutputMap {
+        let settings = self.settings();
+        let all = settings
+            .to_yaml()
+            .with_some("id", self.id().map(ResourceId::as_str))
+            .with_any("packages", yaml::names(settings.packages()))
+            .with_any("timeouts", self.timeouts().to_yaml());
+        OutputMap::default().with(self.key(), self.write(all))
+    }
+}
+
+/// The keys of all resource types, for messages: `ip`, `mount` or `ocf`.
+fn listed_keys() -> String {
+    let quoted: Vec<String> = KEYS.iter().map(|key| format!("`{key}`")).collect();
+    let (last, others) = quoted.split_last().expect("there are types");
+    format!("{} or {last}", others.join(", "))
+}
+
+impl<'de> Deserialize<'de> for Resource {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct ResourceMap;
+        impl<'de> MapReader<'de, Resource> for ResourceMap {
+            fn read<A: MapAccess<'de>>(self, mut entries: A) -> Result<Resource, A::Error> {
+                let Some(key) = entries.next_key::<String>()? else {
+                    return Err(A::Error::custom(format!("a resource type is missing; write {}", listed_keys())));
+                };
+                let Some(resource) = Resource::read(&key, &mut entries)? else {
+                    return Err(A::Error::custom(format!("`{key}` is not a resource type; write {}", listed_keys())));
+                };
+                match entries.next_key::<String>()? {
+                    None => Ok(resource),
+                    Some(_) => Err(A::Error::custom(
+                        "a list item has exactly one resource; start the next one on a new line with `- `",
+                    )),
+                }
+            }
+        }
+        let word =
+            |word: &str| Err(format!("`{word}` is not a resource; write a map with one of the keys {}", listed_keys()));
+        word_or_map(deserializer, "a map with one resource", word, ResourceMap)
+    }
+}
+
+#[cfg(test)]
+impl JsonSchema for Resource {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Resource".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let map_with = |(key, value): (&str, Schema)| {
+            json_schema!({
+                "type": "object", "properties": { key: value }, "required": [key], "additionalProperties": false
+            })
+        };
+        let all: Vec<Schema> = Self::schemas(generator).into_iter().map(map_with).collect();
+        json_schema!({
+            "description": "A resource of a service: a map with a single key, which names the type of the resource.",
+            "oneOf": all
+        })
+    }
+}

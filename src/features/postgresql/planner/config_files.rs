@@ -1,0 +1,97 @@
+//! Plans `postgresql.conf` and `pg_hba.conf` on every node that may run a database. They are outside the data
+//! directory, so that they can be read and fixed while nothing is mounted.
+
+use std::collections::BTreeMap;
+
+use super::reload::RunningServer;
+use crate::desired::{Spec, conditions};
+use crate::features::postgresql::lookups::{self, access_file, settings_file};
+use crate::features::postgresql::server::{self, PortOwner, ServerPrograms, ServerSettings};
+use crate::features::postgresql::spec::Postgresql;
+use crate::features::postgresql::state::Database;
+use crate::model::{Cause, NodeName, ServiceName, Step, Verb};
+use crate::observed::PlanContext;
+use crate::plan::files;
+use crate::plan::planner::Assessment;
+use crate::tools::node;
+
+pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
+    let all_texts = database.cx.of_spec(all_texts);
+    let texts = &all_texts[database.name];
+    for name in &database.nodes {
+        let seen = texts.each_ref().map(|(path, _)| database.cx.query(name, &node::text_of(path)));
+        let Some(programs) = database.programs(name) else { continue };
+        let server = database.server(name);
+        let old = seen[0].known().and_then(Option::as_deref).filter(|old| *old != texts[0].1);
+        let settings = old.map(|old| server::setting_changes(old, &texts[0].1)).unwrap_or_default();
+        let mut differ = false;
+        for ((path, text), seen) in texts.iter().zip(&seen) {
+            let Some(mut step) = files::compare((path, name), seen, text, server::write, found) else {
+                continue;
+            };
+            differ = true;
+            if *path == texts[0].0 {
+                if !settings.is_empty() {
+                    step.why.clone_from(&settings);
+                }
+                step = block_if_rejected(database, name, &programs, text, step);
+            }
+            found.add_step(step.requires(conditions::package_installed(name, programs.package)));
+        }
+        if let Some(server) = server.filter(|server| server.runs == PortOwner::Ours) {
+            let is_current = !differ && server.has_read != Some(false);
+            RunningServer { database, node: name, programs: &programs, is_current }.assess(&settings, found);
+        }
+    }
+}
+
+/// Installs bricklayer's script that starts and stops `PostgreSQL`, on all nodes that may run a database.
+pub(super) fn control_program(cx: &PlanContext<'_>, found: &mut Assessment) {
+    let (path, text) = (server::CONTROL_FILE, server::control());
+    for name in lookups::nodes(cx.spec) {
+        files::ensure_text(cx, (path, name), text, node::write_program, found);
+    }
+}
+
+fn all_texts(spec: &Spec) -> BTreeMap<ServiceName, [(String, String); 2]> {
+    lookups::all(spec).map(|(name, _, desired)| (name.clone(), texts(spec, name, desired))).collect()
+}
+
+/// The path and desired text of `postgresql.conf` and `pg_hba.conf`, in that order.
+fn texts(spec: &Spec, service: &ServiceName, desired: &Postgresql) -> [(String, String); 2] {
+    let access_file = access_file(service);
+    let owner = format!("service {service} of cluster {}", spec.cluster);
+    let settings = ServerSettings {
+        owner: &owner,
+        data: &desired.data_dir,
+        listen: &desired.listen,
+        port: desired.port,
+        access_file: &access_file,
+        others: &desired.settings,
+    };
+    let settings = (settings_file(service), settings.text());
+    let access = server::access(&owner, &desired.access);
+    [settings, (access_file, access)]
+}
+
+/// Blocks the step that writes the settings if `PostgreSQL` would not start with them. The server continues with the
+/// settings that it has read, so the mistake would show only when it has to start on another node.
+fn block_if_rejected(
+    database: &Database<'_>,
+    node: &NodeName,
+    programs: &ServerPrograms,
+    text: &str,
+    step: Step,
+) -> Step {
+    let is_installed =
+        database.cx.node_facts(node).known().is_some_and(|facts| facts.packages.contains_key(programs.package));
+    if !is_installed {
+        return step;
+    }
+    let seen = database.settings_error(node, programs, text);
+    let Some(reason) = seen.known().and_then(Option::as_ref) else { return step };
+    let because = format!("PostgreSQL rejects the settings of service {}: {reason}", database.name);
+    let hint = "correct `settings` in the spec; until then, the database keeps its current settings";
+    let blocked = Step::blocked(&step.subject, Verb::Write, step.summary, Cause::Refused, because, hint);
+    Step { why: step.why, provides: step.provides, ..blocked }
+}

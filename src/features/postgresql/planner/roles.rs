@@ -1,0 +1,166 @@
+//! Plans the `PostgreSQL` roles and databases in the spec, with their passwords and owners. Never drops any, and leaves
+//! those outside the spec alone.
+
+use crate::desired::conditions;
+use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms};
+use crate::features::postgresql::spec::{SqlDatabase, SqlRole};
+use crate::features::postgresql::state::Database;
+use crate::model::{
+    Command, Condition, Difference, Failure, NodeName, Observed, Place, Risk, ServiceName, SpecPath, SqlName, Step,
+    Subject, SubjectKind, SubjectState, UnknownReason, Verb,
+};
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::agent_secrets;
+use crate::plan::planner::{Assessment, POLL};
+use crate::tools::pacemaker::timeout;
+
+/// Plans the roles and databases of one `PostgreSQL` server.
+struct DatabaseServer<'a> {
+    database: &'a Database<'a>,
+    node: &'a NodeName,
+    programs: &'a ServerPrograms,
+    /// The server's existing roles and databases. `None` if it does not run yet.
+    catalog: Option<&'a Catalog>,
+}
+
+/// Compares the spec with the roles and databases that a running server has.
+pub(super) fn assess_running(
+    database: &Database<'_>,
+    node: &NodeName,
+    programs: &ServerPrograms,
+    catalog: &Catalog,
+    found: &mut Assessment,
+) {
+    DatabaseServer { database, node, programs, catalog: Some(catalog) }.assess(found);
+}
+
+/// Plans provisional steps for the roles and databases of a new service whose server does not run yet. Only warns if
+/// the service is meant to be stopped.
+pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
+    let runs = |node: &&NodeName| database.server(node).is_some_and(|server| server.runs == PortOwner::Ours);
+    if database.desired.roles.is_empty() || database.nodes.iter().any(runs) {
+        return;
+    }
+    let pacemaker = match PacemakerState::observed(database.cx) {
+        Observed::Known(pacemaker) => Some(pacemaker),
+        Observed::Pending(_) => None,
+        Observed::Unknown(_) => return,
+    };
+    let cib = pacemaker.as_ref().map(|pacemaker| &pacemaker.cib);
+    let id = database.name.as_str();
+    let is_configured = cib.is_some_and(|cib| cib.resource(id).is_some());
+    let role = cib.and_then(|cib| cib.meta(id, "target-role")).or(is_configured.then_some("Started"));
+    if !database.cx.spec.services[database.name].should_run(role) {
+        found.findings.warn(
+            SpecPath::of(["services", id]),
+            "stopped-database",
+            format!("the roles and databases of service {id} are not checked while it is stopped"),
+            format!("`bricklayer service enable {id}`, then `bricklayer apply`"),
+        );
+    } else if !is_configured
+        && let Some((node, programs)) = database.nodes.iter().find_map(|node| Some((*node, database.programs(node)?)))
+    {
+        DatabaseServer { database, node, programs: &programs, catalog: None }.assess(found);
+    } else if pacemaker.is_some_and(|pacemaker| has_just_started(database, &pacemaker)) {
+        let summary = format!("the database of service {id} to report its roles");
+        let wait = Step::wait(&Subject::new(SubjectKind::Role, id), Verb::Set, summary, POLL);
+        found.add_step(wait.requires(conditions::pacemaker_configured(database.cx.spec)));
+    }
+}
+
+/// Whether Pacemaker reports a service as started, although its node reported no server. Queries do not all run at the
+/// same moment, so the server may have started in between. If it has crashed instead, Pacemaker notices that soon.
+fn has_just_started(database: &Database<'_>, pacemaker: &PacemakerState) -> bool {
+    let id = database.name.as_str();
+    let monitor_timeout = |server| timeout(&pacemaker.cib.configuration, server, "monitor");
+    let has_monitor = pacemaker.cib.resource(&database.resource_id()).and_then(monitor_timeout).is_some();
+    let is_managed = !pacemaker.state.maintenance && pacemaker.state.group(id).all(|member| member.managed);
+    let owner = database.nodes.iter().find(|node| pacemaker.state.owner(id) == Some(node.as_str()));
+    let server = owner.and_then(|node| database.server(node));
+    has_monitor && is_managed && server.is_some_and(|server| server.runs == PortOwner::Unavailable)
+}
+
+impl DatabaseServer<'_> {
+    fn assess(&self, found: &mut Assessment) {
+        for (name, role) in &self.database.desired.roles {
+            self.role(name, role, found);
+        }
+        for (name, database) in &self.database.desired.databases {
+            self.database(name, database, found);
+        }
+    }
+
+    fn role(&self, name: &SqlName, SqlRole { password }: &SqlRole, found: &mut Assessment) {
+        let (service, port) = (self.database.name, self.database.desired.port);
+        let subject = subject(SubjectKind::Role, service, name);
+        let stored = self.catalog.and_then(|catalog| catalog.roles.get(name.as_str()));
+        let (summary, why) = if stored.is_some() {
+            let why = Difference::changed("password", "outdated", format!("from {password}"));
+            (format!("change the password of role {name} of service {service}"), why)
+        } else {
+            let why = Difference::new("password", format!("from {password}"));
+            (format!("create role {name} of service {service}"), why)
+        };
+        let salt = stored.and_then(Option::as_deref);
+        // This also checks the password of a role that does not exist, so that a missing secret is reported before
+        // anything runs.
+        match self.database.cx.query(self.node, &server::password(self.programs, port, name, password, salt)) {
+            Observed::Known(same) if *same => return found.met(up_to_date(&subject)),
+            Observed::Unknown(UnknownReason::NoAnswer(_, Failure::Secret(error))) => {
+                return found
+                    .add_step(agent_secrets::unreadable(&subject, &summary, &error).provides(up_to_date(&subject)));
+            }
+            Observed::Unknown(why) if stored.is_some() && why != UnknownReason::NotAsked => {
+                let summary = format!("the database of service {service} to check the password of role {name}");
+                return found.add_step(Step::wait(&subject, Verb::Set, summary, POLL).provides(up_to_date(&subject)));
+            }
+            _ => {}
+        }
+        let command = server::set_role_password(self.programs, port, name, password);
+        let step = self.step(&subject, summary, command).because(why);
+        // The server starts with its service, which needs Pacemaker's configuration.
+        let is_running = self.catalog.is_some();
+        let step =
+            if is_running { step } else { step.requires(conditions::pacemaker_configured(self.database.cx.spec)) };
+        found.add_step(if stored.is_some() {
+            step.at_risk(Risk::Disruptive, format!("clients that log in as {name} need the new password"))
+        } else {
+            step
+        });
+    }
+
+    fn database(&self, name: &SqlName, SqlDatabase { owner }: &SqlDatabase, found: &mut Assessment) {
+        let (service, port) = (self.database.name, self.database.desired.port);
+        let subject = subject(SubjectKind::SqlDatabase, service, name);
+        let is = self.catalog.and_then(|catalog| catalog.databases.get(name.as_str()));
+        let (summary, why) = match is {
+            Some(is) if is == owner.as_str() => return,
+            Some(is) => (
+                format!("change the owner of database {name} of service {service}"),
+                Difference::changed("owner", is, owner.as_str()),
+            ),
+            None => (format!("create database {name} of service {service}"), Difference::new("owner", owner.as_str())),
+        };
+        let command = server::set_database_owner(self.programs, port, name, owner);
+        let step = self.step(&subject, summary, command).because(why);
+        let step = step.requires(up_to_date(&self::subject(SubjectKind::Role, service, owner)));
+        found.add_step(match is {
+            Some(is) => step.at_risk(Risk::Disruptive, format!("{is} no longer owns database {name}")),
+            None => step,
+        });
+    }
+
+    fn step(&self, subject: &Subject, summary: String, command: Command) -> Step {
+        let step =
+            Step::run(subject, Verb::Set, summary, Place::On(self.node.clone()), command).provides(up_to_date(subject));
+        step.provisional_if(self.catalog.is_none())
+    }
+}
+
+fn subject(kind: SubjectKind, service: &ServiceName, name: &SqlName) -> Subject {
+    Subject::new(kind, format!("{service}.{name}"))
+}
+
+fn up_to_date(subject: &Subject) -> Condition {
+    subject.is(SubjectState::UpToDate)
+}

@@ -1,0 +1,32 @@
+//! Checks the roles and databases of a spec: reserved names, unknown owners, and roles that cannot log in.
+
+use crate::features::postgresql::Postgresql;
+use crate::model::{Findings, SpecPath};
+
+/// Checks the roles and databases of `server`, which is at `path`.
+pub(super) fn check_roles(server: &Postgresql, path: &SpecPath, findings: &mut Findings) {
+    for role in server.roles.keys() {
+        if role.as_str().starts_with("pg_") || matches!(role.as_str(), "public" | "none") {
+            let message = format!("PostgreSQL reserves the name `{role}`");
+            findings.error(path.at("roles").at(role), "reserved-name", message, "name the role after its application");
+        }
+    }
+    for (database, written) in &server.databases {
+        let path = path.at("databases").at(database);
+        if matches!(database.as_str(), "template0" | "template1") {
+            let message = format!("PostgreSQL copies each new database from `{database}`");
+            findings.error(path.clone(), "reserved-name", message, "name the database after its application");
+        }
+        let owner = &written.owner;
+        if !server.roles.contains_key(owner) {
+            let message = format!("the owner `{owner}` is not one of `roles`");
+            let hint = format!("add `{owner}: {{password: {{file: ./{owner}.password}}}}` to `roles`");
+            findings.error(path.at("owner"), "unknown-role", message, hint);
+        }
+    }
+    if !server.roles.is_empty() && server.access.is_empty() {
+        let message = "no role can log in from another machine: `access` is empty";
+        let hint = "allow their network: `access: [host all all 192.168.7.0/24 scram-sha-256]`";
+        findings.warn(path.at("roles"), "no-access", message, hint);
+    }
+}

@@ -1,0 +1,123 @@
+//! Reads the settings, roles and databases of a running PostgreSQL server, and creates roles and databases.
+
+use std::collections::BTreeMap;
+
+use super::{ServerPrograms, USER};
+use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, SecretRef, SqlName, script};
+use crate::tools::{field, succeeded};
+
+/// Reports the settings, roles and databases of a running `PostgreSQL`.
+const QUERY_CATALOG: Script =
+    script!("query-catalog", "../scripts/sql.sh", "../scripts/settings-error.sh", "../scripts/query-catalog.sh");
+const CHECK_PASSWORD: Script = script!(
+    "check-password",
+    "../scripts/sql.sh",
+    "../scripts/unlogged.sh",
+    "../scripts/verifier.sh",
+    "../scripts/check-password.sh"
+);
+const SET_ROLE_PASSWORD: Script = script!(
+    "set-role-password",
+    "../scripts/sql.sh",
+    "../scripts/unlogged.sh",
+    "../scripts/verifier.sh",
+    "../scripts/set-role-password.sh"
+);
+const SET_DATABASE_OWNER: Script =
+    script!("set-database-owner", "../scripts/sql.sh", "../scripts/set-database-owner.sh");
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Catalog {
+    /// The settings that only a restart can change, by name.
+    pub settings: BTreeMap<String, StartSetting>,
+    /// The current memory and WAL sizes that bricklayer can tune, in MB, except those that `ALTER SYSTEM` has set.
+    pub sizes_mb: BTreeMap<String, u64>,
+    /// The settings in the server's `postgresql.conf` that `ALTER SYSTEM` overrides, with the overriding value.
+    pub overridden: BTreeMap<String, String>,
+    /// Why the server could not start again with its current settings. `None` if it could.
+    pub rejected: Option<String>,
+    /// The roles. The value is the iteration count and the salt of the role's SCRAM hash, or `None` if the role cannot
+    /// log in with a password.
+    pub roles: BTreeMap<String, Option<String>>,
+    /// The owner of each database.
+    pub databases: BTreeMap<String, String>,
+}
+
+/// A setting that the server reads only when it starts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StartSetting {
+    /// The value that the running server uses for the setting.
+    pub in_force: String,
+    /// The value that the setting will have after a server restart, if it differs.
+    pub waiting: Option<String>,
+}
+
+/// Reads the catalog of the server on `port`. `data` is its data directory, and `file` its `postgresql.conf`.
+#[must_use]
+pub fn catalog(programs: &ServerPrograms, port: u16, data: &AbsPath, file: &str) -> Query<Catalog> {
+    let args = [USER, &programs.bin, &port.to_string(), data.as_str(), file];
+    Query { command: Command::reads(Program::Script(QUERY_CATALOG), args), read }
+}
+
+fn read(output: &Output) -> Result<Catalog, ReadError> {
+    succeeded(output, "sh")?;
+    let mut catalog = Catalog::default();
+    for line in output.stdout.lines() {
+        match line.split('\t').collect::<Vec<_>>()[..] {
+            ["setting", name, in_force, waiting] => {
+                let setting = StartSetting { in_force: in_force.to_owned(), waiting: field(waiting)? };
+                catalog.settings.insert(name.to_ascii_lowercase(), setting);
+            }
+            ["size", name, mb] => catalog.sizes_mb.extend(field(mb)?.map(|mb| (name.to_owned(), mb))),
+            ["overridden", name, value] => drop(catalog.overridden.insert(name.to_owned(), value.to_owned())),
+            ["rejected", reason] => catalog.rejected = Some(reason.to_owned()),
+            ["role", name, salt] => drop(catalog.roles.insert(name.to_owned(), field(salt)?)),
+            ["database", name, owner] => drop(catalog.databases.insert(name.to_owned(), owner.to_owned())),
+            _ => return Err(ReadError::Garbled(format!("`{line}` in the catalog of a database server"))),
+        }
+    }
+    Ok(catalog)
+}
+
+fn args<'a>(programs: &'a ServerPrograms, port: &'a str, names: &[&'a str]) -> Vec<&'a str> {
+    [&[USER, &programs.bin, port], names].concat()
+}
+
+/// Whether `role` has this password. `salt` is the value from [`Catalog::roles`].
+#[must_use]
+pub fn password(
+    programs: &ServerPrograms,
+    port: u16,
+    role: &SqlName,
+    password: &SecretRef,
+    salt: Option<&str>,
+) -> Query<bool> {
+    let port = port.to_string();
+    let args = args(programs, &port, &[role.as_str()]);
+    let command = Command::reads(Program::Script(CHECK_PASSWORD), args);
+    let read = |output: &Output| {
+        succeeded(output, "sh")?;
+        match output.stdout.trim() {
+            "same" => Ok(true),
+            "differs" => Ok(false),
+            _ => Err(ReadError::Garbled("expected `same` or `differs`".to_owned())),
+        }
+    };
+    Query { command: command.with_verifier(password.clone(), salt.map(str::to_owned)), read }
+}
+
+/// Creates `role` if it does not exist, and sets its password.
+#[must_use]
+pub fn set_role_password(programs: &ServerPrograms, port: u16, role: &SqlName, password: &SecretRef) -> Command {
+    let port = port.to_string();
+    let args = args(programs, &port, &[role.as_str()]);
+    Command::changes(Program::Script(SET_ROLE_PASSWORD), args).with_verifier(password.clone(), None)
+}
+
+/// Creates `database` if it does not exist, and sets its owner.
+#[must_use]
+pub fn set_database_owner(programs: &ServerPrograms, port: u16, database: &SqlName, owner: &SqlName) -> Command {
+    let port = port.to_string();
+    let args = args(programs, &port, &[database.as_str(), owner.as_str()]);
+    Command::changes(Program::Script(SET_DATABASE_OWNER), args)
+}

@@ -1,0 +1,222 @@
+//! The settings of the resource in a spec, and its agent in Pacemaker.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+#[cfg(test)]
+use crate::desired::format::options_schema;
+use crate::desired::format::yaml::{self, OutputMap};
+use crate::features::postgresql::server::{self, CONTROL_FILE, SOCKETS, ServerPrograms, USER};
+use crate::features::resource_type::{
+    FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, heartbeat,
+};
+use crate::model::{AbsPath, Agent, ResourceId, SecretRef, ServiceName, SpecPath, SqlName};
+use crate::tools::node::NodeFacts;
+
+/// A PostgreSQL server with its data on a volume. List the mount of the volume before the server.
+///
+/// ```yaml
+/// resources:
+///   - mount: gldata00
+///   - postgresql:
+///       dataDir: /gldata00/pgsql
+///       settings: {shared_buffers: 256MB}
+///       access: [host all all 192.168.7.0/24 scram-sha-256]
+///       roles: {app: {password: {file: ./app.password}}}
+///       databases: {app: {owner: app}}
+/// ```
+///
+/// A setting that needs a restart of the server is a disruptive change. So is a changed password or owner.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Postgresql {
+    /// The data directory: a directory below the path of the mount. bricklayer creates the database there once. If the
+    /// database is lost later, bricklayer reports it and does not create an empty one in its place.
+    pub data_dir: AbsPath,
+    /// The major version of PostgreSQL: `15`. By default, the version that the distribution of the nodes provides.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(range(min = 10)))]
+    pub version: Option<u32>,
+    /// The addresses on which the server listens, as `listen_addresses` accepts them. The default is `*`, all
+    /// addresses.
+    #[serde(default = "default_listen")]
+    pub listen: String,
+    /// The port on which the server listens. The default is 5432.
+    #[serde(default = "default_port")]
+    pub port: u16,
+    /// Settings as `postgresql.conf` accepts them: `{shared_buffers: 256MB}`. They override the `postgresql.conf` in
+    /// the data directory.
+    ///
+    /// A new database gets defaults from its share of memory: the memory of the smallest node that may run it, divided
+    /// by the number of databases that may run there. `shared_buffers` is share / 4, `effective_cache_size` share / 2,
+    /// `maintenance_work_mem` share / 32 (64MB to 1GB), `max_wal_size` share / 16 (1GB to 2GB), and `min_wal_size`
+    /// share / 64 (80MB to 512MB). In the Debian family, `pg_prewarm` fills the cache after a failover. bricklayer
+    /// never changes these defaults later; `bricklayer status` suggests new values if they no longer fit.
+    #[serde(default)]
+    #[cfg_attr(test, schemars(schema_with = "options_schema::schema"))]
+    pub settings: BTreeMap<String, String>,
+    /// Who can log in from where, as lines of `pg_hba.conf`: `host all all 192.168.7.0/24 scram-sha-256`. A line that
+    /// lets local users log in under their own name always comes first.
+    #[serde(default)]
+    pub access: Vec<String>,
+    /// Roles with a password, by name. bricklayer creates them and updates their passwords. It never changes other
+    /// roles, and never drops a role.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub roles: BTreeMap<SqlName, SqlRole>,
+    /// Databases, by name. bricklayer creates them and updates their owners. It never changes other databases, and
+    /// never drops a database.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub databases: BTreeMap<SqlName, SqlDatabase>,
+    /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the resource
+    /// type: `service01-postgresql`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<ResourceId>,
+    /// How long operations on the server may take.
+    #[serde(default)]
+    pub timeouts: Timeouts,
+}
+
+/// A role that logs in with a password.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct SqlRole {
+    /// A reference to the password: `{file: ./app.password}` or `{env: APP_PASSWORD}`. If the password there changes,
+    /// the next `bricklayer apply` changes it in the database.
+    pub password: SecretRef,
+}
+
+/// A database of a PostgreSQL server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct SqlDatabase {
+    /// The owner of the database: a role from `roles`.
+    pub owner: SqlName,
+}
+
+impl Postgresql {
+    /// Whether the spec has a value for `setting`. PostgreSQL ignores the case of names.
+    pub(crate) fn sets(&self, setting: &str) -> bool {
+        self.settings.keys().any(|name| name.eq_ignore_ascii_case(setting))
+    }
+}
+
+fn default_listen() -> String {
+    "*".to_owned()
+}
+
+fn default_port() -> u16 {
+    5432
+}
+
+impl ResourceType for Postgresql {
+    fn label(&self) -> &'static str {
+        "postgresql"
+    }
+
+    /// Long start and stop timeouts for PostgreSQL. After a crash, the server reads its log through the mount and syncs
+    /// every file before it starts. A stop in `fast` mode writes all changes to disk. After 90 s, the agent `pgsql`
+    /// itself switches to `immediate` mode (`stop_escalate` in its metadata).
+    fn default_operations(&self) -> Operations {
+        Operations::seconds(300, 120, 60, 10)
+    }
+
+    fn server_package(&self, node: &NodeFacts) -> Option<&'static str> {
+        Some(ServerPrograms::of(node, self.version)?.package)
+    }
+
+    fn port(&self) -> Option<u16> {
+        Some(self.port)
+    }
+
+    fn is_database(&self) -> bool {
+        true
+    }
+
+    /// As of resource-agents 4.16.
+    fn needs_files_to_stop(&self) -> bool {
+        true
+    }
+
+    fn secrets(&self, path: &SpecPath) -> Vec<LocatedSecret<'_>> {
+        let located = self.roles.iter().map(|(name, role)| LocatedSecret {
+            path: path.at("roles").at(name).at("password"),
+            reference: &role.password,
+            is_password: true,
+            is_by_value: false,
+        });
+        located.collect()
+    }
+
+    /// The server runs without its roles and databases, whose password files may be deleted together with the lines of
+    /// the spec.
+    fn forget_secrets(&mut self) {
+        self.roles.clear();
+        self.databases.clear();
+    }
+
+    fn file_access(&self) -> FileAccess {
+        FileAccess::Always
+    }
+
+    fn min_stop(&self) -> Option<(Duration, &'static str)> {
+        Some((Duration::from_secs(90), "the server has 90 s to write its data to disk"))
+    }
+
+    fn to_yaml(&self) -> OutputMap {
+        let roles = self.roles.iter().fold(OutputMap::default(), |map, (name, SqlRole { password })| {
+            map.with(name, OutputMap::default().with("password", yaml::secret(password)))
+        });
+        let databases = self.databases.iter().fold(OutputMap::default(), |map, (name, SqlDatabase { owner })| {
+            map.with(name, OutputMap::default().with("owner", owner.as_str()))
+        });
+        OutputMap::default()
+            .with("dataDir", self.data_dir.as_str())
+            .with_some("version", self.version)
+            .with_some("listen", (self.listen != default_listen()).then_some(self.listen.as_str()))
+            .with_some("port", (self.port != default_port()).then_some(u32::from(self.port)))
+            .with_any("settings", yaml::options(&self.settings))
+            .with_any("access", yaml::names(&self.access))
+            .with_any("roles", roles)
+            .with_any("databases", databases)
+    }
+
+    /// The `pgsql` agent and its parameters. Planning adds the paths of the programs, which depend on the nodes.
+    fn agent(&self, _: StorageSections<'_>, service: &ServiceName) -> (Agent, BTreeMap<String, String>) {
+        let parameters = [
+            ("pgdata", self.data_dir.to_string()),
+            ("pgdba", USER.to_owned()),
+            ("pgport", self.port.to_string()),
+            ("config", settings_file(service)),
+            ("socketdir", SOCKETS.to_owned()),
+            ("pgctl", CONTROL_FILE.to_owned()),
+        ];
+        (heartbeat("pgsql"), parameters.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
+    }
+
+    fn manual_start(&self, _: StorageSections<'_>, service: &ServiceName) -> Option<String> {
+        Some(format!(
+            "su postgres -c '{} -D {} -o \"-c \
+             config_file=/etc/bricklayer/postgresql/{service}/postgresql.conf\" start'",
+            server::program_for("pg_ctl", self.data_dir.as_str()),
+            self.data_dir
+        ))
+    }
+}
+
+/// The folder on each node with the configuration files of a service's PostgreSQL server.
+fn config_folder(service: &ServiceName) -> String {
+    format!("/etc/bricklayer/postgresql/{service}")
+}
+
+pub(crate) fn settings_file(service: &ServiceName) -> String {
+    config_folder(service) + "/postgresql.conf"
+}
+
+pub(crate) fn access_file(service: &ServiceName) -> String {
+    config_folder(service) + "/pg_hba.conf"
+}

@@ -1,0 +1,71 @@
+//! Checks that watchdog fencing can work on the nodes, and that a change of votes does not make it reset a healthy node.
+
+use crate::desired::timing::Seconds;
+use crate::features::watchdog::state::{NodeWatchdog, WatchdogState};
+use crate::model::{NodeName, Step};
+use crate::observed::PlanContext;
+use crate::observed::systemd_units::{self, QDEVICE, SBD};
+use crate::plan::preflight::obstacle::obstacle;
+use crate::tools::systemd::Unit;
+
+pub(crate) fn obstacles(cx: &PlanContext<'_>) -> Vec<Step> {
+    let Some(state) = WatchdogState::observed(cx) else { return removed_with_vote(cx).into_iter().collect() };
+    let check = |(name, node): (&NodeName, &NodeWatchdog)| {
+        let is_first_use = state.wait.is_none();
+        let (because, hint) = unusable(name, node, is_first_use).or_else(|| too_short_for_new_vote(cx, name, node))?;
+        Some(obstacle(name, "watchdog", because, hint))
+    };
+    state.known().filter_map(check).collect()
+}
+
+fn runs(cx: &PlanContext<'_>, node: &NodeName, unit: &str) -> bool {
+    systemd_units::of_node(cx, node).known().is_some_and(|units| units.get(unit).is_some_and(Unit::active))
+}
+
+fn unusable(name: &NodeName, node: &NodeWatchdog, is_first_use: bool) -> Option<(String, String)> {
+    if node.sbd.has_disk && is_first_use {
+        let hint = "replace `watchdog` with a fence device that has `agent: fence_sbd`";
+        return Some((format!("sbd on {name} is configured for a shared disk"), hint.to_owned()));
+    }
+    let device = &node.desired.device;
+    match node.sbd.watchdogs.iter().find(|(path, _)| path == device) {
+        None => Some((
+            format!("{name} has no {device}"),
+            format!(
+                "load the driver of its hardware watchdog, or give the virtual machine one; as a last resort, run \
+                 `modprobe softdog && echo softdog > /etc/modules-load.d/softdog.conf` on {name}"
+            ),
+        )),
+        Some((_, Some(program))) if !node.unit.active() => Some((
+            format!("{program} uses {device} on {name}, so sbd cannot"),
+            if program == "systemd" {
+                format!("remove RuntimeWatchdogSec from /etc/systemd/system.conf on {name}, and reboot it")
+            } else {
+                format!("stop and disable {program} on {name}")
+            },
+        )),
+        Some(_) => None,
+    }
+}
+
+fn too_short_for_new_vote(cx: &PlanContext<'_>, name: &NodeName, node: &NodeWatchdog) -> Option<(String, String)> {
+    let least = cx.spec.shortest_watchdog_timeout();
+    let is_new = cx.spec.quorum_device.is_some() && !runs(cx, name, QDEVICE);
+    (is_new && node.unit.active() && node.sbd.settings.timeout < least).then(|| {
+        let because = format!("a quorum device needs a watchdog timeout of {}, which {name} lacks", Seconds(least));
+        let hint =
+            format!("apply `watchdog: {{timeout: {}s}}` first, and add `quorumDevice` afterwards", least.as_secs());
+        (because, hint)
+    })
+}
+
+fn removed_with_vote(cx: &PlanContext<'_>) -> Option<Step> {
+    let absent = &cx.spec.absent;
+    if !absent.watchdog || cx.spec.has_three_votes() || (!absent.quorum_device && absent.nodes.is_empty()) {
+        return None;
+    }
+    let node = cx.spec.nodes.keys().find(|node| runs(cx, node, SBD))?;
+    let because = format!("sbd still runs on {node}, and resets a healthy node if the cluster has only two votes");
+    let hint = "remove the watchdog first, and the third vote with a second `bricklayer apply`";
+    Some(obstacle(node, "watchdog", because, hint.to_owned()))
+}

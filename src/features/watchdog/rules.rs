@@ -1,0 +1,49 @@
+//! Checks the section `watchdog`.
+
+use std::time::Duration;
+
+use crate::desired::Spec;
+use crate::desired::timing::{self, Seconds};
+use crate::features::watchdog::sbd;
+use crate::model::{Findings, SpecPath};
+use crate::tools::fencing::self_fencing;
+
+/// Few watchdogs can count longer.
+const LONGEST_TIMEOUT: Duration = Duration::from_secs(300);
+
+pub(crate) fn check(spec: &Spec, findings: &mut Findings) {
+    let (Some(watchdog), Some(timeout)) = (&spec.watchdog, spec.watchdog_timeout()) else { return };
+    let path = SpecPath::of(["watchdog"]);
+    if !spec.has_three_votes() {
+        let message =
+            "a watchdog needs three votes: with fewer, a node cannot tell whether it or the other one is lost";
+        let hint = "add a third node or a `quorumDevice`, or use `fenceDevices` instead";
+        findings.error(path.clone(), "watchdog-votes", message, hint);
+    }
+    if watchdog.device.as_ref().is_some_and(|device| !sbd::is_watchdog_device(device.as_str())) {
+        let (message, hint) = ("this is not the path of a watchdog", "write `/dev/watchdog`, or `/dev/watchdog1`");
+        findings.error(path.at("device"), "watchdog-device", message, hint);
+    }
+    let shortest = spec.shortest_watchdog_timeout();
+    if !(shortest..=LONGEST_TIMEOUT).contains(&timeout) || timeout.subsec_nanos() != 0 {
+        let message =
+            format!("the timeout must be {} to {}, in whole seconds", Seconds(shortest), Seconds(LONGEST_TIMEOUT));
+        return findings.error(
+            path.at("timeout"),
+            "watchdog-timeout",
+            message,
+            "remove `timeout` for the shortest one",
+        );
+    }
+    let least = sbd::shortest_reboot_timeout(sbd::wait_for(timeout));
+    for (name, device) in &spec.fence_devices {
+        let path = SpecPath::of(["fenceDevices", name.as_str()]);
+        if name.as_str() == self_fencing::FENCE_DEVICE {
+            let message = "Pacemaker uses this name for the section `watchdog`";
+            findings.error(path, "watchdog-name", message, "rename the device, or remove it");
+        } else if timing::reboot_timeout(spec, device) < least {
+            let message = format!("`pcmk_reboot_timeout` must be at least {} before a watchdog", Seconds(least));
+            findings.error(path.at("options").at("pcmk_reboot_timeout"), "watchdog-timeout", message, "remove it");
+        }
+    }
+}

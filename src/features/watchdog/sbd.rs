@@ -1,0 +1,89 @@
+//! Reads and changes the settings of sbd, the daemon that lets a watchdog reset a node which has lost its cluster.
+//!
+//! sbd starts and stops only together with Corosync.
+
+use std::time::Duration;
+
+use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
+use crate::tools::{rows, succeeded};
+
+/// Reads and changes the settings of sbd, and restarts it together with the cluster.
+const SBD: Script = script!("sbd", "../../tools/node/put.sh", "sbd.sh");
+
+pub const PACKAGE: &str = "sbd";
+pub const DEFAULT_DEVICE: &str = "/dev/watchdog";
+/// How long a member may take to stop its resources and to start again.
+const RESTART_DEADLINE: Duration = Duration::from_secs(900);
+
+/// Pacemaker's wait for a timeout of sbd. A node needs a few seconds to notice that it is lost, and then the whole
+/// timeout.
+#[must_use]
+pub fn wait_for(timeout: Duration) -> Duration {
+    timeout.saturating_mul(2)
+}
+
+/// Pacemaker 2.1.5 fails a fencing if 1.2 times the timeout of the previous level ends during the wait.
+#[must_use]
+pub fn shortest_reboot_timeout(wait: Duration) -> Duration {
+    wait.saturating_mul(6)
+}
+
+/// sbd also accepts `/dev/null`, and then runs without a watchdog.
+#[must_use]
+pub fn is_watchdog_device(path: &str) -> bool {
+    path.strip_prefix(DEFAULT_DEVICE).is_some_and(|number| number.bytes().all(|byte| byte.is_ascii_digit()))
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Settings {
+    pub device: String,
+    pub timeout: Duration,
+}
+
+/// sbd on one node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Sbd {
+    /// The settings for the next start.
+    pub settings: Settings,
+    /// Whether it is configured to exchange messages through a shared disk.
+    pub has_disk: bool,
+    /// Whether its settings have changed since it started.
+    pub is_outdated: bool,
+    /// The watchdogs of the node, each with the program that has opened it.
+    pub watchdogs: Vec<(String, Option<String>)>,
+}
+
+#[must_use]
+pub fn query() -> Query<Sbd> {
+    Query { command: Command::reads(Program::Script(SBD), ["query"]), read }
+}
+
+fn read(output: &Output) -> Result<Sbd, ReadError> {
+    succeeded(output, "findutils")?;
+    let rows: Vec<[&str; 2]> = rows(&output.stdout)?;
+    let all = |key: &'static str| rows.iter().filter(move |[name, _]| *name == key).map(|[_, value]| *value);
+    let garbled = |what: &str| ReadError::Garbled(format!("sbd has no valid {what}"));
+    let seconds = all("timeout").next().and_then(|value| value.trim_end_matches('s').parse().ok());
+    let settings = Settings {
+        device: all("device").next().ok_or_else(|| garbled("SBD_WATCHDOG_DEV"))?.to_owned(),
+        timeout: Duration::from_secs(seconds.ok_or_else(|| garbled("SBD_WATCHDOG_TIMEOUT"))?),
+    };
+    let watchdog = |text: &str| match text.split_once(' ') {
+        Some((path, user)) => (path.to_owned(), Some(user.to_owned())),
+        None => (text.to_owned(), None),
+    };
+    let (has_disk, is_outdated) = (all("disk").next().is_some(), all("outdated").next().is_some());
+    Ok(Sbd { settings, has_disk, is_outdated, watchdogs: all("watchdog").map(watchdog).collect() })
+}
+
+/// Writes the settings, and makes sbd start together with Corosync from now on.
+#[must_use]
+pub fn configure(Settings { device, timeout }: &Settings) -> Command {
+    Command::changes(Program::Script(SBD), ["configure", device, &timeout.as_secs().to_string()])
+}
+
+/// Stops and starts the cluster on a node. Afterwards, sbd runs with its current settings if it is enabled.
+#[must_use]
+pub fn restart_cluster() -> Command {
+    Command::changes(Program::Script(SBD), ["restart"]).within(RESTART_DEADLINE)
+}

@@ -1,0 +1,92 @@
+//! The state of watchdog fencing on each node, compared with the spec.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::desired::Watchdog;
+use crate::features::watchdog::sbd::{self, Sbd, Settings};
+use crate::model::{NodeName, Observed};
+use crate::observed::PlanContext;
+use crate::observed::corosync::CorosyncState;
+use crate::observed::pacemaker::PacemakerState;
+use crate::observed::systemd_units::{self, COROSYNC, SBD};
+use crate::tools::fencing::self_fencing;
+use crate::tools::systemd::Unit;
+
+pub(crate) struct NodeWatchdog {
+    pub(crate) sbd: Sbd,
+    pub(crate) unit: Unit,
+    pub(crate) runs_corosync: bool,
+    /// The settings that the spec asks for.
+    pub(crate) desired: Settings,
+}
+
+impl NodeWatchdog {
+    pub(crate) fn is_configured(&self) -> bool {
+        self.unit.enabled && self.sbd.settings == self.desired
+    }
+
+    /// Whether sbd runs with the desired settings, and would after a boot.
+    pub(crate) fn is_ready(&self) -> bool {
+        self.is_configured() && self.unit.active() && !self.sbd.is_outdated
+    }
+}
+
+pub(crate) struct WatchdogState<'a> {
+    pub(crate) nodes: BTreeMap<&'a NodeName, Observed<NodeWatchdog>>,
+    /// How long Pacemaker waits for a reset now. `None` if it does not rely on watchdogs, or does not answer.
+    pub(crate) wait: Option<Duration>,
+    /// The timeout that follows from the spec.
+    timeout: Duration,
+    /// Whether the nodes keep the timeouts that someone else has chosen.
+    keeps_timeout: bool,
+}
+
+impl<'a> WatchdogState<'a> {
+    /// `None` if the spec has no watchdog.
+    pub(crate) fn observed(cx: &'a PlanContext<'a>) -> Option<Self> {
+        let (Watchdog { device, timeout }, derived) = (cx.spec.watchdog.as_ref()?, cx.spec.watchdog_timeout()?);
+        let is_adopted = CorosyncState::observed(cx).is_some_and(|state| state.is_adopted());
+        let desired = |now: &Settings, unit: &Unit| {
+            let kept = (is_adopted && unit.enabled).then_some(now);
+            let default = kept.map_or(sbd::DEFAULT_DEVICE, |now| now.device.as_str());
+            Settings {
+                device: device.as_ref().map_or(default, |path| path.as_str()).to_owned(),
+                timeout: kept.filter(|_| timeout.is_none()).map_or(derived, |now| now.timeout),
+            }
+        };
+        let of_node = |node| match (systemd_units::of_node(cx, node), cx.query(node, &sbd::query())) {
+            (Observed::Known(units), Observed::Known(sbd)) => {
+                let unit = units.get(SBD).cloned().unwrap_or_default();
+                let (desired, runs_corosync) =
+                    (desired(&sbd.settings, &unit), units.get(COROSYNC).is_some_and(Unit::active));
+                Observed::Known(NodeWatchdog { sbd: Sbd::clone(&sbd), unit, runs_corosync, desired }.into())
+            }
+            (Observed::Unknown(why), _) | (_, Observed::Unknown(why)) => Observed::Unknown(why),
+            (Observed::Pending(condition), _) | (_, Observed::Pending(condition)) => Observed::Pending(condition),
+        };
+        Some(Self {
+            nodes: cx.spec.nodes.keys().map(|node| (node, of_node(node))).collect(),
+            wait: PacemakerState::observed(cx)
+                .known()
+                .and_then(|pacemaker| self_fencing::configured_wait(&pacemaker.cib)),
+            timeout: derived,
+            keeps_timeout: is_adopted && timeout.is_none(),
+        })
+    }
+
+    pub(crate) fn known(&self) -> impl Iterator<Item = (&'a NodeName, &NodeWatchdog)> {
+        self.nodes.iter().filter_map(|(name, node)| Some((*name, node.known()?)))
+    }
+
+    /// The wait that Pacemaker should have. `None` if it stays as it is.
+    pub(crate) fn desired_wait(&self) -> Option<Duration> {
+        let longest = self.known().map(|(_, node)| node.desired.timeout).fold(self.timeout, Duration::max);
+        (self.wait.is_none() || !self.keeps_timeout).then(|| sbd::wait_for(longest))
+    }
+
+    /// Whether Pacemaker is to begin to rely on watchdogs, or to wait for them less long.
+    pub(crate) fn shortens_wait(&self) -> bool {
+        self.desired_wait().is_some_and(|desired| self.wait.is_none_or(|now| desired < now))
+    }
+}

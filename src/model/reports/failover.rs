@@ -1,0 +1,62 @@
+//! Whether a service could move to another node if its own node failed now.
+
+use serde::Serialize;
+
+use crate::model::{NodeName, ServiceName};
+
+/// Whether one node can take over a running service.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct FailoverStatus {
+    /// The name of the service.
+    pub service: ServiceName,
+    /// A node that may run the service, and does not run it now.
+    pub node: NodeName,
+    /// Whether the node can take over. Null if no problem was found, but something could not be checked.
+    pub ready: Option<bool>,
+    /// The failures of the service's node that end in a failover. Empty unless the node is ready.
+    pub covers: Vec<NodeFailure>,
+    /// What the takeover lacks, or what could not be checked, one sentence each.
+    pub missing: Vec<String>,
+}
+
+/// A way in which a node fails.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum NodeFailure {
+    /// The node stops, but its management controller still answers.
+    Crash,
+    /// The node loses power, and so does its management controller.
+    PulledPlug,
+}
+
+impl NodeFailure {
+    pub const ALL: [Self; 2] = [Self::Crash, Self::PulledPlug];
+
+    #[must_use]
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Crash => "crash",
+            Self::PulledPlug => "pulled plug",
+        }
+    }
+}
+
+impl FailoverStatus {
+    /// A sentence without its subject: `can fail over to node02 after a crash or a pulled plug`.
+    #[must_use]
+    pub fn verdict(&self) -> String {
+        let (node, missing) = (&self.node, self.missing.join("; "));
+        match self.ready {
+            Some(true) => {
+                let failures: Vec<&str> = self.covers.iter().map(|failure| failure.word()).collect();
+                let limit = if self.covers.contains(&NodeFailure::PulledPlug) { "" } else { ", but not a pulled plug" };
+                format!("can fail over to {node} after a {}{limit}", failures.join(" or a "))
+            }
+            Some(false) => format!("cannot fail over to {node}: {missing}"),
+            None => format!("may not be able to fail over to {node}: {missing}"),
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! What the commands report, as values. `view` prints them.
+
+pub(crate) mod benchmark;
+pub(crate) mod explanation;
+pub(crate) mod failover;
+pub(crate) mod history;
+pub(crate) mod import;
+pub(crate) mod phases;
+pub(crate) mod run;
+pub(crate) mod runbook;
+pub(crate) mod status;

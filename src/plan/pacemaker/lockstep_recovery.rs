@@ -1,0 +1,82 @@
+//! Plans `service recover` for lockstep volumes: the replica on one node is declared the only current one.
+//!
+//! No brick is removed. If the other node returns, its record is older, and its replica is resynced.
+
+use super::confirm_off;
+use super::context::RunningCluster;
+use crate::desired::{Brick, Volume, lockstep as desired};
+use crate::model::{
+    Cause, Condition, Difference, NodeName, Place, Risk, ServiceName, Step, Subject, SubjectKind, SubjectState, Verb,
+    VolumeName,
+};
+use crate::observed::gluster::GlusterState;
+use crate::observed::lockstep::ReplicaRecord;
+use crate::tools::lockstep;
+
+fn subject(volume: &VolumeName) -> Subject {
+    Subject::new(SubjectKind::Recovery, volume)
+}
+
+pub(super) fn recovered(volume: &VolumeName) -> Condition {
+    subject(volume).is(SubjectState::UpToDate)
+}
+
+/// The lockstep volumes of `service` whose replica on `from` is not the only current one yet.
+pub(super) fn volumes<'a>(
+    cluster: &RunningCluster<'a>,
+    service: &ServiceName,
+    from: &NodeName,
+) -> Vec<(&'a VolumeName, &'a Volume)> {
+    let spec = cluster.cx.spec;
+    let is_recovered = |name: &VolumeName, volume| {
+        // The daemon publishes the new record a moment after the command.
+        cluster.cx.intent.ran.contains(&subject(name).step_id(Verb::Discard))
+            || ReplicaRecord::of(cluster.pacemaker, name, volume).only_current() == Some(from)
+    };
+    desired::volumes_of(spec, &spec.services[service]).filter(|(name, volume)| !is_recovered(name, volume)).collect()
+}
+
+/// The nodes that must be off before a stopped service continues without them.
+pub(super) fn lost_nodes<'a>(
+    cluster: &RunningCluster<'a>,
+    service: &ServiceName,
+    from: &NodeName,
+) -> Vec<&'a NodeName> {
+    let spec = cluster.cx.spec;
+    let is_stopped = cluster.pacemaker.state.owner(service.as_str()).is_none();
+    let nodes = desired::volumes_of(spec, &spec.services[service]).flat_map(|(_, volume)| desired::nodes(volume));
+    nodes.filter(|node| is_stopped && *node != from).collect()
+}
+
+/// Why the service cannot start from the replica on `from` alone.
+pub(super) fn obstacle(
+    cluster: &RunningCluster<'_>,
+    (name, volume): (&VolumeName, &Volume),
+    service: &ServiceName,
+    from: &NodeName,
+) -> Option<Step> {
+    let gluster = GlusterState::observed(cluster.cx);
+    let is_served =
+        |brick: &Brick| gluster.brick_dir(from, brick.path.as_str()).is_some_and(|dir| dir.process.is_some());
+    let mut own = gluster.bricks(name, volume).iter().filter(|brick| brick.node == *from);
+    let (cause, because, hint) = if let Some(owner) = cluster.pacemaker.state.owner(service.as_str()) {
+        (Cause::Refused, format!("service {service} runs on {owner}"), "recover only a service that cannot start")
+    } else if !volume.has_brick_on(from) || !own.all(is_served) {
+        let hint = "choose a node that serves a replica of all data: `bricklayer status` shows the bricks";
+        (Cause::Unsafe, format!("{from} does not serve one brick of each replica set of volume {name}"), hint)
+    } else {
+        return None;
+    };
+    let summary = format!("start service {service} from the replica on {from}");
+    Some(Step::blocked(&subject(name), Verb::Discard, summary, cause, because, hint))
+}
+
+pub(super) fn declare_current((name, volume): (&VolumeName, &Volume), from: &NodeName) -> Step {
+    let summary = format!("declare the replica of volume {name} on {from} the only current one");
+    let step =
+        Step::run(&subject(name), Verb::Discard, summary, Place::On(from.clone()), lockstep::recover(name.as_str()))
+            .because(Difference::new("current replica", from.as_str()))
+            .at_risk(Risk::Destructive, format!("changes that {from} does not have are lost"))
+            .provides(recovered(name));
+    desired::nodes(volume).filter(|node| *node != from).map(confirm_off::off).fold(step, Step::requires)
+}

@@ -1,0 +1,136 @@
+//! Splits a change of Pacemaker's configuration in two stages if a new service's volume or database is not ready.
+//!
+//! Creating them takes seconds and may be blocked. The first stage configures everything else in the meantime.
+//!
+//! The second stage waits for the volume and the database, not for the first stage. If the first stage was not applied
+//! by then, its changes are applied together with the service.
+//!
+//! While a node waits to be fenced, the first stage has only the fence devices, because nothing else may change.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::desired::conditions;
+use crate::features;
+use crate::model::{Condition, PacemakerConfig, ServiceName, Verb};
+use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::planner::Assessment;
+use crate::tools::pacemaker::{self, ObjectChange};
+use crate::tools::xml::Element;
+
+/// One transaction that changes Pacemaker's configuration.
+pub(super) struct Stage {
+    /// Pacemaker's configuration before this CIB transaction, as XML.
+    pub(super) before: String,
+    /// The same as `candidate`, as XML.
+    pub(super) after: String,
+    /// Pacemaker's configuration after this CIB transaction.
+    pub(super) candidate: Element,
+    /// The CIB objects that this transaction changes. Never empty.
+    pub(super) changes: Vec<ObjectChange>,
+    /// The new services left to a second CIB transaction, because their volume or database is not ready.
+    pub(super) postponed: BTreeSet<ServiceName>,
+    /// Whether Pacemaker's configuration matches the spec after this transaction.
+    pub(super) is_last: bool,
+    /// Whether this is the second CIB transaction, which adds the services whose volume or database was not ready.
+    pub(super) is_second: bool,
+    /// One "volume is usable" condition for each volume that the added services still wait for.
+    pub(super) awaited_volumes: Vec<Condition>,
+}
+
+/// Everything that the CIB transactions depend on. It rarely changes from one plan to the next.
+#[derive(PartialEq, Eq)]
+struct SplitInput {
+    current: Arc<Element>,
+    config: Arc<PacemakerConfig>,
+    /// The services for the second transaction.
+    later: BTreeSet<ServiceName>,
+    awaited_volumes: Vec<Condition>,
+    awaits_fencing: bool,
+}
+
+impl Stage {
+    /// The verb in this CIB transaction's step ID. The last uses `Configure`, so that its ID is stable across plans.
+    pub(super) fn verb(&self) -> Verb {
+        if self.is_last { Verb::Configure } else { Verb::FirstConfigure }
+    }
+
+    /// The CIB transactions from `current` to `config`, without empty ones. New services that still lack their volume
+    /// or database go into a second transaction.
+    pub(super) fn split(
+        cx: &PlanContext<'_>,
+        pacemaker: Option<&PacemakerState>,
+        current: &Arc<Element>,
+        config: &Arc<PacemakerConfig>,
+        found: &Assessment,
+    ) -> Arc<Vec<Self>> {
+        let later = later_services(cx, pacemaker, found);
+        let awaited_volumes = later.iter().flat_map(|service| awaited_volumes(cx, service, found)).collect();
+        let awaits_fencing = pacemaker.is_some_and(|it| it.state.members.iter().any(|member| member.unclean));
+        let (current, config) = (Arc::clone(current), Arc::clone(config));
+        let input = SplitInput { current, config, later, awaited_volumes, awaits_fencing };
+        cx.memo().call(Self::split_uncached, input)
+    }
+
+    fn split_uncached(input: &SplitInput) -> Vec<Self> {
+        let SplitInput { current, config, later, awaited_volumes, awaits_fencing } = input;
+        let whole = pacemaker::candidate(current, config);
+        if later.is_empty() && !awaits_fencing {
+            return Self::single(current, whole);
+        }
+        let mut config = PacemakerConfig::clone(config);
+        config.services.retain(|group| !later.contains(&group.id));
+        if *awaits_fencing {
+            config.frozen.extend(config.services.iter().map(|group| group.id.clone()));
+            config.properties.clear();
+        }
+        let first = pacemaker::candidate(current, &config);
+        let (awaited_volumes, is_second) = (awaited_volumes.clone(), !later.is_empty());
+        let second = Self::between(&first, whole).map(|stage| Self { is_second, awaited_volumes, ..stage });
+        let is_last = later.is_empty() && second.is_none();
+        let first = Self::between(current, first).map(|stage| Self { postponed: later.clone(), is_last, ..stage });
+        first.into_iter().chain(second).collect()
+    }
+
+    /// One CIB transaction from `current` to `candidate`, or none if they are equal.
+    pub(super) fn single(current: &Element, candidate: Element) -> Vec<Self> {
+        Self::between(current, candidate).into_iter().collect()
+    }
+
+    fn between(before: &Element, candidate: Element) -> Option<Self> {
+        let changes = pacemaker::changes(before, &candidate);
+        (!changes.is_empty()).then(|| Self {
+            before: before.to_string(),
+            after: candidate.to_string(),
+            changes,
+            candidate,
+            postponed: BTreeSet::new(),
+            is_last: true,
+            is_second: false,
+            awaited_volumes: Vec::new(),
+        })
+    }
+}
+
+/// The new services whose volume or database is not ready. Services already in the CIB are never postponed, because a
+/// transaction without them would remove them.
+fn later_services(
+    cx: &PlanContext<'_>,
+    pacemaker: Option<&PacemakerState>,
+    found: &Assessment,
+) -> BTreeSet<ServiceName> {
+    let is_there =
+        |name: &ServiceName| pacemaker.is_some_and(|pacemaker| pacemaker.cib.resource(name.as_str()).is_some());
+    let is_ready =
+        |name| awaited_volumes(cx, name, found).is_empty() && features::all().all(|it| it.has_data(cx, name));
+    let names = cx.spec.present_services().map(|(name, _)| name);
+    names.filter(|name| !is_there(name) && !is_ready(*name)).cloned().collect()
+}
+
+/// A "volume is usable" condition for each volume of `service` that the plan has yet to make usable, or whose state is
+/// unknown. The service must wait for them, because Pacemaker does not retry a failed mount.
+fn awaited_volumes(cx: &PlanContext<'_>, service: &ServiceName, found: &Assessment) -> Vec<Condition> {
+    let usable = cx.spec.services[service].volumes(cx.spec).map(|(name, _)| conditions::volume_usable(name));
+    usable.filter(|condition| found.is_planned(condition) || found.unknown.contains_key(condition)).collect()
+}

@@ -1,0 +1,44 @@
+//! Plans volumes: whether they exist and run, their shape, their options and their heal.
+
+mod fix_layout;
+mod options;
+mod planner;
+mod reshape;
+mod steps;
+
+use super::planner::{Assessment, Planner};
+use crate::desired::Volume;
+use crate::model::{Observed, Place, VolumeName};
+use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
+use steps::VolumePlanner;
+
+pub(super) use reshape::{BrickSetChange, change};
+pub(super) use steps::heal_now;
+
+pub(super) struct Volumes;
+
+impl Planner for Volumes {
+    fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        let gluster = GlusterState::observed(cx);
+        let gluster_nodes = Place::AnyOf(gluster.pool.connected.clone());
+        for (name, volume) in &cx.spec.volumes {
+            let planner = VolumePlanner { cx, gluster: &gluster, gluster_nodes: &gluster_nodes, name, volume };
+            match &gluster.volumes {
+                Observed::Known(volumes) => match volumes.get(name.as_str()) {
+                    Some(there) => planner.plan_existing_volume(there, found),
+                    None => planner.plan_new_volume(false, found),
+                },
+                Observed::Pending(_) => planner.plan_new_volume(true, found),
+                Observed::Unknown(why) => planner.unknown(why, found),
+            }
+        }
+    }
+}
+
+/// Whether an existing volume cannot be changed to the shape of the spec.
+pub(super) fn has_wrong_shape(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> bool {
+    let gluster = GlusterState::observed(cx);
+    let there = gluster.volumes.known().and_then(|volumes| volumes.get(name.as_str()));
+    there.is_some_and(|there| matches!(reshape::change(volume, there, &gluster), BrickSetChange::Impossible(_)))
+}

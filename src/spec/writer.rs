@@ -1,0 +1,81 @@
+//! Writes a spec as YAML, in the short forms that a person would use and without values that are the default.
+
+use crate::desired::Spec;
+use crate::desired::format::yaml::{OutputValue, PlacedComment};
+use crate::model::SpecPath;
+
+/// Comments for the text of a spec, each with the position above which it is written.
+pub type Comments = Vec<(SpecPath, String)>;
+
+/// Writes `spec` as YAML. Reading the text gives the same spec.
+#[must_use]
+pub fn write(spec: &Spec, comments: &Comments) -> String {
+    let mut root = OutputValue::Map(spec.to_yaml());
+    let placed = comments.iter().enumerate();
+    root.comment(placed.map(|(number, (path, text))| PlacedComment { path: &path.0, text, number }).collect());
+    match root {
+        OutputValue::Map(root) => root.document(),
+        OutputValue::Scalar(_) | OutputValue::List(_) => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// Writes a spec and reads it again.
+    fn assert_round_trip(name: &str, text: &str) -> String {
+        let spec = crate::spec::from_bytes(name, text.into()).spec.unwrap_or_else(|| panic!("{name} is invalid"));
+        let written = write(&spec, &Vec::new());
+        let read = crate::spec::from_bytes(name, written.clone().into_bytes());
+        assert_eq!(read.spec, Some(spec), "{written}\n{:#?}", read.findings);
+        written
+    }
+
+    #[test]
+    fn a_written_spec_is_read_as_the_same_spec() {
+        let entries = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/specs")).unwrap();
+        // The folder also has the state of clusters that the README's commands have simulated.
+        for path in entries.map(|entry| entry.unwrap().path()).filter(|path| path.is_file()) {
+            assert_round_trip(&path.display().to_string(), &std::fs::read_to_string(&path).unwrap());
+        }
+    }
+
+    #[test]
+    fn a_spec_is_written_in_short_forms_and_without_defaults() {
+        let text = include_str!("../../specs/postgres-ha.yaml");
+        insta::assert_snapshot!(assert_round_trip("postgres-ha.yaml", text));
+    }
+
+    #[test]
+    fn a_comment_is_above_its_value_or_the_closest_one_that_exists() {
+        let text = include_str!("../../specs/postgres-ha.yaml");
+        let spec = crate::spec::from_bytes("t", text.into()).spec.unwrap();
+        let comments = [
+            (vec!["services", "service01", "resources", "1"], "The mount."),
+            (vec!["failoverDomains", "dom01", "nodes", "node09"], "First."),
+            (vec!["failoverDomains", "dom01", "nodes"], "Second."),
+        ];
+        let comments = comments.map(|(path, text)| (SpecPath::of(path), text.to_owned())).to_vec();
+        let written = write(&spec, &comments);
+        assert!(written.contains("      # The mount.\n      - mount: gldata00\n"), "{written}");
+        assert!(written.contains("    # First.\n    # Second.\n    nodes: {node01: 1, node02: 2}\n"), "{written}");
+        assert_eq!(crate::spec::from_bytes("t", written.into_bytes()).spec, Some(spec));
+    }
+
+    proptest! {
+        #[test]
+        fn any_option_is_read_as_it_was(value in "[ -~éü]{1,12}|[0-9.:eEx_-]{1,6}|true|null|~|yes|\\PC{1,8}") {
+            let text = include_str!("../../specs/postgres-ha.yaml");
+            let mut spec = crate::spec::from_bytes("t", text.into()).spec.unwrap();
+            let device = spec.fence_devices.values_mut().next().unwrap();
+            device.options.insert("comment".to_owned(), value);
+            if !crate::desired::check_all(&spec).has_errors() {
+                let written = write(&spec, &Vec::new());
+                prop_assert_eq!(crate::spec::from_bytes("t", written.clone().into_bytes()).spec, Some(spec), "{}", written);
+            }
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Finds network interfaces with ip(8), and processes that no longer accept connections with ss(8).
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use crate::model::{Command, Output, Program, Query, ReadError};
+use crate::tools::succeeded;
+
+/// Finds the interfaces that have an address in `network`, such as `192.168.7.0/24`.
+#[must_use]
+pub fn interfaces(network: &str) -> Query<Vec<String>> {
+    let args = ["-oneline", "address", "show", "to", network];
+    Query { command: Command::reads(Program::Tool("ip"), args), read: read_interfaces }
+}
+
+fn read_interfaces(output: &Output) -> Result<Vec<String>, ReadError> {
+    succeeded(output, "iproute2")?;
+    // Example: `2: eth0    inet 192.168.7.11/24 brd … scope global eth0`. Virtual interfaces are listed as `eth0@if5`.
+    let name = |line: &str| {
+        let name = line.split_whitespace().nth(1)?;
+        Some(name.split('@').next().unwrap_or(name).to_owned())
+    };
+    let mut names: Vec<String> = output.stdout.lines().filter_map(name).collect();
+    names.sort();
+    names.dedup();
+    Ok(names)
+}
+
+/// Finds the interface whose network contains `address`. It reads the routing table in the same way as the resource
+/// agent `IPaddr2` (`findif` in findif.sh of resource-agents).
+#[must_use]
+pub fn interfaces_to(address: IpAddr) -> Query<Vec<String>> {
+    let (family, text) = (if address.is_ipv4() { "inet" } else { "inet6" }, address.to_string());
+    let mut args = vec!["-oneline", "-family", family, "route", "list", "match", &text];
+    if address.is_ipv4() {
+        args.extend(["scope", "link"]);
+    }
+    Query { command: Command::reads(Program::Tool("ip"), args), read: read_routes }
+}
+
+fn read_routes(output: &Output) -> Result<Vec<String>, ReadError> {
+    succeeded(output, "iproute2")?;
+    // Example: `192.168.7.0/24 dev eth0 proto kernel scope link src 192.168.7.11`. The agent ignores routes without a
+    // prefix length, such as `default`, and uses the smallest network.
+    let route = |line: &str| {
+        let (network, rest) = line.split_once(' ')?;
+        let prefix: u8 = network.split_once('/')?.1.parse().ok()?;
+        let mut words = rest.split_whitespace().skip_while(|word| *word != "dev");
+        Some((prefix, words.nth(1)?.to_owned()))
+    };
+    Ok(output.stdout.lines().filter_map(route).max().map(|(_, interface)| interface).into_iter().collect())
+}
+
+/// Finds processes that hang: they have TCP connections waiting that they do not accept.
+///
+/// Measured with a stopped glusterfsd (glusterfs 10.3): its clients disconnect after one ping-timeout and connect again
+/// 3 s later. That connection is never accepted.
+#[must_use]
+pub fn unresponsive() -> Query<BTreeSet<u32>> {
+    Query { command: Command::reads(Program::Tool("ss"), ["-Htlnp"]), read: read_unresponsive }
+}
+
+fn read_unresponsive(output: &Output) -> Result<BTreeSet<u32>, ReadError> {
+    succeeded(output, "iproute2")?;
+    // Example: `LISTEN 1 1024 0.0.0.0:49152 0.0.0.0:* users:(("glusterfsd",pid=557,fd=7))`. The first number is the
+    // number of connections that wait to be accepted.
+    let has_waiting_connections = |line: &&str| line.split_whitespace().nth(1).is_some_and(|waiting| waiting != "0");
+    let pids = |line: &str| {
+        let pids = line.split("pid=").skip(1).filter_map(|rest| rest.split(',').next()?.parse().ok());
+        pids.collect::<Vec<u32>>()
+    };
+    Ok(output.stdout.lines().filter(has_waiting_connections).flat_map(pids).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_interface_with_two_addresses_is_listed_once_and_without_its_peer() {
+        let stdout = "1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever\n\
+                      5: management@if6    inet 192.168.7.11/24 scope global management\n\
+                      5: management@if6    inet 192.168.7.99/24 scope global secondary management\n";
+        let output = Output { stdout: stdout.to_owned(), ..Output::default() };
+        assert_eq!(read_interfaces(&output).unwrap(), ["lo", "management"]);
+    }
+
+    #[test]
+    fn the_interface_of_the_smallest_network_is_used() {
+        let stdout = "default via 192.168.7.1 dev eth9\n192.168.0.0/16 dev eth1 scope link\n\
+                      192.168.7.0/24 dev eth0 proto kernel scope link src 192.168.7.11 \n";
+        let output = Output { stdout: stdout.to_owned(), ..Output::default() };
+        assert_eq!(read_routes(&output).unwrap(), ["eth0"]);
+        assert_eq!(read_routes(&Output::default()).unwrap(), [""; 0]);
+    }
+
+    #[test]
+    fn a_process_that_does_not_accept_connections_is_unresponsive() {
+        let stdout = "LISTEN 0      128          0.0.0.0:22        0.0.0.0:*    users:((\"sshd\",pid=712,fd=3))   \n\
+                      LISTEN 1      1024   127.0.0.1:49931     0.0.0.0:*    users:((\"glusterfsd\",pid=557,fd=7))\n\
+                      LISTEN 2      128          0.0.0.0:2024      0.0.0.0:*\n";
+        let output = Output { stdout: stdout.to_owned(), ..Output::default() };
+        assert_eq!(read_unresponsive(&output).unwrap(), [557].into());
+    }
+}

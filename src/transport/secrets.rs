@@ -1,0 +1,405 @@
+//! Reads secrets, and files of other nodes, right before a command that needs them is sent to its node.
+//!
+//! Everywhere else, a secret is only a reference: in plans, in the journal, in the log and in error messages. Its value
+//! is only ever passed to the standard input of a program, never as an argument.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::fs::{self, File};
+use std::io::Read as _;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use futures::future::{BoxFuture, FutureExt};
+use tokio::time::Instant;
+
+use super::Transport;
+use crate::model::{
+    AbsPath, Command, Failure, Lease, NodeName, Outcome, Output, Program, SecretError, SecretRef, Stdin,
+};
+use crate::transport::scram;
+
+/// The maximum length of a secret in bytes. Keys and passwords are much shorter, so a longer file must be the wrong
+/// one.
+const MAX_LENGTH: u64 = 64 << 10;
+
+/// Adds secrets and files of other nodes to the standard input of commands, then runs them with another transport.
+pub struct WithSecrets {
+    inner: Box<dyn Transport>,
+    folder: PathBuf,
+}
+
+/// The files that were read from other nodes for one batch of commands, encoded as base64.
+type RemoteFiles = BTreeMap<(NodeName, AbsPath), Result<String, SecretError>>;
+
+impl WithSecrets {
+    /// Wraps the transport `inner`. The paths of secret files are relative to `folder`.
+    #[must_use]
+    pub fn new(inner: Box<dyn Transport>, folder: impl Into<PathBuf>) -> Self {
+        Self { inner, folder: folder.into() }
+    }
+
+    async fn run_all(&self, node: &NodeName, commands: &[Command], lease: Option<&Lease>) -> Vec<Outcome> {
+        if commands.iter().all(is_complete) {
+            return self.inner.run(node, commands, lease).await;
+        }
+        let files = self.read_remote_files(commands).await;
+        let (mut complete, mut errors) = (Vec::new(), BTreeMap::new());
+        for (index, command) in commands.iter().enumerate() {
+            match self.stdin(&command.stdin, &files) {
+                Ok(stdin) => complete.push(Command { stdin, ..command.clone() }),
+                Err(error) => {
+                    errors.insert(index, error);
+                }
+            }
+        }
+        let mut outcomes = self.inner.run(node, &complete, lease).await.into_iter();
+        let outcome = |index| match errors.remove(&index) {
+            Some(error) => Err(Failure::Secret(error)),
+            None => outcomes.next().unwrap_or_else(|| Err(Failure::Lost("no result".to_owned()))),
+        };
+        (0..commands.len()).map(outcome).collect()
+    }
+
+    /// Reads the files of other nodes that `commands` need, each of them once.
+    async fn read_remote_files(&self, commands: &[Command]) -> RemoteFiles {
+        let mut files = RemoteFiles::new();
+        for command in commands {
+            let Stdin::FileOf { node, path } = &command.stdin else { continue };
+            if let Entry::Vacant(entry) = files.entry((node.clone(), path.clone())) {
+                entry.insert(self.read_remote_file(node, path).await);
+            }
+        }
+        files
+    }
+
+    async fn read_remote_file(&self, node: &NodeName, path: &AbsPath) -> Result<String, SecretError> {
+        let read = Command::reads(Program::Tool("base64"), ["-w0", "--", path.as_str()]);
+        let failed = |why: String| SecretError::NoFile(node.clone(), path.clone(), why);
+        match self.inner.run(node, &[read], None).await.pop() {
+            Some(Ok(Output { status: 0, stdout, .. })) if !stdout.trim().is_empty() => Ok(stdout.trim().to_owned()),
+            Some(Ok(Output { status: 0, .. })) => Err(failed("it is empty".to_owned())),
+            Some(Ok(Output { status, stderr, .. })) => {
+                let last_line = stderr.lines().last().map(str::to_owned);
+                Err(failed(last_line.unwrap_or_else(|| format!("base64 exited with {status}"))))
+            }
+            Some(Err(failure)) => Err(failed(failure.to_string())),
+            None => Err(failed("no result".to_owned())),
+        }
+    }
+
+    /// Resolves a command's standard input to text: a secret, a password hash, or the file of another node.
+    fn stdin(&self, stdin: &Stdin, files: &RemoteFiles) -> Result<Stdin, SecretError> {
+        match stdin {
+            Stdin::Nothing | Stdin::Text(_) => Ok(stdin.clone()),
+            Stdin::Secret(secret) => read_secret(secret, &self.folder).map(Stdin::Text),
+            Stdin::Verifier { password, salt } => {
+                let text = read_password(password, &self.folder)?;
+                Ok(Stdin::Text(scram::hash(&text, salt.as_deref())))
+            }
+            Stdin::FileOf { node, path } => {
+                let file = files.get(&(node.clone(), path.clone())).cloned();
+                file.unwrap_or_else(|| Err(SecretError::NoFile(node.clone(), path.clone(), "not read".to_owned())))
+                    .map(Stdin::Text)
+            }
+        }
+    }
+}
+
+impl Transport for WithSecrets {
+    fn run<'a>(
+        &'a self,
+        node: &'a NodeName,
+        commands: &'a [Command],
+        lease: Option<&'a Lease>,
+    ) -> BoxFuture<'a, Vec<Outcome>> {
+        self.run_all(node, commands, lease).boxed()
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        self.inner.close()
+    }
+
+    fn now(&self) -> Instant {
+        self.inner.now()
+    }
+
+    fn wait(&self, pause: Duration) -> BoxFuture<'_, ()> {
+        self.inner.wait(pause)
+    }
+
+    fn label(&self) -> Option<&'static str> {
+        self.inner.label()
+    }
+}
+
+/// Whether the command can be sent as it is, because its standard input refers to no secret or remote file.
+fn is_complete(command: &Command) -> bool {
+    match command.stdin {
+        Stdin::Nothing | Stdin::Text(_) => true,
+        Stdin::Secret(_) | Stdin::Verifier { .. } | Stdin::FileOf { .. } => false,
+    }
+}
+
+/// Checks that a secret can be read, and that a password has a valid form. The paths of secret files are relative to
+/// `folder`.
+pub(crate) fn check_secret(secret: &SecretRef, is_password: bool, folder: &Path) -> Result<(), SecretError> {
+    let read = if is_password { read_password } else { read_secret };
+    read(secret, folder).map(drop)
+}
+
+/// Reads a password, without the line break at the end of its file.
+///
+/// Only printable ASCII characters are valid. `PostgreSQL` normalizes all others before it hashes them (`SASLprep`),
+/// but not every client does the same.
+fn read_password(secret: &SecretRef, folder: &Path) -> Result<String, SecretError> {
+    let text = read_secret(secret, folder)?;
+    let line = text.strip_suffix('\n').unwrap_or(&text);
+    let password = line.strip_suffix('\r').unwrap_or(line);
+    let printable = password.bytes().all(|byte| matches!(byte, b' '..=b'~'));
+    if printable { Ok(password.to_owned()) } else { Err(SecretError::NotAPassword(secret.clone())) }
+}
+
+/// Reads a secret without changing it. A line break at its end stays: a private key is invalid without it (`ssh-keygen`
+/// in OpenSSH 9), and fence agents remove it from a password themselves.
+///
+/// # Errors
+/// If the secret does not exist, is not text, or can be read by others.
+pub fn read_secret(secret: &SecretRef, folder: &Path) -> Result<String, SecretError> {
+    let bytes = match secret {
+        SecretRef::File(path) => read_secret_file(path, &folder.join(path))?,
+        SecretRef::Env(name) => {
+            let value = std::env::var_os(name).ok_or_else(|| SecretError::NoVariable(name.clone()))?;
+            value.into_encoded_bytes()
+        }
+    };
+    let not_text = || SecretError::NotText(secret.clone());
+    if bytes.len() as u64 > MAX_LENGTH || bytes.contains(&0) {
+        return Err(not_text());
+    }
+    let text = String::from_utf8(bytes).map_err(|_| not_text())?;
+    if text.trim().is_empty() { Err(SecretError::Empty(secret.clone())) } else { Ok(text) }
+}
+
+/// Reads a secret from a regular file that only its owner can access. Errors contain `path`, as written in the spec.
+fn read_secret_file(path: &Path, full_path: &Path) -> Result<Vec<u8>, SecretError> {
+    let unreadable = |error: std::io::Error| SecretError::Unreadable(path.to_owned(), reason(&error));
+    let not_a_file = || SecretError::NotAFile(path.to_owned());
+    // Check the type before opening the file, because opening a named pipe would block.
+    let before = fs::symlink_metadata(full_path).map_err(unreadable)?;
+    if !before.is_file() {
+        return Err(not_a_file());
+    }
+    let file = File::open(full_path).map_err(unreadable)?;
+    let opened = file.metadata().map_err(unreadable)?;
+    // Another file may have replaced it since the check.
+    if (opened.dev(), opened.ino()) != (before.dev(), before.ino()) {
+        return Err(not_a_file());
+    }
+    let mode = opened.permissions().mode() & 0o7777;
+    if !matches!(mode, 0o600 | 0o400) {
+        return Err(SecretError::Open(path.to_owned(), mode));
+    }
+    let mut bytes = Vec::new();
+    file.take(MAX_LENGTH + 1).read_to_end(&mut bytes).map_err(unreadable)?;
+    Ok(bytes)
+}
+
+/// The message of the operating system, without the error number.
+fn reason(error: &std::io::Error) -> String {
+    let text = error.to_string();
+    text.split(" (os error").next().unwrap_or(&text).to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::symlink;
+    use std::sync::{Arc, Mutex};
+
+    use super::*;
+    use crate::transport::batch::Batch;
+    use crate::transport::local::run_batch;
+
+    const VALUE: &str = "hunter2-very-secret";
+
+    /// A fake transport that records all commands. It returns fixed content for any file except `/etc/none`.
+    #[derive(Clone, Default)]
+    struct Recorder(Arc<Mutex<Vec<(NodeName, Command)>>>);
+
+    impl Transport for Recorder {
+        fn run<'a>(
+            &'a self,
+            node: &'a NodeName,
+            commands: &'a [Command],
+            _: Option<&'a Lease>,
+        ) -> BoxFuture<'a, Vec<Outcome>> {
+            let mut recorded = self.0.lock().unwrap();
+            recorded.extend(commands.iter().map(|command| (node.clone(), command.clone())));
+            let answer = |command: &Command| match command.args.last().map(String::as_str) {
+                Some("/etc/none") => {
+                    let stderr = "base64: /etc/none: No such file or directory\n".to_owned();
+                    Ok(Output { status: 1, stdout: String::new(), stderr })
+                }
+                _ => Ok(Output { stdout: "a2V5\n".to_owned(), ..Output::default() }),
+            };
+            let outcomes = commands.iter().map(answer).collect();
+            Box::pin(std::future::ready(outcomes))
+        }
+    }
+
+    /// Runs commands as `Local` does, but with this folder in place of the machine's `/run`.
+    struct LocalShell(PathBuf);
+
+    impl Transport for LocalShell {
+        fn run<'a>(
+            &'a self,
+            _: &'a NodeName,
+            commands: &'a [Command],
+            lease: Option<&'a Lease>,
+        ) -> BoxFuture<'a, Vec<Outcome>> {
+            #[allow(clippy::disallowed_methods)] // the test needs real processes
+            let mut shell = tokio::process::Command::new("sh");
+            shell.args(["-c", r#"sed "s|/run/|$1/|g" | sh"#, "sh"]).arg(&self.0);
+            Box::pin(async move {
+                let outcomes = run_batch(shell, &Batch::new(commands, lease)).await;
+                outcomes.into_iter().map(|timed| timed.outcome).collect()
+            })
+        }
+    }
+
+    fn node(name: &str) -> NodeName {
+        NodeName::new(name).unwrap()
+    }
+
+    fn cat() -> Command {
+        Command::reads(Program::Tool("cat"), [""; 0])
+    }
+
+    fn file(name: &str) -> SecretRef {
+        SecretRef::File(name.into())
+    }
+
+    fn write(folder: &Path, name: &str, bytes: &[u8], mode: u32) {
+        fs::write(folder.join(name), bytes).unwrap();
+        fs::set_permissions(folder.join(name), fs::Permissions::from_mode(mode)).unwrap();
+    }
+
+    #[test]
+    fn a_secret_is_the_unchanged_content_of_a_private_file_or_a_variable() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path();
+        for (name, bytes, secret) in [
+            ("plain", "s3cret", "s3cret"),
+            ("edited", "s3cret\n", "s3cret\n"),
+            ("windows", "s3cret\r\n", "s3cret\r\n"),
+            ("lines", "one\ntwo\n\n", "one\ntwo\n\n"),
+        ] {
+            write(path, name, bytes.as_bytes(), 0o600);
+            assert_eq!(read_secret(&file(name), path).as_deref(), Ok(secret), "{name}");
+        }
+        write(path, "read-only", b"x", 0o400);
+        assert_eq!(read_secret(&file("read-only"), path).as_deref(), Ok("x"));
+        let variable = SecretRef::Env("PATH".to_owned());
+        assert_eq!(read_secret(&variable, path), Ok(std::env::var("PATH").unwrap()));
+    }
+
+    #[test]
+    fn the_error_about_an_invalid_secret_does_not_contain_its_value() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path();
+        write(path, "open", VALUE.as_bytes(), 0o640);
+        write(path, "empty", b"\n", 0o600);
+        write(path, "nul", format!("{VALUE}\0").as_bytes(), 0o600);
+        write(path, "bytes", &[VALUE.as_bytes(), &[0xff]].concat(), 0o600);
+        write(path, "huge", VALUE.repeat(10_000).as_bytes(), 0o600);
+        symlink(path.join("open"), path.join("link")).unwrap();
+        fs::create_dir(path.join("folder")).unwrap();
+        let error = |name: &str| read_secret(&file(name), path).unwrap_err();
+        assert_eq!(error("open"), SecretError::Open("open".into(), 0o640));
+        assert_eq!(error("empty"), SecretError::Empty(file("empty")));
+        for name in ["nul", "bytes", "huge"] {
+            assert_eq!(error(name), SecretError::NotText(file(name)));
+        }
+        for name in ["link", "folder"] {
+            assert_eq!(error(name), SecretError::NotAFile(name.into()));
+        }
+        assert_eq!(
+            error("none").to_string(),
+            "the secret file none cannot be read: No such file or directory; its path is relative to the spec"
+        );
+        let unset = SecretRef::Env("BRICKLAYER_NO_SUCH_VARIABLE".to_owned());
+        assert!(matches!(read_secret(&unset, path), Err(SecretError::NoVariable(_))));
+        for name in ["open", "empty", "nul", "bytes", "huge", "link", "folder", "none"] {
+            let error = error(name);
+            assert!(!format!("{error} {error:?}").contains(VALUE), "{error}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_missing_secret_fails_only_the_command_that_needs_it() {
+        let folder = tempfile::tempdir().unwrap();
+        write(folder.path(), "pw", VALUE.as_bytes(), 0o600);
+        let recorder = Recorder::default();
+        let transport = WithSecrets::new(Box::new(recorder.clone()), folder.path());
+        let commands =
+            [cat(), cat().with_secret(file("none")), cat().with_secret(file("pw")), cat().with_input("text")];
+        let outcomes = transport.run(&node("n1"), &commands, None).await;
+        let failed: Vec<bool> = outcomes.iter().map(Result::is_err).collect();
+        assert_eq!(failed, [false, true, false, false]);
+        let sent: Vec<Stdin> = recorder.0.lock().unwrap().iter().map(|(_, command)| command.stdin.clone()).collect();
+        assert_eq!(sent, [Stdin::Nothing, Stdin::Text(VALUE.to_owned()), Stdin::Text("text".to_owned())]);
+    }
+
+    #[tokio::test]
+    async fn a_file_of_another_node_is_read_once_and_passed_on_as_base64() {
+        let recorder = Recorder::default();
+        let transport = WithSecrets::new(Box::new(recorder.clone()), "");
+        let cat_file = |path: &str| cat().with_file_of(node("n1"), AbsPath::new(path).unwrap());
+        let commands = [cat_file("/etc/key"), cat_file("/etc/none"), cat_file("/etc/key")];
+        let outcomes = transport.run(&node("n2"), &commands, None).await;
+        let error = "/etc/none of n1 cannot be read: base64: /etc/none: No such file or directory";
+        assert_eq!(outcomes[1].as_ref().unwrap_err().to_string(), error);
+        let sent = recorder.0.lock().unwrap().clone();
+        let sent: Vec<String> =
+            sent.iter().map(|(node, command)| format!("{node}: {command} < {:?}", command.stdin)).collect();
+        assert_eq!(
+            sent,
+            [
+                "n1: base64 -w0 -- /etc/key < Nothing",
+                "n1: base64 -w0 -- /etc/none < Nothing",
+                "n2: cat < Text(\"a2V5\")",
+                "n2: cat < Text(\"a2V5\")"
+            ]
+        );
+    }
+
+    /// Whether `text` appears in the arguments of any process until `stop` becomes `true`.
+    fn appears_in_process_list(text: &'static str, stop: &std::sync::atomic::AtomicBool) -> bool {
+        let mut appears = false;
+        while !stop.load(std::sync::atomic::Ordering::Relaxed) {
+            for entry in fs::read_dir("/proc").unwrap().flatten() {
+                let arguments = fs::read(entry.path().join("cmdline")).unwrap_or_default();
+                appears |= arguments.windows(text.len()).any(|window| window == text.as_bytes());
+            }
+        }
+        appears
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_secret_never_appears_in_the_process_list() {
+        let folder = tempfile::tempdir().unwrap();
+        write(folder.path(), "pw", VALUE.as_bytes(), 0o600);
+        let stop = Arc::new(std::sync::atomic::AtomicBool::new(false));
+        let search = {
+            let stop = Arc::clone(&stop);
+            std::thread::spawn(move || appears_in_process_list(VALUE, &stop))
+        };
+        let transport = WithSecrets::new(Box::new(LocalShell(folder.path().to_owned())), folder.path());
+        let slow = Command::reads(Program::Tool("sh"), ["-c", "sleep 0.3; cat"]).with_secret(file("pw"));
+        let outcomes = transport.run(&node("n1"), &[slow.clone(), slow], None).await;
+        stop.store(true, std::sync::atomic::Ordering::Relaxed);
+        assert!(outcomes.iter().all(|outcome| outcome.as_ref().is_ok_and(|output| output.stdout == VALUE)));
+        assert!(!search.join().unwrap());
+    }
+}

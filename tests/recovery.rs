@@ -1,0 +1,54 @@
+//! Tests disaster recovery on the embedded simulated cluster: all nodes lose power, one does not come back, and an
+//! administrator continues with the other. `tests/lab/functional/recover_from_one_replica.rs` does the same with real daemons.
+
+use crate::binary::{quickstart_arguments, run_quickstart};
+
+#[test]
+fn service_recover_starts_a_service_from_the_only_remaining_replica() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
+    bricklayer(0, &["apply", "--yes"]);
+    let refused = bricklayer(3, &["node", "confirm-off", "node02", "--off", "node02"]);
+    assert!(refused.contains("node02 answers, so it is not off"), "{refused}");
+    let recover = ["service", "recover", "db", "--from", "node01", "--off", "node02"];
+    let refused = bricklayer(3, &recover);
+    assert!(refused.contains("service db runs on node01"), "{refused}");
+
+    for node in ["node01", "node02"] {
+        bricklayer(0, &["simulate", "cut", node]);
+    }
+    bricklayer(0, &["simulate", "boot", "node01"]);
+    bricklayer(0, &["simulate", "pass", "60s"]);
+    let status = bricklayer(2, &["status"]);
+    assert!(
+        status.contains(&format!("run `bricklayer node confirm-off node02 {}`", quickstart_arguments(folder.path()))),
+        "{status}"
+    );
+    // Without a terminal, nobody can confirm the node's name.
+    bricklayer(1, &["node", "confirm-off", "node02"]);
+    let output = bricklayer(0, &["node", "confirm-off", "node02", "--off", "node02"]);
+    assert!(output.contains("the cluster goes on without node02"), "{output}");
+    let status = bricklayer(2, &["status"]);
+    assert!(status.contains("service db is waiting") && status.contains("has started without node02"), "{status}");
+
+    let output = bricklayer(0, &recover);
+    assert!(output.contains("service db: started on node01"), "{output}");
+    assert!(bricklayer(0, &recover).contains("service db: started on node01"), "a second `service recover` fails");
+}
+
+#[test]
+fn a_service_fails_over_after_fencing_was_tested_as_status_advises() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
+    bricklayer(0, &["apply", "--yes"]);
+    for node in ["node01", "node02"] {
+        let output = bricklayer(0, &["fence", "test", node, "--yes"]);
+        assert!(output.contains("was fenced in") && !output.contains("in 0.0 s"), "{output}");
+    }
+    bricklayer(0, &["apply", "--yes"]);
+    bricklayer(0, &["service", "relocate", "db", "--to", "node01"]);
+    bricklayer(0, &["simulate", "cut", "node01"]);
+    bricklayer(0, &["simulate", "pass", "60s"]);
+    let status = bricklayer(0, &["status"]);
+    assert!(status.contains("db node02 started"), "{status}");
+}
