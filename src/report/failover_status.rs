@@ -39,7 +39,7 @@ pub(super) fn status(cx: &PlanContext<'_>, reasons: Reasons<'_>) -> Vec<Failover
         match status.ready {
             Some(false) if !is_degraded => degraded.push(sentence),
             Some(false) if !specific.is_empty() => {
-                degraded.push(describe(&FailoverStatus { missing: specific, ..status.clone() }))
+                degraded.push(describe(&FailoverStatus { missing: specific, ..status.clone() }));
             }
             None if !is_unknown => unknown.push(sentence),
             Some(true) if !status.covers.contains(&NodeFailure::PulledPlug) => notices.push(sentence),

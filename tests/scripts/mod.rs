@@ -437,7 +437,7 @@ fn set_key_changes_one_key_and_keeps_all_other_lines() {
     let sandbox = Sandbox::new();
     let path = sandbox.path("new/createcluster.conf");
     let set = |value: &str| {
-        assert_eq!(sandbox.status(catalog::script("set-key"), &[&path, "create_main_cluster", value], ""), 0)
+        assert_eq!(sandbox.status(catalog::script("set-key"), &[&path, "create_main_cluster", value], ""), 0);
     };
     set("false");
     assert_eq!(fs::read_to_string(&path).unwrap(), "create_main_cluster = false\n");

@@ -125,7 +125,7 @@ fn manual_edits_are_reverted_and_a_different_key_is_reported(lab: &Lab) {
     assert_eq!(lab.sh("node02", "systemctl is-enabled corosync pacemaker").trim(), "enabled\nenabled");
     assert_members(lab);
     lab.sh("node02", "cp -p /etc/corosync/authkey /root/key && echo wrong >/etc/corosync/authkey");
-    lab.apply(&spec).exits(3).prints("different Corosync keys");
+    lab.apply(&spec).exits(3).prints("the Corosync key on node01 differs from that on node02");
     lab.sh("node02", "cp -p /root/key /etc/corosync/authkey && sync /etc/corosync/authkey");
     lab.apply(&spec).exits(0).prints("no changes");
 }
