@@ -26,7 +26,7 @@ use std::collections::BTreeMap;
 
 use format::reader::SectionReader;
 use format::yaml::{OutputMap, OutputValue, choice, names, objects};
-#[cfg(test)]
+use schemars::JsonSchema;
 use sections::absent::OrAbsent;
 use sections::absent::{removed, with_absent};
 use serde::{Deserialize, Serialize};
@@ -61,8 +61,7 @@ use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName
 ///
 /// Paths of local files are relative to the spec. Durations have a unit: `500ms`, `20s` or `3m`. Unknown and duplicate
 /// keys, anchors, aliases, merge keys and tags are errors.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Spec {
     /// The version of the spec format: `bricklayer/v1`.
@@ -75,34 +74,34 @@ pub struct Spec {
     #[serde(default)]
     pub hosts: Hosts,
     /// The nodes of the cluster, by name.
-    #[cfg_attr(test, schemars(with = "BTreeMap<NodeName, OrAbsent<Node>>"))]
+    #[schemars(with = "BTreeMap<NodeName, OrAbsent<Node>>")]
     pub nodes: BTreeMap<NodeName, Node>,
     /// The GlusterFS volumes, by name.
     #[serde(default)]
     pub volumes: BTreeMap<VolumeName, Volume>,
     /// The mounts of volumes, by name.
     #[serde(default)]
-    #[cfg_attr(test, schemars(with = "BTreeMap<MountName, OrAbsent<Mount>>"))]
+    #[schemars(with = "BTreeMap<MountName, OrAbsent<Mount>>")]
     pub mounts: BTreeMap<MountName, Mount>,
     /// When an unreachable node counts as lost, and when a node joins the cluster after a reboot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub corosync: Option<Corosync>,
     /// A host outside the cluster with an additional vote, for an even number of nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, schemars(with = "Option<OrAbsent<QuorumDevice>>"))]
+    #[schemars(with = "Option<OrAbsent<QuorumDevice>>")]
     pub quorum_device: Option<QuorumDevice>,
     /// The fence devices, by name. They switch off lost nodes, so that other nodes can safely take over their services.
     #[serde(default)]
-    #[cfg_attr(test, schemars(with = "BTreeMap<FenceDeviceName, OrAbsent<FenceDevice>>"))]
+    #[schemars(with = "BTreeMap<FenceDeviceName, OrAbsent<FenceDevice>>")]
     pub fence_devices: BTreeMap<FenceDeviceName, FenceDevice>,
     /// The order in which the fence devices of a node are tried, as a list of levels: `{node01: [[bmc], [pdu]]}`.
     /// All devices of a level must succeed. Only needed for nodes with more than one fence device.
     #[serde(default)]
-    #[cfg_attr(test, schemars(with = "BTreeMap<NodeName, OrAbsent<Vec<Vec<FenceDeviceName>>>>"))]
+    #[schemars(with = "BTreeMap<NodeName, OrAbsent<Vec<Vec<FenceDeviceName>>>>")]
     pub fence_levels: FenceLevels,
     /// Fencing by the watchdog of each node, alone or after all fence devices have failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, schemars(with = "Option<OrAbsent<Watchdog>>"))]
+    #[schemars(with = "Option<OrAbsent<Watchdog>>")]
     pub watchdog: Option<Watchdog>,
     /// Turns fencing off, for clusters whose data may be lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -110,7 +109,7 @@ pub struct Spec {
     /// The failover domains, by name. They restrict on which nodes a service may run, and in which order it prefers
     /// them.
     #[serde(default)]
-    #[cfg_attr(test, schemars(with = "BTreeMap<DomainName, OrAbsent<FailoverDomain>>"))]
+    #[schemars(with = "BTreeMap<DomainName, OrAbsent<FailoverDomain>>")]
     pub failover_domains: BTreeMap<DomainName, FailoverDomain>,
     /// The services, by name. Pacemaker runs each service on one node at a time and moves it if that node fails.
     #[serde(default)]

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
@@ -18,8 +17,7 @@ use crate::tools::node::helpers::{self, Helper};
 /// resources:
 ///   - ip: {address: 192.168.7.99/24, monitorLink: true}
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Ip {
     /// The address: `192.168.7.99/24`. No other machine may use it. Without a prefix length, the one of the network
@@ -147,7 +145,6 @@ impl From<Cidr> for String {
     }
 }
 
-#[cfg(test)]
 impl JsonSchema for Cidr {
     fn schema_name() -> std::borrow::Cow<'static, str> {
         "Cidr".into()

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
@@ -9,8 +10,7 @@ use crate::desired::format::yaml::OutputMap;
 use crate::model::{Agent, AgentName, PackageName, ResourceId, ServiceName, SpecPath};
 
 /// An init script: `lsb: glmount`. To set timeouts, write a map instead of the name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Lsb {
     /// The name of the script in `/etc/init.d`: `glmount`.
@@ -28,7 +28,6 @@ pub struct Lsb {
 }
 
 impl FromWord for Lsb {
-    #[cfg(test)]
     type Word = AgentName;
     const EXPECTED: &'static str = "the name of an init script, or a map with `script`";
     fn from_word(word: &str) -> Result<Self, String> {

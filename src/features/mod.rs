@@ -15,7 +15,6 @@ pub mod rgmanager;
 mod systemd;
 pub mod watchdog;
 
-#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -96,7 +95,6 @@ macro_rules! resource_types {
                 }
             }
 
-            #[cfg(test)]
             fn schemas(generator: &mut SchemaGenerator) -> Vec<(&'static str, Schema)> {
                 vec![$(($key, generator.subschema_for::<$written>())),+]
             }
@@ -165,7 +163,6 @@ impl<'de> Deserialize<'de> for Resource {
     }
 }
 
-#[cfg(test)]
 impl JsonSchema for Resource {
     fn schema_name() -> std::borrow::Cow<'static, str> {
         "Resource".into()

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{
@@ -21,8 +22,7 @@ use crate::tools::node::helpers::{self, Helper};
 /// resources:
 ///   - mount: {name: gldata00, timeouts: {start: 2m}}
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct MountResource {
     /// The name of the mount in `mounts`.
@@ -37,7 +37,6 @@ pub struct MountResource {
 }
 
 impl FromWord for MountResource {
-    #[cfg(test)]
     type Word = MountName;
     const EXPECTED: &'static str = "the name of a mount, or a map with `name`";
     fn from_word(word: &str) -> Result<Self, String> {

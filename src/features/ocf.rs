@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
-#[cfg(test)]
 use crate::desired::format::options_schema;
 use crate::desired::format::yaml::{self, OutputMap};
 use crate::desired::rules::agent_options;
@@ -19,8 +19,7 @@ use crate::tools::secrets::CIB_SECRET;
 /// resources:
 ///   - ocf: {agent: heartbeat:apache, parameters: {configfile: /etc/apache2/apache2.conf}}
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Ocf {
     /// The provider and the name of the agent: `heartbeat:apache`. `crm_resource --list-agents ocf:heartbeat` lists the
@@ -29,7 +28,7 @@ pub struct Ocf {
     /// The parameters of the agent. `crm_resource --show-metadata ocf:heartbeat:apache` describes those of
     /// `heartbeat:apache`.
     #[serde(default)]
-    #[cfg_attr(test, schemars(schema_with = "options_schema::schema"))]
+    #[schemars(schema_with = "options_schema::schema")]
     pub parameters: BTreeMap<String, String>,
     /// Parameters with secret values, each as a reference: `{test_passwd: {file: ./probe.password}}`. bricklayer stores
     /// the values on the nodes, in files that only root can read. A changed value applies to the agent's next operation.

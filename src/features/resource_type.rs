@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::MapAccess;
 use serde::de::value::MapAccessDeserializer;
@@ -134,8 +133,7 @@ impl Operations {
 
 /// How long Pacemaker waits for operations on a resource: `{start: 2m, stop: 1m}`. By default, bricklayer derives all
 /// timeouts from the type of the resource and from the time for which files can hang after the loss of a node.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Timeouts {
     /// How long starting the resource may take. If it takes longer, the start counts as failed.
@@ -198,7 +196,6 @@ impl<T> SpecForm<T> for WordOr<T> {
 
 /// A service resource whose settings a spec can shorten to one word, as in `systemd: nginx`.
 pub(super) trait FromWord: Sized {
-    #[cfg(test)]
     type Word: JsonSchema;
     /// Describes the values that a spec may give for this resource type, for error messages.
     const EXPECTED: &'static str;
@@ -217,7 +214,6 @@ impl<'de, T: FromWord + Deserialize<'de>> Deserialize<'de> for WordOr<T> {
     }
 }
 
-#[cfg(test)]
 impl<T: FromWord + JsonSchema> JsonSchema for WordOr<T> {
     fn inline_schema() -> bool {
         true

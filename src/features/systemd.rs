@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
@@ -19,8 +20,7 @@ const CLUSTER_UNITS: &[&str] = &["corosync", "pacemaker", "glusterd", "corosync-
 /// resources:
 ///   - systemd: {unit: nginx, packages: [nginx]}
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Systemd {
     /// The name of the systemd unit without `.service`: `nginx`.
@@ -38,7 +38,6 @@ pub struct Systemd {
 }
 
 impl FromWord for Systemd {
-    #[cfg(test)]
     type Word = AgentName;
     const EXPECTED: &'static str = "the name of a unit, or a map with `unit`";
     fn from_word(word: &str) -> Result<Self, String> {

@@ -8,7 +8,6 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Serialize;
 
@@ -52,7 +51,6 @@ impl Serialize for Script {
         serializer.serialize_str(self.name)
     }
 }
-#[cfg(test)]
 impl JsonSchema for Script {
     fn schema_name() -> std::borrow::Cow<'static, str> {
         "Script".into()
@@ -63,8 +61,7 @@ impl JsonSchema for Script {
 }
 
 /// The program that a command runs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Program {
     /// A program that is installed on the node, found through its `PATH`.
@@ -84,8 +81,7 @@ impl Program {
 }
 
 /// The standard input of a command.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Stdin {
     /// No input: `/dev/null`.
@@ -93,7 +89,7 @@ pub enum Stdin {
     /// Literal text as standard input. Secret values in it are masked in all output and in saved plans.
     Text(
         #[serde(serialize_with = "super::secret_masking::serialize")]
-        #[cfg_attr(test, schemars(with = "String"))]
+        #[schemars(with = "String")]
         String,
     ),
     /// A secret. It is read only when the command is sent to the node.
@@ -117,8 +113,7 @@ pub enum Stdin {
 }
 
 /// Whether a command can change the node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Effect {
     /// The command only reads.
@@ -129,8 +124,7 @@ pub enum Effect {
 }
 
 /// A program with its arguments and input, to run on one node.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Command {
     /// The program to run.

@@ -4,7 +4,6 @@ use std::fmt;
 use std::time::Duration;
 
 use jiff::SignedDuration;
-#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
@@ -70,7 +69,6 @@ impl From<Interval> for String {
     }
 }
 
-#[cfg(test)]
 impl JsonSchema for Interval {
     fn schema_name() -> std::borrow::Cow<'static, str> {
         "Interval".into()

@@ -7,7 +7,6 @@
 use std::fmt;
 use std::sync::Arc;
 
-#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
@@ -83,7 +82,6 @@ macro_rules! name {
             }
         }
 
-        #[cfg(test)]
         impl JsonSchema for $name {
             fn schema_name() -> std::borrow::Cow<'static, str> {
                 stringify!($name).into()

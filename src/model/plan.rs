@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut};
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -93,10 +94,9 @@ impl Request {
 }
 
 /// Whether a step can run now.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase", tag = "is", content = "on")]
-#[cfg_attr(test, schemars(rename = "State"))]
+#[schemars(rename = "State")]
 pub enum StepState {
     /// Everything that the step requires is met. It can run now, or it is a wait that is in progress.
     Ready,
@@ -109,8 +109,7 @@ pub enum StepState {
 }
 
 /// One difference between the spec and the cluster, and its place in the plan.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlannedStep {
     #[serde(flatten)]
@@ -142,8 +141,7 @@ impl PlannedStep {
 }
 
 /// The steps that make the cluster match its spec.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Plan {
     /// The name of the cluster.

@@ -4,15 +4,15 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AbsPath, NodeName};
 
 /// A reference to a secret: `{file: ./bmc.pw}`, relative to the spec, or `{env: BMC_PASSWORD}`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", try_from = "RawSecretRef")]
-#[cfg_attr(test, schemars(!try_from))]
+#[schemars(!try_from)]
 pub enum SecretRef {
     /// The path of a file with the secret, relative to the spec. Its mode must be 0600 or 0400. A line break after a
     /// password is ignored.

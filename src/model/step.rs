@@ -6,13 +6,13 @@
 use std::fmt;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Command, Condition, NodeName, StepId, Subject, Verb, VolumeName};
 
 /// A field whose observed value differs from the desired one.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Difference {
     /// The name of the field, as in the spec or in the program that uses it.
@@ -42,8 +42,7 @@ impl Difference {
 }
 
 /// The nodes on which a command may run.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Place {
     /// The command must run on this node.
@@ -64,8 +63,7 @@ impl Place {
 }
 
 /// The risk of a step for users and data, beyond what the spec itself asks for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Risk {
     /// Users of the services notice nothing.
@@ -87,8 +85,7 @@ impl fmt::Display for Risk {
 }
 
 /// The queue in which a step runs. Each queue runs one step at a time, except `free`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Lane {
     /// Steps on different nodes run in parallel. Steps on the same node run one after another.
@@ -100,8 +97,7 @@ pub enum Lane {
 }
 
 /// What a step would put at risk if it ran at the wrong time. The planner's safety rules decide whether it may run now.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Hazard {
     /// The step changes which bricks store the data of this volume.
@@ -120,8 +116,7 @@ pub enum Hazard {
 }
 
 /// The progress of a wait.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Progress {
     /// The amount of work that is left before the wait ends.
@@ -131,8 +126,7 @@ pub struct Progress {
 }
 
 /// A command that resolves a difference.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Run {
     /// The nodes on which the command may run.
@@ -148,8 +142,7 @@ pub struct Run {
 }
 
 /// A wait for something that happens without a command, such as a self-heal.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Wait {
     /// What the run waits for.
@@ -172,8 +165,7 @@ pub struct NodeQuery {
 }
 
 /// Why a change is blocked.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Cause {
     /// Required state is unknown, usually because a node does not answer.
@@ -191,8 +183,7 @@ pub enum Cause {
 }
 
 /// The reason why a change is blocked.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Blocked {
     /// The category of the reason why the change is blocked.
@@ -205,8 +196,7 @@ pub struct Blocked {
 }
 
 /// How a difference is resolved.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Work {
     /// The step runs a command.
@@ -218,8 +208,7 @@ pub enum Work {
 }
 
 /// One difference between the spec and the observed state, and how it is resolved.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Step {
     /// The id of the step. It is the same in every plan that has this difference.

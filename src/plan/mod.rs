@@ -10,12 +10,10 @@ pub(crate) mod corosync;
 pub(crate) mod files;
 mod gate_agent;
 mod lockstep;
-mod maintenance;
 mod mounts;
 #[cfg(test)]
 pub(crate) mod mutation_hooks;
 mod nodes;
-mod omission_conflicts;
 mod order;
 mod pacemaker;
 pub(crate) mod planner;
@@ -32,9 +30,9 @@ use std::borrow::Cow;
 use crate::desired::Spec;
 use crate::features;
 use crate::features::rgmanager::{self, state::Rgmanager};
-use crate::model::{Blocked, Cause, Facts, Intent, PendingQueries, Plan, Risk, Step, Work};
+use crate::model::{Blocked, Cause, Facts, Intent, PendingQueries, Plan, Risk, Step, Verb, Work};
 use crate::observed::PlanContext;
-use crate::observed::omitted::OmittedObjects;
+use crate::observed::omitted::{OmissionConflict, OmittedObjects};
 use planner::{Assessment, Planner};
 
 /// All planners, in the order in which a plan lists their steps.
@@ -50,8 +48,9 @@ static PLANNERS: &[&dyn Planner] = &[
     &corosync::ClusterMembership,
     &gate_agent::HealGates,
     &pacemaker::PacemakerPlanner,
+    &requests::InPacemaker,
     &lockstep::Lockstep,
-    &maintenance::Maintenance,
+    &requests::OnNodes,
 ];
 
 struct Features;
@@ -73,9 +72,7 @@ impl Planner for Features {
 pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueries) {
     let cx = PlanContext::new(spec, facts, intent);
     let mut found = Assessment::default();
-    if let Some(refused) =
-        intent.request.as_ref().and_then(|request| omission_conflicts::refuse_to_forget(spec, request))
-    {
+    if let Some(refused) = intent.request.as_ref().and_then(|request| requests::refusal(spec, request)) {
         found.add_step(refused);
         return (build_plan(spec, found, intent), PendingQueries::new());
     }
@@ -93,13 +90,20 @@ pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueri
         // A request changes only one thing, and it may be needed to rescue data. So a conflict does not block it.
         Err(_) if intent.request.is_some() => run_planners(cx, found),
         Err(conflict) => {
-            found.add_step(omission_conflicts::blocked(conflict));
+            found.add_step(block_all(conflict));
             (build_plan(spec, found, intent), cx.into_queries())
         }
     }
 }
 
-/// Runs all planners, filters their steps by the request, and applies the safety rules. Returns the ordered plan and
+/// The step that blocks all changes while an omitted object conflicts with the spec. Applying the rest could remove a
+/// service's address or fencing.
+fn block_all(conflict: OmissionConflict) -> Step {
+    let summary = format!("keep {}", conflict.subject);
+    Step::blocked(&conflict.subject, Verb::Keep, summary, Cause::Unsafe, conflict.because, conflict.hint)
+}
+
+/// Runs all planners, keeps the steps that the request needs, and applies the safety rules. Returns the ordered plan and
 /// the pending queries.
 fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQueries) {
     let PlanContext { spec, intent, .. } = cx;
@@ -110,7 +114,7 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
         rgmanager::requests::assess(&cx, &seen, &mut found);
     } else {
         if let Some(request) = &intent.request {
-            requests::remove_unrelated_steps(&cx, request, &mut found);
+            requests::keep_needed_steps(&cx, request, &mut found);
         }
         preflight::assess(&cx, &mut found);
     }

@@ -1,7 +1,7 @@
 //! The safety rules: what must hold before a dangerous step may run.
 //!
 //! Planners only declare the hazards of a step. Here each hazard becomes a required condition, or the reason why the
-//! step is blocked. There is no other place for this.
+//! step is blocked. A request, such as `node drain`, also checks its own obstacles.
 
 use std::time::Duration;
 

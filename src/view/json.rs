@@ -2,6 +2,7 @@
 //!
 //! A document is a model value with two more fields: the version of the format and the label of the cluster.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::text::is_c1;
@@ -12,8 +13,7 @@ pub const API_VERSION: &str = "bricklayer/v1";
 pub const PLAN_VERSION: u64 = 2;
 
 /// A model value with the fields that every JSON document has.
-#[derive(Debug, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Document<T> {
     /// The version of this format: `bricklayer/v1`.
@@ -31,8 +31,7 @@ impl<T> Document<T> {
 }
 
 /// A plan with the versions that `apply --plan` needs to read it again.
-#[derive(Debug, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct VersionedPlan<'a> {
     /// The version of the format of saved plans. `apply --plan` refuses a newer one.

@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
 use crate::desired::format::reader::SectionReader;
@@ -66,10 +65,8 @@ pub(crate) fn with_absent<Name: Display, T, V: Into<OutputValue>>(
 }
 
 /// The schema of an object that can be removed: `T`, or a map with `state: absent`.
-#[cfg(test)]
 pub(crate) struct OrAbsent<T>(std::marker::PhantomData<T>);
 
-#[cfg(test)]
 impl<T: JsonSchema> JsonSchema for OrAbsent<T> {
     fn inline_schema() -> bool {
         true

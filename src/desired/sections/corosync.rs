@@ -1,5 +1,6 @@
 //! The sections `corosync` and `quorumDevice` of a spec.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::desired::format::yaml::{OutputMap, OutputValue, choice, word};
@@ -12,8 +13,7 @@ use crate::model::{Address, Interval};
 ///   token: 20s
 ///   start: onBoot
 /// ```
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Corosync {
     /// How long a node may be unreachable before it counts as lost (Corosync's token timeout). The default is `3s`. A
@@ -28,8 +28,7 @@ pub struct Corosync {
 }
 
 /// When a node joins the cluster after a reboot.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Start {
     /// Immediately.
@@ -53,8 +52,7 @@ pub enum Start {
 /// bricklayer does not log in to this host. Install and start corosync-qnetd there yourself, and make its port 5403
 /// reachable from the nodes. After a power failure of the whole cluster, no service starts until all nodes and this
 /// host have been online at the same time. From then on, one of two nodes keeps quorum with the vote of this host.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct QuorumDevice {
     /// The name or IP address of the host that runs corosync-qnetd.
@@ -71,8 +69,7 @@ pub struct QuorumDevice {
 }
 
 /// Which part of a split cluster gets the vote of the quorum device (corosync-qdevice(8)).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Algorithm {
     /// Exactly one of two equal halves of a split cluster gets the vote.
@@ -83,8 +80,7 @@ pub enum Algorithm {
 }
 
 /// Whether the nodes use TLS to talk to the quorum device (corosync-qdevice(8)).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Tls {
     /// The nodes never use TLS with the quorum device.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::desired::format::yaml::OutputMap;
@@ -14,8 +15,7 @@ use crate::model::NodeName;
 /// failoverDomains:
 ///   dom01: {restricted: true, nodes: {node01: 1, node02: 2}}
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct FailoverDomain {
     /// Whether a service prefers nodes with a better priority. If `false`, priorities are ignored. The default is

@@ -6,11 +6,9 @@
 
 use std::collections::BTreeMap;
 
-#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
-#[cfg(test)]
 use crate::desired::format::options_schema;
 use crate::desired::format::yaml::{self, OutputMap};
 use crate::model::{AgentName, FenceDeviceName, NodeName, SecretRef};
@@ -37,8 +35,7 @@ use crate::model::{AgentName, FenceDeviceName, NodeName, SecretRef};
 ///     secrets: {password: {file: ./bmc.pw}}
 ///     perNode: {node01: {ip: 10.9.0.1}, node02: {ip: 10.9.0.2}}
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct FenceDevice {
     /// The fence agent, a program on the nodes: `fence_ipmilan`. `ls /usr/sbin/fence_*` lists the installed agents.
@@ -46,7 +43,7 @@ pub struct FenceDevice {
     /// The options of the agent. `fence_ipmilan -o metadata` lists those of `fence_ipmilan`. Write options with secret
     /// values in `secrets` instead.
     #[serde(default)]
-    #[cfg_attr(test, schemars(schema_with = "options_schema::schema"))]
+    #[schemars(schema_with = "options_schema::schema")]
     pub options: BTreeMap<String, String>,
     /// Options with secret values, each as a reference: `{password: {file: ./bmc.pw}}`. bricklayer stores the values on
     /// the nodes, in files that only root can read.
@@ -55,12 +52,12 @@ pub struct FenceDevice {
     /// The nodes that this device can switch, each with the name that the device uses for it: an outlet or a virtual
     /// machine. A device needs either `plugs` or `perNode`.
     #[serde(default)]
-    #[cfg_attr(test, schemars(schema_with = "options_schema::schema"))]
+    #[schemars(schema_with = "options_schema::schema")]
     pub plugs: BTreeMap<NodeName, String>,
     /// For nodes with a device of their own: the options that differ by node, such as the address of the management
     /// controller.
     #[serde(default)]
-    #[cfg_attr(test, schemars(schema_with = "per_node"))]
+    #[schemars(schema_with = "per_node")]
     pub per_node: BTreeMap<NodeName, BTreeMap<String, String>>,
 }
 
@@ -69,8 +66,7 @@ pub struct FenceDevice {
 /// ```yaml
 /// fencing: {none: "a test cluster without data"}
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Fencing {
     /// The reason why nodes are not fenced. Without fencing, a node that loses contact can continue to write while
@@ -108,7 +104,6 @@ impl FenceDevice {
     }
 }
 
-#[cfg(test)]
 fn per_node(generator: &mut SchemaGenerator) -> Schema {
     let values = options_schema::schema(generator);
     json_schema!({ "type": "object", "additionalProperties": values })

@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 
-#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -12,8 +11,7 @@ use crate::desired::format::yaml::{OutputMap, OutputValue};
 use crate::model::{Findings, SpecPath};
 
 /// The version of the spec format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum ApiVersion {
     /// The only version so far.
     #[serde(rename = "bricklayer/v1")]
@@ -21,8 +19,7 @@ pub enum ApiVersion {
 }
 
 /// Who adds the node names to `/etc/hosts`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Hosts {
     /// You make sure that the names resolve, for example in your DNS. bricklayer only checks them.
@@ -56,8 +53,7 @@ pub enum TransportSpec {
 ///     knownHosts: ./keys/known_hosts
 ///     sudo: false
 /// ```
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct SshSpec {
     /// The user to log in as: root, or a user who can run `sudo` without a password. By default, your SSH configuration
@@ -142,7 +138,6 @@ fn unknown_transport(word: &str) -> String {
     format!("`{word}` is not a transport; write `ssh: {{user: root}}`, `local` or `simulated`")
 }
 
-#[cfg(test)]
 impl JsonSchema for TransportSpec {
     fn schema_name() -> std::borrow::Cow<'static, str> {
         "Transport".into()

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::desired::format::yaml::{OutputMap, choice, names};
@@ -18,8 +19,7 @@ use crate::model::{AbsPath, NodeName, VolumeName};
 ///     options: [log-level=WARNING, log-file=/var/log/gluster.log]
 ///     nodes: [node01, node02]
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Mount {
     /// The name of the volume to mount.
@@ -38,8 +38,7 @@ pub struct Mount {
 }
 
 /// Whether a volume is mounted.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum MountState {
     /// The volume is mounted, also after a reboot.

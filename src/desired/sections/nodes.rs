@@ -2,7 +2,6 @@
 
 use std::net::IpAddr;
 
-#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::MapAccess;
 use serde::de::value::MapAccessDeserializer;
@@ -23,14 +22,13 @@ use crate::model::{Address, NodeName};
 /// To remove a node from the cluster, stop Pacemaker and Corosync there, set its `state` to `absent`, and run
 /// `bricklayer apply`. Then run `gluster peer detach NODE`. If a member of the cluster is missing from the spec without
 /// `state: absent`, the configuration of Corosync is not changed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Node {
     /// The id of the node in Corosync, from 1. Required if the spec configures Corosync or Pacemaker. Do not change it
     /// later.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, schemars(range(min = 1)))]
+    #[schemars(range(min = 1))]
     pub id: Option<u32>,
     /// The addresses of the node. Only needed if the node has several networks, or if its name does not resolve.
     pub addresses: Addresses,
@@ -38,8 +36,7 @@ pub struct Node {
 
 /// The addresses of a node on each network. By default, Corosync uses the storage address, GlusterFS uses the
 /// management address, and bricklayer uses the node's name.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Addresses {
     /// The address to which bricklayer connects. The default is the node's name.
@@ -69,8 +66,7 @@ pub struct NetworkAddress {
 /// ```yaml
 /// storage: {name: node01m, ip: 192.168.9.11}
 /// ```
-#[derive(Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct NetworkAddressMap {
     /// The host name.
@@ -94,7 +90,6 @@ impl<'de> Deserialize<'de> for NetworkAddress {
     }
 }
 
-#[cfg(test)]
 impl JsonSchema for NetworkAddress {
     fn schema_name() -> std::borrow::Cow<'static, str> {
         "NetworkAddress".into()

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::desired::Mount;
@@ -24,8 +25,7 @@ pub(crate) use crate::features::{FileAccess, StorageSections};
 ///       - mount: gldata00
 ///       - postgresql: {dataDir: /gldata00/pgsql}
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Service {
     /// The failover domain, which determines the nodes for this service. By default, the service may run on any node.
@@ -46,7 +46,7 @@ pub struct Service {
     /// With `recovery: restart`, how often the service is restarted on one node before it moves to another one. By
     /// default, it is always restarted on the same node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, schemars(range(min = 1)))]
+    #[schemars(range(min = 1))]
     pub max_restarts: Option<u32>,
     /// How long Pacemaker remembers a failure. After this time without another failure, Pacemaker forgets all earlier
     /// failures. The default is `10m`, or more if starting or stopping a resource may take longer.
@@ -107,8 +107,7 @@ fn default_autostart() -> bool {
 }
 
 /// Whether a service is started, stopped or removed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum ServiceState {
     /// The service is started.
@@ -121,8 +120,7 @@ pub enum ServiceState {
 }
 
 /// What Pacemaker does if a running resource of a service fails.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Recovery {
     /// Restart the resource on the same node. If it does not start there, move the service to another node.
@@ -135,8 +133,7 @@ pub enum Recovery {
 }
 
 /// Whether a service may run on a stale replica, which lacks recent writes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum HealGate {
     /// The service starts only on a node with an up-to-date replica.

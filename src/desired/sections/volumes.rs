@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
-#[cfg(test)]
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
 
-#[cfg(test)]
 use crate::desired::format::options_schema;
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::desired::format::yaml::{self, OutputMap, OutputValue, choice, word};
@@ -26,28 +24,27 @@ use crate::tools::gluster_options;
 ///     profile: db-workload
 ///     options: {network.ping-timeout: 20}
 /// ```
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Volume {
     /// The number of bricks in a replica set, including an arbiter. All bricks of a set store the same files. Two
     /// replicas cannot rule out a split-brain, so prefer `3`, with or without an arbiter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, schemars(range(min = 2)))]
+    #[schemars(range(min = 2))]
     pub replica: Option<u32>,
     /// Write `1` to make the last brick of each replica set an arbiter, which stores file names and metadata but no
     /// data. It prevents split-brain without the disk space of a third copy. Requires `replica: 3`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, schemars(range(min = 1, max = 1)))]
+    #[schemars(range(min = 1, max = 1))]
     pub arbiter: Option<u32>,
     /// The number of bricks in a disperse set, including redundancy. Each file is erasure-coded and distributed across
     /// the bricks of one set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, schemars(range(min = 3)))]
+    #[schemars(range(min = 3))]
     pub disperse: Option<u32>,
     /// The number of bricks of a disperse set that can fail without data loss. The default is 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, schemars(range(min = 1)))]
+    #[schemars(range(min = 1))]
     pub redundancy: Option<u32>,
     /// The bricks. Their order determines the sets: with `replica: 3`, the first three bricks are the first replica
     /// set. The bricks of a set must be on different nodes.
@@ -63,7 +60,7 @@ pub struct Volume {
     /// If the spec configures Pacemaker, bricklayer sets `network.ping-timeout` on redundant volumes, unless you do.
     /// The value leaves enough time to fence a lost node.
     #[serde(default)]
-    #[cfg_attr(test, schemars(schema_with = "options_schema::schema"))]
+    #[schemars(schema_with = "options_schema::schema")]
     pub options: BTreeMap<String, String>,
     /// Whether two replicas run in lockstep, so that no order of faults and no slow fencing loses an acknowledged write.
     /// A write is acknowledged only on both bricks. A node continues alone only after the other one has yielded or is
@@ -173,8 +170,7 @@ impl Volume {
 }
 
 /// Whether a volume is started, stopped or deleted.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum VolumeState {
     /// The volume exists and is started.
@@ -187,8 +183,7 @@ pub enum VolumeState {
 }
 
 /// A group of options for a workload. `db-workload` and `virt` are from `extras/group-*` in the GlusterFS sources.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Profile {
     /// For the files of a database: turns off most caching in clients, and honors direct I/O.
@@ -232,8 +227,7 @@ impl Brick {
 }
 
 /// The file system of a brick.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Filesystem {
     /// XFS, with the inode size of 512 bytes that GlusterFS recommends.
@@ -263,8 +257,7 @@ impl Filesystem {
 }
 
 /// A brick for which bricklayer can also format and mount a device.
-#[derive(Deserialize)]
-#[cfg_attr(test, derive(JsonSchema))]
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct BrickMap {
     /// The name of the node: `node01`.
@@ -309,7 +302,6 @@ fn parse_brick(word: &str) -> Result<Brick, String> {
     })
 }
 
-#[cfg(test)]
 impl JsonSchema for Brick {
     fn schema_name() -> std::borrow::Cow<'static, str> {
         "Brick".into()

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[cfg(test)]
 use crate::desired::format::options_schema;
 use crate::desired::format::yaml::{self, OutputMap};
 use crate::features::postgresql::server::{self, CONTROL_FILE, SOCKETS, ServerPrograms, USER};
@@ -29,8 +29,7 @@ use crate::tools::node::NodeFacts;
 /// ```
 ///
 /// A setting that needs a restart of the server is a disruptive change. So is a changed password or owner.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Postgresql {
     /// The data directory: a directory below the path of the mount. bricklayer creates the database there once. If the
@@ -38,7 +37,7 @@ pub struct Postgresql {
     pub data_dir: AbsPath,
     /// The major version of PostgreSQL: `15`. By default, the version that the distribution of the nodes provides.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, schemars(range(min = 10)))]
+    #[schemars(range(min = 10))]
     pub version: Option<u32>,
     /// The addresses on which the server listens, as `listen_addresses` accepts them. The default is `*`, all
     /// addresses.
@@ -56,7 +55,7 @@ pub struct Postgresql {
     /// share / 64 (80MB to 512MB). In the Debian family, `pg_prewarm` fills the cache after a failover. bricklayer
     /// never changes these defaults later; `bricklayer status` suggests new values if they no longer fit.
     #[serde(default)]
-    #[cfg_attr(test, schemars(schema_with = "options_schema::schema"))]
+    #[schemars(schema_with = "options_schema::schema")]
     pub settings: BTreeMap<String, String>,
     /// Who can log in from where, as lines of `pg_hba.conf`: `host all all 192.168.7.0/24 scram-sha-256`. A line that
     /// lets local users log in under their own name always comes first.
@@ -80,8 +79,7 @@ pub struct Postgresql {
 }
 
 /// A role that logs in with a password.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SqlRole {
     /// A reference to the password: `{file: ./app.password}` or `{env: APP_PASSWORD}`. If the password there changes,
@@ -90,8 +88,7 @@ pub struct SqlRole {
 }
 
 /// A database of a PostgreSQL server.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SqlDatabase {
     /// The owner of the database: a role from `roles`.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::desired::Spec;
@@ -23,8 +24,7 @@ const SHORTEST_TIMEOUT_WITH_QUORUM_DEVICE: Duration = Duration::from_secs(35);
 ///
 /// It needs three nodes, or two and a `quorumDevice`. With `fenceDevices`, it is the last fence level of each node.
 /// Adding, changing or removing it restarts Corosync on one node after the other, and needs `--allow disruptive`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Watchdog {
     /// The watchdog on each node: `/dev/watchdog1`. The default is `/dev/watchdog`.

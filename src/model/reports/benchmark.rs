@@ -3,13 +3,13 @@
 use std::fmt;
 
 use jiff::Timestamp;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::model::{ClusterName, NodeName, ServiceName};
 
 /// The result of one benchmark.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Benchmark {
     /// The name of the cluster.
@@ -19,7 +19,7 @@ pub struct Benchmark {
     /// The node on which the service and the benchmark ran.
     pub node: NodeName,
     /// When the benchmark ended.
-    #[cfg_attr(test, schemars(with = "String"))]
+    #[schemars(with = "String")]
     pub at: Timestamp,
     /// The program that generated the load.
     pub tool: LoadTool,
@@ -38,8 +38,7 @@ pub struct Benchmark {
 }
 
 /// How much a benchmark measures.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Effort {
     /// How often each workload runs.
@@ -51,8 +50,7 @@ pub struct Effort {
 }
 
 /// The program that generates the load.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum LoadTool {
     Pgbench,
@@ -70,8 +68,7 @@ pub enum Side {
 }
 
 /// A kind of load.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Workload {
     /// Fills the tables and builds their indexes.
@@ -106,8 +103,7 @@ impl Workload {
 }
 
 /// The speed of one workload on the volume and on the local disk.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Comparison {
     pub workload: Workload,
@@ -123,8 +119,7 @@ pub struct Comparison {
 }
 
 /// The median and the range of several measurements.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct Spread {
     pub median: f64,
     pub min: f64,
@@ -141,8 +136,7 @@ impl FromIterator<f64> for Spread {
 }
 
 /// The resource that limits a workload on the volume.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Bottleneck {
     Processor,
@@ -153,8 +147,7 @@ pub enum Bottleneck {
 }
 
 /// The duration of a synced write and of its parts, in milliseconds.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WriteLatency {
     /// The total duration of a synced write on the volume.

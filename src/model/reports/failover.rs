@@ -1,12 +1,12 @@
 //! Whether a service could move to another node if its own node failed now.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::model::{NodeName, ServiceName};
 
 /// Whether one node can take over a running service.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FailoverStatus {
     /// The name of the service.
@@ -22,8 +22,7 @@ pub struct FailoverStatus {
 }
 
 /// A way in which a node fails.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum NodeFailure {
     /// The node stops, but its management controller still answers.

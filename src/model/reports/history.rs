@@ -3,19 +3,19 @@
 //! `None` means "unknown": the nodes' logs do not say. Each time is from the clock of the node that logged the event.
 
 use jiff::Timestamp;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::model::{ClusterName, NodeName, ServiceName, VolumeName};
 
 /// Lost nodes and service downtime, reconstructed from the nodes' own logs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct History {
     /// The name of the cluster.
     pub cluster: ClusterName,
     /// The time of the query: the latest of the nodes' clocks. Null if no node answered.
-    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    #[schemars(with = "Option<String>")]
     pub asked_at: Option<Timestamp>,
     /// The nodes that could not be queried. Events that only they logged are missing.
     #[serde(rename = "unheard")]
@@ -27,8 +27,7 @@ pub struct History {
 }
 
 /// One loss of a node, from its failure until it is a full member again.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Absence {
     /// The node that was lost.
@@ -36,22 +35,22 @@ pub struct Absence {
     /// Why the node was lost.
     pub cause: AbsenceCause,
     /// When the outage of the node began: `failedAt` if it is known, else `lostAt`.
-    #[cfg_attr(test, schemars(with = "String"))]
+    #[schemars(with = "String")]
     pub began_at: Timestamp,
     /// The last entry in the node's journal before the loss. Null if the node kept running or its journal is unknown.
-    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    #[schemars(with = "Option<String>")]
     pub failed_at: Option<Timestamp>,
     /// When the other nodes declared the node lost. Null if none of them logged it, for example because all nodes lost
     /// power.
-    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    #[schemars(with = "Option<String>")]
     pub lost_at: Option<Timestamp>,
     /// The attempts to fence the node.
     pub fencing: Vec<FenceAttempt>,
     /// When the node booted again.
-    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    #[schemars(with = "Option<String>")]
     pub on_at: Option<Timestamp>,
     /// When the node rejoined the cluster, or first started a resource alone.
-    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    #[schemars(with = "Option<String>")]
     pub member_at: Option<Timestamp>,
     /// The self-heals that followed.
     pub heals: Vec<Heal>,
@@ -74,8 +73,7 @@ impl Absence {
 }
 
 /// Why a node was lost.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum AbsenceCause {
     /// The node, its network or its cluster software failed.
@@ -87,12 +85,11 @@ pub enum AbsenceCause {
 }
 
 /// An attempt to fence a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FenceAttempt {
     /// When the attempt to fence the node ended.
-    #[cfg_attr(test, schemars(with = "String"))]
+    #[schemars(with = "String")]
     pub at: Timestamp,
     /// The fencing action: `reboot` or `off`.
     pub action: String,
@@ -112,25 +109,23 @@ impl FenceAttempt {
 }
 
 /// A self-heal of a volume, from the logs of the self-heal daemons.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Heal {
     /// The volume that was healed.
     pub volume: VolumeName,
     /// When the first entry was healed.
-    #[cfg_attr(test, schemars(with = "String"))]
+    #[schemars(with = "String")]
     pub from: Timestamp,
     /// When the last entry was healed.
-    #[cfg_attr(test, schemars(with = "String"))]
+    #[schemars(with = "String")]
     pub to: Timestamp,
     /// How many entries were healed. An entry that was written to during the heal can count more than once.
     pub entries: u64,
 }
 
 /// One period of downtime of a service.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Interruption {
     /// The service that was down.
@@ -140,10 +135,10 @@ pub struct Interruption {
     /// Why the service went down.
     pub cause: Reason,
     /// When the service went down. If its node was lost: the last entry in that node's journal, if it is known.
-    #[cfg_attr(test, schemars(with = "String"))]
+    #[schemars(with = "String")]
     pub since: Timestamp,
     /// When the service was up again. Null if it is still down.
-    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    #[schemars(with = "Option<String>")]
     pub until: Option<Timestamp>,
     /// The node on which the service was up again.
     pub to: Option<NodeName>,
@@ -152,8 +147,7 @@ pub struct Interruption {
 }
 
 /// Why a service went down.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Reason {
     /// The node on which the service ran was lost.

@@ -1,10 +1,10 @@
 //! The report of `import`: the result for each element of the imported configuration.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The result of an import.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ImportReport {
     /// The path of the new spec.
@@ -18,8 +18,7 @@ pub struct ImportReport {
 }
 
 /// An element of the imported configuration, such as an XML element, a resource or a volume option.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ImportedElement {
     /// The file with the element. Null if it was observed on a node.
@@ -35,8 +34,7 @@ pub struct ImportedElement {
 }
 
 /// What import did with an element.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum ImportResult {
     /// The spec has the element with an equivalent setting.
@@ -50,8 +48,7 @@ pub enum ImportResult {
 }
 
 /// An improvement that import does not make itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Suggestion {
     /// The file with the element that the suggestion is about. Null if it was observed on a node.

@@ -3,6 +3,7 @@
 //! `None` means "unknown", never "no", unless the comment of a field says otherwise.
 
 use jiff::Timestamp;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::model::{
@@ -11,8 +12,7 @@ use crate::model::{
 };
 
 /// The observed state of a cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Status {
     /// The name of the cluster.
@@ -42,8 +42,7 @@ pub struct Status {
 }
 
 /// The observed state of the cluster manager, from the partition with quorum if there is one.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ManagerStatus {
     /// Whether the services are managed by rgmanager, and not by Pacemaker. Omitted if they are not.
@@ -72,8 +71,7 @@ pub struct ManagerStatus {
 }
 
 /// The connection of one node to the quorum device.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct QuorumDeviceStatus {
     /// The host of the quorum device.
@@ -88,8 +86,7 @@ pub struct QuorumDeviceStatus {
 }
 
 /// A member of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberStatus {
     /// The name of the node.
@@ -101,8 +98,7 @@ pub struct MemberStatus {
 }
 
 /// The services of a cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceList {
     /// The name of the cluster.
@@ -112,8 +108,7 @@ pub struct ServiceList {
 }
 
 /// A service.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceStatus {
     /// The name of the service.
@@ -129,8 +124,7 @@ pub struct ServiceStatus {
 }
 
 /// Whether fencing works for a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FencingStatus {
     /// The name of the node.
@@ -142,8 +136,7 @@ pub struct FencingStatus {
 }
 
 /// A past fencing action.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FencedStatus {
     /// The node that was fenced.
@@ -157,8 +150,7 @@ pub struct FencedStatus {
 }
 
 /// The overall health of a cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Health {
     /// Everything works, with full redundancy.
@@ -170,8 +162,7 @@ pub enum Health {
 }
 
 /// The observed state of a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStatus {
     /// The name of the node.
@@ -189,8 +180,7 @@ pub struct NodeStatus {
 }
 
 /// Whether a program is installed on a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Installed {
     /// This version is installed.
@@ -200,8 +190,7 @@ pub enum Installed {
 }
 
 /// The trusted pool of GlusterFS, as one node reports it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PoolView {
     /// The node that reports this view of the trusted pool.
@@ -211,8 +200,7 @@ pub struct PoolView {
 }
 
 /// A peer in the trusted pool, as another node reports it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PeerStatus {
     /// The name of the peer in the spec, or its host name if the spec does not contain it.
@@ -224,8 +212,7 @@ pub struct PeerStatus {
 }
 
 /// The observed state of a volume.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct VolumeStatus {
     /// The name of the volume.
@@ -244,20 +231,18 @@ pub struct VolumeStatus {
 }
 
 /// The record of a volume that runs in lockstep.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LockstepStatus {
     /// The two replicas.
     pub replicas: Vec<ReplicaStatus>,
     /// Since when only one replica is current. Null if both are, or if that is unknown.
-    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    #[schemars(with = "Option<String>")]
     pub alone_since: Option<Timestamp>,
 }
 
 /// The replica of a lockstep volume on one node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReplicaStatus {
     /// The name of the node.
@@ -267,8 +252,7 @@ pub struct ReplicaStatus {
 }
 
 /// The observed state of a brick.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BrickStatus {
     /// The volume to which the brick belongs.
@@ -290,8 +274,7 @@ pub struct BrickStatus {
 }
 
 /// The observed state of a mount on one node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MountStatus {
     /// The name of the mount.

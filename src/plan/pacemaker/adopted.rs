@@ -10,8 +10,8 @@ use crate::desired::{
     FenceDevice, MountResource, Recovery, Resource, Spec, agent_secrets, fence_ids, pacemaker_ids, subjects,
 };
 use crate::model::{
-    Cause, DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Request, Step, Subject,
-    SubjectKind, Verb,
+    Cause, DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Step, Subject, SubjectKind,
+    Verb,
 };
 use crate::observed::agent_secrets::is_in_cib;
 use crate::observed::pacemaker::PacemakerState;
@@ -151,7 +151,7 @@ fn has_levels(cib: &Cib, node: &NodeName, levels: &[Vec<String>]) -> bool {
 }
 
 /// For an adopted (pre-existing) service, limits a user's request, such as a relocation, to the settings it needs.
-pub(super) fn reduce_request(pacemaker: &PacemakerState, request: &Request, group: &mut DesiredGroup) {
+pub(crate) fn reduce_request(pacemaker: &PacemakerState, group: &mut DesiredGroup) {
     let cib = &pacemaker.cib;
     group.adopted = cib.is_adopted(group.id.as_str());
     if !group.adopted {
@@ -160,12 +160,6 @@ pub(super) fn reduce_request(pacemaker: &PacemakerState, request: &Request, grou
     let owned = cib.owned();
     let id = group.id.clone();
     group.node_scores.retain(|node, _| owned.contains(location_id(id.as_str(), node).as_str()));
-    // Without any stickiness, Pacemaker may move the service away again at once.
-    let stickiness =
-        cib.meta(id.as_str(), "resource-stickiness").or_else(|| cib.resource_default("resource-stickiness"));
-    if matches!(request, Request::Relocate(..)) && stickiness.is_none_or(|value| value == "0") {
-        group.requested.insert("resource-stickiness", "1");
-    }
 }
 
 /// Blocks all changes of the CIB if adopting an object would remove a part of it.

@@ -2,21 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{adopted, gate_rules, link_monitors};
+use super::{gate_rules, link_monitors};
 use crate::desired::heal_gates::agent_installed;
 use crate::desired::timing::{self, FenceTimes};
 use crate::desired::{
     FailoverDomain, Operations, Recovery, Resource, Service, ServiceState, Spec, conditions, pacemaker_ids, packages,
-    subjects,
 };
 use crate::features;
 use crate::features::watchdog::state::WatchdogState;
 use crate::model::{
-    Agent, Condition, DesiredGroup, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Request, Role,
-    Score, ServiceName, Step, Verb,
+    Agent, Condition, DesiredGroup, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score,
+    ServiceName, Step,
 };
 use crate::observed::PlanContext;
-use crate::observed::failures::start_failure_of_this_run;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
 use crate::plan::{agent_secrets, gate_agent, lockstep, mounts, volumes};
@@ -55,7 +53,7 @@ pub(super) fn add(
     config.watchers.extend(interfaces.iter().map(|interface| link_monitors::resource(interface)));
 }
 
-pub(super) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, service: &Service) -> DesiredGroup {
+pub(crate) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, service: &Service) -> DesiredGroup {
     let mut meta = BTreeMap::from([("resource-stickiness", stickiness(cx.spec, service).to_string())]);
     if timing::priority_fencing_delay(cx.spec, times).is_some() {
         meta.insert("priority", PRIORITY.to_owned());
@@ -94,48 +92,6 @@ pub(super) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName
         gates: BTreeMap::new(),
         requested: BTreeMap::new(),
     }
-}
-
-/// The desired resource group after a request such as enable, freeze or relocate. `None` for other kinds of request.
-pub(super) fn requested(cx: &PlanContext<'_>, pacemaker: &PacemakerState, request: &Request) -> Option<DesiredGroup> {
-    let (Request::Enable(name)
-    | Request::Disable(name)
-    | Request::Freeze(name)
-    | Request::Unfreeze(name)
-    | Request::Relocate(name, _)
-    | Request::Restart(name)) = request
-    else {
-        return None;
-    };
-    let service = cx.spec.services.get(name)?;
-    let mut group = DesiredGroup { role: None, ..group(cx, &pacemaker.fence_times(), name, service) };
-    adopted::reduce_request(pacemaker, request, &mut group);
-    match request {
-        Request::Enable(_) => group.role = Some(Role::Started),
-        Request::Disable(_) => group.role = Some(Role::Stopped),
-        Request::Freeze(_) => drop(group.requested.insert("maintenance", "true")),
-        Request::Unfreeze(_) => {
-            group.requested.insert("maintenance", "false");
-            // Other tools freeze a service with this option.
-            if pacemaker.cib.meta(name.as_str(), "is-managed") == Some("false") {
-                group.requested.insert("is-managed", "true");
-            }
-        }
-        // The constraint exists only until the service has moved, or has failed to. Then it stays by itself.
-        Request::Relocate(_, to)
-            if pacemaker.state.owner(name.as_str()) != Some(to.as_str())
-                && start_failure_of_this_run(cx, pacemaker, name, to).is_none() =>
-        {
-            group.node_scores.insert(to.clone(), Score::Always);
-        }
-        // While the service is down, a constraint keeps it from starting on another node.
-        Request::Restart(_) if !cx.intent.ran.contains(&subjects::service(name).step_id(Verb::Restart)) => {
-            let owner = pacemaker.state.owner(name.as_str()).and_then(|owner| NodeName::new(owner).ok());
-            group.node_scores.extend(owner.map(|owner| (owner, Score::Always)));
-        }
-        _ => {}
-    }
-    Some(group)
 }
 
 /// How much a service prefers to stay on its node. Zero if its domain fails back. Otherwise, it is higher than any

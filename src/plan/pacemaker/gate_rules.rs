@@ -38,7 +38,7 @@ pub(super) fn rules(
 
 /// Adds a wait for each closed heal gate that will open once its replica is healed. Until then, the service cannot fail
 /// over to that node.
-pub(super) fn wait_for_opening(cluster: &RunningCluster<'_>, found: &mut Assessment) {
+pub(crate) fn wait_for_opening(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let spec = cluster.cx.spec;
     for (name, service) in &spec.services {
         for node in spec.eligible_nodes(service) {
@@ -51,7 +51,7 @@ pub(super) fn wait_for_opening(cluster: &RunningCluster<'_>, found: &mut Assessm
 
 /// The step that waits for a volume's heal gate to open on `node`. `None` if it cannot open by itself: its constraint
 /// is not configured yet, the node cannot run services, or another node with a brick is missing.
-pub(super) fn wait_for_gate(
+pub(crate) fn wait_for_gate(
     cluster: &RunningCluster<'_>,
     (service, volume): (&ServiceName, &VolumeName),
     node: &NodeName,

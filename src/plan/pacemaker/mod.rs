@@ -4,23 +4,19 @@
 //! node before its group exists, and fail on all of them. Only a new service whose database does not exist yet needs a
 //! second transaction (see `stages`).
 
-mod adopted;
-mod confirm_off;
-mod context;
+pub(crate) mod adopted;
+pub(crate) mod context;
 mod desired_config;
 mod desired_fencing;
-mod desired_services;
+pub(crate) mod desired_services;
 mod drain;
 mod fence_options;
-mod gate_rules;
+pub(crate) mod gate_rules;
 mod impact;
 mod link_monitors;
-mod lockstep_recovery;
 mod readiness;
-mod recovery;
-mod requests;
-mod stages;
-mod starts;
+pub(crate) mod stages;
+pub(crate) mod starts;
 #[cfg(test)]
 mod tests;
 mod transaction;
@@ -152,8 +148,9 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
         found.add_step(wait.requires(conditions::member_joined(spec, &pacemaker.node)));
     }
     wait_for_new_members(cluster, found);
-    if let Some(request) = &cx.intent.request {
-        return requests::assess(cluster, request, found);
+    // A request plans its own changes of the configuration.
+    if cx.intent.request.is_some() {
+        return;
     }
     warn_of_stray_constraints(cluster, found);
     readiness::query_for_status(cluster);

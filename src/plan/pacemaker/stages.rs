@@ -20,7 +20,7 @@ use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 
 /// One transaction that changes Pacemaker's configuration.
-pub(super) struct Stage {
+pub(crate) struct Stage {
     /// Pacemaker's configuration before this CIB transaction, as XML.
     pub(super) before: String,
     /// The same as `candidate`, as XML.
@@ -94,7 +94,7 @@ impl Stage {
     }
 
     /// One CIB transaction from `current` to `candidate`, or none if they are equal.
-    pub(super) fn single(current: &Element, candidate: Element) -> Vec<Self> {
+    pub(crate) fn single(current: &Element, candidate: Element) -> Vec<Self> {
         Self::between(current, candidate).into_iter().collect()
     }
 

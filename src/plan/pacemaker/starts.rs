@@ -13,7 +13,7 @@ use crate::tools::pacemaker::{self, ActionKind, FailedOperation, PredictedAction
 
 /// Adds the step for a service that is not in its desired state yet. `is_configured` says whether Pacemaker already has
 /// the configuration of `group`.
-pub(super) fn assess_service(
+pub(crate) fn assess_service(
     cluster: &RunningCluster<'_>,
     group: &DesiredGroup,
     is_configured: bool,
@@ -162,7 +162,7 @@ fn lacks_package(service: &Service, name: &ServiceName, failure: &FailedOperatio
 }
 
 /// The blocked step for a relocation whose start has failed. Pacemaker then starts the service on another node.
-pub(super) fn failed_relocation(cluster: &RunningCluster<'_>, name: &ServiceName, to: &NodeName) -> Option<Step> {
+pub(crate) fn failed_relocation(cluster: &RunningCluster<'_>, name: &ServiceName, to: &NodeName) -> Option<Step> {
     let RunningCluster { cx, pacemaker } = *cluster;
     let because = describe_failure(cx, pacemaker, start_failure_of_this_run(cx, pacemaker, name, to)?);
     let (summary, hint) =
@@ -171,7 +171,7 @@ pub(super) fn failed_relocation(cluster: &RunningCluster<'_>, name: &ServiceName
 }
 
 /// Clears the failures of a service, so that Pacemaker retries it.
-pub(super) fn clear_failures(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessment) {
+pub(crate) fn clear_failures(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessment) {
     let state = &cluster.pacemaker.state;
     let is_member = |id: &str| state.group(name.as_str()).any(|member| member.id == id);
     let has_failed_probe = cluster.pacemaker.cib.not_installed.iter().any(|probe| is_member(&probe.resource));

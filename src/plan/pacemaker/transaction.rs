@@ -103,7 +103,7 @@ fn before_dry_run(step: Step) -> Step {
 
 impl RunningCluster<'_> {
     /// Adds a step for each CIB transaction. The first gets a dry run now; later ones are re-planned before they run.
-    pub(super) fn apply(&self, stages: &[Stage], found: &mut Assessment) {
+    pub(crate) fn apply(&self, stages: &[Stage], found: &mut Assessment) {
         let Some((next, others)) = stages.split_first() else {
             return found.met(conditions::pacemaker_configured(self.cx.spec));
         };

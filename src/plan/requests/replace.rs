@@ -9,9 +9,10 @@
 
 use std::time::Duration;
 
-use super::drain_obstacles::{Obstacle, obstacle, unknown};
-use super::resume;
-use crate::desired::{Brick, Volume, conditions, lockstep, subjects};
+use super::obstacles::{Obstacle, obstacle, unknown};
+use super::request::RequestPlanner;
+use super::{needs, resume};
+use crate::desired::{Brick, Spec, Volume, conditions, lockstep, subjects};
 use crate::model::{
     Cause, Condition, Difference, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState,
     UnknownReason, Verb, VolumeName,
@@ -20,13 +21,60 @@ use crate::observed::PlanContext;
 use crate::observed::brick_health::{awaits_heal_list, needs_filling};
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::volume_depending_on;
+use crate::plan::pacemaker::context::RunningCluster;
+use crate::plan::pacemaker::gate_rules;
+use crate::plan::pacemaker::stages::Stage;
 use crate::plan::planner::Assessment;
-use crate::plan::volumes;
+use crate::plan::{gate_agent, rejoin, volumes};
 use crate::tools::disks::PathKind;
-use crate::tools::{disks, gluster, systemd};
+use crate::tools::pacemaker::with_monitors;
+use crate::tools::{disks, gluster, guard, systemd};
 
 /// The polling interval while `node replace` waits for the volume configuration or a heal.
 const POLL: Duration = Duration::from_secs(1);
+
+pub(super) struct ReplaceNode<'a>(pub(super) &'a NodeName);
+
+impl RequestPlanner for ReplaceNode<'_> {
+    fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
+        update_heal_gates(cluster, found);
+        gate_rules::wait_for_opening(cluster, found);
+    }
+
+    fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        assess(cx, self.0, found);
+    }
+
+    fn needs(&self, cx: &PlanContext<'_>, step: &Step) -> bool {
+        matches!(step.subject.kind, SubjectKind::Resume | SubjectKind::Replace)
+            || needs::restores_node(self.0, step)
+            || updates_split_brain_guard(step)
+            || adds_replicas(cx, self.0, step)
+    }
+
+    fn goal(&self, _: &Spec) -> Condition {
+        conditions::node_resumed(self.0)
+    }
+}
+
+/// Updates the brick paths in the configuration of the heal gates after a brick was replaced.
+fn update_heal_gates(cluster: &RunningCluster<'_>, found: &mut Assessment) {
+    let configuration = &cluster.pacemaker.cib.configuration;
+    let agents = gate_agent::agents(cluster.cx, &cluster.pacemaker.fence_times());
+    let candidate = with_monitors(configuration, &agents);
+    cluster.apply(&Stage::single(configuration, candidate), found);
+}
+
+/// Whether a step updates the paths of bricks in the split-brain guard of a node. They can differ after a replacement.
+fn updates_split_brain_guard(step: &Step) -> bool {
+    let Subject { kind, name, .. } = &step.subject;
+    *kind == SubjectKind::Guard || (*kind == SubjectKind::File && name == guard::UNIT_FILE)
+}
+
+/// Whether a step adds the bricks of `node` to a volume that has continued without them.
+fn adds_replicas(cx: &PlanContext<'_>, node: &NodeName, step: &Step) -> bool {
+    step.verb == Verb::Grow && rejoin::volumes_without(cx, node).iter().any(|name| name.as_str() == step.subject.name)
+}
 
 fn subject(node: &NodeName) -> Subject {
     Subject::new(SubjectKind::Replace, node)
@@ -59,7 +107,7 @@ impl<'a> EmptyBrick<'a> {
 }
 
 /// Plans `node replace`: refills the bricks of the new machine `node`, then lets it rejoin the cluster.
-pub(super) fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
+fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
     prefetch_files(cx);
     let gluster = GlusterState::observed(cx);
     let all = resume::bricks(cx, node);

@@ -2,11 +2,17 @@
 //!
 //! In this order no user notices. A member that leaves is not fenced, and a brick that stops disconnects its clients at
 //! once, so that none waits for it. Progress is observed and not stored, so an interrupted drain continues.
+//!
+//! A drained node has a marker file, and is in standby in Pacemaker. The marker also works without Pacemaker, and the
+//! standby is visible while the node is off. Both survive a reboot. `apply` treats a marked node as unreachable (see
+//! `observed/context.rs`), so it does not restart the daemons there.
 
 use std::time::Duration;
 
-use super::drain_obstacles::{DrainCandidate, Obstacle};
-use crate::desired::conditions;
+use super::needs;
+use super::obstacles::{DrainCandidate, Obstacle};
+use super::request::RequestPlanner;
+use crate::desired::{Spec, conditions};
 use crate::model::{
     Command, Condition, Difference, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
 };
@@ -24,13 +30,31 @@ const POLL: Duration = Duration::from_secs(1);
 /// The timeout for stopping Pacemaker and Corosync on a drained node, which runs no resources any more.
 const STOP_DEADLINE: Duration = Duration::from_secs(180);
 
+pub(super) struct DrainNode<'a>(pub(super) &'a NodeName);
+
+impl RequestPlanner for DrainNode<'_> {
+    fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        assess(cx, self.0, found);
+    }
+
+    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
+        matches!(step.subject.kind, SubjectKind::Drain | SubjectKind::Service)
+            || step.verb == Verb::HealNow
+            || needs::configures_pacemaker(step)
+    }
+
+    fn goal(&self, _: &Spec) -> Condition {
+        conditions::node_drained(self.0)
+    }
+}
+
 struct Drain<'a> {
     state: &'a DrainCandidate<'a>,
     node: &'a NodeName,
     subject: Subject,
 }
 
-pub(super) fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
+fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
     let state = DrainCandidate::observed(cx, node);
     let subject = Subject::new(SubjectKind::Drain, node);
     if let Some(Obstacle { cause, because, hint }) = state.obstacle() {

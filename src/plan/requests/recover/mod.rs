@@ -4,22 +4,55 @@
 //! If a service started from a stale replica and another replica came back later, the volume would be in split-brain.
 //! So the lost bricks are removed from the volume before the service starts, and return only after they were emptied.
 
+pub(super) mod lockstep;
+
 use std::collections::BTreeSet;
 
-use super::context::{POLL, RunningCluster};
-use super::stages::Stage;
-use super::{confirm_off, desired_services, lockstep_recovery, starts};
+use super::request::RequestPlanner;
+use super::{confirm_off, needs, resume, service};
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::features;
 use crate::model::{
     Cause, Condition, DesiredGroup, Difference, Lane, NodeName, Place, Risk, Role, ServiceName, Step, Subject,
     SubjectKind, SubjectState, Verb, VolumeName,
 };
-use crate::observed::gates;
 use crate::observed::gluster::GlusterState;
+use crate::observed::{PlanContext, gates};
+use crate::plan::pacemaker::context::{POLL, RunningCluster};
+use crate::plan::pacemaker::stages::Stage;
+use crate::plan::pacemaker::{desired_services, starts};
 use crate::plan::planner::Assessment;
-use crate::plan::{gate_agent, split_brain};
+use crate::plan::{gate_agent, rejoin, split_brain};
 use crate::tools::{gluster, pacemaker};
+
+pub(super) struct Recover<'a>(pub(super) &'a ServiceName, pub(super) &'a NodeName);
+
+impl RequestPlanner for Recover<'_> {
+    fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
+        match service::frozen(cluster, self.0) {
+            Some(step) => found.add_step(step),
+            None => assess(cluster, self.0, self.1, found),
+        }
+    }
+
+    fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        resume::after_recovery(cx, found);
+    }
+
+    fn needs(&self, cx: &PlanContext<'_>, step: &Step) -> bool {
+        matches!(step.subject.kind, SubjectKind::Recovery | SubjectKind::Fencing | SubjectKind::Resume)
+            || rejoin::drained_survivor(cx).is_some_and(|node| starts_daemons(node, step))
+            || needs::continues_alone(step)
+            || needs::controls(self.0, step)
+    }
+}
+
+/// Whether a plan step returns `node` to service, except for mounts and heals, which depend on other replicas.
+fn starts_daemons(node: &NodeName, step: &Step) -> bool {
+    needs::restores_node(node, step)
+        && step.subject.kind != SubjectKind::Mount
+        && !matches!(step.verb, Verb::Heal | Verb::HealNow)
+}
 
 /// A volume of the service being recovered, with the bricks that `service recover` discards.
 struct LostReplicas<'a> {
@@ -46,28 +79,26 @@ impl LostReplicas<'_> {
 }
 
 /// Plans that service `name` starts from the replicas on `from`.
-pub(super) fn assess(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, found: &mut Assessment) {
+fn assess(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, found: &mut Assessment) {
     let gluster = GlusterState::observed(cluster.cx);
     let volumes = lost_replicas(cluster, &gluster, name, from);
     if let Some(step) = volumes.iter().find_map(|lost| obstacle(cluster, &gluster, lost, name, from)) {
         return found.add_step(step);
     }
-    let in_lockstep = lockstep_recovery::volumes(cluster, name, from);
-    if let Some(step) = in_lockstep.iter().find_map(|volume| lockstep_recovery::obstacle(cluster, *volume, name, from))
-    {
+    let in_lockstep = lockstep::volumes(cluster, name, from);
+    if let Some(step) = in_lockstep.iter().find_map(|volume| lockstep::obstacle(cluster, *volume, name, from)) {
         return found.add_step(step);
     }
     let silent = volumes.iter().flat_map(|lost| &lost.bricks).filter(|lost| !lost.has_diverged);
-    let silent = silent.map(|lost| &lost.brick.node).chain(lockstep_recovery::lost_nodes(cluster, name, from));
+    let silent = silent.map(|lost| &lost.brick.node).chain(lockstep::lost_nodes(cluster, name, from));
     for node in silent.collect::<BTreeSet<_>>() {
         confirm_off::assess(cluster, node, found);
     }
     let wait = Step::wait(&subjects::service(name), Verb::Start, format!("service {name} to start on {from}"), POLL);
     let lost: Vec<&LostReplicas<'_>> = volumes.iter().filter(|lost| !lost.bricks.is_empty()).collect();
     if !lost.is_empty() || !in_lockstep.is_empty() {
-        found.steps.extend(in_lockstep.iter().map(|volume| lockstep_recovery::declare_current(*volume, from)));
-        let wait =
-            in_lockstep.iter().fold(wait, |wait, (volume, _)| wait.requires(lockstep_recovery::recovered(volume)));
+        found.steps.extend(in_lockstep.iter().map(|volume| lockstep::declare_current(*volume, from)));
+        let wait = in_lockstep.iter().fold(wait, |wait, (volume, _)| wait.requires(lockstep::recovered(volume)));
         found.steps.extend(lost.iter().map(|lost| remove_bricks(cluster, &gluster, lost, from)));
         return found.add_step(lost.iter().fold(wait, |wait, lost| wait.requires(lost.removed())).provisional_if(true));
     }

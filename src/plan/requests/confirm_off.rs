@@ -4,17 +4,32 @@
 //! The other nodes wait to protect the data. After a power loss of all nodes, the missing node may have newer data. As
 //! long as it was not fenced, it may still write. Only somebody who has checked that it has no power can rule that out.
 
-use super::context::RunningCluster;
+use super::needs;
+use super::request::RequestPlanner;
 use crate::desired::conditions;
 use crate::model::{
     Cause, Condition, Difference, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
 };
+use crate::observed::PlanContext;
 use crate::observed::corosync::waiting_for_all;
 use crate::observed::lockstep::unfenced_node;
+use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
 use crate::plan::split_brain;
 use crate::tools::corosync::stop_waiting;
 use crate::tools::pacemaker;
+
+pub(super) struct ConfirmOff<'a>(pub(super) &'a NodeName);
+
+impl RequestPlanner for ConfirmOff<'_> {
+    fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
+        assess(cluster, self.0, found);
+    }
+
+    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
+        needs::fences(self.0, step) || needs::continues_alone(step) || needs::configures_pacemaker(step)
+    }
+}
 
 fn subject(node: &NodeName) -> Subject {
     Subject::new(SubjectKind::Fencing, node)

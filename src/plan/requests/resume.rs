@@ -2,16 +2,41 @@
 //!
 //! The regular planners provide most steps. This module adds two: ending standby and removing the drain marker.
 
-use crate::desired::{Brick, VolumeState, conditions};
+use super::needs;
+use super::request::RequestPlanner;
+use crate::desired::{Brick, Spec, VolumeState, conditions};
 use crate::model::{
     Cause, Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind,
     SubjectState, Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
+use crate::plan::pacemaker::context::RunningCluster;
+use crate::plan::pacemaker::gate_rules;
 use crate::plan::planner::Assessment;
-use crate::plan::rejoin::{drained_survivor, healed_before_return, unprotected_service};
+use crate::plan::rejoin::{drained_survivor, explain_stale_replicas, healed_before_return, unprotected_service};
 use crate::tools::{node as files, pacemaker};
+
+pub(super) struct Resume<'a>(pub(super) &'a NodeName);
+
+impl RequestPlanner for Resume<'_> {
+    fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
+        gate_rules::wait_for_opening(cluster, found);
+    }
+
+    fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        explain_stale_replicas(cx, self.0, found);
+        assess(cx, self.0, found);
+    }
+
+    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
+        step.subject.kind == SubjectKind::Resume || needs::restores_node(self.0, step)
+    }
+
+    fn goal(&self, _: &Spec) -> Condition {
+        conditions::node_resumed(self.0)
+    }
+}
 
 fn subject(node: &NodeName) -> Subject {
     Subject::new(SubjectKind::Resume, node)

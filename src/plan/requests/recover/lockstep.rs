@@ -2,8 +2,6 @@
 //!
 //! No brick is removed. If the other node returns, its record is older, and its replica is resynced.
 
-use super::confirm_off;
-use super::context::RunningCluster;
 use crate::desired::{Brick, Volume, lockstep as desired};
 use crate::model::{
     Cause, Condition, Difference, NodeName, Place, Risk, ServiceName, Step, Subject, SubjectKind, SubjectState, Verb,
@@ -11,6 +9,8 @@ use crate::model::{
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::ReplicaRecord;
+use crate::plan::pacemaker::context::RunningCluster;
+use crate::plan::requests::confirm_off;
 use crate::tools::lockstep;
 
 fn subject(volume: &VolumeName) -> Subject {

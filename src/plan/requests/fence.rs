@@ -1,0 +1,103 @@
+//! Plans `fence test`: the fencing, and then saving how long it took.
+
+use std::time::Duration;
+
+use super::needs;
+use super::request::RequestPlanner;
+use crate::desired::timing;
+use crate::model::{Cause, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind, Verb};
+use crate::observed::PlanContext;
+use crate::observed::fence_checks::FenceChecks;
+use crate::observed::lockstep::volume_depending_on;
+use crate::plan::pacemaker::context::RunningCluster;
+use crate::plan::pacemaker::stages::Stage;
+use crate::plan::planner::Assessment;
+use crate::tools::pacemaker;
+
+/// How long a fence test may take at least. Agents retry, and a machine has to boot.
+const SHORTEST_FENCING_DEADLINE: Duration = Duration::from_secs(180);
+
+/// The node, and the time of its last fencing before the test.
+pub(super) struct FenceTest<'a>(pub(super) &'a NodeName, pub(super) Option<&'a str>);
+
+impl RequestPlanner for FenceTest<'_> {
+    fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
+        fence(cluster, self.0, self.1, found);
+    }
+
+    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
+        needs::fences(self.0, step) || needs::configures_pacemaker(step)
+    }
+}
+
+/// The node, and the milliseconds that its fencing took.
+pub(super) struct SaveTime<'a>(pub(super) &'a NodeName, pub(super) u64);
+
+impl RequestPlanner for SaveTime<'_> {
+    fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
+        save_fence_time(cluster, self.0, self.1, found);
+    }
+
+    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
+        needs::configures_pacemaker(step)
+    }
+}
+
+fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, found: &mut Assessment) {
+    let subject = Subject::new(SubjectKind::Fencing, node);
+    let state = &cluster.pacemaker.state;
+    let last = state.fenced.iter().find(|event| event.target == node.as_str() && event.status == "success");
+    if last.and_then(|event| event.completed.as_deref()) != since && last.is_some() {
+        if state.member(node.as_str()).is_none_or(|member| !member.online || member.pending) {
+            found.add_step(cluster.wait(&subject, Verb::Return, format!("{node} to rejoin the cluster")));
+        }
+        return;
+    }
+    let summary = format!("fence {node}");
+    let other = state.members.iter().find(|member| member.online && member.name != node.as_str());
+    let on = other.and_then(|member| cluster.cx.spec.nodes.keys().find(|name| name.as_str() == member.name));
+    let (Some(on), true) = (on, state.member(node.as_str()).is_some_and(|member| member.online)) else {
+        let because = format!("a fence test needs {node} and another member online");
+        return found.add_step(Step::blocked(
+            &subject,
+            Verb::Fence,
+            summary,
+            Cause::Unsafe,
+            because,
+            "`bricklayer status` shows the state of all members",
+        ));
+    };
+    if let Some(volume) = volume_depending_on(cluster.cx, node) {
+        let because = format!("{node} has the only current replica of volume {volume}");
+        let hint = format!("run `bricklayer volume heal {volume}`, which waits for the resync, then try again");
+        return found.add_step(Step::blocked(&subject, Verb::Fence, summary, Cause::Unsafe, because, hint));
+    }
+    // A fencing that fails leaves the node off, or out of the cluster.
+    let checks = FenceChecks::observed(cluster.cx, cluster.pacemaker);
+    if let Some((_, because)) = checks.broken().find(|(path, _)| path.target == *node) {
+        let hint = "fix the device, run `bricklayer apply`, then try again";
+        return found.add_step(Step::blocked(&subject, Verb::Fence, summary, Cause::Unsafe, because, hint));
+    }
+    let spec = cluster.cx.spec;
+    let devices = spec.fence_devices.values().filter(|device| device.targets().any(|target| target == node));
+    let within: Duration = devices
+        .map(|device| timing::reboot_timeout(spec, device))
+        .chain(spec.watchdog_wait().map(|wait| wait * 2))
+        .sum();
+    let command = pacemaker::fence(node.as_str(), within.max(SHORTEST_FENCING_DEADLINE));
+    let step = Step::run(&subject, Verb::Fence, summary, Place::On(on.clone()), command).in_lane(Lane::Cib);
+    let mut step =
+        step.endangers(Hazard::Cluster).at_risk(Risk::Disruptive, format!("{node} is switched off and on again"));
+    let services = cluster.cx.spec.services.keys().filter(|name| state.owner(name.as_str()) == Some(node.as_str()));
+    for name in services {
+        step = step.at_risk(Risk::Disruptive, format!("service {name} moves to another node"));
+    }
+    found.add_step(step);
+}
+
+/// Saves how long it took to fence a node, as a fence test measured it.
+fn save_fence_time(cluster: &RunningCluster<'_>, node: &NodeName, ms: u64, found: &mut Assessment) {
+    let configuration = &cluster.pacemaker.cib.configuration;
+    let candidate = pacemaker::with_measured_times(configuration, &[(format!("fenced-{node}"), ms.to_string())].into());
+    cluster.apply(&Stage::single(configuration, candidate), found);
+}

@@ -1,0 +1,127 @@
+//! Plans one-time requests, such as `service relocate` and `node drain`. Each has a file here, and a line in `planner`.
+
+mod confirm_off;
+mod disable;
+mod drain;
+mod enable;
+mod fence;
+mod forget;
+mod freeze;
+mod heal;
+mod needs;
+mod obstacles;
+mod recover;
+mod relocate;
+mod replace;
+mod request;
+mod restart;
+mod resume;
+mod service;
+
+use std::collections::BTreeSet;
+
+use super::pacemaker::context::RunningCluster;
+use super::planner::{Assessment, Planner};
+use crate::desired::Spec;
+use crate::model::{Cause, Request, Step, SubjectKind, Verb};
+use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+use request::RequestPlanner;
+
+fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
+    match request {
+        Request::Enable(service) => Box::new(enable::Enable(service)),
+        Request::Disable(service) => Box::new(disable::Disable(service)),
+        Request::Freeze(service) => Box::new(freeze::Freeze(service)),
+        Request::Unfreeze(service) => Box::new(freeze::Unfreeze(service)),
+        Request::Forget(service) => Box::new(forget::Forget(service)),
+        Request::Relocate(service, to) => Box::new(relocate::Relocate(service, to)),
+        Request::Restart(service) => Box::new(restart::Restart(service)),
+        Request::Recover(service, from) => Box::new(recover::Recover(service, from)),
+        Request::Heal(volume) => Box::new(heal::HealVolume(volume)),
+        Request::Fence(node, since) => Box::new(fence::FenceTest(node, since.as_deref())),
+        Request::Measured(node, ms) => Box::new(fence::SaveTime(node, *ms)),
+        Request::ConfirmOff(node) => Box::new(confirm_off::ConfirmOff(node)),
+        Request::Drain(node) => Box::new(drain::DrainNode(node)),
+        Request::Resume(node) => Box::new(resume::Resume(node)),
+        Request::Replace(node) => Box::new(replace::ReplaceNode(node)),
+    }
+}
+
+pub(super) fn refusal(spec: &Spec, request: &Request) -> Option<Step> {
+    planner(request).refusal(spec)
+}
+
+pub(super) struct InPacemaker;
+
+impl Planner for InPacemaker {
+    fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        let Some(request) = cx.intent.request.as_ref().filter(|_| cx.spec.has_manager()) else { return };
+        if let Some(pacemaker) = PacemakerState::observed(cx).known() {
+            planner(request).in_pacemaker(&RunningCluster { cx, pacemaker }, found);
+        }
+    }
+}
+
+pub(super) struct OnNodes;
+
+impl Planner for OnNodes {
+    fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        if let Some(request) = &cx.intent.request {
+            planner(request).on_nodes(cx, found);
+        }
+    }
+}
+
+/// Removes the steps that the request does not need. If none is left and its goal is not met, the request is blocked.
+pub(super) fn keep_needed_steps(cx: &PlanContext<'_>, request: &Request, found: &mut Assessment) {
+    let request = planner(request);
+    // A heal gate opens after the heal, so the heal belongs to a relocation that waits for the gate.
+    let waits = found.steps.iter().filter(|step| step.subject.kind == SubjectKind::Gate);
+    let volumes: BTreeSet<String> = waits.map(|wait| wait.subject.name.clone()).collect();
+    let opens_gate = |step: &Step| volumes.contains(&step.subject.name) && needs::heals_volume(step);
+    found.steps.retain(|step| request.needs(cx, step) || opens_gate(step));
+    let goal = request.goal(cx.spec);
+    if !found.steps.is_empty() || found.met.contains(&goal) {
+        return;
+    }
+    let because = match found.unknown.get(&goal) {
+        Some(why) => format!("it is not known whether {goal}: {why}"),
+        None => format!("it is not known whether {goal}"),
+    };
+    let hint = "run `bricklayer status` to see what does not answer";
+    found.add_step(Step::blocked(&goal.subject, Verb::Verify, "complete the request", Cause::Unknown, because, hint));
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+
+    use crate::model::{Answer, Facts, Failure, Intent, Request, ServiceName, VolumeName};
+    use crate::plan::draft;
+
+    #[test]
+    fn a_request_is_not_fulfilled_while_no_node_answers() {
+        let text = include_bytes!("../../../specs/quickstart.yaml").to_vec();
+        let spec = crate::spec::from_bytes("quickstart.yaml", text).spec.unwrap();
+        let enable = Request::Enable(ServiceName::new("db").unwrap());
+        for request in [enable, Request::Heal(VolumeName::new("data").unwrap())] {
+            let intent = Intent { request: Some(request.clone()), ..Intent::default() };
+            let mut facts = Facts::default();
+            let plan = loop {
+                let (plan, questions) = draft(&spec, &facts, &intent);
+                if questions.is_empty() {
+                    break plan;
+                }
+                for (node, commands) in questions {
+                    for command in commands {
+                        let outcome = Err(Failure::Unreachable("no power".to_owned()));
+                        facts.record(&node, command, Answer::new(outcome, Timestamp::UNIX_EPOCH));
+                    }
+                }
+            };
+            assert_eq!(plan.blocked().count(), 1, "{request:?}: {:#?}", plan.steps);
+            assert!(!plan.can_proceed());
+        }
+    }
+}

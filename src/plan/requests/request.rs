@@ -1,0 +1,29 @@
+//! The trait that each request implements.
+
+use crate::desired::{Spec, conditions};
+use crate::model::{Condition, Step};
+use crate::observed::PlanContext;
+use crate::plan::pacemaker::context::RunningCluster;
+use crate::plan::planner::Assessment;
+
+#[allow(unused_variables, reason = "the names document the arguments")]
+pub(super) trait RequestPlanner {
+    /// The blocked step if the spec alone shows that the request is impossible. No node is queried then.
+    fn refusal(&self, spec: &Spec) -> Option<Step> {
+        None
+    }
+
+    /// Adds its changes of Pacemaker. It is called only while Pacemaker runs.
+    fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {}
+
+    /// Adds its other steps, after all planners.
+    fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {}
+
+    /// Whether it needs a step, of its own or of a planner. The others are left for `apply`.
+    fn needs(&self, cx: &PlanContext<'_>, step: &Step) -> bool;
+
+    /// The condition that must be met when no step is left. An empty plan alone is no proof of success.
+    fn goal(&self, spec: &Spec) -> Condition {
+        conditions::pacemaker_answers(spec)
+    }
+}

@@ -1,0 +1,46 @@
+//! Plans `service restart`.
+
+use std::time::Duration;
+
+use super::request::RequestPlanner;
+use super::{needs, service};
+use crate::desired::{conditions, subjects, timing};
+use crate::model::{Hazard, Lane, NodeName, Score, ServiceName, Step, Verb};
+use crate::observed::PlanContext;
+use crate::plan::pacemaker::context::RunningCluster;
+use crate::plan::planner::Assessment;
+use crate::tools::pacemaker;
+
+pub(super) struct Restart<'a>(pub(super) &'a ServiceName);
+
+impl RequestPlanner for Restart<'_> {
+    fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
+        if let Some(step) = service::frozen(cluster, self.0) {
+            return found.add_step(step);
+        }
+        let Some(mut group) = service::group(cluster, self.0, found) else { return };
+        let step = restart(cluster, self.0).requires(conditions::pacemaker_configured(cluster.cx.spec));
+        // While the service is down, a constraint keeps it from starting on another node.
+        if !cluster.cx.intent.ran.contains(&step.id) {
+            let owner = cluster.pacemaker.state.owner(self.0.as_str()).and_then(|owner| NodeName::new(owner).ok());
+            group.node_scores.extend(owner.map(|owner| (owner, Score::Always)));
+        }
+        service::configure(cluster, &group, found);
+        cluster.add_once(step, found);
+    }
+
+    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
+        needs::controls(self.0, step)
+    }
+}
+
+fn restart(cluster: &RunningCluster<'_>, name: &ServiceName) -> Step {
+    let service = &cluster.cx.spec.services[name];
+    let longest = timing::longest_operation(cluster.cx.spec, service, &cluster.pacemaker.fence_times());
+    let resources = u32::try_from(service.resources.len()).unwrap_or(1).max(1);
+    let within = longest.saturating_mul(2 * resources).min(Duration::from_secs(3600));
+    let subject = subjects::service(name);
+    let command = pacemaker::restart(name.as_str(), within);
+    let step = Step::run(&subject, Verb::Restart, format!("restart service {name}"), cluster.place(), command);
+    step.in_lane(Lane::Cib).endangers(Hazard::Cluster)
+}

@@ -1,0 +1,50 @@
+//! What the requests for a running service share.
+
+use crate::desired::subjects;
+use crate::model::{Cause, DesiredGroup, ServiceName, Step, Verb};
+use crate::plan::pacemaker::context::RunningCluster;
+use crate::plan::pacemaker::stages::Stage;
+use crate::plan::pacemaker::{adopted, desired_services, starts};
+use crate::plan::planner::Assessment;
+use crate::tools::pacemaker;
+
+/// Refuses to change a frozen service. Pacemaker would do nothing now, and act on the change once the service is
+/// unfrozen.
+pub(super) fn frozen(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
+    cluster.pacemaker.cib.is_frozen(name.as_str()).then(|| {
+        refuse(name, format!("service {name} is frozen"), format!("run `bricklayer service unfreeze {name}` first"))
+    })
+}
+
+fn refuse(name: &ServiceName, because: String, hint: impl Into<String>) -> Step {
+    let summary = format!("change service {name}");
+    Step::blocked(&subjects::service(name), Verb::Change, summary, Cause::Refused, because, hint)
+}
+
+/// The group of a service, for a request to change. If Pacemaker does not have it, adds a blocked step instead.
+pub(super) fn group(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessment) -> Option<DesiredGroup> {
+    let RunningCluster { cx, pacemaker } = *cluster;
+    let desired = desired_services::group(cx, &pacemaker.fence_times(), name, cx.spec.services.get(name)?);
+    if pacemaker.cib.resource(name.as_str()).is_none() {
+        let because = format!("service {name} is not configured in Pacemaker yet");
+        found.add_step(refuse(name, because, "run `bricklayer apply` first"));
+        return None;
+    }
+    let mut group = DesiredGroup { role: None, ..desired };
+    adopted::reduce_request(pacemaker, &mut group);
+    Some(group)
+}
+
+/// Adds the change of the configuration. Returns whether Pacemaker already has it.
+pub(super) fn configure(cluster: &RunningCluster<'_>, group: &DesiredGroup, found: &mut Assessment) -> bool {
+    let configuration = &cluster.pacemaker.cib.configuration;
+    let stages = Stage::single(configuration, pacemaker::with_request(configuration, group));
+    cluster.apply(&stages, found);
+    stages.is_empty()
+}
+
+/// Adds the change of the configuration, and the wait until Pacemaker has acted on it.
+pub(super) fn configure_and_wait(cluster: &RunningCluster<'_>, group: &DesiredGroup, found: &mut Assessment) {
+    let is_configured = configure(cluster, group, found);
+    starts::assess_service(cluster, group, is_configured, found);
+}
