@@ -45,6 +45,8 @@ pub const DAMAGED_PACEMAKER: &[&[u64]] = &[
     &[932],
     // The brick of one node dies, and the other node reboots. Its split-brain guard waits for the dead brick.
     &[4452, 10474, 10544, 12196, 18878, 19760],
+    // The run corrects a fence device, and the heal gate opens a few seconds after the fencing.
+    &[708],
 ];
 
 pub const SPEC_DELETIONS: &[&[u64]] = &[

@@ -7,9 +7,12 @@ use crate::model::{
     Cause, DesiredGroup, Fencer, Hazard, Lane, NodeName, Role, Score, ServiceName, Step, Subject, SubjectKind, Verb,
 };
 use crate::observed::failures::{describe_failure, final_failure, start_failure_of_this_run};
-use crate::observed::gates;
+use crate::observed::gates::{self, ClosedGate};
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker::{self, ActionKind, FailedOperation, PredictedAction};
+
+/// Three monitors of a heal gate.
+const GATE_DELAY_SECONDS: f64 = 15.0;
 
 /// Adds the step for a service that is not in its desired state yet. `is_configured` says whether Pacemaker already has
 /// the configuration of `group`.
@@ -122,6 +125,7 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     if state.is_group_stopped(name.as_str())
         && let Some(closed) = gates::why_closed(cluster.pacemaker, cluster.cx.spec, name)
     {
+        let closed = ClosedGate { hint: closed.hint.filter(|_| !may_have_enabled_fencing(cluster)), ..closed };
         return gate_rules::wait_for_service(name, closed).polling(cluster.pacemaker.cib_query());
     }
     let missing = state.group(name.as_str()).filter(|member| !(member.active && member.role == "Started")).count();
@@ -130,6 +134,17 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     // Without a DC, nothing starts.
     let wait = wait.requires(conditions::has_dc(cluster.cx.spec));
     wait.remaining(u64::try_from(missing).unwrap_or(0), "resources")
+}
+
+/// Whether this run has made changes, such as correcting a fence device, and a node was fenced a moment ago. A heal
+/// gate learns of that only in its next monitor, so it may still open.
+fn may_have_enabled_fencing(RunningCluster { cx, pacemaker }: &RunningCluster<'_>) -> bool {
+    let Some(now) = cx.node_facts(&pacemaker.node).known().map(|facts| facts.clock) else { return false };
+    let successes = pacemaker.state.fenced.iter().filter(|event| event.status == "success");
+    // `crm_mon` puts a space before an offset from UTC.
+    let parse = |text: &str| text.replace(" +", "+").replace(" -", "-").parse::<jiff::Timestamp>().ok();
+    let mut times = successes.filter_map(|event| parse(event.completed.as_deref()?));
+    !cx.intent.ran.is_empty() && times.any(|at| (now - at.as_duration().as_secs_f64()).abs() < GATE_DELAY_SECONDS)
 }
 
 fn failed(cluster: &RunningCluster<'_>, name: &ServiceName, failure: &FailedOperation) -> Step {
