@@ -27,9 +27,11 @@ use interrupt::Interrupt;
 use logging::TextLog;
 use options::{GlobalOptions, LogFormat, OutputFormat};
 
+#[cfg(feature = "simulator")]
+use crate::cli::commands::simulate;
 use crate::cli::commands::{
-    apply, bench, completions, explain, fence, import, init, man, node, plan, render, runbook, schema, service,
-    simulate, status, validate, volume, watch,
+    apply, bench, completions, explain, fence, import, init, man, node, plan, render, runbook, schema, service, status,
+    validate, volume, watch,
 };
 use crate::view::{Colour, Ui};
 
