@@ -185,7 +185,11 @@ fn query_node_reports_the_system_and_package_versions() {
     fs::copy("/etc/os-release", sandbox.path("etc/os-release")).unwrap();
     let output = sandbox.stdout(catalog::script("query-node"), &["no-such-package", "coreutils"]);
     let keys: Vec<&str> = output.lines().map(|line| line.split('\t').next().unwrap()).collect();
-    assert_eq!(keys, ["os", "family", "hostname", "clock", "uptime", "memory", "hold", "package", "package"]);
+    let mut expected = vec!["os", "family", "hostname", "clock", "uptime", "memory", "hold", "package", "package"];
+    if !rustix::process::geteuid().is_root() {
+        expected.insert(7, "user");
+    }
+    assert_eq!(keys, expected);
     let has_line = |line: &'static str| output.lines().any(|it| it.starts_with(line));
     assert!(has_line("package\tno-such-package\t-") && !has_line("package\tcoreutils\t-"), "{output}");
     sandbox.fake_program("clustat", "");
