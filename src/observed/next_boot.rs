@@ -6,11 +6,9 @@ use std::net::IpAddr;
 use super::PlanContext;
 use super::corosync::CorosyncState;
 use super::pacemaker::PacemakerState;
-use super::systemd_units::{self, SBD};
 use crate::desired::corosync_conf;
 use crate::model::NodeName;
 use crate::tools::corosync::{self, Keys};
-use crate::tools::fencing::self_fencing;
 use crate::tools::node;
 
 /// The names by which Corosync knows a node, and that `viewer` resolves to a loopback address, each with that address.
@@ -66,15 +64,6 @@ pub(crate) fn stale_members<'a>(cx: &PlanContext<'_>, pacemaker: &'a PacemakerSt
     offline.map(|member| member.name.as_str()).filter(|name| !is_in_spec(name)).collect()
 }
 
-/// The nodes that would boot without sbd, although Pacemaker relies on their watchdogs.
-fn nodes_without_sbd<'a>(cx: &'a PlanContext<'_>, pacemaker: &PacemakerState) -> impl Iterator<Item = &'a NodeName> {
-    let is_needed = self_fencing::configured_wait(&pacemaker.cib).is_some();
-    cx.spec.nodes.keys().filter(move |node| {
-        is_needed
-            && systemd_units::of_node(cx, node).known().and_then(|units| units.get(SBD)).is_some_and(|it| !it.enabled)
-    })
-}
-
 /// A sentence for each of these problems.
 pub(crate) fn problems(cx: &PlanContext<'_>, pacemaker: &PacemakerState) -> Vec<String> {
     let mut problems = Vec::new();
@@ -84,9 +73,6 @@ pub(crate) fn problems(cx: &PlanContext<'_>, pacemaker: &PacemakerState) -> Vec<
              below `nodes`, and run `bricklayer apply`"
         ));
     }
-    problems.extend(nodes_without_sbd(cx, pacemaker).map(|node| {
-        format!("{node} does not start sbd at boot, and Pacemaker would then shut down there: run `bricklayer apply`")
-    }));
     let Some(state) = CorosyncState::observed(cx) else { return problems };
     problems.extend(different_keys(&state).map(|keys| format!("{keys}, so a node that boots may not join")));
     let has_key = state.nodes.values().any(|membership| matches!(membership.key.known(), Some(Some(_))));

@@ -1,6 +1,7 @@
 //! The part of `status` about the next failure: where each service can fail over to, and what would prevent that.
 
 use crate::model::{FailoverStatus, NodeFailure, UnknownReason};
+use crate::observed::boot_units::{self, DisabledDaemon};
 use crate::observed::failover::{self, Gaps, Readiness};
 use crate::observed::fence_checks::{FenceChecks, PathState};
 use crate::observed::pacemaker::PacemakerState;
@@ -11,6 +12,17 @@ pub(super) struct Reasons<'a> {
     pub(super) degraded: &'a mut Vec<String>,
     pub(super) unknown: &'a mut Vec<String>,
     pub(super) notices: &'a mut Vec<String>,
+}
+
+pub(super) fn check_boot_units(cx: &PlanContext<'_>, degraded: &mut Vec<String>, notices: &mut Vec<String>) {
+    for DisabledDaemon { node, name, effect, is_managed } in boot_units::disabled(cx) {
+        let problem = format!("{node} does not start {name} at boot, and {effect}");
+        if is_managed {
+            degraded.push(format!("{problem}: run `bricklayer apply`"));
+        } else {
+            notices.push(problem);
+        }
+    }
 }
 
 /// Call this last: a gap is left out if another reason already explains it.

@@ -261,6 +261,9 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
         let reasons = Reasons { degraded: &mut degraded, unknown: &mut unknown, notices: &mut status.notices };
         status.manager = Some(ManagerStatus { failover: failover_status::status(cx, reasons), ..manager });
     }
+    if Rgmanager::observed(cx).is_none() {
+        failover_status::check_boot_units(cx, &mut degraded, &mut status.notices);
+    }
     status.health = match (degraded.is_empty(), unknown.is_empty()) {
         (false, _) => Health::Degraded,
         (true, false) => Health::Unknown,

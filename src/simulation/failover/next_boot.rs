@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::cluster::{Cluster, SMALL, assert_shows, replaced, report_text, with_three_nodes};
-use super::shapes::PAIR;
+use super::shapes::{Fencing, Layout, PAIR, Shape};
 use crate::model::{Health, NodeFailure, Request, Verdict};
 use crate::simulation::node;
 use crate::tools::corosync;
@@ -119,4 +119,26 @@ fn a_unit_of_a_service_that_also_starts_at_boot_is_reported_and_disabled() {
     cluster.sim.world().cut_power(&node("node02"), Some(5000));
     cluster.pass(120);
     assert_eq!(started_ms(), before);
+}
+
+#[test]
+fn a_daemon_that_does_not_start_at_boot_is_reported_and_enabled() {
+    let with_device = Shape(Layout::PairWithQuorumDevice { lockstep: true }, Fencing::Hypervisor);
+    let cases: [(&[&str], &str); 4] = [
+        (&["glusterd.service"], "glusterd"),
+        (&["bricklayer-lockstep-data.service"], "the lockstep daemon of volume data"),
+        (&["pacemaker.service", "bricklayer-join.service"], "Pacemaker"),
+        (&["corosync-qdevice.service"], "corosync-qdevice"),
+    ];
+    for (units, daemon) in cases {
+        let cluster = with_device.deployed();
+        cluster.change_node("node02", |node| {
+            node.units.iter_mut().filter(|(name, _)| units.contains(&name.as_str())).for_each(|(_, it)| it.wanted_by = None);
+        });
+        assert_shows(&cluster.status_text(), &["degraded", &format!("node02 does not start {daemon} at boot")]);
+        cluster.converge();
+        cluster.sim.world().cut_power(&node("node02"), Some(5000));
+        cluster.pass(180);
+        assert_eq!(cluster.status().health, Health::Healthy, "{}", cluster.status_text());
+    }
 }
