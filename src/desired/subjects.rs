@@ -13,6 +13,11 @@ pub(crate) fn peer(node: &NodeName) -> Subject {
     Subject::new(SubjectKind::Peer, node)
 }
 
+/// The split-brain guard of a node.
+pub(crate) fn guard(node: &NodeName) -> Subject {
+    Subject::new(SubjectKind::Guard, node)
+}
+
 pub(crate) fn brick(brick: &Brick) -> Subject {
     Subject::on(SubjectKind::Brick, &brick.path, &brick.node)
 }

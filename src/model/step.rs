@@ -195,6 +195,18 @@ pub struct Blocked {
     pub hint: Option<String>,
 }
 
+impl Blocked {
+    /// An empty `hint` stands for the usual hint of the cause.
+    pub fn new(cause: Cause, because: impl Into<String>, hint: impl Into<String>) -> Self {
+        Self { cause, because: because.into(), hint: Some(hint.into()).filter(|hint| !hint.is_empty()) }
+    }
+
+    /// The step that would do `verb` to `subject`, but is blocked for this reason.
+    pub fn step(self, subject: &Subject, verb: Verb, summary: impl Into<String>) -> Step {
+        Step::new(subject, verb, summary.into(), Work::Blocked(self))
+    }
+}
+
 /// How a difference is resolved.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -268,9 +280,7 @@ impl Step {
         because: impl Into<String>,
         hint: impl Into<String>,
     ) -> Self {
-        let hint = hint.into();
-        let hint = (!hint.is_empty()).then_some(hint);
-        Self::new(subject, verb, summary.into(), Work::Blocked(Blocked { cause, because: because.into(), hint }))
+        Blocked::new(cause, because, hint).step(subject, verb, summary)
     }
 
     fn new(subject: &Subject, verb: Verb, summary: String, work: Work) -> Self {

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use super::PlanContext;
 use super::corosync::CorosyncState;
 use super::pacemaker::PacemakerState;
 use super::systemd_units::{self, PACEMAKER, QDEVICE, SBD};
-use super::PlanContext;
 use crate::desired::lockstep;
 use crate::model::NodeName;
 use crate::tools::corosync::join_unit;
@@ -57,5 +57,7 @@ fn on_node<'a>(cx: &'a PlanContext<'_>, node: &'a NodeName, units: &BTreeMap<Str
 }
 
 fn relies_on_watchdogs(cx: &PlanContext<'_>) -> bool {
-    PacemakerState::observed(cx).known().is_some_and(|pacemaker| self_fencing::configured_wait(&pacemaker.cib).is_some())
+    PacemakerState::observed(cx)
+        .known()
+        .is_some_and(|pacemaker| self_fencing::configured_wait(&pacemaker.cib).is_some())
 }

@@ -11,8 +11,6 @@ pub(crate) mod files;
 mod gate_agent;
 mod lockstep;
 mod mounts;
-#[cfg(test)]
-pub(crate) mod mutation_hooks;
 mod nodes;
 mod order;
 mod pacemaker;
@@ -21,7 +19,7 @@ mod pool;
 pub(crate) mod preflight;
 mod rejoin;
 mod requests;
-mod safety;
+pub(crate) mod safety;
 mod split_brain;
 mod volumes;
 
@@ -34,6 +32,7 @@ use crate::model::{Blocked, Cause, Facts, Intent, PendingQueries, Plan, Risk, St
 use crate::observed::PlanContext;
 use crate::observed::omitted::{OmissionConflict, OmittedObjects};
 use planner::{Assessment, Planner};
+use safety::Rule;
 
 /// All planners, in the order in which a plan lists their steps.
 static PLANNERS: &[&dyn Planner] = &[
@@ -90,7 +89,8 @@ pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueri
         // A request changes only one thing, and it may be needed to rescue data. So a conflict does not block it.
         Err(_) if intent.request.is_some() => run_planners(cx, found),
         Err(conflict) => {
-            found.add_step(block_all(conflict));
+            let Some(step) = block_all(conflict) else { return run_planners(cx, found) };
+            found.add_step(step);
             (build_plan(spec, found, intent), cx.into_queries())
         }
     }
@@ -98,9 +98,8 @@ pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueri
 
 /// The step that blocks all changes while an omitted object conflicts with the spec. Applying the rest could remove a
 /// service's address or fencing.
-fn block_all(conflict: OmissionConflict) -> Step {
-    let summary = format!("keep {}", conflict.subject);
-    Step::blocked(&conflict.subject, Verb::Keep, summary, Cause::Unsafe, conflict.because, conflict.hint)
+fn block_all(OmissionConflict { subject, because, hint }: OmissionConflict) -> Option<Step> {
+    Some(Rule::OmissionConflict.block(because, hint)?.step(&subject, Verb::Keep, format!("keep {subject}")))
 }
 
 /// Runs all planners, keeps the steps that the request needs, and applies the safety rules. Returns the ordered plan and
@@ -118,8 +117,6 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
         }
         preflight::assess(&cx, &mut found);
     }
-    #[cfg(test)]
-    mutation_hooks::remove_dependency(&cx, &mut found);
     safety::guard(&cx, &mut found);
     for step in &mut found.steps {
         block_if_not_allowed(step, intent);

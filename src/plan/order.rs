@@ -12,7 +12,7 @@ use crate::model::{
 /// Sorts steps by their dependencies, and marks each as ready, waiting or blocked. If `approval` is given, steps that
 /// it does not cover are blocked.
 pub(super) fn arrange(found: Assessment, approval: Option<&Approval>) -> Vec<PlannedStep> {
-    let Assessment { mut steps, met, unknown, findings: _ } = found;
+    let Assessment { mut steps, met, unknown, .. } = found;
     let unmet = unmet(&steps, &met);
     let about_nodes = steps.iter().filter(|step| step.subject.kind == SubjectKind::Node);
     let node_steps: BTreeSet<StepId> = about_nodes.map(|step| step.id.clone()).collect();

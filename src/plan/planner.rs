@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::model::{Condition, Findings, Step, UnknownReason, Work};
+use crate::model::{Condition, Findings, Step, StepId, UnknownReason, Work};
 use crate::observed::PlanContext;
 
 /// How often to check on a short wait, such as the start of a daemon.
@@ -23,6 +23,8 @@ pub(crate) trait Planner: Sync {
 #[derive(Default)]
 pub(crate) struct Assessment {
     pub(crate) steps: Vec<Step>,
+    /// The steps that a request has added itself.
+    pub(crate) requested: BTreeSet<StepId>,
     /// Conditions that were observed to be met. A step may run only if all conditions that it requires are in here.
     pub(crate) met: BTreeSet<Condition>,
     /// Conditions that could not be checked, with the reason.

@@ -11,12 +11,11 @@ use std::collections::BTreeMap;
 use super::files;
 use super::planner::{Assessment, Planner};
 use crate::desired::{Brick, Spec, Volume, conditions, heal_gates, lockstep, subjects};
-use crate::model::{
-    Cause, Command, Difference, NodeName, Observed, Place, Step, Subject, SubjectKind, Verb, VolumeName,
-};
+use crate::model::{Blocked, Cause, Command, Difference, NodeName, Observed, Place, Step, Verb, VolumeName};
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::awaits_switch;
 use crate::observed::{PlanContext, systemd_units};
+use crate::plan::safety::Rule;
 use crate::tools::disks::BrickDir;
 use crate::tools::guard::{self, GuardedPair, SCRIPT_FILE, UNIT_FILE};
 use crate::tools::{gluster, node, systemd};
@@ -120,7 +119,7 @@ fn reload_systemd(cx: &PlanContext<'_>, name: &NodeName, is_written: bool) -> Op
     let unit = systemd_units::glusterd(units.known()?);
     let step = || {
         let summary = format!("reload systemd unit files on {name}");
-        let step = Step::run(&subject(name), Verb::Reload, summary, Place::On(name.clone()), systemd::reload());
+        let step = Step::run(&subjects::guard(name), Verb::Reload, summary, Place::On(name.clone()), systemd::reload());
         let step = step.because(Difference::changed(gluster::UNIT, "outdated", "current version"));
         if is_written { step.requires(conditions::file_written(UNIT_FILE, name)).provisional_if(true) } else { step }
     };
@@ -129,12 +128,8 @@ fn reload_systemd(cx: &PlanContext<'_>, name: &NodeName, is_written: bool) -> Op
 
 /// Whether the plan reloads systemd on a node. One reload is enough for all units.
 pub(super) fn reloads_systemd(name: &NodeName, found: &Assessment) -> bool {
-    let reload = subject(name).step_id(Verb::Reload);
+    let reload = subjects::guard(name).step_id(Verb::Reload);
     found.steps.iter().any(|step| step.id == reload)
-}
-
-fn subject(name: &NodeName) -> Subject {
-    Subject::new(SubjectKind::Guard, name)
 }
 
 /// The blocked step that keeps glusterd on node `name` stopped, if one of its bricks is or may be in split-brain.
@@ -181,12 +176,8 @@ fn stale_elsewhere(dir: &BrickDir) -> u64 {
 fn why_not_served(spec: &Spec, gluster: &GlusterState, BrickPair { name, own, other }: &BrickPair<'_>) -> Option<Step> {
     let dir = |brick: &Brick| gluster.brick_dir(&brick.node, brick.path.as_str());
     let here = dir(own).filter(|here| here.process.is_none() && stale_elsewhere(here) > 0)?;
-    let summary = format!("start glusterd on {}", own.node);
-    let blocked = |cause, because, hint: String| {
-        Step::blocked(&subjects::node(&own.node), Verb::Glusterd, summary, cause, because, hint)
-    };
     let (own_copy, other_copy) = (own.gluster_name(spec), other.gluster_name(spec));
-    match dir(other) {
+    let blocked = match dir(other) {
         Some(there) if stale_elsewhere(there) == 0 => None,
         Some(there) => {
             let because = format!(
@@ -195,9 +186,8 @@ fn why_not_served(spec: &Spec, gluster: &GlusterState, BrickPair { name, own, ot
                 stale_elsewhere(here),
                 stale_elsewhere(there)
             );
-            let hint = "choose the replica to keep, the other is lost: `bricklayer service recover NAME --from NODE`"
-                .to_owned();
-            Some(blocked(Cause::Unsafe, because, hint))
+            let hint = "choose the replica to keep, the other is lost: `bricklayer service recover NAME --from NODE`";
+            Rule::DivergedBrick.block(because, hint)
         }
         None => {
             let because = format!(
@@ -207,9 +197,10 @@ fn why_not_served(spec: &Spec, gluster: &GlusterState, BrickPair { name, own, ot
             );
             let hint =
                 format!("bring {0} back; if it is off for good, run `bricklayer node confirm-off {0}`", other.node);
-            Some(blocked(Cause::Unknown, because, hint))
+            Some(Blocked::new(Cause::Unknown, because, hint))
         }
-    }
+    };
+    Some(blocked?.step(&subjects::node(&own.node), Verb::Glusterd, format!("start glusterd on {}", own.node)))
 }
 
 /// The nodes whose glusterd stays stopped because a split-brain with the dead node `lost` cannot be ruled out.
@@ -231,5 +222,5 @@ pub(super) fn nodes_waiting_for<'a>(cx: &'a PlanContext<'_>, lost: &NodeName) ->
 /// Starts glusterd on a node although the replica on `lost` cannot be checked.
 pub(super) fn serve_without(name: &NodeName, lost: &NodeName) -> Step {
     let summary = format!("start glusterd without waiting for {lost} on {name}");
-    Step::run(&subject(name), Verb::ServeAlone, summary, Place::On(name.clone()), guard::start_without_peers())
+    Step::run(&subjects::guard(name), Verb::ServeAlone, summary, Place::On(name.clone()), guard::start_without_peers())
 }

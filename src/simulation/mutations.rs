@@ -12,7 +12,7 @@ use super::harness::{Interference, with_paused_clock};
 use super::scenario::{Scenario, UndisturbedRun};
 use super::seeds;
 use crate::model::Command;
-use crate::plan::mutation_hooks::{Mutation, record_effects, without};
+use crate::plan::safety::mutations::{Mutation, record_effects, without};
 
 /// The largest number of scenarios that are tried for each mutation.
 const SCENARIOS_MAX: usize = 100;
@@ -97,7 +97,7 @@ fn is_detected(
 ) -> bool {
     let fails_undisturbed = |(number, _): &Effective| {
         let (scenario, expected) = &baseline[number];
-        let summary = with_paused_clock(without(mutation, scenario.converge(&Interference::None)));
+        let summary = without(mutation, || with_paused_clock(scenario.converge(&Interference::None)));
         summary.and_then(|summary| scenario.expect_same_result(&expected.summary, &summary)).is_err()
     };
     // Rejects the commands that were to meet the dependency. Then the steps that depend on them must be blocked.
@@ -128,7 +128,7 @@ fn is_detected(
 /// Whether the mutated and the original planner end differently when commands are rejected or replies are garbled.
 fn changes_result(mutation: &Mutation, scenario: &Scenario, interference: &Interference) -> bool {
     let Ok(expected) = with_paused_clock(scenario.apply_with_interference(interference)) else { return false };
-    with_paused_clock(without(mutation, scenario.apply_with_interference(interference)))
+    without(mutation, || with_paused_clock(scenario.apply_with_interference(interference)))
         .and_then(|summary| scenario.expect_same_result(&expected, &summary))
         .is_err()
 }

@@ -6,10 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::conditions::{self as own, conf_written, has_certificate, has_first_cib, has_key};
 use super::members::report_unknown;
 use crate::desired::{Tls, conditions, subjects};
-use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Risk, Step, Subject, Verb};
+use crate::model::{Blocked, Cause, Difference, Hazard, NodeName, Observed, Place, Risk, Step, Subject, Verb};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::next_boot;
 use crate::plan::planner::Assessment;
+use crate::plan::safety::Rule;
 use crate::tools::corosync::{self, AuthKey, Keys};
 use crate::tools::{node as node_files, pacemaker};
 
@@ -68,23 +69,20 @@ fn conf(state: &CorosyncState<'_>, node: &NodeName, found: &mut Assessment) {
 /// The blocked step if `corosync.conf` must not be written: someone else manages it, or the spec omits a member or the
 /// quorum device.
 fn conf_obstacle(state: &CorosyncState<'_>, node: &NodeName) -> Option<Step> {
-    let blocked = |cause, because: String, hint: &str| {
-        let summary = format!("write {} on {node}", corosync::CONF);
-        Some(Step::blocked(&conf_file(node), Verb::Write, summary, cause, because, hint))
-    };
+    let step = |it: Blocked| it.step(&conf_file(node), Verb::Write, format!("write {} on {node}", corosync::CONF));
     if state.nodes[node].is_foreign() {
         let because = format!("{} on {node} is not managed by bricklayer", corosync::CONF);
         let hint = "compare it with the spec, then move it away on every node: bricklayer writes a new one";
         // The node may belong to another cluster, so it does not join this one.
         let joined = conditions::member_joined(state.spec(), node);
-        return blocked(Cause::Refused, because, hint).map(|step| step.provides(joined));
+        return Some(step(Blocked::new(Cause::Refused, because, hint)).provides(joined));
     }
-    if let Some((because, hint)) = state.omitted() {
-        return blocked(Cause::Unsafe, because, &hint);
-    }
-    let id = state.member_not_in_spec()?;
-    let because = format!("the node with ID {id} is a member of the cluster but not in the spec");
-    blocked(Cause::Unsafe, because, "stop pacemaker and corosync there first, or add the node to the spec")
+    let running_member = || {
+        let because =
+            format!("the node with ID {} is a member of the cluster but not in the spec", state.member_not_in_spec()?);
+        Rule::RunningMember.block(because, "stop pacemaker and corosync there first, or add the node to the spec")
+    };
+    state.omitted().and_then(|(because, hint)| Rule::OmittedVote.block(because, hint)).or_else(running_member).map(step)
 }
 
 fn why(state: &CorosyncState<'_>, text: Option<&str>) -> Vec<Difference> {

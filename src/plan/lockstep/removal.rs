@@ -4,13 +4,14 @@ use super::options::changes_options;
 use super::{daemon, record};
 use crate::desired::{Volume, VolumeState, conditions, lockstep as desired, subjects};
 use crate::model::{
-    Cause, Condition, Difference, NodeName, Observed, Place, Risk, Step, SubjectState, Verb, VolumeName, Work,
+    Condition, Difference, NodeName, Observed, Place, Risk, Step, SubjectState, Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{MountAgent, ReplicaRecord, has_options};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::{Assessment, POLL};
+use crate::plan::safety::Rule;
 use crate::tools::corosync::join_unit;
 use crate::tools::{guard, lockstep, node, systemd};
 
@@ -36,11 +37,11 @@ fn unused(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut 
     let subject = subjects::volume(name);
     let mut required = Vec::from_iter(cx.spec.has_manager().then(|| conditions::pacemaker_configured(cx.spec)));
     let is_mounted = MountAgent::observed(cx, name) == MountAgent::Lockstep;
-    if is_mounted && !required.iter().any(|it| found.is_planned(it)) {
-        let because = "a resource in Pacemaker still mounts it with the lockstep agent";
-        let hint = "add its service to the spec again, or unfreeze it";
-        let summary = format!("turn off lockstep for volume {name}");
-        let blocked = Step::blocked(&subject, Verb::Keep, summary, Cause::Unsafe, because, hint);
+    let stays_mounted = is_mounted && !required.iter().any(|it| found.is_planned(it));
+    let because = "a resource in Pacemaker still mounts it with the lockstep agent";
+    let hint = "add its service to the spec again, or unfreeze it";
+    if let Some(blocked) = Rule::LockstepInUse.block_if(stays_mounted, because, hint) {
+        let blocked = blocked.step(&subject, Verb::Keep, format!("turn off lockstep for volume {name}"));
         found.add_step(blocked.provides(subject.is(SubjectState::Unmounted)));
         required.push(subject.is(SubjectState::Unmounted));
     }

@@ -10,11 +10,11 @@ use crate::desired::{
     FenceDevice, MountResource, Recovery, Resource, Spec, agent_secrets, fence_ids, pacemaker_ids, subjects,
 };
 use crate::model::{
-    Cause, DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Step, Subject, SubjectKind,
-    Verb,
+    DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Step, Subject, SubjectKind, Verb,
 };
 use crate::observed::agent_secrets::is_in_cib;
 use crate::observed::pacemaker::PacemakerState;
+use crate::plan::safety::Rule;
 use crate::tools::lockstep;
 use crate::tools::mount::{BACKUP_SERVERS, client_options};
 use crate::tools::pacemaker::{self, Cib, DATABASE, location_id};
@@ -182,7 +182,7 @@ pub(super) fn conflict(cluster: &RunningCluster<'_>) -> Option<Step> {
     let (subject, because) = services.or_else(devices)?;
     let because = format!("{subject} exists in Pacemaker already, and {because}");
     let hint = "`bricklayer import --live` writes a spec that has everything";
-    Some(Step::blocked(&subjects::cib(spec), Verb::Configure, "configure Pacemaker", Cause::Unsafe, because, hint))
+    Some(Rule::PartialAdoption.block(because, hint)?.step(&subjects::cib(spec), Verb::Configure, "configure Pacemaker"))
 }
 
 /// Describes what adoption would remove from the existing Pacemaker resource with the name of the service.

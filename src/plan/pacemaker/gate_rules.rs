@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use super::context::{POLL, RunningCluster};
 use crate::desired::{Service, conditions, heal_gates, subjects};
-use crate::model::{Cause, Gate, GateStrength, NodeName, ServiceName, Step, Subject, SubjectKind, Verb, VolumeName};
+use crate::model::{Gate, GateStrength, NodeName, ServiceName, Step, Subject, SubjectKind, Verb, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gates::{ClosedGate, has_rule, missing_nodes, takes_services, volume_with_closed_gate};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
+use crate::plan::safety::Rule;
 use crate::tools::heal_gate::attribute;
 
 /// The heal gate constraints to configure for a service. A new constraint would stop a service that runs where the gate
@@ -36,12 +37,17 @@ pub(super) fn rules(
     gates
 }
 
+/// The heal gate of a volume on a node.
+pub(crate) fn subject(volume: &VolumeName, node: &NodeName) -> Subject {
+    Subject::on(SubjectKind::Gate, volume, node)
+}
+
 /// Adds a wait for each closed heal gate that will open once its replica is healed. Until then, the service cannot fail
 /// over to that node.
-pub(crate) fn wait_for_opening(cluster: &RunningCluster<'_>, found: &mut Assessment) {
+pub(crate) fn wait_for_opening(cluster: &RunningCluster<'_>, only_on: Option<&NodeName>, found: &mut Assessment) {
     let spec = cluster.cx.spec;
     for (name, service) in &spec.services {
-        for node in spec.eligible_nodes(service) {
+        for node in spec.eligible_nodes(service).into_iter().filter(|node| only_on.is_none_or(|it| it == *node)) {
             let volume = volume_with_closed_gate(cluster.pacemaker, spec, service, node.as_str());
             let wait = volume.and_then(|volume| wait_for_gate(cluster, (name, volume), node, found));
             found.steps.extend(wait);
@@ -63,7 +69,7 @@ pub(crate) fn wait_for_gate(
         && cluster.cx.spec.can_mount(&cluster.cx.spec.services[service], node)
         && missing_nodes(pacemaker, cluster.cx.spec, volume).is_empty();
     let summary = format!("the replica of volume {volume} on {node} to be up to date");
-    let wait = Step::wait(&Subject::on(SubjectKind::Gate, volume, node), Verb::Open, summary, POLL);
+    let wait = Step::wait(&subject(volume, node), Verb::Open, summary, POLL);
     let wait = wait.polling(pacemaker.cib_query());
     // While the heal is blocked, directly or by another step, the gate does not open.
     let healed = conditions::volume_healed(volume);
@@ -74,10 +80,8 @@ pub(crate) fn wait_for_gate(
 /// back a node with a replica.
 pub(super) fn wait_for_service(name: &ServiceName, ClosedGate { because, hint }: ClosedGate) -> Step {
     let subject = subjects::service(name);
-    match hint {
-        Some(hint) => {
-            Step::blocked(&subject, Verb::Start, format!("start service {name}"), Cause::Unsafe, because, hint)
-        }
+    match hint.and_then(|hint| Rule::ClosedGate.block(&because, hint)) {
+        Some(blocked) => blocked.step(&subject, Verb::Start, format!("start service {name}")),
         None => Step::wait(&subject, Verb::Start, format!("service {name} to start: {because}"), POLL),
     }
 }

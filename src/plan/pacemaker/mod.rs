@@ -26,12 +26,11 @@ use std::sync::Arc;
 
 use super::planner::{Assessment, Planner};
 use crate::desired::{check_measured, conditions, subjects};
-use crate::model::{
-    Cause, NodeName, Observed, Place, Request, ServiceName, SpecPath, Step, Subject, UnknownReason, Verb,
-};
+use crate::model::{Cause, NodeName, Observed, Place, Request, ServiceName, SpecPath, Step, UnknownReason, Verb};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, drained, omitted};
 use crate::plan::rejoin;
+use crate::plan::safety::Rule;
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 use context::{POLL, RunningCluster, wait_for_election};
@@ -86,7 +85,7 @@ fn request_without_pacemaker(cx: &PlanContext<'_>) -> Step {
     let because = "Pacemaker is not running on any node that answers";
     let drained = cx.spec.nodes.keys().find(|node| cx.is_drained(node) == Some(true));
     let hint = drained.map_or_else(|| "run `bricklayer apply` to start it".to_owned(), drained::message);
-    Step::blocked(&subjects::cib(cx.spec), Verb::Observe, "query Pacemaker", Cause::Unsafe, because, hint)
+    Step::blocked(&subjects::cib(cx.spec), Verb::Observe, "query Pacemaker", Cause::Refused, because, hint)
 }
 
 /// Plans Pacemaker's first configuration before Pacemaker runs. The steps run once it has started.
@@ -156,10 +155,7 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     readiness::query_for_status(cluster);
     readiness::remove_members(cluster, found);
     check_measured(spec, &pacemaker.fence_times(), &mut found.findings);
-    if let Some((what, section)) = omitted::object_without_definition(spec, &pacemaker.cib) {
-        return found.add_step(block_object_without_definition(cluster, &what, section));
-    }
-    if let Some(conflict) = adopted::conflict(cluster) {
+    if let Some(conflict) = block_object_without_definition(cluster).or_else(|| adopted::conflict(cluster)) {
         return found.add_step(conflict.provides(conditions::pacemaker_configured(spec)));
     }
     let mut config = desired_config(cx, Some(pacemaker), found);
@@ -184,7 +180,7 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     }
     // In maintenance mode Pacemaker runs no monitors, so no gate changes until that ends.
     if stages.is_empty() && !pacemaker.state.maintenance {
-        gate_rules::wait_for_opening(cluster, found);
+        gate_rules::wait_for_opening(cluster, None, found);
     }
     for group in &config.services {
         starts::assess_service(cluster, group, stages.is_empty(), found);
@@ -196,14 +192,13 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
 
 /// Blocks all changes of the CIB while it has a managed object that is in neither the current nor the saved spec. A
 /// change would remove that object.
-fn block_object_without_definition(cluster: &RunningCluster<'_>, what: &Subject, section: &str) -> Step {
+fn block_object_without_definition(cluster: &RunningCluster<'_>) -> Option<Step> {
+    let spec = cluster.cx.spec;
+    let (what, section) = omitted::object_without_definition(spec, &cluster.pacemaker.cib)?;
     let because = format!("{what} is in the cluster but not in the spec, and its definition was never saved");
     let hint =
         format!("add it to the spec again, or remove it with `{}: {{state: absent}}` below `{section}`", what.name);
-    let spec = cluster.cx.spec;
-    let summary = "configure Pacemaker";
-    let step = Step::blocked(&subjects::cib(spec), Verb::Configure, summary, Cause::Unsafe, because, hint);
-    step.provides(conditions::pacemaker_configured(spec))
+    Some(Rule::LostDefinition.block(because, hint)?.step(&subjects::cib(spec), Verb::Configure, "configure Pacemaker"))
 }
 
 /// Adds a wait for each node that Pacemaker reports as pending. Such a node cannot run services yet.

@@ -4,17 +4,14 @@
 //! The other nodes wait to protect the data. After a power loss of all nodes, the missing node may have newer data. As
 //! long as it was not fenced, it may still write. Only somebody who has checked that it has no power can rule that out.
 
-use super::needs;
 use super::request::RequestPlanner;
 use crate::desired::conditions;
-use crate::model::{
-    Cause, Condition, Difference, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
-};
-use crate::observed::PlanContext;
+use crate::model::{Condition, Difference, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb};
 use crate::observed::corosync::waiting_for_all;
 use crate::observed::lockstep::unfenced_node;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
+use crate::plan::safety::Rule;
 use crate::plan::split_brain;
 use crate::tools::corosync::stop_waiting;
 use crate::tools::pacemaker;
@@ -24,10 +21,6 @@ pub(super) struct ConfirmOff<'a>(pub(super) &'a NodeName);
 impl RequestPlanner for ConfirmOff<'_> {
     fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
         assess(cluster, self.0, found);
-    }
-
-    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
-        needs::fences(self.0, step) || needs::continues_alone(step) || needs::configures_pacemaker(step)
     }
 }
 
@@ -44,13 +37,14 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut 
     let summary = format!("confirm that {node} is off");
     let member = cluster.pacemaker.state.member(node.as_str());
     let hint = "confirm this only for a node without power: switch it off first, or bring it back";
-    let blocked = |because| Step::blocked(&subject(node), Verb::Confirm, summary.clone(), Cause::Unsafe, because, hint);
-    if cluster.cx.answers(node) {
-        return found.add_step(blocked(format!("{node} answers, so it is not off")).provides(off(node)));
-    }
-    if member.is_some_and(|member| member.online || member.pending) {
-        return found
-            .add_step(blocked(format!("{node} is a member of the cluster, so it is not off")).provides(off(node)));
+    let is_member = member.is_some_and(|member| member.online || member.pending);
+    let blocked = Rule::OffButAnswers
+        .block_if(cluster.cx.answers(node), format!("{node} answers, so it is not off"), hint)
+        .or_else(|| {
+            Rule::OffButMember.block_if(is_member, format!("{node} is a member of the cluster, so it is not off"), hint)
+        });
+    if let Some(blocked) = blocked {
+        return found.add_step(blocked.step(&subject(node), Verb::Confirm, summary).provides(off(node)));
     }
     let waiting: Vec<&NodeName> = waiting_for_all(cluster.cx).collect();
     for waiter in &waiting {

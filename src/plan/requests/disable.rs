@@ -1,9 +1,8 @@
 //! Plans `service disable`.
 
 use super::request::RequestPlanner;
-use super::{needs, service};
-use crate::model::{DesiredGroup, Role, ServiceName, Step};
-use crate::observed::PlanContext;
+use super::service;
+use crate::model::{DesiredGroup, Role, ServiceName};
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
 
@@ -16,9 +15,5 @@ impl RequestPlanner for Disable<'_> {
         }
         let Some(group) = service::group(cluster, self.0, found) else { return };
         service::configure_and_wait(cluster, &DesiredGroup { role: Some(Role::Stopped), ..group }, found);
-    }
-
-    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
-        needs::controls(self.0, step)
     }
 }

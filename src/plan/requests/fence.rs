@@ -2,16 +2,15 @@
 
 use std::time::Duration;
 
-use super::needs;
 use super::request::RequestPlanner;
 use crate::desired::timing;
-use crate::model::{Cause, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind, Verb};
-use crate::observed::PlanContext;
+use crate::model::{Blocked, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind, Verb};
 use crate::observed::fence_checks::FenceChecks;
 use crate::observed::lockstep::volume_depending_on;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::stages::Stage;
 use crate::plan::planner::Assessment;
+use crate::plan::safety::Rule;
 use crate::tools::pacemaker;
 
 /// How long a fence test may take at least. Agents retry, and a machine has to boot.
@@ -24,10 +23,6 @@ impl RequestPlanner for FenceTest<'_> {
     fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
         fence(cluster, self.0, self.1, found);
     }
-
-    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
-        needs::fences(self.0, step) || needs::configures_pacemaker(step)
-    }
 }
 
 /// The node, and the milliseconds that its fencing took.
@@ -36,10 +31,6 @@ pub(super) struct SaveTime<'a>(pub(super) &'a NodeName, pub(super) u64);
 impl RequestPlanner for SaveTime<'_> {
     fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
         save_fence_time(cluster, self.0, self.1, found);
-    }
-
-    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
-        needs::configures_pacemaker(step)
     }
 }
 
@@ -56,28 +47,10 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
     let summary = format!("fence {node}");
     let other = state.members.iter().find(|member| member.online && member.name != node.as_str());
     let on = other.and_then(|member| cluster.cx.spec.nodes.keys().find(|name| name.as_str() == member.name));
-    let (Some(on), true) = (on, state.member(node.as_str()).is_some_and(|member| member.online)) else {
-        let because = format!("a fence test needs {node} and another member online");
-        return found.add_step(Step::blocked(
-            &subject,
-            Verb::Fence,
-            summary,
-            Cause::Unsafe,
-            because,
-            "`bricklayer status` shows the state of all members",
-        ));
-    };
-    if let Some(volume) = volume_depending_on(cluster.cx, node) {
-        let because = format!("{node} has the only current replica of volume {volume}");
-        let hint = format!("run `bricklayer volume heal {volume}`, which waits for the resync, then try again");
-        return found.add_step(Step::blocked(&subject, Verb::Fence, summary, Cause::Unsafe, because, hint));
+    if let Some(blocked) = obstacle(cluster, node, on) {
+        return found.add_step(blocked.step(&subject, Verb::Fence, summary));
     }
-    // A fencing that fails leaves the node off, or out of the cluster.
-    let checks = FenceChecks::observed(cluster.cx, cluster.pacemaker);
-    if let Some((_, because)) = checks.broken().find(|(path, _)| path.target == *node) {
-        let hint = "fix the device, run `bricklayer apply`, then try again";
-        return found.add_step(Step::blocked(&subject, Verb::Fence, summary, Cause::Unsafe, because, hint));
-    }
+    let on = on.unwrap_or(&cluster.pacemaker.node);
     let spec = cluster.cx.spec;
     let devices = spec.fence_devices.values().filter(|device| device.targets().any(|target| target == node));
     let within: Duration = devices
@@ -93,6 +66,28 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
         step = step.at_risk(Risk::Disruptive, format!("service {name} moves to another node"));
     }
     found.add_step(step);
+}
+
+/// Why the test is not safe. `other` is the member that would fence the node.
+fn obstacle(cluster: &RunningCluster<'_>, node: &NodeName, other: Option<&NodeName>) -> Option<Blocked> {
+    let is_online = cluster.pacemaker.state.member(node.as_str()).is_some_and(|member| member.online);
+    let only_replica = || {
+        let volume = volume_depending_on(cluster.cx, node)?;
+        let hint = format!("run `bricklayer volume heal {volume}`, which waits for the resync, then try again");
+        Rule::FenceOnlyReplica.block(format!("{node} has the only current replica of volume {volume}"), hint)
+    };
+    // A fencing that fails leaves the node off, or out of the cluster.
+    let broken_device = || {
+        let checks = FenceChecks::observed(cluster.cx, cluster.pacemaker);
+        let (_, because) = checks.broken().find(|(path, _)| path.target == *node)?;
+        Rule::FenceBrokenDevice.block(because, "fix the device, run `bricklayer apply`, then try again")
+    };
+    let because = format!("a fence test needs {node} and another member online");
+    let hint = "`bricklayer status` shows the state of all members";
+    Rule::FenceWithoutMembers
+        .block_if(!is_online || other.is_none(), because, hint)
+        .or_else(only_replica)
+        .or_else(broken_device)
 }
 
 /// Saves how long it took to fence a node, as a fence test measured it.

@@ -1,12 +1,10 @@
 //! Plans `service forget`.
 
-use super::needs;
 use super::request::RequestPlanner;
 use crate::desired::heal_gates::strict_volumes;
 use crate::desired::saved_spec::SavedSpec;
 use crate::desired::{Spec, conditions, subjects};
 use crate::model::{Cause, Difference, Hazard, Lane, ServiceName, Step, Verb};
-use crate::observed::PlanContext;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker;
@@ -24,10 +22,6 @@ impl RequestPlanner for Forget<'_> {
 
     fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
         forget(cluster, self.0, found);
-    }
-
-    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
-        needs::controls(self.0, step)
     }
 }
 

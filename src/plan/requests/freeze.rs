@@ -1,9 +1,8 @@
 //! Plans `service freeze` and `service unfreeze`.
 
 use super::request::RequestPlanner;
-use super::{needs, service};
-use crate::model::{ServiceName, Step};
-use crate::observed::PlanContext;
+use super::service;
+use crate::model::ServiceName;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
 
@@ -14,10 +13,6 @@ impl RequestPlanner for Freeze<'_> {
         let Some(mut group) = service::group(cluster, self.0, found) else { return };
         group.requested.insert("maintenance", "true");
         service::configure(cluster, &group, found);
-    }
-
-    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
-        needs::controls(self.0, step)
     }
 }
 
@@ -32,9 +27,5 @@ impl RequestPlanner for Unfreeze<'_> {
             group.requested.insert("is-managed", "true");
         }
         service::configure(cluster, &group, found);
-    }
-
-    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
-        needs::controls(self.0, step)
     }
 }

@@ -9,7 +9,6 @@ mod forget;
 mod freeze;
 mod heal;
 mod needs;
-mod obstacles;
 mod recover;
 mod relocate;
 mod replace;
@@ -23,7 +22,7 @@ use std::collections::BTreeSet;
 use super::pacemaker::context::RunningCluster;
 use super::planner::{Assessment, Planner};
 use crate::desired::Spec;
-use crate::model::{Cause, Request, Step, SubjectKind, Verb};
+use crate::model::{Cause, Request, Step, StepId, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use request::RequestPlanner;
@@ -58,7 +57,7 @@ impl Planner for InPacemaker {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         let Some(request) = cx.intent.request.as_ref().filter(|_| cx.spec.has_manager()) else { return };
         if let Some(pacemaker) = PacemakerState::observed(cx).known() {
-            planner(request).in_pacemaker(&RunningCluster { cx, pacemaker }, found);
+            add_own_steps(found, |found| planner(request).in_pacemaker(&RunningCluster { cx, pacemaker }, found));
         }
     }
 }
@@ -68,19 +67,25 @@ pub(super) struct OnNodes;
 impl Planner for OnNodes {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         if let Some(request) = &cx.intent.request {
-            planner(request).on_nodes(cx, found);
+            add_own_steps(found, |found| planner(request).on_nodes(cx, found));
         }
     }
+}
+
+/// Runs `plan`, and marks the steps that it adds as those of the request.
+fn add_own_steps(found: &mut Assessment, plan: impl FnOnce(&mut Assessment)) {
+    let earlier: BTreeSet<StepId> = found.steps.iter().map(|step| step.id.clone()).collect();
+    plan(found);
+    let added = found.steps.iter().map(|step| &step.id).filter(|id| !earlier.contains(*id));
+    found.requested.extend(added.cloned());
 }
 
 /// Removes the steps that the request does not need. If none is left and its goal is not met, the request is blocked.
 pub(super) fn keep_needed_steps(cx: &PlanContext<'_>, request: &Request, found: &mut Assessment) {
     let request = planner(request);
-    // A heal gate opens after the heal, so the heal belongs to a relocation that waits for the gate.
-    let waits = found.steps.iter().filter(|step| step.subject.kind == SubjectKind::Gate);
-    let volumes: BTreeSet<String> = waits.map(|wait| wait.subject.name.clone()).collect();
-    let opens_gate = |step: &Step| volumes.contains(&step.subject.name) && needs::heals_volume(step);
-    found.steps.retain(|step| request.needs(cx, step) || opens_gate(step));
+    let own: Vec<&Step> = found.steps.iter().filter(|step| found.requested.contains(&step.id)).collect();
+    let needs = request.needs(cx, &own);
+    found.steps.retain(|step| found.requested.contains(&step.id) || needs.iter().any(|need| need.covers(step)));
     let goal = request.goal(cx.spec);
     if !found.steps.is_empty() || found.met.contains(&goal) {
         return;

@@ -1,38 +1,51 @@
-//! The groups of steps that several requests need.
+//! The steps of the planners that a request needs in addition to its own.
 
-use crate::model::{NodeName, ServiceName, Step, Subject, SubjectKind, Verb};
+use crate::desired::{Spec, subjects};
+use crate::model::{NodeName, Step, Subject, SubjectKind, Verb, VolumeName};
 
-/// Whether a step changes Pacemaker's configuration, or waits until Pacemaker can act on it.
-pub(super) fn configures_pacemaker(step: &Step) -> bool {
-    matches!(step.subject.kind, SubjectKind::Cib | SubjectKind::Cluster)
+pub(super) enum Need {
+    /// The steps that do this to the subject.
+    Step(Subject, Verb),
+    /// All steps about the subject.
+    Subject(Subject),
+    /// The steps that set up a node and start its daemons.
+    Node(NodeName),
+    /// The steps that mount volumes on a node.
+    Mounts(NodeName),
 }
 
-pub(super) fn controls(service: &ServiceName, step: &Step) -> bool {
-    let is_its_own = step.subject.kind == SubjectKind::Service && step.subject.name == service.as_str();
-    is_its_own || configures_pacemaker(step)
-}
-
-pub(super) fn fences(node: &NodeName, step: &Step) -> bool {
-    step.subject.kind == SubjectKind::Fencing && step.subject.name == node.as_str()
-}
-
-/// Whether a step overrides the split-brain guard, to start glusterd without a replica that is off for good.
-pub(super) fn continues_alone(step: &Step) -> bool {
-    step.subject.kind == SubjectKind::Guard && step.verb == Verb::ServeAlone
-}
-
-/// Whether a step starts the bricks of a volume or heals it.
-pub(super) fn heals_volume(step: &Step) -> bool {
-    step.subject.kind == SubjectKind::Volume && matches!(step.verb, Verb::Serve | Verb::Heal | Verb::HealNow)
-}
-
-/// Whether a plan step returns `node` to service after maintenance, including brick starts and heals.
-pub(super) fn restores_node(node: &NodeName, step: &Step) -> bool {
-    let Subject { kind, name, node: on } = &step.subject;
-    match kind {
-        SubjectKind::Cib | SubjectKind::Cluster => on.as_ref().is_none_or(|on| on == node),
-        SubjectKind::Node | SubjectKind::Peer | SubjectKind::Guard => name == node.as_str(),
-        SubjectKind::Volume => heals_volume(step),
-        _ => on.as_ref() == Some(node),
+impl Need {
+    pub(super) fn covers(&self, step: &Step) -> bool {
+        let Subject { kind, node: on, .. } = &step.subject;
+        match self {
+            Self::Step(subject, verb) => step.subject == *subject && step.verb == *verb,
+            Self::Subject(subject) => step.subject == *subject,
+            Self::Node(node) => {
+                [subjects::node(node), subjects::peer(node), subjects::guard(node)].contains(&step.subject)
+                    || (on.as_ref() == Some(node) && *kind != SubjectKind::Mount)
+            }
+            Self::Mounts(node) => on.as_ref() == Some(node) && *kind == SubjectKind::Mount,
+        }
     }
+}
+
+/// The waits until Pacemaker can act, or the reason why it cannot.
+pub(super) fn pacemaker(spec: &Spec) -> Vec<Need> {
+    vec![Need::Subject(subjects::cib(spec)), Need::Subject(subjects::cluster(spec))]
+}
+
+/// The start of the volume's stopped bricks.
+pub(super) fn bricks(volume: &VolumeName) -> Need {
+    Need::Step(subjects::volume(volume), Verb::Serve)
+}
+
+/// The wait for the heal of a volume, and the step that speeds it up.
+pub(super) fn heal(volume: &VolumeName) -> [Need; 2] {
+    [Verb::Heal, Verb::HealNow].map(|verb| Need::Step(subjects::volume(volume), verb))
+}
+
+/// Everything that returns a node to service.
+pub(super) fn whole_node(spec: &Spec, node: &NodeName) -> Vec<Need> {
+    let volumes = spec.volumes.keys().flat_map(|volume| heal(volume).into_iter().chain([bricks(volume)]));
+    pacemaker(spec).into_iter().chain([Need::Node(node.clone()), Need::Mounts(node.clone())]).chain(volumes).collect()
 }

@@ -1,9 +1,10 @@
 //! Plans `service relocate`.
 
+use super::needs::Need;
 use super::request::RequestPlanner;
 use super::{needs, service};
 use crate::desired::subjects;
-use crate::model::{Cause, DesiredGroup, NodeName, Score, ServiceName, Step, SubjectKind, Verb, VolumeName};
+use crate::model::{Cause, DesiredGroup, NodeName, Score, ServiceName, Step, Verb, VolumeName};
 use crate::observed::failures::start_failure_of_this_run;
 use crate::observed::{PlanContext, gates};
 use crate::plan::pacemaker::context::RunningCluster;
@@ -37,9 +38,13 @@ impl RequestPlanner for Relocate<'_> {
         service::configure_and_wait(cluster, &group, found);
     }
 
-    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
-        // A service moves only once the heal gate of the new node is open.
-        step.subject.kind == SubjectKind::Gate || needs::controls(self.0, step)
+    /// A heal gate opens after the heal, so the heal belongs to a relocation that waits for the gate.
+    fn needs(&self, cx: &PlanContext<'_>, own: &[&Step]) -> Vec<Need> {
+        let is_awaited =
+            |volume: &&VolumeName| own.iter().any(|step| step.subject == gate_rules::subject(volume, self.1));
+        let volumes = cx.spec.volumes.keys().filter(is_awaited);
+        let heals = volumes.flat_map(|volume| needs::heal(volume).into_iter().chain([needs::bricks(volume)]));
+        needs::pacemaker(cx.spec).into_iter().chain(heals).collect()
     }
 }
 

@@ -9,13 +9,14 @@
 
 use std::time::Duration;
 
-use super::obstacles::{Obstacle, obstacle, unknown};
+use super::needs::Need;
 use super::request::RequestPlanner;
+use super::request::unknown;
 use super::{needs, resume};
 use crate::desired::{Brick, Spec, Volume, conditions, lockstep, subjects};
 use crate::model::{
-    Cause, Condition, Difference, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState,
-    UnknownReason, Verb, VolumeName,
+    Blocked, Cause, Condition, Difference, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind,
+    SubjectState, UnknownReason, Verb, VolumeName,
 };
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{awaits_heal_list, needs_filling};
@@ -25,6 +26,7 @@ use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::gate_rules;
 use crate::plan::pacemaker::stages::Stage;
 use crate::plan::planner::Assessment;
+use crate::plan::safety::Rule;
 use crate::plan::{gate_agent, rejoin, volumes};
 use crate::tools::disks::PathKind;
 use crate::tools::pacemaker::with_monitors;
@@ -38,18 +40,20 @@ pub(super) struct ReplaceNode<'a>(pub(super) &'a NodeName);
 impl RequestPlanner for ReplaceNode<'_> {
     fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
         update_heal_gates(cluster, found);
-        gate_rules::wait_for_opening(cluster, found);
+        gate_rules::wait_for_opening(cluster, Some(self.0), found);
     }
 
     fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         assess(cx, self.0, found);
     }
 
-    fn needs(&self, cx: &PlanContext<'_>, step: &Step) -> bool {
-        matches!(step.subject.kind, SubjectKind::Resume | SubjectKind::Replace)
-            || needs::restores_node(self.0, step)
-            || updates_split_brain_guard(step)
-            || adds_replicas(cx, self.0, step)
+    fn needs(&self, cx: &PlanContext<'_>, _: &[&Step]) -> Vec<Need> {
+        // The split-brain guards of all nodes have the paths of the bricks, which can differ after a replacement.
+        let guards =
+            cx.spec.nodes.keys().flat_map(|node| [subjects::guard(node), subjects::file(guard::UNIT_FILE, node)]);
+        let shrunk = rejoin::volumes_without(cx, self.0).into_iter();
+        let grow = shrunk.map(|volume| Need::Step(subjects::volume(volume), Verb::Grow));
+        needs::whole_node(cx.spec, self.0).into_iter().chain(guards.map(Need::Subject)).chain(grow).collect()
     }
 
     fn goal(&self, _: &Spec) -> Condition {
@@ -63,17 +67,6 @@ fn update_heal_gates(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let agents = gate_agent::agents(cluster.cx, &cluster.pacemaker.fence_times());
     let candidate = with_monitors(configuration, &agents);
     cluster.apply(&Stage::single(configuration, candidate), found);
-}
-
-/// Whether a step updates the paths of bricks in the split-brain guard of a node. They can differ after a replacement.
-fn updates_split_brain_guard(step: &Step) -> bool {
-    let Subject { kind, name, .. } = &step.subject;
-    *kind == SubjectKind::Guard || (*kind == SubjectKind::File && name == guard::UNIT_FILE)
-}
-
-/// Whether a step adds the bricks of `node` to a volume that has continued without them.
-fn adds_replicas(cx: &PlanContext<'_>, node: &NodeName, step: &Step) -> bool {
-    step.verb == Verb::Grow && rejoin::volumes_without(cx, node).iter().any(|name| name.as_str() == step.subject.name)
 }
 
 fn subject(node: &NodeName) -> Subject {
@@ -141,15 +134,13 @@ impl Replace<'_> {
     /// The blocked step, with its reason, if the empty bricks of the new machine cannot be filled from other replicas.
     fn blocked_fill(&self) -> Option<Step> {
         let summary = format!("fill the bricks on {}", self.node);
-        let blocked = |Obstacle { cause, because, hint }: Obstacle| {
-            Step::blocked(&subject(self.node), Verb::Fill, summary, cause, because, hint)
-        };
+        let blocked = |blocked: Blocked| blocked.step(&subject(self.node), Verb::Fill, summary);
         let of_paths = || self.empty.iter().find_map(|empty| self.path_obstacle(empty));
         self.volume_obstacle().or_else(of_paths).or_else(|| self.lockstep_obstacle()).map(blocked)
     }
 
     /// The daemons never resync from an outdated replica, so a user has to accept the loss first.
-    fn lockstep_obstacle(&self) -> Option<Obstacle> {
+    fn lockstep_obstacle(&self) -> Option<Blocked> {
         let (node, spec) = (self.node, self.cx.spec);
         let name = volume_depending_on(self.cx, node).filter(|name| self.empty.iter().any(|it| it.name == *name))?;
         let (service, from) =
@@ -158,15 +149,15 @@ impl Replace<'_> {
             "if that replica is lost, switch {node} off, run `bricklayer service recover {service} --from {from}`, and \
              then try again"
         );
-        Some(obstacle(Cause::Unsafe, format!("{node} had the only current replica of volume {name}"), hint))
+        Rule::ReplaceOnlyReplica.block(format!("{node} had the only current replica of volume {name}"), hint)
     }
 
-    fn volume_obstacle(&self) -> Option<Obstacle> {
+    fn volume_obstacle(&self) -> Option<Blocked> {
         let there = match &self.gluster.volumes {
             Observed::Known(there) => there,
             Observed::Unknown(UnknownReason::NotAsked) => return None,
             Observed::Pending(_) | Observed::Unknown(_) => {
-                return Some(unknown("it is not known which volumes exist"));
+                return Some(unknown(self.cx, "it is not known which volumes exist"));
             }
         };
         let existing =
@@ -189,7 +180,7 @@ impl Replace<'_> {
             if !volume.is_redundant() {
                 let because = format!("volume {name} has no other replica of the data that was on {}", self.node);
                 let hint = "delete the volume, create it again, and restore its files from a backup";
-                return Some(obstacle(Cause::Refused, because, hint));
+                return Some(Blocked::new(Cause::Refused, because, hint));
             }
             others.into_iter().find_map(|brick| self.surviving_replica_obstacle(name, brick))
         })
@@ -197,19 +188,19 @@ impl Replace<'_> {
 
     /// Blocks `node replace` if a volume on the node differs from the spec in more than that node's brick paths or
     /// bricks to add.
-    fn shape_obstacle(&self, name: &VolumeName, volume: &Volume, there: &gluster::VolumeInfo) -> Option<Obstacle> {
+    fn shape_obstacle(&self, name: &VolumeName, volume: &Volume, there: &gluster::VolumeInfo) -> Option<Blocked> {
         let has = there.bricks.iter().any(|brick| self.gluster.node_of(brick) == Some(self.node));
         let because = match volumes::change(volume, there, self.gluster).obstacle_to_replace(self.node) {
             Some(because) if has => because,
             _ => return None,
         };
         let hint = "set its existing bricks in the spec, in the same order; only those of the replaced node may differ";
-        Some(obstacle(Cause::Refused, format!("volume {name} differs from the spec: {because}"), hint))
+        Some(Blocked::new(Cause::Refused, format!("volume {name} differs from the spec: {because}"), hint))
     }
 
     /// Why a brick cannot move to a new path: the old one has unhealed changes, the new one is not empty, or either is
     /// unknown.
-    fn path_obstacle(&self, EmptyBrick { name, brick, old }: &EmptyBrick<'_>) -> Option<Obstacle> {
+    fn path_obstacle(&self, EmptyBrick { name, brick, old }: &EmptyBrick<'_>) -> Option<Blocked> {
         let old = (*old)?;
         let Brick { node, path, device, .. } = brick;
         let dir = |brick: &Brick| self.gluster.brick_dir(node, brick.path.as_str());
@@ -217,10 +208,10 @@ impl Replace<'_> {
             // A new machine that lacks the programs to answer.
             Some(Observed::Pending(_)) => return None,
             Some(Observed::Known(_)) => {}
-            _ => return Some(unknown(format!("it is not known what is at {path} on {node}"))),
+            _ => return Some(unknown(self.cx, format!("it is not known what is at {path} on {node}"))),
         }
         let Some(left) = dir(old) else {
-            return Some(unknown(format!("it is not known what is at {} on {node}", old.path)));
+            return Some(unknown(self.cx, format!("it is not known what is at {} on {node}", old.path)));
         };
         if let Some(entries) = left.pending.filter(|entries| *entries > 0) {
             let because =
@@ -228,18 +219,20 @@ impl Replace<'_> {
             let hint = format!(
                 "run `bricklayer volume heal {name}`, then try again; or, if they may be lost, empty the directory"
             );
-            return Some(obstacle(Cause::Unsafe, because, hint));
+            if let Some(blocked) = Rule::ReplaceNewerBrick.block(because, hint) {
+                return Some(blocked);
+            }
         }
         // A directory below a mount point whose device is not mounted says nothing about the brick.
         let new = dir(brick).filter(|dir| device.is_none() || path.parent().is_some_and(|at| at.as_str() == dir.mount));
         new.filter(|dir| dir.kind != PathKind::Absent && !dir.empty).map(|_| {
             let because = format!("{path} on {node} is not empty");
-            obstacle(Cause::Refused, because, "only an empty directory can be filled: use another one, or empty it")
+            Blocked::new(Cause::Refused, because, "only an empty directory can be filled: use another one, or empty it")
         })
     }
 
     /// Blocks `node replace` unless the surviving `brick` is online, because the new replica is healed from it.
-    fn surviving_replica_obstacle(&self, name: &VolumeName, brick: &Brick) -> Option<Obstacle> {
+    fn surviving_replica_obstacle(&self, name: &VolumeName, brick: &Brick) -> Option<Blocked> {
         let Brick { node, path, .. } = brick;
         match self.gluster.brick_dir(node, path.as_str()).map(|dir| dir.process) {
             Some(Some(_)) => None,
@@ -247,18 +240,21 @@ impl Replace<'_> {
                 let because = format!("brick {node}:{path} of volume {name} is offline");
                 let hint =
                     "run `bricklayer apply` to start it: a brick is filled only while all others of its set are online";
-                Some(obstacle(Cause::Unsafe, because, hint))
+                Rule::ReplaceBesideOfflineBrick.block(because, hint)
             }
-            None => Some(unknown(format!("it is not known whether brick {node}:{path} of volume {name} is online"))),
+            None => Some(unknown(
+                self.cx,
+                format!("it is not known whether brick {node}:{path} of volume {name} is online"),
+            )),
         }
     }
 
     /// Blocks the replacement while a replica set without bricks on the new node still has to heal.
-    fn other_set_obstacle(&self, name: &VolumeName, set: &[&Brick]) -> Option<Obstacle> {
+    fn other_set_obstacle(&self, name: &VolumeName, set: &[&Brick]) -> Option<Blocked> {
         let lists = |brick: &&Brick| self.gluster.brick_dir(&brick.node, brick.path.as_str())?.pending;
         let left = set.iter().filter_map(lists).max().filter(|left| *left > 0)?;
         let because = format!("another set of volume {name} has {left} entries to heal");
-        Some(obstacle(Cause::Unsafe, because, format!("run `bricklayer volume heal {name}`, then try again")))
+        Rule::ReplaceDuringHeal.block(because, format!("run `bricklayer volume heal {name}`, then try again"))
     }
 
     /// Waits until the node knows the volumes from the other peers.

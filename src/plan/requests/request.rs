@@ -1,7 +1,8 @@
 //! The trait that each request implements.
 
+use super::needs::{self, Need};
 use crate::desired::{Spec, conditions};
-use crate::model::{Condition, Step};
+use crate::model::{Blocked, Cause, Condition, Step};
 use crate::observed::PlanContext;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
@@ -19,11 +20,19 @@ pub(super) trait RequestPlanner {
     /// Adds its other steps, after all planners.
     fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {}
 
-    /// Whether it needs a step, of its own or of a planner. The others are left for `apply`.
-    fn needs(&self, cx: &PlanContext<'_>, step: &Step) -> bool;
+    /// The steps of the planners that it needs in addition to its `own`. The others are left for `apply`.
+    fn needs(&self, cx: &PlanContext<'_>, own: &[&Step]) -> Vec<Need> {
+        needs::pacemaker(cx.spec)
+    }
 
     /// The condition that must be met when no step is left. An empty plan alone is no proof of success.
     fn goal(&self, spec: &Spec) -> Condition {
         conditions::pacemaker_answers(spec)
     }
+}
+
+/// A reason to block a request because some state could not be observed.
+pub(super) fn unknown(cx: &PlanContext<'_>, because: impl Into<String>) -> Blocked {
+    let hint = format!("run `bricklayer status` to see what does not answer, then try again");
+    Blocked::new(Cause::Unknown, because, hint)
 }

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use super::request::RequestPlanner;
-use super::{needs, service};
+use super::service;
 use crate::desired::{conditions, subjects, timing};
 use crate::model::{Hazard, Lane, NodeName, Score, ServiceName, Step, Verb};
-use crate::observed::PlanContext;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker;
@@ -27,10 +26,6 @@ impl RequestPlanner for Restart<'_> {
         }
         service::configure(cluster, &group, found);
         cluster.add_once(step, found);
-    }
-
-    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
-        needs::controls(self.0, step)
     }
 }
 

@@ -3,11 +3,12 @@
 //! The regular planners provide most steps. This module adds two: ending standby and removing the drain marker.
 
 use super::needs;
+use super::needs::Need;
 use super::request::RequestPlanner;
 use crate::desired::{Brick, Spec, VolumeState, conditions};
 use crate::model::{
-    Cause, Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind,
-    SubjectState, Verb, VolumeName, Work,
+    Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState,
+    Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -15,13 +16,14 @@ use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::gate_rules;
 use crate::plan::planner::Assessment;
 use crate::plan::rejoin::{drained_survivor, explain_stale_replicas, healed_before_return, unprotected_service};
+use crate::plan::safety::Rule;
 use crate::tools::{node as files, pacemaker};
 
 pub(super) struct Resume<'a>(pub(super) &'a NodeName);
 
 impl RequestPlanner for Resume<'_> {
     fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
-        gate_rules::wait_for_opening(cluster, found);
+        gate_rules::wait_for_opening(cluster, Some(self.0), found);
     }
 
     fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -29,8 +31,8 @@ impl RequestPlanner for Resume<'_> {
         assess(cx, self.0, found);
     }
 
-    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
-        step.subject.kind == SubjectKind::Resume || needs::restores_node(self.0, step)
+    fn needs(&self, cx: &PlanContext<'_>, _: &[&Step]) -> Vec<Need> {
+        needs::whole_node(cx.spec, self.0)
     }
 
     fn goal(&self, _: &Spec) -> Condition {
@@ -58,13 +60,15 @@ pub(super) fn after_recovery(cx: &PlanContext<'_>, found: &mut Assessment) {
     if let Some(node) = drained_survivor(cx)
         && found.met.contains(&conditions::pacemaker_configured(cx.spec))
     {
-        let Some(service) = unprotected_service(cx, node) else { return assess(cx, node, found) };
-        let because = format!("service {service} has no strict heal gate, and would also start on a stale replica");
-        let hint = format!("to accept that, run `bricklayer service recover {service} --from {node}`");
-        let summary = format!("take {node} out of standby");
+        let blocked = unprotected_service(cx, node).and_then(|service| {
+            let because = format!("service {service} has no strict heal gate, and would also start on a stale replica");
+            let hint = format!("to accept that, run `bricklayer service recover {service} --from {node}`");
+            Rule::RecoverUngatedService.block(because, hint)
+        });
+        let Some(blocked) = blocked else { return assess(cx, node, found) };
         // No service starts in standby, so there is nothing to wait for.
         found.steps.retain(|step| !matches!(step.work, Work::Wait(_)));
-        found.add_step(Step::blocked(&subject(node), Verb::Admit, summary, Cause::Unsafe, because, hint));
+        found.add_step(blocked.step(&subject(node), Verb::Admit, format!("take {node} out of standby")));
     }
 }
 

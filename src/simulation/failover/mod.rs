@@ -1,6 +1,6 @@
 //! Checks that `status` is right about the next failure, and that `plan` finds the problems of new servers.
 
-mod cluster;
+pub(super) mod cluster;
 mod damage;
 mod distributions;
 mod fence_devices;
@@ -9,5 +9,5 @@ mod new_servers;
 mod next_boot;
 mod promise;
 mod secrets;
-mod shapes;
+pub(super) mod shapes;
 mod time_limit;

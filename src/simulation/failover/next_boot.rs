@@ -133,7 +133,10 @@ fn a_daemon_that_does_not_start_at_boot_is_reported_and_enabled() {
     for (units, daemon) in cases {
         let cluster = with_device.deployed();
         cluster.change_node("node02", |node| {
-            node.units.iter_mut().filter(|(name, _)| units.contains(&name.as_str())).for_each(|(_, it)| it.wanted_by = None);
+            node.units
+                .iter_mut()
+                .filter(|(name, _)| units.contains(&name.as_str()))
+                .for_each(|(_, it)| it.wanted_by = None);
         });
         assert_shows(&cluster.status_text(), &["degraded", &format!("node02 does not start {daemon} at boot")]);
         cluster.converge();

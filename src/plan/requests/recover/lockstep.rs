@@ -4,13 +4,14 @@
 
 use crate::desired::{Brick, Volume, lockstep as desired};
 use crate::model::{
-    Cause, Condition, Difference, NodeName, Place, Risk, ServiceName, Step, Subject, SubjectKind, SubjectState, Verb,
-    VolumeName,
+    Blocked, Cause, Condition, Difference, NodeName, Place, Risk, ServiceName, Step, Subject, SubjectKind,
+    SubjectState, Verb, VolumeName,
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::ReplicaRecord;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::requests::confirm_off;
+use crate::plan::safety::Rule;
 use crate::tools::lockstep;
 
 fn subject(volume: &VolumeName) -> Subject {
@@ -59,16 +60,21 @@ pub(super) fn obstacle(
     let is_served =
         |brick: &Brick| gluster.brick_dir(from, brick.path.as_str()).is_some_and(|dir| dir.process.is_some());
     let mut own = gluster.bricks(name, volume).iter().filter(|brick| brick.node == *from);
-    let (cause, because, hint) = if let Some(owner) = cluster.pacemaker.state.owner(service.as_str()) {
-        (Cause::Refused, format!("service {service} runs on {owner}"), "recover only a service that cannot start")
+    let blocked = if let Some(owner) = cluster.pacemaker.state.owner(service.as_str()) {
+        let because = format!("service {service} runs on {owner}");
+        Blocked::new(Cause::Refused, because, "recover only a service that cannot start")
     } else if !volume.has_brick_on(from) || !own.all(is_served) {
-        let hint = "choose a node that serves a replica of all data: `bricklayer status` shows the bricks";
-        (Cause::Unsafe, format!("{from} does not serve one brick of each replica set of volume {name}"), hint)
+        serves_only_part(name, from)?
     } else {
         return None;
     };
-    let summary = format!("start service {service} from the replica on {from}");
-    Some(Step::blocked(&subject(name), Verb::Discard, summary, cause, because, hint))
+    Some(blocked.step(&subject(name), Verb::Discard, format!("start service {service} from the replica on {from}")))
+}
+
+pub(super) fn serves_only_part(volume: &VolumeName, from: &NodeName) -> Option<Blocked> {
+    let because = format!("{from} does not serve one brick of each replica set of volume {volume}");
+    let hint = "choose a node that serves a replica of all data: `bricklayer status` shows the bricks";
+    Rule::RecoverFromPart.block(because, hint)
 }
 
 pub(super) fn declare_current((name, volume): (&VolumeName, &Volume), from: &NodeName) -> Step {

@@ -8,12 +8,13 @@ pub(super) mod lockstep;
 
 use std::collections::BTreeSet;
 
+use super::needs::Need;
 use super::request::RequestPlanner;
 use super::{confirm_off, needs, resume, service};
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::features;
 use crate::model::{
-    Cause, Condition, DesiredGroup, Difference, Lane, NodeName, Place, Risk, Role, ServiceName, Step, Subject,
+    Blocked, Cause, Condition, DesiredGroup, Difference, Lane, NodeName, Place, Risk, Role, ServiceName, Step, Subject,
     SubjectKind, SubjectState, Verb, VolumeName,
 };
 use crate::observed::gluster::GlusterState;
@@ -39,19 +40,14 @@ impl RequestPlanner for Recover<'_> {
         resume::after_recovery(cx, found);
     }
 
-    fn needs(&self, cx: &PlanContext<'_>, step: &Step) -> bool {
-        matches!(step.subject.kind, SubjectKind::Recovery | SubjectKind::Fencing | SubjectKind::Resume)
-            || rejoin::drained_survivor(cx).is_some_and(|node| starts_daemons(node, step))
-            || needs::continues_alone(step)
-            || needs::controls(self.0, step)
+    /// A drained node starts without its mounts and heals, which depend on other replicas.
+    fn needs(&self, cx: &PlanContext<'_>, _: &[&Step]) -> Vec<Need> {
+        let mut all = needs::pacemaker(cx.spec);
+        if let Some(node) = rejoin::drained_survivor(cx) {
+            all.extend(cx.spec.volumes.keys().map(needs::bricks).chain([Need::Node(node.clone())]));
+        }
+        all
     }
-}
-
-/// Whether a plan step returns `node` to service, except for mounts and heals, which depend on other replicas.
-fn starts_daemons(node: &NodeName, step: &Step) -> bool {
-    needs::restores_node(node, step)
-        && step.subject.kind != SubjectKind::Mount
-        && !matches!(step.verb, Verb::Heal | Verb::HealNow)
 }
 
 /// A volume of the service being recovered, with the bricks that `service recover` discards.
@@ -146,9 +142,8 @@ fn obstacle(
     from: &NodeName,
 ) -> Option<Step> {
     let LostReplicas { name, volume, .. } = lost;
-    let blocked = |cause, because, hint: &str| {
-        let summary = format!("start service {service} from the replica on {from}");
-        Some(Step::blocked(&lost.subject(), Verb::Discard, summary, cause, because, hint))
+    let step = |blocked: Blocked| {
+        blocked.step(&lost.subject(), Verb::Discard, format!("start service {service} from the replica on {from}"))
     };
     let have_all_diverged = lost.bricks.iter().all(|lost| lost.has_diverged);
     if let Some(owner) = cluster.pacemaker.state.owner(service.as_str())
@@ -156,15 +151,14 @@ fn obstacle(
         && !(have_all_diverged && owner == from.as_str())
     {
         let because = format!("service {service} runs on {owner}");
-        return blocked(
-            Cause::Refused,
-            because,
-            "recover only a service that cannot start; in a split-brain, keep the replica on the node that runs it",
-        );
+        let hint =
+            "recover only a service that cannot start; in a split-brain, keep the replica on the node that runs it";
+        return Some(step(Blocked::new(Cause::Refused, because, hint)));
     }
     if gluster.volumes.known().is_none_or(|volumes| !volumes.contains_key(name.as_str())) {
         let because = format!("the bricks of volume {name} are unknown");
-        return blocked(Cause::Unknown, because, "`bricklayer status` shows which nodes do not answer");
+        let hint = "`bricklayer status` shows which nodes do not answer";
+        return Some(step(Blocked::new(Cause::Unknown, because, hint)));
     }
     let sets = gluster.bricks(name, volume).chunks(volume.set_size());
     let served = |brick: &&Brick| {
@@ -172,12 +166,7 @@ fn obstacle(
         brick.node == *from && dir.is_some_and(|dir| dir.process.is_some() && dir.volume_id.is_some())
     };
     if sets.into_iter().any(|set| set.iter().filter(served).count() != 1) {
-        let because = format!("{from} does not serve one brick of each replica set of volume {name}");
-        return blocked(
-            Cause::Unsafe,
-            because,
-            "choose a node that serves a replica of all data: `bricklayer status` shows the bricks",
-        );
+        return lockstep::serves_only_part(name, from).map(step);
     }
     None
 }

@@ -1,4 +1,4 @@
-//! Removes one dependency or one safety rule from the planner, for the mutation tests (`simulation/mutations.rs`).
+//! Removes one dependency or one safety rule from the planner, for the mutation tests in `simulation`.
 //!
 //! The removed part is set for each thread, so that tests can run in parallel.
 
@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::future::Future;
 
-use super::planner::Assessment;
-use super::safety::{RULES, SafetyRule};
+use super::Rule;
+use super::hazards::RULES;
 use crate::model::{Command, Condition, Step, SubjectKind, SubjectState, Verb, Work};
 use crate::observed::PlanContext;
+use crate::plan::planner::Assessment;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Mutation {
@@ -21,8 +22,7 @@ pub(crate) enum Mutation {
         /// The condition that the mutated steps no longer require, by subject kind and state.
         condition: (SubjectKind, SubjectState),
     },
-    /// Disables the safety rule with this name.
-    Rule(&'static str),
+    Rule(Rule),
 }
 
 impl Mutation {
@@ -43,7 +43,7 @@ impl fmt::Display for Mutation {
             Self::Dependency { step: (kind, verb), condition: (of, state) } => {
                 write!(f, "the dependency of {kind}/{verb} on: {of} is {state}")
             }
-            Self::Rule(name) => write!(f, "the rule: {name}"),
+            Self::Rule(rule) => write!(f, "the rule {rule:?}"),
         }
     }
 }
@@ -72,10 +72,10 @@ thread_local! {
     static MODE: RefCell<PlannerMode> = RefCell::default();
 }
 
-/// Runs with the complete planner, and records everything that can be removed from it. The future must stay on this
+/// Runs with the complete planner, and records its dependencies and its rules for hazards. The future must stay on this
 /// thread.
 pub(crate) async fn record_effects<T>(run: impl Future<Output = T>) -> (T, MutationEffects) {
-    let rules = RULES.iter().map(|rule| (Mutation::Rule(rule.name), MutationEffect::default()));
+    let rules = RULES.iter().map(|rule| (Mutation::Rule(rule.rule), MutationEffect::default()));
     MODE.set(PlannerMode::Recording(rules.collect()));
     let result = run.await;
     match MODE.take() {
@@ -86,10 +86,10 @@ pub(crate) async fn record_effects<T>(run: impl Future<Output = T>) -> (T, Mutat
     }
 }
 
-/// Runs with a planner that lacks one dependency or rule. The future must stay on this thread.
-pub(crate) async fn without<T>(mutation: &Mutation, run: impl Future<Output = T>) -> T {
+/// Runs with a planner that lacks one dependency or rule. `run` must stay on this thread.
+pub(crate) fn without<T>(mutation: &Mutation, run: impl FnOnce() -> T) -> T {
     MODE.set(PlannerMode::Without(mutation.clone()));
-    let result = run.await;
+    let result = run();
     MODE.take();
     result
 }
@@ -128,14 +128,20 @@ fn providers(steps: &[Step], condition: &Condition, all: &mut BTreeSet<Command>)
     }
 }
 
-/// Applies a safety rule, unless the current mutation test has disabled it.
-pub(super) fn apply(rule: &SafetyRule, cx: &PlanContext<'_>, found: &mut Assessment) {
-    MODE.with_borrow_mut(|mode| match mode {
-        PlannerMode::Without(Mutation::Rule(mutation)) if *mutation == rule.name => {}
-        PlannerMode::Recording(effects) => {
-            (rule.apply)(cx, found);
-            effects.entry(Mutation::Rule(rule.name)).or_default().was_needed |= cx.is_complete();
+pub(super) fn is_removed(rule: Rule) -> bool {
+    MODE.with_borrow(|mode| matches!(mode, PlannerMode::Without(mutation) if *mutation == Mutation::Rule(rule)))
+}
+
+/// Records that a rule was applied to a plan.
+pub(super) fn record(rule: Rule, cx: &PlanContext<'_>) {
+    MODE.with_borrow_mut(|mode| {
+        if let PlannerMode::Recording(effects) = mode {
+            effects.entry(Mutation::Rule(rule)).or_default().was_needed |= cx.is_complete();
         }
-        PlannerMode::Complete | PlannerMode::Without(_) => (rule.apply)(cx, found),
     });
+}
+
+/// Whether the rule applies to any step with a hazard, so that random scenarios cover it.
+pub(crate) fn is_for_hazards(rule: Rule) -> bool {
+    RULES.iter().any(|it| it.rule == rule)
 }

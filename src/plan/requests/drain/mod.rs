@@ -7,10 +7,10 @@
 //! standby is visible while the node is off. Both survive a reboot. `apply` treats a marked node as unreachable (see
 //! `observed/context.rs`), so it does not restart the daemons there.
 
+mod obstacles;
+
 use std::time::Duration;
 
-use super::needs;
-use super::obstacles::{DrainCandidate, Obstacle};
 use super::request::RequestPlanner;
 use crate::desired::{Spec, conditions};
 use crate::model::{
@@ -23,6 +23,7 @@ use crate::plan::planner::Assessment;
 use crate::plan::volumes::heal_now;
 use crate::tools::pacemaker::{self, ResourceState};
 use crate::tools::{gluster, node as files, systemd};
+use obstacles::DrainCandidate;
 
 /// The polling interval while a drain waits for services to move or volumes to heal.
 const POLL: Duration = Duration::from_secs(1);
@@ -35,12 +36,6 @@ pub(super) struct DrainNode<'a>(pub(super) &'a NodeName);
 impl RequestPlanner for DrainNode<'_> {
     fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         assess(cx, self.0, found);
-    }
-
-    fn needs(&self, _: &PlanContext<'_>, step: &Step) -> bool {
-        matches!(step.subject.kind, SubjectKind::Drain | SubjectKind::Service)
-            || step.verb == Verb::HealNow
-            || needs::configures_pacemaker(step)
     }
 
     fn goal(&self, _: &Spec) -> Condition {
@@ -57,13 +52,12 @@ struct Drain<'a> {
 fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
     let state = DrainCandidate::observed(cx, node);
     let subject = Subject::new(SubjectKind::Drain, node);
-    if let Some(Obstacle { cause, because, hint }) = state.obstacle() {
-        let summary = format!("drain {node}");
-        let hint = match state.marked {
-            Some(true) => format!("{hint}; to cancel the drain, run `bricklayer node resume {node}`"),
-            _ => hint,
-        };
-        return found.add_step(Step::blocked(&subject, Verb::Begin, summary, cause, because, hint));
+    if let Some(mut blocked) = state.obstacle() {
+        if state.marked == Some(true) {
+            let hint = blocked.hint.unwrap_or_default();
+            blocked.hint = Some(format!("{hint}; to cancel the drain, run `bricklayer node resume {node}`"));
+        }
+        return found.add_step(blocked.step(&subject, Verb::Begin, format!("drain {node}")));
     }
     let drain = Drain { state: &state, node, subject };
     drain.mark(found);

@@ -12,27 +12,10 @@ use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, corosync, drained};
 use crate::plan::pacemaker::{wait_for_services, why_only_on};
 use crate::plan::planner::Assessment;
+use crate::plan::requests::request::unknown;
+use crate::plan::safety::Rule;
 use crate::tools::corosync::cmap;
 use crate::tools::gluster;
-
-const MEMBERS_FIRST: &str =
-    "bring the missing members back first; `bricklayer node resume NODE` does so for a drained node";
-
-/// A reason why a node cannot be drained, with a hint.
-pub(super) struct Obstacle {
-    pub(super) cause: Cause,
-    pub(super) because: String,
-    pub(super) hint: String,
-}
-
-pub(super) fn obstacle(cause: Cause, because: impl Into<String>, hint: impl Into<String>) -> Obstacle {
-    Obstacle { cause, because: because.into(), hint: hint.into() }
-}
-
-/// A reason to block a drain or replacement because some state could not be observed.
-pub(super) fn unknown(because: impl Into<String>) -> Obstacle {
-    obstacle(Cause::Unknown, because, "run `bricklayer status` to see what does not answer, then try again")
-}
 
 /// The observed state of a node to drain, and of the nodes that have to continue without it.
 pub(super) struct DrainCandidate<'a> {
@@ -95,18 +78,18 @@ impl<'a> DrainCandidate<'a> {
     }
 
     /// What keeps the node from being drained.
-    pub(super) fn obstacle(&self) -> Option<Obstacle> {
+    pub(super) fn obstacle(&self) -> Option<Blocked> {
         let node = self.node;
         if !self.cx.answers(node) {
             let hint = "drain it once it answers; a node that is off runs nothing";
-            return Some(obstacle(Cause::Unknown, format!("{node} does not answer"), hint));
+            return Some(Blocked::new(Cause::Unknown, format!("{node} does not answer"), hint));
         }
         match &self.units {
-            Observed::Unknown(why) => return Some(unknown(why.to_string())),
+            Observed::Unknown(why) => return Some(unknown(self.cx, why.to_string())),
             Observed::Known(_) | Observed::Pending(_) => {}
         }
         if self.marked.is_none() {
-            return Some(unknown(format!("it is not known whether {node} is drained already")));
+            return Some(unknown(self.cx, format!("it is not known whether {node} is drained already")));
         }
         if self.is_stopped() && self.is_standby() {
             return None;
@@ -130,7 +113,7 @@ impl<'a> DrainCandidate<'a> {
         lockstep::volumes_on(spec, self.node).filter(needs_node).collect()
     }
 
-    fn lockstep_obstacle(&self) -> Option<Obstacle> {
+    fn lockstep_obstacle(&self) -> Option<Blocked> {
         let node = self.node;
         let name = *self.volumes_to_resync().first()?;
         // A drain that has begun waits for the resync, which continues for as long as the node is a member.
@@ -141,85 +124,91 @@ impl<'a> DrainCandidate<'a> {
             Some(name) => format!("{node} has the only current replica of volume {name}"),
             None => format!("no running lockstep daemon reports the other replica of volume {name} as current"),
         };
-        Some(obstacle(Cause::Unsafe, because, "run `bricklayer apply`, which waits for the resync, then try again"))
+        Rule::DrainOnlyReplica.block(because, "run `bricklayer apply`, which waits for the resync, then try again")
     }
 
-    fn cluster_obstacle(&self) -> Option<Obstacle> {
-        let node = self.node;
+    fn cluster_obstacle(&self) -> Option<Blocked> {
         let pacemaker = match self.pacemaker.as_ref()? {
             Observed::Known(pacemaker) => pacemaker,
-            Observed::Pending(_) => return Some(unknown("Pacemaker runs on no node that answers")),
-            Observed::Unknown(why) => return Some(unknown(format!("the state of Pacemaker is unknown: {why}"))),
+            Observed::Pending(_) => return Some(unknown(self.cx, "Pacemaker runs on no node that answers")),
+            Observed::Unknown(why) => {
+                return Some(unknown(self.cx, format!("the state of Pacemaker is unknown: {why}")));
+            }
         };
         if systemd_units::running_cluster_units(&self.units).is_empty() {
             return None;
         }
-        if pacemaker.state.maintenance {
-            let hint = "run `crm_attribute --name maintenance-mode --delete` on a node to end it";
-            return Some(obstacle(Cause::Unsafe, "Pacemaker is in maintenance mode and does not move services", hint));
-        }
-        if !pacemaker.has_dc_with_quorum() {
-            return Some(obstacle(Cause::Unsafe, "the cluster has no DC with quorum", MEMBERS_FIRST));
-        }
-        if let Some(obstacle) = self.unnoticed_loss(pacemaker) {
-            return Some(obstacle);
-        }
-        let stuck = |name| Some((name, why_only_on(self.cx, pacemaker, name, node)?));
-        if let Some((name, because)) = self.services_here().find_map(stuck) {
-            let because = format!("service {name} cannot run on another node: {because}");
-            let hint = match corosync::quorate_without(self.cx, node) {
-                Some(true) => format!("fix that first, or stop the service with `bricklayer service disable {name}`"),
-                // Stopping the service would not help: the others have no quorum without this node.
-                _ => MEMBERS_FIRST.to_owned(),
-            };
-            return Some(obstacle(Cause::Unsafe, because, hint));
-        }
-        if let Some(obstacle) = self.service_obstacle(pacemaker) {
-            return Some(obstacle);
-        }
-        match corosync::quorate_without(self.cx, node) {
-            Some(true) => None,
-            Some(false) => {
-                let because = format!("without {node}, the other members would have no quorum");
-                Some(obstacle(Cause::Unsafe, because, MEMBERS_FIRST))
-            }
-            None => Some(unknown(format!("it is not known whether the others have quorum without {node}"))),
-        }
+        let because = "Pacemaker is in maintenance mode and does not move services";
+        let hint = "run `crm_attribute --name maintenance-mode --delete` on a node to end it";
+        let has_quorum = pacemaker.has_dc_with_quorum();
+        Rule::DrainInMaintenance
+            .block_if(pacemaker.state.maintenance, because, hint)
+            .or_else(|| {
+                Rule::DrainLastVote.block_if(!has_quorum, "the cluster has no DC with quorum", self.members_first())
+            })
+            .or_else(|| self.unnoticed_loss(pacemaker))
+            .or_else(|| self.stuck_service(pacemaker))
+            .or_else(|| self.service_obstacle(pacemaker))
+            .or_else(|| self.quorum_obstacle())
+    }
+
+    fn members_first(&self) -> String {
+        format!("bring the missing members back first; `bricklayer node resume NODE` does so for a drained node")
+    }
+
+    fn stuck_service(&self, pacemaker: &PacemakerState) -> Option<Blocked> {
+        let stuck = |name| Some((name, why_only_on(self.cx, pacemaker, name, self.node)?));
+        let (name, because) = self.services_here().find_map(stuck)?;
+        let hint = match corosync::quorate_without(self.cx, self.node) {
+            Some(true) => format!("fix that first, or stop the service with `bricklayer service disable {name}`"),
+            // Stopping the service would not help: the others have no quorum without this node.
+            _ => self.members_first(),
+        };
+        Rule::DrainOnlyHost.block(format!("service {name} cannot run on another node: {because}"), hint)
+    }
+
+    fn quorum_obstacle(&self) -> Option<Blocked> {
+        let node = self.node;
+        let Some(is_quorate) = corosync::quorate_without(self.cx, node) else {
+            return Some(unknown(self.cx, format!("it is not known whether the others have quorum without {node}")));
+        };
+        let because = format!("without {node}, the other members would have no quorum");
+        Rule::DrainLastVote.block_if(!is_quorate, because, self.members_first())
     }
 
     /// Blocks a drain if another member has failed and Pacemaker still reports it as online. Until the token times out,
     /// only a direct query of that member shows the failure.
-    fn unnoticed_loss(&self, pacemaker: &PacemakerState) -> Option<Obstacle> {
+    fn unnoticed_loss(&self, pacemaker: &PacemakerState) -> Option<Blocked> {
         let is_online = |other: &&NodeName| pacemaker.state.member(other.as_str()).is_some_and(|member| member.online);
         let mut others = self.cx.spec.nodes.keys().filter(|other| *other != self.node).filter(is_online);
         others.find_map(|other| match self.cx.query_even_if_drained(other, &cmap()) {
             Observed::Known(_) => None,
             Observed::Pending(_) => {
                 let because = format!("Corosync has stopped on {other}, and the cluster has not noticed that yet");
-                Some(obstacle(Cause::Unsafe, because, "try again once `bricklayer status` shows that it is back"))
+                Rule::DrainAfterUnnoticedLoss.block(because, "try again once `bricklayer status` shows that it is back")
             }
             Observed::Unknown(why) => {
-                Some(unknown(format!("it is not known whether {other} is still a member: {why}")))
+                Some(unknown(self.cx, format!("it is not known whether {other} is still a member: {why}")))
             }
         })
     }
 
     /// Blocks a new drain if a service should run but cannot start. The drain would wait for that service forever.
-    fn service_obstacle(&self, pacemaker: &PacemakerState) -> Option<Obstacle> {
+    fn service_obstacle(&self, pacemaker: &PacemakerState) -> Option<Blocked> {
         if self.marked != Some(false) {
             return None;
         }
         let mut found = Assessment::default();
         wait_for_services(self.cx, pacemaker, &mut found);
         found.steps.into_iter().find_map(|Step { subject, work, .. }| match work {
-            Work::Blocked(Blocked { cause, because, hint }) => {
-                Some(obstacle(cause, format!("{subject} does not run: {because}"), hint.unwrap_or_default()))
+            Work::Blocked(blocked) => {
+                Some(Blocked { because: format!("{subject} does not run: {}", blocked.because), ..blocked })
             }
             Work::Run(_) | Work::Wait(_) => None,
         })
     }
 
-    fn replica_obstacle(&self) -> Option<Obstacle> {
+    fn replica_obstacle(&self) -> Option<Blocked> {
         let pending = match self.check_volumes() {
             Err(obstacle) => return Some(obstacle),
             Ok(pending) => pending,
@@ -230,22 +219,26 @@ impl<'a> DrainCandidate<'a> {
             "volume {name} has {entries} entries to heal, and {} may have the only up-to-date replica",
             self.node
         );
-        Some(obstacle(Cause::Unsafe, because, format!("run `bricklayer volume heal {name}`, then try again")))
+        Rule::DrainUnhealed.block(because, format!("run `bricklayer volume heal {name}`, then try again"))
     }
 
     /// Counts the entries to heal in each volume. Fails if a volume needs this node.
-    fn check_volumes(&self) -> Result<BTreeMap<String, u64>, Obstacle> {
+    fn check_volumes(&self) -> Result<BTreeMap<String, u64>, Blocked> {
         let node = self.node;
         let mut pending = BTreeMap::new();
         match self.gluster.brick_dirs.get(node) {
-            Some(Observed::Unknown(why)) => return Err(unknown(why.to_string())),
+            Some(Observed::Unknown(why)) => return Err(unknown(self.cx, why.to_string())),
             _ if !self.has_gluster_running() => return Ok(pending),
             _ => {}
         }
         let volumes = match &self.gluster.volumes {
             Observed::Known(volumes) => volumes,
-            Observed::Pending(condition) => return Err(unknown(format!("it is not known yet whether {condition}"))),
-            Observed::Unknown(why) => return Err(unknown(format!("the state of the volumes is unknown: {why}"))),
+            Observed::Pending(condition) => {
+                return Err(unknown(self.cx, format!("it is not known yet whether {condition}")));
+            }
+            Observed::Unknown(why) => {
+                return Err(unknown(self.cx, format!("the state of the volumes is unknown: {why}")));
+            }
         };
         for (name, volume) in volumes.iter().filter(|(_, volume)| volume.started) {
             for set in volume.bricks.chunks(volume_shape::set_size(volume_shape::of_existing(volume))) {
@@ -257,7 +250,7 @@ impl<'a> DrainCandidate<'a> {
 
     /// Counts the entries to heal in a replica set; 0 if the node to drain serves none of its bricks. Fails if the set
     /// cannot safely lose that node.
-    fn check_set(&self, name: &str, volume: &gluster::VolumeInfo, set: &[gluster::BrickInfo]) -> Result<u64, Obstacle> {
+    fn check_set(&self, name: &str, volume: &gluster::VolumeInfo, set: &[gluster::BrickInfo]) -> Result<u64, Blocked> {
         let node = self.node;
         let is_own = |brick: &&gluster::BrickInfo| self.gluster.node_of(brick) == Some(node);
         let (own, others): (Vec<_>, Vec<_>) = set.iter().partition(is_own);
@@ -266,7 +259,7 @@ impl<'a> DrainCandidate<'a> {
             let Some(dir) = self.gluster.brick_dir(node, &brick.path) else {
                 let because = format!("brick {node}:{} of volume {name} is not in the spec", brick.path);
                 let hint = "add it to the spec, or stop the volume first";
-                return Err(obstacle(Cause::Unknown, because, hint));
+                return Err(Blocked::new(Cause::Unknown, because, hint));
             };
             served |= dir.process.is_some();
         }
@@ -282,25 +275,26 @@ impl<'a> DrainCandidate<'a> {
             return Ok(0);
         }
         let first = set.first().is_some_and(|first| !is_own(&first));
-        if !volume_shape::stays_usable(volume, set.len(), others.len(), first) {
-            let because = format!("volume {name} cannot be used without {node}");
-            return Err(obstacle(Cause::Unsafe, because, "stop its clients and the volume first"));
-        }
+        let is_needed = !volume_shape::stays_usable(volume, set.len(), others.len(), first);
+        let because = format!("volume {name} cannot be used without {node}");
+        Rule::DrainLastBrick
+            .block_if(is_needed, because, "stop its clients and the volume first")
+            .map_or(Ok(()), Err)?;
         let listed = set.iter().map(|brick| {
             let dir = self.gluster.node_of(brick).and_then(|node| self.gluster.brick_dir(node, &brick.path));
             dir.and_then(|dir| dir.pending)
         });
         let listed: Option<Vec<u64>> = listed.collect();
-        let listed =
-            listed.ok_or_else(|| unknown(format!("it is not known how many entries volume {name} has to heal")))?;
+        let listed = listed
+            .ok_or_else(|| unknown(self.cx, format!("it is not known how many entries volume {name} has to heal")))?;
         Ok(listed.into_iter().max().unwrap_or(0))
     }
 
     /// Checks that a brick on another node is online, because it has to serve the data after the drain.
-    fn check_served(&self, volume: &str, brick: &gluster::BrickInfo) -> Result<(), Obstacle> {
+    fn check_served(&self, volume: &str, brick: &gluster::BrickInfo) -> Result<(), Blocked> {
         let called = format!("{}:{}", brick.host, brick.path);
         let Some(holder) = self.gluster.node_of(brick) else {
-            return Err(unknown(format!("it is not known which node has brick {called} of volume {volume}")));
+            return Err(unknown(self.cx, format!("it is not known which node has brick {called} of volume {volume}")));
         };
         let dirs = self.gluster.brick_dirs.get(holder);
         if let Some(Observed::Unknown(why)) = dirs {
@@ -308,15 +302,16 @@ impl<'a> DrainCandidate<'a> {
                 UnknownReason::Drained(node) => drained::message(node),
                 other => other.to_string(),
             };
-            return Err(unknown(format!("the state of brick {called} of volume {volume} is unknown: {why}")));
+            return Err(unknown(self.cx, format!("the state of brick {called} of volume {volume} is unknown: {why}")));
         }
         match self.gluster.brick_dir(holder, &brick.path).map(|dir| dir.process) {
             Some(Some(_)) => Ok(()),
             Some(None) => {
                 let because = format!("brick {called} of volume {volume} is offline");
-                Err(obstacle(Cause::Unsafe, because, "run `bricklayer apply` to start it, then try again"))
+                let hint = "run `bricklayer apply` to start it, then try again";
+                Rule::DrainBesideOfflineBrick.block(because, hint).map_or(Ok(()), Err)
             }
-            None => Err(unknown(format!("brick {called} of volume {volume} is not in the spec"))),
+            None => Err(unknown(self.cx, format!("brick {called} of volume {volume} is not in the spec"))),
         }
     }
 }

@@ -1,11 +1,11 @@
-//! The safety rules: what must hold before a dangerous step may run.
+//! The safety rules that apply to any step with a hazard.
 //!
 //! Planners only declare the hazards of a step. Here each hazard becomes a required condition, or the reason why the
-//! step is blocked. A request, such as `node drain`, also checks its own obstacles.
+//! step is blocked.
 
 use std::time::Duration;
 
-use super::planner::Assessment;
+use super::Rule;
 use crate::desired::conditions;
 use crate::model::{
     Blocked, Cause, Hazard, Lane, NodeName, Observed, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
@@ -15,65 +15,40 @@ use crate::observed::PlanContext;
 use crate::observed::corosync::missing_member;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::pool::unreachable_but_connected;
+use crate::plan::planner::Assessment;
 use crate::tools::{gluster, mount};
 
 /// The polling interval while waiting for glusterd to detect a lost peer, or for fencing to finish.
 const NOTICE_POLL: Duration = Duration::from_secs(3);
 
-pub(super) struct SafetyRule {
-    #[cfg_attr(not(test), expect(dead_code, reason = "a simulation test checks that every rule is needed"))]
-    pub(super) name: &'static str,
-    /// Whether this safety rule applies to a planned step.
+pub(super) struct HazardRule {
+    pub(super) rule: Rule,
     applies_to: fn(&Step) -> bool,
-    /// Enforces the safety rule: adds required conditions to the affected steps, or blocks them.
-    pub(super) apply: fn(&PlanContext<'_>, &mut Assessment),
+    /// Adds required conditions to the affected steps, or blocks them.
+    apply: fn(&PlanContext<'_>, &mut Assessment),
 }
 
-/// The safety rules, in the order in which they are applied to a plan.
-pub(super) static RULES: &[SafetyRule] = &[
-    SafetyRule {
-        name: "no change of a pool that has not noticed an unreachable node",
-        applies_to: changes_pool,
-        apply: unreachable_peers,
-    },
-    SafetyRule {
-        name: "no change of Pacemaker while a node is to be fenced",
-        applies_to: changes_cluster,
-        apply: fencing,
-    },
-    SafetyRule {
-        name: "no change of a replica set unless every replica is up to date and served",
-        applies_to: changes_replicas,
-        apply: healed,
-    },
-    SafetyRule {
-        name: "no change of a replica set unless it is known to have no split-brain",
-        applies_to: changes_replicas,
-        apply: no_split_brain,
-    },
-    SafetyRule { name: "no removal of a volume that is mounted", applies_to: removes_access, apply: not_mounted },
-    SafetyRule {
-        name: "no removal of a volume that may be mounted",
-        applies_to: removes_access,
-        apply: known_not_mounted,
-    },
-    SafetyRule {
-        name: "no change of Pacemaker in maintenance mode",
-        applies_to: changes_pacemaker,
-        apply: maintenance,
-    },
-    SafetyRule { name: "no change of quorum while a member is missing", applies_to: changes_quorum, apply: quorum },
+/// The rules, in the order in which they are applied to a plan.
+pub(super) static RULES: &[HazardRule] = &[
+    HazardRule { rule: Rule::UnnoticedPeer, applies_to: changes_pool, apply: unreachable_peers },
+    HazardRule { rule: Rule::PendingFencing, applies_to: changes_cluster, apply: fencing },
+    HazardRule { rule: Rule::UnhealedReplicas, applies_to: changes_replicas, apply: healed },
+    HazardRule { rule: Rule::SplitBrain, applies_to: changes_replicas, apply: no_split_brain },
+    HazardRule { rule: Rule::Mounted, applies_to: removes_access, apply: not_mounted },
+    HazardRule { rule: Rule::PossiblyMounted, applies_to: removes_access, apply: known_not_mounted },
+    HazardRule { rule: Rule::MaintenanceMode, applies_to: changes_pacemaker, apply: maintenance },
+    HazardRule { rule: Rule::MissingMember, applies_to: changes_quorum, apply: quorum },
 ];
 
-pub(super) fn guard(cx: &PlanContext<'_>, found: &mut Assessment) {
-    for rule in RULES {
-        if !found.steps.iter().any(rule.applies_to) {
-            continue;
+pub(in crate::plan) fn guard(cx: &PlanContext<'_>, found: &mut Assessment) {
+    #[cfg(test)]
+    super::mutations::remove_dependency(cx, found);
+    for HazardRule { rule, applies_to, apply } in RULES {
+        if found.steps.iter().any(applies_to) && rule.is_in_force() {
+            apply(cx, found);
+            #[cfg(test)]
+            super::mutations::record(*rule, cx);
         }
-        #[cfg(not(test))]
-        (rule.apply)(cx, found);
-        #[cfg(test)]
-        super::mutation_hooks::apply(rule, cx, found);
     }
 }
 
@@ -122,7 +97,7 @@ fn unreachable_peers(cx: &PlanContext<'_>, found: &mut Assessment) {
 }
 
 fn block(step: &mut Step, because: String, hint: &str) {
-    step.work = Work::Blocked(Blocked { cause: Cause::Unsafe, because, hint: Some(hint.to_owned()) });
+    step.work = Work::Blocked(Blocked::new(Cause::Unsafe, because, hint));
 }
 
 /// The unblocked steps that endanger a volume, each with that volume. `volume` selects the hazards that count.
