@@ -198,3 +198,22 @@ fn circles_are_found_through_nested_imports_and_reexports() {
     let path = |name: &str| vec!["a".to_owned(), name.to_owned()];
     assert_eq!(circles(&dependencies(&sources)), [["first", "second", "third"].map(path).into()].into());
 }
+
+/// The files in these folders of `src` whose production code, without comments, has `text`.
+fn files_with(text: &str, folders: &[&str]) -> Vec<String> {
+    let sources = Sources::read("src");
+    let modules = sources.modules().filter(|module| module.first().is_some_and(|it| folders.contains(&it.as_str())));
+    modules.filter(|module| sources.body(module).contains(text)).map(|module| sources.file(module).to_owned()).collect()
+}
+
+#[test]
+fn only_the_safety_rules_block_a_step_as_unsafe() {
+    let files = files_with("Cause::Unsafe", &["plan", "features", "observed"]);
+    assert_eq!(files, ["src/plan/safety/hazards.rs", "src/plan/safety/rule.rs"]);
+}
+
+#[test]
+fn planners_and_reports_suggest_commands_only_as_values_that_include_the_spec() {
+    // `import` takes no spec.
+    assert_eq!(files_with("`bricklayer ", &["plan", "observed", "report"]), ["src/plan/pacemaker/adopted.rs"]);
+}

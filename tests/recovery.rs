@@ -52,3 +52,16 @@ fn a_service_fails_over_after_fencing_was_tested_as_status_advises() {
     let status = bricklayer(0, &["status"]);
     assert!(status.contains("db node02 started"), "{status}");
 }
+
+#[test]
+fn an_interrupted_fence_test_continues_without_fencing_the_node_again() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
+    bricklayer(0, &["apply", "--yes"]);
+    // The node needs longer than that to boot.
+    bricklayer(2, &["fence", "test", "node02", "--yes", "--timeout", "8s"]);
+    // Without `--yes` and without a terminal, a new test would be refused.
+    let output = bricklayer(0, &["fence", "test", "node02"]);
+    assert!(output.contains("node02 was fenced in"), "{output}");
+    bricklayer(1, &["fence", "test", "node02"]);
+}

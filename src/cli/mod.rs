@@ -13,7 +13,6 @@ mod logging;
 mod options;
 mod saved_plan;
 mod spec_argument;
-mod suggestions;
 
 use std::ffi::OsString;
 use std::process::ExitCode;

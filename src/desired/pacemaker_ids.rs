@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Resource, Service};
+use super::{Resource, Service, Spec};
 use crate::model::{FenceDeviceName, NodeName, ServiceName, VolumeName};
 
 /// The Pacemaker ids of the resources of a service, in start order. Unless the spec sets an id, it is derived:
@@ -25,6 +25,14 @@ pub(crate) fn members(name: &ServiceName, service: &Service) -> Vec<String> {
 fn label(resource: &Resource) -> String {
     // All other characters of unit names are valid in an id (XML Names, `NCName`).
     resource.settings().label().replace([':', '@'], "-")
+}
+
+/// The service that an object belongs to by its id. `web-db-ip` is of the service `web-db`, not of `web`.
+pub(crate) fn service_of<'a>(spec: &'a Spec, id: &str) -> Option<&'a ServiceName> {
+    let is_of = |name: &&ServiceName| {
+        id.strip_prefix(name.as_str()).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
+    };
+    spec.services.keys().filter(is_of).max_by_key(|name| name.as_str().len())
 }
 
 /// The id of the Pacemaker resource that fences `node`, for a fence device with `perNode`.

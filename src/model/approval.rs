@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use super::{Difference, Plan, Risk, Run, Step, StepId, Work};
+use super::{Difference, Plan, Risk, Run, Sentence, Step, StepId, Work};
 
 /// The steps of a plan that a user has reviewed and approved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -22,7 +22,7 @@ struct ApprovedStep {
     /// The fields that the step changes, and their new values.
     changes: BTreeSet<(String, Option<String>)>,
     risk: Risk,
-    impact: Vec<String>,
+    impact: Vec<Sentence>,
 }
 
 impl Approval {

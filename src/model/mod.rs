@@ -6,6 +6,7 @@
 mod answers;
 mod approval;
 mod command;
+mod difference;
 mod duration;
 mod finding;
 mod memo;
@@ -15,15 +16,18 @@ mod plan;
 mod reports;
 pub(crate) mod secret_masking;
 mod secret_ref;
+mod sentence;
 mod size;
 mod spelling;
 mod step;
+mod suggestion;
 mod vocabulary;
 
 pub use answers::{Answer, Facts, Observed, PendingQueries, UnknownReason};
 pub use approval::Approval;
 pub(crate) use command::script;
 pub use command::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Program, Query, ReadError, Script, Stdin};
+pub use difference::{CibField, CibPart, Difference, FieldKind};
 pub use duration::{Interval, InvalidDuration};
 pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPath};
 pub use memo::Memo;
@@ -51,7 +55,9 @@ pub use reports::status::{
     Status, VolumeStatus,
 };
 pub use secret_ref::{SecretError, SecretRef};
+pub use sentence::{Part, Sentence};
 pub use size::human_size;
 pub use spelling::{did_you_mean, nearest};
-pub use step::{Blocked, Cause, Difference, Hazard, Lane, NodeQuery, Place, Progress, Risk, Run, Step, Wait, Work};
+pub use step::{Blocked, Cause, Hazard, Lane, NodeQuery, Place, Progress, Risk, Run, Step, Wait, Work};
+pub use suggestion::{Next, SpecArguments, shell_word};
 pub use vocabulary::{Condition, StepId, Subject, SubjectKind, SubjectState, Verb};

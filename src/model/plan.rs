@@ -6,10 +6,11 @@ use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut};
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::{
-    Approval, Cause, ClusterName, Finding, NodeName, NodeQuery, Risk, ServiceName, Step, StepId, VolumeName, Work,
+    Approval, Cause, ClusterName, Finding, NodeName, NodeQuery, Risk, ServiceName, SpecArguments, Step, StepId,
+    VolumeName, Work,
 };
 
 /// The risks that the user allows for a run. [`Risk::Safe`] is always allowed.
@@ -44,10 +45,15 @@ pub struct Intent {
     pub ran: BTreeSet<StepId>,
     /// The waiting steps that have made no progress for a while. A plan may add a step that speeds them up.
     pub stalled: BTreeSet<StepId>,
+    /// What the commands that messages suggest need in order to find this cluster.
+    #[serde(skip)]
+    pub arguments: SpecArguments,
 }
 
 /// A one-time request from the command line. It is planned like a change of the spec, so that all safety rules apply.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+///
+/// A procedure stores requests, so their names in JSON must stay.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Request {
     Enable(ServiceName),

@@ -9,37 +9,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Command, Condition, NodeName, StepId, Subject, Verb, VolumeName};
-
-/// A field whose observed value differs from the desired one.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Difference {
-    /// The name of the field, as in the spec or in the program that uses it.
-    pub field: String,
-    /// The observed value. Omitted if the field is not set.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub from: Option<String>,
-    /// The desired value. Omitted if the field is removed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub to: Option<String>,
-}
-
-impl Difference {
-    /// A field that has no value yet and gets the value `to`.
-    pub fn new(field: impl Into<String>, to: impl Into<String>) -> Self {
-        Self { field: field.into(), from: None, to: Some(to.into()) }
-    }
-
-    /// A field with a different value.
-    pub fn changed(field: impl Into<String>, from: impl Into<String>, to: impl Into<String>) -> Self {
-        Self { field: field.into(), from: Some(from.into()), to: Some(to.into()) }
-    }
-
-    pub fn removed(field: impl Into<String>, from: impl Into<String>) -> Self {
-        Self { field: field.into(), from: Some(from.into()), to: None }
-    }
-}
+use super::{Command, Condition, Difference, NodeName, Sentence, ServiceName, StepId, Subject, Verb, VolumeName};
 
 /// The nodes on which a command may run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -136,7 +106,7 @@ pub struct Run {
     /// The risk of the step. Every risk above `safe` needs `--allow`.
     pub risk: Risk,
     /// What users will notice, one sentence each.
-    pub impact: Vec<String>,
+    pub impact: Vec<Sentence>,
     /// The queue in which the step runs.
     pub lane: Lane,
 }
@@ -202,7 +172,7 @@ impl Blocked {
     }
 
     /// The step that would do `verb` to `subject`, but is blocked for this reason.
-    pub fn step(self, subject: &Subject, verb: Verb, summary: impl Into<String>) -> Step {
+    pub fn step(self, subject: &Subject, verb: Verb, summary: impl Into<Sentence>) -> Step {
         Step::new(subject, verb, summary.into(), Work::Blocked(self))
     }
 }
@@ -231,7 +201,7 @@ pub struct Step {
     #[serde(skip)]
     pub verb: Verb,
     /// A short description that starts with a verb: `create volume data00 (replica 2)`.
-    pub summary: String,
+    pub summary: Sentence,
     /// The fields that differ.
     pub why: Vec<Difference>,
     /// Whether the step is provisional. Such a step depends on state that is not available yet, and is planned again
@@ -246,6 +216,9 @@ pub struct Step {
     /// The existing objects that the step adopts: bricklayer records that it manages them, without changing them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub adopts: Vec<String>,
+    /// The service that the step belongs to, if its subject does not show that.
+    #[serde(skip)]
+    pub service: Option<ServiceName>,
     /// The wait that this step speeds up.
     #[serde(skip)]
     pub speeds_up: Option<StepId>,
@@ -259,15 +232,15 @@ pub struct Step {
 impl Step {
     /// A step that does `verb` to `subject` by running `command`. By default it is safe, and runs in parallel with
     /// steps on other nodes.
-    pub fn run(subject: &Subject, verb: Verb, summary: impl Into<String>, place: Place, command: Command) -> Self {
+    pub fn run(subject: &Subject, verb: Verb, summary: impl Into<Sentence>, place: Place, command: Command) -> Self {
         let run = Run { place, command, risk: Risk::Safe, impact: Vec::new(), lane: Lane::Free };
         Self::new(subject, verb, summary.into(), Work::Run(run))
     }
 
     /// A wait for something that happens without a command.
-    pub fn wait(subject: &Subject, verb: Verb, summary: impl Into<String>, poll: Duration) -> Self {
+    pub fn wait(subject: &Subject, verb: Verb, summary: impl Into<Sentence>, poll: Duration) -> Self {
         let summary = summary.into();
-        let wait = Wait { on: summary.clone(), progress: None, poll, polled: Vec::new() };
+        let wait = Wait { on: summary.to_string(), progress: None, poll, polled: Vec::new() };
         Self::new(subject, verb, summary, Work::Wait(wait))
     }
 
@@ -275,7 +248,7 @@ impl Step {
     pub fn blocked(
         subject: &Subject,
         verb: Verb,
-        summary: impl Into<String>,
+        summary: impl Into<Sentence>,
         cause: Cause,
         because: impl Into<String>,
         hint: impl Into<String>,
@@ -283,7 +256,7 @@ impl Step {
         Blocked::new(cause, because, hint).step(subject, verb, summary)
     }
 
-    fn new(subject: &Subject, verb: Verb, summary: String, work: Work) -> Self {
+    fn new(subject: &Subject, verb: Verb, summary: Sentence, work: Work) -> Self {
         Self {
             id: subject.step_id(verb),
             subject: subject.clone(),
@@ -295,6 +268,7 @@ impl Step {
             provides: Vec::new(),
             hazards: Vec::new(),
             adopts: Vec::new(),
+            service: None,
             speeds_up: None,
             replaces: None,
             work,
@@ -363,7 +337,7 @@ impl Step {
 
     /// Sets the risk of the step and adds an impact: one sentence about what users will notice.
     #[must_use]
-    pub fn at_risk(mut self, risk: Risk, impact: impl Into<String>) -> Self {
+    pub fn at_risk(mut self, risk: Risk, impact: impl Into<Sentence>) -> Self {
         if let Work::Run(run) = &mut self.work {
             run.risk = risk;
             run.impact.push(impact.into());

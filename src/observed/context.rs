@@ -8,7 +8,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::desired::{Spec, conditions, packages};
-use crate::model::{Facts, Intent, Memo, NodeName, Observed, PendingQueries, Query, ReadError, Request, UnknownReason};
+use crate::model::{
+    Facts, Intent, Memo, Next, NodeName, Observed, PendingQueries, Query, ReadError, Request, UnknownReason,
+};
 use crate::tools::node::{self, NodeFacts};
 
 /// The input of all planners: the spec, the request, and the query results so far. Reading a missing result does no
@@ -160,6 +162,11 @@ impl<'a> PlanContext<'a> {
     /// Whether the request is to replace `node`: it is then a new machine that takes the place of a lost one.
     pub(crate) fn is_replaced(&self, node: &NodeName) -> bool {
         matches!(&self.intent.request, Some(Request::Replace(new)) if new == node)
+    }
+
+    /// A command for a message, complete and in backticks.
+    pub(crate) fn suggest(&self, next: Next<'_>) -> String {
+        self.intent.arguments.suggest(next)
     }
 
     pub(crate) fn answers(&self, node: &NodeName) -> bool {

@@ -1,11 +1,12 @@
 //! The messages about drained nodes in plans and in `status`.
 
-use crate::model::NodeName;
+use super::PlanContext;
+use crate::model::{Next, NodeName};
 
-pub(crate) fn message(node: &NodeName) -> String {
-    format!("{node} is drained; {}", resume_hint(node))
+pub(crate) fn message(cx: &PlanContext<'_>, node: &NodeName) -> String {
+    format!("{node} is drained; {}", resume_hint(cx, node))
 }
 
-pub(crate) fn resume_hint(node: &NodeName) -> String {
-    format!("`bricklayer node resume {node}` brings it back")
+pub(crate) fn resume_hint(cx: &PlanContext<'_>, node: &NodeName) -> String {
+    format!("{} brings it back", cx.suggest(Next::Resume(node.as_str())))
 }

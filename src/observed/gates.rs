@@ -1,9 +1,10 @@
 //! The observed state of heal gates, which keep a service from starting on a node whose replica may be stale.
 
+use super::PlanContext;
 use super::lockstep::{MountAgent, ReplicaRecord};
 use super::pacemaker::PacemakerState;
 use crate::desired::{Service, Spec, heal_gates};
-use crate::model::{NodeName, ServiceName, VolumeName};
+use crate::model::{Next, NodeName, ServiceName, VolumeName};
 use crate::tools::heal_gate::attribute;
 use crate::tools::pacemaker::{self, MemberState};
 
@@ -51,7 +52,8 @@ pub(crate) fn volume_with_closed_gate<'a>(
 
 /// Why a stopped service cannot start, if a heal gate is closed on all its available nodes. Ignores gates whose
 /// location constraint is not in the CIB yet.
-pub(crate) fn why_closed(pacemaker: &PacemakerState, spec: &Spec, name: &ServiceName) -> Option<ClosedGate> {
+pub(crate) fn why_closed(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &ServiceName) -> Option<ClosedGate> {
+    let spec = cx.spec;
     let service = spec.services.get(name)?;
     let can_run = |node: &&NodeName| takes_services(pacemaker, node);
     let serving: Vec<&NodeName> = spec.eligible_nodes(service).into_iter().filter(can_run).collect();
@@ -61,7 +63,7 @@ pub(crate) fn why_closed(pacemaker: &PacemakerState, spec: &Spec, name: &Service
     let volume = closed.first().filter(|_| closed.len() == serving.len())?;
     if MountAgent::in_cib(&pacemaker.cib, volume) == MountAgent::Lockstep {
         let record = ReplicaRecord::of(pacemaker, volume, &spec.volumes[*volume]);
-        return Some(closed_by_lockstep(pacemaker, &record, name, volume));
+        return Some(closed_by_lockstep(cx, pacemaker, &record, name, volume));
     }
     let missing = list(missing_nodes(pacemaker, spec, volume).into_iter());
     let candidates = list(serving.iter().copied());
@@ -78,7 +80,7 @@ pub(crate) fn why_closed(pacemaker: &PacemakerState, spec: &Spec, name: &Service
             String::new()
         } else {
             let replica = if let [only] = serving[..] { only.as_str() } else { "NODE" };
-            format!("; if it is lost for good, run `bricklayer service recover {name} --from {replica}`")
+            format!("; if it is lost for good, run {}", cx.suggest(Next::Recover(name.as_str(), replica)))
         };
         format!("bring {missing} back: the service starts once a replica is up to date{lost}")
     });
@@ -87,6 +89,7 @@ pub(crate) fn why_closed(pacemaker: &PacemakerState, spec: &Spec, name: &Service
 
 /// Why the daemons of a lockstep volume let the service start on no available node.
 fn closed_by_lockstep(
+    cx: &PlanContext<'_>,
     pacemaker: &PacemakerState,
     record: &ReplicaRecord<'_>,
     service: &ServiceName,
@@ -97,14 +100,17 @@ fn closed_by_lockstep(
     let other_than = |node: &NodeName| list(nodes().filter(|other| *other != node));
     let bring_back = |lost: &NodeName| {
         let from = other_than(lost);
-        format!("bring {lost} back; if it is lost for good, run `bricklayer service recover {service} --from {from}`")
+        format!(
+            "bring {lost} back; if it is lost for good, run {}",
+            cx.suggest(Next::Recover(service.as_str(), from.as_str()))
+        )
     };
     let (because, hint) = match (record.only_current(), nodes().find(|node| !is_online(node))) {
         (Some(current), _) => {
             let (state, hint) = if !is_online(current) {
                 (", which is not available", Some(bring_back(current)))
             } else if !takes_services(pacemaker, current) {
-                (", which is in standby", Some(format!("run `bricklayer node resume {current}`")))
+                (", which is in standby", Some(format!("run {}", cx.suggest(Next::Resume(current.as_str())))))
             } else if record.reports[current].as_ref().is_some_and(|report| report.brick == "down") {
                 (", whose brick is down", None)
             } else {

@@ -7,7 +7,7 @@ use super::gluster::GlusterState;
 use super::pacemaker::PacemakerState;
 use super::{PlanContext, systemd_units};
 use crate::desired::{Spec, Volume, lockstep as desired};
-use crate::model::{NodeName, Observed, VolumeName};
+use crate::model::{Next, NodeName, Observed, VolumeName};
 use crate::tools::lockstep::{self, CurrentReplicas, DaemonReport};
 use crate::tools::pacemaker::{self, Cib};
 use crate::tools::xml::Element;
@@ -119,19 +119,19 @@ pub(crate) fn unfenced_node<'a>(spec: &'a Spec, pacemaker: &PacemakerState) -> O
 
 /// A message and a hint, if the service still uses the mount from before the switch. That mount keeps its TCP timeout.
 pub(crate) fn remount_notice(
-    spec: &Spec,
+    cx: &PlanContext<'_>,
     pacemaker: &PacemakerState,
     name: &VolumeName,
     volume: &Volume,
 ) -> Option<(String, String)> {
     let record = ReplicaRecord::of(pacemaker, name, volume);
     record.reports.values().flatten().find(|report| report.has_inherited_client)?;
-    let service = desired::service(spec, name)?;
+    let service = desired::service(cx.spec, name)?;
     let message = format!(
         "service {service} mounted volume {name} before it moved to lockstep: no write can be lost, but slow fencing \
          of the other node can restart the service"
     );
-    Some((message, format!("run `bricklayer service restart {service}` to mount it again, which interrupts it once")))
+    Some((message, format!("run {} to mount it again, which interrupts it once", cx.suggest(Next::Restart(service)))))
 }
 
 /// Whether the node is in the cluster, so that its attributes count.

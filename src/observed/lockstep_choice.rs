@@ -16,7 +16,7 @@ use super::omitted::existing_volumes;
 use super::pacemaker::PacemakerState;
 use crate::desired::{Brick, Spec, Volume, lockstep as desired};
 use crate::features::rgmanager::state::Rgmanager;
-use crate::model::{NodeName, Observed, UnknownReason, VolumeName};
+use crate::model::{Next, NodeName, Observed, UnknownReason, VolumeName};
 use crate::tools::lockstep::switch::{self, ClientProblem};
 use crate::tools::pacemaker::Cib;
 use crate::tools::{gluster, lockstep};
@@ -90,7 +90,7 @@ fn obstacle(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume: 
     other_client
         .map(shared)
         .or(unsupported)
-        .or(delay.map(|until| format!("`bricklayer apply` turns that on once {until}")))
+        .or(delay.map(|until| format!("{} turns that on once {until}", cx.suggest(Next::Apply))))
 }
 
 /// The spec does not show mounts that it omits, clients on other machines, or that an earlier release has adopted the

@@ -7,7 +7,7 @@ use super::PlanContext;
 use super::corosync::CorosyncState;
 use super::pacemaker::PacemakerState;
 use crate::desired::corosync_conf;
-use crate::model::NodeName;
+use crate::model::{Next, NodeName};
 use crate::tools::corosync::{self, Keys};
 use crate::tools::node;
 
@@ -69,8 +69,9 @@ pub(crate) fn problems(cx: &PlanContext<'_>, pacemaker: &PacemakerState) -> Vec<
     let mut problems = Vec::new();
     for name in stale_members(cx, pacemaker) {
         problems.push(format!(
-            "Pacemaker still knows {name}, and would wait for it after a cold start: write `{name}: {{state: absent}}` \
-             below `nodes`, and run `bricklayer apply`"
+            "Pacemaker still knows {name}, and would wait for it after a cold start: write `{name}: {{state: \
+             absent}}` below `nodes`, and run {}",
+            cx.suggest(Next::Apply)
         ));
     }
     let Some(state) = CorosyncState::observed(cx) else { return problems };
@@ -78,7 +79,7 @@ pub(crate) fn problems(cx: &PlanContext<'_>, pacemaker: &PacemakerState) -> Vec<
     let has_key = state.nodes.values().any(|membership| matches!(membership.key.known(), Some(Some(_))));
     for (node, membership) in state.nodes.iter().filter(|(_, membership)| membership.cmap.known().is_some()) {
         if let Some(key) = unloaded_setting(&state, node) {
-            let hint = if membership.is_ours() { ": run `bricklayer apply`" } else { "" };
+            let hint = if membership.is_ours() { format!(": run {}", cx.suggest(Next::Apply)) } else { String::new() };
             problems.push(format!(
                 "{key} in {} on {node} differs from the running Corosync, so that node may not join after a boot{hint}",
                 corosync::CONF

@@ -14,7 +14,7 @@ use super::{PlanContext, lockstep_choice};
 use crate::desired::saved_spec::{self, FORMAT_VERSION, SavedSpec};
 use crate::desired::{FailoverDomain, Mount, MountState, Spec, check_all, mount_unit, pacemaker_ids};
 use crate::model::{
-    AbsPath, Address, DomainName, FenceDeviceName, Finding, Findings, MountName, NodeName, Observed, ServiceName,
+    AbsPath, Address, DomainName, FenceDeviceName, Finding, Findings, MountName, Next, NodeName, Observed, ServiceName,
     Severity, SpecPath, Subject, SubjectKind, UnknownReason, VolumeName,
 };
 use crate::tools::gluster;
@@ -60,7 +60,7 @@ impl<'a> OmittedObjects<'a> {
         // A spec without a cluster manager may share its nodes with one that has it.
         let saved = Option::as_ref(&saved)
             .filter(|saved| cx.spec.has_manager() || saved.cluster.as_ref() == Some(&cx.spec.cluster));
-        let conflict = cib.as_ref().zip(saved).and_then(|(cib, saved)| completion.add(saved, cib).err());
+        let conflict = cib.as_ref().zip(saved).and_then(|(cib, saved)| completion.add(cx, saved, cib).err());
         let without_lockstep = lockstep_choice::choose(cx, cib.as_deref(), &mut completion.spec);
         completion.mounts(cx);
         completion.volumes(cx);
@@ -118,7 +118,7 @@ struct CompletedSpec<'a> {
 
 impl CompletedSpec<'_> {
     /// Adds saved objects that the spec omits back into it, each after the objects that it refers to.
-    fn add(&mut self, saved: &SavedSpec, cib: &Cib) -> Result<(), OmissionConflict> {
+    fn add(&mut self, cx: &PlanContext<'_>, saved: &SavedSpec, cib: &Cib) -> Result<(), OmissionConflict> {
         self.nodes(saved)?;
         if let Some(corosync) = saved.corosync.as_ref().filter(|_| self.spec.corosync.is_none()) {
             let hint = "write `corosync: {}` for the default times";
@@ -140,8 +140,9 @@ impl CompletedSpec<'_> {
         for (name, service) in saved.services.iter().filter(|(name, _)| there.contains(name.as_str())) {
             if !self.spec.services.contains_key(name) {
                 let hint = format!(
-                    "to remove it, write `{name}: {{state: absent}}` below `services`; to keep it without bricklayer, \
-                     run `bricklayer service forget {name}`"
+                    "to remove it, write `{name}: {{state: absent}}` below `services`; to keep it without \
+                     bricklayer, run {}",
+                    cx.suggest(Next::Forget(name))
                 );
                 self.put((SubjectKind::Service, name), &hint, |spec| saved.add_service(name, service, spec))?;
             }

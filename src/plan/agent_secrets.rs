@@ -4,7 +4,7 @@
 use super::planner::{Assessment, Planner};
 use crate::desired::conditions;
 use crate::model::{
-    Cause, Condition, Difference, Failure, NodeName, Observed, Place, SecretError, SecretRef, Step, Subject,
+    Cause, Condition, Difference, Failure, NodeName, Observed, Place, SecretError, SecretRef, Sentence, Step, Subject,
     SubjectKind, SubjectState, UnknownReason, Verb,
 };
 use crate::observed::{PlanContext, agent_secrets};
@@ -38,11 +38,10 @@ fn subject(path: &str, node: &NodeName) -> Subject {
 fn place(cx: &PlanContext<'_>, node: &NodeName, path: &str, secret: &SecretRef, found: &mut Assessment) {
     let subject = subject(path, node);
     let secrets_in_place = subject.is(SubjectState::Placed);
-    let summary = format!("write the secret {path} on {node}");
+    let summary = Sentence::new(format!("write the secret {path}")).on(node);
     let why = match cx.query(node, &secrets::check(path, secret)) {
         Observed::Known(seen) if *seen == SecretFileState::Same => return found.met(secrets_in_place),
-        Observed::Known(seen) if *seen == SecretFileState::Absent => Difference::new(path, "current version"),
-        Observed::Known(_) => Difference::changed(path, "outdated", "current version"),
+        Observed::Known(seen) => Difference::file(path, *seen != SecretFileState::Absent),
         Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked) => return,
         Observed::Unknown(UnknownReason::NoAnswer(_, Failure::Secret(error))) => {
             return found.add_step(unreadable(&subject, &summary, &error).provides(secrets_in_place));

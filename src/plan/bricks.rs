@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::planner::{Assessment, POLL, Planner};
 use crate::desired::{Brick, Filesystem, Volume, conditions, subjects};
 use crate::model::{
-    AbsPath, Cause, Condition, Difference, NodeName, Observed, Place, Risk, SpecPath, Step, SubjectState,
-    UnknownReason, Verb, VolumeName,
+    AbsPath, Cause, Condition, Difference, Next, NodeName, Observed, Place, Risk, Sentence, SpecPath, Step,
+    SubjectState, UnknownReason, Verb, VolumeName,
 };
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{full_message, is_blank, nearly_full_message};
@@ -171,9 +171,8 @@ impl BrickPlanner<'_> {
     /// The blocked step for a brick whose directory is missing although its volume exists.
     fn block_missing_brick(&self, because: String) -> Step {
         let hint = format!(
-            "mount its file system, or, if its data is lost, run `bricklayer node replace {}`; until then, nothing is \
-             created or started there",
-            self.brick.node
+            "mount its file system, or, if its data is lost, run {}; until then, nothing is created or started there",
+            self.cx.suggest(Next::Replace(&self.brick.node))
         );
         self.blocked(Verb::Identity, because, &hint)
     }
@@ -210,7 +209,7 @@ impl BrickPlanner<'_> {
     /// volume fails, and no volume can use the directory while it has the id.
     fn release_unused_volume_id(&self, id: &str) -> Step {
         let (path, node) = (&self.brick.path, &self.brick.node);
-        let summary = format!("remove the leftover volume ID from {path} on {node}");
+        let summary = Sentence::new(format!("remove the leftover volume ID from {path}")).on(node);
         let command = disks::release_brick(path);
         Step::run(&subjects::brick(self.brick), Verb::Release, summary, Place::On(node.clone()), command)
             .because(Difference::removed("volume ID of the empty directory", id))
@@ -264,7 +263,7 @@ impl BrickPlanner<'_> {
         let step = Step::run(
             &subjects::brick(self.brick),
             Verb::Make,
-            format!("create brick directory {} on {node}", self.brick.path),
+            Sentence::new(format!("create brick directory {}", self.brick.path)).on(node),
             Place::On(node.clone()),
             disks::make_brick(&self.brick.path, mount.as_ref()),
         )
@@ -337,11 +336,11 @@ impl BrickPlanner<'_> {
         Step::run(
             &subjects::brick(self.brick),
             Verb::Format,
-            format!("format {device} with {name} on {}", self.brick.node),
+            Sentence::new(format!("format {device} with {name}")).on(&self.brick.node),
             Place::On(self.brick.node.clone()),
             disks::format(device, name),
         )
-        .because(Difference::changed(device.as_str(), "blank", name))
+        .because(Difference::state(device.as_str(), "blank", name))
         .requires(conditions::package_installed(&self.brick.node, filesystem.package()))
         .at_risk(Risk::Destructive, format!("data on {device} without a known signature is lost"))
     }
@@ -360,7 +359,7 @@ impl BrickPlanner<'_> {
         Step::run(
             &subjects::brick(self.brick),
             Verb::Mount,
-            format!("mount {device} at {above} on {}", self.brick.node),
+            Sentence::new(format!("mount {device} at {above}")).on(&self.brick.node),
             Place::On(self.brick.node.clone()),
             systemd::replace_mount(&above, &unit.text()),
         )

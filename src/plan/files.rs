@@ -2,7 +2,7 @@
 
 use super::planner::Assessment;
 use crate::desired::{conditions, subjects};
-use crate::model::{Command, Difference, NodeName, Observed, Place, Step, UnknownReason, Verb};
+use crate::model::{Command, Difference, NodeName, Observed, Place, Sentence, Step, UnknownReason, Verb};
 use crate::observed::PlanContext;
 use crate::tools;
 
@@ -40,12 +40,8 @@ pub(crate) fn compare(
         found.met(conditions::file_written(path, node));
         return None;
     }
-    // The new value is the same in both cases, so that an approval stays valid if a package creates the file meanwhile.
-    let why = match **seen {
-        Some(_) => Difference::changed(path, "outdated", "current version"),
-        None => Difference::new(path, "current version"),
-    };
-    let summary = format!("write {path} on {node}");
+    let why = Difference::file(path, seen.is_some());
+    let summary = Sentence::new(format!("write {path}")).on(node);
     let step = Step::run(&subjects::file(path, node), Verb::Write, summary, Place::On(node.clone()), write(path, text));
     let step = step.replacing((**seen).clone());
     Some(step.because(why).provides(conditions::file_written(path, node)))

@@ -11,7 +11,7 @@ use super::files;
 use super::planner::{Assessment, Planner};
 use crate::desired::timing::{self, FenceTimes, Seconds};
 use crate::desired::{Brick, Spec, Volume, heal_gates, pacemaker_ids};
-use crate::model::{Agent, NodeName, Observed, Operation, Primitive, Query, ServiceName, SpecPath, VolumeName};
+use crate::model::{Agent, Next, NodeName, Observed, Operation, Primitive, Query, ServiceName, SpecPath, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
@@ -62,9 +62,11 @@ fn check_mounted(
              longer than usual, no other node takes over",
             Seconds(mounted)
         );
-        let hint = format!("`bricklayer service restart {service}` mounts it with the new one of {}", {
-            Seconds(timing::ping_timeout(cx.spec, volume, times))
-        });
+        let hint = format!(
+            "{restart} mounts it with the new one of {}",
+            { Seconds(timing::ping_timeout(cx.spec, volume, times)) },
+            restart = cx.suggest(Next::Restart(service))
+        );
         found.findings.warn(SpecPath::of(["services"]).at(service), "old-ping-timeout", message, hint);
     }
 }

@@ -28,7 +28,7 @@ use std::borrow::Cow;
 use crate::desired::Spec;
 use crate::features;
 use crate::features::rgmanager::{self, state::Rgmanager};
-use crate::model::{Blocked, Cause, Facts, Intent, PendingQueries, Plan, Risk, Step, Verb, Work};
+use crate::model::{Blocked, Cause, Facts, Intent, Next, PendingQueries, Plan, Risk, SpecArguments, Step, Verb, Work};
 use crate::observed::PlanContext;
 use crate::observed::omitted::{OmissionConflict, OmittedObjects};
 use planner::{Assessment, Planner};
@@ -131,20 +131,18 @@ fn build_plan(spec: &Spec, found: Assessment, intent: &Intent) -> Plan {
     let mut steps = order::arrange(found, intent.approval.as_ref());
     for step in &mut steps {
         if let Work::Blocked(blocked @ Blocked { hint: None, .. }) = &mut step.work {
-            blocked.hint = Some(default_hint(blocked.cause).to_owned());
+            blocked.hint = Some(default_hint(blocked.cause, &intent.arguments));
         }
     }
     Plan { cluster: spec.cluster.clone(), steps, findings }
 }
 
 /// The hint for a blocked step whose planner gives none.
-fn default_hint(cause: Cause) -> &'static str {
+fn default_hint(cause: Cause, arguments: &SpecArguments) -> String {
     match cause {
-        Cause::Unknown => "run `bricklayer status` to see what does not answer",
-        Cause::NotApproved => "run `bricklayer apply` and approve the plan that it shows",
-        Cause::Refused | Cause::Unsafe | Cause::NotAllowed | Cause::Failed => {
-            "fix the cause, then run the same command again"
-        }
+        Cause::Unknown => format!("run {} to see what does not answer", arguments.suggest(Next::Status)),
+        Cause::NotApproved => format!("run {} and approve the plan that it shows", arguments.suggest(Next::Apply)),
+        _ => "fix the cause, then run the same command again".to_owned(),
     }
 }
 
@@ -162,13 +160,13 @@ fn block_if_not_allowed(step: &mut Step, intent: &Intent) {
     } else if intent.allow.permits(run.risk) {
         return;
     } else {
-        let impact = run.impact.join("; ");
+        let impact = run.impact.iter().map(|impact| &**impact).collect::<Vec<_>>().join("; ");
         let allowed = intent.allow.0.iter().chain([&run.risk]).filter(|risk| **risk != Risk::Safe);
-        let allowed: Vec<String> = allowed.map(ToString::to_string).collect();
+        let allowed: Vec<Risk> = allowed.copied().collect();
         Blocked {
             cause: Cause::NotAllowed,
             because: format!("it is {}: {impact}", run.risk),
-            hint: Some(format!("to allow it, run `bricklayer apply --allow {}`", allowed.join(","))),
+            hint: Some(format!("to allow it, run {}", intent.arguments.suggest(Next::ApplyAllowing(&allowed)))),
         }
     };
     step.work = Work::Blocked(blocked);

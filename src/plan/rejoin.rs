@@ -7,7 +7,7 @@
 //! A node never waits for a lockstep volume, because the resync begins only once the node has joined.
 
 use crate::desired::{HealGate, Spec, Volume, VolumeState, conditions, lockstep, subjects};
-use crate::model::{Blocked, Cause, Condition, NodeName, Request, ServiceName, SubjectState, VolumeName, Work};
+use crate::model::{Blocked, Cause, Condition, Next, NodeName, Request, ServiceName, SubjectState, VolumeName, Work};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::plan::planner::Assessment;
@@ -88,8 +88,8 @@ pub(super) fn explain_stale_replicas(cx: &PlanContext<'_>, node: &NodeName, foun
         let Some(heal) = found.steps.iter_mut().find(|step| step.provides.contains(&healed)) else { continue };
         let because = format!("the replica on {node} may be stale, and {lost} is not available");
         let hint = format!(
-            "bring {lost} back and run the same command again; if it is lost for good, run \
-             `bricklayer service recover {service} --from {node}`"
+            "bring {lost} back and run the same command again; if it is lost for good, run {}",
+            cx.suggest(Next::Recover(service.as_str(), node.as_str()))
         );
         heal.work = Work::Blocked(Blocked { cause: Cause::Unknown, because, hint: Some(hint) });
     }

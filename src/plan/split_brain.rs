@@ -11,7 +11,9 @@ use std::collections::BTreeMap;
 use super::files;
 use super::planner::{Assessment, Planner};
 use crate::desired::{Brick, Spec, Volume, conditions, heal_gates, lockstep, subjects};
-use crate::model::{Blocked, Cause, Command, Difference, NodeName, Observed, Place, Step, Verb, VolumeName};
+use crate::model::{
+    Blocked, Cause, Command, Difference, Next, NodeName, Observed, Place, Sentence, Step, Verb, VolumeName,
+};
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::awaits_switch;
 use crate::observed::{PlanContext, systemd_units};
@@ -118,9 +120,9 @@ fn reload_systemd(cx: &PlanContext<'_>, name: &NodeName, is_written: bool) -> Op
     let units = systemd_units::of_node(cx, name);
     let unit = systemd_units::glusterd(units.known()?);
     let step = || {
-        let summary = format!("reload systemd unit files on {name}");
+        let summary = Sentence::new("reload systemd unit files").on(name);
         let step = Step::run(&subjects::guard(name), Verb::Reload, summary, Place::On(name.clone()), systemd::reload());
-        let step = step.because(Difference::changed(gluster::UNIT, "outdated", "current version"));
+        let step = step.because(Difference::file(gluster::UNIT, true));
         if is_written { step.requires(conditions::file_written(UNIT_FILE, name)).provisional_if(true) } else { step }
     };
     (unit.needs_reload || (is_written && unit.loaded)).then(step)
@@ -139,7 +141,7 @@ pub(super) fn why_not_started(cx: &PlanContext<'_>, name: &NodeName) -> Option<S
         return None;
     }
     let gluster = GlusterState::observed(cx);
-    pairs(&gluster, &guarded, name).iter().find_map(|pair| why_not_served(cx.spec, &gluster, pair))
+    pairs(&gluster, &guarded, name).iter().find_map(|pair| why_not_served(cx, &gluster, pair))
 }
 
 /// The command that starts glusterd on node `name`, if its guard would wait for stopped bricks that list nothing to
@@ -173,10 +175,14 @@ fn stale_elsewhere(dir: &BrickDir) -> u64 {
 }
 
 /// A blocked "start glusterd" step, if the node's brick is offline and is or may be in split-brain with the other one.
-fn why_not_served(spec: &Spec, gluster: &GlusterState, BrickPair { name, own, other }: &BrickPair<'_>) -> Option<Step> {
+fn why_not_served(
+    cx: &PlanContext<'_>,
+    gluster: &GlusterState,
+    BrickPair { name, own, other }: &BrickPair<'_>,
+) -> Option<Step> {
     let dir = |brick: &Brick| gluster.brick_dir(&brick.node, brick.path.as_str());
     let here = dir(own).filter(|here| here.process.is_none() && stale_elsewhere(here) > 0)?;
-    let (own_copy, other_copy) = (own.gluster_name(spec), other.gluster_name(spec));
+    let (own_copy, other_copy) = (own.gluster_name(cx.spec), other.gluster_name(cx.spec));
     let blocked = match dir(other) {
         Some(there) if stale_elsewhere(there) == 0 => None,
         Some(there) => {
@@ -186,7 +192,8 @@ fn why_not_served(spec: &Spec, gluster: &GlusterState, BrickPair { name, own, ot
                 stale_elsewhere(here),
                 stale_elsewhere(there)
             );
-            let hint = "choose the replica to keep, the other is lost: `bricklayer service recover NAME --from NODE`";
+            let hint =
+                format!("choose the replica to keep, the other is lost: {}", cx.suggest(Next::Recover("NAME", "NODE")));
             Rule::DivergedBrick.block(because, hint)
         }
         None => {
@@ -195,8 +202,11 @@ fn why_not_served(spec: &Spec, gluster: &GlusterState, BrickPair { name, own, ot
                  {other_copy} cannot be checked",
                 stale_elsewhere(here)
             );
-            let hint =
-                format!("bring {0} back; if it is off for good, run `bricklayer node confirm-off {0}`", other.node);
+            let hint = format!(
+                "bring {lost} back; if it is off for good, run {confirm_off}",
+                lost = other.node,
+                confirm_off = cx.suggest(Next::ConfirmOff(&other.node))
+            );
             Some(Blocked::new(Cause::Unknown, because, hint))
         }
     };
@@ -214,13 +224,13 @@ pub(super) fn nodes_waiting_for<'a>(cx: &'a PlanContext<'_>, lost: &NodeName) ->
         let off =
             systemd_units::of_node(cx, name).known().is_some_and(|units| !systemd_units::glusterd(units).active());
         let pairs = pairs(&gluster, &guarded, name);
-        off && pairs.iter().any(|pair| pair.other.node == *lost && why_not_served(cx.spec, &gluster, pair).is_some())
+        off && pairs.iter().any(|pair| pair.other.node == *lost && why_not_served(cx, &gluster, pair).is_some())
     };
     cx.spec.nodes.keys().filter(|name| *name != lost).filter(waits).collect()
 }
 
 /// Starts glusterd on a node although the replica on `lost` cannot be checked.
 pub(super) fn serve_without(name: &NodeName, lost: &NodeName) -> Step {
-    let summary = format!("start glusterd without waiting for {lost} on {name}");
+    let summary = Sentence::new(format!("start glusterd without waiting for {lost}")).on(name);
     Step::run(&subjects::guard(name), Verb::ServeAlone, summary, Place::On(name.clone()), guard::start_without_peers())
 }

@@ -1,6 +1,6 @@
 //! The part of `status` about the next failure: where each service can fail over to, and what would prevent that.
 
-use crate::model::{FailoverStatus, NodeFailure, UnknownReason};
+use crate::model::{FailoverStatus, Next, NodeFailure, UnknownReason};
 use crate::observed::boot_units::{self, DisabledDaemon};
 use crate::observed::failover::{self, Gaps, Readiness};
 use crate::observed::fence_checks::{FenceChecks, PathState};
@@ -18,7 +18,7 @@ pub(super) fn check_boot_units(cx: &PlanContext<'_>, degraded: &mut Vec<String>,
     for DisabledDaemon { node, name, effect, is_managed } in boot_units::disabled(cx) {
         let problem = format!("{node} does not start {name} at boot, and {effect}");
         if is_managed {
-            degraded.push(format!("{problem}: run `bricklayer apply`"));
+            degraded.push(format!("{problem}: run {}", cx.suggest(Next::Apply)));
         } else {
             notices.push(problem);
         }

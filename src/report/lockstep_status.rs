@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::desired::{Spec, Volume, lockstep as desired};
-use crate::model::{LockstepStatus, NodeName, ReplicaStatus, Status, VolumeName};
+use crate::model::{LockstepStatus, Next, NodeName, ReplicaStatus, Status, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{
@@ -38,22 +38,22 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &
     let Some(pacemaker) = seen.known() else { return };
     if let Some(node) = unfenced_node(cx.spec, pacemaker) {
         degraded.push(format!(
-            "{node} is lost but was not fenced, so no replica goes on alone; if {node} is off, run `bricklayer node \
-             confirm-off {node}`"
+            "{node} is lost but was not fenced, so no replica goes on alone; if {node} is off, run {}",
+            cx.suggest(Next::ConfirmOff(node))
         ));
     }
     for (name, volume) in desired::volumes(cx.spec) {
         let awaits_switch = awaits_switch(cx, name, volume);
         if awaits_switch && has_options(&GlusterState::observed(cx), name.as_str()) {
             degraded.push(format!(
-                "the move of volume {name} to lockstep is not complete, so its service cannot fail over: run \
-                 `bricklayer apply`"
+                "the move of volume {name} to lockstep is not complete, so its service cannot fail over: run {}",
+                cx.suggest(Next::Apply)
             ));
         } else if awaits_switch {
-            status.notices.push(uncovered(name, "run `bricklayer apply` to turn that on"));
+            status.notices.push(uncovered(name, &format!("run {} to turn that on", cx.suggest(Next::Apply))));
         } else if needs_record(cx, name, volume) {
             degraded.extend(reasons(cx, pacemaker, name, volume));
-            let remount = remount_notice(cx.spec, pacemaker, name, volume);
+            let remount = remount_notice(cx, pacemaker, name, volume);
             status.notices.extend(remount.map(|(message, hint)| format!("{message}; {hint}")));
         }
     }
@@ -89,8 +89,10 @@ fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, 
     }
     for (node, report) in &record.reports {
         if is_daemon_running(cx, name, node) == Some(false) {
-            reasons
-                .push(format!("the lockstep daemon of volume {name} does not run on {node}: run `bricklayer apply`"));
+            reasons.push(format!(
+                "the lockstep daemon of volume {name} does not run on {node}: run {}",
+                cx.suggest(Next::Apply)
+            ));
         } else if is_member(pacemaker, node) && report.is_none() {
             reasons.push(format!("the lockstep daemon of volume {name} on {node} has published no report"));
         }

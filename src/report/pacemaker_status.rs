@@ -2,8 +2,8 @@
 
 use crate::desired::{ServiceState, Spec, fence_ids};
 use crate::model::{
-    FencedStatus, FencingStatus, ManagerStatus, MemberPhase, MemberStatus, NodeName, Observed, QuorumDeviceStatus,
-    Role, ServiceName, ServicePhase, ServiceStatus,
+    FencedStatus, FencingStatus, ManagerStatus, MemberPhase, MemberStatus, Next, NodeName, Observed,
+    QuorumDeviceStatus, Role, ServiceName, ServicePhase, ServiceStatus,
 };
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::pacemaker::PacemakerState;
@@ -89,7 +89,7 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
     let should_run = spec.services[name].should_run(Some(target_role));
     let is_stopped = pacemaker.state.is_group_stopped(id);
     if should_run && is_stopped {
-        status.waits_for = gates::why_closed(pacemaker, spec, name).map(gates::ClosedGate::message);
+        status.waits_for = gates::why_closed(cx, pacemaker, name).map(gates::ClosedGate::message);
     }
     let state = match owner {
         _ if pacemaker.cib.resource(id).is_none() => ServicePhase::NotConfigured,
@@ -118,11 +118,11 @@ fn fencing(spec: &Spec, pacemaker: Option<&PacemakerState>) -> Vec<FencingStatus
 
 /// A notice for each node that was never fenced successfully. Empty unless all members are online, which `bricklayer
 /// fence test` requires.
-pub(super) fn untested(status: &ManagerStatus) -> impl Iterator<Item = String> {
+pub(super) fn untested(cx: &PlanContext<'_>, status: &ManagerStatus) -> impl Iterator<Item = String> {
     let is_complete = status.members.iter().all(|member| member.state == Some(MemberPhase::Online));
     let untested = status.fencing.iter().filter(move |fencing| is_complete && !fencing.has_worked);
     untested.map(|FencingStatus { node, .. }| {
-        format!("fencing of {node} was never tested: run `bricklayer fence test {node}`")
+        format!("fencing of {node} was never tested: run {}", cx.suggest(Next::FenceTest(node)))
     })
 }
 
@@ -166,7 +166,8 @@ fn add_reasons(
         for node in corosync::waiting_for_all(cx) {
             for MemberStatus { name: lost, .. } in status.members.iter().filter(is_lost) {
                 degraded.push(format!(
-                    "{node} waits for {lost}; if {lost} is off for good, run `bricklayer node confirm-off {lost}`"
+                    "{node} waits for {lost}; if {lost} is off for good, run {}",
+                    cx.suggest(Next::ConfirmOff(lost))
                 ));
             }
         }
@@ -196,7 +197,7 @@ fn add_reasons(
             (Some(ServicePhase::NotConfigured), _) => {
                 let secret =
                     cx.spec.fence_devices.iter().find_map(|(name, it)| agent_secrets::unreadable(cx, name, it));
-                let why = secret.unwrap_or_else(|| "run `bricklayer apply`".to_owned());
+                let why = secret.unwrap_or_else(|| format!("run {}", cx.suggest(Next::Apply)));
                 degraded.push(format!("service {name} is not configured: {why}"));
             }
             (Some(state), _) => {

@@ -8,8 +8,8 @@ use crate::desired::{Brick, MountState, Volume, VolumeState, volume_shape};
 use crate::features;
 use crate::features::rgmanager::state::Rgmanager;
 use crate::model::{
-    BrickStatus, Health, Installed, ManagerStatus, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView,
-    Status, VolumeName, VolumePhase, VolumeStatus,
+    BrickStatus, Health, Installed, ManagerStatus, MountStatus, Next, NodeName, NodeStatus, Observed, PeerStatus,
+    PoolView, Status, VolumeName, VolumePhase, VolumeStatus,
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::omitted::OmittedObjects;
@@ -193,9 +193,9 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
     let mut unknown = Vec::new();
     for node in &status.nodes {
         if node.drained == Some(true) {
-            degraded.push(drained::message(&node.name));
+            degraded.push(drained::message(cx, &node.name));
         } else if !node.reachable && is_standby(cx, &node.name) {
-            let hint = drained::resume_hint(&node.name);
+            let hint = drained::resume_hint(cx, &node.name);
             degraded.push(format!("{} does not answer and is in standby: once it is on, {hint}", node.name));
         } else if !node.reachable {
             unknown.push(format!("{} does not answer", node.name));
@@ -255,7 +255,7 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
         ));
     } else if cx.spec.has_manager() {
         let manager = pacemaker_status::status(cx, &mut degraded, &mut unknown);
-        status.notices.extend(pacemaker_status::untested(&manager));
+        status.notices.extend(pacemaker_status::untested(cx, &manager));
         status.notices.extend(features::all().flat_map(|feature| feature.notices(cx)));
         degraded.extend(features::all().flat_map(|feature| feature.problems(cx)));
         let reasons = Reasons { degraded: &mut degraded, unknown: &mut unknown, notices: &mut status.notices };
@@ -271,7 +271,7 @@ fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status
     };
     let is_blank = |node: &NodeStatus| node.glusterfs == Some(Installed::Missing);
     status.because = if !cx.spec.volumes.is_empty() && status.nodes.iter().all(is_blank) {
-        vec!["the cluster is not set up yet: run `bricklayer apply`".to_owned()]
+        vec![format!("the cluster is not set up yet: run {}", cx.suggest(Next::Apply))]
     } else {
         degraded.into_iter().chain(unknown).collect()
     };
@@ -318,7 +318,10 @@ fn missing_replicas(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeN
     let size = volume_shape::set_size(volume_shape::of_existing(existing));
     let desired = cx.spec.volumes[name].set_size();
     (size < desired).then(|| {
-        format!("volume {name} has {size} of {desired} bricks in each set; `bricklayer plan` shows what is missing")
+        format!(
+            "volume {name} has {size} of {desired} bricks in each set; {} shows what is missing",
+            cx.suggest(Next::Plan)
+        )
     })
 }
 

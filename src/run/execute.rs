@@ -12,7 +12,8 @@ use super::journal::{Journal, JournalEntry};
 use super::observe::Clock;
 use crate::features::rgmanager::clustat;
 use crate::model::{
-    Command, Failure, Hazard, Lane, Lease, NodeName, Outcome, PlannedStep, Run, SecretError, Step, StepId, Work,
+    Command, Failure, Hazard, Lane, Lease, NodeName, Outcome, PlannedStep, Run, SecretError, Sentence, Step, StepId,
+    Work,
 };
 use crate::tools::{self, Judgement};
 use crate::transport::Transport;
@@ -21,7 +22,7 @@ use crate::transport::Transport;
 #[derive(Clone, Debug)]
 pub struct Task {
     pub id: StepId,
-    pub summary: String,
+    pub summary: Sentence,
     pub node: NodeName,
     pub command: Command,
     lane: Lane,

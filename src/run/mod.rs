@@ -5,4 +5,5 @@ pub mod execute;
 pub mod journal;
 pub mod lease;
 pub mod observe;
+pub(crate) mod procedure;
 pub mod reconcile;

@@ -19,7 +19,7 @@ use super::observe::{Clock, observe, send_queries};
 use crate::desired::Spec;
 use crate::model::{
     Answer, Cause, Command, Done, Facts, Failed, Failure, Intent, NodeName, NodeQuery, PendingQueries, Plan,
-    PlannedStep, Progress, Report, RunEvent, StepId, SubjectKind, Verdict, Wait, Work,
+    PlannedStep, Progress, Report, RunEvent, Sentence, StepId, SubjectKind, Verdict, Wait, Work,
 };
 use crate::transport::Transport;
 
@@ -349,9 +349,9 @@ impl Session<'_> {
         self.tries.retain(|id, _| planned.contains(id));
     }
 
-    fn stop_retrying(&mut self, id: &StepId, summary: &str, why: String) {
+    fn stop_retrying(&mut self, id: &StepId, summary: &Sentence, why: String) {
         self.intent.retries_exhausted.insert(id.clone(), why.clone());
-        self.failed.push(Failed { id: id.clone(), summary: summary.to_owned(), why });
+        self.failed.push(Failed { id: id.clone(), summary: summary.clone(), why });
     }
 
     /// Returns whether this run already has the lease of every node that answers. If it does not, tries to take them.

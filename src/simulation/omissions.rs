@@ -149,7 +149,7 @@ fn a_volume_stays_sharded_when_its_profile_is_removed() {
 /// The highest risk of all steps, with the impact of that step.
 fn risk(plan: &Plan) -> (Risk, Vec<String>) {
     let runs = plan.steps.iter().filter_map(|step| match &step.work {
-        Work::Run(run) => Some((run.risk, run.impact.clone())),
+        Work::Run(run) => Some((run.risk, run.impact.iter().map(ToString::to_string).collect())),
         Work::Wait(_) | Work::Blocked(_) => None,
     });
     runs.max().unwrap_or((Risk::Safe, Vec::new()))

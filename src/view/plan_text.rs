@@ -19,8 +19,6 @@ const BODY: usize = 6;
 pub struct Caption<'a> {
     /// The text after the name of the cluster: `simulated`.
     pub label: Option<&'a str>,
-    /// The services in the spec.
-    pub services: Vec<&'a str>,
     /// The command that applies the plan, without the options for risks. `None` if a question follows instead.
     pub command: Option<String>,
 }
@@ -36,7 +34,7 @@ pub fn plan(plan: &Plan, caption: &Caption<'_>, style: TextStyle) -> String {
     if style.detail {
         write_unblocked_steps(&mut page, plan);
     } else {
-        plan_overview::write_steps(&mut page, plan, &caption.services);
+        plan_overview::write_steps(&mut page, plan);
     }
     write_blocked_steps(&mut page, plan);
     write_summary(&mut page, plan, caption.command.as_deref());
@@ -137,7 +135,7 @@ fn write_step(page: &mut WrappedText, step: &PlannedStep, numbers: &BTreeMap<&St
 fn place(step: &Step) -> String {
     let Work::Run(Run { place, .. }) = &step.work else { return String::new() };
     match place {
-        Place::On(node) if step.summary.split(' ').any(|word| word == node.as_str()) => String::new(),
+        Place::On(node) if step.summary.names(node.as_str()) => String::new(),
         Place::On(node) => format!("on {node}"),
         Place::AnyOf(nodes) => match nodes.as_slice() {
             [] => String::new(),
@@ -328,7 +326,7 @@ fn wait(step: &PlannedStep) -> String {
         Work::Wait(Wait { progress: Some(progress), .. }) => {
             format!("{} ({} {} left)", step.summary, progress.left, progress.unit)
         }
-        _ => step.summary.clone(),
+        _ => step.summary.to_string(),
     }
 }
 
@@ -440,7 +438,7 @@ pub(crate) mod tests {
 
     fn caption<'a>() -> Caption<'a> {
         let command = Some("bricklayer apply db.yaml".to_owned());
-        Caption { label: Some("simulated"), services: vec![], command }
+        Caption { label: Some("simulated"), command }
     }
 
     const DETAILED: TextStyle = TextStyle { width: 80, colour: false, detail: true };

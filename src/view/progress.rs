@@ -8,7 +8,7 @@ use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::Ui;
 use super::text::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
-use crate::model::{NodeName, Place, Plan, RunEvent, StepId, Work};
+use crate::model::{NodeName, Part, Place, Plan, RunEvent, Sentence, StepId, Work};
 
 /// How often the spinners move.
 const TICK: Duration = Duration::from_millis(100);
@@ -30,7 +30,7 @@ pub enum StepStream {
 pub struct RunView {
     steps_to: StepStream,
     // Events only have the ids of steps. Users recognize them by their summaries.
-    summaries: BTreeMap<StepId, String>,
+    summaries: BTreeMap<StepId, Sentence>,
     running: BTreeMap<StepId, NodeName>,
     // The width of the column for nodes.
     node_width: usize,
@@ -126,7 +126,7 @@ impl RunView {
                 self.write_completed(&mut page, summary, node.as_str(), *took);
             }
             RunEvent::Retrying { id, why, pause } => {
-                let summary = without_node(self.summary(id), self.node(id));
+                let summary = without_node(&self.summary(id), self.node(id));
                 let retry = format!("failed, next try in {}: {why}", format_elapsed(*pause));
                 let node = format!("{}:", self.node(id));
                 page.paragraph(
@@ -146,7 +146,7 @@ impl RunView {
         Some(page.finish())
     }
 
-    fn write_completed(&self, page: &mut WrappedText, summary: &str, node: &str, took: Duration) {
+    fn write_completed(&self, page: &mut WrappedText, summary: &Sentence, node: &str, took: Duration) {
         // Most steps take no time worth reading.
         let took =
             if took < Duration::from_millis(100) { String::new() } else { format!("  {}", format_elapsed(took)) };
@@ -165,8 +165,8 @@ impl RunView {
         );
     }
 
-    fn summary<'a>(&'a self, id: &'a StepId) -> &'a str {
-        self.summaries.get(id).unwrap_or(&id.0)
+    fn summary(&self, id: &StepId) -> Sentence {
+        self.summaries.get(id).cloned().unwrap_or_else(|| Sentence::new(&id.0))
     }
 
     fn node(&self, id: &StepId) -> &str {
@@ -200,35 +200,31 @@ fn pad(text: &str, width: usize) -> String {
 
 /// Removes `on NODE`, or the destination of a copy, from a summary that is printed next to the name of the node. Also
 /// removes the address of a node if it is its name: `add node02 to the pool as node02`.
-fn without_node(summary: &str, node: &str) -> String {
-    let summary = match summary.split_once(&format!(" on {node}")) {
-        Some((before, after)) if after.is_empty() || after.starts_with(' ') => format!("{before}{after}"),
-        _ => summary.to_owned(),
-    };
-    let summary = match summary.strip_suffix(&format!(" to {node}")) {
-        Some(rest) if rest.contains(" from ") => rest.to_owned(),
-        _ => summary,
-    };
-    match summary.split_once(" as ") {
-        Some((before, address)) if before.split(' ').any(|word| word == address) => before.to_owned(),
-        _ => summary,
-    }
+fn without_node(summary: &Sentence, node: &str) -> Sentence {
+    summary.without(|part| match part {
+        Part::Place(_, place) => place.as_str() == node,
+        Part::Address(address) => summary.names(address),
+        _ => false,
+    })
 }
 
-/// Shortens a list in `text` so that it fits: `install corosync, pacemaker and 7 more`.
-fn shorten(text: &str, width: usize) -> String {
-    let entries: Vec<&str> = text.split(", ").collect();
-    if text.chars().count() <= width || entries.len() < 3 {
-        return text.to_owned();
-    }
-    let start = |kept: usize| format!("{} and {} more", entries[..kept].join(", "), entries.len() - kept);
-    (1..entries.len() - 1).rev().map(start).find(|text| text.chars().count() <= width).unwrap_or_else(|| start(1))
+/// Shortens the list in a sentence so that it fits: `install corosync, pacemaker and 7 more`.
+fn shorten(sentence: &Sentence, width: usize) -> Sentence {
+    let fits = |sentence: &Sentence| sentence.chars().count() <= width;
+    let list =
+        sentence.parts().iter().find_map(|part| if let Part::List(entries) = part { Some(entries) } else { None });
+    let Some(entries) = list.filter(|entries| entries.len() >= 3 && !fits(sentence)) else { return sentence.clone() };
+    let start = |kept: usize| -> Sentence {
+        let short = Part::Words(format!("{} and {} more", entries[..kept].join(", "), entries.len() - kept));
+        sentence.parts().iter().map(|part| if matches!(part, Part::List(_)) { &short } else { part }).cloned().collect()
+    };
+    (1..entries.len() - 1).rev().map(start).find(fits).unwrap_or_else(|| start(1))
 }
 
-fn waiting(on: &[(StepId, String)], summaries: &BTreeMap<StepId, String>) -> String {
+fn waiting(on: &[(StepId, String)], summaries: &BTreeMap<StepId, Sentence>) -> String {
     let waits = on.iter().map(|(id, details)| {
-        let summary = summaries.get(id).unwrap_or(&id.0);
-        if details.is_empty() { summary.clone() } else { format!("{summary}: {details}") }
+        let summary = summaries.get(id).map_or(&*id.0, |summary| summary);
+        if details.is_empty() { summary.to_owned() } else { format!("{summary}: {details}") }
     });
     waits.collect::<Vec<_>>().join("; ")
 }
@@ -241,7 +237,7 @@ impl LiveProgress {
         Self { lines, overall, steps: BTreeMap::new(), done: 0, remaining: 0 }
     }
 
-    fn update(&mut self, event: &RunEvent, summaries: &BTreeMap<StepId, String>, node_width: usize) {
+    fn update(&mut self, event: &RunEvent, summaries: &BTreeMap<StepId, Sentence>, node_width: usize) {
         match event {
             RunEvent::Observing => self.overall.set_message("querying the nodes"),
             RunEvent::Planned(plan) => {

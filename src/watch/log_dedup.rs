@@ -7,15 +7,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::log_event::LogEvent;
-use crate::model::{Blocked, Cause, Plan, PlannedStep, RunEvent, Step, StepId, Work};
+use crate::model::{Blocked, Cause, Plan, PlannedStep, RunEvent, Sentence, Step, StepId, Work};
 
 /// Remembers what `watch` has already logged about a cluster, so that it logs each event only once.
 #[derive(Debug, Default)]
 pub struct ChangeLog {
     /// The plan steps that `watch` has already logged as pending changes, with their summaries.
-    needed: BTreeMap<StepId, String>,
+    needed: BTreeMap<StepId, Sentence>,
     /// The plan steps that `watch` has already logged as blocked, with the reasons.
-    blocked: BTreeMap<StepId, (Step, String)>,
+    blocked: BTreeMap<StepId, (Step, Blocked)>,
     failing: BTreeMap<StepId, LastFailure>,
     /// The steps that `watch` ran successfully. They are not logged as resolved when they leave the plan.
     ran: BTreeSet<StepId>,
@@ -83,8 +83,8 @@ impl ChangeLog {
                 events.extend(self.failed(&step.id, because, true));
             }
             Work::Blocked(blocked) => {
-                let former = self.blocked.insert(step.id.clone(), (Step::clone(step), blocked.because.clone()));
-                if former.is_none_or(|(former, because)| is_other_reason(&former, &because, step, &blocked.because)) {
+                let former = self.blocked.insert(step.id.clone(), (Step::clone(step), blocked.clone()));
+                if former.is_none_or(|(_, former)| is_other_reason(&former, blocked)) {
                     events.push(LogEvent::blocked(step, blocked));
                 }
             }
@@ -96,7 +96,7 @@ impl ChangeLog {
             }
             Work::Wait(_) => {
                 if self.waiting.insert(step.id.clone()) {
-                    events.push(LogEvent::Waits { id: step.id.clone(), on: step.summary.clone() });
+                    events.push(LogEvent::Waits { id: step.id.clone(), on: step.summary.to_string() });
                 }
             }
         }
@@ -119,7 +119,7 @@ impl ChangeLog {
     fn unblock_steps(&mut self, plan: &Plan, is_certain: impl Fn(&Step) -> bool, events: &mut Vec<LogEvent>) {
         let still_blocked: BTreeSet<&StepId> = plan.blocked().map(|step| &step.id).collect();
         let is_unblocked =
-            |(id, (step, _)): &(&StepId, &(Step, String))| !still_blocked.contains(id) && is_certain(step);
+            |(id, (step, _)): &(&StepId, &(Step, Blocked))| !still_blocked.contains(id) && is_certain(step);
         let unblocked: Vec<StepId> = self.blocked.iter().filter(is_unblocked).map(|(id, _)| id.clone()).collect();
         let unblocked = unblocked.iter().filter_map(|id| self.blocked.remove(id));
         events.extend(unblocked.map(|(step, _)| LogEvent::no_longer_blocked(&step)));
@@ -137,7 +137,7 @@ impl ChangeLog {
             return Vec::new();
         }
         self.failing.insert(id.clone(), LastFailure { why: why.to_owned(), is_last_try });
-        let summary = self.needed.get(id).unwrap_or(&id.0).clone();
+        let summary = self.needed.get(id).cloned().unwrap_or_else(|| Sentence::new(&id.0));
         vec![LogEvent::Fails { id: id.clone(), summary, why: why.to_owned(), is_last_try }]
     }
 
@@ -161,13 +161,12 @@ impl ChangeLog {
 }
 
 /// Whether a step is blocked for a different reason than before. An unreachable node can cause various error messages,
-/// so for unknown state only the text before the first colon is compared.
-fn is_other_reason(former: &Step, former_reason: &str, step: &Step, reason: &str) -> bool {
-    let beginning = |text: &str| text.split(':').next().map(str::to_owned);
-    if is_unknown(former) && is_unknown(step) {
-        beginning(former_reason) != beginning(reason)
+/// so for unknown state only the hints are compared.
+fn is_other_reason(former: &Blocked, now: &Blocked) -> bool {
+    if (former.cause, now.cause) == (Cause::Unknown, Cause::Unknown) {
+        former.hint != now.hint
     } else {
-        former_reason != reason
+        former.because != now.because
     }
 }
 

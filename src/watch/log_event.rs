@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use crate::model::{Blocked, Cause, Difference, NodeName, Step, StepId, SubjectKind, Work};
+use crate::model::{Blocked, Cause, Difference, NodeName, Sentence, Step, StepId, SubjectKind, Work};
 use crate::view::format_elapsed;
 
 /// A change in the state of a cluster that is worth a log message.
@@ -13,7 +13,7 @@ pub enum LogEvent {
     /// The cluster differs from the spec, and this step would correct that.
     Differs {
         id: StepId,
-        summary: String,
+        summary: Sentence,
         /// The fields in which the cluster differs from the spec, separated by commas.
         why: String,
     },
@@ -25,14 +25,14 @@ pub enum LogEvent {
     /// The command of a step has succeeded.
     Ran {
         id: StepId,
-        summary: String,
+        summary: Sentence,
         node: NodeName,
         took: Duration,
     },
     /// The command of a step has failed.
     Fails {
         id: StepId,
-        summary: String,
+        summary: Sentence,
         why: String,
         /// Whether the failed step is not retried before the next reconcile pass.
         is_last_try: bool,
@@ -40,17 +40,17 @@ pub enum LogEvent {
     /// A step is no longer needed, although `watch` has not run it.
     Resolved {
         id: StepId,
-        summary: String,
+        summary: Sentence,
     },
     Blocked {
         id: StepId,
-        summary: String,
+        summary: Sentence,
         because: String,
         hint: Option<String>,
     },
     NoLongerBlocked {
         id: StepId,
-        summary: String,
+        summary: Sentence,
     },
     Unreachable {
         node: String,
@@ -132,7 +132,7 @@ impl LogEvent {
     }
 }
 
-fn difference(Difference { field, from, to }: &Difference) -> String {
+fn difference(Difference { field, from, to, .. }: &Difference) -> String {
     match (from, to) {
         (Some(from), Some(to)) => format!("{field}: {from} → {to}"),
         (None, Some(to)) => format!("{field}: {to}"),

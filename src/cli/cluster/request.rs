@@ -11,6 +11,7 @@ use crate::cli::commands::apply::{apply_with_progress, exit_for, parse_duration,
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::model::{Allow, NodeName, Report, Request, Risk, Verdict, did_you_mean};
+use crate::run::procedure::Procedure;
 use crate::view::{RunView, StepStream, Ui, apply_report};
 
 /// The command-line options shared by one-time commands such as `node drain` and `volume heal`.
@@ -57,6 +58,30 @@ pub async fn run_request(
     cluster.request(request);
     let progress = RunView::on(ui, StepStream::Messages);
     apply_with_progress(timeout, (ui, progress), cluster, (&Allow(risks), None), interrupt).await
+}
+
+/// Runs the requests of a procedure until one is not completed, and returns the last report. `follow_up` can add a
+/// request that depends on the result of a run.
+pub async fn run_procedure(
+    procedure: &mut Procedure,
+    mut follow_up: impl FnMut(&Request, &Report) -> Option<Request>,
+    timeout: Duration,
+    (ui, cluster): (&mut Ui, &mut dyn Cluster),
+    interrupt: &Interrupt,
+) -> Result<Option<Report>, CliError> {
+    let mut last: Option<Report> = None;
+    loop {
+        let Some(request) = procedure.left().next().cloned() else { return Ok(last) };
+        let report = run_request(request.clone(), timeout, ui, cluster, interrupt).await?;
+        if let Some(next) = follow_up(&request, &report) {
+            procedure.append(next).map_err(CliError::new)?;
+        }
+        if report.verdict != Verdict::UpToDate {
+            return Ok(Some(report));
+        }
+        procedure.complete_first().map_err(CliError::new)?;
+        last = Some(report);
+    }
 }
 
 /// Asks the user to confirm that `node` is off, unless `confirmed` from the command line contains its name.

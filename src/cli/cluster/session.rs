@@ -13,10 +13,11 @@ use tokio::sync::watch;
 
 use super::specs::{ApplyRun, Cluster, for_each_spec, read};
 use super::{lease_owner, state_folder};
-use crate::cli::suggestions::SpecArguments;
 use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::desired::{Spec, SshSpec, TransportSpec};
-use crate::model::{Allow, ClusterName, Facts, History, Intent, NodeName, Plan, Report, Request, RunEvent, Status};
+use crate::model::{
+    Allow, ClusterName, Facts, History, Intent, NodeName, Plan, Report, Request, SpecArguments, Status,
+};
 use crate::observed::PlanContext;
 use crate::report;
 use crate::run::journal::Journal;
@@ -159,7 +160,7 @@ impl OpenCluster {
 
     /// Calls `read` repeatedly, running the node queries that it requests, until none is missing. Returns its result.
     pub(crate) async fn query<T>(&self, read: impl Fn(&PlanContext<'_>) -> T) -> T {
-        let intent = Intent::default();
+        let intent = self.intent();
         let draft = |facts: &Facts| {
             let cx = PlanContext::new(&self.spec, facts, &intent);
             (read(&cx), cx.into_queries())
@@ -174,8 +175,12 @@ impl OpenCluster {
     }
 
     fn status_of(&self, observed: &Facts) -> Status {
-        let intent = Intent::default();
-        self.arguments.complete_status(report::status(&PlanContext::new(&self.spec, observed, &intent)))
+        report::status(&PlanContext::new(&self.spec, observed, &self.intent()))
+    }
+
+    /// The intent of a run that allows and requests nothing.
+    fn intent(&self) -> Intent {
+        Intent { arguments: self.arguments.clone(), ..Intent::default() }
     }
 }
 
@@ -196,6 +201,10 @@ impl Cluster for OpenCluster {
         &self.arguments
     }
 
+    fn state_folder(&self) -> &Path {
+        &self.state_folder
+    }
+
     fn request(&mut self, request: Request) {
         self.request = Some(request);
     }
@@ -206,10 +215,10 @@ impl Cluster for OpenCluster {
 
     fn plan<'a>(&'a mut self, allow: &'a Allow) -> LocalBoxFuture<'a, Plan> {
         Box::pin(async {
-            let intent = Intent { allow: allow.clone(), request: self.request.clone(), ..Intent::default() };
+            let intent = Intent { allow: allow.clone(), request: self.request.clone(), ..self.intent() };
             let (plan, observed) = self.observe(&intent).await;
             self.observed = observed;
-            self.arguments.complete_plan(plan)
+            plan
         })
     }
 
@@ -218,16 +227,10 @@ impl Cluster for OpenCluster {
             let (journal, mut observed) = (self.journal()?, std::mem::take(&mut self.observed));
             let reconciler = Reconciler { max_wait: run.max_wait, ..self.reconciler(&journal, run.timeout, run.stop) };
             let (allow, approval) = (run.allow.clone(), run.approval);
-            let intent = Intent { allow, approval, request: self.request.clone(), ..Intent::default() };
-            let mut events = |event| {
-                (run.events)(match event {
-                    RunEvent::Planned(plan) => RunEvent::Planned(self.arguments.complete_plan(plan)),
-                    event => event,
-                });
-            };
-            let report = reconciler.run_after(&mut observed, intent, &mut events).await;
+            let intent = Intent { allow, approval, request: self.request.clone(), ..self.intent() };
+            let report = reconciler.run_after(&mut observed, intent, run.events).await;
             self.observed = observed;
-            Ok(Report { left: self.arguments.complete_plan(report.left), ..report })
+            Ok(report)
         })
     }
 
@@ -237,7 +240,7 @@ impl Cluster for OpenCluster {
 
     fn status(&mut self) -> LocalBoxFuture<'_, Status> {
         Box::pin(async {
-            let (_, observed) = self.observe(&Intent::default()).await;
+            let (_, observed) = self.observe(&self.intent()).await;
             self.status_of(&observed)
         })
     }

@@ -7,11 +7,11 @@ use futures::future::LocalBoxFuture;
 use tokio::sync::watch;
 
 use super::secret_checks;
-use crate::cli::suggestions::{SpecArguments, shell_word};
 use crate::cli::{CliError, Exit};
 use crate::desired::Spec;
 use crate::model::{
-    Allow, Approval, ClusterName, History, Located, Plan, Report, Request, RunEvent, Severity, Source, Status,
+    Allow, Approval, ClusterName, History, Located, Next, Plan, Report, Request, RunEvent, Severity, Source,
+    SpecArguments, Status, shell_word,
 };
 use crate::spec::{self, LoadedSpec};
 use crate::view::{Ui, count, diagnostics};
@@ -27,6 +27,8 @@ pub trait Cluster {
 
     /// The spec path and `--state-dir` to append to the commands that hints suggest for this cluster.
     fn arguments(&self) -> &SpecArguments;
+
+    fn state_folder(&self) -> &Path;
 
     /// Limits all later plans to the steps for one user request, such as a drain, instead of the whole spec.
     fn request(&mut self, request: Request);
@@ -135,7 +137,7 @@ fn accept(ui: &mut Ui, file: &Path, loaded: LoadedSpec) -> Result<Spec, CliError
     };
     if open_warnings > 0 {
         let warnings = count(open_warnings, "warning");
-        let hint = SpecArguments::of(file, None).complete("run `bricklayer validate` to see details");
+        let hint = format!("run {} to see details", SpecArguments::of(file, None).suggest(Next::Validate));
         ui.warning(&format!("{name} has {warnings}; {hint}"));
     }
     Ok(spec)
@@ -200,6 +202,10 @@ pub(crate) mod testing {
                 LazyLock::new(|| spec::from_bytes("t", spec::starter("c1").into_bytes()).spec.unwrap());
             &SPEC
         }
+        fn state_folder(&self) -> &Path {
+            unreachable!("no test of a command with a procedure uses this cluster")
+        }
+
         fn arguments(&self) -> &SpecArguments {
             static ARGUMENTS: LazyLock<SpecArguments> = LazyLock::new(|| SpecArguments::of(Path::new("db.yaml"), None));
             &ARGUMENTS

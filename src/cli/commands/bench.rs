@@ -14,7 +14,7 @@ use crate::cli::cluster::specs::{Cluster, single_spec};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::desired::TransportSpec;
-use crate::model::{Effort, Health, NodeName, ServiceName, Status, Workload};
+use crate::model::{Effort, Health, Next, NodeName, ServiceName, Status, Workload};
 use crate::view::json::Document;
 use crate::view::{Paint, Ui, WrappedText, benchmark, count};
 
@@ -189,18 +189,21 @@ impl BenchCommand<'_> {
             BenchError::Lease(_) => "try again when that run has ended".to_owned(),
             BenchError::TooManyClients(free @ 2..) => format!("use `--clients {}`", free / 2),
             BenchError::Restart(..) => {
-                "run `bricklayer apply` to bring the service back to its desired state".to_owned()
+                format!(
+                    "run {} to bring the service back to its desired state",
+                    self.cluster.arguments().suggest(Next::Apply)
+                )
             }
             BenchError::NotHealthy | BenchError::NotRunning(_) | BenchError::Unknown(_) => {
-                "`bricklayer status` shows the reason".to_owned()
+                format!("{} shows the reason", self.cluster.arguments().suggest(Next::Status))
             }
             _ => return CliError::new(error),
         };
-        CliError::new(error).hint(self.cluster.arguments().complete(&hint))
+        CliError::new(error).hint(hint)
     }
 
     fn not_cleaned(&self, error: &BenchError) -> CliError {
-        let command = self.cluster.arguments().command(&format!("bricklayer bench --clean {}", self.service));
+        let command = self.cluster.arguments().command(format_args!("bench --clean {}", self.service));
         CliError::new(format!("data of the benchmark may be left: {error}")).hint(format!("run `{command}` later"))
     }
 }

@@ -1,13 +1,16 @@
 //! `fence test`: fences a node for real, because only that shows that its fence device works.
 
+use std::time::Duration;
+
 use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
 use super::apply::ask;
 use super::completions;
-use crate::cli::cluster::request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
+use crate::cli::cluster::request::{RequestArgs, find_by_name, print_result, run_procedure, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
-use crate::model::{NodeName, Request, ServiceStatus, Verdict};
+use crate::model::{NodeName, Report, Request, ServiceStatus, Verdict};
+use crate::run::procedure::Procedure;
 use crate::view::Ui;
 
 /// Test whether a node can be fenced
@@ -24,6 +27,8 @@ enum FenceCommand {
     ///
     /// Services on the node move to another one. The result is stored in the cluster. bricklayer uses it to calculate
     /// timeouts, such as the ping-timeout of volumes.
+    ///
+    /// If the command was interrupted after the fencing, run it again to continue. The node is not fenced again.
     Test(TestArgs),
 }
 
@@ -45,26 +50,58 @@ pub async fn run(args: &FenceArgs, ui: &mut Ui, global: &GlobalOptions) -> Resul
         let node = find_by_name("node", node, cluster.spec().nodes.keys())?.clone();
         let status = cluster.status().await;
         let manager = status.manager.unwrap_or_default();
-        let without_prompt = cluster.arguments().command(&format!("bricklayer fence test --yes {node}"));
-        if !yes && !confirm(ui, &node, &manager.services, &without_prompt)? {
-            ui.message("nothing was run\n");
-            return Ok(Exit::Differs);
-        }
         let last = manager.fenced.iter().find(|event| event.node == node.as_str() && event.outcome == "success");
         let last_time = last.and_then(|event| event.at.clone());
-        let fence = Request::Fence(node.clone(), last_time);
-        let report = run_request(fence, options.timeout, ui, cluster, interrupt).await?;
-        let took = report.done.iter().map(|done| done.took).max();
-        let (Verdict::UpToDate, Some(took)) = (report.verdict, took) else {
-            let not_measured = format!("something else fenced {node} at the same time, so the duration is unknown");
-            return print_result(ui, cluster, &report, &not_measured);
+        let name = format!("fence-test-{node}");
+        let mut procedure = Procedure::open(cluster.state_folder(), &name).map_err(CliError::new)?;
+        if has_fenced(&procedure, last_time.as_ref()) {
+            ui.message(&format!("continuing the interrupted test of {node}\n"));
+        } else {
+            let without_prompt = cluster.arguments().command(format_args!("fence test --yes {node}"));
+            if !yes && !confirm(ui, &node, &manager.services, &without_prompt)? {
+                ui.message("nothing was run\n");
+                return Ok(Exit::Differs);
+            }
+            procedure.set([Request::Fence(node.clone(), last_time)]).map_err(CliError::new)?;
+        }
+        let mut measured = procedure.left().find_map(milliseconds);
+        let follow_up = |request: &Request, report: &Report| {
+            let save = save_time(request, report)?;
+            measured = milliseconds(&save);
+            Some(save)
         };
-        let ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
-        let save = Request::Measured(node.clone(), ms);
-        let report = run_request(save, options.timeout, ui, cluster, interrupt).await?;
-        print_result(ui, cluster, &report, &format!("{node} was fenced in {:.1} s and is back", took.as_secs_f64()))
+        let report = run_procedure(&mut procedure, follow_up, options.timeout, (ui, cluster), interrupt).await?;
+        let Some(report) = report else { return Ok(Exit::Success) };
+        if measured.is_none() && matches!(report.verdict, Verdict::Blocked | Verdict::Failed) {
+            // Otherwise a later fencing would look like the one of this test.
+            procedure.set([]).map_err(CliError::new)?;
+        }
+        let success = match measured.map(Duration::from_millis) {
+            Some(took) => format!("{node} was fenced in {:.1} s and is back", took.as_secs_f64()),
+            None => format!("{node} was fenced and is back, but this run did not fence it, so the duration is unknown"),
+        };
+        print_result(ui, cluster, &report, &success)
     })
     .await
+}
+
+/// Whether an interrupted test has fenced the node, whose last fencing ended at `last_time`.
+fn has_fenced(procedure: &Procedure, last_time: Option<&String>) -> bool {
+    procedure.left().next().is_some_and(|request| match request {
+        Request::Fence(_, since) => last_time.is_some() && last_time != since.as_ref(),
+        _ => true,
+    })
+}
+
+/// The request that saves how long the fencing took, if this run has fenced the node.
+fn save_time(request: &Request, report: &Report) -> Option<Request> {
+    let Request::Fence(node, _) = request else { return None };
+    let took = report.done.iter().map(|done| done.took).max()?;
+    Some(Request::Measured(node.clone(), u64::try_from(took.as_millis()).unwrap_or(u64::MAX)))
+}
+
+fn milliseconds(request: &Request) -> Option<u64> {
+    if let Request::Measured(_, ms) = request { Some(*ms) } else { None }
 }
 
 fn confirm(ui: &mut Ui, node: &NodeName, services: &[ServiceStatus], without_prompt: &str) -> Result<bool, CliError> {

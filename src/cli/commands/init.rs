@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use crate::cli::suggestions::SpecArguments;
 use crate::cli::{CliError, Exit};
-use crate::model::ClusterName;
+use crate::model::{ClusterName, Next, SpecArguments};
 use crate::spec;
 use crate::view::Ui;
 
@@ -38,7 +37,7 @@ pub fn run(args: &InitArgs, ui: &mut Ui, state_dir: Option<&Path>) -> Result<Exi
     match written {
         Ok(()) => {
             let arguments = SpecArguments::of(&args.file, state_dir);
-            let next = arguments.complete("run `bricklayer plan` to see what it would create");
+            let next = format!("run {} to see what it would create", arguments.suggest(Next::Plan));
             ui.message(&format!("created {file}; {next}\n"));
             Ok(Exit::Success)
         }

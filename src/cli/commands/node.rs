@@ -8,7 +8,7 @@ use crate::cli::cluster::request::{
     RequestArgs, confirm_lost, confirm_off, find_by_name, print_result, run_request, with_cluster,
 };
 use crate::cli::{CliError, Exit, GlobalOptions};
-use crate::model::Request;
+use crate::model::{Next, Request};
 use crate::view::Ui;
 
 /// Drain, resume or replace a node, or confirm that it is off
@@ -113,8 +113,8 @@ pub async fn run(args: &NodeArgs, ui: &mut Ui, global: &GlobalOptions) -> Result
         }
         let (request, success) = match &args.command {
             NodeCommand::Drain(_) => {
-                let resume = format!("run `bricklayer node resume {node}` to bring it back");
-                let resume = cluster.arguments().complete(&resume);
+                let resume =
+                    format!("run {} to bring it back", cluster.arguments().suggest(Next::Resume(node.as_str())));
                 (Request::Drain(node.clone()), format!("{node} is drained and can be switched off; {resume}"))
             }
             NodeCommand::Resume(_) => (Request::Resume(node.clone()), format!("{node} is back in service")),

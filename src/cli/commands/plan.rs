@@ -10,9 +10,8 @@ use clap::{Args, ValueEnum};
 use crate::cli::cluster::session::for_each_cluster;
 use crate::cli::cluster::specs::{Cluster, read, single_spec};
 use crate::cli::spec_argument::SpecFileArg;
-use crate::cli::suggestions::shell_word;
 use crate::cli::{CliError, Exit, GlobalOptions, OutputFormat};
-use crate::model::{Allow, Plan, ServiceName};
+use crate::model::{Allow, Plan, shell_word};
 use crate::view::json::Document;
 use crate::view::plan_text::Caption;
 use crate::view::{Ui, dot, plan_text};
@@ -85,7 +84,7 @@ async fn plan(args: &PlanArgs, ui: &mut Ui, cluster: &mut dyn Cluster) -> Result
     ui.data(&match args.output {
         PlanOutputFormat::Human => {
             let saved = args.out.as_ref().map(|file| format!(" --plan {}", shell_word(file))).unwrap_or_default();
-            let command = Some(cluster.arguments().command(&format!("bricklayer apply{saved}")));
+            let command = Some(cluster.arguments().command(format_args!("apply{saved}")));
             plan_text::plan(&plan, &Caption { command, ..caption(cluster) }, ui.data_style())
         }
         PlanOutputFormat::Json => Document::of_plan(&plan, label).text(),
@@ -96,8 +95,7 @@ async fn plan(args: &PlanArgs, ui: &mut Ui, cluster: &mut dyn Cluster) -> Result
 
 /// The cluster's label and service names, to print with its plan. Suggests no next command, because a prompt follows.
 pub(crate) fn caption(cluster: &dyn Cluster) -> Caption<'_> {
-    let services = cluster.spec().services.keys().map(ServiceName::as_str).collect();
-    Caption { label: cluster.label(), services, command: None }
+    Caption { label: cluster.label(), command: None }
 }
 
 /// Writes a plan so that only its owner can read it, because it contains hosts, paths and settings. The file is not

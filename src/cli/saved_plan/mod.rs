@@ -13,16 +13,15 @@ use std::{fmt, fs};
 use self::format::{SavedPlan, SavedPlanError, SavedRun, SavedStep, SavedWork};
 use super::CliError;
 use super::cluster::specs::Cluster;
-use super::suggestions::shell_word;
-use crate::model::{Allow, Approval};
+use crate::model::{Allow, Approval, shell_word};
 use crate::view::Ui;
 use crate::view::json::Document;
 
 /// Approves the steps of the plan that was saved in `file`. Returns an error if the current plan differs from it.
 pub async fn approve(file: &Path, cluster: &mut dyn Cluster, ui: &mut Ui) -> Result<Approval, CliError> {
     let name = file.display();
-    let save_again = format!("run `bricklayer plan --out {}` to review and save the current plan", shell_word(file));
-    let save_again = cluster.arguments().complete(&save_again);
+    let save = cluster.arguments().command(format_args!("plan --out {}", shell_word(file)));
+    let save_again = format!("run `{save}` to review and save the current plan");
     let text = fs::read_to_string(file).map_err(|error| CliError::new(format!("cannot read {name}: {error}")))?;
     let saved = SavedPlan::read(&text).map_err(|error| {
         let refusal = CliError::new(format!("cannot use {name}: {error}"));

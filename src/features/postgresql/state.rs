@@ -7,7 +7,7 @@ use crate::features::postgresql::lookups::{self, access_file, settings_file};
 use crate::features::postgresql::server::replica_age::{self, ReplicaAge};
 use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
 use crate::features::postgresql::spec::Postgresql;
-use crate::model::{Difference, NodeName, Observed, Query, ServiceName, UnknownReason, VolumeName};
+use crate::model::{Difference, Next, NodeName, Observed, Query, Risk, ServiceName, UnknownReason, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::tools::pacemaker;
@@ -212,7 +212,7 @@ pub(crate) fn settings_awaiting_restart(catalog: &Catalog, changes: &[Difference
     }
     let in_force = |name: &String| catalog.settings[name].in_force.as_str();
     let differs = waiting.into_iter().filter(|(name, value)| in_force(name) != *value);
-    differs.map(|(name, value)| Difference::changed(&name, in_force(&name), value)).collect()
+    differs.map(|(name, value)| Difference::state(&name, in_force(&name), value)).collect()
 }
 
 /// A message for each setting of a running server that is not in force.
@@ -236,12 +236,12 @@ pub(crate) fn settings_not_in_force(cx: &PlanContext<'_>) -> Vec<String> {
                 ));
             }
             let awaiting_restart = catalog.known().map(|catalog| settings_awaiting_restart(catalog, &[]));
-            for Difference { field, from, to } in awaiting_restart.unwrap_or_default() {
+            for Difference { field, from, to, .. } in awaiting_restart.unwrap_or_default() {
                 let (from, to) = (from.unwrap_or_default(), to.unwrap_or_default());
                 messages.push(format!(
-                    "{field} of the database of service {} is {from}, not {to}: `bricklayer apply --allow disruptive` \
-                     restarts it",
-                    database.name
+                    "{field} of the database of service {} is {from}, not {to}: {apply} restarts it",
+                    database.name,
+                    apply = cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]))
                 ));
             }
         }

@@ -7,7 +7,7 @@ use crate::features::rgmanager::clustat::{
     self, Member, RgmanagerService, RgmanagerServiceState, RgmanagerState, ServiceAction,
 };
 use crate::features::rgmanager::state::{Rgmanager, node_called};
-use crate::model::{Blocked, Cause, Lane, NodeName, Place, Request, ServiceName, Step, Verb, Work};
+use crate::model::{Blocked, Cause, Lane, Next, NodeName, Place, Request, ServiceName, Step, Verb, Work};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 
@@ -21,8 +21,11 @@ pub(crate) fn assess(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, found: &mu
     let refuse = |summary: &str| {
         let because =
             format!("rgmanager is installed on {}, and Pacemaker must not run beside it", rgmanager.node_names());
-        let hint = "until you migrate the cluster, use `bricklayer status` and `bricklayer service`; after that, remove \
-                    rgmanager from all nodes";
+        let hint = format!(
+            "until you migrate the cluster, use {} and `bricklayer service`; after that, remove rgmanager from \
+             all nodes",
+            cx.suggest(Next::Status)
+        );
         Step::blocked(&subjects::cluster(spec), Verb::Configure, summary, Cause::Refused, because, hint)
     };
     let step = match &cx.intent.request {
@@ -79,8 +82,12 @@ fn requested(cx: &PlanContext<'_>, rgmanager: &Rgmanager<'_>, name: &ServiceName
         }
         NextAction::CheckLastOwner => {
             let because = format!("service {name} failed to stop, so parts of it may still run on {last_owner}");
-            let then = format!("and then run `bricklayer service disable {name}`");
+            let then = format!("and then run {}", cx.suggest(Next::Disable(name)));
             return blocked(Cause::Refused, because, &check_stopped_hint(last_owner, &then));
+        }
+        NextAction::RefuseUntil(because, next) => {
+            let hint = format!("run {} first", cx.suggest(next(name)));
+            return blocked(Cause::Refused, format!("service {name} {because}"), &hint);
         }
         NextAction::Refuse(because, hint) => return blocked(Cause::Refused, format!("service {name} {because}"), hint),
         NextAction::Run(verb, action) => (verb, action),
@@ -117,7 +124,6 @@ fn check_stopped_hint(node: &str, then: &str) -> String {
 }
 
 /// The next action for a service request on an rgmanager cluster.
-#[derive(Debug, PartialEq)]
 enum NextAction<'a> {
     Nothing,
     Wait,
@@ -126,6 +132,8 @@ enum NextAction<'a> {
     CheckLastOwner,
     /// Refuses the request, with a reason (printed after `service NAME`) and a hint.
     Refuse(&'static str, &'static str),
+    /// The reason, and the command that has to come first.
+    RefuseUntil(&'static str, fn(&ServiceName) -> Next<'_>),
 }
 
 fn next<'a>(service: &RgmanagerService, request: &Request, target: Option<&'a Member>) -> NextAction<'a> {
@@ -134,7 +142,7 @@ fn next<'a>(service: &RgmanagerService, request: &Request, target: Option<&'a Me
         (Request::Freeze(_), _) => NextAction::Run(Verb::Change, ServiceAction::Freeze),
         (Request::Unfreeze(_), _) if !service.frozen => NextAction::Nothing,
         (Request::Unfreeze(_), _) => NextAction::Run(Verb::Change, ServiceAction::Unfreeze),
-        _ if service.frozen => NextAction::Refuse("is frozen", "run `bricklayer service unfreeze` first"),
+        _ if service.frozen => NextAction::RefuseUntil("is frozen", |name| Next::Unfreeze(name)),
         (_, RgmanagerServiceState::Starting | RgmanagerServiceState::Stopping) => NextAction::Wait,
         (Request::Disable(_), RgmanagerServiceState::Disabled)
         | (Request::Enable(_), RgmanagerServiceState::Started) => NextAction::Nothing,
@@ -142,7 +150,7 @@ fn next<'a>(service: &RgmanagerService, request: &Request, target: Option<&'a Me
         (_, RgmanagerServiceState::Failed) => NextAction::CheckLastOwner,
         (Request::Enable(_), _) => NextAction::Run(Verb::Enable, ServiceAction::Enable),
         (_, RgmanagerServiceState::Stopped | RgmanagerServiceState::Disabled) => {
-            NextAction::Refuse("does not run", "run `bricklayer service enable` first")
+            NextAction::RefuseUntil("does not run", |name| Next::Enable(name))
         }
         (Request::Relocate(..), _) => match target {
             Some(member) if service.owner.as_deref() == Some(&member.name) => NextAction::Nothing,

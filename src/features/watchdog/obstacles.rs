@@ -2,7 +2,7 @@
 
 use crate::desired::timing::Seconds;
 use crate::features::watchdog::state::{NodeWatchdog, WatchdogState};
-use crate::model::{NodeName, Step};
+use crate::model::{Next, NodeName, Step};
 use crate::observed::PlanContext;
 use crate::observed::systemd_units::{self, QDEVICE, SBD};
 use crate::plan::preflight::obstacle::obstacle;
@@ -66,6 +66,6 @@ fn removed_with_vote(cx: &PlanContext<'_>) -> Option<Step> {
     }
     let node = cx.spec.nodes.keys().find(|node| runs(cx, node, SBD))?;
     let because = format!("sbd still runs on {node}, and resets a healthy node if the cluster has only two votes");
-    let hint = "remove the watchdog first, and the third vote with a second `bricklayer apply`";
+    let hint = format!("remove the watchdog first, and the third vote with a second {}", cx.suggest(Next::Apply));
     Some(obstacle(node, "watchdog", because, hint.to_owned()))
 }

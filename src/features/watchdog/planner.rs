@@ -9,7 +9,8 @@ use crate::desired::{conditions, heal_gates};
 use crate::features::watchdog::sbd;
 use crate::features::watchdog::state::{NodeWatchdog, WatchdogState};
 use crate::model::{
-    Condition, Difference, Hazard, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
+    Condition, Difference, Hazard, NodeName, Observed, Place, Risk, Sentence, Step, Subject, SubjectKind, SubjectState,
+    Verb,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -61,13 +62,13 @@ fn configure(
     if node.is_configured() {
         return found.met(configured(name));
     }
-    let (summary, command) = (format!("configure sbd on {name}"), sbd::configure(desired));
+    let (summary, command) = (Sentence::new("configure sbd").on(name), sbd::configure(desired));
     let mut step = Step::run(&subject(name), Verb::Configure, summary, Place::On(name.clone()), command)
         .requires(conditions::package_installed(name, sbd::PACKAGE))
         .provides(configured(name));
     if !unit.enabled {
         step = step
-            .because(Difference::changed(format!("{SBD} at boot"), "disabled", "enabled"))
+            .because(Difference::state(format!("{SBD} at boot"), "disabled", "enabled"))
             .provides(sbd_enabled(name));
         // If Corosync counts only two votes, sbd resets the node that survives.
         step.requires.extend(corosync::has_desired_conf(cx, name));
@@ -101,7 +102,7 @@ fn run(
     }
     let step = if node.runs_corosync {
         let now = if node.unit.active() { "outdated" } else { "inactive" };
-        restart(cx, name, previous).because(Difference::changed(SBD, now, "active"))
+        restart(cx, name, previous).because(Difference::state(SBD, now, "active"))
     } else {
         Step::wait(&subject(name), Verb::Start, format!("sbd to start on {name}"), POLL)
             .requires(conditions::daemon_running(name, crate::tools::corosync::DAEMON))
@@ -113,9 +114,9 @@ fn run(
 /// Restarts the cluster on `node`, after the previous node is back and the volumes of services are healed.
 fn restart(cx: &PlanContext<'_>, node: &NodeName, previous: &mut Option<Condition>) -> Step {
     let restarted = subject(node).is(SubjectState::Restarted);
-    let summary = format!("restart Corosync, Pacemaker and sbd on {node}");
+    let summary = Sentence::new("restart Corosync, Pacemaker and sbd").on(node);
     let mut step = Step::run(&subject(node), Verb::Restart, summary, Place::On(node.clone()), sbd::restart_cluster())
-        .at_risk(Risk::Disruptive, format!("services on {node} move or stop"))
+        .at_risk(Risk::Disruptive, Sentence::new("services").on(node).words("move or stop"))
         .endangers(Hazard::Quorum)
         .provides(restarted.clone());
     step.requires.extend(previous.replace(restarted));
@@ -138,15 +139,15 @@ fn remove(cx: &PlanContext<'_>, found: &mut Assessment) {
         }
         let disabled = subject(name).is(SubjectState::Gone);
         if unit.enabled {
-            let (summary, command) = (format!("disable sbd on {name}"), systemd::disable(&[SBD]));
+            let (summary, command) = (Sentence::new("disable sbd").on(name), systemd::disable(&[SBD]));
             let step = Step::run(&subject(name), Verb::Disable, summary, Place::On(name.clone()), command)
-                .because(Difference::changed(format!("{SBD} at boot"), "enabled", "disabled"));
+                .because(Difference::state(format!("{SBD} at boot"), "enabled", "disabled"));
             found.add_step(step.requires(conditions::pacemaker_configured(cx.spec)).provides(disabled.clone()));
         } else {
             found.met(disabled.clone());
         }
         if unit.active() {
-            let step = restart(cx, name, &mut previous).because(Difference::changed(SBD, "active", "inactive"));
+            let step = restart(cx, name, &mut previous).because(Difference::state(SBD, "active", "inactive"));
             found.add_step(step.requires(disabled).requires(conditions::pacemaker_configured(cx.spec)));
         }
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::model::{NodeName, Plan, StepId};
+use crate::model::{NodeName, Plan, Sentence, StepId};
 
 /// Something that happened during a run, for progress output.
 #[derive(Clone, Debug, Serialize)]
@@ -16,13 +16,13 @@ pub enum RunEvent {
     Planned(Plan),
     Started {
         id: StepId,
-        summary: String,
+        summary: Sentence,
         node: NodeName,
     },
     /// The command of a step has succeeded. Only the next observation shows whether the step is complete.
     Ran {
         id: StepId,
-        summary: String,
+        summary: Sentence,
         node: NodeName,
         took: Duration,
     },
@@ -51,7 +51,7 @@ pub struct Done {
     /// The id of the step, as shown in the plan.
     pub id: StepId,
     /// What the step did.
-    pub summary: String,
+    pub summary: Sentence,
     /// The node on which the command of the step ran.
     pub node: NodeName,
     /// How long the command took.
@@ -68,7 +68,7 @@ pub struct Failed {
     /// The id of the step, as shown in the plan.
     pub id: StepId,
     /// What the step should have done.
-    pub summary: String,
+    pub summary: Sentence,
     /// The reason, usually the error message of the program that failed.
     pub why: String,
 }

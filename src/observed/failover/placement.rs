@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 
 use super::takeover::{Gaps, Takeover};
 use crate::desired::pacemaker_ids;
+use crate::model::Next;
 use crate::tools::xml::Element;
 
 /// Pacemaker's highest score, and the fail count of a resource after a failed start.
@@ -79,9 +80,9 @@ fn node_attribute<'a>(takeover: &Takeover<'a>, name: &str) -> Option<&'a str> {
     }
 }
 
-fn failure(Takeover { pacemaker, name, to, .. }: &Takeover<'_>, members: &[String]) -> Option<String> {
+fn failure(Takeover { cx, pacemaker, name, to, .. }: &Takeover<'_>, members: &[String]) -> Option<String> {
     let cib = &pacemaker.cib;
-    let hint = format!("fix the cause, then run `bricklayer service enable {name}`");
+    let hint = format!("fix the cause, then run {}", cx.suggest(Next::Enable(name)));
     let probe = cib.not_installed.iter().find(|probe| probe.node == to.as_str() && members.contains(&probe.resource));
     if let Some(probe) = probe {
         return Some(format!("{} is not installed on {to} ({}); {hint}", probe.resource, probe.reason));

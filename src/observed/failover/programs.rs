@@ -3,7 +3,7 @@
 use super::takeover::{Gaps, Takeover};
 use crate::desired::{Ip, Resource, Service, packages};
 use crate::features;
-use crate::model::NodeName;
+use crate::model::{Next, NodeName};
 use crate::observed::lockstep::MountAgent;
 use crate::observed::{PlanContext, agent_secrets};
 use crate::tools::node::{self, network};
@@ -58,7 +58,7 @@ fn check_installation(takeover: &Takeover<'_>, gaps: &mut Gaps) {
     files.extend(features::all().flat_map(|feature| feature.files(cx.spec, name)));
     missing.extend(files.into_iter().filter(|path| gaps.need(&cx.query(to, &node::text_of(path))) == Some(&None)));
     if !missing.is_empty() {
-        gaps.on_node.push(format!("{to} lacks {}: run `bricklayer apply`", missing.join(", ")));
+        gaps.on_node.push(format!("{to} lacks {}: run {apply}", missing.join(", "), apply = cx.suggest(Next::Apply)));
     }
 }
 

@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::conditions::{self as own, conf_written, has_certificate, has_first_cib, has_key};
 use super::members::report_unknown;
 use crate::desired::{Tls, conditions, subjects};
-use crate::model::{Blocked, Cause, Difference, Hazard, NodeName, Observed, Place, Risk, Step, Subject, Verb};
+use crate::model::{
+    Blocked, Cause, Difference, Hazard, NodeName, Observed, Part, Place, Risk, Sentence, Step, Subject, Verb,
+};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::next_boot;
 use crate::plan::planner::Assessment;
@@ -41,7 +43,7 @@ fn conf(state: &CorosyncState<'_>, node: &NodeName, found: &mut Assessment) {
     if let Some(blocked) = conf_obstacle(state, node) {
         return found.add_step(blocked.provides(conf_written(node)));
     }
-    let summary = format!("write {} on {node}", corosync::CONF);
+    let summary = Sentence::new(format!("write {}", corosync::CONF)).on(node);
     let mut step = Step::run(
         &conf_file(node),
         Verb::Write,
@@ -86,20 +88,18 @@ fn conf_obstacle(state: &CorosyncState<'_>, node: &NodeName) -> Option<Step> {
 }
 
 fn why(state: &CorosyncState<'_>, text: Option<&str>) -> Vec<Difference> {
-    let Some(text) = text else { return vec![Difference::new(corosync::CONF, "current version")] };
+    let Some(text) = text else { return vec![Difference::file(corosync::CONF, false)] };
     if corosync::is_packaged(text) {
-        return vec![Difference::changed(corosync::CONF, "package default", "current version")];
+        return vec![Difference::state(corosync::CONF, "package default", "current version")];
     }
     let why = key_differences(&corosync::keys(text), &state.desired);
-    if why.is_empty() { vec![Difference::changed(corosync::CONF, "outdated", "current version")] } else { why }
+    if why.is_empty() { vec![Difference::file(corosync::CONF, true)] } else { why }
 }
 
 fn key_differences(now: &Keys, desired: &Keys) -> Vec<Difference> {
     let all: BTreeSet<&String> = now.keys().chain(desired.keys()).collect();
     let differs = all.into_iter().filter(|key| now.get(*key) != desired.get(*key));
-    differs
-        .map(|key| Difference { field: key.clone(), from: now.get(key).cloned(), to: desired.get(key).cloned() })
-        .collect()
+    differs.map(|key| Difference::between(key, now.get(key).cloned(), desired.get(key).cloned())).collect()
 }
 
 /// Plans the authentication key of Corosync. All nodes share one key. It is created once, on one node, and only if no
@@ -148,7 +148,7 @@ fn keys(state: &CorosyncState<'_>, found: &mut Assessment) {
 }
 
 fn make_key(node: &NodeName) -> Step {
-    let summary = format!("create the Corosync key on {node}");
+    let summary = Sentence::new("create the Corosync key").on(node);
     Step::run(&own::key(node), Verb::Make, summary, Place::On(node.clone()), corosync::make_key())
         .because(Difference::new(corosync::KEY, "256 random bytes"))
         .requires(conditions::package_installed(node, corosync::DAEMON))
@@ -158,9 +158,9 @@ fn make_key(node: &NodeName) -> Step {
 /// The step that copies the Corosync key and sets its mode and owner. If `from` is `to`, it only sets these.
 fn copy_key(from: &NodeName, to: &NodeName) -> Step {
     let summary = if from == to {
-        format!("restrict access to the Corosync key on {to}")
+        Sentence::new("restrict access to the Corosync key").on(to)
     } else {
-        format!("copy the Corosync key from {from} to {to}")
+        Sentence::new("copy the Corosync key from").node(from).with(Part::Place("to", to.clone()))
     };
     let step = Step::run(&own::key(to), Verb::Copy, summary, Place::On(to.clone()), corosync::copy_key(from));
     let step = step.requires(conditions::package_installed(to, corosync::DAEMON)).provides(has_key(to));
@@ -218,7 +218,7 @@ fn first_cib(state: &CorosyncState<'_>, found: &mut Assessment) {
             found.met(has_first_cib(state.spec(), name));
             continue;
         }
-        let summary = format!("shorten Pacemaker's first DC election on {name}");
+        let summary = Sentence::new("shorten Pacemaker's first DC election").on(name);
         let subject = own::first_cib(state.spec(), name);
         let mut step = Step::run(&subject, Verb::Seed, summary, Place::On((*name).clone()), pacemaker::seed())
             .because(Difference::new("dc-deadtime", "2s"))

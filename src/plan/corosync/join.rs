@@ -3,7 +3,7 @@
 
 use super::conditions::join_files_written;
 use crate::desired::{Spec, Start, VolumeState, conditions, corosync_conf, subjects};
-use crate::model::{Difference, NodeName, Place, Step, Verb, VolumeName};
+use crate::model::{Difference, NodeName, Place, Sentence, Step, Verb, VolumeName};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::lockstep::awaits_switch;
 use crate::observed::{PlanContext, systemd_units};
@@ -70,10 +70,10 @@ fn enable(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
     let place = || Place::On(node.clone());
     let early: Vec<&str> = systemd_units::CLUSTER.into_iter().filter(|unit| membership.unit(unit).enabled).collect();
     if !early.is_empty() {
-        let summary = format!("disable Corosync and Pacemaker at boot on {node}");
+        let summary = Sentence::new("disable Corosync and Pacemaker at boot").on(node);
         let mut step = Step::run(&subject, Verb::Disable, summary, place(), systemd::disable(&early));
         for unit in early {
-            step = step.because(Difference::changed(format!("{unit} at boot"), "enabled", "disabled"));
+            step = step.because(Difference::state(format!("{unit} at boot"), "enabled", "disabled"));
         }
         found.add_step(step);
     }
@@ -81,14 +81,14 @@ fn enable(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
     if unit.enabled && (!unit.needs_reload || split_brain::reloads_systemd(node, found)) {
         return;
     }
-    let summary = format!("enable {UNIT} on {node}");
+    let summary = Sentence::new(format!("enable {UNIT}")).on(node);
     let step = Step::run(&subject, Verb::Enable, summary, place(), systemd::enable(&[UNIT]));
     let mut step = join_files_written(node).into_iter().fold(step, Step::requires);
     if !unit.enabled {
-        step = step.because(Difference::changed(format!("{UNIT} at boot"), "disabled", "enabled"));
+        step = step.because(Difference::state(format!("{UNIT} at boot"), "disabled", "enabled"));
     }
     if unit.needs_reload {
-        step = step.because(Difference::changed(UNIT, "outdated", "current version"));
+        step = step.because(Difference::file(UNIT, true));
     }
     found.add_step(step);
 }
@@ -99,9 +99,9 @@ fn remove(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
     if !unit.enabled && !unit.active() {
         return;
     }
-    let summary = format!("disable {UNIT} on {node}");
+    let summary = Sentence::new(format!("disable {UNIT}")).on(node);
     let place = Place::On(node.clone());
     let step =
         Step::run(&subjects::member(state.spec(), node), Verb::Retire, summary, place, systemd::disable_now(UNIT));
-    found.add_step(step.because(Difference::removed(format!("{UNIT} at boot"), "enabled")));
+    found.add_step(step.because(Difference::ended(format!("{UNIT} at boot"), "enabled")));
 }

@@ -2,7 +2,9 @@
 
 use super::conditions::{conf_written, has_first_cib, has_key, join_files_written, reloaded};
 use crate::desired::{Start, conditions, corosync_conf, subjects};
-use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, Step, Subject, UnknownReason, Verb};
+use crate::model::{
+    Cause, Condition, Difference, NodeName, Observed, Place, Sentence, Step, Subject, UnknownReason, Verb,
+};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::systemd_units::{self, COROSYNC, PACEMAKER};
 use crate::plan::planner::{Assessment, POLL};
@@ -101,7 +103,7 @@ fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership
         // Another step enables it at boot.
         Start::AfterHeal => systemd::start(&[join_unit::UNIT]),
     };
-    let summary = format!("start Corosync and Pacemaker on {node}");
+    let summary = Sentence::new("start Corosync and Pacemaker").on(node);
     let mut step =
         Step::run(&subjects::member(state.spec(), node), Verb::Start, summary, Place::On(node.clone()), command)
             .requires(conditions::names_known(node))
@@ -124,7 +126,7 @@ fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership
         let unit_now = membership.unit(unit);
         if !unit_now.active() {
             let seen = if unit_now.loaded { unit_now.active_state.as_str() } else { "not installed" };
-            step = step.because(Difference::changed(unit, seen, "active"));
+            step = step.because(Difference::state(unit, seen, "active"));
         }
     }
     step
@@ -140,11 +142,11 @@ fn enable(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
     if disabled.is_empty() {
         return;
     }
-    let summary = format!("enable Corosync and Pacemaker at boot on {node}");
+    let summary = Sentence::new("enable Corosync and Pacemaker at boot").on(node);
     let subject = subjects::member(state.spec(), node);
     let mut step = Step::run(&subject, Verb::Enable, summary, Place::On(node.clone()), systemd::enable(&disabled));
     for unit in disabled {
-        step = step.because(Difference::changed(format!("{unit} at boot"), "disabled", "enabled"));
+        step = step.because(Difference::state(format!("{unit} at boot"), "disabled", "enabled"));
     }
     found.add_step(step);
 }

@@ -5,7 +5,9 @@
 
 use super::conditions::{self as own, conf_written, device_removed, has_certificate, reloaded};
 use crate::desired::{QuorumDevice, Tls, conditions};
-use crate::model::{Cause, Condition, Difference, Hazard, NodeName, Observed, Place, Step, SubjectState, Verb};
+use crate::model::{
+    Cause, Condition, Difference, Hazard, NodeName, Observed, Place, Sentence, Step, SubjectState, Verb,
+};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::systemd_units::QDEVICE;
 use crate::plan::planner::{Assessment, POLL};
@@ -71,11 +73,11 @@ fn certificate(state: &CorosyncState<'_>, device: &QuorumDevice, node: &NodeName
 /// Starts corosync-qdevice. The daemon's unit requires Corosync's. With `start: afterHeal` the daemon starts at once,
 /// too: a member votes before it runs services.
 fn start(state: &CorosyncState<'_>, device: &QuorumDevice, node: &NodeName, seen: &str) -> Step {
-    let summary = format!("start corosync-qdevice on {node}");
+    let summary = Sentence::new("start corosync-qdevice").on(node);
     let command = systemd::enable_now(QDEVICE);
     let seen = if seen.is_empty() { "not installed" } else { seen };
     let step = Step::run(&own::device(state.spec(), node), Verb::Start, summary, Place::On(node.clone()), command)
-        .because(Difference::changed(QDEVICE, seen, "active"))
+        .because(Difference::state(QDEVICE, seen, "active"))
         .requires(conditions::package_installed(node, corosync::QDEVICE))
         .requires(conditions::daemon_running(node, corosync::DAEMON))
         .requires(conf_written(node))
@@ -95,10 +97,10 @@ fn running(
 ) {
     let place = || Place::On(node.clone());
     if !membership.unit(QDEVICE).enabled {
-        let summary = format!("enable corosync-qdevice at boot on {node}");
+        let summary = Sentence::new("enable corosync-qdevice at boot").on(node);
         let step =
             Step::run(&own::device(state.spec(), node), Verb::Enable, summary, place(), systemd::enable(&[QDEVICE]));
-        found.add_step(step.because(Difference::changed(format!("{QDEVICE} at boot"), "disabled", "enabled")));
+        found.add_step(step.because(Difference::state(format!("{QDEVICE} at boot"), "disabled", "enabled")));
     }
     let Some(daemon) = membership.device.as_ref().and_then(Observed::known) else { return };
     let why = differences(device, daemon);
@@ -106,7 +108,7 @@ fn running(
         return wait_for_vote(state, device, (node, membership), daemon, found);
     }
     let restarted = own::device(state.spec(), node).is(SubjectState::Restarted);
-    let summary = format!("restart corosync-qdevice on {node}");
+    let summary = Sentence::new("restart corosync-qdevice").on(node);
     let mut step =
         Step::run(&own::device(state.spec(), node), Verb::Restart, summary, place(), systemd::restart(&[QDEVICE]))
             .endangers(Hazard::Quorum)
@@ -165,11 +167,11 @@ fn remove(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembershi
     if membership.is_foreign() || !state.spec().absent.quorum_device {
         return;
     }
-    let summary = format!("disable corosync-qdevice on {node}");
+    let summary = Sentence::new("disable corosync-qdevice").on(node);
     let place = Place::On(node.clone());
     let mut step =
         Step::run(&own::device(state.spec(), node), Verb::Retire, summary, place, systemd::disable_now(QDEVICE))
-            .because(Difference::removed(QDEVICE, if is_idle { "enabled" } else { "active" }))
+            .because(Difference::ended(QDEVICE, if is_idle { "enabled" } else { "active" }))
             .requires(conf_written(node))
             .provides(device_removed(state.spec(), node));
     if !is_idle {

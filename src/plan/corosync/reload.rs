@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::conditions::{conf_written, device_removed, reloaded, running_conf};
 use crate::desired::{conditions, subjects};
-use crate::model::{Condition, Difference, Hazard, NodeName, Place, Risk, Step, SubjectState, Verb};
+use crate::model::{Condition, Difference, Hazard, NodeName, Place, Risk, Sentence, Step, SubjectState, Verb};
 use crate::observed::corosync::CorosyncState;
 use crate::observed::systemd_units;
 use crate::plan::planner::Assessment;
@@ -27,8 +27,7 @@ fn reload(state: &CorosyncState<'_>, found: &mut Assessment) {
     let mut why: BTreeMap<String, Difference> = BTreeMap::new();
     for (_, cmap) in state.running() {
         for (key, (now, desired)) in differences(&cmap.keys, &state.desired, Activation::Reload) {
-            let difference =
-                Difference { field: key.to_owned(), from: now.map(str::to_owned), to: desired.map(str::to_owned) };
+            let difference = Difference::between(key, now.map(str::to_owned), desired.map(str::to_owned));
             why.entry(key.to_owned()).or_insert(difference);
         }
     }
@@ -66,9 +65,9 @@ fn restart(state: &CorosyncState<'_>, found: &mut Assessment) {
         let subject = subjects::member(state.spec(), name);
         let restarted = subject.is(SubjectState::Restarted);
         let command = systemd::restart(&systemd_units::CLUSTER).within(RESTART_DEADLINE);
-        let summary = format!("restart Corosync and Pacemaker on {name}");
+        let summary = Sentence::new("restart Corosync and Pacemaker").on(name);
         let mut step = Step::run(&subject, Verb::Restart, summary, Place::On(name.clone()), command)
-            .at_risk(Risk::Disruptive, format!("services on {name} move or stop"))
+            .at_risk(Risk::Disruptive, Sentence::new("services").on(name).words("move or stop"))
             .endangers(Hazard::Quorum)
             .requires(reloaded(state.spec()))
             .provides(restarted.clone());
@@ -77,7 +76,7 @@ fn restart(state: &CorosyncState<'_>, found: &mut Assessment) {
         }
         for (key, (now, desired)) in differs {
             let (from, to) = (now.map(str::to_owned), desired.map(str::to_owned));
-            step = step.because(Difference { field: key.to_owned(), from, to });
+            step = step.because(Difference::between(key, from, to));
         }
         if let Some(previous) = previous.replace(restarted) {
             step = step.requires(previous);

@@ -2,8 +2,8 @@
 
 use crate::desired::{Brick, Volume, conditions, lockstep as desired, packages};
 use crate::model::{
-    Command, Condition, Difference, NodeName, Observed, Place, Step, Subject, SubjectKind, SubjectState, Verb,
-    VolumeName,
+    Command, Condition, Difference, NodeName, Observed, Place, Sentence, Step, Subject, SubjectKind, SubjectState,
+    Verb, VolumeName,
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::MountAgent;
@@ -82,7 +82,7 @@ impl NodeDaemon<'_> {
     }
 
     fn step(&self, verb: Verb, action: &str, command: Command) -> Step {
-        let summary = format!("{action} the lockstep daemon of volume {} on {}", self.name, self.node);
+        let summary = Sentence::new(format!("{action} the lockstep daemon")).of_volume(self.name).on(self.node);
         let step = Step::run(&subject(self.name, self.node), verb, summary, Place::On(self.node.clone()), command);
         installed(self.cx, self.name, self.node).into_iter().fold(step, Step::requires)
     }
@@ -96,15 +96,15 @@ impl NodeDaemon<'_> {
             Observed::Pending(_) => systemd::Unit::default(),
             Observed::Unknown(why) => return found.unknown(running, &why),
         };
-        let at_boot = (!unit.enabled).then(|| Difference::changed("at boot", "disabled", "enabled"));
+        let at_boot = (!unit.enabled).then(|| Difference::state("at boot", "disabled", "enabled"));
         if !unit.active() {
             let seen = if unit.loaded { unit.active_state.as_str() } else { "not installed" };
             let mut step = self.step(Verb::Start, "start", systemd::enable_now(&name)).provides(running);
-            step.why.extend([Difference::changed(&name, seen, "active")].into_iter().chain(at_boot));
+            step.why.extend([Difference::state(&name, seen, "active")].into_iter().chain(at_boot));
             return found.add_step(start_conditions.iter().cloned().fold(step, Step::requires));
         }
         found.met(running);
-        let outdated = || Difference::changed(&name, "outdated", "current version");
+        let outdated = || Difference::file(&name, true);
         let reloaded = subject(self.name, self.node).is(SubjectState::Reloaded);
         if is_written || unit.needs_reload || !unit.enabled {
             let action = if unit.enabled { "reload the unit of" } else { "enable" };

@@ -4,7 +4,8 @@
 use super::daemon;
 use crate::desired::{MountResource, Resource, Spec, Volume, conditions, lockstep as desired, pacemaker_ids, subjects};
 use crate::model::{
-    Condition, Difference, Hazard, Lane, Place, ServiceName, SpecPath, Step, SubjectState, Verb, VolumeName, Work,
+    Condition, Difference, Hazard, Lane, Place, Sentence, ServiceName, SpecPath, Step, SubjectState, Verb, VolumeName,
+    Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::lockstep::{MountAgent, ReplicaRecord, remount_notice};
@@ -27,7 +28,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, f
     let group = pacemaker.cib.top_level(service.as_str());
     let is_interrupted = group.is_some_and(|group| switch::interrupted_hand_overs(group).any(|it| it == id));
     if !is_interrupted && MountAgent::in_cib(&pacemaker.cib, name) != MountAgent::Plain {
-        if let Some((message, hint)) = remount_notice(cx.spec, pacemaker, name, volume) {
+        if let Some((message, hint)) = remount_notice(cx, pacemaker, name, volume) {
             found.findings.warn(SpecPath::of(["services"]).at(service), "old-ping-timeout", message, hint);
         }
         return;
@@ -42,7 +43,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, f
     let agents = cx.spec.nodes.keys().map(|node| conditions::file_written(lockstep::AGENT_FILE, node));
     let required = [recorded, conditions::has_dc(cx.spec), configured].into_iter().chain(agents);
     let step = required.fold(step, Step::requires);
-    found.add_step(match super::switch::frozen(&pacemaker.cib, service) {
+    found.add_step(match super::switch::frozen(cx, &pacemaker.cib, service) {
         Some(blocked) => Step { work: Work::Blocked(blocked), ..step },
         None => step,
     });
@@ -82,7 +83,7 @@ fn step(
 ) -> Option<Step> {
     let (cib, agent) = (&pacemaker.cib, mount.agent_for(cx.spec.storage(), true));
     let resource = pacemaker::with_other_agent(cib.resource(id)?, cib.is_adopted(service.as_str()), agent);
-    let summary = format!("hand the mount of service {service} over to lockstep");
+    let summary = Sentence::new("hand the mount").of_service(service).words("over to lockstep");
     let command = switch::hand_over(service.as_str(), &resource);
     let step = Step::run(&subjects::volume(name), Verb::Mount, summary, Place::On(pacemaker.node.clone()), command);
     let difference = Difference::changed(format!("{id} type"), "Filesystem", lockstep::AGENT.1);

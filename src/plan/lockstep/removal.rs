@@ -4,7 +4,7 @@ use super::options::changes_options;
 use super::{daemon, record};
 use crate::desired::{Volume, VolumeState, conditions, lockstep as desired, subjects};
 use crate::model::{
-    Condition, Difference, NodeName, Observed, Place, Risk, Step, SubjectState, Verb, VolumeName, Work,
+    Condition, Difference, NodeName, Observed, Place, Risk, Sentence, Step, SubjectState, Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
@@ -85,7 +85,7 @@ fn leave(cx: &PlanContext<'_>, name: &VolumeName, current: &[Condition], found: 
     for step in &mut found.steps {
         if let (Work::Run(run), true) = (&mut step.work, step.provides.contains(&configured)) {
             run.risk = run.risk.max(Risk::Disruptive);
-            run.impact.push(format!("volume {name} no longer runs in lockstep"));
+            run.impact.push(format!("volume {name} no longer runs in lockstep").into());
             step.requires.extend(current.iter().cloned());
         } else if step.provides.iter().any(|it| units.contains(it)) {
             step.requires.push(configured.clone());
@@ -105,7 +105,7 @@ fn remove(
     let subject = daemon::subject(name, node);
     let (stopped, gone) = (subject.is(SubjectState::Stopped), subject.is(SubjectState::Gone));
     let step = |verb, action: &str, command| {
-        let summary = format!("{action} the lockstep daemon of volume {name} on {node}");
+        let summary = Sentence::new(format!("{action} the lockstep daemon")).of_volume(name).on(node);
         Step::run(&subject, verb, summary, Place::On(node.clone()), command)
     };
     match (cx.query(node, &node::text_of(&path)), cx.query(node, &systemd::units([unit.as_str()]))) {
@@ -113,14 +113,13 @@ fn remove(
         (Observed::Known(_), Observed::Known(units)) => {
             if units.values().any(|it| it.enabled || !["inactive", "failed"].contains(&it.active_state.as_str())) {
                 let disable = step(Verb::Stop, "stop", systemd::disable_now(&unit));
-                let disable =
-                    disable.because(Difference::changed(&unit, "active", "inactive")).provides(stopped.clone());
+                let disable = disable.because(Difference::state(&unit, "active", "inactive")).provides(stopped.clone());
                 found.add_step(unused.iter().cloned().fold(disable, Step::requires));
             } else {
                 found.met(stopped.clone());
             }
-            let remove = step(Verb::Remove, "remove", lockstep::remove(name.as_str()))
-                .because(Difference::removed(&path, "unit"));
+            let remove =
+                step(Verb::Remove, "remove", lockstep::remove(name.as_str())).because(Difference::ended(&path, "unit"));
             found.add_step(remove.requires(stopped).provides(gone.clone()));
         }
         (Observed::Unknown(why), _) | (_, Observed::Unknown(why)) => found.unknown(gone.clone(), &why),

@@ -8,7 +8,9 @@ use std::collections::BTreeSet;
 use super::daemon;
 use super::options::changes_options;
 use crate::desired::{conditions, lockstep as desired};
-use crate::model::{Blocked, Cause, Condition, Hazard, Risk, ServiceName, Step, SubjectKind, Verb, VolumeName, Work};
+use crate::model::{
+    Blocked, Cause, Condition, Hazard, Next, Risk, Sentence, ServiceName, Step, SubjectKind, Verb, VolumeName, Work,
+};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{awaits_switch, has_options};
@@ -40,7 +42,7 @@ pub(super) fn hold_together(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
     let (required, obstacle) = (shared_conditions(cx, &volumes, found), obstacle(cx, &volumes, found));
     let transactions = found.steps.iter().filter(|step| changes_cib(step));
-    let risks: Vec<(Risk, Vec<String>)> = transactions
+    let risks: Vec<(Risk, Vec<Sentence>)> = transactions
         .filter_map(|step| match &step.work {
             Work::Run(run) if run.risk != Risk::Safe => Some((run.risk, run.impact.clone())),
             _ => None,
@@ -85,7 +87,7 @@ fn obstacle(cx: &PlanContext<'_>, volumes: &[&VolumeName], found: &Assessment) -
     let seen = PacemakerState::observed(cx);
     let cib = &seen.known()?.cib;
     let mut services = volumes.iter().filter_map(|name| desired::service(cx.spec, name));
-    if let Some(blocked) = services.find_map(|name| frozen(cib, name)) {
+    if let Some(blocked) = services.find_map(|name| frozen(cx, cib, name)) {
         return Some(blocked);
     }
     found.steps.iter().filter(|step| changes_cib(step)).find_map(|step| match &step.work {
@@ -95,11 +97,11 @@ fn obstacle(cx: &PlanContext<'_>, volumes: &[&VolumeName], found: &Assessment) -
 }
 
 /// Why the mount of a service cannot be handed over: a user has frozen the service, or the hand-over could not.
-pub(super) fn frozen(cib: &Cib, service: &ServiceName) -> Option<Blocked> {
+pub(super) fn frozen(cx: &PlanContext<'_>, cib: &Cib, service: &ServiceName) -> Option<Blocked> {
     let group = cib.top_level(service.as_str())?;
     let (because, hint) = if cib.is_frozen(service.as_str()) && interrupted_hand_overs(group).next().is_none() {
         let because = format!("service {service} is frozen, so Pacemaker must not change its mount");
-        (because, format!("run `bricklayer service unfreeze {service}` first"))
+        (because, format!("run {} first", cx.suggest(Next::Unfreeze(service))))
     } else {
         let id = group.each("primitive").find(|member| pacemaker::meta(member, "maintenance").is_some())?.id();
         let because = format!("resource {id} has its own `maintenance`, so Pacemaker would restart service {service}");

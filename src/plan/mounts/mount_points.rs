@@ -6,7 +6,7 @@
 use super::unit::{MountPlanner, ObservedMount};
 use crate::desired::{Mount, MountState};
 use crate::model::{
-    AbsPath, Cause, Condition, Difference, MountName, NodeName, Observed, Place, Step, Subject, SubjectKind,
+    AbsPath, Cause, Condition, Difference, MountName, NodeName, Observed, Place, Sentence, Step, Subject, SubjectKind,
     SubjectState, UnknownReason, Verb,
 };
 use crate::observed::PlanContext;
@@ -63,10 +63,10 @@ pub(super) fn assess(planner: &MountPlanner<'_>, now: &ObservedMount, found: &mu
         }
         Some(MountPointState::Absent) | None => Difference::new(path.as_str(), "read-only while not mounted"),
         Some(MountPointState::Open | MountPointState::Mounted) => {
-            Difference::changed(path.as_str(), "writable while not mounted", "read-only while not mounted")
+            Difference::state(path.as_str(), "writable while not mounted", "read-only while not mounted")
         }
     };
-    let summary = format!("make the empty mount point {path} read-only on {node}");
+    let summary = Sentence::new(format!("make the empty mount point {path} read-only")).on(node);
     let command = mount::make_mount_point(path);
     let step = Step::run(&planner.subject(), Verb::Seal, summary, Place::On(node.clone()), command).because(why);
     let step = if by_unit { step.requires(planner.subject().is(SubjectState::Unmounted)) } else { step };

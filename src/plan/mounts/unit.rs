@@ -2,8 +2,8 @@
 
 use crate::desired::{Mount, conditions, mount_unit};
 use crate::model::{
-    Cause, Condition, Difference, MountName, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState,
-    Verb,
+    Cause, Condition, Difference, MountName, NodeName, Observed, Place, Risk, Sentence, Step, Subject, SubjectKind,
+    SubjectState, Verb,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -130,7 +130,7 @@ impl MountPlanner<'_> {
         } else {
             (Verb::Replace, systemd::replace_mount(&self.mount.path, &text))
         };
-        let summary = format!("mount {} at {} on {}", self.mount.volume, self.mount.path, self.node);
+        let summary = Sentence::new(format!("mount {} at {}", self.mount.volume, self.mount.path)).on(self.node);
         let mut step = Step::run(&self.subject(), verb, summary, Place::On(self.node.clone()), command)
             .requires(conditions::in_pool(self.node))
             .requires(conditions::volume_usable(&self.mount.volume))
@@ -189,16 +189,13 @@ impl MountPlanner<'_> {
     fn why(&self, now: &ObservedMount, as_written: bool) -> Vec<Difference> {
         let mut why = Vec::new();
         if !as_written {
-            why.push(match now.text {
-                Some(_) => Difference::changed(self.unit_name(), "outdated", "current version"),
-                None => Difference::new(self.unit_name(), "current version"),
-            });
+            why.push(Difference::file(self.unit_name(), now.text.is_some()));
         }
         if !now.mounted {
-            why.push(Difference::changed(self.mount.path.as_str(), "not mounted", "mounted"));
+            why.push(Difference::state(self.mount.path.as_str(), "not mounted", "mounted"));
         }
         if now.unit.loaded && !now.unit.enabled {
-            why.push(Difference::changed("at boot", "not mounted", "mounted"));
+            why.push(Difference::state("at boot", "not mounted", "mounted"));
         }
         why
     }
@@ -229,18 +226,18 @@ impl MountPlanner<'_> {
         let place = || Place::On(self.node.clone());
         let gone = self.subject().is(SubjectState::Unmounted);
         if now.mounted || now.unit.enabled || now.unit.active() {
-            let summary = format!("unmount {} on {}", self.mount.path, self.node);
+            let summary = Sentence::new(format!("unmount {}", self.mount.path)).on(self.node);
             let step =
                 Step::run(&self.subject(), Verb::Unmount, summary, place(), systemd::disable_now(&self.unit_name()))
-                    .because(Difference::removed(self.mount.path.as_str(), "mounted"))
+                    .because(Difference::ended(self.mount.path.as_str(), "mounted"))
                     .at_risk(Risk::Disruptive, format!("programs that use {} lose access to it", self.mount.path));
             found.add_step(step.provides(gone.clone()));
         } else {
             found.met(gone.clone());
         }
-        let summary = format!("remove the mount unit for {} on {}", self.mount.path, self.node);
+        let summary = Sentence::new(format!("remove the mount unit for {}", self.mount.path)).on(self.node);
         let command = systemd::remove_mount_unit(&self.mount.path);
         let step = Step::run(&self.subject(), Verb::Remove, summary, place(), command);
-        found.add_step(step.because(Difference::removed(self.unit_name(), "unit of bricklayer")).requires(gone));
+        found.add_step(step.because(Difference::ended(self.unit_name(), "unit of bricklayer")).requires(gone));
     }
 }

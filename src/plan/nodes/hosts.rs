@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use crate::desired::{Hosts, Spec, conditions, subjects};
-use crate::model::{Condition, Difference, NodeName, Observed, Place, Step, Verb};
+use crate::model::{Condition, Difference, FieldKind, NodeName, Observed, Place, Sentence, Step, Verb};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 use crate::tools::{corosync, gluster, node};
@@ -44,16 +44,17 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &NodeName, desired: &str, found
             let step = Step::run(
                 &subjects::node(name),
                 Verb::Hosts,
-                format!("update the nodes' names in /etc/hosts on {name}"),
+                Sentence::new("update the nodes' names in /etc/hosts").on(name),
                 Place::On(name.clone()),
                 node::write_hosts(cluster, &desired),
             );
             let lines = |text: &str| format!("{} lines", text.lines().count());
-            let why = Difference {
-                field: format!("/etc/hosts, block {cluster}"),
-                from: seen.as_deref().map(lines),
-                to: Some(lines(&desired)),
-            };
+            let why = Difference::between(
+                format!("/etc/hosts, block {cluster}"),
+                seen.as_deref().map(lines),
+                Some(lines(&desired)),
+            )
+            .of_kind(FieldKind::State);
             found.add_step(step.because(why).provides(condition));
         }
         Observed::Pending(_) => {}

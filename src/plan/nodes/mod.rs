@@ -8,7 +8,9 @@ use super::planner::{Assessment, POLL, Planner};
 use super::{files, split_brain};
 use crate::desired::{conditions, packages, subjects};
 use crate::features;
-use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, SpecPath, Step, UnknownReason, Verb};
+use crate::model::{
+    Cause, Condition, Difference, NodeName, Observed, Part, Place, Sentence, SpecPath, Step, UnknownReason, Verb,
+};
 use crate::observed::pacemaker::is_standby;
 use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, drained};
@@ -51,9 +53,9 @@ impl Planner for NodeBasics {
 fn no_answer(cx: &PlanContext<'_>, name: &NodeName, why: &UnknownReason, found: &mut Assessment) {
     let spec = cx.spec;
     let (because, hint) = match why {
-        UnknownReason::Drained(_) => (why.to_string(), drained::resume_hint(name)),
+        UnknownReason::Drained(_) => (why.to_string(), drained::resume_hint(cx, name)),
         UnknownReason::NoAnswer(_, failure) if is_standby(cx, name) => {
-            (failure.to_string(), format!("it is in standby; once it is on, {}", drained::resume_hint(name)))
+            (failure.to_string(), format!("it is in standby; once it is on, {}", drained::resume_hint(cx, name)))
         }
         other => {
             let hint = format!("make {name} reachable again; until then, nothing is changed on it");
@@ -84,7 +86,7 @@ fn release_hold(name: &NodeName, facts: &NodeFacts, found: &mut Assessment) {
         let step = Step::run(
             &subjects::node(name),
             Verb::Release,
-            format!("allow services to start again on {name}"),
+            Sentence::new("allow services to start again").on(name),
             Place::On(name.clone()),
             node::release_hold(),
         );
@@ -107,7 +109,7 @@ fn install(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut
     let mut step = Step::run(
         &subjects::node(name),
         Verb::Install,
-        format!("install {} on {name}", missing.join(", ")),
+        Sentence::new("install").with(Part::List(missing.iter().map(ToString::to_string).collect())).on(name),
         Place::On(name.clone()),
         node::install(facts.family, &missing),
     );
@@ -188,7 +190,7 @@ fn glusterd(cx: &PlanContext<'_>, name: &NodeName, units: &Units, found: &mut As
     let mut step = Step::run(
         &subjects::node(name),
         Verb::Glusterd,
-        format!("{verb} glusterd on {name}"),
+        Sentence::new(format!("{verb} glusterd")).on(name),
         Place::On(name.clone()),
         override_guard.unwrap_or_else(|| systemd::enable_now(gluster::UNIT)),
     )
@@ -199,10 +201,10 @@ fn glusterd(cx: &PlanContext<'_>, name: &NodeName, units: &Units, found: &mut As
     }
     if !unit.active() {
         let seen = if unit.loaded { unit.active_state.as_str() } else { "not installed" };
-        step = step.because(Difference::changed(gluster::UNIT, seen, "active"));
+        step = step.because(Difference::state(gluster::UNIT, seen, "active"));
     }
     if !unit.enabled {
-        step = step.because(Difference::changed("at boot", "disabled", "enabled"));
+        step = step.because(Difference::state("at boot", "disabled", "enabled"));
     }
     found.add_step(step);
 }

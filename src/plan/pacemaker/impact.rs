@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::context::RunningCluster;
 use crate::desired::{ServiceState, pacemaker_ids};
-use crate::model::{NodeName, Request, Risk, ServiceName};
+use crate::model::{NodeName, Request, Risk, Sentence, ServiceName};
 use crate::tools::pacemaker::{self, ActionKind, PredictedAction};
 use crate::tools::xml::Element;
 
@@ -15,7 +15,7 @@ pub(super) fn predict(
     cluster: &RunningCluster<'_>,
     candidate: &Element,
     actions: &[PredictedAction],
-) -> (Risk, Vec<String>) {
+) -> (Risk, Vec<Sentence>) {
     let now = pacemaker::owned_resources(&cluster.pacemaker.cib.configuration);
     let then = pacemaker::owned_resources(candidate);
     let ours: BTreeSet<&str> = now.union(&then).copied().collect();
@@ -27,14 +27,14 @@ pub(super) fn predict(
     for resource in now.difference(&then) {
         if let Some(service) = service_of(cluster, resource).filter(|service| then.contains(service.as_str())) {
             risk = Risk::Disruptive;
-            impact.push(format!("service {service} loses its resource {resource}"));
+            impact.push(Sentence::about(service).words(format!("loses its resource {resource}")));
             removed.insert(resource);
         }
     }
     for service in cluster.cx.spec.services.keys().filter(|service| now.contains(service.as_str())) {
         if let Some(last) = loses_failover(cluster, candidate, service) {
             risk = Risk::Disruptive;
-            impact.push(format!("service {service} can no longer fail over: it may run only on {last}"));
+            impact.push(Sentence::about(service).words(format!("can no longer fail over: it may run only on {last}")));
         }
     }
     for action in actions.iter().filter(|action| !removed.contains(action.object.as_str())) {
@@ -43,7 +43,7 @@ pub(super) fn predict(
             _ => {
                 if let Some(sentence) = without_service(&ours, action) {
                     risk = risk.max(sentence.0);
-                    impact.push(sentence.1);
+                    impact.push(sentence.1.into());
                 }
             }
         }
@@ -104,24 +104,24 @@ fn instance_of(object: &str) -> &str {
 }
 
 /// Summarizes Pacemaker's simulated actions on one service as a risk and one sentence.
-fn of_service(cluster: &RunningCluster<'_>, service: &ServiceName, actions: &[&PredictedAction]) -> (Risk, String) {
+fn of_service(cluster: &RunningCluster<'_>, service: &ServiceName, actions: &[&PredictedAction]) -> (Risk, Sentence) {
     let first = |verb: ActionKind| actions.iter().find(|action| action.verb == verb);
     let on = |action: &PredictedAction| action.node.clone().unwrap_or_else(|| "a node".to_owned());
     if let Some(moved) = first(ActionKind::Move) {
         let to = moved.to.clone().unwrap_or_else(|| "another node".to_owned());
         let risk = if is_move_requested(cluster, service) { Risk::Safe } else { Risk::Disruptive };
-        return (risk, format!("service {service} moves from {} to {to}", on(moved)));
+        return (risk, Sentence::about(service).words(format!("moves from {} to {to}", on(moved))));
     }
     if let Some(stopped) = first(ActionKind::Stop) {
         let risk = if is_stop_requested(cluster, service) { Risk::Safe } else { Risk::Disruptive };
-        return (risk, format!("service {service} stops on {}", on(stopped)));
+        return (risk, Sentence::about(service).words(format!("stops on {}", on(stopped))));
     }
     if let Some(restarted) = first(ActionKind::Restart) {
-        return (Risk::Disruptive, format!("service {service} is interrupted on {}", on(restarted)));
+        return (Risk::Disruptive, Sentence::about(service).words(format!("is interrupted on {}", on(restarted))));
     }
     match first(ActionKind::Start) {
-        Some(started) => (Risk::Safe, format!("service {service} starts on {}", on(started))),
-        None => (Risk::Safe, format!("service {service} keeps running")),
+        Some(started) => (Risk::Safe, Sentence::about(service).words(format!("starts on {}", on(started)))),
+        None => (Risk::Safe, Sentence::about(service).words("keeps running")),
     }
 }
 

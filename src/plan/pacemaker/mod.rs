@@ -26,7 +26,7 @@ use std::sync::Arc;
 
 use super::planner::{Assessment, Planner};
 use crate::desired::{check_measured, conditions, subjects};
-use crate::model::{Cause, NodeName, Observed, Place, Request, ServiceName, SpecPath, Step, UnknownReason, Verb};
+use crate::model::{Cause, Next, NodeName, Observed, Place, Request, ServiceName, SpecPath, Step, UnknownReason, Verb};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, drained, omitted};
 use crate::plan::rejoin;
@@ -84,7 +84,8 @@ fn request_without_pacemaker(cx: &PlanContext<'_>) -> Step {
     }
     let because = "Pacemaker is not running on any node that answers";
     let drained = cx.spec.nodes.keys().find(|node| cx.is_drained(node) == Some(true));
-    let hint = drained.map_or_else(|| "run `bricklayer apply` to start it".to_owned(), drained::message);
+    let hint = drained
+        .map_or_else(|| format!("run {} to start it", cx.suggest(Next::Apply)), |node| drained::message(cx, node));
     Step::blocked(&subjects::cib(cx.spec), Verb::Observe, "query Pacemaker", Cause::Refused, because, hint)
 }
 
@@ -118,7 +119,12 @@ fn configure_new(cx: &PlanContext<'_>, found: &mut Assessment) {
 
 /// Warns about changes of frozen services. They are not applied now, because Pacemaker would act on all of them at once
 /// when the services are unfrozen.
-fn warn_of_frozen(changes: &[ObjectChange], frozen: &BTreeSet<ServiceName>, found: &mut Assessment) {
+fn warn_of_frozen(
+    cx: &PlanContext<'_>,
+    changes: &[ObjectChange],
+    frozen: &BTreeSet<ServiceName>,
+    found: &mut Assessment,
+) {
     for name in frozen {
         let own = |change: &&ObjectChange| {
             let rest = change.object.strip_prefix(name.as_str());
@@ -129,7 +135,11 @@ fn warn_of_frozen(changes: &[ObjectChange], frozen: &BTreeSet<ServiceName>, foun
                 SpecPath::of(["services", name.as_str()]),
                 "frozen",
                 format!("service {name} is frozen, so the change of {} is not applied", change.object),
-                format!("run `bricklayer service unfreeze {name}`, then `bricklayer apply`"),
+                format!(
+                    "run {unfreeze}, then {apply}",
+                    unfreeze = cx.suggest(Next::Unfreeze(name)),
+                    apply = cx.suggest(Next::Apply)
+                ),
             );
         }
     }
@@ -165,7 +175,7 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
         let unfrozen = pacemaker::candidate(current, &config);
         config.frozen = frozen;
         let candidate = pacemaker::candidate(current, &config);
-        warn_of_frozen(&pacemaker::changes(&candidate, &unfrozen), &config.frozen, found);
+        warn_of_frozen(cx, &pacemaker::changes(&candidate, &unfrozen), &config.frozen, found);
     }
     let config = Arc::new(config);
     let stages = Stage::split(cx, Some(pacemaker), current, &config, found);

@@ -5,7 +5,8 @@ use super::context::RunningCluster;
 use super::desired_services;
 use crate::desired::{conditions, fence_ids, subjects};
 use crate::model::{
-    Cause, Difference, Hazard, Lane, NodeName, Place, SpecPath, Step, Subject, SubjectKind, UnknownReason, Verb,
+    Cause, Difference, Hazard, Lane, NodeName, Place, Sentence, SpecPath, Step, Subject, SubjectKind, UnknownReason,
+    Verb,
 };
 use crate::observed::corosync::CorosyncState;
 use crate::observed::fence_checks::{FenceChecks, FencePath, PathState};
@@ -53,7 +54,8 @@ pub(super) fn remove_members(cluster: &RunningCluster<'_>, found: &mut Assessmen
     let stale = next_boot::stale_members(cx, pacemaker);
     let is_adopted = || CorosyncState::observed(cx).is_none_or(|state| state.is_adopted());
     for node in cx.spec.absent.nodes.iter().filter(|node| stale.contains(&node.as_str())) {
-        let (summary, command) = (format!("remove {node} from Pacemaker"), pacemaker::remove_node(node.as_str()));
+        let (summary, command) =
+            (Sentence::new("remove").node(node).words("from Pacemaker"), pacemaker::remove_node(node.as_str()));
         let step = Step::run(&subjects::member(cx.spec, node), Verb::Remove, summary, cluster.place(), command)
             .because(Difference::removed("member", node.as_str()))
             .in_lane(Lane::Cib)
@@ -79,11 +81,13 @@ pub(super) fn disable_units(cx: &PlanContext<'_>, found: &mut Assessment) {
                     found.findings.warn(SpecPath::of(["services", name.as_str()]), "unit-at-boot", message, hint);
                     continue;
                 }
-                let (subject, summary) =
-                    (Subject::on(SubjectKind::Unit, &unit, node), format!("disable {unit} at boot on {node}"));
+                let (subject, summary) = (
+                    Subject::on(SubjectKind::Unit, &unit, node),
+                    Sentence::new(format!("disable {unit} at boot")).on(node),
+                );
                 let step =
                     Step::run(&subject, Verb::Disable, summary, Place::On(node.clone()), systemd::disable(&[&unit]));
-                found.add_step(step.because(Difference::changed("at boot", "enabled", "disabled")));
+                found.add_step(step.because(Difference::state("at boot", "enabled", "disabled")));
             }
         }
     }

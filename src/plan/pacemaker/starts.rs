@@ -4,7 +4,8 @@ use super::context::{POLL, RunningCluster};
 use super::{desired_services, gate_rules};
 use crate::desired::{Resource, Service, conditions, pacemaker_ids, subjects};
 use crate::model::{
-    Cause, DesiredGroup, Fencer, Hazard, Lane, NodeName, Role, Score, ServiceName, Step, Subject, SubjectKind, Verb,
+    Cause, DesiredGroup, Fencer, Hazard, Lane, Next, NodeName, Role, Score, Sentence, ServiceName, Step, Subject,
+    SubjectKind, Verb,
 };
 use crate::observed::failures::{describe_failure, final_failure, start_failure_of_this_run};
 use crate::observed::gates::{self, ClosedGate};
@@ -123,7 +124,7 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
         return failed(cluster, name, failure);
     }
     if state.is_group_stopped(name.as_str())
-        && let Some(closed) = gates::why_closed(cluster.pacemaker, cluster.cx.spec, name)
+        && let Some(closed) = gates::why_closed(cluster.cx, cluster.pacemaker, name)
     {
         let closed = ClosedGate { hint: closed.hint.filter(|_| !may_have_enabled_fencing(cluster)), ..closed };
         return gate_rules::wait_for_service(name, closed).polling(cluster.pacemaker.cib_query());
@@ -150,11 +151,12 @@ fn may_have_enabled_fencing(RunningCluster { cx, pacemaker }: &RunningCluster<'_
 fn failed(cluster: &RunningCluster<'_>, name: &ServiceName, failure: &FailedOperation) -> Step {
     let hint = if lacks_package(&cluster.cx.spec.services[name], name, failure) {
         format!(
-            "add its package to the resource in the spec (`packages: [NAME]`), run `bricklayer apply`, and then \
-             `bricklayer service enable {name}`"
+            "add its package to the resource in the spec (`packages: [NAME]`), run {apply}, and then {enable}",
+            apply = cluster.cx.suggest(Next::Apply),
+            enable = cluster.cx.suggest(Next::Enable(name))
         )
     } else {
-        format!("fix the cause, then run `bricklayer service enable {name}`")
+        format!("fix the cause, then run {}", cluster.cx.suggest(Next::Enable(name)))
     };
     Step::blocked(
         &subjects::service(name),
@@ -191,7 +193,7 @@ pub(crate) fn clear_failures(cluster: &RunningCluster<'_>, name: &ServiceName, f
     let is_member = |id: &str| state.group(name.as_str()).any(|member| member.id == id);
     let has_failed_probe = cluster.pacemaker.cib.not_installed.iter().any(|probe| is_member(&probe.resource));
     if has_failed_probe || state.failures_of(name.as_str()).next().is_some() {
-        let summary = format!("clear the failures of service {name}");
+        let summary = Sentence::new("clear the failures").of_service(name);
         let command = pacemaker::cleanup(name.as_str());
         let step = Step::run(&subjects::service(name), Verb::Cleanup, summary, cluster.place(), command);
         cluster.add_once(step.in_lane(Lane::Cib), found);

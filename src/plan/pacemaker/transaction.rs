@@ -3,10 +3,10 @@
 use super::context::RunningCluster;
 use super::stages::Stage;
 use super::{desired_services, impact};
-use crate::desired::{conditions, subjects};
+use crate::desired::{Spec, conditions, pacemaker_ids, subjects};
 use crate::model::{
-    Cause, Difference, Hazard, Lane, NodeName, Observed, PacemakerConfig, Place, Request, Risk, ServiceName, Step,
-    UnknownReason,
+    Cause, CibField, CibPart, Difference, FieldKind, Hazard, Lane, NodeName, Observed, PacemakerConfig, Place, Request,
+    Risk, ServiceName, Step, UnknownReason,
 };
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
@@ -40,7 +40,7 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
         .endangers(if configures_only_fencing(stage) { Hazard::Fencing } else { Hazard::Cluster });
     let step = stage.awaited_volumes.iter().cloned().fold(step, Step::requires);
     let step = if stage.is_last { step.provides(conditions::pacemaker_configured(cx.spec)) } else { step };
-    Step { why: stage.changes.iter().flat_map(differences).collect(), adopts, ..step }
+    Step { why: stage.changes.iter().flat_map(|change| differences(cx.spec, change)).collect(), adopts, ..step }
 }
 
 /// The service and its new node, if `change` is about the temporary constraint of `service relocate`.
@@ -74,7 +74,7 @@ fn configures_only_fencing(stage: &Stage) -> bool {
 }
 
 /// One difference for an object that is added or removed, and one for each field of an object that changes.
-fn differences(change: &ObjectChange) -> Vec<Difference> {
+fn differences(spec: &Spec, change: &ObjectChange) -> Vec<Difference> {
     let object = &change.object;
     if is_bookkeeping(change) {
         return Vec::new();
@@ -86,13 +86,16 @@ fn differences(change: &ObjectChange) -> Vec<Difference> {
         });
         what.unwrap_or_else(|| "configured".to_owned())
     };
+    let service = pacemaker_ids::service_of(spec, object);
+    let kind = |part| FieldKind::Cib(Box::new(CibField { object: object.clone(), service: service.cloned(), part }));
+    let of_field = |field: &Difference| {
+        let part = if let FieldKind::Cib(field) = &field.kind { field.part.clone() } else { CibPart::Whole };
+        Difference { field: format!("{object} {}", field.field), ..field.clone() }.of_kind(kind(part))
+    };
     match change.presence {
-        (false, true) => vec![Difference::new(object, whole())],
-        (true, false) => vec![Difference::removed(object, whole())],
-        _ => {
-            let field = |field: &Difference| Difference { field: format!("{object} {}", field.field), ..field.clone() };
-            change.fields.iter().map(field).collect()
-        }
+        (false, true) => vec![Difference::new(object, whole()).of_kind(kind(CibPart::Whole))],
+        (true, false) => vec![Difference::removed(object, whole()).of_kind(kind(CibPart::Whole))],
+        _ => change.fields.iter().map(of_field).collect(),
     }
 }
 

@@ -4,7 +4,9 @@ mod reachability;
 
 use super::planner::{Assessment, POLL, Planner};
 use crate::desired::{conditions, subjects};
-use crate::model::{Cause, Difference, Lane, NodeName, Observed, Place, SpecPath, Step, UnknownReason, Verb};
+use crate::model::{
+    Cause, Difference, Lane, Next, NodeName, Observed, Part, Place, Sentence, SpecPath, Step, UnknownReason, Verb,
+};
 use crate::observed::PlanContext;
 use crate::observed::pool::TrustedPool;
 use crate::tools::gluster::{self, Peer, PeerState};
@@ -83,9 +85,9 @@ fn known_peer(
                 Cause::Refused,
                 format!("the volume configuration on {node} differs from that on {seed} (Peer Rejected)"),
                 format!(
-                    "compare /var/lib/glusterd/vols on both nodes; if {seed} is right, stop glusterd on {node}, delete \
-                     everything in /var/lib/glusterd there except glusterd.info, start glusterd, and run \
-                     `bricklayer apply`"
+                    "compare /var/lib/glusterd/vols on both nodes; if {seed} is right, stop glusterd on {node}, \
+                     delete everything in /var/lib/glusterd there except glusterd.info, start glusterd, and run {}",
+                    cx.suggest(Next::Apply)
                 ),
             );
             return found.add_step(step.provides(conditions::in_pool(node)));
@@ -127,10 +129,10 @@ fn unconnected<'a>(cx: &'a PlanContext<'_>, pool: &TrustedPool, node: &NodeName)
 /// only, and everything else in glusterd uses the UUID.
 fn take_former_uuid(cx: &PlanContext<'_>, pool: &TrustedPool, node: &NodeName, uuid: &str, found: &mut Assessment) {
     let what = subjects::peer(node);
-    let summary = format!("restore the peer UUID on {node}");
+    let summary = Sentence::new("restore the peer UUID").on(node);
     if !cx.is_replaced(node) {
         let because = format!("the pool knows {node} under another UUID, so its disk was lost or replaced");
-        let hint = format!("run `bricklayer node replace {node}` if it is a new machine that replaces the lost one");
+        let hint = format!("run {} if it is a new machine that replaces the lost one", cx.suggest(Next::Replace(node)));
         let step = Step::blocked(&what, Verb::Adopt, summary, Cause::Refused, because, hint);
         return found
             .add_step(step.provides(conditions::in_pool(node)).provides(conditions::known_by_storage_name(node)));
@@ -170,7 +172,7 @@ fn unknown_peer(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node:
     let mut step = Step::run(
         &what,
         Verb::Join,
-        format!("add {node} to the pool as {address}"),
+        Sentence::new("add").node(node).words("to the pool").with(Part::Address(address.to_owned())),
         Place::On(seed.clone()),
         gluster::probe(address),
     )
@@ -274,7 +276,7 @@ fn probe_from(node: &NodeName, prober: &NodeName, address: &str) -> Step {
     Step::run(
         &subjects::peer(node),
         Verb::Name,
-        format!("register {node} in the pool as {address}"),
+        Sentence::new("register").node(node).words("in the pool").with(Part::Address(address.to_owned())),
         Place::On(prober.clone()),
         gluster::probe(address),
     )

@@ -6,7 +6,9 @@
 
 use super::request::RequestPlanner;
 use crate::desired::conditions;
-use crate::model::{Condition, Difference, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb};
+use crate::model::{
+    Condition, Difference, NodeName, Place, Risk, Sentence, Step, Subject, SubjectKind, SubjectState, Verb,
+};
 use crate::observed::corosync::waiting_for_all;
 use crate::observed::lockstep::unfenced_node;
 use crate::plan::pacemaker::context::RunningCluster;
@@ -34,7 +36,7 @@ pub(super) fn off(node: &NodeName) -> Condition {
 }
 
 pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut Assessment) {
-    let summary = format!("confirm that {node} is off");
+    let summary = Sentence::new("confirm that").node(node).words("is off");
     let member = cluster.pacemaker.state.member(node.as_str());
     let hint = "confirm this only for a node without power: switch it off first, or bring it back";
     let is_member = member.is_some_and(|member| member.online || member.pending);
@@ -48,7 +50,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut 
     }
     let waiting: Vec<&NodeName> = waiting_for_all(cluster.cx).collect();
     for waiter in &waiting {
-        let summary = format!("stop waiting for {node} on {waiter}");
+        let summary = Sentence::new("stop waiting for").node(node).on(waiter);
         let place = Place::On((*waiter).clone());
         let step = Step::run(&subject(node), Verb::Unblock, summary, place, stop_waiting()).part(waiter);
         found.add_step(
@@ -74,7 +76,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut 
     let step =
         Step::run(&subject(node), Verb::Confirm, summary, cluster.place(), pacemaker::confirm_off(node.as_str()));
     found.add_step(
-        step.because(Difference::changed("state", "to be fenced", "off"))
+        step.because(Difference::state("state", "to be fenced", "off"))
             .at_risk(
                 Risk::Destructive,
                 format!("if {node} is still running, it and the node that takes over write to the same data"),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::request::RequestPlanner;
 use crate::desired::timing;
-use crate::model::{Blocked, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind, Verb};
+use crate::model::{Blocked, Hazard, Lane, Next, NodeName, Place, Risk, Sentence, Step, Subject, SubjectKind, Verb};
 use crate::observed::fence_checks::FenceChecks;
 use crate::observed::lockstep::volume_depending_on;
 use crate::plan::pacemaker::context::RunningCluster;
@@ -44,7 +44,7 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
         }
         return;
     }
-    let summary = format!("fence {node}");
+    let summary = Sentence::new("fence").node(node);
     let other = state.members.iter().find(|member| member.online && member.name != node.as_str());
     let on = other.and_then(|member| cluster.cx.spec.nodes.keys().find(|name| name.as_str() == member.name));
     if let Some(blocked) = obstacle(cluster, node, on) {
@@ -63,7 +63,7 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
         step.endangers(Hazard::Cluster).at_risk(Risk::Disruptive, format!("{node} is switched off and on again"));
     let services = cluster.cx.spec.services.keys().filter(|name| state.owner(name.as_str()) == Some(node.as_str()));
     for name in services {
-        step = step.at_risk(Risk::Disruptive, format!("service {name} moves to another node"));
+        step = step.at_risk(Risk::Disruptive, Sentence::about(name).words("moves to another node"));
     }
     found.add_step(step);
 }
@@ -73,17 +73,21 @@ fn obstacle(cluster: &RunningCluster<'_>, node: &NodeName, other: Option<&NodeNa
     let is_online = cluster.pacemaker.state.member(node.as_str()).is_some_and(|member| member.online);
     let only_replica = || {
         let volume = volume_depending_on(cluster.cx, node)?;
-        let hint = format!("run `bricklayer volume heal {volume}`, which waits for the resync, then try again");
+        let hint = format!(
+            "run {}, which waits for the resync, then try again",
+            cluster.cx.suggest(Next::Heal(volume.as_str()))
+        );
         Rule::FenceOnlyReplica.block(format!("{node} has the only current replica of volume {volume}"), hint)
     };
     // A fencing that fails leaves the node off, or out of the cluster.
     let broken_device = || {
         let checks = FenceChecks::observed(cluster.cx, cluster.pacemaker);
         let (_, because) = checks.broken().find(|(path, _)| path.target == *node)?;
-        Rule::FenceBrokenDevice.block(because, "fix the device, run `bricklayer apply`, then try again")
+        Rule::FenceBrokenDevice
+            .block(because, format!("fix the device, run {}, then try again", cluster.cx.suggest(Next::Apply)))
     };
     let because = format!("a fence test needs {node} and another member online");
-    let hint = "`bricklayer status` shows the state of all members";
+    let hint = format!("{} shows the state of all members", cluster.cx.suggest(Next::Status));
     Rule::FenceWithoutMembers
         .block_if(!is_online || other.is_none(), because, hint)
         .or_else(only_replica)

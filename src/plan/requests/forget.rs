@@ -4,7 +4,7 @@ use super::request::RequestPlanner;
 use crate::desired::heal_gates::strict_volumes;
 use crate::desired::saved_spec::SavedSpec;
 use crate::desired::{Spec, conditions, subjects};
-use crate::model::{Cause, Difference, Hazard, Lane, ServiceName, Step, Verb};
+use crate::model::{Cause, Difference, Hazard, Lane, Next, ServiceName, Step, Verb};
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker;
@@ -50,7 +50,7 @@ fn forget(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessme
     }
     if !cluster.cx.intent.ran.contains(&step.id) {
         let because = format!("bricklayer manages no service {name} in this cluster");
-        let hint = "`bricklayer status` lists the services";
+        let hint = format!("{} lists the services", cluster.cx.suggest(Next::Status));
         found.add_step(Step::blocked(&subject, Verb::Forget, step.summary, Cause::Refused, because, hint));
     }
 }

@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 use super::pacemaker::context::RunningCluster;
 use super::planner::{Assessment, Planner};
 use crate::desired::Spec;
-use crate::model::{Cause, Request, Step, StepId, Verb};
+use crate::model::{Cause, Next, Request, Step, StepId, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use request::RequestPlanner;
@@ -94,7 +94,7 @@ pub(super) fn keep_needed_steps(cx: &PlanContext<'_>, request: &Request, found: 
         Some(why) => format!("it is not known whether {goal}: {why}"),
         None => format!("it is not known whether {goal}"),
     };
-    let hint = "run `bricklayer status` to see what does not answer";
+    let hint = format!("run {} to see what does not answer", cx.suggest(Next::Status));
     found.add_step(Step::blocked(&goal.subject, Verb::Verify, "complete the request", Cause::Unknown, because, hint));
 }
 

@@ -4,7 +4,7 @@ use super::needs::Need;
 use super::request::RequestPlanner;
 use super::{needs, service};
 use crate::desired::subjects;
-use crate::model::{Cause, DesiredGroup, NodeName, Score, ServiceName, Step, Verb, VolumeName};
+use crate::model::{Cause, DesiredGroup, Next, NodeName, Score, ServiceName, Step, Verb, VolumeName};
 use crate::observed::failures::start_failure_of_this_run;
 use crate::observed::{PlanContext, gates};
 use crate::plan::pacemaker::context::RunningCluster;
@@ -77,29 +77,34 @@ fn volume_with_closed_gate<'a>(
 }
 
 /// Why a service cannot move to a node, or would not stay there.
-fn why_not_relocated(
-    cluster: &RunningCluster<'_>,
-    name: &ServiceName,
-    to: &NodeName,
-) -> Option<(String, &'static str)> {
+fn why_not_relocated(cluster: &RunningCluster<'_>, name: &ServiceName, to: &NodeName) -> Option<(String, String)> {
     let spec = cluster.cx.spec;
     let state = &cluster.pacemaker.state;
     if !state.member(to.as_str()).is_some_and(MemberState::takes_services) {
-        return Some((format!("{to} is offline or in standby"), "`bricklayer status` shows the state of its members"));
+        return Some((
+            format!("{to} is offline or in standby"),
+            format!("{} shows the state of its members", cluster.cx.suggest(Next::Status)),
+        ));
     }
     if !spec.can_mount(spec.services.get(name)?, to) {
         let because = format!("service {name} uses a lockstep volume, and {to} has no brick of it");
-        return Some((because, "choose a node with a brick: `bricklayer status` shows the bricks"));
+        return Some((
+            because,
+            format!("choose a node with a brick: {} shows the bricks", cluster.cx.suggest(Next::Status)),
+        ));
     }
     if let Some(volume) = volume_with_closed_gate(cluster, name, to) {
         let because = format!("the replica of volume {volume} on {to} may be stale");
-        return Some((because, "try again after the heal: `bricklayer status` shows its progress"));
+        return Some((
+            because,
+            format!("try again after the heal: {} shows its progress", cluster.cx.suggest(Next::Status)),
+        ));
     }
     let domain = spec.domain_of(spec.services.get(name)?)?;
     if domain.restricted && !domain.nodes.contains_key(to) {
         return Some((
             format!("{to} is not in the failover domain of service {name}"),
-            "add it to the domain's `nodes`",
+            "add it to the domain's `nodes`".to_owned(),
         ));
     }
     let is_online = |node: &str| state.member(node).is_some_and(|member| member.online && !member.standby);
@@ -113,5 +118,5 @@ fn why_not_relocated(
         best.filter(|best| domain.failback && domain.ordered && rank(best) < rank(to)).map(NodeName::as_str)
     }?;
     let because = format!("service {name} would move back to {better} at once, because its failover domain fails back");
-    Some((because, "set `failback: false`, or drain that node first"))
+    Some((because, "set `failback: false`, or drain that node first".to_owned()))
 }

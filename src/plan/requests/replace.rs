@@ -15,8 +15,8 @@ use super::request::unknown;
 use super::{needs, resume};
 use crate::desired::{Brick, Spec, Volume, conditions, lockstep, subjects};
 use crate::model::{
-    Blocked, Cause, Condition, Difference, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind,
-    SubjectState, UnknownReason, Verb, VolumeName,
+    Blocked, Cause, Condition, Difference, Lane, Next, NodeName, Observed, Place, Risk, Sentence, Step, Subject,
+    SubjectKind, SubjectState, UnknownReason, Verb, VolumeName,
 };
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{awaits_heal_list, needs_filling};
@@ -146,8 +146,8 @@ impl Replace<'_> {
         let (service, from) =
             (lockstep::service(spec, name)?, lockstep::nodes(&spec.volumes[name]).find(|it| *it != node)?);
         let hint = format!(
-            "if that replica is lost, switch {node} off, run `bricklayer service recover {service} --from {from}`, and \
-             then try again"
+            "if that replica is lost, switch {node} off, run {}, and then try again",
+            self.cx.suggest(Next::Recover(service.as_str(), from.as_str()))
         );
         Rule::ReplaceOnlyReplica.block(format!("{node} had the only current replica of volume {name}"), hint)
     }
@@ -217,7 +217,8 @@ impl Replace<'_> {
             let because =
                 format!("{} on {node} has {entries} entries that other replicas of volume {name} lack", old.path);
             let hint = format!(
-                "run `bricklayer volume heal {name}`, then try again; or, if they may be lost, empty the directory"
+                "run {}, then try again; or, if they may be lost, empty the directory",
+                self.cx.suggest(Next::Heal(name.as_str()))
             );
             if let Some(blocked) = Rule::ReplaceNewerBrick.block(because, hint) {
                 return Some(blocked);
@@ -238,8 +239,10 @@ impl Replace<'_> {
             Some(Some(_)) => None,
             Some(None) => {
                 let because = format!("brick {node}:{path} of volume {name} is offline");
-                let hint =
-                    "run `bricklayer apply` to start it: a brick is filled only while all others of its set are online";
+                let hint = format!(
+                    "run {} to start it: a brick is filled only while all others of its set are online",
+                    self.cx.suggest(Next::Apply)
+                );
                 Rule::ReplaceBesideOfflineBrick.block(because, hint)
             }
             None => Some(unknown(
@@ -254,7 +257,8 @@ impl Replace<'_> {
         let lists = |brick: &&Brick| self.gluster.brick_dir(&brick.node, brick.path.as_str())?.pending;
         let left = set.iter().filter_map(lists).max().filter(|left| *left > 0)?;
         let because = format!("another set of volume {name} has {left} entries to heal");
-        Rule::ReplaceDuringHeal.block(because, format!("run `bricklayer volume heal {name}`, then try again"))
+        Rule::ReplaceDuringHeal
+            .block(because, format!("run {}, then try again", self.cx.suggest(Next::Heal(name.as_str()))))
     }
 
     /// Waits until the node knows the volumes from the other peers.
@@ -283,7 +287,7 @@ impl Replace<'_> {
         if reset.peek().is_none() {
             return;
         }
-        let summary = format!("restart glusterd to detect new bricks on {}", self.node);
+        let summary = Sentence::new("restart glusterd to detect new bricks").on(self.node);
         let place = Place::On(self.node.clone());
         let step = Step::run(&subject(self.node), Verb::Find, summary, place, systemd::restart(&[gluster::UNIT]));
         if self.cx.intent.ran.contains(&step.id) {
@@ -312,7 +316,10 @@ impl Replace<'_> {
     fn fill_one(&self, at: &Subject, EmptyBrick { name, brick, old }: &EmptyBrick<'_>) -> Step {
         let spec = self.cx.spec;
         let called = |brick: &Brick| format!("{}:{}", self.gluster.host(spec, name, brick), brick.path);
-        let summary = format!("fill brick {} on {} from the other bricks of volume {name}", brick.path, self.node);
+        let summary = Sentence::new(format!("fill brick {}", brick.path))
+            .on(self.node)
+            .words("from the other bricks")
+            .of_volume(name);
         let (command, why, after) = match old {
             None => (
                 gluster::reset_brick(name.as_str(), &called(brick)),

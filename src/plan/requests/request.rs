@@ -2,7 +2,7 @@
 
 use super::needs::{self, Need};
 use crate::desired::{Spec, conditions};
-use crate::model::{Blocked, Cause, Condition, Step};
+use crate::model::{Blocked, Cause, Condition, Next, Step};
 use crate::observed::PlanContext;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
@@ -33,6 +33,6 @@ pub(super) trait RequestPlanner {
 
 /// A reason to block a request because some state could not be observed.
 pub(super) fn unknown(cx: &PlanContext<'_>, because: impl Into<String>) -> Blocked {
-    let hint = format!("run `bricklayer status` to see what does not answer, then try again");
+    let hint = format!("run {} to see what does not answer, then try again", cx.suggest(Next::Status));
     Blocked::new(Cause::Unknown, because, hint)
 }

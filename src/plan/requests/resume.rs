@@ -7,8 +7,8 @@ use super::needs::Need;
 use super::request::RequestPlanner;
 use crate::desired::{Brick, Spec, VolumeState, conditions};
 use crate::model::{
-    Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState,
-    Verb, VolumeName, Work,
+    Condition, Difference, Hazard, Lane, Next, NodeName, Observed, Place, Risk, Sentence, Step, Subject, SubjectKind,
+    SubjectState, Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -62,7 +62,7 @@ pub(super) fn after_recovery(cx: &PlanContext<'_>, found: &mut Assessment) {
     {
         let blocked = unprotected_service(cx, node).and_then(|service| {
             let because = format!("service {service} has no strict heal gate, and would also start on a stale replica");
-            let hint = format!("to accept that, run `bricklayer service recover {service} --from {node}`");
+            let hint = format!("to accept that, run {}", cx.suggest(Next::Recover(service.as_str(), node.as_str())));
             Rule::RecoverUngatedService.block(because, hint)
         });
         let Some(blocked) = blocked else { return assess(cx, node, found) };
@@ -81,10 +81,10 @@ pub(super) fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessme
     let unmarked = subject(node).is(SubjectState::Unmarked);
     match cx.is_drained(node) {
         Some(true) => {
-            let summary = format!("remove the drain marker on {node}");
+            let summary = Sentence::new("remove the drain marker").on(node);
             let step =
                 Step::run(&subject(node), Verb::Unmark, summary, Place::On(node.clone()), files::unmark_drained())
-                    .because(Difference::removed(files::DRAINED, "marker file"))
+                    .because(Difference::ended(files::DRAINED, "marker file"))
                     .requires(subject(node).is(SubjectState::OutOfStandby))
                     .provides(unmarked);
             found.add_step(ready.into_iter().fold(step, Step::requires));
@@ -108,10 +108,10 @@ fn end_standby(cx: &PlanContext<'_>, node: &NodeName, ready: &[Condition], found
         Observed::Pending(_) => (node.clone(), true),
         Observed::Unknown(why) => return found.unknown(out_of_standby, why),
     };
-    let summary = format!("take {node} out of standby");
+    let summary = Sentence::new("take").node(node).words("out of standby");
     let command = pacemaker::standby(node.as_str(), false);
     let step = Step::run(&subject(node), Verb::Admit, summary, Place::On(place), command)
-        .because(Difference::changed("standby", "on", "off"))
+        .because(Difference::state("standby", "on", "off"))
         .in_lane(Lane::Cib)
         .endangers(Hazard::Cluster)
         .at_risk(Risk::Safe, format!("services with `failback` move back to {node}"))

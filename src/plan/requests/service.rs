@@ -1,7 +1,7 @@
 //! What the requests for a running service share.
 
 use crate::desired::subjects;
-use crate::model::{Cause, DesiredGroup, ServiceName, Step, Verb};
+use crate::model::{Cause, DesiredGroup, Next, ServiceName, Step, Verb};
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::stages::Stage;
 use crate::plan::pacemaker::{adopted, desired_services, starts};
@@ -12,7 +12,11 @@ use crate::tools::pacemaker;
 /// unfrozen.
 pub(super) fn frozen(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
     cluster.pacemaker.cib.is_frozen(name.as_str()).then(|| {
-        refuse(name, format!("service {name} is frozen"), format!("run `bricklayer service unfreeze {name}` first"))
+        refuse(
+            name,
+            format!("service {name} is frozen"),
+            format!("run {} first", cluster.cx.suggest(Next::Unfreeze(name))),
+        )
     })
 }
 
@@ -27,7 +31,7 @@ pub(super) fn group(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mu
     let desired = desired_services::group(cx, &pacemaker.fence_times(), name, cx.spec.services.get(name)?);
     if pacemaker.cib.resource(name.as_str()).is_none() {
         let because = format!("service {name} is not configured in Pacemaker yet");
-        found.add_step(refuse(name, because, "run `bricklayer apply` first"));
+        found.add_step(refuse(name, because, format!("run {} first", cluster.cx.suggest(Next::Apply))));
         return None;
     }
     let mut group = DesiredGroup { role: None, ..desired };

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::steps::VolumePlanner;
-use crate::model::{Cause, Command, Condition, Difference, Observed, Step, SubjectState, Verb};
+use crate::model::{Cause, Command, Condition, Difference, Observed, Sentence, Step, SubjectState, Verb};
 use crate::observed::pool::unreachable_but_connected;
 use crate::plan::planner::{Assessment, POLL};
 use crate::tools::gluster::{self, FixLayoutStatus, LAYOUT};
@@ -32,7 +32,7 @@ pub(super) fn mark(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo, foun
     if is_due(there) {
         found.met(marked.clone());
     } else {
-        let summary = format!("mark the layout of volume {} as outdated", volume.name);
+        let summary = Sentence::new("mark the layout").of_volume(volume.name).words("as outdated");
         let step =
             volume.step(Verb::MarkLayout, summary, set_mark(volume, PENDING)).because(Difference::new(LAYOUT, PENDING));
         found.add_step(step.provides(marked.clone()));
@@ -50,7 +50,7 @@ pub(super) fn rebalance(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo,
     match volume.cx.query(node, &gluster::fix_layout_status(volume.name.as_str())) {
         Observed::Known(status) => match *status {
             FixLayoutStatus::NotBegun => {
-                let summary = format!("rebalance the layout of volume {} (fix-layout)", volume.name);
+                let summary = Sentence::new("rebalance the layout").of_volume(volume.name).words("(fix-layout)");
                 let step = volume.step(Verb::FixLayout, summary, gluster::fix_layout(volume.name.as_str()));
                 let why = Difference::changed("layout", "without the new bricks", "all bricks");
                 found.add_step(step.because(why));
@@ -60,7 +60,7 @@ pub(super) fn rebalance(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo,
                 found.add_step(Step::wait(&subject, Verb::FixLayout, summary, POLL));
             }
             FixLayoutStatus::Done => {
-                let summary = format!("mark the layout of volume {} as up to date", volume.name);
+                let summary = Sentence::new("mark the layout").of_volume(volume.name).words("as up to date");
                 let step = volume.step(Verb::MarkLayout, summary, set_mark(volume, DONE));
                 found.add_step(step.because(Difference::changed(LAYOUT, PENDING, DONE)));
             }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::desired::timing::{self, FenceTimes, PING_TIMEOUT, TCP_TIMEOUT};
 use crate::desired::{Spec, Volume};
-use crate::model::{Cause, Difference, Findings, SpecPath, Step, Subject, Verb, VolumeName};
+use crate::model::{Cause, Difference, FieldKind, Findings, SpecPath, Step, Subject, Verb, VolumeName};
 use crate::tools::gluster::{NOTHING_OWNED, OWNED_OPTIONS};
 use crate::tools::{gluster_options, lockstep};
 
@@ -151,7 +151,7 @@ impl OptionChanges {
         let is_adopted = !set.contains_key(OWNED_OPTIONS);
         if self.why.is_empty() && !is_adopted {
             // With other differences, this one would only repeat them.
-            self.why.push(Difference::changed(OWNED_OPTIONS, current, &list));
+            self.why.push(Difference::changed(OWNED_OPTIONS, current, &list).of_kind(FieldKind::Bookkeeping));
         }
         self.set.insert(OWNED_OPTIONS.to_owned(), list);
     }
@@ -166,7 +166,7 @@ pub(super) fn sharding(
     option: &Difference,
     findings: &mut Findings,
 ) -> Option<Step> {
-    let Difference { field, from, to } = option;
+    let Difference { field, from, to, .. } = option;
     let now = from.as_deref().unwrap_or_default();
     let hint = format!(
         "set `{field}: {now}` in `options` of volume {volume}; to change sharding, copy the files to a new volume"

@@ -8,7 +8,8 @@ use super::steps::{VolumePlanner, exists, heal_now, started};
 use super::{fix_layout, options};
 use crate::desired::{Brick, VolumeState, conditions, volume_shape};
 use crate::model::{
-    Cause, Difference, Hazard, NodeName, Observed, Request, Risk, Step, SubjectState, UnknownReason, Verb,
+    Cause, Difference, Hazard, Next, NodeName, Observed, Request, Risk, Sentence, Step, SubjectState, UnknownReason,
+    Verb,
 };
 use crate::observed::gluster::heal_queries;
 use crate::observed::lockstep_choice::is_new_to_bricklayer;
@@ -179,7 +180,7 @@ impl VolumePlanner<'_> {
         }
         let mut resets_done = true;
         for (name, now) in &changes.reset {
-            let summary = format!("reset option {name} of volume {} to its default", self.name);
+            let summary = Sentence::new(format!("reset option {name}")).of_volume(self.name).words("to its default");
             let command = gluster::reset(self.name.as_str(), name);
             let step = self.step(Verb::Reset, summary, command).part(name).because(Difference::removed(name, now));
             if let Some(impact) = options::impact_of_reset(name, self.volume) {
@@ -236,7 +237,7 @@ impl VolumePlanner<'_> {
             let summary = format!("the bricks of volume {} to start", self.name);
             return found.add_step(give(Step::wait(&self.subject(), Verb::Serve, summary, POLL)));
         }
-        let summary = format!("start the stopped bricks of volume {}", self.name);
+        let summary = Sentence::new("start the stopped bricks").of_volume(self.name);
         let mut step = give(self.step(Verb::Serve, summary, gluster::start(self.name.as_str(), true)));
         for brick in &dead {
             let field = format!("process of {}:{}", brick.node, brick.path);
@@ -367,7 +368,10 @@ impl VolumePlanner<'_> {
                 return Some((Cause::Refused, because, hint.to_owned()));
             }
             let process = dir.process.filter(|_| brick_health::is_unresponsive(self.cx, node, dir))?;
-            let hint = format!("run `kill -9 {process}` on {node}, then `bricklayer apply` to start the brick again");
+            let hint = format!(
+                "run `kill -9 {process}` on {node}, then {} to start the brick again",
+                self.cx.suggest(Next::Apply)
+            );
             // A busy brick may only be slow to accept a connection, so this is checked again.
             Some((Cause::Unknown, format!("brick {node}:{path} does not answer"), hint))
         })

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::options::OptionChanges;
 use crate::desired::{Brick, Volume, conditions, subjects, volume_shape};
 use crate::model::{
-    Cause, Command, Condition, Difference, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind,
-    SubjectState, Verb, VolumeName,
+    Cause, Command, Condition, Difference, Hazard, Lane, Next, NodeName, Place, Risk, Sentence, Step, Subject,
+    SubjectKind, SubjectState, Verb, VolumeName,
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::{PlanContext, lockstep};
@@ -29,7 +29,7 @@ impl VolumePlanner<'_> {
 
     /// Creates a step that runs a `gluster` command. It waits until all peers are connected, because two peers that
     /// change a volume while disconnected reject each other.
-    pub(super) fn step(&self, verb: Verb, summary: String, command: Command) -> Step {
+    pub(super) fn step(&self, verb: Verb, summary: impl Into<Sentence>, command: Command) -> Step {
         let step =
             Step::run(&self.subject(), verb, summary, self.gluster_nodes.clone(), command).in_lane(Lane::Gluster);
         self.gluster.pool.disconnected().map(conditions::in_pool).fold(step, Step::requires)
@@ -69,7 +69,7 @@ impl VolumePlanner<'_> {
     pub(super) fn start(&self) -> Step {
         let mut step = self
             .step(Verb::Start, format!("start volume {}", self.name), gluster::start(self.name.as_str(), false))
-            .because(Difference::changed("state", "stopped", "started"))
+            .because(Difference::state("state", "stopped", "started"))
             .provides(started(self.name))
             .provides(conditions::volume_usable(self.name));
         for brick in self.gluster.planned_bricks(self.cx, self.name, self.volume) {
@@ -86,7 +86,7 @@ impl VolumePlanner<'_> {
         }
         let number = changes.set.len();
         let plural = if number == 1 { "" } else { "s" };
-        let summary = format!("set {number} option{plural} of volume {}", self.name);
+        let summary = Sentence::new(format!("set {number} option{plural}")).of_volume(self.name);
         let mut step = self.step(Verb::Set, summary, gluster::set(self.name.as_str(), &changes.set));
         step.why.clone_from(&changes.why);
         step
@@ -94,7 +94,7 @@ impl VolumePlanner<'_> {
 
     pub(super) fn stop(&self) -> Step {
         self.step(Verb::Stop, format!("stop volume {}", self.name), gluster::stop(self.name.as_str()))
-            .because(Difference::changed("state", "started", "stopped"))
+            .because(Difference::state("state", "started", "stopped"))
             .at_risk(Risk::Disruptive, format!("clients lose access to volume {}", self.name))
             .endangers(Hazard::Access(self.name.clone()))
             .provides(self.subject().is(SubjectState::Stopped))
@@ -109,8 +109,9 @@ impl VolumePlanner<'_> {
             moved.map(|(desired, existing)| format!("{}, not {}", existing.path, desired.path)).collect();
         let because = format!("its bricks on {node} are at other paths: {}", moved.join("; "));
         let hint = format!(
-            "to keep them, correct the paths in the spec; to move them, run `bricklayer node replace {node}`, which fills \
-             the new directories from the other replicas and discards the old ones"
+            "to keep them, correct the paths in the spec; to move them, run {}, which fills the new directories \
+             from the other replicas and discards the old ones",
+            self.cx.suggest(Next::Replace(node))
         );
         let summary = format!("move the bricks of volume {} on {node}", self.name);
         Step::blocked(&self.subject(), Verb::Move, summary, Cause::Refused, because, hint)

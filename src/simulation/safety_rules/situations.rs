@@ -128,7 +128,10 @@ fn with_absent_member() -> Cluster {
 }
 
 fn with_forgotten_service() -> Cluster {
-    fulfilled(without_services(PAIR.deployed(), &replaced(&PAIR.text(), ", lockstep: true", "")), Request::Forget(node("db")))
+    fulfilled(
+        without_services(PAIR.deployed(), &replaced(&PAIR.text(), ", lockstep: true", "")),
+        Request::Forget(node("db")),
+    )
 }
 
 fn unfenceable() -> Cluster {

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::Difference;
 use crate::model::secret_masking::{MASK, is_secret, masked};
+use crate::model::{CibField, CibPart, Difference, FieldKind};
 use crate::tools::xml::Element;
 
 /// The differences between the old and the new version of one CIB object, such as a resource or a constraint.
@@ -21,7 +21,26 @@ pub struct ObjectChange {
 }
 
 /// The objects of Pacemaker's configuration, flattened for comparison: values by object ID and field name.
-type Objects<'a> = BTreeMap<&'a str, BTreeMap<String, String>>;
+type Objects<'a> = BTreeMap<&'a str, Fields>;
+
+type Fields = BTreeMap<Field, String>;
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Field {
+    /// `ip`, or `start timeout`.
+    label: String,
+    part: CibPart,
+}
+
+impl Field {
+    fn parameter(name: &str) -> Self {
+        Self { label: name.to_owned(), part: CibPart::Parameter(name.to_owned()) }
+    }
+
+    fn nested(within: &str, name: &str) -> Self {
+        Self { label: format!("{within} {name}"), part: CibPart::Nested(name.to_owned()) }
+    }
+}
 
 /// The changes that turn the configuration `from` into `to`, with secret values masked.
 #[must_use]
@@ -36,20 +55,19 @@ pub fn changes(from: &Element, to: &Element) -> Vec<ObjectChange> {
         if old == new {
             return None;
         }
-        let names: BTreeSet<&String> = old.into_iter().chain(new).flat_map(BTreeMap::keys).collect();
-        let value =
-            |fields: Option<&BTreeMap<String, String>>, name: &String| fields.and_then(|f| f.get(name)).cloned();
-        let field = |name: &&String| {
-            let (from, to) = (value(old, name), value(new, name));
+        let names: BTreeSet<&Field> = old.into_iter().chain(new).flat_map(BTreeMap::keys).collect();
+        let field = |field: &&Field| {
+            let [from, to] = [old, new].map(|fields| fields?.get(*field).cloned());
+            let name = &field.label;
             let mask_secrets = |value: Option<String>, mask: &str| {
                 value.map(|value| if is_secret(name) { mask.to_owned() } else { masked(&value).into_owned() })
             };
             // Otherwise the old and the new value would look the same.
             let new_mask = if from.is_some() { "(another secret)" } else { MASK };
-            (from != to).then(|| Difference {
-                field: (*name).clone(),
-                from: mask_secrets(from, MASK),
-                to: mask_secrets(to, new_mask),
+            (from != to).then(|| {
+                let kind = CibField { object: id.to_owned(), service: None, part: field.part.clone() };
+                Difference::between(name, mask_secrets(from, MASK), mask_secrets(to, new_mask))
+                    .of_kind(FieldKind::Cib(Box::new(kind)))
             })
         };
         let fields: Vec<Difference> = names.iter().filter_map(field).collect();
@@ -78,7 +96,7 @@ fn objects(configuration: &Element) -> Objects<'_> {
 
 /// Flattens a CIB object and its nested resources into fields that can be compared, and adds them to `found`.
 fn collect<'a>(object: &'a Element, found: &mut Objects<'a>) {
-    let mut fields: BTreeMap<String, String> = attributes(object, "");
+    let mut fields: Fields = attributes(object).map(|(name, value)| (Field::parameter(name), value)).collect();
     let mut members: Vec<&str> = Vec::new();
     for child in &object.children {
         match child.name.as_str() {
@@ -89,41 +107,37 @@ fn collect<'a>(object: &'a Element, found: &mut Objects<'a>) {
                 collect(child, found);
             }
             // Rules and sets are nested and ordered, so they are compared as text.
-            _ => drop(fields.insert(format!("{} {}", child.name, child.id()), child.to_string())),
+            _ => drop(fields.insert(Field::nested(&child.name, child.id()), child.to_string())),
         }
     }
     if !members.is_empty() {
-        fields.insert("members".to_owned(), members.join(", "));
+        fields.insert(Field::parameter("members"), members.join(", "));
     }
     found.insert(object.id(), fields);
 }
 
-fn attributes(element: &Element, prefix: &str) -> BTreeMap<String, String> {
-    let attributes = element.attributes.iter().filter(|(name, _)| *name != "id");
-    attributes.map(|(name, value)| (format!("{prefix}{name}"), value.clone())).collect()
+fn attributes(element: &Element) -> impl Iterator<Item = (&str, String)> {
+    element.attributes.iter().filter(|(name, _)| *name != "id").map(|(name, value)| (&**name, value.clone()))
 }
 
-fn pairs(set: &Element) -> BTreeMap<String, String> {
+fn pairs(set: &Element) -> Fields {
     let pair = |pair: &Element| match (pair.get("name"), pair.get("value")) {
-        (Some(name), value) => (name.to_owned(), value.unwrap_or_default().to_owned()),
-        (None, _) => (format!("{} {}", pair.name, pair.id()), pair.to_string()),
+        (Some(name), value) => (Field::parameter(name), value.unwrap_or_default().to_owned()),
+        (None, _) => (Field::nested(&pair.name, pair.id()), pair.to_string()),
     };
     set.children.iter().map(pair).collect()
 }
 
-fn operation(op: &Element) -> BTreeMap<String, String> {
+fn operation(op: &Element) -> Fields {
     let name = op.get("name").unwrap_or_default();
     // An interval of 0 means that the operation does not repeat. It is left out, because it only makes plans longer.
     let runs_once = op.get("interval").is_none_or(|interval| interval.trim_end_matches(char::is_alphabetic) == "0");
-    let mut fields = attributes(op, &format!("{name} "));
-    fields.remove(&format!("{name} name"));
-    if runs_once {
-        fields.remove(&format!("{name} interval"));
-    }
+    let shown = attributes(op).filter(|(key, _)| *key != "name" && !(runs_once && *key == "interval"));
+    let mut fields: Fields = shown.map(|(key, value)| (Field::nested(name, key), value)).collect();
     fields.extend(op.children.iter().flat_map(pairs));
     fields
 }
 
-fn tagged_ids(tag: &Element) -> BTreeMap<String, String> {
-    tag.each("obj_ref").map(|reference| (reference.id().to_owned(), "owned".to_owned())).collect()
+fn tagged_ids(tag: &Element) -> Fields {
+    tag.each("obj_ref").map(|reference| (Field::parameter(reference.id()), "owned".to_owned())).collect()
 }

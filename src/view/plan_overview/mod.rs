@@ -1,21 +1,24 @@
 //! The short text output of `plan`: changes grouped by what they belong to, with the same step on several nodes in one
 //! line. Commands, reasons and dependencies are in the detailed form (see `plan_text`).
 
-mod lines;
+mod cib;
+mod line;
 mod node_lists;
+mod sections;
+mod steps;
 
 use super::plan_symbols;
 use super::text::{Paint, WrappedText};
 use crate::model::{Plan, Risk};
-use lines::OverviewLine;
+use line::OverviewLine;
 
 /// The footnote for the `*` that marks provisional steps. Without it, a plan made while glusterd is stopped would claim
 /// that a volume has to be created.
 const PROVISIONAL: &str = "* depends on state that is not visible yet. It is planned again before it runs.";
 
 /// Formats the steps of a plan that are not blocked.
-pub(super) fn write_steps(page: &mut WrappedText, plan: &Plan, services: &[&str]) {
-    let lines = lines::of(plan, services);
+pub(super) fn write_steps(page: &mut WrappedText, plan: &Plan) {
+    let lines = steps::lines(plan);
     let mut group = None;
     for line in &lines {
         if group != Some(&line.group) {

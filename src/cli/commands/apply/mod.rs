@@ -13,9 +13,8 @@ use super::plan::{self, PlanArgs, caption};
 use crate::cli::cluster::session::for_each_cluster;
 use crate::cli::cluster::specs::{ApplyRun, Cluster, read_with_secrets, single_spec};
 use crate::cli::spec_argument::SpecFileArg;
-use crate::cli::suggestions::shell_word;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat, saved_plan};
-use crate::model::{Allow, Approval, Plan, Report, Risk, Subject, SubjectKind, Verb, Verdict, Work};
+use crate::model::{Allow, Approval, Next, Plan, Report, Risk, Subject, SubjectKind, Verb, Verdict, Work, shell_word};
 use crate::spec;
 use crate::view::json::Document;
 use crate::view::{RunView, StepStream, Ui, apply_report, count, outage_history, plan_text};
@@ -196,8 +195,10 @@ async fn apply_with(
             return Ok(exit_for(report.verdict));
         }
         if approved.is_some() || args.output == OutputFormat::Json {
-            let hint = "run `bricklayer apply` to review and approve the remaining steps";
-            ui.hint(&cluster.arguments().complete(hint));
+            ui.hint(&format!(
+                "run {} to review and approve the remaining steps",
+                cluster.arguments().suggest(Next::Apply)
+            ));
             return Ok(exit_for(report.verdict));
         }
         rejected = "no more steps were run\n";
@@ -219,7 +220,7 @@ async fn suggest_experiments(ui: &mut Ui, cluster: &mut dyn Cluster) {
     let running = services.into_iter().find_map(|service| Some((service.name, service.owner?)));
     let first_node = cluster.spec().nodes.keys().next().map(ToString::to_string);
     let Some(node) = running.as_ref().map(|(_, owner)| owner.clone()).or(first_node) else { return };
-    let command = |words: &str| cluster.arguments().command(&format!("bricklayer {words}"));
+    let command = |words: &str| cluster.arguments().command(words);
     let (cut, status) = (command(&format!("simulate cut {node}")), command("status"));
     let suggestions = match &running {
         Some((service, _)) if cluster.spec().has_fencing() => {
@@ -310,7 +311,7 @@ fn ask_for_approval(args: &ApplyArgs, ui: &mut Ui, plan: &Plan, cluster: &dyn Cl
     let allow: Vec<String> = allow(&args.allow).0.iter().map(ToString::to_string).collect();
     let allow = if allow.is_empty() { String::new() } else { format!(" --allow {}", allow.join(",")) };
     let saved = args.plan.as_ref().map(|file| format!(" --plan {}", shell_word(file))).unwrap_or_default();
-    let command = cluster.arguments().command(&format!("bricklayer apply --yes{allow}{saved}"));
+    let command = cluster.arguments().command(format_args!("apply --yes{allow}{saved}"));
     ask(ui, &question, &format!("review the plan, then run `{command}`"))
 }
 

@@ -9,11 +9,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use crate::cli::cluster::specs::show_errors;
-use crate::cli::suggestions::SpecArguments;
 use crate::cli::{CliError, Exit, OutputFormat};
 use crate::desired::{Spec, SshSpec};
 use crate::import::{self, Draft, ImportError, SecretFiles};
-use crate::model::{ImportReport, Source};
+use crate::model::{ImportReport, Next, Source, SpecArguments};
 use crate::spec;
 use crate::view::{self, Ui};
 
@@ -96,10 +95,10 @@ fn finish(draft: Draft, args: &ImportArgs, ui: &mut Ui) -> Result<Exit, CliError
                 ui.data(&found(&spec))?;
             }
             ui.data(&view::import_report::text(&report, ui.data_style()))?;
-            ui.hint(
-                &SpecArguments::of(&args.out, None)
-                    .complete("run `bricklayer validate` to see what to check in the spec"),
-            );
+            ui.hint(&format!(
+                "run {} to see what to check in the spec",
+                SpecArguments::of(&args.out, None).suggest(Next::Validate)
+            ));
         }
     }
     Ok(exit)

@@ -13,7 +13,7 @@ use crate::cli::cluster::specs::{Cluster, read};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::desired::Spec;
-use crate::model::{MemberPhase, NodeName, Request, ServiceList, ServiceName, ServicePhase, Status};
+use crate::model::{MemberPhase, Next, NodeName, Request, ServiceList, ServiceName, ServicePhase, Status};
 use crate::view::json::Document;
 use crate::view::{Ui, status};
 
@@ -221,8 +221,8 @@ async fn best_other_node(cluster: &mut dyn Cluster, name: &ServiceName) -> Resul
     let others = online.filter(|member| Some(member.name.as_str()) != owner.as_deref()).map(|member| &member.name);
     let best = others.filter_map(|node| Some((priority(cluster.spec(), name, node)?, node))).min();
     best.map(|(_, node)| node.clone()).ok_or_else(|| {
-        let hint = "run `bricklayer status` to see which members are online";
-        CliError::new(format!("no other node can run service {name} now")).hint(cluster.arguments().complete(hint))
+        let hint = format!("run {} to see which members are online", cluster.arguments().suggest(Next::Status));
+        CliError::new(format!("no other node can run service {name} now")).hint(hint)
     })
 }
 

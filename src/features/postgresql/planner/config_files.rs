@@ -30,6 +30,7 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
                 continue;
             };
             differ = true;
+            step.service = Some(database.name.clone());
             if *path == texts[0].0 {
                 if !settings.is_empty() {
                     step.why.clone_from(&settings);

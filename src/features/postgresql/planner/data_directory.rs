@@ -6,7 +6,7 @@ use super::versions;
 use crate::desired::{Brick, Mount, Volume, conditions, subjects};
 use crate::features::postgresql::server::{self, DataDirContent, PortOwner, ServerPrograms, TunedSetting};
 use crate::features::postgresql::state::{DataOnBricks, Database, data_on_bricks};
-use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Step, UnknownReason, Verb};
+use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Sentence, Step, UnknownReason, Verb};
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::{Assessment, POLL};
@@ -148,7 +148,9 @@ fn make(
     found: &mut Assessment,
 ) {
     let subject = subjects::database(database.name);
-    let summary = format!("create the database of service {} in {}", database.name, database.desired.data_dir);
+    let summary = Sentence::new("create the database")
+        .of_service(database.name)
+        .words(format!("in {}", database.desired.data_dir));
     if data.dirs.iter().any(|(_, dir)| dir.busy) {
         let summary = format!("the database of service {} to be created", database.name);
         let wait = Step::wait(&subject, Verb::Make, summary, POLL);

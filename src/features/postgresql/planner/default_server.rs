@@ -5,8 +5,8 @@ use crate::features::postgresql::lookups;
 use crate::features::postgresql::server::{self, CREATECLUSTER};
 use crate::features::postgresql::state::Database;
 use crate::model::{
-    Cause, Condition, Difference, NodeName, Observed, Place, Step, Subject, SubjectKind, SubjectState, UnknownReason,
-    Verb,
+    Cause, Condition, Difference, NodeName, Observed, Place, Sentence, Step, Subject, SubjectKind, SubjectState,
+    UnknownReason, Verb,
 };
 use crate::observed::PlanContext;
 use crate::observed::systemd_units::{self, Units};
@@ -64,7 +64,7 @@ fn configure_packages(name: &NodeName, seen: &Observed<Option<String>>, found: &
     if text.as_deref().is_some_and(server::prevents_package_database) {
         return found.met(creates_no_database(name));
     }
-    let summary = format!("disable the default database of PostgreSQL packages on {name}");
+    let summary = Sentence::new("disable the default database of PostgreSQL packages").on(name);
     let subject = Subject::on(SubjectKind::File, CREATECLUSTER, name);
     let step = Step::run(&subject, Verb::Set, summary, Place::On(name.clone()), server::prevent_package_database());
     found.add_step(step.because(Difference::new("create_main_cluster", "false")).provides(creates_no_database(name)));
@@ -77,7 +77,7 @@ fn disable_unit(name: &NodeName, node: &NodeFacts, units: &Units, found: &mut As
         Observed::Unknown(why) => return found.unknown(unit_disabled(name), why),
     };
     let subject = Subject::on(SubjectKind::Unit, POSTGRESQL, name);
-    let summary = format!("disable {POSTGRESQL} on {name}");
+    let summary = Sentence::new(format!("disable {POSTGRESQL}")).on(name);
     let unit = units.get(POSTGRESQL).cloned().unwrap_or_default();
     // In the Debian family the unit of the package runs no database. Each database has its own unit.
     let is_database = |id: &str| id.starts_with(INSTANCE) || (id == POSTGRESQL && node.family != Family::Debian);
@@ -93,7 +93,7 @@ fn disable_unit(name: &NodeName, node: &NodeFacts, units: &Units, found: &mut As
         return found.met(unit_disabled(name));
     }
     let step = Step::run(&subject, Verb::Disable, summary, Place::On(name.clone()), systemd::disable_now(POSTGRESQL));
-    let why = Difference::changed("started by", "systemd", "Pacemaker only");
+    let why = Difference::state("started by", "systemd", "Pacemaker only");
     found.add_step(step.because(why).provides(unit_disabled(name)));
 }
 

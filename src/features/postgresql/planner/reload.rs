@@ -6,8 +6,8 @@ use crate::features::postgresql::lookups::{access_file, settings_file};
 use crate::features::postgresql::server::{self, ServerPrograms};
 use crate::features::postgresql::state::{Database, settings_awaiting_restart};
 use crate::model::{
-    Cause, Condition, Difference, Hazard, Lane, NodeName, Observed, Place, Risk, Step, Subject, SubjectKind,
-    SubjectState, UnknownReason, Verb,
+    Cause, Condition, Difference, Hazard, Lane, Next, NodeName, Observed, Place, Risk, Sentence, Step, Subject,
+    SubjectKind, SubjectState, UnknownReason, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::{Assessment, POLL};
@@ -66,10 +66,10 @@ impl RunningServer<'_> {
     }
 
     fn reload(&self) -> Step {
-        let summary = format!("reload the settings of service {} on {}", self.database.name, self.node);
+        let summary = Sentence::new("reload the settings").of_service(self.database.name).on(self.node);
         let command = server::reload(self.programs, &self.database.desired.data_dir);
         Step::run(&self.subject(), Verb::Reload, summary, Place::On(self.node.clone()), command)
-            .because(Difference::changed("files", "not loaded", "loaded"))
+            .because(Difference::state("files", "not loaded", "loaded"))
             .requires(conditions::file_written(&settings_file(self.database.name), self.node))
             .requires(conditions::file_written(&access_file(self.database.name), self.node))
             .provides(self.reloaded())
@@ -80,11 +80,15 @@ impl RunningServer<'_> {
     fn restart(&self, settings: Vec<Difference>) -> Step {
         let (cx, name) = (self.database.cx, self.database.name);
         let service = &cx.spec.services[name];
-        let summary = format!("restart the database of service {name} on {}", self.node);
+        let summary = Sentence::new("restart the database").of_service(name).on(self.node);
         let pacemaker = PacemakerState::observed(cx);
         if pacemaker.known().is_some_and(|pacemaker| pacemaker.cib.is_frozen(name.as_str())) {
             let because = format!("service {name} is frozen");
-            let hint = format!("run `bricklayer service unfreeze {name}`, then `bricklayer apply`");
+            let hint = format!(
+                "run {unfreeze}, then {apply}",
+                unfreeze = self.database.cx.suggest(Next::Unfreeze(name)),
+                apply = self.database.cx.suggest(Next::Apply)
+            );
             let step = Step::blocked(&self.subject(), Verb::Restart, summary, Cause::Refused, because, hint);
             return Step { why: settings, ..step };
         }

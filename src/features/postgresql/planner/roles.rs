@@ -6,8 +6,8 @@ use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerProgra
 use crate::features::postgresql::spec::{SqlDatabase, SqlRole};
 use crate::features::postgresql::state::Database;
 use crate::model::{
-    Command, Condition, Difference, Failure, NodeName, Observed, Place, Risk, ServiceName, SpecPath, SqlName, Step,
-    Subject, SubjectKind, SubjectState, UnknownReason, Verb,
+    Command, Condition, Difference, Failure, Next, NodeName, Observed, Place, Risk, Sentence, ServiceName, SpecPath,
+    SqlName, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::agent_secrets;
@@ -55,7 +55,11 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
             SpecPath::of(["services", id]),
             "stopped-database",
             format!("the roles and databases of service {id} are not checked while it is stopped"),
-            format!("`bricklayer service enable {id}`, then `bricklayer apply`"),
+            format!(
+                "{enable}, then {apply}",
+                enable = database.cx.suggest(Next::Enable(database.name)),
+                apply = database.cx.suggest(Next::Apply)
+            ),
         );
     } else if !is_configured
         && let Some((node, programs)) = database.nodes.iter().find_map(|node| Some((*node, database.programs(node)?)))
@@ -96,10 +100,10 @@ impl DatabaseServer<'_> {
         let stored = self.catalog.and_then(|catalog| catalog.roles.get(name.as_str()));
         let (summary, why) = if stored.is_some() {
             let why = Difference::changed("password", "outdated", format!("from {password}"));
-            (format!("change the password of role {name} of service {service}"), why)
+            (Sentence::new(format!("change the password of role {name}")).of_service(service), why)
         } else {
             let why = Difference::new("password", format!("from {password}"));
-            (format!("create role {name} of service {service}"), why)
+            (Sentence::new(format!("create role {name}")).of_service(service), why)
         };
         let salt = stored.and_then(Option::as_deref);
         // This also checks the password of a role that does not exist, so that a missing secret is reported before
@@ -136,10 +140,13 @@ impl DatabaseServer<'_> {
         let (summary, why) = match is {
             Some(is) if is == owner.as_str() => return,
             Some(is) => (
-                format!("change the owner of database {name} of service {service}"),
+                Sentence::new(format!("change the owner of database {name}")).of_service(service),
                 Difference::changed("owner", is, owner.as_str()),
             ),
-            None => (format!("create database {name} of service {service}"), Difference::new("owner", owner.as_str())),
+            None => (
+                Sentence::new(format!("create database {name}")).of_service(service),
+                Difference::new("owner", owner.as_str()),
+            ),
         };
         let command = server::set_database_owner(self.programs, port, name, owner);
         let step = self.step(&subject, summary, command).because(why);
@@ -150,7 +157,7 @@ impl DatabaseServer<'_> {
         });
     }
 
-    fn step(&self, subject: &Subject, summary: String, command: Command) -> Step {
+    fn step(&self, subject: &Subject, summary: impl Into<Sentence>, command: Command) -> Step {
         let step =
             Step::run(subject, Verb::Set, summary, Place::On(self.node.clone()), command).provides(up_to_date(subject));
         step.provisional_if(self.catalog.is_none())

@@ -347,11 +347,7 @@ pub fn setting_changes(old: &str, new: &str) -> Vec<Difference> {
         value.map(|value| if is_secret(name) { MASK.to_owned() } else { value.clone() })
     };
     let changed = names.into_iter().filter(|name| old.get(name) != new.get(name));
-    let change = |name: &str| Difference {
-        field: name.to_owned(),
-        from: shown(name, old.get(name)),
-        to: shown(name, new.get(name)),
-    };
+    let change = |name: &str| Difference::between(name, shown(name, old.get(name)), shown(name, new.get(name)));
     changed.map(change).collect()
 }
 

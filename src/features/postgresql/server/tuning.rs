@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{Difference, NodeName};
+use crate::model::{Difference, FieldKind, NodeName};
 
 /// The setting that loads `pg_prewarm`.
 pub const PRELOAD_LIBRARIES: &str = "shared_preload_libraries";
@@ -55,7 +55,8 @@ pub struct TunedSetting {
 impl TunedSetting {
     #[must_use]
     pub fn difference(&self) -> Difference {
-        Difference::new(self.name, format!("{} ({})", self.value, self.reason))
+        let kind = if self.name == "shared_buffers" { FieldKind::KeySetting } else { FieldKind::Setting };
+        Difference::new(self.name, format!("{} ({})", self.value, self.reason)).of_kind(kind)
     }
 }
 

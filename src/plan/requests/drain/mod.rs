@@ -14,7 +14,8 @@ use std::time::Duration;
 use super::request::RequestPlanner;
 use crate::desired::{Spec, conditions};
 use crate::model::{
-    Command, Condition, Difference, Hazard, Lane, NodeName, Place, Risk, Step, Subject, SubjectKind, SubjectState, Verb,
+    Command, Condition, Difference, Hazard, Lane, Next, NodeName, Place, Risk, Sentence, Step, Subject, SubjectKind,
+    SubjectState, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, systemd_units};
@@ -55,7 +56,8 @@ fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
     if let Some(mut blocked) = state.obstacle() {
         if state.marked == Some(true) {
             let hint = blocked.hint.unwrap_or_default();
-            blocked.hint = Some(format!("{hint}; to cancel the drain, run `bricklayer node resume {node}`"));
+            blocked.hint =
+                Some(format!("{hint}; to cancel the drain, run {}", cx.suggest(Next::Resume(node.as_str()))));
         }
         return found.add_step(blocked.step(&subject, Verb::Begin, format!("drain {node}")));
     }
@@ -75,7 +77,7 @@ impl Drain<'_> {
         self.subject.is(state)
     }
 
-    fn run(&self, verb: Verb, summary: String, command: Command) -> Step {
+    fn run(&self, verb: Verb, summary: impl Into<Sentence>, command: Command) -> Step {
         Step::run(&self.subject, verb, summary, Place::On(self.node.clone()), command)
     }
 
@@ -84,7 +86,8 @@ impl Drain<'_> {
         if self.state.marked == Some(true) {
             return found.met(self.is(SubjectState::Marked));
         }
-        let step = self.run(Verb::Mark, format!("mark {} as drained", self.node), files::mark_drained());
+        let step =
+            self.run(Verb::Mark, Sentence::new("mark").node(self.node).words("as drained"), files::mark_drained());
         found.add_step(
             step.because(Difference::new(files::DRAINED, "marker file")).provides(self.is(SubjectState::Marked)),
         );
@@ -119,17 +122,17 @@ impl Drain<'_> {
     }
 
     fn standby(&self, pacemaker: &PacemakerState) -> Step {
-        let summary = format!("put {} into standby", self.node);
+        let summary = Sentence::new("put").node(self.node).words("into standby");
         let place = Place::On(pacemaker.node.clone());
         let command = pacemaker::standby(self.node.as_str(), true);
         let step = Step::run(&self.subject, Verb::Standby, summary, place, command)
-            .because(Difference::changed("standby", "off", "on"))
+            .because(Difference::state("standby", "off", "on"))
             .in_lane(Lane::Cib)
             .endangers(Hazard::Cluster)
             .requires(self.is(SubjectState::Marked))
             .provides(self.is(SubjectState::Standby));
         self.state.services_here().fold(step, |step, name| {
-            step.at_risk(Risk::Disruptive, format!("service {name} moves away from {}", self.node))
+            step.at_risk(Risk::Disruptive, Sentence::about(name).words(format!("moves away from {}", self.node)))
         })
     }
 
@@ -164,9 +167,9 @@ impl Drain<'_> {
         if units.is_empty() {
             return found.met(self.is(SubjectState::OutOfTheCluster));
         }
-        let summary = format!("stop Pacemaker and Corosync on {}", self.node);
+        let summary = Sentence::new("stop Pacemaker and Corosync").on(self.node);
         let step = self.run(Verb::Leave, summary, systemd::stop(&units).within(STOP_DEADLINE));
-        let stops = |step: Step, unit: &&str| step.because(Difference::changed(*unit, "active", "inactive"));
+        let stops = |step: Step, unit: &&str| step.because(Difference::state(*unit, "active", "inactive"));
         let mut step = units.iter().fold(step, stops);
         for state in [SubjectState::Marked, SubjectState::FreeOfResources, SubjectState::Healed] {
             step = step.requires(self.is(state));
@@ -179,10 +182,10 @@ impl Drain<'_> {
         if !self.state.has_gluster_running() {
             return;
         }
-        let summary = format!("stop glusterd and its bricks on {}", self.node);
+        let summary = Sentence::new("stop glusterd and its bricks").on(self.node);
         let mut step = self
             .run(Verb::Stop, summary, gluster::stop_all())
-            .because(Difference::changed(gluster::UNIT, "active", "inactive"))
+            .because(Difference::state(gluster::UNIT, "active", "inactive"))
             .at_risk(
                 Risk::Safe,
                 format!("files that are written from now on are healed to {} once it is resumed", self.node),

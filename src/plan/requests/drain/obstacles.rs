@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::desired::{lockstep, volume_shape};
-use crate::model::{Blocked, Cause, NodeName, Observed, ServiceName, Step, UnknownReason, VolumeName, Work};
+use crate::model::{Blocked, Cause, Next, NodeName, Observed, ServiceName, Step, UnknownReason, VolumeName, Work};
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{ReplicaRecord, is_daemon_running, needs_record, volume_depending_on};
 use crate::observed::pacemaker::PacemakerState;
@@ -124,7 +124,8 @@ impl<'a> DrainCandidate<'a> {
             Some(name) => format!("{node} has the only current replica of volume {name}"),
             None => format!("no running lockstep daemon reports the other replica of volume {name} as current"),
         };
-        Rule::DrainOnlyReplica.block(because, "run `bricklayer apply`, which waits for the resync, then try again")
+        Rule::DrainOnlyReplica
+            .block(because, format!("run {}, which waits for the resync, then try again", self.cx.suggest(Next::Apply)))
     }
 
     fn cluster_obstacle(&self) -> Option<Blocked> {
@@ -153,14 +154,17 @@ impl<'a> DrainCandidate<'a> {
     }
 
     fn members_first(&self) -> String {
-        format!("bring the missing members back first; `bricklayer node resume NODE` does so for a drained node")
+        format!(
+            "bring the missing members back first; {} does so for a drained node",
+            self.cx.suggest(Next::Resume("NODE"))
+        )
     }
 
     fn stuck_service(&self, pacemaker: &PacemakerState) -> Option<Blocked> {
         let stuck = |name| Some((name, why_only_on(self.cx, pacemaker, name, self.node)?));
         let (name, because) = self.services_here().find_map(stuck)?;
         let hint = match corosync::quorate_without(self.cx, self.node) {
-            Some(true) => format!("fix that first, or stop the service with `bricklayer service disable {name}`"),
+            Some(true) => format!("fix that first, or stop the service with {}", self.cx.suggest(Next::Disable(name))),
             // Stopping the service would not help: the others have no quorum without this node.
             _ => self.members_first(),
         };
@@ -185,7 +189,8 @@ impl<'a> DrainCandidate<'a> {
             Observed::Known(_) => None,
             Observed::Pending(_) => {
                 let because = format!("Corosync has stopped on {other}, and the cluster has not noticed that yet");
-                Rule::DrainAfterUnnoticedLoss.block(because, "try again once `bricklayer status` shows that it is back")
+                Rule::DrainAfterUnnoticedLoss
+                    .block(because, format!("try again once {} shows that it is back", self.cx.suggest(Next::Status)))
             }
             Observed::Unknown(why) => {
                 Some(unknown(self.cx, format!("it is not known whether {other} is still a member: {why}")))
@@ -219,7 +224,7 @@ impl<'a> DrainCandidate<'a> {
             "volume {name} has {entries} entries to heal, and {} may have the only up-to-date replica",
             self.node
         );
-        Rule::DrainUnhealed.block(because, format!("run `bricklayer volume heal {name}`, then try again"))
+        Rule::DrainUnhealed.block(because, format!("run {}, then try again", self.cx.suggest(Next::Heal(name))))
     }
 
     /// Counts the entries to heal in each volume. Fails if a volume needs this node.
@@ -299,7 +304,7 @@ impl<'a> DrainCandidate<'a> {
         let dirs = self.gluster.brick_dirs.get(holder);
         if let Some(Observed::Unknown(why)) = dirs {
             let why = match why {
-                UnknownReason::Drained(node) => drained::message(node),
+                UnknownReason::Drained(node) => drained::message(self.cx, node),
                 other => other.to_string(),
             };
             return Err(unknown(self.cx, format!("the state of brick {called} of volume {volume} is unknown: {why}")));
@@ -308,7 +313,7 @@ impl<'a> DrainCandidate<'a> {
             Some(Some(_)) => Ok(()),
             Some(None) => {
                 let because = format!("brick {called} of volume {volume} is offline");
-                let hint = "run `bricklayer apply` to start it, then try again";
+                let hint = format!("run {} to start it, then try again", self.cx.suggest(Next::Apply));
                 Rule::DrainBesideOfflineBrick.block(because, hint).map_or(Ok(()), Err)
             }
             None => Err(unknown(self.cx, format!("brick {called} of volume {volume} is not in the spec"))),

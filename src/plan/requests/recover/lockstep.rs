@@ -4,9 +4,10 @@
 
 use crate::desired::{Brick, Volume, lockstep as desired};
 use crate::model::{
-    Blocked, Cause, Condition, Difference, NodeName, Place, Risk, ServiceName, Step, Subject, SubjectKind,
-    SubjectState, Verb, VolumeName,
+    Blocked, Cause, Condition, Difference, Next, NodeName, Place, Risk, Sentence, ServiceName, Step, Subject,
+    SubjectKind, SubjectState, Verb, VolumeName,
 };
+use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::ReplicaRecord;
 use crate::plan::pacemaker::context::RunningCluster;
@@ -64,21 +65,22 @@ pub(super) fn obstacle(
         let because = format!("service {service} runs on {owner}");
         Blocked::new(Cause::Refused, because, "recover only a service that cannot start")
     } else if !volume.has_brick_on(from) || !own.all(is_served) {
-        serves_only_part(name, from)?
+        serves_only_part(cluster.cx, name, from)?
     } else {
         return None;
     };
     Some(blocked.step(&subject(name), Verb::Discard, format!("start service {service} from the replica on {from}")))
 }
 
-pub(super) fn serves_only_part(volume: &VolumeName, from: &NodeName) -> Option<Blocked> {
+pub(super) fn serves_only_part(cx: &PlanContext<'_>, volume: &VolumeName, from: &NodeName) -> Option<Blocked> {
     let because = format!("{from} does not serve one brick of each replica set of volume {volume}");
-    let hint = "choose a node that serves a replica of all data: `bricklayer status` shows the bricks";
+    let hint =
+        format!("choose a node that serves a replica of all data: {} shows the bricks", cx.suggest(Next::Status));
     Rule::RecoverFromPart.block(because, hint)
 }
 
 pub(super) fn declare_current((name, volume): (&VolumeName, &Volume), from: &NodeName) -> Step {
-    let summary = format!("declare the replica of volume {name} on {from} the only current one");
+    let summary = Sentence::new("declare the replica").of_volume(name).on(from).words("the only current one");
     let step =
         Step::run(&subject(name), Verb::Discard, summary, Place::On(from.clone()), lockstep::recover(name.as_str()))
             .because(Difference::new("current replica", from.as_str()))

@@ -14,8 +14,8 @@ use super::{confirm_off, needs, resume, service};
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::features;
 use crate::model::{
-    Blocked, Cause, Condition, DesiredGroup, Difference, Lane, NodeName, Place, Risk, Role, ServiceName, Step, Subject,
-    SubjectKind, SubjectState, Verb, VolumeName,
+    Blocked, Cause, Condition, DesiredGroup, Difference, Lane, Next, NodeName, Place, Risk, Role, ServiceName, Step,
+    Subject, SubjectKind, SubjectState, Verb, VolumeName,
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::{PlanContext, gates};
@@ -157,7 +157,7 @@ fn obstacle(
     }
     if gluster.volumes.known().is_none_or(|volumes| !volumes.contains_key(name.as_str())) {
         let because = format!("the bricks of volume {name} are unknown");
-        let hint = "`bricklayer status` shows which nodes do not answer";
+        let hint = format!("{} shows which nodes do not answer", cluster.cx.suggest(Next::Status));
         return Some(step(Blocked::new(Cause::Unknown, because, hint)));
     }
     let sets = gluster.bricks(name, volume).chunks(volume.set_size());
@@ -166,7 +166,7 @@ fn obstacle(
         brick.node == *from && dir.is_some_and(|dir| dir.process.is_some() && dir.volume_id.is_some())
     };
     if sets.into_iter().any(|set| set.iter().filter(served).count() != 1) {
-        return lockstep::serves_only_part(name, from).map(step);
+        return lockstep::serves_only_part(cluster.cx, name, from).map(step);
     }
     None
 }

@@ -1,0 +1,105 @@
+//! The commands that messages suggest. They have the path of the spec and `--state-dir`, so they work when pasted.
+
+use std::fmt;
+use std::path::Path;
+
+use super::{NodeName, Risk, ServiceName};
+
+/// The spec that commands use by default.
+const DEFAULT_SPEC: &str = "bricklayer.yaml";
+
+/// A command about the same cluster.
+#[derive(Clone, Copy, Debug)]
+pub enum Next<'a> {
+    Validate,
+    Plan,
+    Status,
+    Apply,
+    ApplyAllowing(&'a [Risk]),
+    Enable(&'a ServiceName),
+    Disable(&'a ServiceName),
+    Restart(&'a ServiceName),
+    Unfreeze(&'a ServiceName),
+    Forget(&'a ServiceName),
+    /// The service and the node. Either can be a placeholder, if the user has to choose.
+    Recover(&'a str, &'a str),
+    Heal(&'a str),
+    FenceTest(&'a NodeName),
+    ConfirmOff(&'a NodeName),
+    /// The node, or a placeholder.
+    Resume(&'a str),
+    Replace(&'a NodeName),
+}
+
+impl fmt::Display for Next<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Validate => f.write_str("validate"),
+            Self::Plan => f.write_str("plan"),
+            Self::Status => f.write_str("status"),
+            Self::Apply => f.write_str("apply"),
+            Self::ApplyAllowing(risks) => {
+                write!(f, "apply --allow {}", risks.iter().map(Risk::to_string).collect::<Vec<_>>().join(","))
+            }
+            Self::Enable(service) => write!(f, "service enable {service}"),
+            Self::Disable(service) => write!(f, "service disable {service}"),
+            Self::Restart(service) => write!(f, "service restart {service}"),
+            Self::Unfreeze(service) => write!(f, "service unfreeze {service}"),
+            Self::Forget(service) => write!(f, "service forget {service}"),
+            Self::Recover(service, from) => write!(f, "service recover {service} --from {from}"),
+            Self::Heal(volume) => write!(f, "volume heal {volume}"),
+            Self::FenceTest(node) => write!(f, "fence test {node}"),
+            Self::ConfirmOff(node) => write!(f, "node confirm-off {node}"),
+            Self::Resume(node) => write!(f, "node resume {node}"),
+            Self::Replace(node) => write!(f, "node replace {node}"),
+        }
+    }
+}
+
+/// The arguments that select the cluster, each after a space and quoted for a shell. Empty for the defaults.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SpecArguments(String);
+
+impl SpecArguments {
+    #[must_use]
+    pub fn of(spec: &Path, state_dir: Option<&Path>) -> Self {
+        let state_dir = state_dir.map(|folder| format!(" --state-dir {}", shell_word(folder)));
+        let spec = (spec.as_os_str() != DEFAULT_SPEC).then(|| format!(" {}", shell_word(spec)));
+        Self(state_dir.into_iter().chain(spec).collect())
+    }
+
+    /// The complete command line for `words`, such as `apply --yes`.
+    pub fn command(&self, words: impl fmt::Display) -> String {
+        format!("bricklayer {words}{}", self.0)
+    }
+
+    /// The command in backticks, for a message.
+    #[must_use]
+    pub fn suggest(&self, next: Next<'_>) -> String {
+        format!("`{}`", self.command(next))
+    }
+}
+
+/// Quotes `path` for a shell, unless it needs no quotes.
+#[must_use]
+pub fn shell_word(path: &Path) -> String {
+    let path = path.display().to_string();
+    let is_plain = |c: char| c.is_alphanumeric() || "/._-+@".contains(c);
+    if path.chars().all(is_plain) { path } else { format!("'{}'", path.replace('\'', r"'\''")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_suggested_command_has_the_spec_and_the_state_folder_unless_they_are_the_defaults() {
+        let status = |spec: &str, state_dir: Option<&str>| {
+            SpecArguments::of(Path::new(spec), state_dir.map(Path::new)).suggest(Next::Status)
+        };
+        assert_eq!(status("bricklayer.yaml", None), "`bricklayer status`");
+        assert_eq!(status("my specs/db.yaml", None), "`bricklayer status 'my specs/db.yaml'`");
+        assert_eq!(status("bricklayer.yaml", Some("/srv/my state")), "`bricklayer status --state-dir '/srv/my state'`");
+        assert_eq!(status("db.yaml", Some("state")), "`bricklayer status --state-dir state db.yaml`");
+    }
+}

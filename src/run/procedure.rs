@@ -1,0 +1,116 @@
+//! A procedure: several requests that run one after another. Those that are left are stored in the state folder, so that
+//! the same command can continue after an interruption.
+//!
+//! Only the order is stored. Each request observes how far it has come, so it does no harm to run one again.
+
+use std::collections::VecDeque;
+use std::fs;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use tempfile::NamedTempFile;
+
+use crate::model::Request;
+
+const FORMAT_VERSION: u64 = 1;
+
+pub struct Procedure {
+    folder: PathBuf,
+    file: PathBuf,
+    left: VecDeque<Request>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct StoredProcedure {
+    format_version: u64,
+    left: VecDeque<Request>,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum ProcedureError {
+    #[error("cannot use {0} to record the progress: {1}")]
+    Io(PathBuf, io::Error),
+    #[error("cannot continue from {0}, which is damaged or from a newer bricklayer; delete it to begin again")]
+    Unreadable(PathBuf),
+}
+
+impl Procedure {
+    /// The procedure `name` with the requests that an interrupted run has left, if any.
+    pub fn open(state_folder: &Path, name: &str) -> Result<Self, ProcedureError> {
+        let file = state_folder.join(format!("procedure-{name}.json"));
+        let left = match fs::read(&file) {
+            Ok(bytes) => match serde_json::from_slice(&bytes) {
+                Ok(StoredProcedure { format_version: FORMAT_VERSION, left }) => left,
+                _ => return Err(ProcedureError::Unreadable(file)),
+            },
+            Err(error) if error.kind() == io::ErrorKind::NotFound => VecDeque::new(),
+            Err(error) => return Err(ProcedureError::Io(file, error)),
+        };
+        Ok(Self { folder: state_folder.to_owned(), file, left })
+    }
+
+    /// The requests that are not complete, in order.
+    pub fn left(&self) -> impl Iterator<Item = &Request> {
+        self.left.iter()
+    }
+
+    /// Replaces the requests that are left. Without any, the procedure has ended.
+    pub fn set(&mut self, requests: impl IntoIterator<Item = Request>) -> Result<(), ProcedureError> {
+        self.left = requests.into_iter().collect();
+        self.save()
+    }
+
+    pub fn append(&mut self, request: Request) -> Result<(), ProcedureError> {
+        self.left.push_back(request);
+        self.save()
+    }
+
+    pub fn complete_first(&mut self) -> Result<(), ProcedureError> {
+        self.left.pop_front();
+        self.save()
+    }
+
+    fn save(&self) -> Result<(), ProcedureError> {
+        let saved = if self.left.is_empty() { fs::remove_file(&self.file) } else { self.write() };
+        saved.map_err(|error| ProcedureError::Io(self.file.clone(), error))
+    }
+
+    /// The file is replaced as a whole, so a crash leaves the old or the new list.
+    fn write(&self) -> io::Result<()> {
+        let mut file = NamedTempFile::new_in(&self.folder)?;
+        serde_json::to_writer(&mut file, &StoredProcedure { format_version: FORMAT_VERSION, left: self.left.clone() })?;
+        writeln!(file)?;
+        file.as_file().sync_data()?;
+        file.persist(&self.file)?;
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::NodeName;
+
+    #[test]
+    fn the_next_run_finds_the_requests_that_are_left() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = || Procedure::open(folder.path(), "reboot").unwrap();
+        let node = NodeName::new("node01").unwrap();
+        open().set([Request::Drain(node.clone()), Request::Resume(node.clone())]).unwrap();
+        open().complete_first().unwrap();
+        let stored = fs::read_to_string(folder.path().join("procedure-reboot.json")).unwrap();
+        assert_eq!(stored, "{\"formatVersion\":1,\"left\":[{\"resume\":\"node01\"}]}\n");
+        assert_eq!(open().left().collect::<Vec<_>>(), [&Request::Resume(node)]);
+        open().complete_first().unwrap();
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+    }
+
+    #[test]
+    fn a_newer_format_is_refused() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("procedure-reboot.json"), r#"{"formatVersion":2,"left":[]}"#).unwrap();
+        assert!(matches!(Procedure::open(folder.path(), "reboot"), Err(ProcedureError::Unreadable(_))));
+    }
+}

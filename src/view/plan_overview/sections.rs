@@ -1,0 +1,91 @@
+//! The headings of the short `plan` output, and the heading that each step belongs to.
+
+use std::fmt;
+
+use crate::model::{Plan, PlannedStep, Step, Subject, SubjectKind};
+
+/// A heading of the plan overview. The variants are in the order in which a cluster is built.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum OverviewSection {
+    Nodes,
+    Pool,
+    Volume(String),
+    Mounts,
+    Cluster,
+    Service(String),
+}
+
+impl fmt::Display for OverviewSection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Nodes => f.write_str("nodes"),
+            Self::Pool => f.write_str("trusted pool"),
+            Self::Volume(name) => write!(f, "volume {name}"),
+            Self::Mounts => f.write_str("mounts"),
+            Self::Cluster => f.write_str("cluster"),
+            Self::Service(name) => write!(f, "service {name}"),
+        }
+    }
+}
+
+impl OverviewSection {
+    /// Whether this is the section of that volume or service.
+    pub(super) fn is_about(&self, subject: &Subject) -> bool {
+        match (self, subject.kind) {
+            (Self::Volume(name), SubjectKind::Volume) | (Self::Service(name), SubjectKind::Service) => {
+                *name == subject.name
+            }
+            _ => false,
+        }
+    }
+}
+
+pub(super) fn of_step(step: &Step, plan: &Plan) -> OverviewSection {
+    if let Some(service) = &step.service {
+        return OverviewSection::Service(service.to_string());
+    }
+    let subject = &step.subject;
+    let Subject { kind, name, node: _ } = subject;
+    match kind {
+        SubjectKind::Node
+        | SubjectKind::Hosts
+        | SubjectKind::Package
+        | SubjectKind::Unit
+        | SubjectKind::MountPoint
+        | SubjectKind::Guard
+        | SubjectKind::Drain
+        | SubjectKind::Resume
+        | SubjectKind::Replace => OverviewSection::Nodes,
+        SubjectKind::Peer => OverviewSection::Pool,
+        SubjectKind::Volume | SubjectKind::Gate | SubjectKind::Recovery => OverviewSection::Volume(name.clone()),
+        SubjectKind::Brick => {
+            let needs_it = |step: &&PlannedStep| step.requires.iter().any(|condition| condition.subject == *subject);
+            let mut volumes = plan.steps.iter().filter(|step| step.subject.kind == SubjectKind::Volume);
+            volumes
+                .find(needs_it)
+                .map_or(OverviewSection::Nodes, |volume| OverviewSection::Volume(volume.subject.name.clone()))
+        }
+        SubjectKind::Mount => OverviewSection::Mounts,
+        // Roles and databases are named `SERVICE.NAME`.
+        SubjectKind::Service | SubjectKind::Database | SubjectKind::Role | SubjectKind::SqlDatabase => {
+            OverviewSection::Service(name.split('.').next().unwrap_or_default().to_owned())
+        }
+        SubjectKind::File | SubjectKind::Secret => of_file(name),
+        SubjectKind::Member
+        | SubjectKind::Cluster
+        | SubjectKind::Cib
+        | SubjectKind::Corosync
+        | SubjectKind::QuorumDevice
+        | SubjectKind::QuorumDeviceDaemon
+        | SubjectKind::FailoverDomain
+        | SubjectKind::LinkMonitor
+        | SubjectKind::Section
+        | SubjectKind::Fencing
+        | SubjectKind::FenceDevice => OverviewSection::Cluster,
+    }
+}
+
+fn of_file(path: &str) -> OverviewSection {
+    let is_of_cluster = ["/etc/corosync/", "/etc/cluster/", "/usr/lib/ocf/"].iter().any(|at| path.starts_with(at));
+    if is_of_cluster { OverviewSection::Cluster } else { OverviewSection::Nodes }
+}
