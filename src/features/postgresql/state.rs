@@ -212,7 +212,7 @@ pub(crate) fn settings_awaiting_restart(catalog: &Catalog, changes: &[Difference
     }
     let in_force = |name: &String| catalog.settings[name].in_force.as_str();
     let differs = waiting.into_iter().filter(|(name, value)| in_force(name) != *value);
-    differs.map(|(name, value)| Difference::state(&name, in_force(&name), value)).collect()
+    differs.map(|(name, value)| Difference::changed(&name, in_force(&name), value)).collect()
 }
 
 /// A message for each setting of a running server that is not in force.

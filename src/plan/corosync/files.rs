@@ -56,7 +56,9 @@ fn conf(state: &CorosyncState<'_>, node: &NodeName, found: &mut Assessment) {
     step.why = why(state, (**seen).as_deref());
     // This node starts with it from now on, whether the reload succeeds or not.
     if let Some((now, desired)) = state.quorum_rises() {
-        let impact = format!("once {node} restarts, it needs {desired} votes for quorum instead of {now}");
+        let impact = Sentence::new("once")
+            .node(node)
+            .words(format!("restarts, it needs {desired} votes for quorum instead of {now}"));
         step = step.at_risk(Risk::Disruptive, impact);
     }
     if state.quorum_rises().is_some() || state.loses_device() {

@@ -330,7 +330,7 @@ fn only_roles_and_databases_of_the_spec_are_changed() {
     let catalog = "role\tsame\t4096:c2FsdA==\nrole\tchanged\t-\nrole\tforeign\t-\ndatabase\tshop\tsame\n\
                    database\tmoved\tforeign\ndatabase\tforeign\tforeign\n";
     let found = reporting(catalog).found;
-    let summary = |step: &Step| (step.summary.clone(), step.why.clone());
+    let summary = |step: &Step| (step.summary.to_string(), step.why.clone());
     let of_sql = |step: &&Step| step.subject.name.starts_with("service01.");
     let all: Vec<_> = found.steps.iter().filter(of_sql).map(summary).collect();
     let expected = [
