@@ -355,7 +355,7 @@ pub(crate) mod tests {
         let unit = Step::run(
             &Subject::on(SubjectKind::Unit, "glusterd", &one),
             Verb::Start,
-            "start glusterd on node01",
+            crate::model::Sentence::new("start glusterd").on(&NodeName::new("node01").unwrap()),
             Place::On(one.clone()),
             Command::changes(Program::Tool("systemctl"), ["enable", "--now", "glusterd"]),
         )

@@ -294,18 +294,25 @@ mod tests {
         let plan = plan_with_every_step_type();
         let [start, create, heal] = [0, 1, 2].map(|i| plan.steps[i].step.clone());
         let node = NodeName::new("node01").unwrap();
-        let ran = |summary: &str, ms| RunEvent::Ran {
+        let packages = ["corosync", "fence-agents", "pacemaker", "pacemaker-cli-utils", "attr", "glusterfs-client"];
+        let ran = |summary: Sentence, ms| RunEvent::Ran {
             id: start.id.clone(),
-            summary: summary.into(),
+            summary,
             node: node.clone(),
             took: Duration::from_millis(ms),
         };
         let events = [
             RunEvent::Observing,
             RunEvent::Planned(plan.clone()),
-            ran("start glusterd on node01", 812),
-            ran("add node02 to the pool as node02", 20),
-            ran("install corosync, fence-agents, pacemaker, pacemaker-cli-utils, attr, glusterfs-client", 72_000),
+            ran(Sentence::new("start glusterd").on(&node), 812),
+            ran(
+                Sentence::new("add")
+                    .node(&"node02".to_owned().try_into().unwrap())
+                    .words("to the pool")
+                    .with(Part::Address("node02".into())),
+                20,
+            ),
+            ran(Sentence::new("install").with(Part::List(packages.map(String::from).into())), 72_000),
             RunEvent::Started { id: create.id.clone(), summary: create.summary.clone(), node: node.clone() },
             RunEvent::Retrying {
                 id: create.id.clone(),

@@ -44,7 +44,7 @@ pub fn of(rule: Rule) -> Situation {
         Rule::FenceBrokenDevice => fence(unfenceable(), Harm::FailedCommand),
         Rule::DrainInMaintenance => drain(in_maintenance(), "node01", Harm::HalfDone),
         Rule::DrainLastVote => drain(lost(three_nodes(), "node03"), "node02", Harm::Outage),
-        Rule::DrainAfterUnnoticedLoss => drain(with_unnoticed_loss(), "node01", Harm::HalfDone),
+        Rule::DrainAfterUnnoticedLoss => drain(with_unnoticed_loss(), "node01", Harm::Outage),
         Rule::DrainOnlyHost => drain(with_one_host(), "node01", Harm::HalfDone),
         Rule::DrainOnlyReplica => drain(disabled(with_outdated_standby()), "node01", Harm::VainWait),
         Rule::DrainUnhealed => drain(stale(replicas(), "node02", BRICK), "node01", Harm::VainWait),
@@ -52,9 +52,7 @@ pub fn of(rule: Rule) -> Situation {
         Rule::DrainBesideOfflineBrick => drain(without_brick(replicas(), "node02"), "node01", Harm::Unwritable),
         Rule::ReplaceOnlyReplica => replace(with_reinstalled_current_replica(), "node01", Harm::HalfDone),
         Rule::ReplaceNewerBrick => replace(moved(stale(replicas(), "node01", BRICK)), "node02", Harm::LostFiles),
-        Rule::ReplaceBesideOfflineBrick => {
-            replace(moved(without_brick(replicas(), "node01")), "node02", Harm::HalfDone)
-        }
+        Rule::ReplaceBesideOfflineBrick => replace(moved(with_lost_disk()), "node02", Harm::LostFiles),
         Rule::ReplaceDuringHeal => replace(moved(with_stale_second_set()), "node02", Harm::HalfDone),
         Rule::RecoverFromPart => recover(without_brick(with_only_a_stale_replica(), "node02"), Harm::HalfDone),
         Rule::RecoverUngatedService => recover(with_drained_survivor(), Harm::State(|it| runs(it, "web-mount"))),
@@ -223,8 +221,7 @@ fn with_drained_survivor() -> Cluster {
     let web = "  web: {healGate: off, acceptDataLoss: a cache, resources: [{mount: www}]}\n";
     let cluster = fulfilled(Cluster::deployed(&(text + web)), Request::Drain(node("node02")));
     write(&cluster, "www");
-    cluster.sim.world().cut_power(&node("node01"), None);
-    cluster
+    lost(cluster, "node01")
 }
 
 /// Three nodes without Pacemaker, and the volume `data` with these settings.
@@ -247,6 +244,15 @@ fn with_stale_second_set() -> Cluster {
 
 fn without_brick(cluster: Cluster, name: &str) -> Cluster {
     cluster.sim.world().kill_brick(&node(name), BRICK);
+    cluster
+}
+
+/// Only node02 still has the files.
+fn with_lost_disk() -> Cluster {
+    let cluster = replicas();
+    write(&cluster, "data");
+    let cluster = without_brick(cluster, "node01");
+    cluster.sim.world().unmount(&node("node01"), "/bricks/data");
     cluster
 }
 
@@ -280,6 +286,6 @@ fn in_split_brain() -> Cluster {
     write(&cluster, "data");
     swap("node02", None);
     swap("node01", first);
-    cluster.sim.world().kill_glusterd(&node("node02"));
+    cluster.run("node02", "systemctl stop glusterd");
     cluster
 }

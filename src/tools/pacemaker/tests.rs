@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::*;
 use crate::model::{
-    Agent, DesiredGroup, Difference, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role,
-    Score, ServiceName,
+    Agent, CibField, CibPart, DesiredGroup, Difference, Fencer, FieldKind, Gate, GateStrength, NodeName, Operation,
+    PacemakerConfig, Primitive, Role, Score, ServiceName,
 };
 use crate::tools::recorded_output;
 use crate::tools::xml::Element;
@@ -196,7 +196,9 @@ fn a_request_changes_only_what_it_needs_and_leaves_no_constraint_behind() {
     group.node_scores.insert(node("node02"), Score::Always);
     let moving = with_request(&before, &group);
     let changed = changes(&before, &moving);
-    let score = Difference::changed("score", "100000", "INFINITY");
+    let field =
+        CibField { object: "service01-on-node02".into(), service: None, part: CibPart::Parameter("score".into()) };
+    let score = Difference::changed("score", "100000", "INFINITY").of_kind(FieldKind::Cib(field.into()));
     assert_eq!(
         changed.iter().map(|change| (change.object.as_str(), &change.fields[..])).collect::<Vec<_>>(),
         [("service01-on-node02", &[score][..])]
