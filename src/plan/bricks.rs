@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::planner::{Assessment, POLL, Planner};
+use super::volumes::has_wrong_shape;
 use crate::desired::{Brick, Filesystem, Volume, conditions, subjects};
 use crate::model::{
     AbsPath, Cause, Condition, Difference, Next, NodeName, Observed, Place, Risk, Sentence, SpecPath, Step,
@@ -41,14 +42,16 @@ impl Planner for Bricks {
     }
 }
 
-/// The bricks of all volumes that are not to be deleted, by node.
+/// The bricks of all volumes that are not to be deleted, by node. A refused change of a volume gets no new bricks.
 fn planned<'a>(
     cx: &'a PlanContext<'_>,
     gluster: &'a GlusterState,
 ) -> BTreeMap<&'a NodeName, Vec<(&'a VolumeName, &'a Brick)>> {
     let mut by_node: BTreeMap<&NodeName, Vec<_>> = BTreeMap::new();
     for (name, volume) in cx.spec.present_volumes() {
-        for brick in gluster.planned_bricks(cx, name, volume) {
+        let is_refused = has_wrong_shape(cx, name, volume);
+        let bricks = gluster.planned_bricks(cx, name, volume).into_iter();
+        for brick in bricks.filter(|brick| !is_refused || gluster.has_brick(name, brick)) {
             by_node.entry(&brick.node).or_default().push((name, brick));
         }
     }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::files;
 use super::planner::{Assessment, Planner};
+use super::volumes::has_wrong_shape;
 use crate::desired::timing::{self, FenceTimes, Seconds};
 use crate::desired::{Brick, Spec, Volume, heal_gates, pacemaker_ids};
 use crate::model::{Agent, Next, NodeName, Observed, Operation, Primitive, Query, ServiceName, SpecPath, VolumeName};
@@ -38,8 +39,8 @@ impl Planner for HealGates {
         }
         let times = PacemakerState::observed(cx).known().map(PacemakerState::fence_times).unwrap_or_default();
         for (name, service) in cx.spec.present_services() {
-            for (volume_name, volume) in
-                heal_gates::strict_volumes(cx.spec, service).filter(|(_, it)| !it.uses_lockstep())
+            for (volume_name, volume) in heal_gates::strict_volumes(cx.spec, service)
+                .filter(|(name, it)| !it.uses_lockstep() && !has_wrong_shape(cx, name, it))
             {
                 check_mounted(cx, &times, name, (volume_name, volume), found);
             }

@@ -33,6 +33,7 @@ use crate::observed::PlanContext;
 use crate::observed::omitted::{OmissionConflict, OmittedObjects};
 use planner::{Assessment, Planner};
 use safety::Rule;
+use volumes::FollowsShapes;
 
 /// All planners, in the order in which a plan lists their steps.
 static PLANNERS: &[&dyn Planner] = &[
@@ -40,15 +41,15 @@ static PLANNERS: &[&dyn Planner] = &[
     &pool::Peers,
     &bricks::Bricks,
     &volumes::Volumes,
-    &split_brain::SplitBrainGuard,
+    &FollowsShapes(split_brain::SplitBrainGuard),
     &mounts::Mounts,
     &agent_secrets::Secrets,
     &Features,
     &corosync::ClusterMembership,
-    &gate_agent::HealGates,
+    &FollowsShapes(gate_agent::HealGates),
     &pacemaker::PacemakerPlanner,
     &requests::InPacemaker,
-    &lockstep::Lockstep,
+    &FollowsShapes(lockstep::Lockstep),
     &requests::OnNodes,
 ];
 

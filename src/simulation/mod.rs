@@ -34,6 +34,7 @@ mod mutations;
 mod omissions;
 mod pacemaker_gen;
 mod polling;
+mod refused_shapes;
 mod safety_rules;
 mod scenario;
 mod seeds;

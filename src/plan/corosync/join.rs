@@ -8,6 +8,7 @@ use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::lockstep::awaits_switch;
 use crate::observed::{PlanContext, systemd_units};
 use crate::plan::planner::Assessment;
+use crate::plan::volumes::has_wrong_shape;
 use crate::plan::{files, split_brain};
 use crate::tools::corosync::join_unit::{self, JoinUnit, SCRIPT_FILE, UNIT, UNIT_FILE};
 use crate::tools::{node, systemd};
@@ -36,6 +37,12 @@ fn write_unit(cx: &PlanContext<'_>, name: &NodeName, found: &mut Assessment) {
     let seen = cx.query(name, &node::text_of(UNIT_FILE));
     let text = unit(cx.spec, name);
     let Some(step) = files::compare((UNIT_FILE, name), &seen, &text, node::write, found) else { return };
+    if seen.known().is_some_and(Option::is_some)
+        && cx.spec.volumes.iter().any(|(name, it)| has_wrong_shape(cx, name, it))
+    {
+        // The unit lists the volumes that the node has bricks of, and these stay as they are.
+        return found.met(conditions::file_written(UNIT_FILE, name));
+    }
     let before = unit_with(cx.spec, name, |volume| awaits_switch(cx, volume, &cx.spec.volumes[volume]));
     if seen.known().is_some_and(|seen| seen.as_ref() == Some(&before)) {
         found.met(conditions::file_written(UNIT_FILE, name));

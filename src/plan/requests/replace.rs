@@ -189,12 +189,14 @@ impl Replace<'_> {
     /// Blocks `node replace` if a volume on the node differs from the spec in more than that node's brick paths or
     /// bricks to add.
     fn shape_obstacle(&self, name: &VolumeName, volume: &Volume, there: &gluster::VolumeInfo) -> Option<Blocked> {
-        let has = there.bricks.iter().any(|brick| self.gluster.node_of(brick) == Some(self.node));
+        let has = volume.has_brick_on(self.node)
+            || there.bricks.iter().any(|brick| self.gluster.node_of(brick) == Some(self.node));
         let because = match volumes::change(volume, there, self.gluster).obstacle_to_replace(self.node) {
             Some(because) if has => because,
             _ => return None,
         };
-        let hint = "set its existing bricks in the spec, in the same order; only those of the replaced node may differ";
+        let hint = "set its existing bricks in the spec, in the same order; a new machine takes the name of the lost node, \
+                    and only the paths of its bricks may differ";
         Some(Blocked::new(Cause::Refused, format!("volume {name} differs from the spec: {because}"), hint))
     }
 

@@ -3,16 +3,17 @@
 mod fix_layout;
 mod options;
 mod planner;
+mod refused;
 mod reshape;
 mod steps;
 
 use super::planner::{Assessment, Planner};
-use crate::desired::Volume;
-use crate::model::{Observed, Place, VolumeName};
+use crate::model::{Observed, Place};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use steps::VolumePlanner;
 
+pub(super) use refused::{FollowsShapes, has_wrong_shape};
 pub(super) use reshape::{BrickSetChange, change};
 pub(super) use steps::heal_now;
 
@@ -34,11 +35,4 @@ impl Planner for Volumes {
             }
         }
     }
-}
-
-/// Whether an existing volume cannot be changed to the shape of the spec.
-pub(super) fn has_wrong_shape(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> bool {
-    let gluster = GlusterState::observed(cx);
-    let there = gluster.volumes.known().and_then(|volumes| volumes.get(name.as_str()));
-    there.is_some_and(|there| matches!(reshape::change(volume, there, &gluster), BrickSetChange::Impossible(_)))
 }

@@ -152,10 +152,16 @@ impl VolumePlanner<'_> {
             }
             BrickSetChange::Impossible(because) => {
                 found.met(self.subject().is(SubjectState::Grown));
-                let desired = volume_shape::describe(self.volume.shape(), self.volume.bricks.len());
-                let summary = format!("change volume {} to {desired}", self.name);
-                let hint = "the type of a volume and the order of its bricks cannot be changed: set the existing ones \
-                            in the spec, or create a second volume and copy the data";
+                let (summary, limit) = if self.volume.shape() == volume_shape::of_existing(there) {
+                    let limit = "a brick cannot be removed, reordered or moved to another node";
+                    (format!("change the bricks of volume {}", self.name), limit)
+                } else {
+                    let desired = volume_shape::describe(self.volume.shape(), self.volume.bricks.len());
+                    let limit = "the type of a volume and the order of its bricks cannot be changed";
+                    (format!("change volume {} to {desired}", self.name), limit)
+                };
+                let hint =
+                    format!("{limit}: set the existing ones in the spec, or create a second volume and copy the data");
                 let step = Step::blocked(&self.subject(), Verb::Shape, summary, Cause::Refused, because, hint);
                 found.add_step(step.provides(conditions::volume_shaped(self.name)));
                 return false;
