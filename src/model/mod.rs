@@ -55,7 +55,7 @@ pub use reports::status::{
     Status, VolumeStatus,
 };
 pub use secret_ref::{SecretError, SecretRef};
-pub use sentence::{Part, Sentence};
+pub use sentence::{Phrase, Sentence};
 pub use size::human_size;
 pub use spelling::{did_you_mean, nearest};
 pub use step::{Blocked, Cause, Hazard, Lane, NodeQuery, Place, Progress, Risk, Run, Step, Wait, Work};

@@ -16,12 +16,12 @@ use super::{NodeName, ServiceName, Subject, SubjectKind, VolumeName};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sentence {
     text: String,
-    parts: Vec<Part>,
+    parts: Vec<Phrase>,
 }
 
 /// Spaces separate the parts.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Part {
+pub enum Phrase {
     Words(String),
     Node(NodeName),
     /// A preposition and the node where something happens: `on node01`.
@@ -36,7 +36,7 @@ pub enum Part {
     List(Vec<String>),
 }
 
-impl Part {
+impl Phrase {
     #[must_use]
     pub fn node(&self) -> Option<&NodeName> {
         match self {
@@ -46,7 +46,7 @@ impl Part {
     }
 }
 
-impl fmt::Display for Part {
+impl fmt::Display for Phrase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Words(words) => f.write_str(words),
@@ -68,11 +68,11 @@ impl Sentence {
     /// A sentence that begins with `service NAME`.
     #[must_use]
     pub fn about(service: &ServiceName) -> Self {
-        Self::default().with(Part::Object(Subject::new(SubjectKind::Service, service)))
+        Self::default().with(Phrase::Object(Subject::new(SubjectKind::Service, service)))
     }
 
     #[must_use]
-    pub fn with(mut self, part: Part) -> Self {
+    pub fn with(mut self, part: Phrase) -> Self {
         let space = if self.parts.is_empty() { "" } else { " " };
         _ = write!(self.text, "{space}{part}");
         self.parts.push(part);
@@ -81,47 +81,47 @@ impl Sentence {
 
     #[must_use]
     pub fn words(self, words: impl Into<String>) -> Self {
-        self.with(Part::Words(words.into()))
+        self.with(Phrase::Words(words.into()))
     }
 
     #[must_use]
     pub fn node(self, node: &NodeName) -> Self {
-        self.with(Part::Node(node.clone()))
+        self.with(Phrase::Node(node.clone()))
     }
 
     #[must_use]
     pub fn on(self, node: &NodeName) -> Self {
-        self.with(Part::Place("on", node.clone()))
+        self.with(Phrase::Place("on", node.clone()))
     }
 
     #[must_use]
     pub fn of_service(self, service: &ServiceName) -> Self {
-        self.with(Part::Owner(Subject::new(SubjectKind::Service, service)))
+        self.with(Phrase::Owner(Subject::new(SubjectKind::Service, service)))
     }
 
     #[must_use]
     pub fn of_volume(self, volume: &VolumeName) -> Self {
-        self.with(Part::Owner(Subject::new(SubjectKind::Volume, volume)))
+        self.with(Phrase::Owner(Subject::new(SubjectKind::Volume, volume)))
     }
 
     #[must_use]
-    pub fn parts(&self) -> &[Part] {
+    pub fn parts(&self) -> &[Phrase] {
         &self.parts
     }
 
     #[must_use]
     pub fn names(&self, node: &str) -> bool {
-        self.parts.iter().filter_map(Part::node).any(|it| it.as_str() == node)
+        self.parts.iter().filter_map(Phrase::node).any(|it| it.as_str() == node)
     }
 
     #[must_use]
-    pub fn without(&self, is_left_out: impl Fn(&Part) -> bool) -> Self {
+    pub fn without(&self, is_left_out: impl Fn(&Phrase) -> bool) -> Self {
         self.parts.iter().filter(|part| !is_left_out(part)).cloned().collect()
     }
 }
 
-impl FromIterator<Part> for Sentence {
-    fn from_iter<Parts: IntoIterator<Item = Part>>(parts: Parts) -> Self {
+impl FromIterator<Phrase> for Sentence {
+    fn from_iter<Parts: IntoIterator<Item = Phrase>>(parts: Parts) -> Self {
         parts.into_iter().fold(Self::default(), Self::with)
     }
 }

@@ -8,7 +8,7 @@ use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::Ui;
 use super::text::{Paint, TextStyle, WrappedText, clean, count, format_elapsed};
-use crate::model::{NodeName, Part, Place, Plan, RunEvent, Sentence, StepId, Work};
+use crate::model::{NodeName, Phrase, Place, Plan, RunEvent, Sentence, StepId, Work};
 
 /// How often the spinners move.
 const TICK: Duration = Duration::from_millis(100);
@@ -202,8 +202,8 @@ fn pad(text: &str, width: usize) -> String {
 /// removes the address of a node if it is its name: `add node02 to the pool as node02`.
 fn without_node(summary: &Sentence, node: &str) -> Sentence {
     summary.without(|part| match part {
-        Part::Place(_, place) => place.as_str() == node,
-        Part::Address(address) => summary.names(address),
+        Phrase::Place(_, place) => place.as_str() == node,
+        Phrase::Address(address) => summary.names(address),
         _ => false,
     })
 }
@@ -212,11 +212,16 @@ fn without_node(summary: &Sentence, node: &str) -> Sentence {
 fn shorten(sentence: &Sentence, width: usize) -> Sentence {
     let fits = |sentence: &Sentence| sentence.chars().count() <= width;
     let list =
-        sentence.parts().iter().find_map(|part| if let Part::List(entries) = part { Some(entries) } else { None });
+        sentence.parts().iter().find_map(|part| if let Phrase::List(entries) = part { Some(entries) } else { None });
     let Some(entries) = list.filter(|entries| entries.len() >= 3 && !fits(sentence)) else { return sentence.clone() };
     let start = |kept: usize| -> Sentence {
-        let short = Part::Words(format!("{} and {} more", entries[..kept].join(", "), entries.len() - kept));
-        sentence.parts().iter().map(|part| if matches!(part, Part::List(_)) { &short } else { part }).cloned().collect()
+        let short = Phrase::Words(format!("{} and {} more", entries[..kept].join(", "), entries.len() - kept));
+        sentence
+            .parts()
+            .iter()
+            .map(|part| if matches!(part, Phrase::List(_)) { &short } else { part })
+            .cloned()
+            .collect()
     };
     (1..entries.len() - 1).rev().map(start).find(fits).unwrap_or_else(|| start(1))
 }
@@ -309,10 +314,10 @@ mod tests {
                 Sentence::new("add")
                     .node(&"node02".to_owned().try_into().unwrap())
                     .words("to the pool")
-                    .with(Part::Address("node02".into())),
+                    .with(Phrase::Address("node02".into())),
                 20,
             ),
-            ran(Sentence::new("install").with(Part::List(packages.map(String::from).into())), 72_000),
+            ran(Sentence::new("install").with(Phrase::List(packages.map(String::from).into())), 72_000),
             RunEvent::Started { id: create.id.clone(), summary: create.summary.clone(), node: node.clone() },
             RunEvent::Retrying {
                 id: create.id.clone(),

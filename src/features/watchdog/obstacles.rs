@@ -67,5 +67,5 @@ fn removed_with_vote(cx: &PlanContext<'_>) -> Option<Step> {
     let node = cx.spec.nodes.keys().find(|node| runs(cx, node, SBD))?;
     let because = format!("sbd still runs on {node}, and resets a healthy node if the cluster has only two votes");
     let hint = format!("remove the watchdog first, and the third vote with a second {}", cx.suggest(Next::Apply));
-    Some(obstacle(node, "watchdog", because, hint.to_owned()))
+    Some(obstacle(node, "watchdog", because, hint))
 }

@@ -7,7 +7,7 @@ use super::conditions::{self as own, conf_written, has_certificate, has_first_ci
 use super::members::report_unknown;
 use crate::desired::{Tls, conditions, subjects};
 use crate::model::{
-    Blocked, Cause, Difference, Hazard, NodeName, Observed, Part, Place, Risk, Sentence, Step, Subject, Verb,
+    Blocked, Cause, Difference, Hazard, NodeName, Observed, Phrase, Place, Risk, Sentence, Step, Subject, Verb,
 };
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::next_boot;
@@ -162,7 +162,7 @@ fn copy_key(from: &NodeName, to: &NodeName) -> Step {
     let summary = if from == to {
         Sentence::new("restrict access to the Corosync key").on(to)
     } else {
-        Sentence::new("copy the Corosync key from").node(from).with(Part::Place("to", to.clone()))
+        Sentence::new("copy the Corosync key from").node(from).with(Phrase::Place("to", to.clone()))
     };
     let step = Step::run(&own::key(to), Verb::Copy, summary, Place::On(to.clone()), corosync::copy_key(from));
     let step = step.requires(conditions::package_installed(to, corosync::DAEMON)).provides(has_key(to));

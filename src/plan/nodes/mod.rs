@@ -9,7 +9,7 @@ use super::{files, split_brain};
 use crate::desired::{conditions, packages, subjects};
 use crate::features;
 use crate::model::{
-    Cause, Condition, Difference, NodeName, Observed, Part, Place, Sentence, SpecPath, Step, UnknownReason, Verb,
+    Cause, Condition, Difference, NodeName, Observed, Phrase, Place, Sentence, SpecPath, Step, UnknownReason, Verb,
 };
 use crate::observed::pacemaker::is_standby;
 use crate::observed::systemd_units::{self, Units};
@@ -109,7 +109,7 @@ fn install(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut
     let mut step = Step::run(
         &subjects::node(name),
         Verb::Install,
-        Sentence::new("install").with(Part::List(missing.iter().map(ToString::to_string).collect())).on(name),
+        Sentence::new("install").with(Phrase::List(missing.iter().map(ToString::to_string).collect())).on(name),
         Place::On(name.clone()),
         node::install(facts.family, &missing),
     );

@@ -5,7 +5,7 @@ mod reachability;
 use super::planner::{Assessment, POLL, Planner};
 use crate::desired::{conditions, subjects};
 use crate::model::{
-    Cause, Difference, Lane, Next, NodeName, Observed, Part, Place, Sentence, SpecPath, Step, UnknownReason, Verb,
+    Cause, Difference, Lane, Next, NodeName, Observed, Phrase, Place, Sentence, SpecPath, Step, UnknownReason, Verb,
 };
 use crate::observed::PlanContext;
 use crate::observed::pool::TrustedPool;
@@ -172,7 +172,7 @@ fn unknown_peer(cx: &PlanContext<'_>, pool: &TrustedPool, seed: &NodeName, node:
     let mut step = Step::run(
         &what,
         Verb::Join,
-        Sentence::new("add").node(node).words("to the pool").with(Part::Address(address.to_owned())),
+        Sentence::new("add").node(node).words("to the pool").with(Phrase::Address(address.to_owned())),
         Place::On(seed.clone()),
         gluster::probe(address),
     )
@@ -276,7 +276,7 @@ fn probe_from(node: &NodeName, prober: &NodeName, address: &str) -> Step {
     Step::run(
         &subjects::peer(node),
         Verb::Name,
-        Sentence::new("register").node(node).words("in the pool").with(Part::Address(address.to_owned())),
+        Sentence::new("register").node(node).words("in the pool").with(Phrase::Address(address.to_owned())),
         Place::On(prober.clone()),
         gluster::probe(address),
     )

@@ -17,7 +17,7 @@ pub(in crate::plan) fn has_wrong_shape(cx: &PlanContext<'_>, name: &VolumeName, 
 
 /// A planner whose steps follow from the shapes of the services' volumes. While one is refused, it only starts again
 /// what is installed.
-pub(in crate::plan) struct FollowsShapes<Inner>(pub(in crate::plan) Inner);
+pub(in crate::plan) struct FollowsShapes<Inner>(pub(crate) Inner);
 
 impl<Inner: Planner> Planner for FollowsShapes<Inner> {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {

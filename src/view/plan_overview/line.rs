@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::super::plan_symbols::{self, Symbol};
 use super::node_lists;
 use super::sections::OverviewSection;
-use crate::model::{Difference, NodeName, Part, Risk, Sentence};
+use crate::model::{Difference, NodeName, Phrase, Risk, Sentence};
 
 /// A sentence with a gap for each mention of the line's node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,8 +15,8 @@ impl Template {
     pub(super) fn of(sentence: &Sentence, node: Option<&str>) -> Self {
         let is_own = |named: &NodeName| Some(named.as_str()) == node;
         let pieces = sentence.parts().iter().flat_map(|part| match part {
-            Part::Node(named) if is_own(named) => vec![None],
-            Part::Place(preposition, named) if is_own(named) => vec![Some((*preposition).to_owned()), None],
+            Phrase::Node(named) if is_own(named) => vec![None],
+            Phrase::Place(preposition, named) if is_own(named) => vec![Some((*preposition).to_owned()), None],
             part => vec![Some(part.to_string())],
         });
         Self(pieces.collect())

@@ -7,7 +7,7 @@ use super::cib;
 use super::line::OverviewLine;
 use super::sections::{self, OverviewSection};
 use crate::model::{
-    Difference, FieldKind, NodeName, Part, Place, Plan, Risk, Run, Sentence, Stdin, Step, SubjectKind, Verb, Work,
+    Difference, FieldKind, NodeName, Phrase, Place, Plan, Risk, Run, Sentence, Stdin, Step, SubjectKind, Verb, Work,
 };
 
 /// The lines of the short `plan` output for all steps that can run, by section.
@@ -63,7 +63,7 @@ fn lines_of(step: &Step, plan: &Plan) -> Vec<OverviewLine> {
 /// and interrupt only some of them.
 fn mark_risk(lines: &mut [OverviewLine], run: &Run) {
     let is_about = |line: &OverviewLine, impact: &Sentence| {
-        impact.parts().iter().any(|part| matches!(part, Part::Object(subject) if line.group.is_about(subject)))
+        impact.parts().iter().any(|part| matches!(part, Phrase::Object(subject) if line.group.is_about(subject)))
     };
     let is_cause = |line: &OverviewLine| !line.is_operation && run.impact.iter().any(|impact| is_about(line, impact));
     let is_cause_known = lines.iter().any(is_cause);
@@ -89,9 +89,9 @@ fn step_line(step: &Step, place: &Place, group: OverviewSection) -> OverviewLine
         [is_about_node.then_some(&*step.subject.name), step.subject.node.as_ref().or(place).map(NodeName::as_str)];
     let node = nodes.into_iter().flatten().find(|node| step.summary.names(node));
     let mut text = step.summary.without(|part| match part {
-        Part::Owner(subject) => group.is_about(subject),
+        Phrase::Owner(subject) => group.is_about(subject),
         // The address is in the spec. Without it, many nodes are one line.
-        Part::Address(_) => true,
+        Phrase::Address(_) => true,
         _ => false,
     });
     if let (Some(node), None) = (&step.subject.node, node) {
@@ -152,7 +152,7 @@ fn is_shown(change: &Difference) -> bool {
 mod tests {
     use super::super::super::plan_text::{Caption, plan as print};
     use crate::model::{
-        CibField, CibPart, ClusterName, Command, Difference, FieldKind, NodeName, Part, Place, Plan, PlannedStep,
+        CibField, CibPart, ClusterName, Command, Difference, FieldKind, NodeName, Phrase, Place, Plan, PlannedStep,
         Program, Risk, Sentence, ServiceName, Step, StepState, Subject, SubjectKind, Verb,
     };
     use crate::view::text::TextStyle;
@@ -253,7 +253,7 @@ mod tests {
             let restart = run(&Subject::on(SubjectKind::Member, "c1", node), Verb::Restart, restart, node)
                 .because(Difference::changed("totem.token", "3000", "5000"))
                 .at_risk(Risk::Disruptive, Sentence::new("services").on(node).words("move or stop"));
-            let join = Sentence::new("add").node(node).words("to the pool").with(Part::Address(format!("{node}m")));
+            let join = Sentence::new("add").node(node).words("to the pool").with(Phrase::Address(format!("{node}m")));
             [start, restart, run(&Subject::new(SubjectKind::Peer, node), Verb::Join, join, &nodes[0])]
         });
         insta::assert_snapshot!(overview(&plan(steps)), @r"
