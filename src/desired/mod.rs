@@ -25,10 +25,8 @@ pub(crate) mod volume_shape;
 use std::collections::BTreeMap;
 
 use format::reader::SectionReader;
-use format::yaml::{OutputMap, OutputValue, choice, names, objects};
 use schemars::JsonSchema;
 use sections::absent::OrAbsent;
-use sections::absent::{removed, with_absent};
 use serde::{Deserialize, Serialize};
 
 pub use crate::features::watchdog::spec::Watchdog;
@@ -76,13 +74,6 @@ pub struct Spec {
     /// The nodes of the cluster, by name.
     #[schemars(with = "BTreeMap<NodeName, OrAbsent<Node>>")]
     pub nodes: BTreeMap<NodeName, Node>,
-    /// The GlusterFS volumes, by name.
-    #[serde(default)]
-    pub volumes: BTreeMap<VolumeName, Volume>,
-    /// The mounts of volumes, by name.
-    #[serde(default)]
-    #[schemars(with = "BTreeMap<MountName, OrAbsent<Mount>>")]
-    pub mounts: BTreeMap<MountName, Mount>,
     /// When an unreachable node counts as lost, and when a node joins the cluster after a reboot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub corosync: Option<Corosync>,
@@ -90,6 +81,13 @@ pub struct Spec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<OrAbsent<QuorumDevice>>")]
     pub quorum_device: Option<QuorumDevice>,
+    /// The GlusterFS volumes, by name.
+    #[serde(default)]
+    pub volumes: BTreeMap<VolumeName, Volume>,
+    /// The mounts of volumes, by name.
+    #[serde(default)]
+    #[schemars(with = "BTreeMap<MountName, OrAbsent<Mount>>")]
+    pub mounts: BTreeMap<MountName, Mount>,
     /// The fence devices, by name. They switch off lost nodes, so that other nodes can safely take over their services.
     #[serde(default)]
     #[schemars(with = "BTreeMap<FenceDeviceName, OrAbsent<FenceDevice>>")]
@@ -176,51 +174,6 @@ impl Spec {
     /// Runs the checks that need only one section. Rules that look at other sections too are in `rules/`.
     fn check_sections(&self, findings: &mut Findings) {
         self.transport.check(findings);
-    }
-
-    /// Converts the spec to the YAML that `bricklayer import` writes.
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        let Self {
-            api_version: ApiVersion::V1,
-            cluster,
-            transport,
-            hosts,
-            nodes,
-            volumes,
-            mounts,
-            corosync,
-            quorum_device,
-            fence_devices,
-            fence_levels,
-            watchdog,
-            fencing,
-            failover_domains,
-            services,
-            exceptions,
-            absent,
-        } = self;
-        let quorum_device = quorum_device.as_ref().map(QuorumDevice::to_yaml);
-        let levels = |levels: &Vec<_>| levels.iter().map(names).collect::<OutputValue>();
-        OutputMap::section()
-            .with("apiVersion", "bricklayer/v1")
-            .with("cluster", cluster.as_str())
-            .with("transport", transport.to_yaml())
-            .with_some("hosts", choice(hosts))
-            .with("nodes", with_absent(nodes, Node::to_yaml, &absent.nodes))
-            .with_some("corosync", corosync.as_ref().map(Corosync::to_yaml))
-            .with_some("quorumDevice", quorum_device.or_else(|| absent.quorum_device.then(removed)))
-            .with_any("volumes", objects(volumes, Volume::to_yaml))
-            .with_any("mounts", with_absent(mounts, Mount::to_yaml, &absent.mounts))
-            .with_any("fenceDevices", with_absent(fence_devices, FenceDevice::to_yaml, &absent.fence_devices))
-            .with_any("fenceLevels", with_absent(fence_levels, levels, &absent.fence_levels))
-            .with_some("watchdog", watchdog.as_ref().map(Watchdog::to_yaml).or_else(|| absent.watchdog.then(removed)))
-            .with_some("fencing", fencing.as_ref().map(Fencing::to_yaml))
-            .with_any(
-                "failoverDomains",
-                with_absent(failover_domains, FailoverDomain::to_yaml, &absent.failover_domains),
-            )
-            .with_any("services", objects(services, Service::to_yaml))
-            .with_any("exceptions", objects(exceptions, |reason| OutputValue::from(reason.as_str())))
     }
 }
 

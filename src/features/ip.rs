@@ -7,7 +7,6 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
-use crate::desired::format::yaml::OutputMap;
 use crate::model::{Agent, AgentName, ResourceId, ServiceName, SpecPath};
 use crate::tools::node::helpers::{self, Helper};
 
@@ -61,13 +60,6 @@ impl ResourceType for Ip {
 
     fn file_access(&self) -> FileAccess {
         FileAccess::Never
-    }
-
-    fn to_yaml(&self) -> OutputMap {
-        OutputMap::default()
-            .with("address", String::from(self.address).as_str())
-            .with_some("interface", self.interface.as_ref().map(AgentName::as_str))
-            .with_some("monitorLink", self.monitor_link.then_some(true))
     }
 
     fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {

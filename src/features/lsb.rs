@@ -6,7 +6,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
-use crate::desired::format::yaml::OutputMap;
 use crate::model::{Agent, AgentName, PackageName, ResourceId, ServiceName, SpecPath};
 
 /// An init script: `lsb: glmount`. To set timeouts, write a map instead of the name.
@@ -58,10 +57,6 @@ impl ResourceType for Lsb {
 
     fn file_access(&self) -> FileAccess {
         FileAccess::Possible
-    }
-
-    fn to_yaml(&self) -> OutputMap {
-        OutputMap::default().with("script", self.script.as_str())
     }
 
     fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {

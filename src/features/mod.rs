@@ -20,7 +20,6 @@ use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::desired::format::yaml::{self, OutputMap, OutputValue};
 use crate::model::ResourceId;
 
 use feature::Feature;
@@ -88,13 +87,6 @@ macro_rules! resource_types {
                 }))
             }
 
-            /// Writes the settings in the shortest form that the type of the resource allows.
-            fn write(&self, settings: OutputMap) -> OutputValue {
-                match self {
-                    $(Self::$variant(_) => <$written as SpecForm<$settings>>::write(settings),)+
-                }
-            }
-
             fn schemas(generator: &mut SchemaGenerator) -> Vec<(&'static str, Schema)> {
                 vec![$(($key, generator.subschema_for::<$written>())),+]
             }
@@ -116,19 +108,6 @@ static SECTIONS: &[&dyn Feature] = &[&watchdog::Watchdogs];
 /// All features, in the order in which a plan lists their steps.
 pub(crate) fn all() -> impl Iterator<Item = &'static dyn Feature> {
     OF_RESOURCES.iter().chain(SECTIONS).copied()
-}
-
-impl Resource {
-    /// The resource as an item of the list `resources`.
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        let settings = self.settings();
-        let all = settings
-            .to_yaml()
-            .with_some("id", self.id().map(ResourceId::as_str))
-            .with_any("packages", yaml::names(settings.packages()))
-            .with_any("timeouts", self.timeouts().to_yaml());
-        OutputMap::default().with(self.key(), self.write(all))
-    }
 }
 
 /// The keys of all resource types, for messages: `ip`, `mount` or `ocf`.

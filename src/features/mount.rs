@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::resource_type::{
     FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, heartbeat,
 };
-use crate::desired::format::yaml::OutputMap;
 use crate::desired::sections::volumes::Volume;
 use crate::model::{Agent, MountName, NodeName, ResourceId, ServiceName, SpecPath};
 use crate::tools::lockstep;
@@ -103,10 +102,6 @@ impl ResourceType for MountResource {
 
     fn file_access(&self) -> FileAccess {
         FileAccess::Always
-    }
-
-    fn to_yaml(&self) -> OutputMap {
-        OutputMap::default().with("name", self.name.as_str())
     }
 
     fn agent(&self, storage: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {

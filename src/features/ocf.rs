@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
 use crate::desired::format::options_schema;
-use crate::desired::format::yaml::{self, OutputMap};
 use crate::desired::rules::agent_options;
 use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, SecretRef, ServiceName, SpecPath};
 use crate::tools::node::helpers::{self, Helper};
@@ -118,13 +117,6 @@ impl ResourceType for Ocf {
                 );
             }
         }
-    }
-
-    fn to_yaml(&self) -> OutputMap {
-        OutputMap::default()
-            .with("agent", self.agent.as_str())
-            .with_any("parameters", yaml::options(&self.parameters))
-            .with_any("secrets", yaml::objects(&self.secrets, yaml::secret))
     }
 
     fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {

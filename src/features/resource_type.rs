@@ -9,7 +9,6 @@ use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::desired::format::yaml::{OutputMap, OutputValue};
 use crate::desired::{Mount, Node, Volume};
 use crate::model::{
     Agent, Findings, Interval, MountName, NodeName, PackageName, SecretRef, ServiceName, SpecPath, VolumeName,
@@ -73,9 +72,6 @@ pub(crate) trait ResourceType {
 
     /// Finds mistakes in the resource at `path`. Rules that compare resources are in `rules/`.
     fn check(&self, _path: &SpecPath, _findings: &mut Findings) {}
-
-    /// The settings as they are written in a spec, without `id`, `packages` and `timeouts`.
-    fn to_yaml(&self) -> OutputMap;
 
     /// The resource agent and its parameters.
     fn agent(&self, storage: StorageSections<'_>, service: &ServiceName) -> (Agent, BTreeMap<String, String>);
@@ -147,16 +143,6 @@ pub struct Timeouts {
     pub monitor: Option<Interval>,
 }
 
-impl Timeouts {
-    pub(super) fn to_yaml(&self) -> OutputMap {
-        let Self { start, stop, monitor } = self;
-        let times = [("start", start), ("stop", stop), ("monitor", monitor)];
-        times.into_iter().fold(OutputMap::default(), |map, (key, time)| {
-            map.with_some(key, time.map(|time| OutputValue::from(&*time.to_string())))
-        })
-    }
-}
-
 /// An agent of the provider `heartbeat`, from the package `resource-agents`.
 pub(super) fn heartbeat(name: &str) -> Agent {
     Agent::Ocf("heartbeat".to_owned(), name.to_owned())
@@ -165,19 +151,12 @@ pub(super) fn heartbeat(name: &str) -> Agent {
 /// How the spec can write the settings `T` of a resource.
 pub(super) trait SpecForm<T> {
     fn read(self) -> T;
-
-    /// Converts the settings of a resource to their shortest YAML form: a single word if possible, or else a map.
-    fn write(settings: OutputMap) -> OutputValue;
 }
 
 /// The default form of a service resource in a spec: a YAML map of its settings, which needs no conversion.
 impl<T> SpecForm<T> for T {
     fn read(self) -> T {
         self
-    }
-
-    fn write(settings: OutputMap) -> OutputValue {
-        settings.into()
     }
 }
 
@@ -187,10 +166,6 @@ pub(super) struct WordOr<T>(T);
 impl<T> SpecForm<T> for WordOr<T> {
     fn read(self) -> T {
         self.0
-    }
-
-    fn write(settings: OutputMap) -> OutputValue {
-        settings.only_value().unwrap_or_else(Into::into)
     }
 }
 

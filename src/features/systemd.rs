@@ -7,7 +7,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
-use crate::desired::format::yaml::OutputMap;
 use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
 
 /// The systemd units of the cluster itself. They run on every node, so a service must not list them.
@@ -88,10 +87,6 @@ impl ResourceType for Systemd {
             let message = format!("`{unit}` is a template, which needs the name of an instance");
             findings.error(path, "bad-unit", message, format!("write `{unit}NAME`"));
         }
-    }
-
-    fn to_yaml(&self) -> OutputMap {
-        OutputMap::default().with("unit", self.unit.as_str())
     }
 
     fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {

@@ -2,10 +2,10 @@
 //! The value is never in a plan, in a log or in a file that bricklayer writes.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use super::{AbsPath, NodeName};
 
@@ -16,9 +16,14 @@ use super::{AbsPath, NodeName};
 pub enum SecretRef {
     /// The path of a file with the secret, relative to the spec. Its mode must be 0600 or 0400. A line break after a
     /// password is ignored.
-    File(PathBuf),
+    File(#[serde(serialize_with = "lossy_path")] PathBuf),
     /// The name of an environment variable with the secret: `BMC_PASSWORD`. It must be set where bricklayer runs.
     Env(String),
+}
+
+/// `import` takes paths from the command line, where they need not be UTF-8.
+fn lossy_path<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
+    path.to_string_lossy().serialize(serializer)
 }
 
 /// A [`SecretRef`] before validation: a map that should have exactly one key.

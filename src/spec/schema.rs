@@ -1,7 +1,6 @@
 //! The JSON Schema of a spec, which editors use for completion and checks.
 //!
-//! The program includes the files in `schemas/`, and tests generate them from the types. Deriving `JsonSchema` only in
-//! tests saves a tenth of the build time.
+//! The program includes the files in `schemas/`, and tests generate them from the types.
 
 /// The JSON Schema (draft 2020-12) of a spec.
 pub const SCHEMA: &str = include_str!("../../schemas/cluster.json");

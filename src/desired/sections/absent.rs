@@ -3,14 +3,12 @@
 //! Such an entry needs no other key, so the spec may not say how the object was configured. Volumes, services and
 //! mounts with a `path` keep their `state` in their own types.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
+use std::collections::BTreeSet;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
 use crate::desired::format::reader::SectionReader;
-use crate::desired::format::yaml::{self, OutputMap, OutputValue};
-use crate::model::{DomainName, FenceDeviceName, MountName, NodeName};
+use crate::model::{DomainName, FenceDeviceName, MountName, NodeName, SpecPath};
 
 /// The names of the objects to remove.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -39,6 +37,20 @@ impl Absent {
         }
     }
 
+    /// The position of each object in the spec.
+    pub(crate) fn paths(&self) -> Vec<SpecPath> {
+        let Self { nodes, mounts, quorum_device, fence_devices, fence_levels, watchdog, failover_domains } = self;
+        let mut paths = Vec::new();
+        paths.extend(nodes.iter().map(|name| SpecPath::of(["nodes"]).at(name)));
+        paths.extend(quorum_device.then(|| SpecPath::of(["quorumDevice"])));
+        paths.extend(mounts.iter().map(|name| SpecPath::of(["mounts"]).at(name)));
+        paths.extend(fence_devices.iter().map(|name| SpecPath::of(["fenceDevices"]).at(name)));
+        paths.extend(fence_levels.iter().map(|name| SpecPath::of(["fenceLevels"]).at(name)));
+        paths.extend(watchdog.then(|| SpecPath::of(["watchdog"])));
+        paths.extend(failover_domains.iter().map(|name| SpecPath::of(["failoverDomains"]).at(name)));
+        paths
+    }
+
     /// Whether any of the objects to remove belongs to Corosync or Pacemaker. Nodes do not count: they may run only
     /// GlusterFS.
     pub(crate) fn has_manager(&self) -> bool {
@@ -47,21 +59,6 @@ impl Absent {
             || *watchdog
             || !(fence_devices.is_empty() && fence_levels.is_empty() && failover_domains.is_empty())
     }
-}
-
-/// The YAML for an object to remove: `{state: absent}`.
-pub(crate) fn removed() -> OutputMap {
-    OutputMap::default().with("state", "absent")
-}
-
-/// Builds a YAML section with an entry for each object, and `{state: absent}` for each name in `absent`.
-pub(crate) fn with_absent<Name: Display, T, V: Into<OutputValue>>(
-    objects: &BTreeMap<Name, T>,
-    written: impl Fn(&T) -> V,
-    absent: &BTreeSet<Name>,
-) -> OutputMap {
-    let present = yaml::objects(objects, written);
-    absent.iter().fold(present, |map, name| map.with(name, removed()))
 }
 
 /// The schema of an object that can be removed: `T`, or a map with `state: absent`.

@@ -3,7 +3,6 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::desired::format::yaml::{OutputMap, OutputValue, choice, word};
 use crate::model::{Address, Interval};
 
 /// When an unreachable node counts as lost, and when a node joins the cluster after a reboot.
@@ -90,23 +89,4 @@ pub enum Tls {
     On,
     /// The nodes always use TLS. If the host of the quorum device does not support TLS, it has no vote.
     Required,
-}
-
-impl Corosync {
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        let Self { token, start } = self;
-        OutputMap::default()
-            .with_some("token", token.map(|token| OutputValue::from(token.to_string().as_str())))
-            .with_some("start", choice(start))
-    }
-}
-
-impl QuorumDevice {
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        let Self { host, algorithm, tls } = self;
-        OutputMap::default()
-            .with("host", host.as_str())
-            .with_some("algorithm", choice(algorithm))
-            .with_some("tls", tls.as_ref().map(word))
-    }
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::desired::format::yaml::OutputMap;
 use crate::model::NodeName;
 
 /// A failover domain: the nodes on which a service may run, and which of them it prefers. The keys have the same
@@ -32,16 +31,4 @@ pub struct FailoverDomain {
     pub failback: bool,
     /// The nodes of the domain with their priorities, from 1 (best) to 100.
     pub nodes: BTreeMap<NodeName, u32>,
-}
-
-impl FailoverDomain {
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        let Self { ordered, restricted, failback, nodes } = self;
-        let flag = |flag: &bool| flag.then_some(true);
-        OutputMap::default()
-            .with_some("ordered", flag(ordered))
-            .with_some("restricted", flag(restricted))
-            .with_some("failback", flag(failback))
-            .with("nodes", nodes.iter().fold(OutputMap::default(), |map, (node, priority)| map.with(node, *priority)))
-    }
 }

@@ -10,7 +10,6 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 use crate::desired::format::options_schema;
-use crate::desired::format::yaml::{self, OutputMap};
 use crate::model::{AgentName, FenceDeviceName, NodeName, SecretRef};
 
 /// A device that can switch nodes off and on, such as a hypervisor, a management controller or a power switch.
@@ -77,27 +76,7 @@ pub struct Fencing {
 /// The fence levels of each node, tried in order. All devices of a level must succeed.
 pub type FenceLevels = BTreeMap<NodeName, Vec<Vec<FenceDeviceName>>>;
 
-impl Fencing {
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        OutputMap::default().with("none", self.none.as_str())
-    }
-}
-
 impl FenceDevice {
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        let Self { agent, options, secrets, plugs, per_node } = self;
-        let secrets =
-            secrets.iter().fold(OutputMap::default(), |map, (name, secret)| map.with(name, yaml::secret(secret)));
-        let per_node =
-            per_node.iter().fold(OutputMap::default(), |map, (node, options)| map.with(node, yaml::options(options)));
-        OutputMap::default()
-            .with("agent", agent.as_str())
-            .with_any("options", yaml::options(options))
-            .with_any("secrets", secrets)
-            .with_any("plugs", yaml::options(plugs))
-            .with_any("perNode", per_node)
-    }
-
     /// The nodes that this device can fence.
     pub(crate) fn targets(&self) -> impl Iterator<Item = &NodeName> {
         self.plugs.keys().chain(self.per_node.keys())

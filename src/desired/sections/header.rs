@@ -4,10 +4,9 @@ use std::path::PathBuf;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Error, MapAccess};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::desired::format::yaml::{OutputMap, OutputValue};
 use crate::model::{Findings, SpecPath};
 
 /// The version of the spec format.
@@ -64,14 +63,20 @@ pub struct SshSpec {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
     /// The private key, as a path relative to the spec. By default, your SSH configuration decides.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "lossy_path")]
     pub identity_file: Option<PathBuf>,
     /// The file with the known host keys, as a path relative to the spec. By default, your SSH configuration decides.
     /// Host keys are always checked.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "lossy_path")]
     pub known_hosts: Option<PathBuf>,
     /// Whether to run commands with `sudo -n`. Set it to `true` if `user` is not root. The default is `false`.
     pub sudo: bool,
+}
+
+/// `import` takes paths from the command line, where they need not be UTF-8.
+#[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
+fn lossy_path<S: Serializer>(path: &Option<PathBuf>, serializer: S) -> Result<S::Ok, S::Error> {
+    path.as_ref().map(|path| path.to_string_lossy()).serialize(serializer)
 }
 
 impl<'de> Deserialize<'de> for TransportSpec {
@@ -110,28 +115,6 @@ impl TransportSpec {
     /// The hint for a spec without a transport.
     pub(crate) const HINT: &str = "write how to connect to the nodes: `transport: {ssh: {user: root}}`, \
                                    `transport: local`, or `transport: simulated` to try things out";
-
-    pub(crate) fn to_yaml(&self) -> OutputValue {
-        match self {
-            Self::Simulated => "simulated".into(),
-            Self::Local => "local".into(),
-            Self::Ssh(ssh) if *ssh == SshSpec::default() => "ssh".into(),
-            Self::Ssh(ssh) => OutputMap::default().with("ssh", ssh.to_yaml()).into(),
-        }
-    }
-}
-
-impl SshSpec {
-    fn to_yaml(&self) -> OutputMap {
-        let Self { user, port, identity_file, known_hosts, sudo } = self;
-        let path = |path: &Option<PathBuf>| path.as_ref().map(|path| OutputValue::from(&*path.to_string_lossy()));
-        OutputMap::default()
-            .with_some("user", user.as_deref())
-            .with_some("port", port.map(u32::from))
-            .with_some("identityFile", path(identity_file))
-            .with_some("knownHosts", path(known_hosts))
-            .with_some("sudo", sudo.then_some(true))
-    }
 }
 
 fn unknown_transport(word: &str) -> String {

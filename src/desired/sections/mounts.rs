@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::desired::format::yaml::{OutputMap, choice, names};
 use crate::model::{AbsPath, NodeName, VolumeName};
 
 /// A mount of a volume. If a service lists the mount, Pacemaker mounts it, and only on the node on which the service
@@ -49,16 +48,6 @@ pub enum MountState {
 }
 
 impl Mount {
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        let Self { volume, path, options, nodes, state } = self;
-        OutputMap::default()
-            .with("volume", volume.as_str())
-            .with("path", path.as_str())
-            .with_any("options", names(options))
-            .with_some("nodes", nodes.as_ref().map(names))
-            .with_some("state", choice(state))
-    }
-
     /// Whether `node` can mount the volume.
     #[must_use]
     pub fn is_on(&self, node: &NodeName) -> bool {

@@ -8,7 +8,6 @@ use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::desired::format::yaml::{OutputMap, OutputValue};
 use crate::model::{Address, NodeName};
 
 /// A node of the cluster.
@@ -108,26 +107,7 @@ impl JsonSchema for NetworkAddress {
     }
 }
 
-impl NetworkAddress {
-    fn to_yaml(&self) -> OutputValue {
-        let name = self.name.as_str();
-        match self.ip {
-            None => name.into(),
-            Some(ip) => OutputMap::default().with("name", name).with("ip", ip.to_string().as_str()).into(),
-        }
-    }
-}
-
 impl Node {
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        let Self { id, addresses: Addresses { management, cluster, storage } } = self;
-        let addresses = OutputMap::default()
-            .with_some("management", management.as_ref().map(Address::as_str))
-            .with_some("cluster", cluster.as_ref().map(NetworkAddress::to_yaml))
-            .with_some("storage", storage.as_ref().map(NetworkAddress::to_yaml));
-        OutputMap::default().with_some("id", *id).with_any("addresses", addresses)
-    }
-
     /// The address to which bricklayer connects.
     #[must_use]
     pub fn management<'a>(&'a self, name: &'a NodeName) -> &'a str {

@@ -6,7 +6,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::desired::Mount;
-use crate::desired::format::yaml::{OutputMap, OutputValue, choice, word};
 use crate::model::{DomainName, Interval, MountName};
 
 pub use crate::features::{Cidr, Ip, Lsb, MountResource, Ocf, Operations, Resource, Systemd, Timeouts};
@@ -66,30 +65,6 @@ pub struct Service {
 }
 
 impl Service {
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        let Self {
-            failover_domain,
-            autostart,
-            state,
-            recovery,
-            max_restarts,
-            restart_window,
-            heal_gate,
-            accept_data_loss,
-            resources,
-        } = self;
-        OutputMap::section()
-            .with_some("failoverDomain", failover_domain.as_ref().map(DomainName::as_str))
-            .with_some("autostart", (!autostart).then_some(false))
-            .with_some("state", state.as_ref().map(word))
-            .with_some("recovery", choice(recovery))
-            .with_some("maxRestarts", *max_restarts)
-            .with_some("restartWindow", restart_window.map(|window| OutputValue::from(window.to_string().as_str())))
-            .with_some("healGate", choice(heal_gate))
-            .with_some("acceptDataLoss", accept_data_loss.as_deref())
-            .with_any("resources", OutputValue::rows(resources.iter().map(Resource::to_yaml)))
-    }
-
     /// The mounts in `all` that the service uses.
     pub fn mounts<'a>(
         &'a self,

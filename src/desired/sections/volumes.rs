@@ -9,7 +9,6 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::desired::format::options_schema;
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::desired::format::yaml::{self, OutputMap, OutputValue, choice, word};
 use crate::model::{AbsPath, NodeName};
 use crate::tools::gluster_options;
 
@@ -87,33 +86,6 @@ pub struct Volume {
 }
 
 impl Volume {
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        let Self {
-            replica,
-            arbiter,
-            disperse,
-            redundancy,
-            bricks,
-            profile,
-            options,
-            lockstep,
-            lockstep_by_default: _,
-            allow_root_partition,
-            state,
-        } = self;
-        OutputMap::default()
-            .with_some("replica", *replica)
-            .with_some("arbiter", *arbiter)
-            .with_some("disperse", *disperse)
-            .with_some("redundancy", *redundancy)
-            .with_any("bricks", bricks.iter().map(Brick::to_yaml).collect::<OutputValue>())
-            .with_some("profile", profile.as_ref().map(word))
-            .with_any("options", yaml::options(options))
-            .with_some("lockstep", *lockstep)
-            .with_some("allowRootPartition", allow_root_partition.then_some(true))
-            .with_some("state", choice(state))
-    }
-
     /// Whether the volume uses the lockstep protocol. Every decision about the protocol starts here.
     pub(crate) fn uses_lockstep(&self) -> bool {
         self.lockstep.unwrap_or(self.lockstep_by_default) && self.state != VolumeState::Absent
@@ -211,19 +183,6 @@ pub struct Brick {
     pub device: Option<AbsPath>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub filesystem: Option<Filesystem>,
-}
-
-impl Brick {
-    fn to_yaml(&self) -> OutputValue {
-        let Self { node, path, device, filesystem } = self;
-        let Some(device) = device else { return format!("{node}:{path}").as_str().into() };
-        OutputMap::default()
-            .with("node", node.as_str())
-            .with("path", path.as_str())
-            .with("device", device.as_str())
-            .with_some("filesystem", filesystem.filter(|kind| *kind != Filesystem::default()).map(Filesystem::name))
-            .into()
-    }
 }
 
 /// The file system of a brick.

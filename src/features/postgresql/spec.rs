@@ -7,7 +7,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::desired::format::options_schema;
-use crate::desired::format::yaml::{self, OutputMap};
 use crate::features::postgresql::server::{self, CONTROL_FILE, SOCKETS, ServerPrograms, USER};
 use crate::features::resource_type::{
     FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, heartbeat,
@@ -162,24 +161,6 @@ impl ResourceType for Postgresql {
 
     fn min_stop(&self) -> Option<(Duration, &'static str)> {
         Some((Duration::from_secs(90), "the server has 90 s to write its data to disk"))
-    }
-
-    fn to_yaml(&self) -> OutputMap {
-        let roles = self.roles.iter().fold(OutputMap::default(), |map, (name, SqlRole { password })| {
-            map.with(name, OutputMap::default().with("password", yaml::secret(password)))
-        });
-        let databases = self.databases.iter().fold(OutputMap::default(), |map, (name, SqlDatabase { owner })| {
-            map.with(name, OutputMap::default().with("owner", owner.as_str()))
-        });
-        OutputMap::default()
-            .with("dataDir", self.data_dir.as_str())
-            .with_some("version", self.version)
-            .with_some("listen", (self.listen != default_listen()).then_some(self.listen.as_str()))
-            .with_some("port", (self.port != default_port()).then_some(u32::from(self.port)))
-            .with_any("settings", yaml::options(&self.settings))
-            .with_any("access", yaml::names(&self.access))
-            .with_any("roles", roles)
-            .with_any("databases", databases)
     }
 
     /// The `pgsql` agent and its parameters. Planning adds the paths of the programs, which depend on the nodes.

@@ -6,7 +6,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::desired::Spec;
-use crate::desired::format::yaml::OutputMap;
 use crate::model::{AbsPath, Interval};
 
 /// The default timeout of sbd.
@@ -34,15 +33,6 @@ pub struct Watchdog {
     /// `5s`, or `35s` with a `quorumDevice`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Interval>,
-}
-
-impl Watchdog {
-    pub(crate) fn to_yaml(&self) -> OutputMap {
-        let Self { device, timeout } = self;
-        OutputMap::default()
-            .with_some("device", device.as_ref().map(AbsPath::as_str))
-            .with_some("timeout", timeout.map(|timeout| timeout.to_string()).as_deref())
-    }
 }
 
 impl Spec {

@@ -1,22 +1,38 @@
 //! Writes a spec as YAML, in the short forms that a person would use and without values that are the default.
 
+mod layout;
+mod short_forms;
+mod tree;
+
+use serde_json::json;
+
 use crate::desired::Spec;
-use crate::desired::format::yaml::{OutputValue, PlacedComment};
 use crate::model::SpecPath;
+use tree::{OutputValue, PlacedComment};
 
 /// Comments for the text of a spec, each with the position above which it is written.
 pub type Comments = Vec<(SpecPath, String)>;
 
 /// Writes `spec` as YAML. Reading the text gives the same spec.
 #[must_use]
+#[expect(clippy::missing_panics_doc, reason = "every spec can be serialized")]
 pub fn write(spec: &Spec, comments: &Comments) -> String {
-    let mut root = OutputValue::Map(spec.to_yaml());
+    let mut root = tree_of(spec).expect("a spec has only texts, flags and whole numbers");
+    short_forms::shorten(&mut root);
     let placed = comments.iter().enumerate();
     root.comment(placed.map(|(number, (path, text))| PlacedComment { path: &path.0, text, number }).collect());
     match root {
         OutputValue::Map(root) => root.document(),
-        OutputValue::Scalar(_) | OutputValue::List(_) => String::new(),
+        OutputValue::Text(_) | OutputValue::Literal(_) | OutputValue::List(_) => String::new(),
     }
+}
+
+fn tree_of(spec: &Spec) -> serde_json::Result<OutputValue> {
+    let mut root = OutputValue::of(spec)?;
+    for path in spec.absent.paths() {
+        root.set(&path.0, OutputValue::of(&json!({ "state": "absent" }))?);
+    }
+    Ok(root)
 }
 
 #[cfg(test)]
@@ -45,13 +61,19 @@ mod tests {
 
     #[test]
     fn a_spec_is_written_in_short_forms_and_without_defaults() {
-        let text = include_str!("../../specs/postgres-ha.yaml");
+        let text = include_str!("../../../specs/postgres-ha.yaml");
         insta::assert_snapshot!(assert_round_trip("postgres-ha.yaml", text));
     }
 
     #[test]
+    fn a_spec_with_every_form_is_written_as_it_was_read() {
+        let text = include_str!("every-form.yaml");
+        assert_eq!(assert_round_trip("every-form.yaml", text), text);
+    }
+
+    #[test]
     fn a_comment_is_above_its_value_or_the_closest_one_that_exists() {
-        let text = include_str!("../../specs/postgres-ha.yaml");
+        let text = include_str!("../../../specs/postgres-ha.yaml");
         let spec = crate::spec::from_bytes("t", text.into()).spec.unwrap();
         let comments = [
             (vec!["services", "service01", "resources", "1"], "The mount."),
@@ -68,7 +90,7 @@ mod tests {
     proptest! {
         #[test]
         fn any_option_is_read_as_it_was(value in "[ -~éü]{1,12}|[0-9.:eEx_-]{1,6}|true|null|~|yes|\\PC{1,8}") {
-            let text = include_str!("../../specs/postgres-ha.yaml");
+            let text = include_str!("../../../specs/postgres-ha.yaml");
             let mut spec = crate::spec::from_bytes("t", text.into()).spec.unwrap();
             let device = spec.fence_devices.values_mut().next().unwrap();
             device.options.insert("comment".to_owned(), value);
