@@ -33,11 +33,12 @@ pub use crate::features::watchdog::spec::Watchdog;
 pub use rules::check_all;
 pub(crate) use rules::{check_fence_options, check_measured, is_mitigated, secrets};
 pub use sections::absent::Absent;
+pub use sections::api_version::ApiVersion;
 pub use sections::corosync::{Algorithm, Corosync, QuorumDevice, Start, Tls};
 pub use sections::exceptions::{Exception, Exceptions};
 pub use sections::failover_domains::FailoverDomain;
 pub use sections::fencing::{FenceDevice, FenceLevels, Fencing};
-pub use sections::header::{ApiVersion, Hosts, SshSpec, TransportSpec};
+pub use sections::hosts::Hosts;
 pub use sections::mounts::{Mount, MountState};
 pub use sections::nodes::{Addresses, NetworkAddress, Node};
 pub(crate) use sections::services::FileAccess;
@@ -45,6 +46,7 @@ pub use sections::services::{
     Cidr, HealGate, Ip, Lsb, MountResource, Ocf, Operations, Recovery, Resource, Service, ServiceState, Systemd,
     Timeouts,
 };
+pub use sections::transport::{SshSpec, TransportSpec};
 pub use sections::volumes::{Brick, Filesystem, Profile, Volume, VolumeState};
 
 use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName, NodeName, ServiceName, VolumeName};

@@ -1,12 +1,14 @@
 //! The types of a spec, with one file for each section.
 
 pub(crate) mod absent;
+pub(crate) mod api_version;
 pub(crate) mod corosync;
 pub(crate) mod exceptions;
 pub(crate) mod failover_domains;
 pub(crate) mod fencing;
-pub(crate) mod header;
+pub(crate) mod hosts;
 pub(crate) mod mounts;
 pub(crate) mod nodes;
 pub(crate) mod services;
+pub(crate) mod transport;
 pub(crate) mod volumes;

@@ -3,10 +3,12 @@
 mod diagnosis;
 pub(crate) mod lookups;
 mod planner;
+mod replicas;
 mod rules;
 pub mod server;
 pub(crate) mod spec;
 pub(crate) mod state;
+mod takeover;
 
 use std::collections::BTreeSet;
 
@@ -78,7 +80,7 @@ impl Feature for Databases {
     }
 
     fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps) {
-        diagnosis::check_settings(takeover, gaps);
+        takeover::check_settings(takeover, gaps);
     }
 
     fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
@@ -99,10 +101,10 @@ impl Feature for Databases {
     }
 
     fn replica_ages(&self, cx: &PlanContext<'_>, volume: &VolumeName, bricks: &[&Brick]) -> Vec<String> {
-        state::replica_ages(cx, volume, bricks)
+        replicas::ages(cx, volume, bricks)
     }
 
     fn age_commands(&self, spec: &Spec, volume: &Volume) -> BTreeSet<String> {
-        diagnosis::age_commands(spec, volume)
+        replicas::age_commands(spec, volume)
     }
 }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::desired::{Brick, Mount, Resource, Spec, Volume, pacemaker_ids};
 use crate::features::postgresql::lookups::{self, access_file, settings_file};
-use crate::features::postgresql::server::replica_age::{self, ReplicaAge};
 use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
 use crate::features::postgresql::spec::Postgresql;
 use crate::model::{Difference, Next, NodeName, Observed, Query, Risk, ServiceName, UnknownReason, VolumeName};
@@ -247,33 +246,4 @@ pub(crate) fn settings_not_in_force(cx: &PlanContext<'_>) -> Vec<String> {
         }
     }
     messages
-}
-
-/// A message about how recent each replica of a database on `bricks` of `volume` is, for a user who has to choose one
-/// after a split-brain. This queries every brick, so call it only if there is a choice.
-pub(crate) fn replica_ages(cx: &PlanContext<'_>, volume: &VolumeName, bricks: &[&Brick]) -> Vec<String> {
-    let mut messages = Vec::new();
-    for database in Database::all(cx) {
-        let Some((_, below)) = database.mount().filter(|(mount, _)| mount.volume == *volume) else { continue };
-        for brick in bricks {
-            let Some(programs) = database.programs(&brick.node) else { continue };
-            let path = format!("{}/{below}", brick.path);
-            let seen = cx.query(&brick.node, &replica_age::query(&programs, [path.clone()]));
-            let age = seen.known().and_then(|copies| describe_age(copies.get(&path)?));
-            messages.push(match age {
-                Some(age) => format!("the database of service {} on {}: {age}", database.name, brick.node),
-                None => format!("the database of service {} on {} cannot be read", database.name, brick.node),
-            });
-        }
-    }
-    messages
-}
-
-fn describe_age(age: &ReplicaAge) -> Option<String> {
-    let ReplicaAge { checkpoint, checkpoint_at, written_at } = age;
-    let written = written_at.as_ref().map(|at| format!("WAL written until {at}"));
-    let last = checkpoint.as_ref().zip(checkpoint_at.as_ref());
-    let last = last.map(|(position, at)| format!("last checkpoint {position} of {at}"));
-    let words: Vec<String> = written.into_iter().chain(last).collect();
-    (!words.is_empty()).then(|| words.join(", "))
 }

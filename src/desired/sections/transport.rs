@@ -1,4 +1,4 @@
-//! The first keys of a spec: its format version, how bricklayer connects to the nodes, and who manages `/etc/hosts`.
+//! The section `transport` of a spec.
 
 use std::path::PathBuf;
 
@@ -8,26 +8,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::model::{Findings, SpecPath};
-
-/// The version of the spec format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum ApiVersion {
-    /// The only version so far.
-    #[serde(rename = "bricklayer/v1")]
-    V1,
-}
-
-/// Who adds the node names to `/etc/hosts`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum Hosts {
-    /// You make sure that the names resolve, for example in your DNS. bricklayer only checks them.
-    #[default]
-    Unmanaged,
-    /// bricklayer adds all names from `addresses` in a marked block of `/etc/hosts` on every node. Each one needs an
-    /// `ip`.
-    Managed,
-}
 
 /// How bricklayer connects to the nodes. There is no default, so that a spec never changes real nodes by accident.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

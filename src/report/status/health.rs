@@ -1,0 +1,208 @@
+//! Decides whether a cluster is healthy, and gives the reasons if it is not.
+
+use super::failover::{self, Reasons};
+use super::{lockstep, pacemaker};
+use crate::desired::{Brick, Volume, VolumeState, volume_shape};
+use crate::features;
+use crate::features::rgmanager::state::Rgmanager;
+use crate::model::{
+    BrickStatus, Health, Installed, ManagerStatus, Next, NodeStatus, Observed, PeerStatus, Status, VolumeName,
+    VolumePhase,
+};
+use crate::observed::gluster::GlusterState;
+use crate::observed::pacemaker::is_standby;
+use crate::observed::{PlanContext, brick_health, drained};
+
+/// Completes `status` with the cluster manager's state, notices, the overall health and the reasons for it.
+pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status) {
+    let mut degraded = Vec::new();
+    let mut unknown = Vec::new();
+    for node in &status.nodes {
+        if node.drained == Some(true) {
+            degraded.push(drained::message(cx, &node.name));
+        } else if !node.reachable && is_standby(cx, &node.name) {
+            let hint = drained::resume_hint(cx, &node.name);
+            degraded.push(format!("{} does not answer and is in standby: once it is on, {hint}", node.name));
+        } else if !node.reachable {
+            unknown.push(format!("{} does not answer", node.name));
+        } else if node.glusterd == Some(false) && !cx.spec.volumes.is_empty() {
+            degraded.push(format!("glusterd does not run on {}", node.name));
+        }
+    }
+    for view in &status.pool {
+        let away = |peer: &&PeerStatus| !peer.connected || peer.state != "Peer in Cluster";
+        for peer in view.peers.iter().flatten().filter(away) {
+            degraded.push(format!("{} sees {} as {}", view.node, peer.name, disconnected(peer)));
+        }
+    }
+    add_brick_reasons(cx, gluster, status, &mut degraded);
+    // A disk that hangs blocks every query that reads it, while its node answers everything else.
+    for (node, dirs) in &gluster.brick_dirs {
+        let answers = status.nodes.iter().any(|it| it.name == *node && it.reachable && it.drained != Some(true));
+        if let (Observed::Unknown(why), true) = (dirs, answers) {
+            unknown.push(format!("bricks cannot be read: {why}"));
+        }
+    }
+    for volume in &status.volumes {
+        let desired_state = cx.spec.volumes[&volume.name].state;
+        match volume.state {
+            Some(VolumePhase::Started) if desired_state == VolumeState::Started => {
+                degraded.extend(unwritable(cx, gluster, &volume.name));
+                degraded.extend(missing_replicas(cx, gluster, &volume.name));
+            }
+            Some(VolumePhase::Stopped) if desired_state == VolumeState::Stopped => {}
+            Some(state) => degraded.push(format!("volume {} is {}", volume.name, state.word().to_lowercase())),
+            None => unknown.push(format!("the state of volume {} is unknown", volume.name)),
+        }
+        if let Some(pending) = volume.heal_pending.filter(|pending| *pending > 0) {
+            degraded.push(format!("volume {} has {pending} entries to heal", volume.name));
+            degraded.extend(brick_health::split_brain_message(&volume.name, volume.split_brain));
+            let desired = &cx.spec.volumes[&volume.name];
+            let own: Vec<&BrickStatus> = status.bricks.iter().filter(|brick| brick.volume == volume.name).collect();
+            // With lockstep, the record decides which replica is right.
+            if let Some(split_brain) =
+                mutual_staleness(&volume.name, desired, &own).filter(|_| volume.lockstep.is_none())
+            {
+                degraded.push(split_brain);
+                let bricks: Vec<_> = gluster.bricks(&volume.name, desired).iter().collect();
+                degraded.extend(features::all().flat_map(|feature| feature.replica_ages(cx, &volume.name, &bricks)));
+            }
+        }
+    }
+    lockstep::add_reasons(cx, status, &mut degraded);
+    for mount in status.mounts.iter().filter(|mount| mount.mounted == Some(false)) {
+        degraded.push(format!("{} is not mounted on {}", mount.path, mount.node));
+    }
+    if let Some(seen) = Rgmanager::observed(cx) {
+        status.manager = Some(features::rgmanager::status::status(cx, &seen, &mut degraded, &mut unknown));
+        status.notices.push(format!(
+            "rgmanager is installed on {}, so `plan` and `apply` are blocked until the cluster is migrated",
+            seen.node_names()
+        ));
+    } else if cx.spec.has_manager() {
+        let manager = pacemaker::status(cx, &mut degraded, &mut unknown);
+        status.notices.extend(pacemaker::untested(cx, &manager));
+        status.notices.extend(features::all().flat_map(|feature| feature.notices(cx)));
+        degraded.extend(features::all().flat_map(|feature| feature.problems(cx)));
+        let reasons = Reasons { degraded: &mut degraded, unknown: &mut unknown, notices: &mut status.notices };
+        status.manager = Some(ManagerStatus { failover: failover::status(cx, reasons), ..manager });
+    }
+    if Rgmanager::observed(cx).is_none() {
+        failover::check_boot_units(cx, &mut degraded, &mut status.notices);
+    }
+    status.health = match (degraded.is_empty(), unknown.is_empty()) {
+        (false, _) => Health::Degraded,
+        (true, false) => Health::Unknown,
+        (true, true) => Health::Healthy,
+    };
+    let is_blank = |node: &NodeStatus| node.glusterfs == Some(Installed::Missing);
+    status.because = if !cx.spec.volumes.is_empty() && status.nodes.iter().all(is_blank) {
+        vec![format!("the cluster is not set up yet: run {}", cx.suggest(Next::Apply))]
+    } else {
+        degraded.into_iter().chain(unknown).collect()
+    };
+}
+
+/// Adds a reason to `degraded` for each brick that is down, unresponsive or full, and a notice if it is nearly full.
+fn add_brick_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status, degraded: &mut Vec<String>) {
+    for BrickStatus { volume, node, path, online, pid, .. } in &status.bricks {
+        if cx.spec.volumes[volume].state != VolumeState::Started {
+            continue;
+        }
+        match (online, pid) {
+            (Some(false), None) => degraded.push(format!("brick {node}:{path} has no process")),
+            (Some(false), Some(_)) => degraded.push(format!("brick {node}:{path} does not answer")),
+            _ => {}
+        }
+        if let Some(dir) = gluster.brick_dir(node, path.as_str()) {
+            degraded.extend(brick_health::full_message(node, path.as_str(), dir));
+            status.notices.extend(brick_health::nearly_full_message(node, path.as_str(), dir));
+        }
+    }
+}
+
+/// The message that a volume takes no writes, because too many bricks of a set are full. Pacemaker considers a database
+/// on it healthy.
+fn unwritable(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeName) -> Option<String> {
+    let desired = &cx.spec.volumes[name];
+    let has_room = |brick: &&Brick| {
+        let dir = gluster.brick_dir(&brick.node, brick.path.as_str());
+        dir.is_none_or(|dir| brick_health::full_message(&brick.node, brick.path.as_str(), dir).is_none())
+    };
+    let needed = desired.client_quorum().unwrap_or(1);
+    let mut sets = gluster.bricks(name, desired).chunks(desired.set_size());
+    sets.find(|set| set.iter().filter(has_room).count() < needed)?;
+    let on_it = cx.spec.services.iter().filter(|(_, service)| service.volumes(cx.spec).any(|(other, _)| other == name));
+    let services: Vec<&str> = on_it.map(|(service, _)| service.as_str()).collect();
+    let affected = if services.is_empty() { String::new() } else { format!("; this affects {}", services.join(", ")) };
+    Some(format!("volume {name} takes no writes, because its bricks are full{affected}"))
+}
+
+/// The message that a volume survives fewer failures than the spec says, as after `service recover`.
+fn missing_replicas(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeName) -> Option<String> {
+    let existing = gluster.volumes.known()?.get(name.as_str())?;
+    let size = volume_shape::set_size(volume_shape::of_existing(existing));
+    let desired = cx.spec.volumes[name].set_size();
+    (size < desired).then(|| {
+        format!(
+            "volume {name} has {size} of {desired} bricks in each set; {} shows what is missing",
+            cx.suggest(Next::Plan)
+        )
+    })
+}
+
+/// A split-brain warning if both bricks of a replica 2 set have pending heals. With three replicas that is normal: both
+/// good bricks list the entries of the stale one.
+fn mutual_staleness(name: &VolumeName, desired: &Volume, bricks: &[&BrickStatus]) -> Option<String> {
+    let both = |set: &&[&BrickStatus]| set.len() == 2 && set.iter().all(|brick| brick.pending.unwrap_or(0) > 0);
+    let set = bricks.chunks(desired.set_size()).filter(|_| desired.replica == Some(2)).find(both)?;
+    let [one, other] = set else { return None };
+    let lists = |brick: &BrickStatus| format!("{} lists {}", brick.node, brick.pending.unwrap_or(0));
+    Some(format!(
+        "each replica of volume {name} has changes that the other lacks ({}, {}); files that changed on both are in \
+         split-brain",
+        lists(one),
+        lists(other)
+    ))
+}
+
+fn disconnected(peer: &PeerStatus) -> &str {
+    if peer.connected { &peer.state } else { "disconnected" }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FILE: &str = include_str!("../../../specs/article.yaml");
+
+    fn mutual_staleness_of(file: &str, pending: &[Option<u64>]) -> Option<String> {
+        let spec = crate::spec::from_bytes("t.yaml", file.into()).spec.unwrap();
+        let (name, volume) = spec.volumes.first_key_value().unwrap();
+        let bricks = volume.bricks.iter().zip(pending).map(|(brick, pending)| BrickStatus {
+            volume: name.clone(),
+            node: brick.node.clone(),
+            path: brick.path.clone(),
+            online: Some(true),
+            pid: None,
+            pending: *pending,
+            free: None,
+            size: None,
+        });
+        let bricks: Vec<BrickStatus> = bricks.collect();
+        mutual_staleness(name, volume, &bricks.iter().collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn two_replicas_that_each_lack_something_are_reported_and_one_stale_replica_is_not() {
+        let message = mutual_staleness_of(FILE, &[Some(3), Some(983)]).unwrap();
+        assert!(message.contains("node01 lists 3, node02 lists 983"), "{message}");
+        for healthy in [[Some(3), Some(0)], [Some(0), Some(983)], [Some(3), None]] {
+            assert_eq!(mutual_staleness_of(FILE, &healthy), None);
+        }
+        // With three replicas, the two that are up to date list the same entries.
+        let three = FILE.replace("\nnodes:\n", "\nnodes:\n  node03: {id: 3}\n").replace("replica: 2", "replica: 3");
+        let three = three.replace("brick]", "brick, node03:/glvol00/brick]");
+        assert_eq!(mutual_staleness_of(&three, &[Some(5), Some(5), Some(0)]), None);
+    }
+}
