@@ -1,8 +1,8 @@
 //! Tests node maintenance on the embedded simulated cluster: nodes are drained, powered off, resumed and replaced.
 //! `tests/lab/soak/drain.rs` does the same with real daemons.
 
-mod expand_stopped_volume;
-mod on_degraded_cluster;
+mod degraded_cluster;
+mod refused_changes;
 mod replace;
 
 use crate::binary::{quickstart_arguments, run_quickstart};

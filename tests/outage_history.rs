@@ -1,5 +1,5 @@
 //! Tests `status --history` on the embedded simulated cluster after a node was lost and came back.
-//! `tests/lab/timing/active_node_cut.rs` tests it against the logs of real daemons.
+//! `tests/lab/timing/active_cut.rs` tests it against the logs of real daemons.
 
 use crate::binary::run_quickstart;
 use serde_json::Value;

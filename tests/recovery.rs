@@ -1,5 +1,5 @@
 //! Tests disaster recovery on the embedded simulated cluster: all nodes lose power, one does not come back, and an
-//! administrator continues with the other. `tests/lab/functional/recover_from_one_replica.rs` does the same with real daemons.
+//! administrator continues with the other. `tests/lab/functional/recovery.rs` does the same with real daemons.
 
 use crate::binary::{quickstart_arguments, run_quickstart};
 

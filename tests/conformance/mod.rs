@@ -6,9 +6,9 @@
 //! with the same recordings, which shows when the real programs have changed. To record again, run
 //! `BRICKLAYER_RECORD=1 cargo test conformance:: -- --ignored`.
 
-mod command_list_parser;
+mod clusters;
+mod command_list;
 mod normalize;
-mod simulated_and_lab_drivers;
 mod transcript;
 
 use std::collections::BTreeSet;
@@ -17,8 +17,8 @@ use std::process::{Command as Process, Stdio};
 
 use crate::scripts::catalog;
 
-use self::command_list_parser::{CLUSTER_MANAGER, CommandList, ListLine, STORAGE};
-use self::simulated_and_lab_drivers::{LAB, LabCluster, SimulatedCluster};
+use self::clusters::{LAB, LabCluster, SimulatedCluster};
+use self::command_list::{CLUSTER_MANAGER, CommandList, ListLine, STORAGE};
 
 /// The environment variable with the directory of the lab (real test nodes). The test sets it when it reruns itself on
 /// the host that manages those nodes.

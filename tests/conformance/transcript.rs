@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use bricklayer::model::{Command, Lease, NodeName, Outcome, Output, Program};
 
-use super::command_list_parser::{EPOCH, LineAction, ListLine};
+use super::clusters::ComparedCluster;
+use super::command_list::{EPOCH, LineAction, ListLine};
 use super::normalize::OutputNormalizer;
-use super::simulated_and_lab_drivers::ComparedCluster;
 
 /// How many times a wait in a conformance test polls before it gives up, at intervals of [`ATTEMPT_INTERVAL`].
 const MAX_ATTEMPTS: u32 = 120;

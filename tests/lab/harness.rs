@@ -3,13 +3,13 @@
 //! Every command is printed with its output and exit code, which the test harness shows if the test fails. The nodes
 //! are removed when the [`Lab`] is dropped, also after a panic.
 
+mod cluster_tools;
+mod commands;
 mod database_writer;
 mod failover_phases;
 mod guide;
 mod heals;
 mod kept_cluster;
-mod pacemaker_and_psql;
-mod run_and_assert_output;
 mod saved_volume;
 mod seed;
 mod single_writer;
@@ -21,10 +21,10 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
+pub use commands::{FinishedCommand, JsonPlan, Running, now, report};
+use commands::{run_command, stdout_of};
 pub use database_writer::{Client, Log};
 pub use failover_phases::Phases;
-pub use run_and_assert_output::{FinishedCommand, JsonPlan, Running, now, report};
-use run_and_assert_output::{run_command, stdout_of};
 pub use seed::{random_number, seed};
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/lab");

@@ -1,7 +1,7 @@
 //! Tests a two-node cluster with a quorum device: a host outside of the cluster that gives its vote to one of the
 //! nodes. A real corosync-qnetd runs on the admin host.
 
-use crate::lab::functional::form_and_reconfigure_cluster::{NODES, cluster_spec, wait_until_members_online};
+use crate::lab::functional::membership::{NODES, cluster_spec, wait_until_members_online};
 use crate::lab::harness::{Lab, report};
 
 /// The spec of a two-node cluster with a quorum device. `tls` is the device's TLS setting.

@@ -4,7 +4,7 @@
 use std::fs::{self, File};
 use std::path::Path;
 
-use super::run_and_assert_output::run_command;
+use super::commands::run_command;
 use super::{Lab, SCRIPT, TUNED_SPEC};
 
 /// `GlusterFS` keeps the state of each file in extended attributes.

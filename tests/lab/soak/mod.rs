@@ -2,12 +2,12 @@
 
 mod database_benchmarks;
 mod drain;
+mod failover;
 mod heal_gate;
 mod killed_applies;
 mod lockstep;
 mod power_cuts;
 mod readiness;
 mod replace_node;
-mod slow_failover_cases;
 mod upgrade;
 mod watchdog;

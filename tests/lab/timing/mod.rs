@@ -3,8 +3,8 @@
 //! The gate runs them one at a time, in alphabetical order. Tests with the same spec are next to each other in that
 //! order, so that each can keep its cluster for the next. Another order only takes longer.
 
-pub mod active_node_cut;
-pub mod active_node_partitioned;
+pub mod active_cut;
+pub mod active_partition;
 pub mod failover;
 pub mod heal_gate;
 pub mod lockstep;

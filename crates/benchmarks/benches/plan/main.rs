@@ -6,11 +6,12 @@
 //! asserts that the plan for a cluster that matches its spec is empty, and that the plan for an empty cluster has more
 //! steps than objects.
 
-mod fake_command_output;
+mod answers;
 mod spec_gen;
 
 use std::hint::black_box;
 
+use answers::{Nodes, facts};
 use bricklayer::desired::Spec;
 use bricklayer::desired::check_all;
 use bricklayer::model::{Allow, Facts, Intent};
@@ -19,7 +20,6 @@ use bricklayer::report::status;
 use bricklayer::{plan, spec};
 use divan::Bencher;
 use divan::counter::BytesCount;
-use fake_command_output::{Nodes, facts};
 use spec_gen::Shape;
 
 /// The benchmarked cluster sizes, from a test cluster to a large site.

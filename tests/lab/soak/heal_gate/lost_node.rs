@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::lab::functional::recover_from_one_replica::{COUNT, recover_without_node02};
+use crate::lab::functional::recovery::{COUNT, recover_without_node02};
 use crate::lab::harness::TUNED_SPEC;
 use crate::lab::soak::replace_node::{
     NEW_BRICK_PATH, assert_nothing_lost, reinstall_node02_under_load, replace_node02,

@@ -2,5 +2,5 @@
 
 mod edge_cases;
 mod lost_node;
-mod short_ping_timeout;
+mod ping_timeout;
 mod slow_fencing;

@@ -4,10 +4,10 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::lab::functional::postgres_ha_walkthrough::follow_the_article;
-use crate::lab::functional::recover_from_one_replica::COUNT;
+use crate::lab::functional::recovery::COUNT;
+use crate::lab::functional::walkthrough::follow_the_article;
 use crate::lab::harness::{Client, Lab, Release};
-use crate::lab::timing::active_node_cut::survives_a_power_cut;
+use crate::lab::timing::active_cut::survives_a_power_cut;
 use crate::lab::timing::failover::{
     NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load, deploy, deploy_on,
     kill_standby_brick_and_cut_active_node,

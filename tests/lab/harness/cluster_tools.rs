@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::run_and_assert_output::run_command;
+use super::commands::run_command;
 use super::{Lab, SCRIPT, pause_before_next_check, report};
 
 /// How long a failover may take, including fencing.

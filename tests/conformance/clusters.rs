@@ -10,7 +10,7 @@ use bricklayer::transport::simulated::{Machine, Node, Schedule, Simulated, World
 use bricklayer::transport::{Login, Ssh, Transport, WithSecrets};
 use pollster::block_on;
 
-use super::command_list_parser::{ManualAction, node_name};
+use super::command_list::{ManualAction, node_name};
 
 /// The packages that the lab's nodes have, as far as the commands depend on them.
 const PACKAGES: [&str; 6] =
