@@ -1,6 +1,7 @@
 //! The execution engine: observes the nodes, runs the steps that are ready, and repeats until nothing is left to do.
 
 pub mod backoff;
+pub mod cluster;
 pub mod execute;
 pub mod journal;
 pub mod lease;

@@ -1,6 +1,6 @@
 //! Runs one tick (reconcile pass) of `watch` for one cluster, and keeps the cluster's state between ticks.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tokio::sync::{Semaphore, watch};
@@ -10,11 +10,12 @@ use super::log_event::LogEvent;
 use super::memory::Tick;
 use super::recovery_detector::RecoveryDetector;
 use super::tick_pauses::{Pace, TickResult};
-use super::worker::{RunSettings, Worker, WorkerFactory};
 use super::{WatchSettings, stopped};
 use crate::desired::Spec;
 use crate::model::RunEvent;
+use crate::run::cluster::{ApplyRun, Cluster};
 use crate::view::metrics::{Changes, Snapshot};
+use crate::view::plan_text;
 
 /// The time limit of a reconcile pass. After it, no more steps start, and the next pass reads the spec again.
 const TIMEOUT: Duration = Duration::from_secs(600);
@@ -24,9 +25,12 @@ const MAX_WAIT: Duration = Duration::from_secs(3);
 /// The result of a reconcile pass that is postponed because `watch` is already changing too many other clusters.
 const POSTPONED: TickResult = TickResult::Waiting { poll: Duration::from_secs(1), has_progress: false };
 
+/// Opens the cluster of a spec that was read from a file, or returns the reason in one sentence. Connects to no node.
+pub type Opener<'a> = dyn Fn(&Path, Spec) -> Result<Box<dyn Cluster>, String> + 'a;
+
 pub struct WatchedCluster {
     file: PathBuf,
-    worker: Option<Box<dyn Worker>>,
+    cluster: Option<Box<dyn Cluster>>,
     /// A changed spec that `watch` has read, but does not reconcile the cluster with yet.
     new_spec: Option<Spec>,
     log: ChangeLog,
@@ -40,7 +44,7 @@ impl WatchedCluster {
     pub fn new(file: PathBuf, pace: Pace) -> Self {
         Self {
             file,
-            worker: None,
+            cluster: None,
             new_spec: None,
             log: ChangeLog::default(),
             pace,
@@ -63,19 +67,19 @@ impl WatchedCluster {
     pub async fn tick(
         &mut self,
         settings: &WatchSettings,
-        open: &dyn WorkerFactory,
+        open: &Opener<'_>,
         change_permits: &Semaphore,
         stop: watch::Sender<bool>,
     ) -> Tick {
         if let Err(why) = self.use_new_spec(open).await {
             return self.fail(why);
         }
-        let Some(worker) = &mut self.worker else { return Tick::without_observation(TickResult::NoSpec) };
+        let Some(cluster) = &mut self.cluster else { return Tick::without_observation(TickResult::NoSpec) };
         let mut interrupted = stop.subscribe();
         let mut tick = if settings.dry_run {
-            dry_run(worker.as_mut(), &mut self.log, settings, stop.subscribe()).await
+            dry_run(cluster.as_mut(), &mut self.log, settings, stop.subscribe()).await
         } else {
-            match apply(worker.as_mut(), &mut self.log, settings, change_permits, &stop).await {
+            match apply(cluster.as_mut(), &mut self.log, settings, change_permits, &stop).await {
                 Ok(tick) => tick,
                 Err(why) => return self.fail(why),
             }
@@ -83,7 +87,7 @@ impl WatchedCluster {
         let observed = tick.observed.as_ref().filter(|_| settings.reads_history && !*stop.borrow());
         if observed.is_some_and(|observed| self.recoveries.has_recovered(&observed.status)) {
             tokio::select! {
-                history = worker.history() => tick.history = Some(history),
+                history = cluster.history() => tick.history = Some(history),
                 () = stopped(&mut interrupted) => {}
             }
         }
@@ -91,17 +95,17 @@ impl WatchedCluster {
     }
 
     /// Switches the cluster's reconciliation to a changed spec, if any. If that fails, the next pass tries again.
-    async fn use_new_spec(&mut self, open: &dyn WorkerFactory) -> Result<(), String> {
+    async fn use_new_spec(&mut self, open: &Opener<'_>) -> Result<(), String> {
         let Some(spec) = self.new_spec.take() else { return Ok(()) };
-        let result = match &mut self.worker {
-            Some(worker) => worker.replace_spec(spec.clone()).await,
-            None => open.open(&self.file, spec.clone()).map(|worker| self.worker = Some(worker)),
+        let result = match &mut self.cluster {
+            Some(cluster) => cluster.replace_spec(spec.clone()).await,
+            None => open(&self.file, spec.clone()).map(|cluster| self.cluster = Some(cluster)),
         };
         let file = self.file.display();
-        match (result, &self.worker) {
-            (Ok(()), Some(worker)) => {
-                let cluster = worker.heading();
-                tracing::info!(target: "bricklayer::watch", cluster, %file, what = "in-force", "using the spec {file}");
+        match (result, &self.cluster) {
+            (Ok(()), Some(cluster)) => {
+                let name = heading(cluster.as_ref());
+                tracing::info!(target: "bricklayer::watch", cluster = name, %file, what = "in-force", "using the spec {file}");
                 Ok(())
             }
             (result, _) => {
@@ -112,7 +116,7 @@ impl WatchedCluster {
     }
 
     fn fail(&mut self, why: String) -> Tick {
-        let heading = self.worker.as_ref().map_or_else(|| self.file.display().to_string(), |worker| worker.heading());
+        let heading = self.cluster.as_deref().map_or_else(|| self.file.display().to_string(), heading);
         if let Some(event) = self.log.tick_failed(why) {
             event.log(&heading);
         }
@@ -121,38 +125,38 @@ impl WatchedCluster {
 
     /// Closes the connections to the nodes.
     pub async fn close(mut self) {
-        if let Some(worker) = &mut self.worker {
-            worker.close().await;
+        if let Some(cluster) = &mut self.cluster {
+            cluster.close().await;
         }
     }
 }
 
 /// Runs a reconcile pass of `watch --dry-run`: logs how the cluster differs from its spec, and changes nothing.
 async fn dry_run(
-    worker: &mut dyn Worker,
+    cluster: &mut dyn Cluster,
     log: &mut ChangeLog,
     settings: &WatchSettings,
     mut stop: watch::Receiver<bool>,
 ) -> Tick {
-    let cluster = worker.heading();
+    let name = heading(cluster);
     let plan = tokio::select! {
-        plan = worker.plan(&settings.allow) => plan,
+        plan = cluster.plan(&settings.allow) => plan,
         () = stopped(&mut stop) => return Tick::without_observation(TickResult::Interrupted),
     };
-    write(&log.planned(&plan), &cluster);
-    let observed = Some(Snapshot::new(worker.status(), &plan));
+    write(&log.planned(&plan), &name);
+    let observed = Some(Snapshot::new(cluster.take_status(), &plan));
     Tick { result: TickResult::of_dry_run(&plan), observed, changes: Changes::default(), history: None }
 }
 
 /// Runs a reconcile pass of `watch` that changes the cluster to match its spec.
 async fn apply(
-    worker: &mut dyn Worker,
+    cluster: &mut dyn Cluster,
     log: &mut ChangeLog,
     settings: &WatchSettings,
     change_permits: &Semaphore,
     stop: &watch::Sender<bool>,
 ) -> Result<Tick, String> {
-    let cluster = worker.heading();
+    let name = heading(cluster);
     let (mut permit, mut is_postponed) = (None, false);
     let mut changes = Changes::default();
     let mut events = |event: RunEvent| {
@@ -165,7 +169,7 @@ async fn apply(
         if matches!(event, RunEvent::Planned(_)) && *stop.borrow() {
             return;
         }
-        write(&log.happened(&event), &cluster);
+        write(&log.happened(&event), &name);
         if permit.is_none() && matches!(&event, RunEvent::Planned(plan) if plan.ready().next().is_some()) {
             // The plan would be outdated after a wait for the permit, so the run ends before its first step instead.
             permit = change_permits.try_acquire().ok();
@@ -173,20 +177,26 @@ async fn apply(
             stop.send_replace(is_postponed);
         }
     };
-    let settings = RunSettings {
+    let run = ApplyRun {
         allow: &settings.allow,
+        approval: None,
         timeout: TIMEOUT,
         max_wait: MAX_WAIT,
         events: &mut events,
         stop: stop.subscribe(),
     };
-    let report = worker.apply(settings).await?;
+    let report = cluster.apply(run).await?;
     if *stop.borrow() && !is_postponed {
         return Ok(Tick { result: TickResult::Interrupted, observed: None, changes, history: None });
     }
-    let observed = Some(Snapshot::new(worker.status(), &report.left));
+    let observed = Some(Snapshot::new(cluster.take_status(), &report.left));
     let result = if is_postponed { POSTPONED } else { TickResult::of(&report) };
     Ok(Tick { result, observed, changes, history: None })
+}
+
+/// The name of a cluster in log messages: `cluster01 (simulated)`.
+fn heading(cluster: &dyn Cluster) -> String {
+    plan_text::heading(cluster.name().as_str(), cluster.label())
 }
 
 fn write(events: &[LogEvent], cluster: &str) {

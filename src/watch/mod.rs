@@ -39,7 +39,6 @@ use tokio::time::{Instant, sleep_until};
 
 pub use server::Requests;
 pub use triggers::{SystemTriggers, Trigger, Triggers};
-pub use worker::{RunSettings, Worker, WorkerFactory};
 
 use crate::desired::TransportSpec;
 use crate::model::Allow;
@@ -47,7 +46,7 @@ use crate::spec::LoadError;
 use crate::view::count;
 use crate::view::metrics::{self, ClusterMetrics, Metrics};
 use crate::view::status_page::{self, ClusterView};
-use cluster_tick::WatchedCluster;
+use cluster_tick::{Opener, WatchedCluster};
 use hook::Notifier;
 use memory::{Record, Tick};
 use scheduler::Scheduler;
@@ -97,7 +96,7 @@ enum Completed {
 
 struct Watch<'a> {
     settings: &'a WatchSettings,
-    open: &'a dyn WorkerFactory,
+    open: &'a Opener<'a>,
     change_permits: &'a Semaphore,
     specs: SpecFiles,
     files: BTreeMap<PathBuf, WatchedFile>,
@@ -115,7 +114,7 @@ struct Watch<'a> {
 pub async fn run(
     path: &Path,
     settings: &WatchSettings,
-    open: &dyn WorkerFactory,
+    open: &Opener<'_>,
     triggers: &mut impl Triggers,
     requests: &mut Requests,
     mut stop: watch::Receiver<bool>,
@@ -397,4 +396,3 @@ mod memory;
 mod systemd;
 #[cfg(test)]
 mod tests;
-mod worker;

@@ -11,9 +11,10 @@ use tokio::time::{advance, sleep, timeout};
 use super::*;
 use crate::desired::Spec;
 use crate::model::{
-    ClusterName, History, NodeName, Place, Plan, PlannedStep, Report, RunEvent, Status, Step, StepState, Subject,
-    SubjectKind, Verb, Verdict, Work,
+    ClusterName, History, NodeName, Place, Plan, PlannedStep, Report, Request, RunEvent, SpecArguments, Status, Step,
+    StepState, Subject, SubjectKind, Verb, Verdict, Work,
 };
+use crate::run::cluster::{ApplyRun, Cluster};
 use crate::spec;
 use crate::tools::gluster;
 
@@ -46,28 +47,44 @@ impl FakeClusters {
     }
 }
 
-struct FakeWorker {
-    name: String,
+struct FakeCluster {
+    spec: Spec,
     clusters: Rc<RefCell<FakeClusters>>,
 }
 
-impl Worker for FakeWorker {
-    fn heading(&self) -> String {
-        self.name.clone()
+impl Cluster for FakeCluster {
+    fn name(&self) -> &ClusterName {
+        &self.spec.cluster
+    }
+    fn label(&self) -> Option<&'static str> {
+        None
+    }
+    fn spec(&self) -> &Spec {
+        &self.spec
+    }
+    fn arguments(&self) -> &SpecArguments {
+        panic!("`watch` suggests no commands")
+    }
+    fn state_folder(&self) -> &Path {
+        panic!("`watch` runs no procedures")
     }
     fn replace_spec(&mut self, spec: Spec) -> LocalBoxFuture<'_, Result<(), String>> {
-        self.name = spec.cluster.as_str().to_owned();
+        self.spec = spec;
         Box::pin(async { Ok(()) })
+    }
+    fn request(&mut self, _: Request) {
+        panic!("`watch` makes no requests")
     }
     fn plan<'a>(&'a mut self, _: &'a Allow) -> LocalBoxFuture<'a, Plan> {
         self.clusters.borrow_mut().dry_runs += 1;
-        Box::pin(async { plan(&self.name, true) })
+        Box::pin(async { plan(self.name().as_str(), true) })
     }
-    fn apply<'a>(&'a mut self, mut settings: RunSettings<'a>) -> LocalBoxFuture<'a, Result<Report, String>> {
+    fn apply<'a>(&'a mut self, mut run: ApplyRun<'a>) -> LocalBoxFuture<'a, Result<Report, String>> {
         Box::pin(async move {
-            let left = plan(&self.name, self.clusters.borrow().drifted.contains(&self.name));
-            (settings.events)(RunEvent::Planned(left.clone()));
-            if *settings.stop.borrow() {
+            let name = self.name().to_string();
+            let left = plan(&name, self.clusters.borrow().drifted.contains(&name));
+            (run.events)(RunEvent::Planned(left.clone()));
+            if *run.stop.borrow() {
                 return Ok(Report {
                     verdict: Verdict::Unfinished,
                     done: vec![],
@@ -78,30 +95,31 @@ impl Worker for FakeWorker {
             }
             let (duration, verdict) = {
                 let mut clusters = self.clusters.borrow_mut();
-                assert!(!clusters.running.contains(&self.name), "two ticks of {} run at the same time", self.name);
-                clusters.running.push(self.name.clone());
+                assert!(!clusters.running.contains(&name), "two ticks of {name} run at the same time");
+                clusters.running.push(name.clone());
                 clusters.max_running = clusters.max_running.max(clusters.running.len());
-                clusters.ticks.entry(self.name.clone()).or_default().push(Instant::now());
-                let verdict = clusters.verdicts.get(&self.name).copied().unwrap_or(Verdict::UpToDate);
-                clusters.drifted.retain(|name| *name != self.name);
-                (
-                    if clusters.unreachable.contains(&self.name) { CONNECT_TIMEOUT } else { clusters.tick_duration },
-                    verdict,
-                )
+                clusters.ticks.entry(name.clone()).or_default().push(Instant::now());
+                let verdict = clusters.verdicts.get(&name).copied().unwrap_or(Verdict::UpToDate);
+                clusters.drifted.retain(|other| *other != name);
+                (if clusters.unreachable.contains(&name) { CONNECT_TIMEOUT } else { clusters.tick_duration }, verdict)
             };
             tokio::select! {
                 () = sleep(duration) => {}
-                () = stopped(&mut settings.stop) => {}
+                () = stopped(&mut run.stop) => {}
             }
-            self.clusters.borrow_mut().running.retain(|name| *name != self.name);
-            let left = plan(&self.name, verdict != Verdict::UpToDate);
+            self.clusters.borrow_mut().running.retain(|other| *other != name);
+            let left = plan(&name, verdict != Verdict::UpToDate);
             Ok(Report { verdict, done: vec![], failed: vec![], left, took: duration })
         })
     }
-    fn status(&mut self) -> Status {
+    fn status(&mut self) -> LocalBoxFuture<'_, Status> {
+        panic!("`watch` takes the status from the last plan")
+    }
+    fn take_status(&mut self) -> Status {
+        let name = self.name().to_string();
         let mut status = crate::view::status::tests::degraded();
-        status.nodes[1].reachable = !self.clusters.borrow().unreachable.contains(&self.name);
-        Status { cluster: ClusterName::new(&self.name).unwrap(), ..status }
+        status.nodes[1].reachable = !self.clusters.borrow().unreachable.contains(&name);
+        Status { cluster: self.name().clone(), ..status }
     }
     fn history(&mut self) -> LocalBoxFuture<'_, History> {
         panic!("only the status page needs the history")
@@ -122,15 +140,6 @@ fn plan(cluster: &str, has_step: bool) -> Plan {
     );
     let steps = has_step.then_some(PlannedStep { step, state: StepState::Ready }).into_iter().collect();
     Plan { cluster: ClusterName::new(cluster).unwrap(), steps, findings: vec![] }
-}
-
-struct FakeOpener(Rc<RefCell<FakeClusters>>);
-
-impl WorkerFactory for FakeOpener {
-    fn open(&self, _: &Path, spec: Spec) -> Result<Box<dyn Worker>, String> {
-        self.0.borrow_mut().opened += 1;
-        Ok(Box::new(FakeWorker { name: spec.cluster.as_str().to_owned(), clusters: Rc::clone(&self.0) }))
-    }
 }
 
 struct TestTriggers(mpsc::UnboundedReceiver<Trigger>);
@@ -188,11 +197,14 @@ async fn watch_during(
         reads_history: false,
         on_change: None,
     };
-    let opener = FakeOpener(Rc::clone(&clusters));
+    let open = |_: &Path, spec| -> Result<Box<dyn Cluster>, String> {
+        clusters.borrow_mut().opened += 1;
+        Ok(Box::new(FakeCluster { spec, clusters: Rc::clone(&clusters) }))
+    };
     let watched = WatchedFolder { folder, clusters: Rc::clone(&clusters), triggers };
     let mut receiver = TestTriggers(receiver);
     let mut requests = Requests::none();
-    let watching = run(watched.folder.path(), &settings, &opener, &mut receiver, &mut requests, stopped);
+    let watching = run(watched.folder.path(), &settings, &open, &mut receiver, &mut requests, stopped);
     let testing = async {
         test(&watched).await;
         stop.send_replace(true);

@@ -6,11 +6,12 @@ use std::time::Duration;
 use clap::Args;
 
 use super::session::open;
-use super::specs::{Cluster, single_spec};
+use super::specs::single_spec;
 use crate::cli::commands::apply::{apply_with_progress, exit_for, parse_duration, require_answer};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::model::{Allow, NodeName, Report, Request, Risk, Verdict, did_you_mean};
+use crate::run::cluster::Cluster;
 use crate::run::procedure::Procedure;
 use crate::view::{RunView, StepStream, Ui, apply_report};
 

@@ -11,7 +11,7 @@ use futures::future::LocalBoxFuture;
 use jiff::Timestamp;
 use tokio::sync::watch;
 
-use super::specs::{ApplyRun, Cluster, for_each_spec, read};
+use super::specs::{for_each_spec, read};
 use super::{lease_owner, state_folder};
 use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::desired::{Spec, SshSpec, TransportSpec};
@@ -20,6 +20,7 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::report;
+use crate::run::cluster::{ApplyRun, Cluster};
 use crate::run::journal::Journal;
 use crate::run::observe::{Clock, answered, observe};
 use crate::run::reconcile::Reconciler;
@@ -39,6 +40,9 @@ impl Clock for SystemClock {
 pub struct OpenCluster {
     spec: Spec,
     arguments: SpecArguments,
+    /// The file of the spec and `--state-dir`, to open the cluster again with another spec.
+    file: PathBuf,
+    state_dir: Option<PathBuf>,
     transport: Box<dyn Transport>,
     state_folder: PathBuf,
     /// The cached query results from which the last plan was made. The next `apply` starts with them.
@@ -113,13 +117,23 @@ impl OpenCluster {
         let transport = open_transport(&spec, spec_folder, &state_folder)
             .map_err(|error| CliError::new(format!("cannot prepare the connections to the nodes: {error}")))?;
         let arguments = SpecArguments::of(file, state_dir);
-        Ok(Self { spec, arguments, transport, state_folder, observed: Facts::default(), request: None })
+        let (file, state_dir) = (file.to_owned(), state_dir.map(Path::to_owned));
+        Ok(Self {
+            spec,
+            arguments,
+            file,
+            state_dir,
+            transport,
+            state_folder,
+            observed: Facts::default(),
+            request: None,
+        })
     }
 
     /// Takes over the open connections of `previous` if both specs have the same nodes and the same transport.
     /// Otherwise returns `previous`, which the caller has to close.
     #[must_use]
-    pub fn reuse_connections(&mut self, previous: Self) -> Option<Self> {
+    fn reuse_connections(&mut self, previous: Self) -> Option<Self> {
         let (new, old) = (&self.spec, &previous.spec);
         // A simulated cluster is always opened again: a new spec can add nodes and disks to it.
         let is_same_transport = new.transport == old.transport && new.transport != TransportSpec::Simulated;
@@ -201,6 +215,17 @@ impl Cluster for OpenCluster {
         &self.arguments
     }
 
+    fn replace_spec(&mut self, spec: Spec) -> LocalBoxFuture<'_, Result<(), String>> {
+        Box::pin(async {
+            let new = Self::new(spec, &self.file, self.state_dir.as_deref()).map_err(|error| error.to_string())?;
+            let previous = std::mem::replace(self, new);
+            if let Some(mut previous) = self.reuse_connections(previous) {
+                previous.close().await;
+            }
+            Ok(())
+        })
+    }
+
     fn state_folder(&self) -> &Path {
         &self.state_folder
     }
@@ -222,9 +247,10 @@ impl Cluster for OpenCluster {
         })
     }
 
-    fn apply<'a>(&'a mut self, run: ApplyRun<'a>) -> LocalBoxFuture<'a, Result<Report, CliError>> {
+    fn apply<'a>(&'a mut self, run: ApplyRun<'a>) -> LocalBoxFuture<'a, Result<Report, String>> {
         Box::pin(async move {
-            let (journal, mut observed) = (self.journal()?, std::mem::take(&mut self.observed));
+            let journal = self.journal().map_err(|error| error.to_string())?;
+            let mut observed = std::mem::take(&mut self.observed);
             let reconciler = Reconciler { max_wait: run.max_wait, ..self.reconciler(&journal, run.timeout, run.stop) };
             let (allow, approval) = (run.allow.clone(), run.approval);
             let intent = Intent { allow, approval, request: self.request.clone(), ..self.intent() };

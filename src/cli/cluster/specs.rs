@@ -1,75 +1,14 @@
 //! The clusters that a command works on: reads their specs, and runs the command for each of them.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
-
-use futures::future::LocalBoxFuture;
-use tokio::sync::watch;
 
 use super::secret_checks;
 use crate::cli::{CliError, Exit};
 use crate::desired::Spec;
-use crate::model::{
-    Allow, Approval, ClusterName, History, Located, Next, Plan, Report, Request, RunEvent, Severity, Source,
-    SpecArguments, Status, shell_word,
-};
+use crate::model::{ClusterName, Located, Next, Severity, Source, SpecArguments, shell_word};
+use crate::run::cluster::Cluster;
 use crate::spec::{self, LoadedSpec};
 use crate::view::{Ui, count, diagnostics};
-
-/// A cluster that commands can observe and change. It is a trait, so that tests can run commands with a fake cluster.
-pub trait Cluster {
-    fn name(&self) -> &ClusterName;
-
-    /// The text after the name in headings: `simulated`, or `None` for real nodes.
-    fn label(&self) -> Option<&'static str>;
-
-    fn spec(&self) -> &Spec;
-
-    /// The spec path and `--state-dir` to append to the commands that hints suggest for this cluster.
-    fn arguments(&self) -> &SpecArguments;
-
-    fn state_folder(&self) -> &Path;
-
-    /// Limits all later plans to the steps for one user request, such as a drain, instead of the whole spec.
-    fn request(&mut self, request: Request);
-
-    /// Makes all later plans move no volume to lockstep, unless the spec asks for it.
-    fn ignore_lockstep_default(&mut self) {}
-
-    /// Observes the nodes and makes a plan.
-    fn plan<'a>(&'a mut self, allow: &'a Allow) -> LocalBoxFuture<'a, Plan>;
-
-    /// Changes the nodes until they match the spec, or until the run has to end.
-    fn apply<'a>(&'a mut self, run: ApplyRun<'a>) -> LocalBoxFuture<'a, Result<Report, CliError>>;
-
-    /// Observes the nodes and returns their state.
-    fn status(&mut self) -> LocalBoxFuture<'_, Status>;
-
-    /// Builds the status from the query results cached by the last plan, then discards them. Contacts no node.
-    fn take_status(&mut self) -> Status;
-
-    /// Reads past outages from the logs of the nodes.
-    fn history(&mut self) -> LocalBoxFuture<'_, History>;
-
-    /// Closes the connections.
-    fn close(&mut self) -> LocalBoxFuture<'_, ()> {
-        Box::pin(std::future::ready(()))
-    }
-}
-
-/// The permissions, time limits and event callback for one run of the reconcile loop.
-pub struct ApplyRun<'a> {
-    pub allow: &'a Allow,
-    /// The steps that the user has approved. `None` permits every step that `allow` permits.
-    pub approval: Option<Approval>,
-    /// After this time, no more steps start.
-    pub timeout: Duration,
-    /// How long the run may wait in total while it has no step to run.
-    pub max_wait: Duration,
-    pub events: &'a mut (dyn FnMut(RunEvent) + Send),
-    /// Becomes `true` when the run should end. Steps that are already running end normally.
-    pub stop: watch::Receiver<bool>,
-}
 
 /// Runs `command` for each spec at `path`, and returns the worst exit code. An error in one spec is printed, and the
 /// others still run. If two specs define the same cluster, the second one is refused.
@@ -165,9 +104,16 @@ pub(crate) mod testing {
     //! A fake cluster for the tests of commands.
 
     use std::sync::LazyLock;
+    use std::time::Duration;
+
+    use futures::future::LocalBoxFuture;
 
     use super::*;
-    use crate::model::{Cause, PlannedStep, Step, StepState, Subject, SubjectKind, Verb, Verdict};
+    use crate::model::{
+        Allow, Cause, History, Plan, PlannedStep, Report, Request, Status, Step, StepState, Subject, SubjectKind, Verb,
+        Verdict,
+    };
+    use crate::run::cluster::ApplyRun;
 
     /// A test cluster that always returns `plan` and `verdict`, and counts how often it is applied.
     pub struct FakeCluster {
@@ -210,11 +156,14 @@ pub(crate) mod testing {
             static ARGUMENTS: LazyLock<SpecArguments> = LazyLock::new(|| SpecArguments::of(Path::new("db.yaml"), None));
             &ARGUMENTS
         }
+        fn replace_spec(&mut self, _: Spec) -> LocalBoxFuture<'_, Result<(), String>> {
+            unreachable!("only `watch` replaces a spec")
+        }
         fn request(&mut self, _: Request) {}
         fn plan<'a>(&'a mut self, _: &'a Allow) -> LocalBoxFuture<'a, Plan> {
             Box::pin(async { self.plan.clone() })
         }
-        fn apply<'a>(&'a mut self, run: ApplyRun<'a>) -> LocalBoxFuture<'a, Result<Report, CliError>> {
+        fn apply<'a>(&'a mut self, run: ApplyRun<'a>) -> LocalBoxFuture<'a, Result<Report, String>> {
             self.runs += 1;
             // An unsettled run has found another step that it needs.
             let steps = match (self.verdict, run.approval) {

@@ -10,11 +10,12 @@ use super::completions;
 use crate::bench::{self, BenchError, BenchEvent, BenchOptions, BenchRunner, BenchSetup};
 use crate::cli::cluster::request::find_by_name;
 use crate::cli::cluster::session::{OpenCluster, open};
-use crate::cli::cluster::specs::{Cluster, single_spec};
+use crate::cli::cluster::specs::single_spec;
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::desired::TransportSpec;
 use crate::model::{Effort, Health, Next, NodeName, ServiceName, Status, Workload};
+use crate::run::cluster::Cluster;
 use crate::view::json::Document;
 use crate::view::{Paint, Ui, WrappedText, benchmark, count};
 

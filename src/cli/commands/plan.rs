@@ -8,10 +8,11 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 
 use crate::cli::cluster::session::for_each_cluster;
-use crate::cli::cluster::specs::{Cluster, read, single_spec};
+use crate::cli::cluster::specs::{read, single_spec};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::model::{Allow, Plan, shell_word};
+use crate::run::cluster::Cluster;
 use crate::view::json::Document;
 use crate::view::plan_text::Caption;
 use crate::view::{Ui, dot, plan_text};

@@ -6,10 +6,11 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 
 use crate::cli::cluster::session::for_each_cluster;
-use crate::cli::cluster::specs::{Cluster, read, single_spec};
+use crate::cli::cluster::specs::{read, single_spec};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::model::{Allow, Health};
+use crate::run::cluster::Cluster;
 use crate::view::json::Document;
 use crate::view::metrics::{self, ClusterMetrics, Metrics, Snapshot};
 use crate::view::{Ui, outage_history, status};

@@ -6,20 +6,17 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use futures::future::LocalBoxFuture;
 use jiff::Timestamp;
 
 use super::apply::{AllowedRisk, allow, parse_duration};
 use crate::cli::cluster::session::{OpenCluster, random};
-use crate::cli::cluster::specs::{ApplyRun, Cluster};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
-use crate::desired::Spec;
-use crate::model::{Allow, History, Plan, Report, SecretRef, Status};
+use crate::model::SecretRef;
+use crate::run::cluster::Cluster;
 use crate::spec::STANDARD_INPUT;
 use crate::transport::read_secret;
-use crate::view::plan_text;
-use crate::watch::{self, Requests, RunSettings, SystemTriggers, WatchSettings, Worker, WorkerFactory};
+use crate::watch::{self, Requests, SystemTriggers, WatchSettings};
 
 /// Keep clusters up to date: check them regularly, and correct what differs from the specs
 ///
@@ -106,8 +103,11 @@ pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliEr
         reads_history: args.listen.is_some(),
         on_change: args.on_change.clone(),
     };
-    let opener = ClusterWorkerFactory { state_dir: global.state_dir.clone() };
-    watch::run(&args.path, &settings, &opener, &mut triggers, &mut requests, interrupt.stop()).await?;
+    let state_dir = global.state_dir.as_deref();
+    let open = |file: &Path, spec| -> Result<Box<dyn Cluster>, String> {
+        Ok(Box::new(OpenCluster::new(spec, file, state_dir).map_err(|error| error.to_string())?))
+    };
+    watch::run(&args.path, &settings, &open, &mut triggers, &mut requests, interrupt.stop()).await?;
     Ok(Exit::Success)
 }
 
@@ -128,66 +128,6 @@ async fn listen(address: SocketAddr, token_file: Option<&Path>) -> Result<Reques
         "the status page is at http://{address}/ and the metrics are at /metrics"
     );
     Ok(requests)
-}
-
-struct ClusterWorkerFactory {
-    state_dir: Option<PathBuf>,
-}
-
-impl WorkerFactory for ClusterWorkerFactory {
-    fn open(&self, file: &Path, spec: Spec) -> Result<Box<dyn Worker>, String> {
-        let cluster = OpenCluster::new(spec, file, self.state_dir.as_deref()).map_err(|error| error.to_string())?;
-        Ok(Box::new(ClusterWorker { cluster, file: file.to_owned(), state_dir: self.state_dir.clone() }))
-    }
-}
-
-/// A cluster with everything that is needed to open it again when its spec changes.
-struct ClusterWorker {
-    cluster: OpenCluster,
-    file: PathBuf,
-    state_dir: Option<PathBuf>,
-}
-
-impl Worker for ClusterWorker {
-    fn heading(&self) -> String {
-        plan_text::heading(self.cluster.name().as_str(), self.cluster.label())
-    }
-
-    fn replace_spec(&mut self, spec: Spec) -> LocalBoxFuture<'_, Result<(), String>> {
-        Box::pin(async {
-            let new =
-                OpenCluster::new(spec, &self.file, self.state_dir.as_deref()).map_err(|error| error.to_string())?;
-            let previous = std::mem::replace(&mut self.cluster, new);
-            if let Some(mut previous) = self.cluster.reuse_connections(previous) {
-                previous.close().await;
-            }
-            Ok(())
-        })
-    }
-
-    fn plan<'a>(&'a mut self, allow: &'a Allow) -> LocalBoxFuture<'a, Plan> {
-        self.cluster.plan(allow)
-    }
-
-    fn apply<'a>(&'a mut self, settings: RunSettings<'a>) -> LocalBoxFuture<'a, Result<Report, String>> {
-        let RunSettings { allow, timeout, max_wait, events, stop } = settings;
-        Box::pin(async move {
-            let run = ApplyRun { allow, approval: None, timeout, max_wait, events, stop };
-            self.cluster.apply(run).await.map_err(|error| error.to_string())
-        })
-    }
-
-    fn status(&mut self) -> Status {
-        self.cluster.take_status()
-    }
-
-    fn history(&mut self) -> LocalBoxFuture<'_, History> {
-        self.cluster.history()
-    }
-
-    fn close(&mut self) -> LocalBoxFuture<'_, ()> {
-        self.cluster.close()
-    }
 }
 
 #[cfg(test)]

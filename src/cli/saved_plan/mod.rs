@@ -12,8 +12,8 @@ use std::{fmt, fs};
 
 use self::format::{SavedPlan, SavedPlanError, SavedRun, SavedStep, SavedWork};
 use super::CliError;
-use super::cluster::specs::Cluster;
 use crate::model::{Allow, Approval, shell_word};
+use crate::run::cluster::Cluster;
 use crate::view::Ui;
 use crate::view::json::Document;
 

@@ -10,9 +10,10 @@ use futures::stream::{self, Stream, StreamExt};
 
 use super::{ApplyArgs, Consent, allow, apply_with, ask, caption, report_without_run};
 use crate::cli::cluster::session::OpenCluster;
-use crate::cli::cluster::specs::{Cluster, read_with_secrets, refuse_duplicate};
+use crate::cli::cluster::specs::{read_with_secrets, refuse_duplicate};
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::model::Approval;
+use crate::run::cluster::Cluster;
 use crate::view::{OutputBlock, Ui, count, plan_text};
 
 /// A cluster to change, and what the user has approved.

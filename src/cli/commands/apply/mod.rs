@@ -11,10 +11,11 @@ use clap::{Args, ValueEnum};
 
 use super::plan::{self, PlanArgs, caption};
 use crate::cli::cluster::session::for_each_cluster;
-use crate::cli::cluster::specs::{ApplyRun, Cluster, read_with_secrets, single_spec};
+use crate::cli::cluster::specs::{read_with_secrets, single_spec};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat, saved_plan};
 use crate::model::{Allow, Approval, Next, Plan, Report, Risk, Subject, SubjectKind, Verb, Verdict, Work, shell_word};
+use crate::run::cluster::{ApplyRun, Cluster};
 use crate::spec;
 use crate::view::json::Document;
 use crate::view::{RunView, StepStream, Ui, apply_report, count, outage_history, plan_text};
@@ -264,7 +265,7 @@ pub(crate) async fn apply_with_progress(
     let run = ApplyRun { allow, approval, timeout, max_wait, events: &mut events, stop: interrupt.stop() };
     let report = cluster.apply(run).await;
     progress.end();
-    report
+    report.map_err(CliError::new)
 }
 
 /// Prints the result for a plan in which no step can run.

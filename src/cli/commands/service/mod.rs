@@ -9,11 +9,12 @@ use clap_complete::engine::ArgValueCandidates;
 use super::completions;
 use crate::cli::cluster::request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
 use crate::cli::cluster::session::for_each_cluster;
-use crate::cli::cluster::specs::{Cluster, read};
+use crate::cli::cluster::specs::read;
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::desired::Spec;
 use crate::model::{MemberPhase, Next, NodeName, Request, ServiceList, ServiceName, ServicePhase, Status};
+use crate::run::cluster::Cluster;
 use crate::view::json::Document;
 use crate::view::{Ui, status};
 

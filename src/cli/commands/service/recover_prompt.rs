@@ -5,9 +5,9 @@ use std::fmt::Write;
 
 use crate::cli::CliError;
 use crate::cli::cluster::request::{confirm_discard, confirm_off};
-use crate::cli::cluster::specs::Cluster;
 use crate::desired::{Spec, Volume};
 use crate::model::{BrickStatus, MemberPhase, NodeName, ServiceName, Status, VolumeName};
+use crate::run::cluster::Cluster;
 use crate::view::Ui;
 
 /// Returns whether the user has confirmed every node whose replica is discarded, at a prompt or on the command line
