@@ -16,19 +16,24 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD as BASE64;
-use futures::stream::{self, BoxStream, StreamExt};
-use http_body_util::{Either, StreamBody};
-use hyper::body::{Bytes, Frame, Incoming};
-use hyper::header::{
-    AUTHORIZATION, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderMap, HeaderValue, WWW_AUTHENTICATE,
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::http::header::{
+    AUTHORIZATION, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderMap, WWW_AUTHENTICATE,
     X_CONTENT_TYPE_OPTIONS,
 };
+use axum::http::{Method, StatusCode, Uri};
+use axum::middleware::{self, Next};
+use axum::response::{IntoResponse, Response};
+use axum::routing::any;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use futures::stream::{self, StreamExt};
 use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper::{Method, StatusCode};
+use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
 use sha2::{Digest, Sha256};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
@@ -53,11 +58,9 @@ const STREAM_LIMIT: Duration = Duration::from_secs(600);
 /// The pause between two server-sent updates of a status page. An empty update shows that `watch` is alive.
 const EVENT_PAUSE: Duration = Duration::from_secs(1);
 const HTML: &str = "text/html; charset=utf-8";
+const EVENTS: &str = "text/event-stream";
 /// The `Content-Security-Policy` header. It forbids inline scripts, and everything from other hosts.
 const POLICY: &str = "default-src 'self'; base-uri 'none'; form-action 'none'";
-
-type Body = Either<String, StreamBody<BoxStream<'static, Result<Frame<Bytes>, Infallible>>>>;
-type Response = hyper::Response<Body>;
 
 /// An HTTP endpoint whose content the main loop of `watch` creates.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,18 +74,6 @@ pub enum Page {
     Health,
     /// `/readyz`: succeeds once every cluster has been reconciled.
     Readiness,
-}
-
-impl Page {
-    fn at(path: &str) -> Option<Self> {
-        Some(match path {
-            "/" => Self::Fleet,
-            "/metrics" => Self::Metrics,
-            "/healthz" => Self::Health,
-            "/readyz" => Self::Readiness,
-            _ => Self::Cluster(ClusterName::new(path.strip_prefix("/clusters/")?).ok()?),
-        })
-    }
 }
 
 /// The response of the main loop of `watch` to an HTTP request.
@@ -123,8 +114,8 @@ impl Requests {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;
         let (sender, requests) = mpsc::channel(MAX_CONNECTIONS);
-        let streams = Arc::new(Semaphore::new(MAX_STREAMS));
-        tokio::spawn(accept(listener, Arc::new(Handler { token: token.map(Token::new), requests: sender, streams })));
+        let pages = Pages { requests: sender.clone(), streams: Arc::new(Semaphore::new(MAX_STREAMS)) };
+        tokio::spawn(accept(listener, routes(pages, token.map(Token::new)), sender));
         Ok((Self(requests), address))
     }
 
@@ -137,15 +128,16 @@ impl Requests {
     }
 }
 
-async fn accept(listener: TcpListener, handler: Arc<Handler>) {
+/// Accepts connections until `requests` is closed. `axum::serve` would limit neither their number nor their duration.
+async fn accept(listener: TcpListener, routes: Router, requests: mpsc::Sender<PageRequest>) {
     let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     while let Ok(permit) = Arc::clone(&connections).acquire_owned().await {
         let connection = tokio::select! {
             accepted = listener.accept() => accepted,
-            () = handler.requests.closed() => return,
+            () = requests.closed() => return,
         };
         match connection {
-            Ok((connection, _)) => _ = tokio::spawn(Arc::clone(&handler).serve(connection, permit)),
+            Ok((connection, _)) => _ = tokio::spawn(serve(routes.clone(), connection, permit)),
             Err(error) => {
                 tracing::warn!(target: "bricklayer::watch", %error, "cannot accept an HTTP connection");
                 sleep(ACCEPT_PAUSE).await;
@@ -154,55 +146,88 @@ async fn accept(listener: TcpListener, handler: Arc<Handler>) {
     }
 }
 
-struct Handler {
-    token: Option<Token>,
+/// Serves the single HTTP request of a connection. Connection errors are not logged.
+async fn serve(routes: Router, connection: TcpStream, permit: OwnedSemaphorePermit) {
+    let (routes, became_stream) = (TowerToHyperService::new(routes), Notify::new());
+    let service = service_fn(async |request| {
+        let response = routes.call(request).await?;
+        if response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind == EVENTS) {
+            became_stream.notify_one();
+        }
+        Ok::<_, Infallible>(response)
+    });
+    let mut server = http1::Builder::new();
+    server.timer(TokioTimer::new()).header_read_timeout(REQUEST_LIMIT).keep_alive(false);
+    let mut serving = pin!(server.serve_connection(TokioIo::new(connection), service));
+    tokio::select! {
+        _ = timeout(CONNECTION_LIMIT, &mut serving) => return,
+        () = became_stream.notified() => drop(permit),
+    }
+    let _ = timeout(STREAM_LIMIT, serving).await;
+}
+
+/// A layer applies to the routes above it, so the probes need no token.
+fn routes(pages: Pages, token: Option<Token>) -> Router {
+    let page = |page: Page| any(async move |State(pages): State<Pages>| pages.content(page).await);
+    let assets = ASSETS.into_iter().fold(Router::new(), |routes, (path, content_type, content)| {
+        routes.route(path, any(async move || response(StatusCode::OK, content_type, content)))
+    });
+    assets
+        .route("/", any(async |State(pages): State<Pages>, uri: Uri| pages.status(Page::Fleet, &uri).await))
+        .route("/clusters/{name}", any(cluster_page))
+        .route("/metrics", page(Page::Metrics))
+        .fallback(async || not_found())
+        .layer(middleware::from_fn_with_state(token, require_token))
+        .route("/healthz", page(Page::Health))
+        .route("/readyz", page(Page::Readiness))
+        .layer(middleware::from_fn(refuse_changes))
+        .with_state(pages)
+}
+
+async fn refuse_changes(request: Request, next: Next) -> Response {
+    if matches!(*request.method(), Method::GET | Method::HEAD) {
+        next.run(request).await
+    } else {
+        text(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are allowed\n")
+    }
+}
+
+async fn require_token(State(token): State<Option<Token>>, request: Request, next: Next) -> Response {
+    if token.is_none_or(|token| token.is_in(request.headers())) {
+        return next.run(request).await;
+    }
+    let refusal = text(StatusCode::UNAUTHORIZED, "the token is missing or wrong\n");
+    ([(WWW_AUTHENTICATE, "Basic realm=\"bricklayer\"")], refusal).into_response()
+}
+
+async fn cluster_page(State(pages): State<Pages>, uri: Uri) -> Response {
+    match uri.path().strip_prefix("/clusters/").and_then(|name| ClusterName::new(name).ok()) {
+        Some(name) => pages.status(Page::Cluster(name), &uri).await,
+        None => not_found(),
+    }
+}
+
+/// Gets the content of pages from the main loop.
+#[derive(Clone)]
+struct Pages {
     requests: mpsc::Sender<PageRequest>,
     streams: Arc<Semaphore>,
 }
 
-impl Handler {
-    /// Serves the single HTTP request of a connection. Connection errors are not logged.
-    async fn serve(self: Arc<Self>, connection: TcpStream, permit: OwnedSemaphorePermit) {
-        let became_stream = Notify::new();
-        let service = service_fn(async |request| {
-            let response = self.respond(&request).await;
-            if matches!(response.body(), Either::Right(_)) {
-                became_stream.notify_one();
-            }
-            Ok::<_, Infallible>(response)
-        });
-        let mut server = http1::Builder::new();
-        server.timer(TokioTimer::new()).header_read_timeout(REQUEST_LIMIT).keep_alive(false);
-        let mut serving = pin!(server.serve_connection(TokioIo::new(connection), service));
-        tokio::select! {
-            _ = timeout(CONNECTION_LIMIT, &mut serving) => return,
-            () = became_stream.notified() => drop(permit),
-        }
-        let _ = timeout(STREAM_LIMIT, serving).await;
-    }
-
-    async fn respond(&self, request: &hyper::Request<Incoming>) -> Response {
-        if !matches!(*request.method(), Method::GET | Method::HEAD) {
-            return text(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are allowed\n");
-        }
-        let page = Page::at(request.uri().path());
-        let is_probe = matches!(page, Some(Page::Health | Page::Readiness));
-        if !is_probe && !self.token.as_ref().is_none_or(|token| token.is_in(request.headers())) {
-            let mut refusal = text(StatusCode::UNAUTHORIZED, "the token is missing or wrong\n");
-            refusal.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Basic realm=\"bricklayer\""));
-            return refusal;
-        }
-        let Some(page) = page else { return asset(request.uri().path()) };
-        if matches!(page, Page::Fleet | Page::Cluster(_)) && request.uri().query() == Some("events") {
-            return self.events(page);
-        }
+impl Pages {
+    async fn content(&self, page: Page) -> Response {
         match ask(&self.requests, page).await {
             Some(Content::Text(body)) => text(StatusCode::OK, body),
-            Some(Content::Status(page)) => response(StatusCode::OK, HTML, Either::Left(page.document())),
-            Some(Content::NotWatched(page)) => response(StatusCode::NOT_FOUND, HTML, Either::Left(page.document())),
+            Some(Content::Status(page)) => response(StatusCode::OK, HTML, page.document()),
+            Some(Content::NotWatched(page)) => response(StatusCode::NOT_FOUND, HTML, page.document()),
             Some(Content::Unavailable(why)) => text(StatusCode::SERVICE_UNAVAILABLE, why),
             None => text(StatusCode::SERVICE_UNAVAILABLE, "bricklayer is stopping\n"),
         }
+    }
+
+    /// A status page, or its updates.
+    async fn status(&self, page: Page, uri: &Uri) -> Response {
+        if uri.query() == Some("events") { self.events(page) } else { self.content(page).await }
     }
 
     /// Streams server-sent events: first all parts of the page, then those that have changed.
@@ -211,12 +236,9 @@ impl Handler {
             return text(StatusCode::SERVICE_UNAVAILABLE, "too many status pages are open\n");
         };
         let events = EventStream { requests: self.requests.clone(), page, shown: None, _permit: permit };
-        let frames = stream::unfold(events, EventStream::next).map(|event| Ok(Frame::data(event.into())));
-        let mut response =
-            response(StatusCode::OK, "text/event-stream", Either::Right(StreamBody::new(frames.boxed())));
-        // Without this, nginx holds the events back.
-        response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
-        response
+        let body = Body::from_stream(stream::unfold(events, EventStream::next).map(Ok::<_, Infallible>));
+        // Without this header, nginx holds the events back.
+        ([("x-accel-buffering", "no")], response(StatusCode::OK, EVENTS, body)).into_response()
     }
 }
 
@@ -249,32 +271,27 @@ async fn ask(requests: &mpsc::Sender<PageRequest>, page: Page) -> Option<Content
     answer.await.ok()
 }
 
-fn asset(path: &str) -> Response {
-    match ASSETS.into_iter().find(|(known, ..)| *known == path) {
-        Some((_, content_type, content)) => response(StatusCode::OK, content_type, Either::Left(content.to_owned())),
-        None => text(StatusCode::NOT_FOUND, "there are only /, /clusters/NAME, /metrics, /healthz and /readyz\n"),
-    }
+fn not_found() -> Response {
+    text(StatusCode::NOT_FOUND, "there are only /, /clusters/NAME, /metrics, /healthz and /readyz\n")
 }
 
-fn text(status: StatusCode, body: impl Into<String>) -> Response {
+fn text(status: StatusCode, body: impl Into<Body>) -> Response {
     // This is plain text with the version of the format, which Prometheus needs.
-    response(status, metrics::CONTENT_TYPE, Either::Left(body.into()))
+    response(status, metrics::CONTENT_TYPE, body)
 }
 
-fn response(status: StatusCode, content_type: &'static str, body: Body) -> Response {
-    let mut response = Response::new(body);
-    *response.status_mut() = status;
+fn response(status: StatusCode, content_type: &'static str, body: impl Into<Body>) -> Response {
     let headers = [
         (CONTENT_TYPE, content_type),
         (CACHE_CONTROL, "no-store"),
         (CONTENT_SECURITY_POLICY, POLICY),
         (X_CONTENT_TYPE_OPTIONS, "nosniff"),
     ];
-    response.headers_mut().extend(headers.map(|(name, value)| (name, HeaderValue::from_static(value))));
-    response
+    (status, headers, body.into()).into_response()
 }
 
 /// The hash of the token that clients have to send.
+#[derive(Clone)]
 struct Token([u8; 32]);
 
 impl Token {
