@@ -211,7 +211,6 @@ async fn watch_during(
     };
     let (result, ()) = tokio::join!(timeout(INTERVAL * 1000, watching), testing);
     result.expect("watch returns when it is stopped").unwrap();
-    drop(opener);
     drop(watched);
     Rc::into_inner(clusters).unwrap().into_inner()
 }

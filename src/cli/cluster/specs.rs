@@ -192,6 +192,7 @@ mod tests {
     use std::fs;
 
     use super::*;
+    use crate::model::Plan;
     use crate::view::testing;
 
     #[test]

@@ -6,7 +6,7 @@ use crate::desired::{Brick, Mount, Resource, Spec, Volume, pacemaker_ids};
 use crate::features::postgresql::lookups::{self, access_file, settings_file};
 use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
 use crate::features::postgresql::spec::Postgresql;
-use crate::model::{Difference, Next, NodeName, Observed, Query, Risk, ServiceName, UnknownReason, VolumeName};
+use crate::model::{Difference, Next, NodeName, Observed, Query, Risk, ServiceName, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::tools::pacemaker;
