@@ -1,4 +1,6 @@
 //! Remembers the last results of slow pure functions, because consecutive plans mostly call them with the same inputs.
+//!
+//! Without it, a simulation test takes a quarter more processor time.
 
 use std::any::{Any, TypeId};
 use std::collections::BTreeMap;

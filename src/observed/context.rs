@@ -24,23 +24,7 @@ pub struct PlanContext<'a> {
     unanswered: RefCell<PendingQueries>,
     drained: Query<bool>,
     node_facts: Arc<Query<NodeFacts>>,
-    /// The results of `drained` and `node_facts`, which planners read many times for each node.
-    drained_by_node: ResultsByNode<bool>,
-    facts_by_node: ResultsByNode<NodeFacts>,
     cache: RefCell<BTreeMap<TypeId, Rc<dyn Any>>>,
-}
-
-/// The results of one query on the nodes for which a planner has read it.
-pub(super) struct ResultsByNode<T>(RefCell<BTreeMap<NodeName, Observed<T>>>);
-
-impl<T> ResultsByNode<T> {
-    pub(super) fn new() -> Self {
-        Self(RefCell::default())
-    }
-
-    pub(super) fn get_or_query(&self, node: &NodeName, query: impl FnOnce() -> Observed<T>) -> Observed<T> {
-        self.0.borrow_mut().entry(node.clone()).or_insert_with(query).clone()
-    }
 }
 
 impl<'a> PlanContext<'a> {
@@ -56,8 +40,6 @@ impl<'a> PlanContext<'a> {
             drained: node::drained(),
             node_facts: facts.memo().call(node_facts, Arc::clone(&shared_spec)),
             shared_spec,
-            drained_by_node: ResultsByNode::new(),
-            facts_by_node: ResultsByNode::new(),
             cache: RefCell::default(),
         }
     }
@@ -93,7 +75,7 @@ impl<'a> PlanContext<'a> {
 
     /// The operating system, packages and clock of `node`.
     pub(crate) fn node_facts(&self, node: &NodeName) -> Observed<NodeFacts> {
-        self.facts_by_node.get_or_query(node, || self.query(node, &self.node_facts))
+        self.query(node, &self.node_facts)
     }
 
     /// When `node` answered [`Self::node_facts`], by the operator's clock.
@@ -151,7 +133,7 @@ impl<'a> PlanContext<'a> {
     }
 
     fn drained(&self, node: &NodeName) -> Observed<bool> {
-        self.drained_by_node.get_or_query(node, || self.query_even_if_drained(node, &self.drained))
+        self.query_even_if_drained(node, &self.drained)
     }
 
     /// Whether `node` is drained. `None` if that is unknown.

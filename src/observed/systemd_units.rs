@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanContext;
-use super::context::ResultsByNode;
 use crate::desired::{Spec, lockstep};
 use crate::features;
 use crate::model::{NodeName, NodeQuery, Observed, Query};
@@ -31,10 +30,10 @@ pub(crate) fn by_node<'a>(cx: &PlanContext<'a>) -> BTreeMap<&'a NodeName, Units>
 }
 
 pub(crate) fn of_node(cx: &PlanContext<'_>, node: &NodeName) -> Units {
-    cx.cached(|_| ResultsByNode::new()).get_or_query(node, || match cx.of_spec(queries).get(node) {
+    match cx.of_spec(queries).get(node) {
         Some(query) => cx.query(node, query),
         None => cx.query(node, &query(cx.spec, node)),
-    })
+    }
 }
 
 /// The query for the units of `node`, for a wait that ends when one of them has changed.
