@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use walkdir::WalkDir;
+
 use super::*;
 
 fn project(path: &str) -> PathBuf {
@@ -34,7 +36,8 @@ fn every_example_spec_refers_to_the_json_schema() {
 #[test]
 fn examples_in_doc_comments_are_valid() {
     let mut count = 0;
-    for file in ["src/desired", "src/features"].into_iter().flat_map(|folder| sources(&project(folder))) {
+    let entries = ["src/desired", "src/features"].into_iter().flat_map(|folder| WalkDir::new(project(folder)));
+    for file in entries.map(|entry| entry.unwrap().into_path()).filter(|path| path.is_file()) {
         let name = file.display().to_string();
         let source = fs::read_to_string(&file).unwrap();
         for example in examples_in(&source) {
@@ -44,12 +47,6 @@ fn examples_in_doc_comments_are_valid() {
         }
     }
     assert!(count >= 5, "only {count} examples were found");
-}
-
-fn sources(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    let files = entries.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] });
-    files.collect()
 }
 
 /// The YAML blocks in the doc comments of a source file.

@@ -1,16 +1,18 @@
 //! Finds all scripts by their `script!` in the sources, so that the tests cannot miss a new one.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::LazyLock;
 
 use bricklayer::model::Script;
+use walkdir::WalkDir;
 
 /// All scripts, sorted by name.
 pub fn all() -> &'static [Script] {
     static ALL: LazyLock<Vec<Script>> = LazyLock::new(|| {
-        let sources = sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
-        let mut all: Vec<Script> = sources.iter().flat_map(|file| declared_in(file)).collect();
+        let entries = WalkDir::new(concat!(env!("CARGO_MANIFEST_DIR"), "/src")).into_iter().map(Result::unwrap);
+        let sources = entries.filter(|entry| entry.path().extension().is_some_and(|extension| extension == "rs"));
+        let mut all: Vec<Script> = sources.flat_map(|file| declared_in(file.path())).collect();
         all.sort();
         all
     });
@@ -19,12 +21,6 @@ pub fn all() -> &'static [Script] {
 
 pub fn script(name: &str) -> Script {
     *all().iter().find(|script| script.name == name).unwrap_or_else(|| panic!("there is no script {name}"))
-}
-
-fn sources(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    let files = entries.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] });
-    files.filter(|file| file.extension().is_some_and(|extension| extension == "rs")).collect()
 }
 
 fn declared_in(file: &Path) -> Vec<Script> {
