@@ -107,13 +107,13 @@ impl OutputValue {
 
 impl<'de> Deserialize<'de> for OutputValue {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(TreeBuilder)
+        deserializer.deserialize_any(OutputVisitor)
     }
 }
 
-struct TreeBuilder;
+struct OutputVisitor;
 
-impl<'de> Visitor<'de> for TreeBuilder {
+impl<'de> Visitor<'de> for OutputVisitor {
     type Value = OutputValue;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
