@@ -2,7 +2,6 @@
 
 mod add_bricks;
 mod adopt;
-mod bench;
 pub mod blackout;
 mod brick_devices;
 mod bricklayer_package;
@@ -22,5 +21,4 @@ pub mod recovery;
 mod ssh;
 mod state_absent;
 mod volume_types;
-pub mod walkthrough;
 mod watch;

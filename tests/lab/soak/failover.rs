@@ -5,7 +5,6 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::functional::recovery::COUNT;
-use crate::lab::functional::walkthrough::follow_the_article;
 use crate::lab::harness::{Client, Lab, Release};
 use crate::lab::timing::active_cut::survives_a_power_cut;
 use crate::lab::timing::failover::{
@@ -181,12 +180,4 @@ fn with_three_replicas_neither_a_power_cut_nor_a_later_crash_loses_rows() {
     lab.apply(&spec).exits(0);
     lab.assert_healed("data00");
     assert_eq!(lab.owner("node02", SERVICE).as_deref(), Some("node02"));
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn the_article_works_on_debian_13() {
-    let lab = Lab::up_bare(Release::Trixie, &NODES);
-    follow_the_article(&lab);
-    lab.assert_no_deprecation_warnings();
 }

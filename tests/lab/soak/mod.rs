@@ -1,5 +1,6 @@
 //! Tests that take too long to run for every change. The scripts in `tests/soak` run them.
 
+mod bench;
 mod database_benchmarks;
 mod drain;
 mod failover;
@@ -10,4 +11,5 @@ mod power_cuts;
 mod readiness;
 mod replace_node;
 mod upgrade;
+mod walkthrough;
 mod watchdog;

@@ -14,7 +14,15 @@ fn the_article_works_from_bare_nodes_to_relocating_the_service_back() {
     follow_the_article(&Lab::up_bare(Release::Bookworm, &NODES));
 }
 
-pub fn follow_the_article(lab: &Lab) {
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_article_works_on_debian_13() {
+    let lab = Lab::up_bare(Release::Trixie, &["node01", "node02"]);
+    follow_the_article(&lab);
+    lab.assert_no_deprecation_warnings();
+}
+
+fn follow_the_article(lab: &Lab) {
     let spec = lab.spec_from("postgres-ha.yaml", &[]);
     lab.add_host_names();
     // The spec refers to a key that must already exist on the nodes.
