@@ -52,7 +52,7 @@ pub use reports::runbook::{Chapter, Instruction, Runbook};
 pub use reports::status::{
     BrickStatus, FencedStatus, FencingStatus, Health, Installed, LockstepStatus, ManagerStatus, MemberStatus,
     MountStatus, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus, ServiceList, ServiceStatus,
-    Status, VolumeStatus,
+    Status, VolumeStatus, fencing_time,
 };
 pub use secret_ref::{SecretError, SecretRef};
 pub use sentence::{Phrase, Sentence};

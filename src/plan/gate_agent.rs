@@ -21,7 +21,7 @@ use crate::tools::mount::clients;
 use crate::tools::node;
 
 /// The monitor interval of the heal gate agent. The agent treats older results as outdated.
-const INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const INTERVAL: Duration = Duration::from_secs(5);
 
 /// The operation timeout of the heal gate agent. Each program that the agent runs has 10 s.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -16,7 +16,7 @@ use prometheus_client::registry::{Registry, Unit};
 use super::plan_text::Tally;
 use crate::model::{
     BrickStatus, ClusterName, FencedStatus, Health, ManagerStatus, MemberStatus, NodeFailure, Plan, PlannedStep,
-    Status, StepState, VolumePhase, VolumeStatus,
+    Status, StepState, VolumePhase, VolumeStatus, fencing_time,
 };
 
 pub use prometheus_text::CONTENT_TYPE;
@@ -342,11 +342,6 @@ fn of_cluster(cluster: &ClusterName, (mut labels, value): MetricSample) -> Metri
 pub(super) fn last_fenced(manager: &ManagerStatus, node: &str) -> Option<Timestamp> {
     let events = manager.fenced.iter().filter(|event| event.node == node && event.outcome == "success");
     events.filter_map(|FencedStatus { at, .. }| fencing_time(at.as_ref()?)).max()
-}
-
-/// Reads a time as `crm_mon` prints it: `2026-11-24 22:07:57Z`, or with a space before the time zone.
-fn fencing_time(text: &str) -> Option<Timestamp> {
-    text.replace(" +", "+").replace(" -", "-").parse().ok()
 }
 
 /// The seconds since 1970.

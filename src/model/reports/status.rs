@@ -288,3 +288,9 @@ pub struct MountStatus {
     /// Whether the volume is mounted.
     pub mounted: Option<bool>,
 }
+
+/// Reads the time of a fencing as `crm_mon` prints it: `2026-11-24 22:07:57Z`, or with a space before the time zone.
+#[must_use]
+pub fn fencing_time(text: &str) -> Option<jiff::Timestamp> {
+    text.replace(" +", "+").replace(" -", "-").parse().ok()
+}

@@ -7,6 +7,7 @@ use crate::model::{Next, NodeName};
 use crate::observed::lockstep::MountAgent;
 use crate::observed::{PlanContext, agent_secrets};
 use crate::tools::node::{self, network};
+use crate::tools::pacemaker::link_attribute;
 use crate::tools::{lockstep, systemd};
 
 pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
@@ -67,7 +68,7 @@ fn check_network(Takeover { cx, pacemaker, from, to, .. }: &Takeover<'_>, ip: &I
     if let Some(interface) = &ip.interface {
         // Pacemaker starts the service on a node without a link if no other is left, but no client reaches it there.
         let link =
-            pacemaker.cib.attributes.get(to.as_str()).and_then(|all| all.get(&format!("ethmonitor-{interface}")));
+            pacemaker.cib.attributes.get(to.as_str()).and_then(|all| all.get(&link_attribute(interface.as_str())));
         if link.is_some_and(|link| link == "0") {
             gaps.on_node.push(format!("{interface} has no link on {to}"));
         }

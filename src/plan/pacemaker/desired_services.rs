@@ -19,6 +19,7 @@ use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
 use crate::plan::{agent_secrets, gate_agent, lockstep, mounts, volumes};
 use crate::tools::pacemaker::DATABASE;
+use crate::tools::pacemaker::link_attribute;
 
 /// The base location score of a node in a service's failover domain.
 const MEMBER: i32 = 100_000;
@@ -43,7 +44,7 @@ pub(super) fn add(
         for link in link_monitors::interfaces(cx, name, service, found) {
             // A node with a link is better than one without. A node without a link is better than none.
             let gate = Gate { watcher: Some(pacemaker_ids::link(&link)), force: GateStrength::PreferUnlessClosed };
-            group.gates.insert(format!("ethmonitor-{link}"), gate);
+            group.gates.insert(link_attribute(&link), gate);
             interfaces.insert(link);
         }
         group.gates.extend(gate_rules::rules(cx, pacemaker, name, service, found));

@@ -13,6 +13,7 @@ use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 use crate::tools::node::{helpers, network};
 use crate::tools::pacemaker;
+use crate::tools::pacemaker::link_attribute;
 
 /// The network interfaces to watch with ethmonitor, for the service's IP addresses that have `monitorLink`.
 pub(super) fn interfaces(
@@ -80,7 +81,7 @@ pub(super) fn resource(interface: &str) -> Primitive {
         parameters: BTreeMap::from([
             ("interface".to_owned(), interface.to_owned()),
             ("link_status_only".to_owned(), "true".to_owned()),
-            ("name".to_owned(), format!("ethmonitor-{interface}")),
+            ("name".to_owned(), link_attribute(interface)),
         ]),
         meta: BTreeMap::new(),
         operations: Operation::for_monitor(Duration::from_secs(10), Duration::from_secs(60)),

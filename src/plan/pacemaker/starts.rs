@@ -1,19 +1,22 @@
 //! The steps for services and fence devices that do not run yet: wait for them, retry them, or report their failure.
 
+use std::time::Duration;
+
 use super::context::{POLL, RunningCluster};
 use super::{desired_services, gate_rules};
 use crate::desired::{Resource, Service, conditions, pacemaker_ids, subjects};
 use crate::model::{
     Cause, DesiredGroup, Fencer, Hazard, Lane, Next, NodeName, Role, Score, Sentence, ServiceName, Step, Subject,
-    SubjectKind, Verb,
+    SubjectKind, Verb, fencing_time,
 };
 use crate::observed::failures::{describe_failure, final_failure, start_failure_of_this_run};
 use crate::observed::gates::{self, ClosedGate};
+use crate::plan::gate_agent;
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker::{self, ActionKind, FailedOperation, PredictedAction};
 
 /// Three monitors of a heal gate.
-const GATE_DELAY_SECONDS: f64 = 15.0;
+const GATE_DELAY: Duration = gate_agent::INTERVAL.saturating_mul(3);
 
 /// Adds the step for a service that is not in its desired state yet. `is_configured` says whether Pacemaker already has
 /// the configuration of `group`.
@@ -142,10 +145,8 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
 fn may_have_enabled_fencing(RunningCluster { cx, pacemaker }: &RunningCluster<'_>) -> bool {
     let Some(now) = cx.node_facts(&pacemaker.node).known().map(|facts| facts.clock) else { return false };
     let successes = pacemaker.state.fenced.iter().filter(|event| event.status == "success");
-    // `crm_mon` puts a space before an offset from UTC.
-    let parse = |text: &str| text.replace(" +", "+").replace(" -", "-").parse::<jiff::Timestamp>().ok();
-    let mut times = successes.filter_map(|event| parse(event.completed.as_deref()?));
-    !cx.intent.ran.is_empty() && times.any(|at| (now - at.as_duration().as_secs_f64()).abs() < GATE_DELAY_SECONDS)
+    let mut times = successes.filter_map(|event| fencing_time(event.completed.as_deref()?));
+    !cx.intent.ran.is_empty() && times.any(|at| (now - at.as_duration().as_secs_f64()).abs() < GATE_DELAY.as_secs_f64())
 }
 
 fn failed(cluster: &RunningCluster<'_>, name: &ServiceName, failure: &FailedOperation) -> Step {

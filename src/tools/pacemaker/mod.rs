@@ -29,8 +29,8 @@ pub use fence_metadata::{Metadata, metadata};
 pub use first_cib::{has_run, seed};
 pub use push::{ActionKind, DryRun, PredictedAction, dry_run, push};
 pub use render::{
-    PROPERTIES, candidate, gate_id, location_id, with_measured_times, with_monitors, with_other_agent, with_request,
-    without_service,
+    PROPERTIES, candidate, gate_id, link_attribute, location_id, with_measured_times, with_monitors, with_other_agent,
+    with_request, without_service,
 };
 
 use std::time::Duration;

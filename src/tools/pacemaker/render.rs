@@ -16,6 +16,14 @@ use crate::model::{
 };
 use crate::tools::xml::Element;
 
+const LINK_ATTRIBUTE: &str = "ethmonitor-";
+
+/// The node attribute in which the agent `ethmonitor` reports whether an interface has a link.
+#[must_use]
+pub fn link_attribute(interface: &str) -> String {
+    format!("{LINK_ATTRIBUTE}{interface}")
+}
+
 /// The property set in which Pacemaker's own tools store cluster properties.
 pub const PROPERTIES: &str = "cib-bootstrap-options";
 /// The location score for nodes that pass a non-strict gate (a rule on a node attribute). It outweighs the failover
@@ -227,7 +235,7 @@ fn used_only_by(live: &Element, service: &str) -> BTreeSet<String> {
         constraints().filter(|constraint| !is_own(constraint)).flat_map(attributes).collect();
     let used: BTreeSet<String> = constraints().filter(is_own).flat_map(attributes).collect();
     let watchers =
-        used.difference(&used_by_others).map(|attribute| watcher_id(&attribute.replace("ethmonitor-", "link-")));
+        used.difference(&used_by_others).map(|attribute| watcher_id(&attribute.replace(LINK_ATTRIBUTE, "link-")));
     let mut forgotten: BTreeSet<String> =
         constraints().filter(is_own).map(|constraint| constraint.id().to_owned()).collect();
     forgotten.extend(watchers.chain([service.to_owned()]));
