@@ -65,3 +65,15 @@ fn an_interrupted_fence_test_continues_without_fencing_the_node_again() {
     assert!(output.contains("node02 was fenced in"), "{output}");
     bricklayer(1, &["fence", "test", "node02"]);
 }
+
+#[test]
+fn a_fence_test_that_ended_before_the_fencing_is_not_continued() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
+    bricklayer(0, &["apply", "--yes"]);
+    bricklayer(2, &["fence", "test", "node02", "--yes", "--timeout", "1ms"]);
+    bricklayer(0, &["simulate", "cut", "node02"]);
+    bricklayer(0, &["simulate", "pass", "2m"]);
+    let output = bricklayer(0, &["fence", "test", "node02", "--yes"]);
+    assert!(output.contains("node02 was fenced in"), "{output}");
+}

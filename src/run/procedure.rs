@@ -1,5 +1,5 @@
-//! A procedure: several requests that run one after another. Those that are left are stored in the state folder, so that
-//! the same command can continue after an interruption.
+//! A procedure: several requests that run one after another. Those that are left are stored in the state folder, so
+//! that the same command can continue after an interruption.
 //!
 //! Only the order is stored. Each request observes how far it has come, so it does no harm to run one again.
 
@@ -7,7 +7,9 @@ use std::collections::VecDeque;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 
@@ -25,6 +27,7 @@ pub struct Procedure {
 #[serde(rename_all = "camelCase")]
 struct StoredProcedure {
     format_version: u64,
+    saved_at: Timestamp,
     left: VecDeque<Request>,
 }
 
@@ -37,12 +40,15 @@ pub enum ProcedureError {
 }
 
 impl Procedure {
-    /// The procedure `name` with the requests that an interrupted run has left, if any.
-    pub fn open(state_folder: &Path, name: &str) -> Result<Self, ProcedureError> {
+    /// The procedure `name` with the requests that an interrupted run has left, if that was less than `valid_for` ago.
+    pub fn open(state_folder: &Path, name: &str, valid_for: Duration) -> Result<Self, ProcedureError> {
         let file = state_folder.join(format!("procedure-{name}.json"));
         let left = match fs::read(&file) {
             Ok(bytes) => match serde_json::from_slice(&bytes) {
-                Ok(StoredProcedure { format_version: FORMAT_VERSION, left }) => left,
+                Ok(StoredProcedure { format_version: FORMAT_VERSION, saved_at, left }) => {
+                    let is_recent = Timestamp::now().duration_since(saved_at).unsigned_abs() < valid_for;
+                    if is_recent { left } else { VecDeque::new() }
+                }
                 _ => return Err(ProcedureError::Unreadable(file)),
             },
             Err(error) if error.kind() == io::ErrorKind::NotFound => VecDeque::new(),
@@ -80,7 +86,10 @@ impl Procedure {
     /// The file is replaced as a whole, so a crash leaves the old or the new list.
     fn write(&self) -> io::Result<()> {
         let mut file = NamedTempFile::new_in(&self.folder)?;
-        serde_json::to_writer(&mut file, &StoredProcedure { format_version: FORMAT_VERSION, left: self.left.clone() })?;
+        serde_json::to_writer(
+            &mut file,
+            &StoredProcedure { format_version: FORMAT_VERSION, saved_at: Timestamp::now(), left: self.left.clone() },
+        )?;
         writeln!(file)?;
         file.as_file().sync_data()?;
         file.persist(&self.file)?;
@@ -96,21 +105,28 @@ mod tests {
     #[test]
     fn the_next_run_finds_the_requests_that_are_left() {
         let folder = tempfile::tempdir().unwrap();
-        let open = || Procedure::open(folder.path(), "reboot").unwrap();
+        let open = || Procedure::open(folder.path(), "reboot", Duration::MAX).unwrap();
         let node = NodeName::new("node01").unwrap();
         open().set([Request::Drain(node.clone()), Request::Resume(node.clone())]).unwrap();
         open().complete_first().unwrap();
-        let stored = fs::read_to_string(folder.path().join("procedure-reboot.json")).unwrap();
-        assert_eq!(stored, "{\"formatVersion\":1,\"left\":[{\"resume\":\"node01\"}]}\n");
         assert_eq!(open().left().collect::<Vec<_>>(), [&Request::Resume(node)]);
         open().complete_first().unwrap();
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
     }
 
     #[test]
+    fn a_procedure_that_was_interrupted_long_ago_is_not_continued() {
+        let folder = tempfile::tempdir().unwrap();
+        let stored = r#"{"formatVersion":1,"savedAt":"2020-01-01T00:00:00Z","left":[{"resume":"node01"}]}"#;
+        fs::write(folder.path().join("procedure-reboot.json"), stored).unwrap();
+        let left = |valid_for| Procedure::open(folder.path(), "reboot", valid_for).unwrap().left().count();
+        assert_eq!([left(Duration::MAX), left(Duration::from_secs(3600))], [1, 0]);
+    }
+
+    #[test]
     fn a_newer_format_is_refused() {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("procedure-reboot.json"), r#"{"formatVersion":2,"left":[]}"#).unwrap();
-        assert!(matches!(Procedure::open(folder.path(), "reboot"), Err(ProcedureError::Unreadable(_))));
+        assert!(matches!(Procedure::open(folder.path(), "reboot", Duration::MAX), Err(ProcedureError::Unreadable(_))));
     }
 }

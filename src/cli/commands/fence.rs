@@ -13,6 +13,9 @@ use crate::model::{NodeName, Report, Request, ServiceStatus, Verdict};
 use crate::run::procedure::Procedure;
 use crate::view::Ui;
 
+/// For how long an interrupted test is continued. A later one must fence again, because the device may have changed.
+const CONTINUES_WITHIN: Duration = Duration::from_secs(30 * 60);
+
 /// Test whether a node can be fenced
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:\n  bricklayer fence test node02 clusters/db.yaml")]
@@ -28,7 +31,8 @@ enum FenceCommand {
     /// Services on the node move to another one. The result is stored in the cluster. bricklayer uses it to calculate
     /// timeouts, such as the ping-timeout of volumes.
     ///
-    /// If the command was interrupted after the fencing, run it again to continue. The node is not fenced again.
+    /// If the command was interrupted after the fencing, run it again within 30 minutes to continue. The node is not
+    /// fenced again.
     Test(TestArgs),
 }
 
@@ -53,9 +57,10 @@ pub async fn run(args: &FenceArgs, ui: &mut Ui, global: &GlobalOptions) -> Resul
         let last = manager.fenced.iter().find(|event| event.node == node.as_str() && event.outcome == "success");
         let last_time = last.and_then(|event| event.at.clone());
         let name = format!("fence-test-{node}");
-        let mut procedure = Procedure::open(cluster.state_folder(), &name).map_err(CliError::new)?;
+        let mut procedure = Procedure::open(cluster.state_folder(), &name, CONTINUES_WITHIN).map_err(CliError::new)?;
         if has_fenced(&procedure, last_time.as_ref()) {
-            ui.message(&format!("continuing the interrupted test of {node}\n"));
+            let at = last_time.map(|time| format!(", which was fenced at {time}")).unwrap_or_default();
+            ui.message(&format!("continuing the interrupted test of {node}{at}\n"));
         } else {
             let without_prompt = cluster.arguments().command(format_args!("fence test --yes {node}"));
             if !yes && !confirm(ui, &node, &manager.services, &without_prompt)? {
@@ -72,7 +77,7 @@ pub async fn run(args: &FenceArgs, ui: &mut Ui, global: &GlobalOptions) -> Resul
         };
         let report = run_procedure(&mut procedure, follow_up, options.timeout, (ui, cluster), interrupt).await?;
         let Some(report) = report else { return Ok(Exit::Success) };
-        if measured.is_none() && matches!(report.verdict, Verdict::Blocked | Verdict::Failed) {
+        if measured.is_none() && report.verdict != Verdict::UpToDate {
             // Otherwise a later fencing would look like the one of this test.
             procedure.set([]).map_err(CliError::new)?;
         }
