@@ -69,8 +69,8 @@ pub(crate) fn problems(cx: &PlanContext<'_>, pacemaker: &PacemakerState) -> Vec<
     let mut problems = Vec::new();
     for name in stale_members(cx, pacemaker) {
         problems.push(format!(
-            "Pacemaker still knows {name}, and would wait for it after a cold start: write `{name}: {{state: \
-             absent}}` below `nodes`, and run {}",
+            "Pacemaker still knows {name}, and would wait for it after a cold start: write \
+             `{name}: {{state: absent}}` below `nodes`, and run {}",
             cx.suggest(Next::Apply)
         ));
     }

@@ -64,9 +64,9 @@ fn check_mounted(
             Seconds(mounted)
         );
         let hint = format!(
-            "{restart} mounts it with the new one of {}",
-            { Seconds(timing::ping_timeout(cx.spec, volume, times)) },
-            restart = cx.suggest(Next::Restart(service))
+            "{} mounts it with the new one of {}",
+            cx.suggest(Next::Restart(service)),
+            Seconds(timing::ping_timeout(cx.spec, volume, times))
         );
         found.findings.warn(SpecPath::of(["services"]).at(service), "old-ping-timeout", message, hint);
     }

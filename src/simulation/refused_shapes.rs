@@ -5,14 +5,15 @@ use std::time::Duration;
 use super::failover::cluster::{Cluster, assert_shows, report_text};
 use super::node;
 use crate::model::{Request, Verdict};
+use crate::tools::lockstep;
 
 const SHAPES: [&str; 9] = [
-    "replica: 2, bricks: [n1:/a/data/b, n2:/a/data/b]",
+    "replica: 2, lockstep: true, bricks: [n1:/a/data/b, n2:/a/data/b]",
     "replica: 2, lockstep: false, bricks: [n1:/a/data/b, n2:/a/data/b]",
     "replica: 3, bricks: [n1:/a/data/b, n2:/a/data/b, n3:/a/data/b]",
     "replica: 3, bricks: [n1:/a/data/b, n2:/a/data/b, n3:/a/data/b, n1:/c/data/b, n2:/c/data/b, n3:/c/data/b]",
     "replica: 3, arbiter: 1, bricks: [n1:/a/data/b, n2:/a/data/b, n3:/a/data/b]",
-    "replica: 2, bricks: [n1:/a/data/b, n4:/a/data/b]",
+    "replica: 2, lockstep: true, bricks: [n1:/a/data/b, n4:/a/data/b]",
     "replica: 2, lockstep: false, bricks: [n1:/a/data/b, n4:/a/data/b]",
     "replica: 3, bricks: [n1:/a/data/b, n2:/a/data/b, n4:/a/data/b]",
     "disperse: 3, redundancy: 1, bricks: [n1:/a/data/b, n2:/a/data/b, n3:/a/data/b]",
@@ -71,4 +72,27 @@ fn a_spare_node_does_not_take_the_brick_of_a_lost_one() {
         "{text}"
     );
     assert_shows(&text, &["a new machine takes the name of the lost node"]);
+}
+
+#[test]
+fn a_refused_change_of_one_volume_does_not_block_the_repairs_that_another_one_needs() {
+    let text = spec(SHAPES[0])
+        .replace("volumes:\n", "volumes:\n  www: {replica: 2, lockstep: true, bricks: [n1:/a/www/b, n2:/a/www/b]}\n");
+    let text = text.replace("mounts:\n", "mounts:\n  www: {volume: www, path: /www}\n")
+        + "  web: {resources: [{mount: www}]}\n";
+    let mut cluster = Cluster::deployed(&text);
+    cluster.edit("n2:/a/www/b", "n3:/a/www/b");
+    cluster.change_node("n2", |node| node.files.remove(lockstep::AGENT_FILE));
+    assert_eq!(cluster.apply().verdict, Verdict::Blocked);
+    assert!(cluster.file("n2", lockstep::AGENT_FILE).is_some());
+    assert_eq!(cluster.file("n3", &lockstep::unit_file("www")), None);
+}
+
+#[test]
+fn the_first_plan_to_delete_a_volume_takes_it_out_of_the_unit_that_waits_for_its_heal() {
+    let old = "  old: {replica: 2, bricks: [n1:/a/old/b, n2:/a/old/b]}\n";
+    let text = spec(SHAPES[2]).replace("volumes:\n", &format!("corosync: {{start: afterHeal}}\nvolumes:\n{old}"));
+    let mut cluster = Cluster::deployed(&text);
+    cluster.edit(old, "  old: {state: absent}\n");
+    assert_shows(&cluster.plan_text(), &["delete volume old", "bricklayer-join.service on n1, n2"]);
 }

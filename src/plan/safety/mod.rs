@@ -1,8 +1,8 @@
 //! The safety rules: every reason to block a step as unsafe, or to delay it.
 //!
 //! A rule in `hazards` applies to any step that declares a hazard. The other rules belong to one planner or request,
-//! which knows the situation and asks the rule whether it blocks. No other code blocks a step as unsafe, so the mutation
-//! tests can remove each rule and expect harm.
+//! which knows the situation and asks the rule whether it blocks. No other code blocks a step as unsafe, so the
+//! mutation tests can remove each rule and expect harm.
 
 mod hazards;
 #[cfg(test)]

@@ -96,8 +96,8 @@ rules! {
 }
 
 impl Rule {
-    /// The reason to block a step that violates this rule. It is `None` only while a mutation test has removed the rule,
-    /// and the caller must then plan as if the rule did not exist.
+    /// The reason to block a step that violates this rule. It is `None` only while a mutation test has removed the
+    /// rule, and the caller must then plan as if the rule did not exist.
     pub(crate) fn block(self, because: impl Into<String>, hint: impl Into<String>) -> Option<Blocked> {
         self.is_in_force().then(|| Blocked::new(Cause::Unsafe, because, hint))
     }

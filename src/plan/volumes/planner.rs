@@ -153,7 +153,7 @@ impl VolumePlanner<'_> {
             BrickSetChange::Impossible(because) => {
                 found.met(self.subject().is(SubjectState::Grown));
                 let (summary, limit) = if self.volume.shape() == volume_shape::of_existing(there) {
-                    let limit = "a brick cannot be removed, reordered or moved to another node";
+                    let limit = "bricks can only be added, or get new paths on one node at a time";
                     (format!("change the bricks of volume {}", self.name), limit)
                 } else {
                     let desired = volume_shape::describe(self.volume.shape(), self.volume.bricks.len());

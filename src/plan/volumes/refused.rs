@@ -2,21 +2,23 @@
 //! and those for the shape of the spec would be wrong for the volume as it is.
 
 use super::reshape::{self, BrickSetChange};
-use crate::desired::{Volume, conditions};
-use crate::model::{Verb, VolumeName, Work};
+use crate::desired::{Volume, VolumeState, conditions, subjects};
+use crate::model::{Step, Verb, VolumeName, Work};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::plan::planner::{Assessment, Planner};
+use crate::tools::{guard, lockstep};
 
 /// Whether an existing volume cannot be changed to the shape of the spec.
 pub(in crate::plan) fn has_wrong_shape(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> bool {
     let gluster = GlusterState::observed(cx);
     let there = gluster.volumes.known().and_then(|volumes| volumes.get(name.as_str()));
-    there.is_some_and(|there| matches!(reshape::change(volume, there, &gluster), BrickSetChange::Impossible(_)))
+    volume.state != VolumeState::Absent
+        && there.is_some_and(|there| matches!(reshape::change(volume, there, &gluster), BrickSetChange::Impossible(_)))
 }
 
-/// A planner whose steps follow from the shapes of the services' volumes. While one is refused, it only starts again
-/// what is installed.
+/// A planner whose steps follow from the shapes of the services' volumes. While a shape is refused, it only starts
+/// again what is installed, and does what other volumes need.
 pub(in crate::plan) struct FollowsShapes<Inner>(pub(crate) Inner);
 
 impl<Inner: Planner> Planner for FollowsShapes<Inner> {
@@ -27,11 +29,21 @@ impl<Inner: Planner> Planner for FollowsShapes<Inner> {
             return;
         }
         let volumes = cx.spec.present_services().flat_map(|(_, service)| service.volumes(cx.spec));
-        for (name, _) in volumes.filter(|(name, volume)| has_wrong_shape(cx, name, volume)) {
-            let changes = found.steps[earlier..].iter_mut().filter(|step| !matches!(step.work, Work::Blocked(_)));
-            changes
-                .filter(|step| step.verb != Verb::Start)
-                .for_each(|step| step.requires.push(conditions::volume_shaped(name)));
+        let (refused, others): (Vec<_>, Vec<_>) = volumes.partition(|(name, volume)| has_wrong_shape(cx, name, volume));
+        let is_change = |step: &&mut Step| step.verb != Verb::Start && !matches!(step.work, Work::Blocked(_));
+        for step in found.steps[earlier..].iter_mut().filter(is_change) {
+            for (name, _) in &refused {
+                if others.is_empty() || has_shape_of(name, step) {
+                    step.requires.push(conditions::volume_shaped(name));
+                }
+            }
         }
     }
+}
+
+/// Whether a step is about the volume, its daemon, or the guard, which lists the bricks of all volumes.
+fn has_shape_of(volume: &VolumeName, step: &Step) -> bool {
+    let name = volume.as_str();
+    let objects = [lockstep::unit_name(name), lockstep::unit_file(name), guard::UNIT_FILE.to_owned()];
+    step.subject == subjects::volume(volume) || objects.contains(&step.subject.name)
 }

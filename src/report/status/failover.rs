@@ -25,7 +25,7 @@ pub(super) fn check_boot_units(cx: &PlanContext<'_>, degraded: &mut Vec<String>,
     }
 }
 
-/// Call this last: a gap is left out if another reason already explains it.
+/// Call this after the other checks of the present state: a gap is left out if another reason already explains it.
 pub(super) fn status(cx: &PlanContext<'_>, reasons: Reasons<'_>) -> Vec<FailoverStatus> {
     let Reasons { degraded, unknown, notices } = reasons;
     let seen = PacemakerState::observed(cx);
