@@ -8,6 +8,7 @@ pub mod cli;
 pub mod desired;
 pub(crate) mod features;
 mod import;
+mod input;
 pub mod model;
 pub mod observed;
 pub mod plan;
@@ -20,3 +21,5 @@ pub mod tools;
 pub mod transport;
 mod view;
 mod watch;
+
+pub use import::{SecretFiles, from_files as import_files};

@@ -7,6 +7,7 @@ mod conformance;
 mod docs;
 mod failure_messages;
 mod import;
+mod input;
 mod lab;
 mod layers;
 mod maintenance;

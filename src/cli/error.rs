@@ -4,6 +4,7 @@ use std::fmt;
 use std::io;
 
 use super::Exit;
+use crate::input::InputError;
 use crate::spec::LoadError;
 use crate::view::Ui;
 
@@ -49,8 +50,14 @@ impl From<io::Error> for CliError {
 impl From<LoadError> for CliError {
     fn from(error: LoadError) -> Self {
         match &error {
-            LoadError::NotFound(_) | LoadError::EmptyFolder(_) => Self::new(&error),
+            LoadError::NotFound(_) => Self::new(&error),
             LoadError::Unreadable { path: _, source } => Self::new(format!("{error}: {source}")),
         }
+    }
+}
+
+impl From<InputError> for CliError {
+    fn from(error: InputError) -> Self {
+        error.hint().into_iter().fold(Self::new(&error), Self::hint)
     }
 }

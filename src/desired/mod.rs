@@ -60,7 +60,7 @@ use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName
 /// `fenceDevices`, `fenceLevels`, `watchdog`, `failoverDomains` and `services`.
 ///
 /// Paths of local files are relative to the spec. Durations have a unit: `500ms`, `20s` or `3m`. Unknown and duplicate
-/// keys, anchors, aliases, merge keys and tags are errors.
+/// keys are errors. The format is YAML 1.2, which has anchors and aliases, but no merge keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Spec {

@@ -7,7 +7,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
-use crate::model::{Agent, AgentName, ResourceId, ServiceName, SpecPath};
+use crate::model::{Agent, AgentName, InvalidValue, ResourceId, ServiceName, SpecPath};
 use crate::tools::node::helpers::{self, Helper};
 
 /// An IP address that moves with the service, so that clients always find it.
@@ -75,18 +75,14 @@ impl ResourceType for Ip {
 }
 
 /// An IP address, usually with the prefix length of its network: `192.168.7.99/24`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(into = "String")]
 pub struct Cidr {
     pub address: IpAddr,
     /// The prefix length in bits. Without it, the resource agent reads it from the routing table (metadata of
     /// `IPaddr2`).
     pub prefix: Option<u8>,
 }
-
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is not an IP address; write it as `192.168.7.99/24`")]
-pub struct NotACidr(String);
 
 impl Cidr {
     /// The network that contains the address. `None` without a prefix length.
@@ -110,9 +106,9 @@ impl Cidr {
 }
 
 impl TryFrom<String> for Cidr {
-    type Error = NotACidr;
+    type Error = InvalidValue;
 
-    fn try_from(text: String) -> Result<Self, NotACidr> {
+    fn try_from(text: String) -> Result<Self, InvalidValue> {
         let with_prefix = |(address, prefix): (&str, &str)| {
             let address: IpAddr = address.parse().ok()?;
             let digits = !prefix.is_empty() && prefix.bytes().all(|b| b.is_ascii_digit());
@@ -124,7 +120,14 @@ impl TryFrom<String> for Cidr {
             Some(parts) => with_prefix(parts),
             None => text.parse().ok().map(|address| Self { address, prefix: None }),
         };
-        parsed.ok_or(NotACidr(text))
+        parsed
+            .ok_or_else(|| InvalidValue::new(format!("`{text}` is not an IP address"), "write it as `192.168.7.99/24`"))
+    }
+}
+
+impl<'de> Deserialize<'de> for Cidr {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Self::try_from(String::deserialize(deserializer)?).map_err(InvalidValue::into_error)
     }
 }
 

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
-use crate::model::{Agent, AgentName, PackageName, ResourceId, ServiceName, SpecPath};
+use crate::model::{Agent, AgentName, InvalidValue, PackageName, ResourceId, ServiceName, SpecPath};
 
 /// An init script: `lsb: glmount`. To set timeouts, write a map instead of the name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -29,8 +29,8 @@ pub struct Lsb {
 impl FromWord for Lsb {
     type Word = AgentName;
     const EXPECTED: &'static str = "the name of an init script, or a map with `script`";
-    fn from_word(word: &str) -> Result<Self, String> {
-        let script = AgentName::new(word).map_err(|error| error.to_string())?;
+    fn from_word(word: &str) -> Result<Self, InvalidValue> {
+        let script = AgentName::new(word)?;
         Ok(Self { script, id: None, packages: Vec::new(), timeouts: Timeouts::default() })
     }
 }

@@ -16,11 +16,11 @@ mod systemd;
 pub mod watchdog;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::de::{Error, MapAccess};
+use serde::de::MapAccess;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::model::ResourceId;
+use crate::model::{InvalidValue, ResourceId};
 
 use feature::Feature;
 pub use ip::{Cidr, Ip};
@@ -117,27 +117,32 @@ fn listed_keys() -> String {
     format!("{} or {last}", others.join(", "))
 }
 
+fn write_a_key(message: impl Into<String>) -> InvalidValue {
+    InvalidValue::new(message, format!("write {}", listed_keys()))
+}
+
 impl<'de> Deserialize<'de> for Resource {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct ResourceMap;
         impl<'de> MapReader<'de, Resource> for ResourceMap {
             fn read<A: MapAccess<'de>>(self, mut entries: A) -> Result<Resource, A::Error> {
                 let Some(key) = entries.next_key::<String>()? else {
-                    return Err(A::Error::custom(format!("a resource type is missing; write {}", listed_keys())));
+                    return Err(write_a_key("a resource type is missing").into_error());
                 };
                 let Some(resource) = Resource::read(&key, &mut entries)? else {
-                    return Err(A::Error::custom(format!("`{key}` is not a resource type; write {}", listed_keys())));
+                    return Err(write_a_key(format!("`{key}` is not a resource type")).into_error());
                 };
-                match entries.next_key::<String>()? {
-                    None => Ok(resource),
-                    Some(_) => Err(A::Error::custom(
-                        "a list item has exactly one resource; start the next one on a new line with `- `",
-                    )),
+                if entries.next_key::<String>()?.is_some() {
+                    let hint = "start the next one on a new line with `- `";
+                    return Err(InvalidValue::new("a list item has exactly one resource", hint).into_error());
                 }
+                Ok(resource)
             }
         }
-        let word =
-            |word: &str| Err(format!("`{word}` is not a resource; write a map with one of the keys {}", listed_keys()));
+        let word = |word: &str| {
+            let hint = format!("write a map with one of the keys {}", listed_keys());
+            Err(InvalidValue::new(format!("`{word}` is not a resource"), hint))
+        };
         word_or_map(deserializer, "a map with one resource", word, ResourceMap)
     }
 }

@@ -9,7 +9,7 @@ use super::resource_type::{
     FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, heartbeat,
 };
 use crate::desired::sections::volumes::Volume;
-use crate::model::{Agent, MountName, NodeName, ResourceId, ServiceName, SpecPath};
+use crate::model::{Agent, InvalidValue, MountName, NodeName, ResourceId, ServiceName, SpecPath};
 use crate::tools::lockstep;
 use crate::tools::mount::BACKUP_SERVERS;
 use crate::tools::node::helpers::{self, Helper};
@@ -38,8 +38,8 @@ pub struct MountResource {
 impl FromWord for MountResource {
     type Word = MountName;
     const EXPECTED: &'static str = "the name of a mount, or a map with `name`";
-    fn from_word(word: &str) -> Result<Self, String> {
-        let name = MountName::new(word).map_err(|error| error.to_string())?;
+    fn from_word(word: &str) -> Result<Self, InvalidValue> {
+        let name = MountName::new(word)?;
         Ok(Self { name, id: None, timeouts: Timeouts::default() })
     }
 }

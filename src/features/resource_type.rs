@@ -11,7 +11,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::desired::{Mount, Node, Volume};
 use crate::model::{
-    Agent, Findings, Interval, MountName, NodeName, PackageName, SecretRef, ServiceName, SpecPath, VolumeName,
+    Agent, Findings, Interval, InvalidValue, MountName, NodeName, PackageName, SecretRef, ServiceName, SpecPath,
+    VolumeName,
 };
 use crate::tools::node::NodeFacts;
 use crate::tools::node::helpers::Helper;
@@ -174,7 +175,7 @@ pub(super) trait FromWord: Sized {
     type Word: JsonSchema;
     /// Describes the values that a spec may give for this resource type, for error messages.
     const EXPECTED: &'static str;
-    fn from_word(word: &str) -> Result<Self, String>;
+    fn from_word(word: &str) -> Result<Self, InvalidValue>;
 }
 
 impl<'de, T: FromWord + Deserialize<'de>> Deserialize<'de> for WordOr<T> {

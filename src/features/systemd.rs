@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
-use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, ServiceName, SpecPath};
+use crate::model::{Agent, AgentName, Findings, InvalidValue, PackageName, ResourceId, ServiceName, SpecPath};
 
 /// The systemd units of the cluster itself. They run on every node, so a service must not list them.
 const CLUSTER_UNITS: &[&str] = &["corosync", "pacemaker", "glusterd", "corosync-qdevice"];
@@ -39,8 +39,8 @@ pub struct Systemd {
 impl FromWord for Systemd {
     type Word = AgentName;
     const EXPECTED: &'static str = "the name of a unit, or a map with `unit`";
-    fn from_word(word: &str) -> Result<Self, String> {
-        let unit = AgentName::new(word).map_err(|error| error.to_string())?;
+    fn from_word(word: &str) -> Result<Self, InvalidValue> {
+        let unit = AgentName::new(word)?;
         Ok(Self { unit, id: None, packages: Vec::new(), timeouts: Timeouts::default() })
     }
 }

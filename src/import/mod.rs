@@ -4,6 +4,7 @@
 
 pub(crate) mod draft;
 pub(crate) mod element_log;
+mod excerpt;
 mod existing;
 pub mod live;
 pub(crate) mod names;

@@ -4,7 +4,8 @@ use std::fmt;
 
 use roxmltree::{Document, Error, Node, TextPos};
 
-use crate::tools::xml;
+use super::excerpt::{self, Refusal};
+use crate::model::UnusualCharacter;
 
 /// Why a configuration cannot be imported.
 ///
@@ -50,13 +51,17 @@ pub struct SourceFile<'a> {
     pub document: Document<'a>,
     /// The offset of the start of each line.
     lines: Vec<usize>,
+    /// The text of the file before the XML.
+    before: &'a str,
+    /// The number of line breaks in `before`.
+    lines_before: usize,
 }
 
 impl<'a> SourceFile<'a> {
-    /// Parses a file and recognises its kind by its content.
+    /// Parses a file and recognises its kind by its content. Text around the XML is ignored.
     ///
     /// # Errors
-    /// If the file is not XML, contains a DOCTYPE, or has another root element.
+    /// If the file is not XML, exceeds a limit, contains a DOCTYPE, or has another root element.
     pub fn parse(name: &'a str, text: &'a str) -> Result<Self, ImportError> {
         let error = |at, message: &str, hint: &str| ImportError {
             file: name.to_owned(),
@@ -64,16 +69,24 @@ impl<'a> SourceFile<'a> {
             message: message.to_owned(),
             hint: hint.to_owned(),
         };
-        if !text.trim_start_matches('\u{feff}').trim_start().starts_with('<') {
+        let Some(start) = excerpt::start(text) else {
             let (message, hint) = text_dump(text);
             return Err(error(None, message, hint));
-        }
-        if xml::is_too_deep(text) {
-            return Err(error(None, "the XML elements are nested too deeply", ""));
-        }
+        };
+        let error_at = |offset: usize, message: &str, hint: &str| {
+            error(Some(line_and_column(&text[..start + offset])), message, hint)
+        };
+        let (before, rest) = text.split_at(start);
+        let length =
+            excerpt::length(rest).map_err(|Refusal { offset, message, hint }| error_at(offset, &message, hint))?;
+        let text = &rest[..length];
         let document = Document::parse(text).map_err(|invalid| {
+            let offset = offset(text, &invalid);
+            if let Some(unusual) = text[offset..].chars().next().and_then(UnusualCharacter::of) {
+                return error_at(offset, &unusual.message(), &unusual.hint());
+            }
             let (message, hint) = syntax_error(&invalid);
-            error(Some(position(text, &invalid)), message, hint)
+            error_at(offset, message, hint)
         })?;
         let kind = match document.root_element().tag_name().name() {
             "cluster" => SourceKind::ClusterConf,
@@ -82,18 +95,15 @@ impl<'a> SourceFile<'a> {
             _ => return Err(error(None, "this is not a configuration of a cluster", ACCEPTED)),
         };
         let lines = std::iter::once(0).chain(text.match_indices('\n').map(|(at, _)| at + 1)).collect();
-        Ok(Self { name, kind, document, lines })
+        Ok(Self { name, kind, document, lines, before, lines_before: before.matches('\n').count() })
     }
 
     /// Creates an import error that points to the line and column of an XML element.
     pub fn error(&self, node: Node<'_, '_>, message: &str, hint: &str) -> ImportError {
-        let line = u32::try_from(self.line(node)).unwrap_or(u32::MAX);
-        let start = self.lines.get(self.line(node) - 1).copied().unwrap_or_default();
-        let before = self.document.input_text().get(start..node.range().start).unwrap_or_default();
-        let column = u32::try_from(before.chars().count() + 1).unwrap_or(u32::MAX);
+        let before = self.document.input_text().get(..node.range().start).unwrap_or_default();
         ImportError {
             file: self.name.to_owned(),
-            at: Some((line, column)),
+            at: Some(line_and_column(&[self.before, before].concat())),
             message: message.to_owned(),
             hint: hint.to_owned(),
         }
@@ -102,7 +112,7 @@ impl<'a> SourceFile<'a> {
     /// The line of an element, from 1.
     #[must_use]
     pub fn line(&self, node: Node<'_, '_>) -> usize {
-        self.lines.partition_point(|start| *start <= node.range().start)
+        self.lines_before + self.lines.partition_point(|start| *start <= node.range().start)
     }
 }
 
@@ -123,7 +133,7 @@ fn text_dump(text: &str) -> (&'static str, &'static str) {
         let hint = "run `gluster volume info --xml > volumes.xml` on a node, and import that file";
         ("this is the output of `gluster volume info` without `--xml`", hint)
     } else if text.contains("<?xml") || text.contains("<cluster") || text.contains("<cib") {
-        ("there is other text before the XML", "remove everything before the first `<`, such as a command line")
+        ("the XML does not start with `<cluster>`, `<cib>` or `<cliOutput>`", "import the complete file")
     } else {
         ("this is not XML", ACCEPTED)
     }
@@ -131,18 +141,23 @@ fn text_dump(text: &str) -> (&'static str, &'static str) {
 
 const CIBADMIN: &str = "run `cibadmin -Q > cib.xml` on a node of the cluster, and import that file";
 
-/// The line and the column of a syntax error.
-fn position(text: &str, error: &Error) -> (u32, u32) {
+/// The offset of a syntax error.
+fn offset(text: &str, error: &Error) -> usize {
     // For these errors, the parser always returns the first line.
-    let offset = match error {
+    match error {
         Error::DtdDetected => text.find("<!DOCTYPE").unwrap_or_default(),
         Error::UnclosedRootNode | Error::UnexpectedEndOfStream | Error::NoRootNode => text.trim_end().len(),
         _ => {
             let TextPos { row, col } = error.pos();
-            return (row, col);
+            let skipped = |number: u32| number.saturating_sub(1) as usize;
+            let line: usize = text.split_inclusive('\n').take(skipped(row)).map(str::len).sum();
+            line + text[line..].chars().take(skipped(col)).map(char::len_utf8).sum::<usize>()
         }
-    };
-    let before = &text[..offset];
+    }
+}
+
+/// The line and the column of the character that follows `before`.
+fn line_and_column(before: &str) -> (u32, u32) {
     let column = before.rsplit('\n').next().unwrap_or_default().chars().count();
     let number = |count: usize| u32::try_from(count + 1).unwrap_or(u32::MAX);
     (number(before.matches('\n').count()), number(column))
@@ -204,11 +219,55 @@ mod tests {
             ("node 1: node1\nprimitive ip IPaddr2 \\\n\tparams ip=10.0.0.1\n", "cibadmin -Q"),
             ("\nVolume Name: data\nType: Replicate\n", "gluster volume info --xml"),
             ("hello", "cluster.conf"),
-            ("# cat /etc/cluster/cluster.conf\n<?xml version=\"1.0\"?>\n<cluster/>\n", "before the first `<`"),
+            ("# tail cluster.conf\n<clusternode/>\n</cluster>\n", "the complete file"),
             ("", "cluster.conf"),
             ("<html/>", "cluster.conf"),
         ] {
             assert!(error(text).hint.contains(hint), "{text}: {:?}", error(text));
+        }
+    }
+
+    #[test]
+    fn text_around_the_xml_is_ignored_and_positions_are_those_of_the_file() {
+        let xml = "<?xml version=\"1.0\"?>\n<!-- <cib> -->\n<cluster>\n <rm/></cluster>";
+        for (before, after) in [
+            ("\n", ""),
+            ("[root@a ~]# cat /etc/cluster/cluster.conf\n", "[root@a ~]# "),
+            ("```xml\n", "\n```\n"),
+            ("From: Ops <ops@example.com>\n> ", "\n<!-- <rm/> -->\nIt's that one. Ops <ops@example.com>"),
+        ] {
+            let text = [before, xml, after].concat();
+            let file = SourceFile::parse("f", &text).unwrap_or_else(|error| panic!("{text}: {error}"));
+            let rm = file.document.root_element().first_element_child().unwrap();
+            assert_eq!((file.kind, file.line(rm)), (SourceKind::ClusterConf, 5), "{text}");
+            assert_eq!(file.error(rm, "", "").at, Some((5, 2)));
+        }
+        assert_eq!(error("$ cat a\nä <cluster a=b/>").at, Some((2, 14)));
+    }
+
+    #[test]
+    fn more_xml_after_the_configuration_is_not_ignored() {
+        for text in ["<cib/>\n# gluster volume info --xml\n<cliOutput></cliOutput>", "<cluster>\n</cluster>\n<rm/>"] {
+            assert_eq!(error(text).to_string(), "f:3:1: there is more XML after the end of the configuration");
+        }
+    }
+
+    #[test]
+    fn a_typographic_character_in_a_tag_is_named() {
+        assert_eq!(error("<cluster name=“c”/>").to_string(), "f:1:15: there is a curly quote (U+201C) here");
+        assert_eq!(error("<cluster\u{a0}name='c'/>").to_string(), "f:1:9: there is a no-break space (U+00A0) here");
+    }
+
+    #[test]
+    fn xml_beyond_a_limit_is_refused_before_it_is_parsed() {
+        for (content, message) in [
+            ("<a/>".repeat(500_000), "the file has more than 500000 XML tags"),
+            ("=".repeat(1_000_001), "the file has more than 1000000 XML attributes"),
+            ("<a xmlns='b'/>".repeat(1_001), "the file has more than 1000 XML namespaces"),
+            (format!("<a{}/>", " b='c'".repeat(257)), "this element has more than 256 attributes"),
+            ("<a>".repeat(64), "the XML elements are nested more than 64 deep"),
+        ] {
+            assert_eq!(error(&format!("<cib>{content}</cib>")).message, message);
         }
     }
 

@@ -5,10 +5,12 @@
 
 mod answers;
 mod approval;
+mod characters;
 mod command;
 mod difference;
 mod duration;
 mod finding;
+mod invalid_value;
 mod memo;
 mod names;
 mod pacemaker_config;
@@ -25,11 +27,13 @@ mod vocabulary;
 
 pub use answers::{Answer, Facts, Observed, PendingQueries, UnknownReason};
 pub use approval::Approval;
+pub use characters::UnusualCharacter;
 pub(crate) use command::script;
 pub use command::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Program, Query, ReadError, Script, Stdin};
 pub use difference::{CibField, CibPart, Difference, FieldKind};
 pub use duration::{Interval, InvalidDuration};
 pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPath};
+pub use invalid_value::InvalidValue;
 pub use memo::Memo;
 pub use names::{
     AbsPath, Address, AgentName, ClusterName, DomainName, FenceDeviceName, InvalidName, MountName, NodeName,

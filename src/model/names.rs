@@ -23,8 +23,13 @@ pub struct InvalidName {
 }
 
 /// Declares a string type that is validated when it is created.
+///
+/// The last argument is the function that reads the text in a spec, if that is not `new`.
 macro_rules! name {
     ($(#[$doc:meta])* $name:ident, $what:literal, $rule:literal, $pattern:literal, $accepts:expr) => {
+        name!($(#[$doc])* $name, $what, $rule, $pattern, $accepts, new);
+    };
+    ($(#[$doc:meta])* $name:ident, $what:literal, $rule:literal, $pattern:literal, $accepts:expr, $read:ident) => {
         $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(try_from = "String", into = "String")]
@@ -54,7 +59,7 @@ macro_rules! name {
         impl TryFrom<String> for $name {
             type Error = InvalidName;
             fn try_from(value: String) -> Result<Self, InvalidName> {
-                Self::new(value)
+                Self::$read(value)
             }
         }
 
@@ -138,9 +143,10 @@ name!(
     /// An absolute path on a node, in its shortest form.
     AbsPath,
     "path",
-    "letters, digits, `_ - . + @ =` and single slashes, starting but not ending with `/`, without `.` or `..` parts",
-    "^(/[A-Za-z0-9_+@=.-]+)+$",
-    is_abs_path
+    "letters, digits, `_ - . + @ =` and `/`, starting with `/` and a name, without `.` or `..` parts",
+    "^(/+[A-Za-z0-9_+@=.-]+)+/*$",
+    is_abs_path,
+    as_typed
 );
 
 name!(
@@ -231,6 +237,17 @@ fn is_abs_path(s: &str) -> bool {
 }
 
 impl AbsPath {
+    /// Reads a path as people and shells write it: a slash at the end and repeated slashes mean nothing.
+    ///
+    /// # Errors
+    /// Returns [`InvalidName`] if the path is invalid without these slashes too.
+    pub fn as_typed(value: impl Into<String>) -> Result<Self, InvalidName> {
+        let value = value.into();
+        let parts = value.split('/').enumerate().filter(|(index, part)| *index == 0 || !part.is_empty());
+        let shortest = parts.map(|(_, part)| part).collect::<Vec<_>>().join("/");
+        Self::new(shortest).map_err(|error| InvalidName { value, ..error })
+    }
+
     /// Whether `other` is this path or is below it.
     #[must_use]
     pub fn contains(&self, other: &Self) -> bool {

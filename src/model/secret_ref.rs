@@ -5,17 +5,16 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{AbsPath, NodeName};
+use super::{AbsPath, InvalidValue, NodeName};
 
 /// A reference to a secret: `{file: ./bmc.pw}`, relative to the spec, or `{env: BMC_PASSWORD}`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", try_from = "RawSecretRef")]
-#[schemars(!try_from)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub enum SecretRef {
-    /// The path of a file with the secret, relative to the spec. Its mode must be 0600 or 0400. A line break after a
-    /// password is ignored.
+    /// The path of a file with the secret, relative to the spec. Its mode must be 0600 or 0400; for a symbolic link,
+    /// that of its target. A byte order mark, and a line break after a password, are ignored.
     File(#[serde(serialize_with = "lossy_path")] PathBuf),
     /// The name of an environment variable with the secret: `BMC_PASSWORD`. It must be set where bricklayer runs.
     Env(String),
@@ -34,18 +33,19 @@ struct RawSecretRef {
     env: Option<String>,
 }
 
-impl TryFrom<RawSecretRef> for SecretRef {
-    type Error = &'static str;
-
-    fn try_from(raw: RawSecretRef) -> Result<Self, Self::Error> {
+impl<'de> Deserialize<'de> for SecretRef {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let is_variable_name = |name: &String| {
             let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '_';
             !name.is_empty() && name.chars().all(is_allowed) && !name.starts_with(|c: char| c.is_ascii_digit())
         };
-        match raw {
+        match RawSecretRef::deserialize(deserializer)? {
             RawSecretRef { file: Some(file), env: None } if !file.as_os_str().is_empty() => Ok(Self::File(file)),
             RawSecretRef { file: None, env: Some(env) } if is_variable_name(&env) => Ok(Self::Env(env)),
-            _ => Err("refer to a secret with `{file: ./PATH}` or `{env: NAME}`; do not write its value here"),
+            _ => {
+                let message = "refer to a secret with `{file: ./PATH}` or `{env: NAME}`";
+                Err(InvalidValue::new(message, "do not write its value here").into_error())
+            }
         }
     }
 }
@@ -59,37 +59,66 @@ impl fmt::Display for SecretRef {
     }
 }
 
-/// Why a secret cannot be read. No error contains any part of the secret. The part after the semicolon is a hint.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize)]
+/// Why a secret cannot be read. No error contains any part of the secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum SecretError {
-    #[error("the secret file {0} cannot be read: {1}; its path is relative to the spec")]
     Unreadable(PathBuf, String),
-    #[error("the secret file {0} is not a regular file; links and directories are not accepted")]
     NotAFile(PathBuf),
     /// The file's mode is neither 0600 nor 0400.
-    #[error("the secret file {0} must have mode 0600 or 0400, not {1:04o}; run `chmod 600 {0}`")]
     Open(PathBuf, u32),
-    #[error("the environment variable {0} is not set; set it before you start bricklayer")]
     NoVariable(String),
-    #[error("{0} is empty; it must contain the secret")]
     Empty(SecretRef),
     /// The secret is not UTF-8, contains NUL or exceeds 64 KiB, so it cannot be passed to a program.
-    #[error("{0} does not contain a valid secret; it must be UTF-8 text without NUL, at most 64 KiB long")]
     NotText(SecretRef),
     /// Not every database client can send this password.
-    #[error("{0} does not contain a valid password; it must be one line of printable ASCII characters")]
     NotAPassword(SecretRef),
     /// A file to copy from another node, such as the Corosync key, cannot be read there.
-    #[error("{1} of {0} cannot be read: {2}")]
     NoFile(NodeName, AbsPath, String),
 }
 
 impl SecretError {
-    /// The message, split into what is wrong and how to fix it.
+    /// What is wrong, and how to fix it. The hint can be empty.
     pub(crate) fn message_and_hint(&self) -> (String, String) {
-        let text = self.to_string();
-        let (message, hint) = text.split_once("; ").unwrap_or((&text, ""));
-        (message.to_owned(), hint.to_owned())
+        let (message, hint) = match self {
+            Self::Unreadable(path, why) => (
+                format!("the secret file {} cannot be read: {why}", path.display()),
+                "its path is relative to the spec",
+            ),
+            Self::NotAFile(path) => (
+                format!("the secret file {} is not a regular file", path.display()),
+                "name a file, or a symbolic link to a file",
+            ),
+            Self::Open(path, mode) => {
+                let path = path.display();
+                let message = format!("the secret file {path} must have mode 0600 or 0400, not {mode:04o}");
+                return (message, format!("run `chmod 600 {path}`"));
+            }
+            Self::NoVariable(name) => {
+                (format!("the environment variable {name} is not set"), "set it before you start bricklayer")
+            }
+            Self::Empty(secret) => (format!("{secret} is empty"), "it must contain the secret"),
+            Self::NotText(secret) => (
+                format!("{secret} does not contain a valid secret"),
+                "it must be UTF-8 text without NUL, at most 64 KiB long",
+            ),
+            Self::NotAPassword(secret) => (
+                format!("{secret} does not contain a valid password"),
+                "it must be one line of printable ASCII characters",
+            ),
+            Self::NoFile(node, path, why) => (format!("{path} of {node} cannot be read: {why}"), ""),
+        };
+        (message, hint.to_owned())
     }
 }
+
+impl fmt::Display for SecretError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.message_and_hint() {
+            (message, hint) if hint.is_empty() => f.write_str(&message),
+            (message, hint) => write!(f, "{message}; {hint}"),
+        }
+    }
+}
+
+impl std::error::Error for SecretError {}

@@ -6,11 +6,12 @@ const MAX_COMPARED: usize = 2_000;
 /// The name in `known` that is closest to `typed`, if `typed` can be a typo of it.
 pub fn nearest<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let max_distance = (typed.chars().count() / 3).clamp(1, 3);
+    let lower_case = typed.to_lowercase();
     known
         .into_iter()
         .take(MAX_COMPARED)
         .filter(|name| name.len().abs_diff(typed.len()) <= max_distance)
-        .map(|name| (strsim::osa_distance(&typed.to_lowercase(), &name.to_lowercase()), name))
+        .map(|name| (strsim::osa_distance(&lower_case, &name.to_lowercase()), name))
         .filter(|(distance, _)| *distance <= max_distance)
         .min()
         .map(|(_, name)| name)

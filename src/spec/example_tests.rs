@@ -12,7 +12,7 @@ fn project(path: &str) -> PathBuf {
 }
 
 fn specs() -> Vec<PathBuf> {
-    let all = files(&project("specs")).unwrap();
+    let all = list(&project("specs")).unwrap().specs;
     assert!(all.len() >= 4, "{all:?}");
     all
 }

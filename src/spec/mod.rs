@@ -4,27 +4,34 @@
 //! bytes ─load→ tree ─read→ Spec ─check→ findings with positions
 //! ```
 //!
-//! `write` does the opposite. Only `yaml_parser` depends on the YAML crate. `tree_to_spec` and `yaml_deserializer`
-//! convert each entry to its type in `desired`, and `validate_and_locate` runs the rules of `desired` on the whole
-//! spec. A rule does not know line numbers; it reports a path of keys.
+//! `write` does the opposite. Only `yaml_parser` and `yaml_syntax` depend on the YAML crate. `reader` and
+//! `yaml_deserializer` convert each entry to its type in `desired`, and `validation` runs the rules of `desired` on the
+//! whole spec. A rule does not know line numbers; it reports a path of keys.
 
+mod characters;
 mod explain;
+mod folder;
 pub(crate) mod schema;
 mod yaml_deserializer;
 mod yaml_parser;
+mod yaml_syntax;
 mod yaml_tree;
 
-use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::path::{Path, PathBuf};
 
 pub use explain::{UnknownKey, explain, explain_all};
+pub use folder::{Listing, SkippedFile};
 pub use schema::SCHEMA;
 pub use writer::{Comments, write};
-pub use yaml_parser::MAX_SIZE;
 
 use crate::desired::{self, Spec};
+use crate::input::{self, DecodeError, InputKind};
 use crate::model::{ClusterName, Findings, Located, Position, Severity, Source, SpecPath};
+use yaml_tree::{YamlValue, located_error, position_at};
+
+/// The maximum size of a spec in bytes.
+pub const MAX_SIZE: usize = InputKind::Spec.max_size();
 
 /// The result of reading a spec.
 #[derive(Clone, Debug)]
@@ -64,17 +71,14 @@ impl LoadedSpec {
 pub enum LoadError {
     #[error("`{0}` does not exist; `bricklayer init {0}` creates a spec to start from")]
     NotFound(PathBuf),
-    /// A folder without specs.
-    #[error("there are no *.yaml files in `{0}`")]
-    EmptyFolder(PathBuf),
     #[error("cannot read `{path}`")]
     Unreadable { path: PathBuf, source: io::Error },
 }
 
-/// Another file already defines the same cluster. bricklayer would otherwise apply both, and each would undo the
+/// Another file defines the same cluster. bricklayer would otherwise apply both, and each would undo the
 /// changes of the other.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("cluster {cluster} is already defined in {}", by.display())]
+#[error("cluster {cluster} is also defined in {}", by.display())]
 pub struct DuplicateCluster {
     pub cluster: ClusterName,
     /// The file that defines the cluster.
@@ -95,18 +99,12 @@ pub fn check_only_spec_of<'a>(
     }
 }
 
-/// The path that stands for standard input.
-pub const STANDARD_INPUT: &str = "-";
-
 /// Reads and checks a spec.
 ///
 /// # Errors
 /// Returns [`LoadError`] if the file cannot be read. Mistakes in its text are findings.
 pub fn load(path: &Path) -> Result<LoadedSpec, LoadError> {
-    if path.as_os_str() == STANDARD_INPUT {
-        return Ok(from_bytes("standard input", read_limited(io::stdin().lock(), path)?));
-    }
-    Ok(from_bytes(&path.display().to_string(), bytes(path)?))
+    Ok(from_bytes(&input::name(path), bytes(path)?))
 }
 
 /// Reads the bytes of a spec, up to one more than the maximum size, so that [`from_bytes`] can report a file that is
@@ -115,29 +113,23 @@ pub fn load(path: &Path) -> Result<LoadedSpec, LoadError> {
 /// # Errors
 /// Returns [`LoadError`] if the file cannot be read.
 pub fn bytes(path: &Path) -> Result<Vec<u8>, LoadError> {
-    read_limited(File::open(path).map_err(|error| unreadable(path, error))?, path)
+    input::bytes(path, InputKind::Spec).map_err(|error| unreadable(path, error))
 }
 
-fn read_limited(from: impl io::Read, path: &Path) -> Result<Vec<u8>, LoadError> {
-    let mut bytes = Vec::new();
-    let limit = yaml_parser::MAX_SIZE as u64 + 1;
-    from.take(limit).read_to_end(&mut bytes).map_err(|error| unreadable(path, error))?;
-    Ok(bytes)
-}
-
-/// The specs at `path`: the file itself, or all `*.yaml` and `*.yml` files in a folder, sorted by name.
+/// The specs at `path`: the file itself, or those in a folder.
 ///
 /// # Errors
-/// Returns [`LoadError`] if the folder cannot be read or contains no specs.
-pub fn files(path: &Path) -> Result<Vec<PathBuf>, LoadError> {
-    if !path.is_dir() {
-        return Ok(vec![path.to_owned()]);
-    }
-    let list = || path.read_dir()?.map(|entry| entry.map(|entry| entry.path())).collect::<io::Result<Vec<_>>>();
-    let mut files = list().map_err(|error| unreadable(path, error))?;
-    files.retain(|file| file.extension().is_some_and(|end| end == "yaml" || end == "yml") && file.is_file());
-    files.sort();
-    if files.is_empty() { Err(LoadError::EmptyFolder(path.to_owned())) } else { Ok(files) }
+/// Returns [`LoadError`] if the folder cannot be read.
+pub fn list(path: &Path) -> Result<Listing, LoadError> {
+    Listing::of(path).map_err(|error| unreadable(path, error))
+}
+
+/// The cluster that a spec names, even if the rest of it is invalid.
+#[must_use]
+pub fn cluster_name(bytes: &[u8]) -> Option<ClusterName> {
+    let (root, _) = yaml_parser::parse(&input::decode(bytes, InputKind::Spec).ok()?);
+    let YamlValue::Map(map) = root?.value else { return None };
+    yaml_deserializer::read(map.get("cluster")?).ok()
 }
 
 fn unreadable(path: &Path, source: io::Error) -> LoadError {
@@ -150,20 +142,28 @@ fn unreadable(path: &Path, source: io::Error) -> LoadError {
 /// Parses and validates a spec. Findings refer to it by `name`.
 #[must_use]
 pub fn from_bytes(name: &str, bytes: Vec<u8>) -> LoadedSpec {
-    let name = name.to_owned();
-    match yaml_parser::decode(bytes) {
-        Ok(text) => {
-            let (spec, findings) = from_text(&text);
-            LoadedSpec { spec, source: Source { name, text }, findings }
+    let decoded = input::decode(&bytes, InputKind::Spec);
+    drop(bytes);
+    let ((spec, findings), text) = match decoded {
+        Ok(text) => (from_text(&text), text),
+        Err(DecodeError::TooLarge) => {
+            let hint = "write one file for each cluster";
+            let error = located_error(Position::first(), "too-large", "the file is larger than 1 MiB", hint);
+            ((None, vec![error]), String::new())
         }
-        Err(invalid) => {
-            let yaml_parser::InvalidText { text, finding } = *invalid;
-            LoadedSpec { spec: None, source: Source { name, text }, findings: vec![finding] }
+        Err(DecodeError::Invalid { encoding, before }) => {
+            let message = format!("the file is not valid {encoding} from here on");
+            let error = located_error(position_at(&before, before.len()), "not-utf8", &message, "save it as UTF-8");
+            ((None, vec![error]), before)
         }
-    }
+    };
+    LoadedSpec { spec, source: Source { name: name.to_owned(), text }, findings }
 }
 
 fn from_text(text: &str) -> (Option<Spec>, Vec<Located>) {
+    if let Some(error) = characters::control_character(text) {
+        return (None, vec![error]);
+    }
     let (root, mut findings) = yaml_parser::parse(text);
     let mut spec = None;
     if let Some(root) = root {
@@ -177,6 +177,7 @@ fn from_text(text: &str) -> (Option<Spec>, Vec<Located>) {
         }
     }
     sort(&mut findings);
+    characters::explain_errors(text, &mut findings);
     (spec.filter(|_| !has_errors(&findings)), findings)
 }
 

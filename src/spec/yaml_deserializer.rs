@@ -26,6 +26,23 @@ impl ValueError {
         Self { at: None, code, message: message.into(), hint: hint.into(), is_reported: false }
     }
 
+    /// Explains an error about `entry` by the punctuation that makes it a key. `previous` is the entry before it.
+    fn at_entry(self, entry: &YamlEntry, previous: Option<&YamlEntry>) -> Self {
+        let key = &entry.key;
+        let (message, hint) = match (key.split_once(':'), previous.map(|previous| &previous.value.value)) {
+            _ if !entry.lacks_colon => return self,
+            (Some((name, value)), _) if name.chars().all(|c| c.is_ascii_alphanumeric() || "_.-".contains(c)) => {
+                (format!("`{key}` is a key without a value"), format!("add a space after the colon: `{name}: {value}`"))
+            }
+            (_, Some(YamlValue::Scalar { text, .. })) => (
+                format!("a comma ends the value inside `{{}}`, so `{key}` is a key without a value"),
+                format!("put the whole value in quotes: `'{text},{key}'`"),
+            ),
+            _ => return self,
+        };
+        Self { at: Some(entry.at.clone()), message, hint, ..self }
+    }
+
     /// Sets the position of the error, unless it already has a more exact one.
     fn or_at(mut self, at: &Position) -> Self {
         self.at.get_or_insert_with(|| at.clone());
@@ -42,11 +59,16 @@ impl fmt::Display for ValueError {
 impl std::error::Error for ValueError {}
 
 impl de::Error for ValueError {
-    /// Wraps an error from a `Deserialize` implementation. The text after the first `; ` becomes the user's hint.
     fn custom<T: fmt::Display>(message: T) -> Self {
-        let message = message.to_string();
-        let (message, hint) = message.split_once("; ").unwrap_or((&message, ""));
-        Self::new("bad-value", message, hint)
+        Self::new("bad-value", message.to_string(), "")
+    }
+
+    /// Receives the message and the hint of an [`InvalidValue`](crate::model::InvalidValue).
+    fn invalid_value(unexpected: Unexpected<'_>, expected: &dyn de::Expected) -> Self {
+        match unexpected {
+            Unexpected::Other(message) => Self::new("bad-value", message, expected.to_string()),
+            other => Self::custom(format_args!("expected {expected}, found {other}")),
+        }
     }
 
     fn unknown_field(field: &str, expected: &'static [&'static str]) -> Self {
@@ -116,17 +138,34 @@ impl<'a> NodeDeserializer<'a> {
         ValueError { is_reported: true, ..self.wrong(String::new(), "") }
     }
 
-    /// Parses a whole number. A leading zero is an error, because other YAML readers treat `010` as octal.
-    fn number<T: std::str::FromStr>(self) -> Result<T, ValueError> {
+    /// Passes the text of a scalar to `visitor`.
+    fn visit_text<V: Visitor<'a>>(self, text: &str, visitor: V) -> Result<V::Value, ValueError> {
+        visitor.visit_str(text).map_err(|error: ValueError| match text.strip_suffix('\n') {
+            Some(_) if error.code == "bad-value" => {
+                let hint = "the value ends with a line break; write `|-` or `>-` to remove it".to_owned();
+                ValueError { hint, ..error }.or_at(&self.0.at)
+            }
+            _ => error.or_at(&self.0.at),
+        })
+    }
+
+    /// Parses a whole number as in YAML 1.2. A leading zero is an error, because YAML 1.1 treats `010` as octal.
+    fn number<T: TryFrom<i128>>(self) -> Result<T, ValueError> {
         let text = self.text("a whole number")?;
         let plain = matches!(self.0.value, YamlValue::Scalar { plain: true, .. });
         if !plain {
             return Err(self.wrong(format!("expected a whole number, found the text `{text}`"), "remove the quotes"));
         }
-        if text.len() > 1 && text.starts_with('0') {
-            return Err(self.wrong(format!("`{text}` could be decimal or octal"), "remove the leading zero"));
-        }
-        text.parse().map_err(|_| self.wrong(format!("`{text}` is not a whole number, or is out of range"), ""))
+        let (digits, radix) = match text.strip_prefix(['+', '-']).unwrap_or(text).as_bytes() {
+            [b'0', b'0'..=b'9', ..] => {
+                return Err(self.wrong(format!("`{text}` could be decimal or octal"), "remove the leading zero"));
+            }
+            [b'0', b'x', b'0'..=b'f', ..] => (&text[2..], 16),
+            [b'0', b'o', b'0'..=b'7', ..] => (&text[2..], 8),
+            _ => (text, 10),
+        };
+        let number = i128::from_str_radix(digits, radix).ok().and_then(|number| number.try_into().ok());
+        number.ok_or_else(|| self.wrong(format!("`{text}` is not a whole number, or is out of range"), ""))
     }
 }
 
@@ -143,11 +182,9 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ValueError> {
         match &self.0.value {
-            YamlValue::Scalar { text, .. } => {
-                visitor.visit_str(text).map_err(|error: ValueError| error.or_at(&self.0.at))
-            }
+            YamlValue::Scalar { text, .. } => self.visit_text(text, visitor),
             YamlValue::List(items) => visitor.visit_seq(ListReader(items.iter())),
-            YamlValue::Map(map) => visitor.visit_map(MapEntries { rest: map.entries().iter(), current: None }),
+            YamlValue::Map(map) => visitor.visit_map(MapEntries::of(map.entries())),
             YamlValue::Nothing => visitor.visit_unit(),
             YamlValue::Refused => Err(self.already_reported()),
         }
@@ -155,20 +192,26 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ValueError> {
         match self.text("`true` or `false`")? {
-            "true" => visitor.visit_bool(true),
-            "false" => visitor.visit_bool(false),
-            other => Err(self.wrong(format!("expected `true` or `false`, found `{other}`"), "")),
+            "true" | "True" | "TRUE" => visitor.visit_bool(true),
+            "false" | "False" | "FALSE" => visitor.visit_bool(false),
+            other => {
+                let hint = match other.to_lowercase().as_str() {
+                    "true" | "yes" | "y" | "on" | "1" => "write `true`",
+                    "false" | "no" | "n" | "off" | "0" => "write `false`",
+                    _ => "",
+                };
+                Err(self.wrong(format!("expected `true` or `false`, found `{other}`"), hint))
+            }
         }
     }
 
     numbers!(
         deserialize_i8 visit_i8, deserialize_i16 visit_i16, deserialize_i32 visit_i32, deserialize_i64 visit_i64,
-        deserialize_u8 visit_u8, deserialize_u16 visit_u16, deserialize_u32 visit_u32, deserialize_u64 visit_u64,
-        deserialize_f32 visit_f32, deserialize_f64 visit_f64
+        deserialize_u8 visit_u8, deserialize_u16 visit_u16, deserialize_u32 visit_u32, deserialize_u64 visit_u64
     );
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ValueError> {
-        visitor.visit_str(self.text("text")?).map_err(|error: ValueError| error.or_at(&self.0.at))
+        self.visit_text(self.text("text")?, visitor)
     }
 
     fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ValueError> {
@@ -186,6 +229,7 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ValueError> {
         match &self.0.value {
             YamlValue::List(items) => visitor.visit_seq(ListReader(items.iter())),
+            YamlValue::Scalar { .. } if self.0.is_null() => visitor.visit_seq(ListReader([].iter())),
             YamlValue::Nothing => visitor.visit_seq(ListReader([].iter())),
             YamlValue::Map(_) => Err(self.wrong("expected a list, found a map".to_owned(), "")),
             YamlValue::Scalar { text, .. } => {
@@ -197,10 +241,14 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ValueError> {
         match &self.0.value {
-            YamlValue::Map(map) => visitor.visit_map(MapEntries { rest: map.entries().iter(), current: None }),
-            YamlValue::Nothing => visitor.visit_map(MapEntries { rest: [].iter(), current: None }),
+            YamlValue::Map(map) => visitor.visit_map(MapEntries::of(map.entries())),
+            YamlValue::Scalar { .. } if self.0.is_null() => visitor.visit_map(MapEntries::of(&[])),
+            YamlValue::Nothing => visitor.visit_map(MapEntries::of(&[])),
             YamlValue::List(_) => Err(self.wrong("expected a map, found a list".to_owned(), "")),
-            YamlValue::Scalar { text, .. } => Err(self.wrong(format!("expected a map, found `{text}`"), "")),
+            YamlValue::Scalar { text, .. } => {
+                let hint = if text.contains(':') { "write a space after the colon of a key" } else { "" };
+                Err(self.wrong(format!("expected a map, found `{text}`"), hint))
+            }
             YamlValue::Refused => Err(self.already_reported()),
         }
     }
@@ -225,7 +273,7 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
     }
 
     serde::forward_to_deserialize_any! {
-        i128 u128 char bytes byte_buf unit unit_struct tuple tuple_struct identifier ignored_any
+        i128 u128 f32 f64 char bytes byte_buf unit unit_struct tuple tuple_struct identifier ignored_any
     }
 }
 
@@ -242,21 +290,33 @@ impl<'de> de::SeqAccess<'de> for ListReader<'de> {
 
 struct MapEntries<'a> {
     rest: std::slice::Iter<'a, YamlEntry>,
+    previous: Option<&'a YamlEntry>,
     current: Option<&'a YamlEntry>,
+}
+
+impl<'a> MapEntries<'a> {
+    fn of(entries: &'a [YamlEntry]) -> Self {
+        Self { rest: entries.iter(), previous: None, current: None }
+    }
 }
 
 impl<'de> de::MapAccess<'de> for MapEntries<'de> {
     type Error = ValueError;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, ValueError> {
-        self.current = self.rest.next();
+        (self.previous, self.current) = (self.current, self.rest.next());
         let Some(entry) = self.current else { return Ok(None) };
         let key: StrDeserializer<'_, ValueError> = entry.key.as_str().into_deserializer();
-        seed.deserialize(key).map(Some).map_err(|error| error.or_at(&entry.at))
+        seed.deserialize(key).map(Some).map_err(|error| error.at_entry(entry, self.previous).or_at(&entry.at))
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, ValueError> {
-        let entry = self.current.take().ok_or_else(|| ValueError::custom("a value without its key"))?;
-        seed.deserialize(NodeDeserializer(&entry.value)).map_err(|error| error.or_at(entry.value_position()))
+        let entry = self.current.ok_or_else(|| ValueError::custom("a value without its key"))?;
+        let value = seed.deserialize(NodeDeserializer(&entry.value));
+        value.map_err(|error| error.at_entry(entry, self.previous).or_at(entry.value_position()))
+    }
+
+    fn size_hint(&self) -> Option<usize> {
+        Some(self.rest.len())
     }
 }

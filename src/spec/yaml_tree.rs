@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{Position, SpecPath};
+use crate::model::{Finding, Located, Position, Severity, SpecPath};
 
 /// A YAML value with its position in the spec file.
 #[derive(Clone, Debug, PartialEq)]
@@ -43,7 +43,20 @@ pub(super) struct YamlEntry {
     pub key: String,
     /// The position of the YAML key in the spec file.
     pub at: Position,
+    /// Whether the key stands alone, as `b` in `{a: 1, b}`.
+    pub lacks_colon: bool,
     pub value: YamlNode,
+}
+
+/// How large a value is, with everything in it.
+#[derive(Clone, Copy)]
+pub(super) struct Extent {
+    /// The number of keys and values.
+    pub values: usize,
+    /// The length of their texts.
+    pub bytes: usize,
+    /// The levels of lists and maps.
+    pub depth: usize,
 }
 
 impl YamlMap {
@@ -77,6 +90,32 @@ impl YamlEntry {
 }
 
 impl YamlNode {
+    /// Whether this is null in any spelling. `Null` and `NULL` remain text for keys that take text.
+    pub fn is_null(&self) -> bool {
+        match &self.value {
+            YamlValue::Scalar { text, plain } => *plain && matches!(text.as_str(), "Null" | "NULL"),
+            value => *value == YamlValue::Nothing,
+        }
+    }
+
+    pub fn extent(&self) -> Extent {
+        let scalar = |text: &str| Extent { values: 1, bytes: text.len(), depth: 0 };
+        let empty = Extent { values: 1, bytes: 0, depth: 1 };
+        let add = |outer: Extent, inner: Extent| Extent {
+            values: outer.values + inner.values,
+            bytes: outer.bytes + inner.bytes,
+            depth: outer.depth.max(inner.depth + 1),
+        };
+        match &self.value {
+            YamlValue::Nothing | YamlValue::Refused => scalar(""),
+            YamlValue::Scalar { text, .. } => scalar(text),
+            YamlValue::List(items) => items.iter().map(Self::extent).fold(empty, add),
+            YamlValue::Map(map) => {
+                map.entries.iter().flat_map(|entry| [scalar(&entry.key), entry.value.extent()]).fold(empty, add)
+            }
+        }
+    }
+
     /// Whether this YAML value is a scalar equal to `expected`.
     pub fn is_text(&self, expected: &str) -> bool {
         matches!(&self.value, YamlValue::Scalar { text, .. } if text == expected)
@@ -108,5 +147,26 @@ impl YamlNode {
             }
         }
         at
+    }
+}
+
+/// An error about the text of a spec, rather than about one of its keys. `hint` can be empty.
+pub(super) fn located_error(at: Position, code: &'static str, message: &str, hint: &str) -> Located {
+    let hint = (!hint.is_empty()).then(|| hint.to_owned());
+    let finding =
+        Finding { path: SpecPath::default(), severity: Severity::Error, code, message: message.to_owned(), hint };
+    Located { at, finding }
+}
+
+/// The position of the character at `byte`.
+pub(super) fn position_at(text: &str, byte: usize) -> Position {
+    let before = &text[..byte.min(text.len())];
+    let line_start = before.rfind('\n').map_or(0, |at| at + 1);
+    let width = text[before.len()..].chars().next().filter(|c| *c != '\n').map_or(0, char::len_utf8);
+    Position {
+        start: before.len(),
+        end: before.len() + width,
+        line: before.matches('\n').count() + 1,
+        column: before[line_start..].chars().count() + 1,
     }
 }

@@ -6,12 +6,13 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
-use std::iter::repeat_n;
+use std::iter::{from_fn, repeat_n};
+use std::ops::Range;
 
 use roxmltree::Document;
 
 /// The deepest XML nesting that is parsed, to protect the stack. Real programs print at most a dozen levels.
-const MAX_DEPTH: usize = 64;
+pub const MAX_DEPTH: usize = 64;
 
 /// Parses the XML output of a program.
 ///
@@ -19,56 +20,71 @@ const MAX_DEPTH: usize = 64;
 /// If the text is not XML, or if it is nested so deeply that parsing it could overflow the stack. A single faulty node
 /// must not crash a `bricklayer watch` that handles many clusters.
 pub fn parse(text: &str) -> Result<Document<'_>, String> {
-    if is_too_deep(text) {
+    if markup(text).any(|markup| markup.depth > MAX_DEPTH) {
         return Err(format!("XML with more than {MAX_DEPTH} levels"));
     }
     Document::parse(text).map_err(|error| error.to_string())
 }
 
-/// Whether elements are nested so deeply that parsing `text` could overflow the stack.
-#[must_use]
-pub fn is_too_deep(text: &str) -> bool {
-    is_deeper_than(text, MAX_DEPTH)
+/// A part of XML from `<` to `>`.
+pub struct Markup {
+    pub kind: MarkupKind,
+    pub range: Range<usize>,
+    /// The number of elements that are open after it.
+    pub depth: usize,
+    pub attributes: usize,
 }
 
-/// Whether elements are nested deeper than `max` levels. This does not use recursion. For invalid XML, the result can
-/// be wrong, but then the parser fails.
-fn is_deeper_than(text: &str, max: usize) -> bool {
-    let mut depth = 0_usize;
-    let mut rest = text;
-    while let Some((_, markup)) = rest.split_once('<') {
-        let until = |end| markup.split_once(end).unwrap_or((markup, ""));
-        let (tag, after) = if markup.starts_with("!--") {
-            until("-->")
-        } else if markup.starts_with("![CDATA[") {
-            until("]]>")
-        } else {
-            split_tag(markup)
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum MarkupKind {
+    Start,
+    End,
+    /// An element without content: `<a/>`.
+    Empty,
+    /// A comment, a declaration or character data.
+    Other,
+}
+
+/// Finds the markup in `text` without recursion or allocation, so that limits can be checked before parsing. For
+/// invalid XML, the result can be wrong, but then the parser fails.
+pub fn markup(text: &str) -> impl Iterator<Item = Markup> {
+    let (mut end, mut depth) = (0, 0_usize);
+    from_fn(move || {
+        let start = end + text[end..].find('<')?;
+        let rest = &text[start..];
+        let until = |open: &str, close: &str| {
+            let content = rest.strip_prefix(open)?;
+            Some(content.find(close).map_or(rest.len(), |at| open.len() + at + close.len()))
         };
-        match tag.as_bytes().first() {
-            Some(b'/') => depth = depth.saturating_sub(1),
-            Some(b'!' | b'?') => {}
-            _ if tag.ends_with('/') => {}
-            _ => depth += 1,
-        }
-        if depth > max {
-            return true;
-        }
-        rest = after;
-    }
-    false
+        let special = match rest.as_bytes().get(1) {
+            Some(b'!') => until("<!--", "-->").or_else(|| until("<![CDATA[", "]]>")).or_else(|| until("<!", ">")),
+            Some(b'?') => until("<?", "?>"),
+            _ => None,
+        };
+        let (length, attributes) = special.map_or_else(|| measure_tag(rest), |length| (length, 0));
+        let kind = match rest.as_bytes()[..length] {
+            _ if special.is_some() => MarkupKind::Other,
+            [_, b'/', ..] => MarkupKind::End,
+            [.., b'/', b'>'] => MarkupKind::Empty,
+            _ => MarkupKind::Start,
+        };
+        depth = (depth + usize::from(kind == MarkupKind::Start)).saturating_sub(usize::from(kind == MarkupKind::End));
+        end = start + length;
+        Some(Markup { kind, range: start..end, depth, attributes })
+    })
 }
 
-/// Splits the text after a `<` into the tag and the rest. A `>` in an attribute value does not end the tag.
-fn split_tag(markup: &str) -> (&str, &str) {
-    let mut bytes = markup.bytes().enumerate();
+/// The length of the tag at the start of `text`, and the number of its attributes. A `>` in a value does not end it.
+fn measure_tag(text: &str) -> (usize, usize) {
+    let (mut bytes, mut attributes) = (text.bytes().enumerate(), 0);
     while let Some((at, delimiter)) = bytes.find(|(_, byte)| matches!(byte, b'>' | b'"' | b'\'')) {
         if delimiter == b'>' {
-            return (&markup[..at], &markup[at + 1..]);
+            return (at + 1, attributes);
         }
+        attributes += 1;
         bytes.find(|(_, byte)| *byte == delimiter);
     }
-    (markup, "")
+    (text.len(), attributes)
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -195,6 +211,9 @@ mod tests {
         assert!(parse(&nested(MAX_DEPTH)).is_ok());
         for levels in [MAX_DEPTH + 1, 20_000, 1_000_000] {
             assert!(parse(&nested(levels)).is_err_and(|error| error.contains("levels")), "{levels}");
+        }
+        for start in ["<?pi '?>", "<!--> <a b=' -->"] {
+            assert!(parse(&(start.to_owned() + &nested(100_000))).is_err(), "{start} hides nothing");
         }
         let flat = format!("<a>{}</a>", "<b c=\"/>\" d='<'/><!-- <x> --><![CDATA[<x>]]><e f=\">\"></e>".repeat(1000));
         assert!(parse(&flat.replace("d='<'", "")).is_ok());

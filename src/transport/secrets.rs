@@ -6,23 +6,20 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::fs::{self, File};
-use std::io::Read as _;
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, FutureExt};
+use rustix::fs::{Mode, OFlags};
 use tokio::time::Instant;
 
 use super::Transport;
+use crate::input::{self, InputKind};
 use crate::model::{
     AbsPath, Command, Failure, Lease, NodeName, Outcome, Output, Program, SecretError, SecretRef, Stdin,
 };
 use crate::transport::scram;
-
-/// The maximum length of a secret in bytes. Keys and passwords are much shorter, so a longer file must be the wrong
-/// one.
-const MAX_LENGTH: u64 = 64 << 10;
 
 /// Adds secrets and files of other nodes to the standard input of commands, then runs them with another transport.
 pub struct WithSecrets {
@@ -161,8 +158,8 @@ fn read_password(secret: &SecretRef, folder: &Path) -> Result<String, SecretErro
     if printable { Ok(password.to_owned()) } else { Err(SecretError::NotAPassword(secret.clone())) }
 }
 
-/// Reads a secret without changing it. A line break at its end stays: a private key is invalid without it (`ssh-keygen`
-/// in OpenSSH 9), and fence agents remove it from a password themselves.
+/// Reads a secret, without a byte order mark. A line break at its end stays: a private key is invalid without it
+/// (`ssh-keygen` in OpenSSH 9), and fence agents remove it from a password themselves.
 ///
 /// # Errors
 /// If the secret does not exist, is not text, or can be read by others.
@@ -174,36 +171,33 @@ pub fn read_secret(secret: &SecretRef, folder: &Path) -> Result<String, SecretEr
             value.into_encoded_bytes()
         }
     };
-    let not_text = || SecretError::NotText(secret.clone());
-    if bytes.len() as u64 > MAX_LENGTH || bytes.contains(&0) {
-        return Err(not_text());
-    }
-    let text = String::from_utf8(bytes).map_err(|_| not_text())?;
+    let text = input::decode(&bytes, InputKind::Secret).ok().filter(|text| !text.contains('\0'));
+    let text = text.ok_or_else(|| SecretError::NotText(secret.clone()))?;
     if text.trim().is_empty() { Err(SecretError::Empty(secret.clone())) } else { Ok(text) }
 }
 
 /// Reads a secret from a regular file that only its owner can access. Errors contain `path`, as written in the spec.
+///
+/// Symbolic links are followed, because Kubernetes mounts every secret as a link.
 fn read_secret_file(path: &Path, full_path: &Path) -> Result<Vec<u8>, SecretError> {
     let unreadable = |error: std::io::Error| SecretError::Unreadable(path.to_owned(), reason(&error));
     let not_a_file = || SecretError::NotAFile(path.to_owned());
-    // Check the type before opening the file, because opening a named pipe would block.
-    let before = fs::symlink_metadata(full_path).map_err(unreadable)?;
-    if !before.is_file() {
+    // Check the type before opening the file, because opening a device can have effects.
+    if !fs::metadata(full_path).map_err(unreadable)?.is_file() {
         return Err(not_a_file());
     }
-    let file = File::open(full_path).map_err(unreadable)?;
+    // Another file may have replaced it since the check, and opening a named pipe would block.
+    let file = rustix::fs::open(full_path, OFlags::RDONLY | OFlags::NONBLOCK | OFlags::CLOEXEC, Mode::empty());
+    let file = File::from(file.map_err(|error| unreadable(error.into()))?);
     let opened = file.metadata().map_err(unreadable)?;
-    // Another file may have replaced it since the check.
-    if (opened.dev(), opened.ino()) != (before.dev(), before.ino()) {
+    if !opened.is_file() {
         return Err(not_a_file());
     }
     let mode = opened.permissions().mode() & 0o7777;
     if !matches!(mode, 0o600 | 0o400) {
         return Err(SecretError::Open(path.to_owned(), mode));
     }
-    let mut bytes = Vec::new();
-    file.take(MAX_LENGTH + 1).read_to_end(&mut bytes).map_err(unreadable)?;
-    Ok(bytes)
+    input::limited(file, InputKind::Secret).map_err(unreadable)
 }
 
 /// The message of the operating system, without the error number.
@@ -305,6 +299,26 @@ mod tests {
     }
 
     #[test]
+    fn a_secret_can_be_a_symbolic_link_as_in_kubernetes() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path();
+        fs::create_dir(path.join("..2026_01_01")).unwrap();
+        write(path, "..2026_01_01/password", VALUE.as_bytes(), 0o400);
+        symlink("..2026_01_01", path.join("..data")).unwrap();
+        symlink("..data/password", path.join("password")).unwrap();
+        assert_eq!(read_secret(&file("password"), path).as_deref(), Ok(VALUE));
+    }
+
+    #[test]
+    fn a_byte_order_mark_is_not_part_of_a_password() {
+        let folder = tempfile::tempdir().unwrap();
+        for (name, bytes) in [("notepad", &b"\xef\xbb\xbfpw"[..]), ("powershell", b"\xff\xfep\0w\0\r\0\n\0")] {
+            write(folder.path(), name, bytes, 0o600);
+            assert_eq!(read_password(&file(name), folder.path()).as_deref(), Ok("pw"), "{name}");
+        }
+    }
+
+    #[test]
     fn the_error_about_an_invalid_secret_does_not_contain_its_value() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path();
@@ -321,7 +335,9 @@ mod tests {
         for name in ["nul", "bytes", "huge"] {
             assert_eq!(error(name), SecretError::NotText(file(name)));
         }
-        for name in ["link", "folder"] {
+        assert_eq!(error("link"), SecretError::Open("link".into(), 0o640));
+        symlink("/dev/zero", path.join("device")).unwrap();
+        for name in ["device", "folder"] {
             assert_eq!(error(name), SecretError::NotAFile(name.into()));
         }
         assert_eq!(

@@ -1,9 +1,10 @@
 //! The output of `validate`: findings with the line of the spec that they are about, as text or as JSON.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
+use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
 use serde::Serialize;
 
 use super::text::is_c1;
@@ -12,15 +13,28 @@ use crate::model::{Located, Severity, Source, SpecPath};
 /// The column at which findings are wrapped, so that terminals and mails need not wrap them again.
 const WIDTH: usize = 80;
 
-/// Formats all findings of one spec for users. The result is empty if there are none.
+/// A longer line is not shown, because the renderer measures all of it for each finding.
+const MAX_LINE_LENGTH: usize = 10_000;
+
+/// How many findings of one spec are shown to people.
+pub const MAX_SHOWN: usize = 50;
+
+/// Formats the findings of one spec for users. The result is empty if there are none. A long list is cut, and loses its
+/// warnings first.
 #[must_use]
 pub fn human(source: &Source, findings: &[Located], colour: bool) -> String {
     let renderer = if colour { Renderer::styled() } else { Renderer::plain() }.term_width(WIDTH);
-    findings.iter().fold(String::new(), |mut text, located| {
+    let with = |severity| findings.iter().enumerate().filter(move |(_, located)| located.finding.severity == severity);
+    let shown: BTreeMap<_, _> = with(Severity::Error).chain(with(Severity::Warning)).take(MAX_SHOWN).collect();
+    let mut text = String::new();
+    for located in shown.values() {
         text.push_str(&renderer.render(&groups(source, located)));
         text.push_str("\n\n");
-        text
-    })
+    }
+    if findings.len() > MAX_SHOWN {
+        let _ = write!(text, "and {} more, which `validate -o json` lists\n\n", findings.len() - MAX_SHOWN);
+    }
+    text
 }
 
 fn groups<'a>(source: &'a Source, located: &'a Located) -> Vec<Group<'a>> {
@@ -32,11 +46,12 @@ fn groups<'a>(source: &'a Source, located: &'a Located) -> Vec<Group<'a>> {
     let prefix = "warning[]: ".len() + finding.code.len();
     let title = level.primary_title(wrapped(&finding.message, WIDTH - prefix.min(WIDTH / 2))).id(finding.code);
     let (line, span) = line_of(&source.text, located.at.start..located.at.end);
-    let snippet = Snippet::source(without_c1(line))
-        .line_start(located.at.line)
-        .path(source.name.as_str())
-        .annotation(AnnotationKind::Primary.span(span));
-    let mut group = title.element(snippet);
+    let mut group = if line.len() > MAX_LINE_LENGTH {
+        title.element(Origin::path(source.name.as_str()).line(located.at.line).char_column(located.at.column))
+    } else {
+        let snippet = Snippet::source(without_c1(line)).line_start(located.at.line).path(source.name.as_str());
+        title.element(snippet.annotation(AnnotationKind::Primary.span(span)))
+    };
     if let Some(hint) = &finding.hint {
         group = group.element(Level::HELP.message(wrapped(hint, WIDTH - "      = help: ".len())));
     }
@@ -44,7 +59,7 @@ fn groups<'a>(source: &'a Source, located: &'a Located) -> Vec<Group<'a>> {
 }
 
 /// Returns the line of `text` that contains `span`, and the position of `span` in that line. The renderer gets only
-/// this line, so a spec with ten thousand findings is printed quickly.
+/// this line, because it would scan the whole text for each finding.
 fn line_of(text: &str, span: Range<usize>) -> (&str, Range<usize>) {
     let start = text.get(..span.start).and_then(|before| before.rfind('\n')).map_or(0, |at| at + 1);
     let rest = text.get(start..).unwrap_or_default();
@@ -153,6 +168,23 @@ mod tests {
         assert!(!drawn.contains('\u{1b}'));
         assert!(drawn.lines().all(|line| line.chars().count() <= WIDTH));
         assert!(human(&loaded.source, &loaded.findings, true).contains('\u{1b}'));
+    }
+
+    #[test]
+    fn a_long_list_is_cut_and_keeps_its_errors() {
+        let loaded = spec::from_bytes("shop.yaml", TEXT.into());
+        let [warning, error] = &loaded.findings[..] else { panic!("{:?}", loaded.findings) };
+        let findings = [vec![warning.clone(); 1_000], vec![error.clone()]].concat();
+        let drawn = human(&loaded.source, &findings, false);
+        assert_eq!((drawn.matches("warning[").count(), drawn.matches("error[").count()), (49, 1));
+        assert!(drawn.ends_with("\nand 951 more, which `validate -o json` lists\n\n"), "{drawn}");
+    }
+
+    #[test]
+    fn a_finding_in_a_very_long_line_has_only_its_position() {
+        let loaded = spec::from_bytes("a.yaml", format!("{{{}x: 1}}", " ".repeat(20_000)).into());
+        let drawn = human(&loaded.source, &loaded.findings, false);
+        assert!(drawn.contains("a.yaml:1:20002\n") && !drawn.contains("x: 1"), "{drawn}");
     }
 
     #[test]

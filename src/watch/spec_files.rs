@@ -2,7 +2,7 @@
 //!
 //! # Guarantees
 //! - While a file is invalid, its last valid version remains in use.
-//! - No two files define the same cluster.
+//! - No two files define the same cluster. A file that is in use stays in use; otherwise neither is used.
 //! - A problem with a file is logged once, and again only when it changes.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 
 use crate::desired::Spec;
 use crate::model::{ClusterName, Located, Severity};
-use crate::spec::{self, DuplicateCluster, LoadError, LoadedSpec};
-use crate::view::count;
+use crate::spec::{self, DuplicateCluster, Listing, LoadError, LoadedSpec, SkippedFile};
+use crate::view::{count, diagnostics};
 
 /// One spec file, or all spec files in a folder.
 #[derive(Debug)]
@@ -19,6 +19,8 @@ pub struct SpecFiles {
     path: PathBuf,
     is_folder: bool,
     files: BTreeMap<PathBuf, SpecFile>,
+    /// The skipped files of the folder, which are already in the log.
+    skipped: BTreeSet<SkippedFile>,
 }
 
 #[derive(Debug, Default)]
@@ -27,6 +29,8 @@ struct SpecFile {
     content: Option<Result<Vec<u8>, String>>,
     /// The name of the cluster that the last valid version of this spec file defines.
     cluster: Option<ClusterName>,
+    /// The cluster that the current version names, even if that version is invalid or was not read yet.
+    named: Option<ClusterName>,
     /// The current problem with the file, which is already in the log.
     problem: Option<Problem>,
 }
@@ -55,7 +59,8 @@ impl SpecFiles {
     /// # Errors
     /// If `path` does not exist or is a folder that cannot be read.
     pub fn at(path: &Path) -> Result<Self, LoadError> {
-        let files = Self { path: path.to_owned(), is_folder: path.is_dir(), files: BTreeMap::new() };
+        let files =
+            Self { path: path.to_owned(), is_folder: path.is_dir(), files: BTreeMap::new(), skipped: BTreeSet::new() };
         files.list()?;
         if !path.exists() {
             return Err(LoadError::NotFound(path.to_owned()));
@@ -63,28 +68,41 @@ impl SpecFiles {
         Ok(files)
     }
 
-    fn list(&self) -> Result<BTreeSet<PathBuf>, LoadError> {
+    fn list(&self) -> Result<Listing, LoadError> {
         if !self.is_folder {
-            return Ok(self.path.exists().then(|| self.path.clone()).into_iter().collect());
+            let specs = self.path.exists().then(|| self.path.clone()).into_iter().collect();
+            return Ok(Listing { specs, skipped: Vec::new() });
         }
-        match spec::files(&self.path) {
-            Ok(files) => Ok(files.into_iter().filter(|file| *file != self.path).collect()),
-            Err(LoadError::EmptyFolder(_)) => Ok(BTreeSet::new()),
-            Err(error) => Err(error),
+        let mut listing = spec::list(&self.path)?;
+        listing.specs.retain(|file| *file != self.path);
+        Ok(listing)
+    }
+
+    fn log_skipped(&mut self, skipped: BTreeSet<SkippedFile>) {
+        for skipped in skipped.difference(&self.skipped) {
+            let file = skipped.path.display();
+            tracing::warn!(target: "bricklayer::watch", %file, what = "file-skipped", "{skipped}");
         }
+        self.skipped = skipped;
     }
 
     /// Finds the files that were added, changed or removed. If the folder cannot be read, reports no changes.
     pub fn find_changes(&mut self) -> ChangedFiles {
-        let Ok(files) = self.list() else { return ChangedFiles::default() };
-        let removed = self.files.keys().filter(|file| !files.contains(*file)).cloned().collect();
-        let is_changed = |path: &PathBuf| match self.files.get(path).and_then(|file| file.content.as_ref()) {
-            Some(content) => *content != read_bytes(path),
-            None => true,
-        };
-        let changed: Vec<PathBuf> = files.into_iter().filter(is_changed).collect();
-        for path in &changed {
-            self.files.entry(path.clone()).or_default();
+        let Ok(Listing { specs, skipped }) = self.list() else { return ChangedFiles::default() };
+        self.log_skipped(skipped.into_iter().collect());
+        let removed: Vec<PathBuf> =
+            self.files.keys().filter(|file| specs.binary_search(file).is_err()).cloned().collect();
+        let mut changed = Vec::new();
+        for path in specs {
+            let (content, file) = (read_bytes(&path), self.files.entry(path.clone()).or_default());
+            if file.content.as_ref() != Some(&content) {
+                file.named = content.ok().and_then(|bytes| spec::cluster_name(&bytes));
+                changed.push(path);
+            } else if let Some(Problem::Duplicate(duplicate)) = &file.problem
+                && removed.contains(&duplicate.by)
+            {
+                changed.push(path);
+            }
         }
         ChangedFiles { changed, removed }
     }
@@ -100,6 +118,10 @@ impl SpecFiles {
         }
         let spec = content.clone().map_err(Problem::Unreadable).and_then(|bytes| self.parse(path, bytes));
         let file = self.files.get_mut(path)?;
+        file.named = match &spec {
+            Ok(spec) => Some(spec.cluster.clone()),
+            Err(_) => content.as_deref().ok().and_then(spec::cluster_name),
+        };
         file.content = Some(content);
         match spec {
             Ok(spec) => {
@@ -124,8 +146,11 @@ impl SpecFiles {
         let Some(spec) = spec else {
             return Err(Problem::Invalid(findings.iter().filter(|l| is_error(l)).map(one_line).collect()));
         };
-        let others = self.files.iter().filter(|(other, _)| *other != path);
-        let others = others.filter_map(|(other, file)| Some((other.as_path(), file.cluster.as_ref()?)));
+        // Of two new files for one cluster, either can be the stale copy.
+        let is_in_use = self.cluster(path) == Some(&spec.cluster);
+        let others = self.files.iter().filter(|(other, _)| !is_in_use && *other != path);
+        let others =
+            others.flat_map(|(other, file)| file.cluster.iter().chain(&file.named).map(|name| (&**other, name)));
         spec::check_only_spec_of(&spec.cluster, others).map_err(Problem::Duplicate)?;
         if open_warnings > 0 {
             let (name, warnings) = (path.display(), count(open_warnings, "warning"));
@@ -173,7 +198,7 @@ impl Problem {
             Self::Duplicate(taken) => error!(cluster = %taken.cluster, "{name} is refused: {taken}; {consequence}"),
             Self::Invalid(lines) => {
                 error!("{name} is invalid: {}; {consequence}", count(lines.len(), "error"));
-                for line in lines {
+                for line in lines.iter().take(diagnostics::MAX_SHOWN) {
                     error!("{name}:{line}");
                 }
             }
@@ -194,7 +219,7 @@ fn one_line(Located { at, finding }: &Located) -> String {
 fn read_bytes(path: &Path) -> Result<Vec<u8>, String> {
     spec::bytes(path).map_err(|error| match &error {
         LoadError::Unreadable { path: _, source } => source.to_string(),
-        LoadError::NotFound(_) | LoadError::EmptyFolder(_) => "it does not exist".to_owned(),
+        LoadError::NotFound(_) => "it does not exist".to_owned(),
     })
 }
 
@@ -249,15 +274,35 @@ mod tests {
 
     #[test]
     fn a_second_file_for_the_same_cluster_is_refused_until_the_first_is_removed() {
-        let folder = folder_with(&[("a.yaml", "c1"), ("b.yaml", "c1"), ("note.txt", "c2")]);
+        let folder = folder_with(&[("b.yaml", "c1"), ("note.txt", "c2")]);
         let [a, b] = ["a.yaml", "b.yaml"].map(|name| folder.path().join(name));
         let mut files = SpecFiles::at(folder.path()).unwrap();
-        assert_eq!(names(&folder, &files.find_changes().changed), ["a.yaml", "b.yaml"]);
-        assert!(files.read(&a).is_some() && files.read(&b).is_none() && files.read(&b).is_none());
-        fs::remove_file(&a).unwrap();
-        assert_eq!(names(&folder, &files.find_changes().removed), ["a.yaml"]);
-        assert_eq!(files.remove(&a).unwrap().as_str(), "c1");
+        assert_eq!(names(&folder, &files.find_changes().changed), ["b.yaml"]);
         assert!(files.read(&b).is_some());
+        fs::copy(&b, &a).unwrap();
+        fs::write(&b, spec::starter("c1") + "# more\n").unwrap();
+        assert_eq!(names(&folder, &files.find_changes().changed), ["a.yaml", "b.yaml"]);
+        assert!(files.read(&a).is_none() && files.read(&b).is_some() && files.read(&a).is_none());
+        fs::remove_file(&b).unwrap();
+        assert_eq!(names(&folder, &files.find_changes().removed), ["b.yaml"]);
+        assert_eq!(files.remove(&b).unwrap().as_str(), "c1");
+        assert!(files.read(&a).is_some());
+    }
+
+    #[test]
+    fn of_two_new_files_for_one_cluster_neither_is_used_until_one_is_removed() {
+        for text in [spec::starter("c1"), spec::starter("c1") + "mistake: 1\n"] {
+            let folder = folder_with(&[("a - Copy.yaml", "c1"), ("b.yaml", "c2")]);
+            let [copy, a, b] = ["a - Copy.yaml", "a.yaml", "b.yaml"].map(|name| folder.path().join(name));
+            fs::write(&a, text).unwrap();
+            let mut files = SpecFiles::at(folder.path()).unwrap();
+            files.find_changes();
+            assert!(files.read(&copy).is_none() && files.read(&a).is_none() && files.read(&b).is_some());
+            fs::remove_file(&a).unwrap();
+            assert_eq!(files.find_changes(), ChangedFiles { changed: vec![copy.clone()], removed: vec![a.clone()] });
+            files.remove(&a);
+            assert!(files.read(&copy).is_some());
+        }
     }
 
     #[test]

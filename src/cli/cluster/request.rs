@@ -32,7 +32,7 @@ pub async fn with_cluster(
     global: &GlobalOptions,
     command: impl AsyncFnOnce(&mut Ui, &mut dyn Cluster, &Interrupt) -> Result<Exit, CliError>,
 ) -> Result<Exit, CliError> {
-    let file = single_spec(path, "this command")?;
+    let file = single_spec(ui, path)?;
     let interrupt = Interrupt::listen()?;
     let mut cluster = open(ui, &file, global)?;
     let exit = command(ui, &mut cluster, &interrupt).await;

@@ -7,7 +7,7 @@ use crate::cli::{CliError, Exit};
 use crate::desired::Spec;
 use crate::model::{ClusterName, Located, Next, Severity, Source, SpecArguments, shell_word};
 use crate::run::cluster::Cluster;
-use crate::spec::{self, LoadedSpec};
+use crate::spec::{self, Listing, LoadedSpec};
 use crate::view::{Ui, count, diagnostics};
 
 /// Runs `command` for each spec at `path`, and returns the worst exit code. An error in one spec is printed, and the
@@ -20,7 +20,7 @@ pub async fn for_each_spec(
 ) -> Result<Exit, CliError> {
     let mut worst = Exit::Success;
     let mut defined: Vec<(PathBuf, ClusterName)> = Vec::new();
-    for (index, file) in spec::files(path)?.iter().enumerate() {
+    for (index, file) in files(ui, path)?.iter().enumerate() {
         if index > 0 {
             ui.message("\n");
         }
@@ -36,6 +36,24 @@ pub async fn for_each_spec(
         worst = worst.max(exit.unwrap_or_else(|error| error.print(ui)));
     }
     Ok(worst)
+}
+
+/// How many skipped files of a folder are named.
+const MAX_SKIPPED: usize = 20;
+
+/// The specs at `path`. Warns about the files of a folder that look like specs and are skipped.
+pub fn files(ui: &mut Ui, path: &Path) -> Result<Vec<PathBuf>, CliError> {
+    let Listing { specs, skipped } = spec::list(path)?;
+    for file in skipped.iter().take(MAX_SKIPPED) {
+        ui.warning(&file.to_string());
+    }
+    if skipped.len() > MAX_SKIPPED {
+        ui.warning(&format!("{} skipped in {}", count(skipped.len() - MAX_SKIPPED, "more file"), path.display()));
+    }
+    if specs.is_empty() {
+        return Err(CliError::new(format!("there are no *.yaml files in `{}`", path.display())));
+    }
+    Ok(specs)
 }
 
 /// Returns an error if another file in `defined` already defines `cluster`.
@@ -88,12 +106,16 @@ pub fn show_errors(ui: &mut Ui, source: &Source, mut findings: Vec<Located>) {
     ui.message(&diagnostics::human(source, &findings, ui.message_style().colour));
 }
 
-/// The only spec at `path`, which can also be its folder. Returns an error if there are several. `what` is the option
-/// or command that accepts only one.
-pub fn single_spec(path: &Path, what: &str) -> Result<PathBuf, CliError> {
-    let mut files = spec::files(path)?;
-    match files.len() {
-        1 => Ok(files.remove(0)),
+/// The only spec at `path`, which can also be its folder. Returns an error if there are several.
+pub fn single_spec(ui: &mut Ui, path: &Path) -> Result<PathBuf, CliError> {
+    refuse_several(path, "this command")?;
+    Ok(files(ui, path)?.remove(0))
+}
+
+/// Returns an error if `path` is a folder with several specs. `what` is the option or command that accepts only one.
+pub fn refuse_several(path: &Path, what: &str) -> Result<(), CliError> {
+    match spec::list(path)?.specs.len() {
+        0 | 1 => Ok(()),
         n => Err(CliError::new(format!("{what} works with one spec, but {} contains {n}", path.display()))
             .hint("pass the path of one spec instead of the folder")),
     }
@@ -201,8 +223,9 @@ mod tests {
         for name in ["a.yaml", "b.yml"] {
             fs::write(folder.path().join(name), "").unwrap();
         }
-        assert!(single_spec(folder.path(), "--plan").is_err());
-        assert!(single_spec(&folder.path().join("a.yaml"), "--plan").is_ok());
+        let (mut ui, ..) = testing::ui(None);
+        assert!(single_spec(&mut ui, folder.path()).is_err());
+        assert!(single_spec(&mut ui, &folder.path().join("a.yaml")).is_ok());
     }
 
     #[test]
@@ -264,6 +287,6 @@ mod tests {
         assert_eq!((exit.await, calls), (Ok(Exit::Error), 1));
         // The position of the line breaks depends on the path of the temporary folder.
         let text = err.text().split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains("cluster c1 is already defined in"), "{text}");
+        assert!(text.contains("cluster c1 is also defined in"), "{text}");
     }
 }

@@ -91,7 +91,8 @@ fn parse_seconds(text: &str) -> Result<u64, String> {
 
 pub async fn run(args: &BenchArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
     let interrupt = Interrupt::listen()?;
-    let mut cluster = open(ui, &single_spec(&args.path, "this command")?, global)?;
+    let file = single_spec(ui, &args.path)?;
+    let mut cluster = open(ui, &file, global)?;
     let service = find_by_name("service", &args.service, cluster.spec().services.keys())?.clone();
     if cluster.spec().transport == TransportSpec::Simulated {
         return Err(CliError::new("a simulated cluster stores no data, so its speed cannot be measured")

@@ -93,7 +93,7 @@ fn spec_files(args: impl Iterator<Item = PathBuf>, folder: &Path) -> Vec<PathBuf
     } else if usual.is_file() {
         vec![usual]
     } else {
-        spec::files(if folder.as_os_str().is_empty() { Path::new(".") } else { folder }).unwrap_or_default()
+        spec::list(if folder.as_os_str().is_empty() { Path::new(".") } else { folder }).unwrap_or_default().specs
     }
 }
 

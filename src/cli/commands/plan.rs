@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 
 use crate::cli::cluster::session::for_each_cluster;
-use crate::cli::cluster::specs::{read, single_spec};
+use crate::cli::cluster::specs::{read, refuse_several};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::model::{Allow, Plan, shell_word};
@@ -69,7 +69,7 @@ impl PlanArgs {
 /// Shows the plans for the specs at the path.
 pub async fn run(args: &PlanArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
     if args.out.is_some() {
-        single_spec(&args.path, "--out")?;
+        refuse_several(&args.path, "--out")?;
     }
     for_each_cluster(ui, &args.path, global, read, async |ui, cluster| plan(args, ui, cluster).await).await
 }

@@ -1,6 +1,6 @@
 //! `render`: converts a spec to the configuration of another cluster manager.
 
-use std::fs::{self, OpenOptions};
+use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
@@ -12,8 +12,9 @@ use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit};
 use crate::features::rgmanager::export::{self, RenderedClusterConf};
 use crate::import;
+use crate::input::{self, InputKind};
 use crate::model::secret_masking::MASK;
-use crate::model::{SecretError, SecretRef, Source};
+use crate::model::{SecretError, SecretRef};
 use crate::transport::read_secret;
 use crate::view::Ui;
 
@@ -54,7 +55,7 @@ enum RenderFormat {
 
 pub fn run(args: &RenderArgs, ui: &mut Ui) -> Result<Exit, CliError> {
     let RenderFormat::ClusterConf = args.format;
-    let file = single_spec(&args.path, "this command")?;
+    let file = single_spec(ui, &args.path)?;
     let spec = read(ui, &file)?;
     let version = match &args.previous {
         Some(previous) => next_version(previous)?,
@@ -62,7 +63,8 @@ pub fn run(args: &RenderArgs, ui: &mut Ui) -> Result<Exit, CliError> {
     };
     let folder = file.parent().unwrap_or(Path::new(""));
     let secret = |secret: &SecretRef| match &args.out {
-        Some(_) => read_secret(secret, folder).map(|text| text.trim_end_matches(['\r', '\n']).to_owned()),
+        // Fence agents and Pacemaker also remove white space from the end of a secret file.
+        Some(_) => read_secret(secret, folder).map(|text| text.trim_end().to_owned()),
         None => Ok(MASK.to_owned()),
     };
     let rendered = export::cluster_conf(&spec, version, &secret);
@@ -82,9 +84,7 @@ pub fn run(args: &RenderArgs, ui: &mut Ui) -> Result<Exit, CliError> {
 
 /// The `config_version` for a new `cluster.conf`. cman accepts a changed configuration only with a higher version.
 fn next_version(previous: &Path) -> Result<u64, CliError> {
-    let name = previous.display().to_string();
-    let text = fs::read_to_string(previous).map_err(|error| CliError::new(format!("cannot read {name}: {error}")))?;
-    Ok(import::config_version(&Source { name, text })? + 1)
+    Ok(import::config_version(&input::read(previous, InputKind::Configuration)?)? + 1)
 }
 
 fn write_new(out: &Path, text: &str) -> Result<(), CliError> {

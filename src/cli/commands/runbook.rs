@@ -20,7 +20,7 @@ pub struct RunbookArgs {
 }
 
 pub fn run(args: &RunbookArgs, ui: &mut Ui) -> Result<Exit, CliError> {
-    let file = single_spec(&args.path, "this command")?;
+    let file = single_spec(ui, &args.path)?;
     let spec = read(ui, &file)?;
     let text = runbook::runbook(&report::runbook(&spec), ui.data_style());
     ui.data(&text)?;

@@ -115,7 +115,7 @@ fn change_world(
     path: &Path,
     change: impl FnOnce(&mut World, &[NodeName]) -> Result<String, CliError>,
 ) -> Result<Exit, CliError> {
-    let path = &single_spec(path, "this command")?;
+    let path = &single_spec(ui, path)?;
     let spec = read(ui, path)?;
     if spec.transport != TransportSpec::Simulated {
         let message = format!("the cluster of {} has real nodes, so no failure can be simulated", path.display());

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 
 use crate::cli::cluster::session::for_each_cluster;
-use crate::cli::cluster::specs::{read, single_spec};
+use crate::cli::cluster::specs::{read, refuse_several};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::model::{Allow, Health};
@@ -68,7 +68,7 @@ pub async fn run(args: &StatusArgs, ui: &mut Ui, global: &GlobalOptions) -> Resu
         StatusOutput::Prometheus => return print_metrics(args, ui, global).await,
     };
     if args.watch {
-        single_spec(&args.path, "--watch")?;
+        refuse_several(&args.path, "--watch")?;
     }
     for_each_cluster(ui, &args.path, global, read, async |ui, cluster| {
         let mut exit = show(args, output, ui, cluster).await?;

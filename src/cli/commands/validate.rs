@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use crate::cli::cluster::secret_checks;
-use crate::cli::cluster::specs::refuse_duplicate;
+use crate::cli::cluster::specs::{self, refuse_duplicate};
 use crate::cli::{CliError, Exit, OutputFormat};
 use crate::model::Severity;
-use crate::spec::{self, LoadError, LoadedSpec};
+use crate::spec::{self, LoadedSpec};
 use crate::view::{Ui, diagnostics};
 
 /// Check specs, and show all errors and warnings at once
@@ -39,9 +39,12 @@ pub fn run(args: &ValidateArgs, ui: &mut Ui) -> Result<Exit, CliError> {
     let mut exit = Exit::Success;
     let mut loaded = Vec::new();
     for path in if args.file.is_empty() { &args.paths } else { &args.file } {
-        match load_all(path) {
-            Ok(files) => loaded.extend(files),
-            Err(error) => exit = CliError::from(error).print(ui),
+        let files = specs::files(ui, path).map_err(|error| exit = error.print(ui));
+        for file in files.unwrap_or_default() {
+            match load(&file) {
+                Ok(file) => loaded.push(file),
+                Err(error) => exit = error.print(ui),
+            }
         }
     }
     let mut defined = Vec::new();
@@ -69,14 +72,11 @@ pub fn run(args: &ValidateArgs, ui: &mut Ui) -> Result<Exit, CliError> {
     Ok(if loaded.iter().any(has_errors) { Exit::Error } else { exit })
 }
 
-fn load_all(path: &Path) -> Result<Vec<LoadedSpec>, LoadError> {
-    let load = |file: &PathBuf| {
-        let mut loaded = spec::load(file)?;
-        // A spec is often validated where its secrets are not available.
-        secret_checks::check(&mut loaded, file, Severity::Warning);
-        Ok(loaded)
-    };
-    spec::files(path)?.iter().map(load).collect()
+fn load(file: &Path) -> Result<LoadedSpec, CliError> {
+    let mut loaded = spec::load(file)?;
+    // A spec is often validated where its secrets are not available.
+    secret_checks::check(&mut loaded, file, Severity::Warning);
+    Ok(loaded)
 }
 
 #[cfg(test)]
@@ -103,6 +103,6 @@ mod tests {
         let (exit, _, err) = validate(vec![folder.path().to_owned()]);
         // The position of the line breaks depends on the path of the temporary folder.
         let err = err.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(exit == Exit::Error && err.contains("cluster good is already defined in"), "{err}");
+        assert!(exit == Exit::Error && err.contains("cluster good is also defined in"), "{err}");
     }
 }

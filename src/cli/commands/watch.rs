@@ -12,9 +12,9 @@ use super::apply::{AllowedRisk, allow, parse_duration};
 use crate::cli::cluster::session::{OpenCluster, random};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
+use crate::input::STANDARD_INPUT;
 use crate::model::SecretRef;
 use crate::run::cluster::Cluster;
-use crate::spec::STANDARD_INPUT;
 use crate::transport::read_secret;
 use crate::watch::{self, Requests, SystemTriggers, WatchSettings};
 

@@ -81,7 +81,6 @@ struct Header {
 impl SavedPlan {
     /// Parses the output of `plan --out` or `plan -o json`.
     pub fn read(text: &str) -> Result<Self, SavedPlanError> {
-        let text = text.trim_start_matches('\u{feff}');
         let Header { api_version, format_version } = serde_json::from_str(text)?;
         if api_version != API_VERSION {
             return Err(SavedPlanError::Newer { found: api_version, supported: API_VERSION.to_owned() });
@@ -126,11 +125,5 @@ mod tests {
         for text in [r#"{"apiVersion": "bricklayer/v2"}"#, r#"{"apiVersion": "bricklayer/v1", "formatVersion": 3}"#] {
             assert!(matches!(SavedPlan::read(text), Err(SavedPlanError::Newer { .. })), "{text}");
         }
-    }
-
-    #[test]
-    fn a_byte_order_mark_is_ignored() {
-        let text = "\u{feff}{\"apiVersion\": \"bricklayer/v1\", \"cluster\": \"c\", \"steps\": []}";
-        assert_eq!(SavedPlan::read(text).unwrap().cluster, "c");
     }
 }

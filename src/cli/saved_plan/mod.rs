@@ -7,11 +7,12 @@ mod format;
 mod upgrade;
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::path::Path;
-use std::{fmt, fs};
 
 use self::format::{SavedPlan, SavedPlanError, SavedRun, SavedStep, SavedWork};
 use super::CliError;
+use crate::input::{self, InputKind};
 use crate::model::{Allow, Approval, shell_word};
 use crate::run::cluster::Cluster;
 use crate::view::Ui;
@@ -22,7 +23,7 @@ pub async fn approve(file: &Path, cluster: &mut dyn Cluster, ui: &mut Ui) -> Res
     let name = file.display();
     let save = cluster.arguments().command(format_args!("plan --out {}", shell_word(file)));
     let save_again = format!("run `{save}` to review and save the current plan");
-    let text = fs::read_to_string(file).map_err(|error| CliError::new(format!("cannot read {name}: {error}")))?;
+    let text = input::read(file, InputKind::SavedPlan)?.text;
     let saved = SavedPlan::read(&text).map_err(|error| {
         let refusal = CliError::new(format!("cannot use {name}: {error}"));
         match error {

@@ -9,6 +9,8 @@ use std::marker::PhantomData;
 use serde::Deserializer;
 use serde::de::{Error, MapAccess, Visitor};
 
+use crate::model::InvalidValue;
+
 /// Reads a value that is either a word or a map.
 ///
 /// # Errors
@@ -16,7 +18,7 @@ use serde::de::{Error, MapAccess, Visitor};
 pub(crate) fn word_or_map<'de, D, T>(
     deserializer: D,
     expected: &'static str,
-    word: fn(&str) -> Result<T, String>,
+    word: fn(&str) -> Result<T, InvalidValue>,
     map: impl MapReader<'de, T>,
 ) -> Result<T, D::Error>
 where
@@ -32,7 +34,7 @@ pub(crate) trait MapReader<'de, T> {
 
 struct WordOrMap<T, M> {
     expected: &'static str,
-    word: fn(&str) -> Result<T, String>,
+    word: fn(&str) -> Result<T, InvalidValue>,
     map: M,
     value: PhantomData<T>,
 }
@@ -45,7 +47,7 @@ impl<'de, T, M: MapReader<'de, T>> Visitor<'de> for WordOrMap<T, M> {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
-        (self.word)(text).map_err(E::custom)
+        (self.word)(text).map_err(InvalidValue::into_error)
     }
 
     fn visit_map<A: MapAccess<'de>>(self, entries: A) -> Result<T, A::Error> {

@@ -84,7 +84,7 @@ impl<'de> Deserialize<'de> for NetworkAddress {
                 Ok(NetworkAddress { name, ip: Some(ip) })
             }
         }
-        let from_word = |word: &str| Address::new(word).map(|name| Self { name, ip: None }).map_err(|e| e.to_string());
+        let from_word = |word: &str| Ok(Self { name: Address::new(word)?, ip: None });
         word_or_map(deserializer, "a host name, an IP address, or `{name: …, ip: …}`", from_word, AddressReader)
     }
 }

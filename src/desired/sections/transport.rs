@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::de::{Error, MapAccess};
+use serde::de::MapAccess;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::model::{Findings, SpecPath};
+use crate::model::{Findings, InvalidValue, SpecPath};
 
 /// How bricklayer connects to the nodes. There is no default, so that a spec never changes real nodes by accident.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -66,12 +66,14 @@ impl<'de> Deserialize<'de> for TransportSpec {
             fn read<A: MapAccess<'de>>(self, mut entries: A) -> Result<TransportSpec, A::Error> {
                 let transport = match entries.next_key::<String>()?.as_deref() {
                     Some("ssh") => TransportSpec::Ssh(entries.next_value()?),
-                    Some(other) => return Err(A::Error::custom(unknown_transport(other))),
-                    None => return Err(A::Error::custom(unknown_transport("{}"))),
+                    Some(other) => return Err(unknown_transport(other).into_error()),
+                    None => return Err(unknown_transport("{}").into_error()),
                 };
                 match entries.next_key::<String>()? {
                     None => Ok(transport),
-                    Some(_) => Err(A::Error::custom("a spec has exactly one transport; remove the others")),
+                    Some(_) => {
+                        Err(InvalidValue::new("a spec has exactly one transport", "remove the others").into_error())
+                    }
                 }
             }
         }
@@ -97,8 +99,8 @@ impl TransportSpec {
                                    `transport: local`, or `transport: simulated` to try things out";
 }
 
-fn unknown_transport(word: &str) -> String {
-    format!("`{word}` is not a transport; write `ssh: {{user: root}}`, `local` or `simulated`")
+fn unknown_transport(word: &str) -> InvalidValue {
+    InvalidValue::new(format!("`{word}` is not a transport"), "write `ssh: {user: root}`, `local` or `simulated`")
 }
 
 impl JsonSchema for TransportSpec {

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::MapAccess;
 use serde::de::value::MapAccessDeserializer;
-use serde::de::{Error, MapAccess};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::desired::format::options_schema;
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::model::{AbsPath, NodeName};
+use crate::model::{AbsPath, InvalidValue, NodeName};
 use crate::tools::gluster_options;
 
 /// A GlusterFS volume. With `replica`, several bricks have a copy of each file. With `disperse`, files are
@@ -235,13 +235,17 @@ impl<'de> Deserialize<'de> for Brick {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct BrickReader;
         impl<'de> MapReader<'de, Brick> for BrickReader {
-            fn read<A: MapAccess<'de>>(self, entries: A) -> Result<Brick, A::Error> {
+            fn read<A: MapAccess<'de>>(self, mut entries: A) -> Result<Brick, A::Error> {
+                if entries.size_hint() == Some(1)
+                    && let Some((key, value)) = entries.next_entry::<String, String>()?
+                {
+                    return Err(single_key_error(&key, &value));
+                }
                 let BrickMap { node, path, device, filesystem } =
                     BrickMap::deserialize(MapAccessDeserializer::new(entries))?;
                 if filesystem.is_some() && device.is_none() {
-                    return Err(A::Error::custom(
-                        "`filesystem` requires a `device`; add `device: /dev/…`, or remove `filesystem`",
-                    ));
+                    let hint = "add `device: /dev/…`, or remove `filesystem`";
+                    return Err(InvalidValue::new("`filesystem` requires a `device`", hint).into_error());
                 }
                 let filesystem = device.as_ref().map(|_| filesystem.unwrap_or_default());
                 Ok(Brick { node, path, device, filesystem })
@@ -251,14 +255,22 @@ impl<'de> Deserialize<'de> for Brick {
     }
 }
 
-fn parse_brick(word: &str) -> Result<Brick, String> {
-    let (node, path) = word.split_once(':').ok_or_else(|| format!("`{word}` is not a brick; write `node:/path`"))?;
-    Ok(Brick {
-        node: NodeName::new(node).map_err(|e| e.to_string())?,
-        path: AbsPath::new(path).map_err(|e| e.to_string())?,
-        device: None,
-        filesystem: None,
-    })
+/// Why a map with one key is not a brick. Most often it is `node: /path`, which YAML reads as a map.
+fn single_key_error<E: serde::de::Error>(key: &str, value: &str) -> E {
+    match key {
+        "node" if !value.starts_with('/') => E::missing_field("path"),
+        "path" | "device" | "filesystem" => E::missing_field("node"),
+        _ => {
+            let hint = format!("remove the space after the colon: `{key}:{value}`");
+            InvalidValue::new(format!("`{key}: {value}` is a map, not a brick"), hint).into_error()
+        }
+    }
+}
+
+fn parse_brick(word: &str) -> Result<Brick, InvalidValue> {
+    let not_a_brick = || InvalidValue::new(format!("`{word}` is not a brick"), "write `node:/path`");
+    let (node, path) = word.split_once(':').ok_or_else(not_a_brick)?;
+    Ok(Brick { node: NodeName::new(node)?, path: AbsPath::as_typed(path)?, device: None, filesystem: None })
 }
 
 impl JsonSchema for Brick {
@@ -273,7 +285,7 @@ impl JsonSchema for Brick {
                 "A directory on a node that stores data of a volume: `node:/path`, ",
                 "or a map that can also name a `device` to format and mount."
             ),
-            "oneOf": [{ "type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9.-]*:(/[A-Za-z0-9_+@=.-]+)+$" }, map]
+            "oneOf": [{ "type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9.-]*:(/+[A-Za-z0-9_+@=.-]+)+/*$" }, map]
         })
     }
 }

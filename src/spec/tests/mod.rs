@@ -1,6 +1,7 @@
 //! Tests of reading a spec: the findings for each kind of mistake, and their positions.
 
 mod pacemaker;
+mod spellings;
 
 use std::fmt::Write as _;
 
@@ -92,8 +93,7 @@ fn files_that_are_not_valid_text_are_rejected_with_a_position() {
     assert_findings("", &["1:1 empty"]);
     assert_findings("# only a comment\n", &["1:1 empty"]);
     assert_findings("a: b\0", &["1:5 control-character"]);
-    assert_findings("\u{feff}a: b", &["1:1 byte-order-mark"]);
-    assert_findings(&"x".repeat(yaml_parser::MAX_SIZE + 1), &["1:1 too-large"]);
+    assert_findings(&"x".repeat(MAX_SIZE + 1), &["1:1 too-large"]);
     let loaded = from_bytes("test.yaml", b"cluster: c\nname: \xff\n".to_vec());
     assert_eq!((loaded.findings[0].at.line, loaded.findings[0].at.column), (2, 7));
     assert_eq!(loaded.findings[0].finding.code, "not-utf8");
@@ -112,8 +112,8 @@ fn invalid_yaml_is_rejected_with_a_position() {
 fn surprising_features_of_yaml_are_rejected() {
     assert_findings(&with("volumes: {}\nnodes: {}\n"), &["1:1 nothing-to-do", "9:1 duplicate-key"]);
     assert_findings(&volume(&["replica: 3", "replica: 3", THREE]), &["11:5 duplicate-key"]);
-    assert_findings(&volume(&["replica: &three 3", THREE]), &["10:21 alias"]);
-    assert_findings(&volume(&["replica: !!int 3", THREE]), &["10:14 tag"]);
+    assert_findings(&volume(&["replica: !vault 3", THREE]), &["10:14 tag"]);
+    assert_findings(&volume(&["replica: !!seq 3", THREE]), &["10:14 tag"]);
     assert_findings(&volume(&["<<: {replica: 3}", THREE]), &["10:5 merge-key", "10:5 unknown-key"]);
     assert_findings(&format!("{}---\na: b\n", volume(&["replica: 3", THREE])), &["12:1 second-document"]);
     assert_findings(&"- ".repeat(200), &["1:33 too-deep"]);
@@ -189,16 +189,16 @@ fn names_that_could_be_options_or_shell_words_are_rejected() {
 }
 
 #[test]
-fn numbers_must_be_decimal_and_without_quotes() {
+fn numbers_must_be_whole_and_without_quotes() {
     assert_findings(&volume(&["replica: ~", THREE]), &["10:5 wrong-type"]);
-    for bad in ["two", "'3'", "03", "0x3", "3.0", "-3", "1e1", "4294967296", "yes", "[3]", "{}"] {
+    for bad in ["two", "'3'", "03", "+03", "0x", "0x+3", "-0x3", "3.0", "-3", "1e1", "4294967296", "yes", "[3]", "{}"] {
         assert_findings(&volume(&[&format!("replica: {bad}"), THREE]), &["10:14 wrong-type"]);
     }
 }
 
 #[test]
-fn brick_paths_must_be_absolute_and_in_their_shortest_form() {
-    for bad in ["b", "/", "/b/../c", "/b/./c", "/b//c", "/b/", "/b c", "/ä", "/b;c", "/$(x)"] {
+fn brick_paths_must_be_absolute_and_without_dots() {
+    for bad in ["b", "/", "/b/../c", "/b/./c", "//", "b/", "/b c", "/ä", "/b;c", "/$(x)"] {
         let text = volume(&["replica: 2", &format!("bricks: ['node01:{bad}', node02:/b/d]")]);
         assert_findings(&text, &["11:14 bad-value"]);
     }

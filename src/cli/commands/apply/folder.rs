@@ -14,6 +14,7 @@ use crate::cli::cluster::specs::{read_with_secrets, refuse_duplicate};
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::model::Approval;
 use crate::run::cluster::Cluster;
+use crate::spec;
 use crate::view::{OutputBlock, Ui, count, plan_text};
 
 /// A cluster to change, and what the user has approved.
@@ -28,11 +29,12 @@ pub(super) async fn run(
     interrupt: &Interrupt,
 ) -> Result<Exit, CliError> {
     let mut clusters: Vec<Box<dyn Cluster>> = Vec::new();
-    let mut defined = Vec::new();
+    // Of two files for one cluster, either can be the stale copy, so neither is applied.
+    let defined: Vec<_> =
+        files.iter().filter_map(|file| Some((file.clone(), spec::cluster_name(&spec::bytes(file).ok()?)?))).collect();
     for file in files {
         let opened = read_with_secrets(ui, file).and_then(|spec| {
             refuse_duplicate(file, &spec.cluster, &defined)?;
-            defined.push((file.clone(), spec.cluster.clone()));
             OpenCluster::new(spec, file, global.state_dir.as_deref())
         });
         match opened {

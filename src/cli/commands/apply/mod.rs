@@ -11,7 +11,7 @@ use clap::{Args, ValueEnum};
 
 use super::plan::{self, PlanArgs, caption};
 use crate::cli::cluster::session::for_each_cluster;
-use crate::cli::cluster::specs::{read_with_secrets, single_spec};
+use crate::cli::cluster::specs::{self, read_with_secrets, refuse_several};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat, saved_plan};
 use crate::model::{Allow, Approval, Next, Plan, Report, Risk, Subject, SubjectKind, Verb, Verdict, Work, shell_word};
@@ -116,11 +116,11 @@ pub async fn run(args: &ApplyArgs, ui: &mut Ui, global: &GlobalOptions) -> Resul
         return plan::run(&PlanArgs::dry_run(args.output, args.path.clone()), ui, global).await;
     }
     if args.plan.is_some() {
-        single_spec(&args.path, "--plan")?;
+        refuse_several(&args.path, "--plan")?;
     }
     let interrupt = Interrupt::listen()?;
-    let files = spec::files(&args.path)?;
-    if files.len() > 1 {
+    if spec::list(&args.path)?.specs.len() > 1 {
+        let files = specs::files(ui, &args.path)?;
         return folder::run(args, ui, &files, global, &interrupt).await;
     }
     for_each_cluster(ui, &args.path, global, read_with_secrets, async |ui, cluster| {

@@ -3,7 +3,6 @@
 mod live;
 mod output;
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -12,7 +11,8 @@ use crate::cli::cluster::specs::show_errors;
 use crate::cli::{CliError, Exit, OutputFormat};
 use crate::desired::{Spec, SshSpec};
 use crate::import::{self, Draft, ImportError, SecretFiles};
-use crate::model::{ImportReport, Next, Source, SpecArguments};
+use crate::input::{self, InputKind};
+use crate::model::{ImportReport, Next, SpecArguments};
 use crate::spec;
 use crate::view::{self, Ui};
 
@@ -52,7 +52,7 @@ pub struct ImportArgs {
     /// The file with the host keys for `--live`, instead of the one in your SSH configuration
     #[arg(long, value_name = "FILE", requires = "live")]
     known_hosts: Option<PathBuf>,
-    /// The files with the configuration
+    /// The files with the configuration, or `-` for standard input
     #[arg(value_name = "SOURCE", required_unless_present = "live")]
     sources: Vec<PathBuf>,
 }
@@ -61,8 +61,8 @@ pub async fn run(args: &ImportArgs, ui: &mut Ui) -> Result<Exit, CliError> {
     output::refuse_existing(&args.out)?;
     let secrets = SecretFiles::new(output::secrets_folder(&args.out));
     let draft = if args.live.is_empty() {
-        let sources = args.sources.iter().map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
-        import::from_files(&sources, secrets)?
+        let sources = args.sources.iter().map(|path| input::read(path, InputKind::Configuration));
+        import::from_files(&sources.collect::<Result<Vec<_>, _>>()?, secrets)?
     } else {
         let ssh = login(args)?;
         import::live::from_nodes(&live::observe(&args.live, &ssh).await?, ssh, secrets)?
@@ -124,15 +124,6 @@ fn check(draft: &Draft, out: &Path, text: &str, ui: &mut Ui) -> Result<(), CliEr
     }
     show_errors(ui, &loaded.source, loaded.findings);
     Err(CliError::new("the configuration does not give a valid spec, so nothing was written"))
-}
-
-fn read(path: &Path) -> Result<Source, CliError> {
-    let name = path.display().to_string();
-    let bytes = fs::read(path).map_err(|error| CliError::new(format!("cannot read {name}: {error}")))?;
-    match String::from_utf8(bytes) {
-        Ok(text) => Ok(Source { name, text }),
-        Err(_) => Err(CliError::new(format!("{name} is not valid UTF-8")).hint("save it as UTF-8")),
-    }
 }
 
 impl From<ImportError> for CliError {
