@@ -240,19 +240,21 @@ impl fmt::Display for Stdin {
     }
 }
 
+impl Command {
+    /// The program and its arguments as a user would type them in a shell. They are only for display and never run.
+    pub fn shell_words(&self) -> impl Iterator<Item = String> {
+        let needs_no_quotes = |b: u8| b.is_ascii_alphanumeric() || b"-_./:=,+@%".contains(&b);
+        let args = self.args.iter().map(move |arg| {
+            let is_plain = !arg.is_empty() && arg.bytes().all(needs_no_quotes);
+            if is_plain { arg.clone() } else { format!("'{}'", arg.replace('\'', r"'\''")) }
+        });
+        std::iter::once(self.program.name().to_owned()).chain(args)
+    }
+}
+
 impl fmt::Display for Command {
-    /// The command as a user would type it in a shell. This text is only for display and never runs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.program.name())?;
-        for arg in self.args.iter() {
-            let needs_no_quotes = |b: u8| b.is_ascii_alphanumeric() || b"-_./:=,+@%".contains(&b);
-            if !arg.is_empty() && arg.bytes().all(needs_no_quotes) {
-                write!(f, " {arg}")?;
-            } else {
-                write!(f, " '{}'", arg.replace('\'', r"'\''"))?;
-            }
-        }
-        Ok(())
+        f.write_str(&self.shell_words().collect::<Vec<_>>().join(" "))
     }
 }
 

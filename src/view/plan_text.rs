@@ -162,12 +162,10 @@ fn write_run(page: &mut WrappedText, run: &Run, replaced: Option<&str>) {
     for impact in impact {
         page.paragraph(BODY, BODY + 2, &[(Paint::Warn, "impact:"), (Paint::Plain, impact)]);
     }
-    let command_line = command.to_string();
-    if command.stdin == Stdin::Nothing {
-        return page.paragraph(BODY, BODY + 4, &[(Paint::Dim, "$"), (Paint::Dim, &command_line)]);
+    page.command(BODY, BODY + 4, command.shell_words());
+    if command.stdin != Stdin::Nothing {
+        page.paragraph(BODY + 4, BODY + 4, &[(Paint::Dim, &format!("(stdin: {})", command.stdin))]);
     }
-    let input = format!("(stdin: {})", command.stdin);
-    page.paragraph(BODY, BODY + 4, &[(Paint::Dim, "$"), (Paint::Dim, &command_line), (Paint::Dim, &input)]);
     if let (Stdin::Text(text), true) = (&command.stdin, page.style().detail) {
         write_text(page, replaced, text);
     }
@@ -492,7 +490,7 @@ pub(crate) mod tests {
 
           2 + create volume data00 (replica 2) on node01, else node02 (provisional)
               bricks: node01m:/glvol00/brick node02m:/glvol00/brick
-              $ gluster --mode=script volume create data00 replica 2
+              $ gluster --mode=script volume create data00 replica 2 \
                   node01m:/glvol00/brick node02m:/glvol00/brick
               after 1
           3 … heal of data00

@@ -108,6 +108,23 @@ impl WrappedText {
         self.text.push('\n');
     }
 
+    /// Adds a shell command after a prompt. It is wrapped only between `words`, with a backslash, so that it can be
+    /// pasted.
+    pub fn command(&mut self, indent: usize, hang: usize, words: impl IntoIterator<Item = String>) {
+        let mut words = words.into_iter().peekable();
+        let (mut indent, mut line) = (indent, format!("$ {}", words.next().unwrap_or_default()));
+        while let Some(word) = words.next() {
+            let backslash = if words.peek().is_some() { 2 } else { 0 };
+            if indent + line.chars().count() + 1 + word.chars().count() + backslash > self.style.width {
+                self.line(indent, &[(Paint::Dim, &line), (Paint::Dim, " \\")]);
+                (indent, line) = (hang, word);
+            } else {
+                line.extend([" ", &word]);
+            }
+        }
+        self.line(indent, &[(Paint::Dim, &line)]);
+    }
+
     /// Adds a line without wrapping it, such as a row of a table or a line of a file. Pieces are not separated by
     /// spaces.
     pub fn line(&mut self, indent: usize, pieces: &[Piece<'_>]) {
@@ -277,6 +294,13 @@ mod tests {
         let mut page = WrappedText::new(TextStyle { width: 20, ..TextStyle::plain() });
         page.paragraph(0, 2, &[(Paint::Plain, "to see more, run `bricklayer status a.yaml` or ask` someone else")]);
         assert_eq!(page.finish(), "to see more, run\n  `bricklayer status a.yaml`\n  or ask` someone\n  else\n");
+    }
+
+    #[test]
+    fn a_shell_command_is_wrapped_only_between_its_words_and_with_a_backslash() {
+        let mut page = WrappedText::new(TextStyle { width: 20, ..TextStyle::plain() });
+        page.command(0, 2, ["gluster", "volume", "set", "'a note  that is too long'", "x"].map(String::from));
+        assert_eq!(page.finish(), "$ gluster volume \\\n  set \\\n  'a note  that is too long' \\\n  x\n");
     }
 
     #[test]
