@@ -8,6 +8,7 @@
 //! stored in a file also follows real time. After a call of `follow_time`, a cluster in memory follows tokio's clock.
 
 mod fault_schedule;
+mod queue;
 
 #[cfg(test)]
 mod tests;
@@ -36,6 +37,7 @@ use crate::model::{Command, Effect, Failure, Lease, NodeName, Outcome, Output, S
 pub struct Simulated {
     shared: Arc<SharedWorld>,
     operator: Mutex<Operator>,
+    queue: Mutex<Vec<queue::QueuedBatch>>,
     death: Notify,
 }
 
@@ -98,7 +100,7 @@ impl Simulated {
 
     fn with(world: World, store: Option<Store>) -> Self {
         let shared = SharedWorld { world: Mutex::new(world), store, synced_until: Mutex::default(), takes_time: false };
-        Self { shared: Arc::new(shared), operator: Mutex::default(), death: Notify::new() }
+        Self { shared: Arc::new(shared), operator: Mutex::default(), queue: Mutex::default(), death: Notify::new() }
     }
 
     /// A cluster in a file, which several processes can use at the same time. If the file does not exist, the cluster
@@ -143,7 +145,12 @@ impl Simulated {
     #[must_use]
     pub fn second(&self, schedule: Schedule) -> Self {
         let operator = Operator { schedule, ..Operator::default() };
-        Self { shared: Arc::clone(&self.shared), operator: Mutex::new(operator), death: Notify::new() }
+        Self {
+            shared: Arc::clone(&self.shared),
+            operator: Mutex::new(operator),
+            queue: Mutex::default(),
+            death: Notify::new(),
+        }
     }
 
     /// The state of a cluster in memory, which the caller can change. No command runs until the guard is dropped.
@@ -221,35 +228,35 @@ impl Simulated {
 
     /// Ends all faults, and restores power, links and clocks. Killed processes are not started.
     pub fn end_faults(&self) {
-        let mut operator = lock(&self.operator);
+        let (mut world, mut operator) = (self.world(), lock(&self.operator));
         operator.schedule = Schedule::none();
-        operator.restore(&mut self.world());
+        operator.restore(&mut world);
     }
 
     /// Runs commands on a simulated node. Also returns how long the caller must sleep to simulate their duration.
-    fn run_all(&self, node: &NodeName, commands: &[Command], lease: Option<&Lease>) -> (Vec<Outcome>, Duration) {
+    fn run_all(
+        &self,
+        world: &mut World,
+        node: &NodeName,
+        commands: &[Command],
+        lease: Option<&Lease>,
+    ) -> (Vec<Outcome>, Duration) {
         let mut operator = lock(&self.operator);
-        let ran = self.change(|world| {
-            self.shared.sync(world);
-            let start_ms = world.clock_ms;
-            // The commands run in parallel, so all of them together wait as long as the slowest one.
-            let (outcomes, slowest_ms) = operator.run_batch(world, node, commands, lease);
-            let wait = if self.shared.takes_time {
-                self.shared.advanced_by(world.clock_ms - start_ms) + Duration::from_millis(slowest_ms)
-            } else {
-                world.advance(slowest_ms);
-                operator.skipped += Duration::from_millis(slowest_ms);
-                Duration::ZERO
-            };
-            (outcomes, wait)
-        });
+        self.shared.sync(world);
+        let start_ms = world.clock_ms;
+        // The commands run in parallel, so all of them together wait as long as the slowest one.
+        let (outcomes, slowest_ms) = operator.run_batch(world, node, commands, lease);
+        let wait = if self.shared.takes_time {
+            self.shared.advanced_by(world.clock_ms - start_ms) + Duration::from_millis(slowest_ms)
+        } else {
+            world.advance(slowest_ms);
+            operator.skipped += Duration::from_millis(slowest_ms);
+            Duration::ZERO
+        };
         if operator.crashed {
             self.death.notify_waiters();
         }
-        ran.unwrap_or_else(|error| {
-            let unreachable = Err(Failure::Unreachable(error.to_string()));
-            (vec![unreachable; commands.len()], Duration::ZERO)
-        })
+        (outcomes, wait)
     }
 }
 
@@ -261,7 +268,10 @@ impl Transport for Simulated {
         lease: Option<&'a Lease>,
     ) -> BoxFuture<'a, Vec<Outcome>> {
         async move {
-            let (outcomes, wait) = self.run_all(node, commands, lease);
+            if self.shared.store.is_some() {
+                return self.run_queued(node, commands, lease).await;
+            }
+            let (outcomes, wait) = self.run_all(&mut self.world(), node, commands, lease);
             if !wait.is_zero() {
                 tokio::time::sleep(wait).await;
             }

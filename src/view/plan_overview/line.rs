@@ -8,7 +8,7 @@ use super::sections::OverviewSection;
 use crate::model::{Difference, NodeName, Phrase, Risk, Sentence};
 
 /// A sentence with a gap for each mention of the line's node.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Template(Vec<Option<String>>);
 
 impl Template {
@@ -92,10 +92,13 @@ impl OverviewLine {
         }
     }
 
-    /// Whether both lines are the same step on different nodes.
+    /// What the lines of a section have in common if they can merge. `None` for a line without nodes.
+    pub(super) fn merge_key(&self) -> Option<(OverviewSection, Template)> {
+        (!self.nodes.is_empty()).then(|| (self.group.clone(), self.template.clone()))
+    }
+
+    /// Whether two lines with the same [`Self::merge_key`] are the same step on different nodes.
     pub(super) fn is_same_step(&self, other: &Self) -> bool {
-        !self.nodes.is_empty()
-            && (&self.group, &self.template, self.risk) == (&other.group, &other.template, other.risk)
-            && (&self.changes, &self.impact) == (&other.changes, &other.impact)
+        (self.risk, &self.changes, &self.impact) == (other.risk, &other.changes, &other.impact)
     }
 }

@@ -1,8 +1,9 @@
 //! The headings of the short `plan` output, and the heading that each step belongs to.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::model::{Plan, PlannedStep, Step, Subject, SubjectKind};
+use crate::model::{Plan, Step, Subject, SubjectKind};
 
 /// A heading of the plan overview. The variants are in the order in which a cluster is built.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,7 +41,15 @@ impl OverviewSection {
     }
 }
 
-pub(super) fn of_step(step: &Step, plan: &Plan) -> OverviewSection {
+/// For each brick that a step of a volume requires, the name of the first such volume.
+pub(super) fn volumes_of_bricks(plan: &Plan) -> BTreeMap<&Subject, &str> {
+    let volumes = plan.steps.iter().rev().filter(|step| step.subject.kind == SubjectKind::Volume);
+    let required =
+        volumes.flat_map(|step| step.requires.iter().map(|required| (&required.subject, &*step.subject.name)));
+    required.filter(|(subject, _)| subject.kind == SubjectKind::Brick).collect()
+}
+
+pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>) -> OverviewSection {
     if let Some(service) = &step.service {
         return OverviewSection::Service(service.to_string());
     }
@@ -59,11 +68,8 @@ pub(super) fn of_step(step: &Step, plan: &Plan) -> OverviewSection {
         SubjectKind::Peer => OverviewSection::Pool,
         SubjectKind::Volume | SubjectKind::Gate | SubjectKind::Recovery => OverviewSection::Volume(name.clone()),
         SubjectKind::Brick => {
-            let needs_it = |step: &&PlannedStep| step.requires.iter().any(|condition| condition.subject == *subject);
-            let mut volumes = plan.steps.iter().filter(|step| step.subject.kind == SubjectKind::Volume);
-            volumes
-                .find(needs_it)
-                .map_or(OverviewSection::Nodes, |volume| OverviewSection::Volume(volume.subject.name.clone()))
+            let volume = volumes_of_bricks.get(subject);
+            volume.map_or(OverviewSection::Nodes, |volume| OverviewSection::Volume((*volume).to_owned()))
         }
         SubjectKind::Mount => OverviewSection::Mounts,
         // Roles and databases are named `SERVICE.NAME`.

@@ -1,6 +1,6 @@
 //! Turns the steps of a plan into the lines of the short `plan` output.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::plan_symbols;
 use super::cib;
@@ -12,30 +12,36 @@ use crate::model::{
 
 /// The lines of the short `plan` output for all steps that can run, by section.
 pub(super) fn lines(plan: &Plan) -> Vec<OverviewLine> {
+    let volumes = sections::volumes_of_bricks(plan);
     let mut lines: Vec<OverviewLine> = Vec::new();
-    for step in plan.changes() {
-        for line in lines_of(step, plan) {
-            match lines.iter_mut().find(|earlier| earlier.is_same_step(&line)) {
-                Some(earlier) => earlier.merge(line),
-                None => lines.push(line),
+    // The indexes of the lines that can merge with each other.
+    let mut similar = BTreeMap::<_, Vec<usize>>::new();
+    for line in plan.changes().flat_map(|step| lines_of(step, sections::of_step(step, &volumes))) {
+        if let Some(key) = line.merge_key() {
+            let similar = similar.entry(key).or_default();
+            if let Some(&earlier) = similar.iter().find(|&&earlier| lines[earlier].is_same_step(&line)) {
+                lines[earlier].merge(line);
+                continue;
             }
+            similar.push(lines.len());
         }
+        lines.push(line);
     }
     // The sort is stable: within a group, the steps keep the order of the plan, with the files after them.
     lines.sort_by(|a, b| (&a.group, a.is_file).cmp(&(&b.group, b.is_file)));
-    for index in 1..lines.len() {
-        let (earlier, rest) = lines.split_at_mut(index);
+    let mut shown = BTreeSet::new();
+    for line in &mut lines {
         // The members read the file that was written before: the same settings again.
-        if earlier.iter().any(|line| line.group == rest[0].group && line.changes == rest[0].changes) {
-            rest[0].changes.clear();
+        let changes = line.changes.iter().map(|change| (change.field.clone(), change.from.clone(), change.to.clone()));
+        if !shown.insert((line.group.clone(), changes.collect::<Vec<_>>())) {
+            line.changes.clear();
         }
     }
     lines
 }
 
-fn lines_of(step: &Step, plan: &Plan) -> Vec<OverviewLine> {
+fn lines_of(step: &Step, group: OverviewSection) -> Vec<OverviewLine> {
     let Work::Run(run) = &step.work else { return Vec::new() };
-    let group = sections::of_step(step, plan);
     let mut lines = match step.subject.kind {
         SubjectKind::Volume if is_tuning(step) && !step.why.is_empty() && step.why.iter().all(is_bookkeeping) => {
             let text = Sentence::new("update the list of options that bricklayer manages");

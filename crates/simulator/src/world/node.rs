@@ -8,7 +8,7 @@ use super::shared::Shared;
 use crate::corosync::state::CorosyncDaemon;
 use crate::fencing::state::SbdDaemon;
 use crate::gluster::state::{Glusterd, Volume};
-use crate::host::disk::{ActiveMount, Directory, LocalFilesystem, Process, ROOT, is_below};
+use crate::host::disk::{ActiveMount, Directory, LocalFilesystem, Process, ROOT};
 use crate::host::state::{File, HostSetup, NodeLogs};
 use crate::lockstep::state::LockstepState;
 use crate::pacemaker::state::{NodePacemaker, StartedResource};
@@ -199,8 +199,8 @@ impl Node {
     /// The mount point of the file system that contains `path`.
     #[must_use]
     pub(crate) fn mount_of(&self, path: &str) -> &str {
-        let mount_points = self.mounts.keys().filter(|mount_point| is_below(mount_point, path));
-        mount_points.max_by_key(|mount_point| mount_point.len()).map_or(ROOT, String::as_str)
+        let mut ancestors = std::iter::once(path).chain(path.rmatch_indices('/').map(|(at, _)| &path[..at]));
+        ancestors.find_map(|ancestor| self.mounts.get_key_value(ancestor)).map_or(ROOT, |(mount_point, _)| mount_point)
     }
 
     /// Whether `path` is on the root file system.
