@@ -25,6 +25,7 @@ mod deleted_lines;
 mod existing_pool;
 mod failed_seeds;
 mod failover;
+mod fuzz;
 pub(crate) mod harness;
 mod heal_gate;
 mod helper_programs;

@@ -72,6 +72,12 @@ fn read_coded_version(output: &Output) -> Result<bool, ReadError> {
     Ok(output.stdout.lines().any(|line| line.starts_with(DISPERSE_VERSION)))
 }
 
+/// Parses a size in KiB. Its number of bytes must fit into a `u64` too.
+fn kib(text: &str) -> Result<u64, ReadError> {
+    let kib: u64 = field(text)?.unwrap_or(0);
+    kib.checked_mul(1024).map(|_| kib).ok_or_else(|| ReadError::Garbled(format!("`{text}` is not a size")))
+}
+
 fn read_bricks(output: &Output) -> Result<BTreeMap<String, BrickDir>, ReadError> {
     succeeded(output, "attr")?;
     let parse_row = |row: [&str; 10]| {
@@ -88,8 +94,8 @@ fn read_bricks(output: &Output) -> Result<BTreeMap<String, BrickDir>, ReadError>
             volume_id: field(volume_id)?,
             pending: field(pending)?,
             process: field(process)?,
-            size_kib: field(size)?.unwrap_or(0),
-            free_kib: field(free)?.unwrap_or(0),
+            size_kib: kib(size)?,
+            free_kib: kib(free)?,
             empty: empty != "no",
         };
         Ok((path.to_owned(), dir))
@@ -151,4 +157,15 @@ pub fn make_brick(path: &AbsPath, mount: Option<&AbsPath>) -> Command {
 #[must_use]
 pub fn release_brick(path: &AbsPath) -> Command {
     Command::changes(Program::Script(RELEASE_BRICK), [path.as_str()])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_size_that_overflows_as_bytes_is_unexpected_output() {
+        assert_eq!(kib("1048576"), Ok(1_048_576));
+        assert!(matches!(kib("9223372036854775807"), Err(ReadError::Garbled(_))));
+    }
 }

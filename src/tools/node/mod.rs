@@ -74,7 +74,10 @@ pub fn facts(packages: &[&str]) -> Query<NodeFacts> {
 }
 
 fn read_node(output: &Output) -> Result<NodeFacts, ReadError> {
-    succeeded(output, "sh")?;
+    // A missing program is an error here, because no package can be installed before this query succeeds.
+    if !output.success() {
+        return Err(ReadError::Refused(super::error_message(output)));
+    }
     let mut facts: BTreeMap<&str, &str> = BTreeMap::new();
     let mut packages = BTreeMap::new();
     for line in output.stdout.lines() {
@@ -246,4 +249,15 @@ pub fn hosts_block(text: &str, cluster: &str) -> Option<String> {
 #[must_use]
 pub fn write_hosts(cluster: &str, block: &str) -> Command {
     Command::changes(Program::Script(WRITE_HOSTS), [cluster]).with_input(block)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_that_lacks_a_basic_program_does_not_wait_for_a_package() {
+        let output = Output { status: 127, stdout: String::new(), stderr: "sh: date: not found\n".to_owned() };
+        assert_eq!(read_node(&output).err(), Some(ReadError::Refused("sh: date: not found".to_owned())));
+    }
 }
