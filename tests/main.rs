@@ -22,4 +22,5 @@ mod secrets;
 mod shipped_specs;
 mod ssh;
 mod status_page;
+mod volume_features;
 mod watch;

@@ -62,9 +62,9 @@ fn a_setting_that_postgresql_rejects_is_never_written() {
     let folder = folder.path();
     write_spec(folder, "");
     bricklayer(folder, 0, &["apply", "--yes"]);
-    write_spec(folder, ", settings: {shared_buffers: much}");
+    write_spec(folder, ", settings: {shared_bufers: much}");
     let reason =
-        "PostgreSQL rejects the settings of service db: invalid value for parameter \"shared_buffers\": \"much\"";
+        "PostgreSQL rejects the settings of service db: unrecognized configuration parameter \"shared_bufers\"";
     for args in [&["plan"][..], &["apply", "--yes", "--allow", "disruptive"]] {
         let output = bricklayer(folder, 3, args);
         assert!(output.contains(reason), "{output}");

@@ -2,11 +2,12 @@
 //!
 //! These methods need the whole spec. They are here so that the file of a section does not depend on all others.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::sections::services::StorageSections;
 use super::{Brick, FailoverDomain, Mount, Resource, Service, ServiceState, Spec, Volume, VolumeState};
 use crate::model::{MountName, NodeName, ServiceName, VolumeName};
+use crate::tools::gluster_options;
 
 impl Spec {
     /// Whether the spec configures Corosync and Pacemaker. If not, bricklayer leaves both as they are.
@@ -45,6 +46,13 @@ impl Spec {
     pub(crate) fn cluster_address_of<'a>(&'a self, node: &'a NodeName) -> &'a str {
         let configured = self.nodes.get(node).and_then(|node| node.addresses.cluster.as_ref());
         configured.map_or_else(|| self.storage_of(node), |address| address.name.as_str())
+    }
+
+    /// The options of the trusted pool: `poolOptions`, and those among the `options` of volumes.
+    pub(crate) fn all_pool_options(&self) -> BTreeMap<String, String> {
+        let of_volumes = self.present_volumes().flat_map(|(_, volume)| &volume.options);
+        let all = of_volumes.filter(|(name, _)| gluster_options::is_of_pool(name)).chain(&self.pool_options);
+        all.map(|(name, value)| (name.clone(), value.clone())).collect()
     }
 
     /// The volumes without `state: absent`. The entry of a removed volume may still contain its old configuration.

@@ -83,6 +83,11 @@ pub struct Spec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<OrAbsent<QuorumDevice>>")]
     pub quorum_device: Option<QuorumDevice>,
+    /// Options of the whole trusted pool, as `gluster volume set all` accepts them:
+    /// `{cluster.server-quorum-ratio: 60%}`. An option that you leave out keeps its value.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(schema_with = "format::options_schema::schema")]
+    pub pool_options: BTreeMap<String, String>,
     /// The GlusterFS volumes, by name.
     #[serde(default)]
     pub volumes: BTreeMap<VolumeName, Volume>,
@@ -134,6 +139,7 @@ impl Spec {
             transport,
             hosts: Hosts::default(),
             nodes: BTreeMap::new(),
+            pool_options: BTreeMap::new(),
             volumes: BTreeMap::new(),
             mounts: BTreeMap::new(),
             corosync: None,
@@ -158,6 +164,7 @@ impl Spec {
             transport: reader.required("transport", TransportSpec::HINT).unwrap_or(TransportSpec::Simulated),
             hosts: reader.optional("hosts").unwrap_or_default(),
             nodes: reader.objects("nodes", Some(Node::default)),
+            pool_options: reader.optional("poolOptions").unwrap_or_default(),
             volumes: reader.objects("volumes", Some(Volume::default)),
             mounts: reader.objects("mounts", None),
             corosync: reader.optional("corosync"),

@@ -24,7 +24,7 @@ pub(crate) fn members(name: &ServiceName, service: &Service) -> Vec<String> {
 /// The part of a derived resource id after the service name: `ip` in `service01-ip`.
 fn label(resource: &Resource) -> String {
     // All other characters of unit names are valid in an id (XML Names, `NCName`).
-    resource.settings().label().replace([':', '@'], "-")
+    resource.settings().label().replace([':', '@', '\\'], "-")
 }
 
 /// The service that an object belongs to by its id. `web-db-ip` is of the service `web-db`, not of `web`.

@@ -22,7 +22,7 @@ const CLUSTER_UNITS: &[&str] = &["corosync", "pacemaker", "glusterd", "corosync-
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Systemd {
-    /// The name of the systemd unit without `.service`: `nginx`.
+    /// The name of the systemd unit without `.service`: `nginx`. Other types keep their suffix: `backup.timer`.
     pub unit: AgentName,
     /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the unit:
     /// `service01-nginx`.
@@ -34,6 +34,15 @@ pub struct Systemd {
     /// How long operations on the unit may take.
     #[serde(default)]
     pub timeouts: Timeouts,
+}
+
+impl Systemd {
+    /// The full name of the unit. Pacemaker adds `.service` unless the name ends with one of these types
+    /// (`systemd_unit_extension`).
+    pub(crate) fn full_name(&self) -> String {
+        let has_type = [".mount", ".path", ".socket", ".timer"].iter().any(|kind| self.unit.as_str().ends_with(kind));
+        format!("{}{}", self.unit, if has_type { "" } else { ".service" })
+    }
 }
 
 impl FromWord for Systemd {
@@ -94,6 +103,6 @@ impl ResourceType for Systemd {
     }
 
     fn manual_start(&self, _: StorageSections<'_>, _: &ServiceName) -> Option<String> {
-        Some(format!("systemctl start {}", self.unit))
+        Some(format!("systemctl start {}", self.unit.as_str().replace('\\', r"\\")))
     }
 }

@@ -1,11 +1,15 @@
 //! Reads the configuration of a running cluster, for `import`. Every node answers the same queries in one round trip.
 
+use std::collections::BTreeMap;
+
 use super::existing::{MountTables, Observations};
 use super::{Draft, ImportError, SecretFiles, from_sources};
 use crate::desired::{Addresses, Algorithm, Corosync, NetworkAddress, Node, QuorumDevice, SshSpec, Tls};
 use crate::model::{Address, Command, Interval, NodeName, Outcome, Output, Program, Query, ReadError, Source};
 use crate::tools::corosync::{self, Cmap, Keys};
+use crate::tools::gluster::quota::{self, DirectoryLimits};
 use crate::tools::gluster::{self, Pool};
+use crate::tools::gluster_options::{is_on, special};
 use crate::tools::pacemaker::{self, Cib};
 use crate::tools::xml::Element;
 use crate::tools::{mount, node};
@@ -36,6 +40,8 @@ pub struct Answers {
     pool: Option<Pool>,
     volumes: Option<String>,
     mounts: MountTables,
+    /// The limits of each volume with quota, or why they are unknown. They need a second round trip.
+    quota: BTreeMap<String, Result<DirectoryLimits, String>>,
 }
 
 impl Answers {
@@ -49,18 +55,35 @@ impl Answers {
         let [name, cib, cmap, pool, volumes, fstab, mounted] = outputs[..] else {
             return Err(error(address, "it did not answer every query", REACH_EVERY_NODE));
         };
+        let existing = parse(address, &gluster::volumes(), volumes)?;
+        let with_quota = existing.iter().flatten().filter(|(_, volume)| is_on(&volume.options, special::QUOTA));
         Ok(Self {
+            quota: with_quota.map(|(name, _)| (name.clone(), Err("they were not queried".to_owned()))).collect(),
             address: address.to_owned(),
             name: name.stdout.trim().to_owned(),
             cib: parse(address, &pacemaker::cib(), cib)?.map(|parsed| (cib.stdout.clone(), parsed)),
             cmap: parse(address, &corosync::cmap(), cmap)?,
             pool: parse(address, &gluster::pool(), pool)?,
-            volumes: parse(address, &gluster::volumes(), volumes)?.map(|_| volumes.stdout.clone()),
+            volumes: existing.map(|_| volumes.stdout.clone()),
             mounts: MountTables {
                 fstab: parse(address, &node::text_of(mount::FSTAB), fstab)?.flatten().unwrap_or_default(),
                 mounted: parse(address, &mount::gluster_mounts(), mounted)?.unwrap_or_default().into_keys().collect(),
             },
         })
+    }
+
+    /// The queries for the quota limits of the volumes that this node has reported.
+    #[must_use]
+    pub fn quota_queries(&self) -> Vec<Command> {
+        self.quota.keys().map(|volume| quota::limits(volume, []).command).collect()
+    }
+
+    /// Reads the outcomes of [`Self::quota_queries`].
+    pub fn read_quota(&mut self, outcomes: &[Outcome]) {
+        for ((volume, limits), outcome) in self.quota.iter_mut().zip(outcomes) {
+            let read = |output| (quota::limits(volume, []).read)(output).map_err(|error| error.to_string());
+            *limits = outcome.as_ref().map_err(ToString::to_string).and_then(read);
+        }
     }
 
     /// The name of this node in the spec. `None` if there is a Pacemaker cluster, and the node is not a member.
@@ -203,6 +226,7 @@ pub fn from_nodes(all: &[Answers], transport: SshSpec, secrets: SecretFiles) -> 
         corosync: token.map(|token| Corosync { token: Some(token), ..Corosync::default() }),
         peers: named().filter_map(|(name, node)| Some((node.pool.as_ref()?.own.clone(), name))).collect(),
         mounts: named().map(|(name, node)| (name, node.mounts.clone())).collect(),
+        quota: all.iter().find(|node| node.volumes.is_some()).map(|node| node.quota.clone()).unwrap_or_default(),
     };
     from_sources(&sources, observed, secrets)
 }

@@ -41,7 +41,7 @@ mod tests {
         assert_eq!(names, expected);
         let mut taken: Vec<String> = Vec::new();
         for _ in 0..3 {
-            let name: NodeName = free_name("node_1", "node", |name| taken.iter().any(|other| other == name));
+            let name: NodeName = free_name("node 1", "node", |name| taken.iter().any(|other| other == name));
             taken.push(name.to_string());
         }
         assert_eq!(taken, ["node-1", "node-node-1", "node-node-1-2"]);

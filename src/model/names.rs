@@ -106,24 +106,24 @@ name!(
     /// The name of a cluster. The state directory has a folder with this name.
     ClusterName,
     "cluster name",
-    "letters, digits, `-` and `_`, starting with a letter or digit, at most 63 characters",
-    "^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$",
-    |s| is_word(s, b"-_", 63)
+    "letters, digits, `-`, `_` and `.`, starting with a letter or digit, at most 63 characters",
+    "^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$",
+    |s| is_word(s, b"-_.", 63)
 );
 name!(
     NodeName,
     "node name",
-    "letters, digits, `-` and `.`, starting with a letter or digit, at most 63 characters",
-    "^[A-Za-z0-9][A-Za-z0-9.-]{0,62}$",
-    |s| is_word(s, b"-.", 63)
+    "letters, digits, `-`, `_` and `.`, starting with a letter or digit, at most 63 characters",
+    "^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$",
+    |s| is_word(s, b"-_.", 63)
 );
 name!(
     /// The name of a GlusterFS volume. glusterd accepts letters, digits, `-` and `_` (`cli_cmd_volume_create_parse`).
     VolumeName,
     "volume name",
-    "letters, digits, `-` and `_`, starting with a letter or digit, at most 255 characters",
-    "^[A-Za-z0-9][A-Za-z0-9_-]{0,254}$",
-    |s| is_word(s, b"-_", 255)
+    "letters, digits, `-` and `_`, not starting with `-`, at most 255 characters",
+    "^[A-Za-z0-9_][A-Za-z0-9_-]{0,254}$",
+    |s| is_name(s, b"-_", 255)
 );
 name!(
     MountName,
@@ -135,16 +135,17 @@ name!(
 name!(
     Address,
     "host name or IP address",
-    "letters, digits, `-` and `.`, starting with a letter or digit, at most 253 characters, or an IPv6 address",
-    "^[A-Za-z0-9:][A-Za-z0-9.:-]{0,252}$",
+    "letters, digits, `-`, `_` and `.`, starting with a letter or digit, at most 253 characters, or an IPv6 address",
+    "^[A-Za-z0-9:][A-Za-z0-9_.:-]{0,252}$",
     is_address
 );
 name!(
-    /// An absolute path on a node, in its shortest form.
+    /// An absolute path on a node, in its shortest form. `gluster`, `mount.glusterfs` and the agent `pgsql` split paths at
+    /// spaces or pass them to a shell.
     AbsPath,
     "path",
-    "letters, digits, `_ - . + @ =` and `/`, starting with `/` and a name, without `.` or `..` parts",
-    "^(/+[A-Za-z0-9_+@=.-]+)+/*$",
+    "letters, digits, `_ - . + @ = :` and `/`, starting with `/` and a name, without `.` or `..` parts",
+    "^(/+[A-Za-z0-9_+@=:.-]+)+/*$",
     is_abs_path,
     as_typed
 );
@@ -153,17 +154,17 @@ name!(
     /// The name of a service. It is also the id of the service's group in Pacemaker, which must be an XML `NCName`.
     ServiceName,
     "service name",
-    "letters, digits, `-`, `_` and `.`, starting with a letter, at most 63 characters",
-    "^[A-Za-z][A-Za-z0-9_.-]{0,62}$",
-    is_id
+    "letters, digits, `-`, `_` and `.`, starting with a letter or `_`, at most 63 characters",
+    "^[A-Za-z_][A-Za-z0-9_.-]{0,62}$",
+    |s| is_id(s, 63)
 );
 name!(
     /// The name of a fence device. It is also the id of the device in Pacemaker, which must be an XML `NCName`.
     FenceDeviceName,
     "fence device name",
-    "letters, digits, `-`, `_` and `.`, starting with a letter, at most 63 characters",
-    "^[A-Za-z][A-Za-z0-9_.-]{0,62}$",
-    is_id
+    "letters, digits, `-`, `_` and `.`, starting with a letter or `_`, at most 63 characters",
+    "^[A-Za-z_][A-Za-z0-9_.-]{0,62}$",
+    |s| is_id(s, 63)
 );
 name!(
     /// The id of a resource in Pacemaker, which must be an XML `NCName`.
@@ -171,23 +172,22 @@ name!(
     "resource id",
     "letters, digits, `-`, `_` and `.`, starting with a letter or `_`, at most 126 characters",
     "^[A-Za-z_][A-Za-z0-9_.-]{0,125}$",
-    |s| is_word(s.strip_prefix('_').filter(|rest| !rest.is_empty()).unwrap_or(s), b"-_.", 126)
-        && !s.starts_with(|c: char| c.is_ascii_digit())
+    |s| is_id(s, 126)
 );
 name!(
     DomainName,
     "failover domain name",
-    "letters, digits, `-`, `_` and `.`, starting with a letter, at most 63 characters",
-    "^[A-Za-z][A-Za-z0-9_.-]{0,62}$",
-    is_id
+    "letters, digits, `-`, `_` and `.`, starting with a letter or `_`, at most 63 characters",
+    "^[A-Za-z_][A-Za-z0-9_.-]{0,62}$",
+    |s| is_id(s, 63)
 );
 name!(
     /// The name of a fence agent, a resource agent, a systemd unit, an init script or a network interface.
     AgentName,
     "name of an agent, unit or interface",
-    "letters, digits and `- _ . : @`, starting with a letter, at most 127 characters",
-    "^[A-Za-z][A-Za-z0-9_.:@-]{0,126}$",
-    |s| s.starts_with(|c: char| c.is_ascii_alphabetic()) && is_word(s, b"-_.:@", 127)
+    "letters, digits, `- _ . : @` and escapes such as `\\x2d`, starting with a letter, a digit or `_`, at most 247 characters",
+    r"^[A-Za-z0-9_]([A-Za-z0-9_.:@-]|\\x){0,246}$",
+    |s| is_name(s, b"-_.:@\\", 247) && s.split('\\').skip(1).all(|rest| rest.starts_with('x'))
 );
 
 name!(
@@ -203,25 +203,30 @@ name!(
     /// The name of a role or a database in PostgreSQL, which truncates names to 63 bytes.
     SqlName,
     "name of a role or database",
-    "letters, digits, `-`, `_` and `.`, starting with a letter, at most 63 characters",
-    "^[A-Za-z][A-Za-z0-9_.-]{0,62}$",
-    |s| s.starts_with(|c: char| c.is_ascii_alphabetic()) && is_word(s, b"-_.", 63)
+    "letters, digits and `- _ . @ $ +`, starting with a letter, a digit or `_`, at most 63 characters",
+    "^[A-Za-z0-9_][A-Za-z0-9_.@$+-]{0,62}$",
+    |s| is_name(s, b"-_.@$+", 63)
 );
 
-/// Whether `s` can be an id in Pacemaker. Such an id is an XML `NCName`, which starts with a letter.
-fn is_id(s: &str) -> bool {
-    s.starts_with(|c: char| c.is_ascii_alphabetic()) && is_word(s, b"-_.", 63)
+/// Whether `s` can be an id in Pacemaker. Such an id is an XML `NCName`, which starts with a letter or `_`.
+fn is_id(s: &str, max_len: usize) -> bool {
+    !s.starts_with(|c: char| c.is_ascii_digit()) && is_name(s, b"-_.", max_len)
 }
 
+/// Like [`is_name`], but it cannot start with `_`.
 fn is_word(s: &str, punctuation: &[u8], max_len: usize) -> bool {
+    !s.starts_with('_') && is_name(s, punctuation, max_len)
+}
+
+fn is_name(s: &str, punctuation: &[u8], max_len: usize) -> bool {
     s.len() <= max_len
-        && s.as_bytes().first().is_some_and(u8::is_ascii_alphanumeric)
+        && s.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_')
         && s.bytes().all(|b| b.is_ascii_alphanumeric() || punctuation.contains(&b))
 }
 
 fn is_address(s: &str) -> bool {
     // With a colon, only an IPv6 address is valid. `host:port` is not.
-    if s.contains(':') { s.parse::<std::net::Ipv6Addr>().is_ok() } else { is_word(s, b"-.", 253) }
+    if s.contains(':') { s.parse::<std::net::Ipv6Addr>().is_ok() } else { is_word(s, b"-_.", 253) }
 }
 
 fn is_abs_path(s: &str) -> bool {
@@ -231,7 +236,7 @@ fn is_abs_path(s: &str) -> bool {
                 !part.is_empty()
                     && part != "."
                     && part != ".."
-                    && part.bytes().all(|b| b.is_ascii_alphanumeric() || b"_-.+@=".contains(&b))
+                    && part.bytes().all(|b| b.is_ascii_alphanumeric() || b"_-.+@=:".contains(&b))
             })
         })
 }
@@ -277,6 +282,21 @@ mod tests {
             assert!(AbsPath::new(bad).is_err(), "{bad:?}");
         }
         assert!(Address::new("fe80::1").is_ok() && Address::new("host:22").is_err());
+    }
+
+    #[test]
+    fn names_that_the_real_programs_accept_are_valid() {
+        assert!(ClusterName::new("shop.example").is_ok() && VolumeName::new("_scratch").is_ok());
+        assert!(NodeName::new("db_1").is_ok() && Address::new("db_1.example.org").is_ok());
+        assert!(ServiceName::new("_web").is_ok() && ServiceName::new("1web").is_err());
+        assert!(AbsPath::new("/dev/disk/by-path/pci-0000:00:1f.2-ata-1").is_ok());
+        for unit in ["3proxy", r"export@srv\x2dweb"] {
+            assert!(AgentName::new(unit).is_ok(), "{unit}");
+        }
+        assert!(AgentName::new(r"a\b").is_err());
+        for role in ["ann@EXAMPLE.ORG", "_monitor", "1c"] {
+            assert!(SqlName::new(role).is_ok(), "{role}");
+        }
     }
 
     #[test]

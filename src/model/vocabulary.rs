@@ -55,6 +55,8 @@ pub enum SubjectKind {
     FailoverDomain,
     #[serde(rename = "link monitor")]
     LinkMonitor,
+    /// An option of a volume or of the trusted pool.
+    Option,
 }
 
 /// A state that an object can be in.

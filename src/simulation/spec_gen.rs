@@ -93,6 +93,7 @@ fn volume(rng: &mut Rng, spec: &Spec, name: &VolumeName) -> Volume {
         bricks,
         profile: profile(rng),
         options: options(rng, 35),
+        quota: BTreeMap::new(),
         lockstep: None,
         lockstep_by_default: false,
         allow_root_partition: storage == BrickStorage::Root,
@@ -169,7 +170,7 @@ const OPTIONS: [(&str, [&str; 3]); 6] = [
     ("performance.cache-size", ["64MB", "1GB", "1024MB"]),
     ("performance.io-cache", ["on", "off", "enable"]),
     ("performance.read-ahead", ["off", "no", "on"]),
-    ("cluster.self-heal-daemon", ["on", "enable", "true"]),
+    ("cluster.lookup-optimize", ["on", "enable", "true"]),
     ("user.purpose", ["tests", "simulation", "both of them"]),
 ];
 

@@ -6,7 +6,7 @@ use crate::scripts::catalog;
 use bricklayer::model::{AbsPath, Command, NodeName, Program};
 
 /// The programs on the nodes that bricklayer calls.
-const TOOLS: [&str; 13] = [
+const TOOLS: [&str; 14] = [
     "cat",
     "cibadmin",
     "corosync-cfgtool",
@@ -20,6 +20,7 @@ const TOOLS: [&str; 13] = [
     "runuser",
     "stonith_admin",
     "systemctl",
+    "test",
 ];
 
 /// A list of commands for one cluster, and the recording of their real output.
@@ -34,6 +35,13 @@ pub const STORAGE: CommandList = CommandList {
     text: include_str!("commands.txt"),
     recorded: concat!(env!("CARGO_MANIFEST_DIR"), "/tests/conformance/real.txt"),
     nodes: &["node01", "node02", "node03"],
+};
+
+/// The conformance commands for quota, bitrot detection and the options of the pool.
+pub const OPTIONS: CommandList = CommandList {
+    text: include_str!("commands-options.txt"),
+    recorded: concat!(env!("CARGO_MANIFEST_DIR"), "/tests/conformance/real-options.txt"),
+    nodes: &["node01"],
 };
 
 /// The conformance commands for Corosync, Pacemaker and a service.
@@ -219,7 +227,9 @@ fn parse_command(call: &str) -> Command {
     let script = catalog::all().iter().find(|script| script.name == name).map(|script| Program::Script(*script));
     let program = tool.or(script).unwrap_or_else(|| panic!("bricklayer does not call `{name}`"));
     if name == "gluster" {
-        words.splice(0..0, ["--mode=script".to_owned(), "--xml".to_owned()]);
+        // With `--xml`, `volume bitrot` prints no errors.
+        let xml = words.get(1).is_none_or(|word| word != "bitrot").then(|| "--xml".to_owned());
+        words.splice(0..0, ["--mode=script".to_owned()].into_iter().chain(xml));
     }
     Command::changes(program, words)
 }

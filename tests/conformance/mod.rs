@@ -1,8 +1,9 @@
 //! Checks that the simulated programs print the same as the real ones for the same commands.
 //!
-//! There are two lists of commands: `commands.txt` for volumes and mounts, and `commands-ha.txt` for Pacemaker with a
-//! service. The output of the real programs is recorded in `real.txt` and `real-ha.txt`, so the simulation can be
-//! compared on any machine. The ignored tests run the commands on real nodes (as root on Debian) and compare the output
+//! There are three lists of commands: `commands.txt` for volumes and mounts, `commands-options.txt` for options with
+//! commands of their own, and `commands-ha.txt` for Pacemaker with a service. The output of the real programs is
+//! recorded in `real*.txt`, so the simulation can be compared on any machine.
+//! The ignored tests run the commands on real nodes (as root on Debian) and compare the output
 //! with the same recordings, which shows when the real programs have changed. To record again, run
 //! `BRICKLAYER_RECORD=1 cargo test conformance:: -- --ignored`.
 
@@ -18,7 +19,7 @@ use std::process::{Command as Process, Stdio};
 use crate::scripts::catalog;
 
 use self::clusters::{LAB, LabCluster, SimulatedCluster};
-use self::command_list::{CLUSTER_MANAGER, CommandList, ListLine, STORAGE};
+use self::command_list::{CLUSTER_MANAGER, CommandList, ListLine, OPTIONS, STORAGE};
 
 /// The environment variable with the directory of the lab (real test nodes). The test sets it when it reruns itself on
 /// the host that manages those nodes.
@@ -31,6 +32,11 @@ const RECORD_VARIABLE: &str = "BRICKLAYER_RECORD";
 #[test]
 fn simulated_storage_programs_match_the_recording() {
     assert_simulation_matches(&STORAGE);
+}
+
+#[test]
+fn simulated_option_commands_match_the_recording() {
+    assert_simulation_matches(&OPTIONS);
 }
 
 #[test]
@@ -48,6 +54,12 @@ fn real_storage_programs_match_the_recording() {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn real_cluster_manager_programs_match_the_recording() {
     assert_lab_matches(&CLUSTER_MANAGER, "real_cluster_manager_programs_match_the_recording");
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn real_option_commands_match_the_recording() {
+    assert_lab_matches(&OPTIONS, "real_option_commands_match_the_recording");
 }
 
 #[track_caller]

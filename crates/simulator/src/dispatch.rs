@@ -45,6 +45,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "findmnt" => findmnt::findmnt,
         "cat" => files::cat,
         "grep" => files::grep,
+        "test" => files::test,
         "query-node" => queries::query_node,
         "query-host" => host::setup::query_host,
         "query-bricks" => brick_queries::query_bricks,

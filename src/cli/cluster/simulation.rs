@@ -65,7 +65,7 @@ fn offer_packages(world: &mut World, spec: &Spec) {
             world.packages.entry(package.to_string()).or_default();
         }
         if let (Resource::Systemd(systemd), Some(package)) = (resource, resource.settings().packages().first()) {
-            world.packages.entry(package.to_string()).or_default().insert(format!("{}.service", systemd.unit));
+            world.packages.entry(package.to_string()).or_default().insert(systemd.full_name());
         }
     }
 }

@@ -39,6 +39,11 @@ fn check_nodes(spec: &Spec, findings: &mut Findings) {
                 format!("write `id: {next}`, and do not change it later"),
             );
         }
+        // An adopted cluster can use another transport.
+        if let Some(id) = node.id.filter(|id| *id > u32::from(u16::MAX)) {
+            let message = format!("Corosync does not start with the id {id}, unless its transport is not knet");
+            findings.warn(path.at(name).at("id"), "large-id", message, "in a new cluster, number the nodes from 1");
+        }
         let address = spec.cluster_address_of(name);
         let is_loopback = address.parse().is_ok_and(|ip: IpAddr| ip.is_loopback() || ip.is_unspecified());
         // `nodes` checks the storage addresses.

@@ -8,7 +8,7 @@ use super::{agent_options, nodes};
 use crate::desired::timing::{self, Seconds};
 use crate::desired::{FenceDevice, Spec};
 use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath, did_you_mean};
-use crate::tools::fencing::{DeviceKind, catalog};
+use crate::tools::fencing::{DeviceKind, catalog, unsafe_character};
 
 /// Fence device options that a spec must not set, because bricklayer or Pacemaker sets them.
 const RESERVED_OPTIONS: &[&str] =
@@ -87,8 +87,8 @@ fn check_options(
         if RESERVED_OPTIONS.contains(&name.as_str()) || is_plug {
             let message = format!("bricklayer or Pacemaker sets `{name}` for each node");
             findings.error(path, "reserved-option", message, "remove it, and list the nodes in `plugs` or `perNode`");
-        } else if matches!(name.as_str(), "port" | "plug") && !is_safe_plug(value) {
-            report_invalid_plug(value, path, findings);
+        } else if matches!(name.as_str(), "port" | "plug") {
+            check_plug(device, value, &path, findings);
         } else if DELAY_OPTIONS.contains(&name.as_str()) {
             check_delay(spec, name, value, path, findings);
         } else if name == "method"
@@ -145,28 +145,29 @@ fn check_plugs(spec: &Spec, device: &FenceDevice, path: &SpecPath, findings: &mu
     for (node, plug) in &device.plugs {
         let path = path.at("plugs").at(node);
         nodes::require(spec, node, device.plugs.keys(), path.clone(), findings);
-        if !is_safe_plug(plug) {
-            report_invalid_plug(plug, path, findings);
-        } else if let Some(other) = taken.insert(plug, node) {
+        if check_plug(device, plug, &path, findings)
+            && let Some(other) = taken.insert(plug, node)
+        {
             report_same_outlet(other, node, path, findings);
         }
     }
 }
 
-/// Whether a plug can be passed on safely. Some agents put it into a shell command, and Pacemaker puts it into
-/// `pcmk_host_map`, which has no quoting.
-fn is_safe_plug(plug: &str) -> bool {
-    !plug.is_empty() && plug.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_.,/@+-".contains(&byte))
-}
-
-fn report_invalid_plug(plug: &str, path: SpecPath, findings: &mut Findings) {
-    let message = format!("`{}` is not a valid name for a plug", plug.escape_debug());
-    findings.error(
-        path,
-        "bad-plug",
-        message,
-        "use letters, digits and `_ . , / @ + -`; some agents pass the name to a shell",
-    );
+/// Whether the agent of `device` gets `plug` as it is. If not, reports an error.
+fn check_plug(device: &FenceDevice, plug: &str, path: &SpecPath, findings: &mut Findings) -> bool {
+    let (agent, shown) = (device.agent.as_str(), plug.escape_debug());
+    let other_name = "write the UUID of the virtual machine or the number of the outlet, or rename it";
+    let (message, hint) = if plug.is_empty() || plug.trim() != plug || !agent_options::is_one_line(plug) {
+        (format!("`{shown}` is not a valid name for a plug"), "write a single line without spaces at its ends")
+    } else if plug.contains('\\') {
+        (format!("Pacemaker would remove the backslash from `{plug}`"), other_name)
+    } else if let Some(character) = unsafe_character(agent, plug) {
+        (format!("{agent} passes `{plug}` to a shell, which would interpret the {character:?}"), other_name)
+    } else {
+        return true;
+    };
+    findings.error(path.clone(), "bad-plug", message, hint);
+    false
 }
 
 fn check_per_node(spec: &Spec, device: &FenceDevice, path: &SpecPath, findings: &mut Findings) {

@@ -38,7 +38,7 @@ fn check_format(ip: &Ip, path: &SpecPath, findings: &mut Findings) {
         findings.error(path.at("address"), "bad-ip", message, hint);
     }
     if let Some(interface) = &ip.interface
-        && (interface.as_str().len() > IFNAME_MAX || interface.as_str().contains(':'))
+        && (interface.as_str().len() > IFNAME_MAX || interface.as_str().contains([':', '\\']))
     {
         let message = format!("`{interface}` is not a valid name for a network interface");
         findings.error(

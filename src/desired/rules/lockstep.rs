@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use crate::desired::{HealGate, Mount, MountState, Profile, Resource, Spec, Volume, lockstep};
 use crate::model::{Findings, MountName, NodeName, ServiceName, SpecPath, VolumeName};
 use crate::tools::gluster_options;
+use crate::tools::gluster_options::special::MULTIPLEX;
 use crate::tools::lockstep::OPTIONS;
 
 /// Further options that must keep their value, each with the effect of another value.
@@ -16,8 +17,9 @@ const FIXED_OPTIONS: [(&str, &str, &str); 7] = [
     ("cluster.entry-self-heal", "off", CLIENTS_HEAL),
     ("cluster.ensure-durability", "on", "a power loss could lose writes that were acknowledged"),
     ("cluster.favorite-child-policy", "none", "a heal could overwrite the current replica"),
-    ("cluster.brick-multiplex", "off", "the daemon needs a process and a port for each brick"),
+    (MULTIPLEX, "off", OWN_PROCESS),
 ];
+const OWN_PROCESS: &str = "the daemon needs a process and a port for each brick";
 const CLIENTS_HEAL: &str = "a client could heal from the outdated replica";
 
 /// The prefixes of mount options that let a client use another configuration than the one that the daemon controls.
@@ -42,6 +44,10 @@ fn check_volume(spec: &Spec, name: &VolumeName, volume: &Volume, findings: &mut 
     check_users(spec, name, volume, findings);
     check_fencing(spec, &path.at("lockstep"), findings);
     check_options(volume, &path, findings);
+    if gluster_options::is_on(&spec.pool_options, MULTIPLEX) {
+        let message = format!("lockstep of volume {name} requires `{MULTIPLEX}: off`: {OWN_PROCESS}");
+        findings.error(SpecPath::of(["poolOptions", MULTIPLEX]), "lockstep-option", message, "remove the option");
+    }
 }
 
 fn check_bricks(volume: &Volume, path: &SpecPath, findings: &mut Findings) {

@@ -3,6 +3,7 @@
 use super::nodes;
 use crate::desired::{Mount, MountState, Spec, VolumeState};
 use crate::model::{Findings, SpecPath, VolumeName, did_you_mean};
+use crate::tools::mount::options as mount_options;
 use crate::tools::{gluster_options, systemd};
 
 /// The maximum length of a unit name (`UNIT_NAME_MAX` in systemd, without the NUL).
@@ -72,17 +73,27 @@ fn check_volume(spec: &Spec, mount: &Mount, path: &SpecPath, findings: &mut Find
     }
 }
 
-/// Checks a mount option. It becomes a word of `Options=` in a mount unit, where commas, `%` and quotes have a special
-/// meaning.
+/// Checks a mount option. `mount.glusterfs` splits its options at commas and spaces, also inside quotes, and passes them
+/// through `echo`, which interprets backslashes.
 fn check_option(option: &str, path: SpecPath, findings: &mut Findings) {
-    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "_-.=:/@+".contains(c);
-    if option.is_empty() || option.starts_with('-') || !option.chars().all(is_allowed) {
+    let is_special = |c: char| c.is_whitespace() || c.is_control() || ",\\".contains(c);
+    let has_open_quote = option.matches('"').count() % 2 == 1;
+    if option.is_empty() || option.starts_with('-') || option.contains(is_special) || has_open_quote {
         let message = format!("`{}` is not a single mount option", option.escape_debug());
-        let hint = "write one option per list item, without `-o`, using letters, digits and `_ - . = : / @ +`";
+        let hint = "write one option per list item, without `-o`, commas, spaces, backslashes and unclosed quotes";
         findings.error(path, "mount-option", message, hint);
     } else if option.strip_prefix("kernel-writeback-cache=").and_then(gluster_options::parse_boolean) == Some(true) {
         // The kernel then writes whole pages, but the brick still appends each of them to a file with `O_APPEND`.
         let message = "with this option, GlusterFS silently corrupts files that programs append to";
         findings.warn(path, "writeback-cache", message, "remove the option");
+    } else if !mount_options::is_known(option) {
+        let hint = did_you_mean(
+            option.split('=').next().unwrap_or(option),
+            mount_options::names(),
+            "see `man mount.glusterfs`",
+        );
+        let message = format!("`mount.glusterfs` of GlusterFS 10 and 11 refuses the option `{option}`");
+        let hint = mount_options::form(option).map_or(hint, |form| format!("write `{form}`"));
+        findings.warn(path, "unknown-mount-option", message, hint);
     }
 }

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use crate::desired::{Hosts, NetworkAddress, Node, Spec, TransportSpec};
+use crate::desired::{Hosts, NetworkAddress, Node, Spec, TransportSpec, packages};
 use crate::model::{Findings, NodeName, SpecPath, did_you_mean};
+use crate::tools::gluster::names::is_valid_host;
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     let path = SpecPath::of(["nodes"]);
@@ -18,7 +19,8 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
         check_id(name, node, &mut ids, &path, findings);
         let addresses = ConfiguredAddress::all(name, node, &path);
         for address in &addresses {
-            match taken.get(address.text.as_str()) {
+            let host = canonical(&address.text);
+            match taken.get(&host) {
                 Some(other) if *other != name => {
                     let message = format!("`{}` is already an address of {other}", address.text);
                     findings.error(
@@ -28,12 +30,53 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
                         "give each node its own address",
                     );
                 }
-                _ => drop(taken.insert(address.text.clone(), name)),
+                _ => drop(taken.insert(host, name)),
             }
+            check_numbers(address, findings);
         }
         check_storage(spec, name, node, &path, findings);
         if spec.hosts == Hosts::Managed {
             check_hosts(name, node, &path, findings);
+        }
+    }
+    check_similar_hosts(spec, &taken, findings);
+}
+
+/// The same text for all spellings of a host: upper and lower case, a final dot, and the forms of an IP address.
+fn canonical(host: &str) -> String {
+    match host.parse::<IpAddr>() {
+        Ok(ip) => ip.to_canonical().to_string(),
+        Err(_) => host.trim_end_matches('.').to_ascii_lowercase(),
+    }
+}
+
+/// Warns about an address that only looks like an IPv4 address. Resolvers read a number with a leading zero as octal.
+fn check_numbers(address: &ConfiguredAddress, findings: &mut Findings) {
+    let text = &address.text;
+    if text.contains('.') && text.chars().all(|c| c.is_ascii_digit() || c == '.') && text.parse::<IpAddr>().is_err() {
+        let hint = "write four numbers from 0 to 255, without leading zeros";
+        findings.warn(address.path.clone(), "bad-address", format!("`{text}` is not a valid IPv4 address"), hint);
+    }
+}
+
+/// Reports two nodes that Pacemaker cannot tell apart, or that are probably one machine. `hosts` has the node of each
+/// address.
+fn check_similar_hosts(spec: &Spec, hosts: &BTreeMap<String, &NodeName>, findings: &mut Findings) {
+    let mut names: BTreeMap<String, &NodeName> = BTreeMap::new();
+    for (name, node) in &spec.nodes {
+        let path = SpecPath::of(["nodes"]).at(name);
+        let (own, host) = (name.as_str().to_ascii_lowercase(), canonical(node.management(name)));
+        // If the names are also the addresses, these have been reported already.
+        if let Some(other) = names.insert(own, name).filter(|_| spec.has_manager() && hosts.get(&host) == Some(&name)) {
+            let message = format!("Pacemaker ignores the case of names, so {name} and {other} are the same node");
+            findings.error(path.clone(), "duplicate-node", message, "rename one of them");
+        }
+        let short = host.split_once('.').filter(|_| host.parse::<IpAddr>().is_err()).map(|(short, _)| short);
+        if let Some((short, other)) = short.and_then(|short| hosts.get_key_value(short)).filter(|(_, it)| **it != name)
+        {
+            let message = format!("`{host}` and `{short}`, an address of {other}, are probably the same machine");
+            let hint = "list each machine once; if they differ, write the full names of both";
+            findings.warn(address_path(node, &path, "management"), "similar-address", message, hint);
         }
     }
 }
@@ -86,20 +129,30 @@ fn address_path(node: &Node, path: &SpecPath, key: &str) -> SpecPath {
     }
 }
 
-/// Rejects a loopback storage address, because other nodes cannot reach it.
+/// Checks that other nodes can reach the storage address, and that `gluster` accepts it.
 fn check_storage(spec: &Spec, name: &NodeName, node: &Node, path: &SpecPath, findings: &mut Findings) {
     let storage = node.storage(name);
     let ip = node.addresses.storage.as_ref().and_then(|at| at.ip).or_else(|| storage.parse().ok());
     let is_loopback = ip.is_some_and(|ip: IpAddr| ip.is_loopback() || ip.is_unspecified())
-        || storage == "localhost"
-        || storage.starts_with("localhost.");
+        || storage.split('.').next().is_some_and(|short| short.eq_ignore_ascii_case("localhost"));
+    let (at, hint) = (
+        address_path(node, path, "storage"),
+        "write its address in the storage network: `addresses: {storage: 192.168.9.11}`",
+    );
+    let has_brick = || spec.present_volumes().any(|(_, volume)| volume.has_brick_on(name));
     if is_loopback && spec.nodes.len() > 1 && spec.transport != TransportSpec::Simulated {
-        findings.error(
-            address_path(node, path, "storage"),
-            "loopback-address",
-            format!("`{storage}` is a loopback address; other nodes cannot reach {name} there"),
-            "write its address in the storage network: `addresses: {storage: 192.168.9.11}`",
+        let message = format!("`{storage}` is a loopback address; other nodes cannot reach {name} there");
+        findings.error(at, "loopback-address", message, hint);
+    } else if storage.starts_with("0.") && has_brick() {
+        let message = format!(
+            "`gluster` refuses bricks on `{storage}`: it takes each host that starts with `0.` for a loopback address"
         );
+        findings.error(at, "loopback-address", message, hint);
+    } else if ["localhost", "127.0.0.1"].contains(&storage) && has_brick() {
+        findings.warn(at, "loopback-address", format!("`gluster` refuses new bricks on `{storage}`"), hint);
+    } else if !is_valid_host(storage) && spec.nodes.len() > 1 && packages::needs_gluster(spec) {
+        let message = format!("`gluster peer probe` refuses the name `{storage}`, so {name} cannot join a pool by it");
+        findings.warn(at, "bad-address", message, hint);
     }
 }
 
@@ -148,9 +201,8 @@ pub(super) fn require<'a>(
 /// The node that has `address` as one of its names or addresses.
 pub(crate) fn at_address<'a>(spec: &'a Spec, address: &str) -> Option<&'a NodeName> {
     let ip = address.parse::<IpAddr>().ok();
-    // An IP address can be written in several ways, and a name in upper or lower case.
-    let is_same =
-        |text: &str| text.eq_ignore_ascii_case(address) || (ip.is_some() && text.parse::<IpAddr>().ok() == ip);
+    let host = canonical(address);
+    let is_same = |text: &str| canonical(text) == host;
     let has_address = |name: &NodeName, node: &Node| {
         let matches = |at: &Option<NetworkAddress>| {
             at.as_ref().is_some_and(|at| is_same(at.name.as_str()) || (ip.is_some() && at.ip == ip))

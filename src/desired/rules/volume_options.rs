@@ -1,8 +1,9 @@
-//! Checks the options of a volume for unknown names and invalid values.
+//! Checks the options of volumes and of the trusted pool for unknown names and invalid values.
 
 use crate::desired::timing::{self, FenceTimes};
 use crate::desired::{Spec, Volume};
-use crate::model::{Findings, SpecPath};
+use crate::model::{Findings, SpecPath, did_you_mean};
+use crate::tools::gluster_options::special::{self, QUOTA};
 use crate::tools::gluster_options::{self, KnownOption, OptionLookup};
 
 /// The prefix of the options in which bricklayer stores its own notes about a volume.
@@ -12,7 +13,7 @@ pub(super) fn check_options(spec: &Spec, volume: &Volume, path: &SpecPath, findi
     for (name, value) in &volume.options {
         let path = path.at("options").at(name);
         if check_name(name, &path, findings) && check_text(name, value, &path, findings) {
-            check_option(name, value, &path, findings);
+            check_option(spec, volume, (name, value), &path, findings);
             if name == timing::PING_TIMEOUT {
                 check_ping_timeout(spec, volume, value, &path, findings);
             }
@@ -20,9 +21,56 @@ pub(super) fn check_options(spec: &Spec, volume: &Volume, path: &SpecPath, findi
     }
 }
 
+pub(super) fn check_pool_options(spec: &Spec, findings: &mut Findings) {
+    for (name, value) in &spec.pool_options {
+        let path = SpecPath::of(["poolOptions"]).at(name);
+        if !check_name(name, &path, findings) || !check_text(name, value, &path, findings) {
+            continue;
+        }
+        let names = gluster_options::of_pool().iter().map(|known| known.name);
+        match (special::manual_change(name, value), gluster_options::find(name)) {
+            (Some(hint), _) => findings.error(path, "manual-option", not_managed(name), hint),
+            (None, OptionLookup::OfPool(known)) => check_value(known, value, &path, findings),
+            (None, OptionLookup::Known(_) | OptionLookup::OfUser) => {
+                let message = format!("`{name}` is an option of a volume, not of the whole pool");
+                findings.error(path, "volume-option", message, "move it to the `options` of each volume");
+            }
+            (None, OptionLookup::Short(_) | OptionLookup::Unknown(_)) => {
+                let hint = did_you_mean(name, names, "`gluster volume get all all` lists the options of the pool");
+                findings.error(path, "unknown-option", format!("the pool has no option `{name}`"), hint);
+            }
+        }
+    }
+}
+
+fn not_managed(name: &str) -> String {
+    format!("bricklayer does not change `{name}`")
+}
+
+pub(super) fn check_quota(volume: &Volume, path: &SpecPath, findings: &mut Findings) {
+    for (directory, size) in &volume.quota {
+        let path = path.at("quota").at(directory);
+        let is_name = |name: &str| !["", ".", ".."].contains(&name) && name.trim() == name;
+        let is_path = directory.strip_prefix('/').is_some_and(|rest| rest.is_empty() || rest.split('/').all(is_name));
+        if !is_path || directory.contains(char::is_control) {
+            let message = format!("`{}` is not a path inside the volume", directory.escape_debug());
+            let hint = "start at the root of the volume, and end without `/`: `/projects/web`";
+            findings.error(path, "bad-quota", message, hint);
+        } else if size != "none" && gluster_options::bytes(size).is_none() {
+            let message = format!("`{}` is not a size", size.escape_debug());
+            findings.error(path, "bad-quota", message, "write a size such as `50GB`, or `none` to remove the limit");
+        }
+    }
+    if !volume.quota.is_empty() && !gluster_options::is_on(&volume.configured_options(), QUOTA) {
+        let message = "the volume has a `quota`, but this option turns it off";
+        findings.error(path.at("options").at(QUOTA), "bad-quota", message, "remove the option or `quota`");
+    }
+}
+
 /// Whether `name` can be an argument of `gluster`. If not, reports an error.
 fn check_name(name: &str, path: &SpecPath, findings: &mut Findings) -> bool {
-    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+    let punctuation = if name.starts_with("user.") { "._-:/@+" } else { "._-" };
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || punctuation.contains(c);
     if name.starts_with(RESERVED) {
         let message = format!("bricklayer reserves all options that start with `{RESERVED}`");
         findings.error(path.clone(), "reserved-option", message, "choose another name that starts with `user.`");
@@ -54,22 +102,35 @@ fn check_text(name: &str, value: &str, path: &SpecPath, findings: &mut Findings)
     is_valid
 }
 
-fn check_option(name: &str, value: &str, path: &SpecPath, findings: &mut Findings) {
+fn check_option(spec: &Spec, volume: &Volume, (name, value): (&str, &str), path: &SpecPath, findings: &mut Findings) {
+    if name == "group" {
+        let hint = match value {
+            "virt" | "db-workload" => format!("write `profile: {value}` beside `options`"),
+            _ => format!("write the options from /var/lib/glusterd/groups/{value} on a node, or use a `profile`"),
+        };
+        return findings.error(path.clone(), "option-group", "`group` is not an option, but sets several", hint);
+    }
+    if let Some(hint) = special::manual_change(name, value) {
+        return findings.warn(path.clone(), "manual-option", not_managed(name), format!("remove it, and {hint}"));
+    }
     match gluster_options::find(name) {
+        OptionLookup::Known(known) if known.accepts(value) => check_context(volume, name, value, path, findings),
         OptionLookup::Known(known) => check_value(known, value, path, findings),
         OptionLookup::Short(known) => {
             let message =
                 format!("`{name}` is an abbreviation of `{}`, and glusterd reports only the full name", known.name);
             findings.error(path.clone(), "short-option", message, format!("write `{}`", known.name));
         }
-        OptionLookup::OfPool => {
+        OptionLookup::OfPool(known) => {
+            check_value(known, value, path, findings);
             let message = format!("`{name}` applies to the whole pool, not to a single volume");
-            findings.warn(
-                path.clone(),
-                "pool-option",
-                message,
-                format!("set it on a node with `gluster volume set all {name} VALUE`"),
-            );
+            match spec.all_pool_options().get(name).filter(|other| !gluster_options::same(name, other, value)) {
+                None => findings.warn(path.clone(), "pool-option", message, "move it to `poolOptions`"),
+                Some(other) => {
+                    let message = format!("{message}, and the spec also sets it to `{other}`");
+                    findings.error(path.clone(), "pool-option", message, "write it only once, in `poolOptions`");
+                }
+            }
         }
         OptionLookup::Unknown(nearest) => {
             let message = format!("glusterd has no option `{name}`");
@@ -80,6 +141,24 @@ fn check_option(name: &str, value: &str, path: &SpecPath, findings: &mut Finding
             findings.warn(path.clone(), "unknown-option", message, hint);
         }
         OptionLookup::OfUser => {}
+    }
+}
+
+/// Checks what glusterd requires besides a valid value. An existing volume can have such an option from earlier times,
+/// so most of these are warnings.
+fn check_context(volume: &Volume, name: &str, value: &str, path: &SpecPath, findings: &mut Findings) {
+    let is_off = |feature: &&str| !gluster_options::is_on(&volume.configured_options(), feature);
+    let is_joined = |address: &str| address.trim().contains([' ', ';']);
+    if let Some(message) = special::misfit(name, value, volume.shape()) {
+        findings.warn(path.clone(), "option-of-other-type", message, "correct the option, or remove it");
+    } else if let Some(feature) = special::feature_of(name).filter(is_off)
+        && !special::is_implied(name, value, false)
+    {
+        let message = format!("glusterd accepts `{name}` only while `{feature}` is on");
+        findings.warn(path.clone(), "option-without-feature", message, format!("add `{feature}: on`"));
+    } else if ["auth.allow", "auth.reject"].contains(&name) && value.split([',', '|']).any(is_joined) {
+        let message = format!("`gluster` would take `{value}` for a single address");
+        findings.error(path.clone(), "option-value", message, "separate the addresses with commas");
     }
 }
 

@@ -4,27 +4,54 @@
 use std::collections::BTreeMap;
 
 use super::nodes;
-use super::volume_options::check_options;
+use super::volume_options::{check_options, check_pool_options, check_quota};
 use crate::desired::timing::{self, FenceTimes, Seconds};
 use crate::desired::{Brick, HealGate, Profile, Service, Spec, Volume, VolumeState};
-use crate::model::{Finding, Findings, NodeName, SpecPath};
+use crate::model::{Finding, Findings, NodeName, SpecPath, VolumeName};
+use crate::tools::gluster::names::RESERVED_VOLUMES;
 
 /// The code of the warning about volumes with two replicas.
 const TWO_REPLICAS: &str = "replica-2";
 
+/// The maximum length of a file name (`NAME_MAX` in Linux).
+const NAME_MAX: usize = 255;
+
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
+    check_pool_options(spec, findings);
     for (name, volume) in &spec.volumes {
         let path = SpecPath::of(["volumes"]).at(name);
         // The entry of a deleted volume may contain its old configuration, or nothing else.
         if volume.state == VolumeState::Absent {
             continue;
         }
+        check_names(spec, name, volume, &path, findings);
         check_bricks(spec, volume, &path, findings);
         if let Some(sets) = check_shape(volume, &path, findings) {
             check_sets(volume, sets, &path, findings);
         }
         check_options(spec, volume, &path, findings);
+        check_quota(volume, &path, findings);
         warn_about_risks(spec, volume, &path, findings);
+    }
+}
+
+/// Checks that `gluster` accepts the name of the volume and the paths of its bricks.
+fn check_names(spec: &Spec, name: &VolumeName, volume: &Volume, path: &SpecPath, findings: &mut Findings) {
+    if RESERVED_VOLUMES.contains(&name.as_str()) {
+        let message = format!("`gluster` reserves the word `{name}`");
+        findings.error(path.clone(), "reserved-name", message, "choose another name for the volume");
+    }
+    for (index, brick) in volume.bricks.iter().enumerate() {
+        let at = path.at("bricks").at(index);
+        let length = format!("{name}.{}.{}.vol", spec.storage_of(&brick.node), &brick.path.as_str()[1..]).len();
+        if brick.path.as_str().contains(':') {
+            let message = format!("`gluster` would take the colon in `{}` for the end of the host", brick.path);
+            findings.error(at, "bad-value", message, "use a path without a colon");
+        } else if length > NAME_MAX {
+            let message = format!("the name of glusterd's file for this brick would have {length} characters");
+            let hint = format!("Linux accepts at most {NAME_MAX}; shorten the path or the name of the volume");
+            findings.error(at, "path-too-long", message, hint);
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::desired::format::options_schema;
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::model::{AbsPath, InvalidValue, NodeName};
-use crate::tools::gluster_options;
+use crate::tools::gluster_options::{self, special};
 
 /// A GlusterFS volume. With `replica`, several bricks have a copy of each file. With `disperse`, files are
 /// erasure-coded. With neither, each file is on a single brick and is lost with it.
@@ -52,15 +52,24 @@ pub struct Volume {
     /// A group of options for a workload. An option in `options` takes precedence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<Profile>,
-    /// Volume options as `gluster volume set` accepts them. If you remove an option from the spec, bricklayer resets
+    /// Volume options as `gluster volume info` shows them. If you remove an option from the spec, bricklayer resets
     /// it. It does not change options that were set in another way. `features.shard` is never reset, because large
     /// files would then appear truncated.
+    ///
+    /// `features.bitrot: on` turns on bitrot detection, and `features.scrub-freq`, `features.scrub-throttle` and
+    /// `features.scrub: pause` control its scrubber. bricklayer uses the commands that `gluster` has for them.
     ///
     /// If the spec configures Pacemaker, bricklayer sets `network.ping-timeout` on redundant volumes, unless you do.
     /// The value leaves enough time to fence a lost node.
     #[serde(default)]
     #[schemars(schema_with = "options_schema::schema")]
     pub options: BTreeMap<String, String>,
+    /// How much space directories of the volume may use: `{/: 1TB, /projects/web: 50GB}`. It turns on the option
+    /// `features.quota`. The directories must exist. To remove a limit, write `none`; a directory that you leave out
+    /// keeps its limit. Turning quota off deletes all limits, and needs `--allow disruptive`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(schema_with = "options_schema::schema")]
+    pub quota: BTreeMap<String, String>,
     /// Whether two replicas run in lockstep, so that no order of faults and no slow fencing loses an acknowledged write.
     /// A write is acknowledged only on both bricks. A node continues alone only after the other one has yielded or is
     /// fenced.
@@ -122,7 +131,7 @@ impl Volume {
         }
     }
 
-    /// The configured options: those of the profile, overridden by `options`.
+    /// The configured options: those of the profile and of `quota`, overridden by `options`.
     pub(crate) fn configured_options(&self) -> BTreeMap<String, String> {
         let groups: &[&[(&str, &str)]] = match self.profile {
             None => &[],
@@ -130,14 +139,11 @@ impl Volume {
             Some(Profile::Postgresql) => &[gluster_options::DB_WORKLOAD, gluster_options::POSTGRESQL],
             Some(Profile::Virt) => &[gluster_options::VIRT],
         };
-        let own = self.options.iter().map(|(name, value)| (name.clone(), value.clone()));
-        groups
-            .iter()
-            .copied()
-            .flatten()
-            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
-            .chain(own)
-            .collect()
+        let fits = |(name, value): &(&str, &str)| special::misfit(name, value, self.shape()).is_none();
+        let of_profile = groups.iter().copied().flatten().copied().filter(fits);
+        let of_quota = (!self.quota.is_empty()).then_some((special::QUOTA, "on"));
+        let implied = of_profile.chain(of_quota).map(|(name, value)| (name.to_owned(), value.to_owned()));
+        implied.chain(self.options.clone()).collect()
     }
 }
 
@@ -285,7 +291,7 @@ impl JsonSchema for Brick {
                 "A directory on a node that stores data of a volume: `node:/path`, ",
                 "or a map that can also name a `device` to format and mount."
             ),
-            "oneOf": [{ "type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9.-]*:(/+[A-Za-z0-9_+@=.-]+)+/*$" }, map]
+            "oneOf": [{ "type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9_.-]*:(/+[A-Za-z0-9_+@=.-]+)+/*$" }, map]
         })
     }
 }

@@ -20,6 +20,7 @@ use super::source::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
 use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
 use crate::model::{ClusterName, NodeName};
+use crate::tools::gluster::quota::DirectoryLimits;
 use crate::tools::xml::Element;
 use crate::tools::{lockstep, pacemaker};
 
@@ -34,6 +35,8 @@ pub struct Observations {
     /// The nodes by their UUID in the trusted pool.
     pub peers: BTreeMap<String, NodeName>,
     pub mounts: BTreeMap<NodeName, MountTables>,
+    /// The limits of each volume with quota, or why they could not be read.
+    pub quota: BTreeMap<String, Result<DirectoryLimits, String>>,
 }
 
 /// The volumes that a node should mount, and those that it has mounted.
@@ -87,6 +90,7 @@ pub(super) fn import(
     };
     import.cluster(observed.nodes);
     import.volumes()?;
+    import.quota(observed.quota);
     import.spec.corosync = observed.corosync.filter(|_| cib.is_some());
     import.spec.quorum_device = observed.quorum_device.filter(|_| cib.is_some());
     import.fencing();

@@ -157,7 +157,7 @@ fn a_group_that_is_left_out_takes_its_mount_with_it() {
 
 #[test]
 fn a_new_cluster_name_and_a_new_node_id_are_reported() {
-    let cib = CIB.replace(r#"value="shop""#, r#"value="shop.example""#).replace(r#"id="2""#, r#"id="1""#);
+    let cib = CIB.replace(r#"value="shop""#, r#"value="shop example""#).replace(r#"id="2""#, r#"id="1""#);
     let draft = import(&[("cib.xml", &cib)]);
     let changed = draft.elements.iter().filter(|element| element.result == ImportResult::Changed);
     assert_eq!(changed.map(|it| it.element.as_str()).collect::<Vec<_>>(), ["nvpair cluster-name", "node web2"]);

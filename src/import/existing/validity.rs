@@ -8,6 +8,7 @@ use super::{ImportError, SpecBuilder};
 use crate::desired::{Exception, Resource, check_all};
 use crate::model::{Finding, Severity};
 use crate::spec;
+use crate::tools::gluster_options::special::QUOTA;
 
 /// The reason that import writes into the spec when it adds an exception to a validation rule.
 const REASON: &str = "as in the existing cluster";
@@ -61,6 +62,16 @@ impl SpecBuilder<'_> {
                 self.leave(&option_id(volume, option), reason);
                 let volume = self.spec.volumes.iter_mut().find(|(name, _)| name.as_str() == volume);
                 volume.is_some_and(|(_, volume)| volume.options.remove(option).is_some())
+            }
+            ["volumes", volume, "quota", directory] => {
+                self.leave(&option_id(volume, QUOTA), format!("the limit of {directory} is not in the spec: {reason}"));
+                self.spec.volumes.get_mut(volume).is_some_and(|volume| volume.quota.remove(directory).is_some())
+            }
+            ["poolOptions", option] => {
+                for id in self.spec.volumes.keys().map(|name| option_id(name.as_str(), option)).collect::<Vec<_>>() {
+                    self.leave(&id, &reason);
+                }
+                self.spec.pool_options.remove(option).is_some()
             }
             ["volumes", name, ..] => {
                 self.leave(&volume_id(name), reason);

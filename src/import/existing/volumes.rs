@@ -11,7 +11,8 @@ use crate::desired::{Addresses, Brick, Mount, Node, Volume, VolumeState};
 use crate::import::ImportError;
 use crate::import::names::free_name;
 use crate::model::{AbsPath, Address, MountName, NodeName, VolumeName};
-use crate::tools::gluster_options;
+use crate::tools::gluster::quota::{self, DirectoryLimits};
+use crate::tools::gluster_options::{self, special};
 
 /// The id of a Gluster volume in the import report.
 pub(super) fn volume_id(name: &str) -> String {
@@ -38,12 +39,51 @@ impl SpecBuilder<'_> {
         for volume in all {
             let name = text(volume, "name").unwrap_or_default();
             match (VolumeName::new(name), self.volume(volume)) {
-                (Ok(name), Ok(volume)) => _ = self.spec.volumes.insert(name, volume),
+                (Ok(name), Ok(mut volume)) => {
+                    self.sort_options(&name, &mut volume);
+                    self.spec.volumes.insert(name, volume);
+                }
                 (Err(error), _) => self.leave(&volume_id(name), error.to_string()),
                 (_, Err(reason)) => self.leave(&volume_id(name), reason),
             }
         }
         Ok(())
+    }
+
+    /// Moves the options of the whole pool out of `volume`, and removes those that a spec cannot or need not contain.
+    fn sort_options(&mut self, name: &VolumeName, volume: &mut Volume) {
+        let all = std::mem::take(&mut volume.options);
+        for (option, value) in &all {
+            let id = option_id(name.as_str(), option);
+            let feature = special::feature_of(option).map(|feature| (feature, gluster_options::is_on(&all, feature)));
+            match (special::manual_change(option, value), feature) {
+                (Some(hint), _) => self.leave(&id, format!("bricklayer does not manage it; to set it again, {hint}")),
+                (_, Some((_, is_on))) if special::is_implied(option, value, is_on) => {}
+                (_, Some((feature, false))) => self.leave(&id, format!("it has no effect while {feature} is off")),
+                _ if gluster_options::is_of_pool(option) => {
+                    self.spec.pool_options.insert(option.clone(), value.clone());
+                }
+                _ => _ = volume.options.insert(option.clone(), value.clone()),
+            }
+        }
+    }
+
+    /// Adds the quota limits, which only a running cluster reports. Without them, the spec does not manage the quota.
+    pub(super) fn quota(&mut self, observed: BTreeMap<String, Result<DirectoryLimits, String>>) {
+        for (name, limits) in observed {
+            let Some(volume) = self.spec.volumes.get_mut(name.as_str()) else { continue };
+            match limits {
+                Ok(limits) => {
+                    let sizes = limits.into_iter().filter_map(|(path, bytes)| Some((path, quota::size_text(bytes?))));
+                    volume.quota = sizes.collect();
+                }
+                Err(error) => {
+                    volume.options.remove(special::QUOTA);
+                    let reason = format!("its limits are unknown: {error}; see `gluster volume quota {name} list`");
+                    self.leave(&option_id(&name, special::QUOTA), reason);
+                }
+            }
+        }
     }
 
     /// Adds a node for each unknown brick host, for an import without a CIB.

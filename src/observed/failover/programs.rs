@@ -31,7 +31,7 @@ pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
 /// The systemd units that Pacemaker starts for `service`, including those that systemd generates for init scripts.
 pub(crate) fn managed_units(service: &Service) -> impl Iterator<Item = String> {
     service.resources.iter().filter_map(|resource| match resource {
-        Resource::Systemd(systemd) => Some(format!("{}.service", systemd.unit)),
+        Resource::Systemd(systemd) => Some(systemd.full_name()),
         Resource::Lsb(lsb) => Some(format!("{}.service", lsb.script.as_str().trim_end_matches(".sh"))),
         _ => None,
     })

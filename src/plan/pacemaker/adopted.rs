@@ -114,7 +114,7 @@ fn reduce_device(spec: &Spec, cib: &Cib, device: &mut Fencer) {
     device.parameters.retain(|option, value| match option.as_str() {
         "pcmk_host_map" | "pcmk_host_list" => {
             let plugs = with_plugs_of_foreign_nodes(spec, pacemaker::parse_plugs(value), &current);
-            *value = plugs.iter().map(|(node, plug)| format!("{node}:{plug}")).collect::<Vec<_>>().join(";");
+            *value = pacemaker::host_map(&plugs);
             // A device without a list knows the nodes by their names.
             plugs != current
                 && !(current.is_empty()

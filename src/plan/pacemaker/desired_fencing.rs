@@ -9,6 +9,7 @@ use crate::model::{FenceDeviceName, Fencer, NodeName, Operation, PacemakerConfig
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::tools::fencing::{DeviceKind, self_fencing};
+use crate::tools::pacemaker::host_map;
 
 /// The monitor interval of fence devices.
 const MONITOR_INTERVAL: Duration = Duration::from_secs(60);
@@ -110,8 +111,7 @@ fn resources(spec: &Spec, name: &FenceDeviceName, device: &FenceDevice) -> Vec<F
         Fencer { id, adopted: false, agent: device.agent.to_string(), parameters, meta, operations }
     };
     if device.per_node.is_empty() {
-        let map: Vec<String> = device.plugs.iter().map(|(node, plug)| format!("{node}:{plug}")).collect();
-        return vec![resource(name.to_string(), [("pcmk_host_map".to_owned(), map.join(";"))].into())];
+        return vec![resource(name.to_string(), [("pcmk_host_map".to_owned(), host_map(&device.plugs))].into())];
     }
     let for_node = |(node, options): (&NodeName, &BTreeMap<String, String>)| {
         let mut own = options.clone();

@@ -8,6 +8,7 @@ mod fencing;
 mod host;
 pub(crate) mod obstacle;
 mod ports;
+mod tls;
 
 use super::planner::Assessment;
 use crate::desired::packages;
@@ -35,6 +36,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         if cx.intent.request.is_none() {
             obstacles.extend(corosync.as_ref().and_then(addresses::changed_link));
             obstacles.extend(fencing::obstacles(cx));
+            obstacles.extend(tls::obstacles(cx));
         }
     }
     if !obstacles.is_empty() {

@@ -3,8 +3,11 @@
 mod fix_layout;
 mod options;
 mod planner;
+mod pool_options;
+mod quota;
 mod refused;
 mod reshape;
+mod separate;
 mod steps;
 
 use super::planner::{Assessment, Planner};
@@ -23,6 +26,7 @@ impl Planner for Volumes {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         let gluster = GlusterState::observed(cx);
         let gluster_nodes = Place::AnyOf(gluster.pool.connected.clone());
+        pool_options::plan(cx, &gluster, &gluster_nodes, found);
         for (name, volume) in &cx.spec.volumes {
             let planner = VolumePlanner { cx, gluster: &gluster, gluster_nodes: &gluster_nodes, name, volume };
             match &gluster.volumes {

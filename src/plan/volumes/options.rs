@@ -6,12 +6,15 @@ use crate::desired::timing::{self, FenceTimes, PING_TIMEOUT, TCP_TIMEOUT};
 use crate::desired::{Spec, Volume};
 use crate::model::{Cause, Difference, FieldKind, Findings, SpecPath, Step, Subject, Verb, VolumeName};
 use crate::tools::gluster::{NOTHING_OWNED, OWNED_OPTIONS};
+use crate::tools::gluster_options::special::{self, BITROT, DEEM_STATFS, INODE_QUOTA, QUOTA, SCRUB};
 use crate::tools::{gluster_options, lockstep};
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct OptionChanges {
     /// The options to set in one command. They include the option that lists the managed ones.
     pub(super) set: BTreeMap<String, String>,
+    /// The changes that cannot be part of that command. `separate.rs` plans them.
+    pub(super) separate: Vec<Difference>,
     /// The options to reset to their defaults, each with its current value.
     pub(super) reset: BTreeMap<String, String>,
     /// Sharding options that stay, although the spec asks for another value or for none.
@@ -62,6 +65,12 @@ pub(super) fn lowers_ping_timeout(new: &BTreeMap<String, String>, set: &BTreeMap
     seconds(new).zip(seconds(set)).is_some_and(|(new, set)| new < set)
 }
 
+/// Whether the `new` options turn TLS on or off.
+pub(super) fn switches_tls(new: &BTreeMap<String, String>, set: &BTreeMap<String, String>) -> bool {
+    let is_on = gluster_options::is_on;
+    special::TLS.iter().any(|name| new.contains_key(*name) && is_on(new, name) != is_on(set, name))
+}
+
 /// Computes which volume options to set or reset, from `desired_options` and the current options in `set`.
 pub(super) fn changes(
     volume: &Volume,
@@ -75,6 +84,7 @@ pub(super) fn changes(
     for name in owned_options(set).into_iter().filter(|name| !desired_options.contains_key(*name)) {
         changes.remove(name, volume, set);
     }
+    changes.take_out_special(volume);
     changes.update_owned_options(volume, desired_options, set);
     changes
 }
@@ -97,8 +107,8 @@ impl OptionChanges {
     fn change_to(&mut self, name: &str, value: &str, set: &BTreeMap<String, String>) {
         let default = gluster_options::default(name);
         // The spec of an existing cluster has to name these timeouts even if they have their defaults, because
-        // bricklayer would derive others.
-        let may_be_unset = [PING_TIMEOUT, TCP_TIMEOUT].contains(&name);
+        // bricklayer would derive others. glusterd refuses to turn off a feature that was never on.
+        let may_be_unset = [PING_TIMEOUT, TCP_TIMEOUT, QUOTA, BITROT].contains(&name);
         let is_default = || default.is_some_and(|default| gluster_options::same(name, default, value));
         if may_be_unset && !set.contains_key(name) && is_default() {
             return;
@@ -119,7 +129,14 @@ impl OptionChanges {
         if is_fixed(name, set) {
             return self.sharding.push(Difference::removed(name, now));
         }
-        match gluster_options::at_creation(name, volume.replica.is_some()) {
+        let is_off = |feature| !gluster_options::is_on(set, feature);
+        let initial = match name {
+            _ if gluster_options::is_of_pool(name) || special::manual_change(name, now).is_some() => return,
+            QUOTA | BITROT if is_off(name) => return,
+            INODE_QUOTA | DEEM_STATFS | SCRUB if special::feature_of(name).is_some_and(is_off) => return,
+            _ => special::implied(name, true).or(gluster_options::at_creation(name, volume.replica.is_some())),
+        };
+        match initial {
             None => _ = self.reset.insert(name.to_owned(), now.clone()),
             Some(initial) if gluster_options::same(name, now, initial) => {}
             Some(initial) => self.add(Difference::changed(name, now, initial), initial),
@@ -129,6 +146,31 @@ impl OptionChanges {
     fn add(&mut self, difference: Difference, value: &str) {
         self.set.insert(difference.field.clone(), value.to_owned());
         self.why.push(difference);
+    }
+
+    /// Moves the changes that `volume set` would refuse to `separate`. `pool_options.rs` plans the options of the pool.
+    fn take_out_special(&mut self, volume: &Volume) {
+        for change in std::mem::take(&mut self.why) {
+            let (name, value) = (change.field.as_str(), change.to.as_deref().unwrap_or_default());
+            // Without replicas, there is no command for granular heal.
+            let is_alone = special::is_set_alone(name) && (name != special::GRANULAR_HEAL || volume.replica.is_some());
+            let is_refused =
+                special::misfit(name, value, volume.shape()).or_else(|| special::manual_change(name, value)).is_some();
+            if gluster_options::is_of_pool(name) {
+                self.set.remove(name);
+            } else if is_alone || is_refused {
+                self.set.remove(name);
+                self.separate.push(change);
+            } else {
+                self.why.push(change);
+            }
+        }
+    }
+
+    /// Takes the change of the option `name` out of the common command, if there is one.
+    pub(super) fn take(&mut self, name: &str) -> Option<Difference> {
+        self.set.remove(name)?;
+        Some(self.why.remove(self.why.iter().position(|change| change.field == name)?))
     }
 
     /// Updates the list of options that bricklayer manages.
@@ -148,7 +190,7 @@ impl OptionChanges {
         if current == list {
             return;
         }
-        let is_adopted = !set.contains_key(OWNED_OPTIONS);
+        let is_adopted = !set.contains_key(OWNED_OPTIONS) && self.separate.is_empty();
         if self.why.is_empty() && !is_adopted {
             // With other differences, this one would only repeat them.
             self.why.push(Difference::changed(OWNED_OPTIONS, current, &list).of_kind(FieldKind::Bookkeeping));
@@ -182,13 +224,18 @@ pub(super) fn sharding(
     Some(Step::blocked(subject, Verb::Set, summary, Cause::Refused, because, hint).part(field))
 }
 
+/// What users notice when TLS is turned on or off.
+pub(super) const TLS_IMPACT: &str = "clients lose access to the volume until they mount it again";
+
 /// What users notice when an option returns to its default.
 pub(super) fn impact_of_reset(name: &str, volume: &Volume) -> Option<&'static str> {
     match name {
         "auth.allow" | "auth.reject" | "auth.ssl-allow" => {
             Some("clients that are denied access now can mount the volume")
         }
-        "client.ssl" | "server.ssl" => Some("clients lose access to the volume until they mount it again"),
+        "client.ssl" | "server.ssl" => Some(TLS_IMPACT),
+        QUOTA => Some("all limits of the volume are deleted"),
+        BITROT => Some("corrupt files are no longer detected"),
         "cluster.quorum-type" | "cluster.quorum-count" if volume.may_diverge() => {
             Some("after a network partition, clients on both sides can write, which causes split-brain")
         }

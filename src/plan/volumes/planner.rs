@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::reshape::{self, BrickSetChange};
 use super::steps::{VolumePlanner, exists, heal_now, started};
-use super::{fix_layout, options};
+use super::{fix_layout, options, quota, separate};
 use crate::desired::{Brick, VolumeState, conditions, volume_shape};
 use crate::model::{
     Cause, Difference, Hazard, Next, NodeName, Observed, Request, Risk, Sentence, Step, SubjectState, UnknownReason,
@@ -19,6 +19,7 @@ use crate::plan::lockstep::wait_for_record;
 use crate::plan::planner::{Assessment, POLL};
 use crate::tools::disks::{BrickDir, PathKind};
 use crate::tools::gluster;
+use crate::tools::gluster_options::special;
 
 /// How long glusterd has to start its bricks by itself, in seconds. It may start a brick, learn that the volume was
 /// changed meanwhile, and start it again (measured: 6 s, once 12 s).
@@ -68,6 +69,8 @@ impl VolumePlanner<'_> {
         if self.volume.state == VolumeState::Started {
             found.add_step(self.start().requires(exists(self.name)).provisional_if(provisional));
         }
+        separate::plan(self, &initial.separate, None, found);
+        quota::plan(self, None, found);
     }
 
     /// Plans the changes of an existing volume.
@@ -85,12 +88,14 @@ impl VolumePlanner<'_> {
         match (self.volume.state, there.started) {
             (VolumeState::Started, false) => {
                 found.add_step(self.start());
+                quota::plan(self, Some(there), found);
                 let why = UnknownReason::Unavailable(format!("volume {} is stopped", self.name));
                 found.unknown(conditions::volume_healed(self.name), &why);
             }
             (VolumeState::Started, true) => {
                 self.serve(there, found);
                 self.heal(there, found);
+                quota::plan(self, Some(there), found);
             }
             // Bricks can be added to a running volume only.
             (VolumeState::Stopped, true) => {
@@ -184,6 +189,10 @@ impl VolumePlanner<'_> {
         if has_two_replicas && !changes.set.is_empty() && is_new_to_bricklayer(self.gluster, self.name, self.volume) {
             changes.set.insert(gluster::ADOPTED.to_owned(), "yes".to_owned());
         }
+        if there.started {
+            found.steps.extend(changes.take(special::LINUX_AIO).map(|change| separate::needs_stop(self, &change)));
+        }
+        separate::plan(self, &changes.separate, Some(there), found);
         let mut resets_done = true;
         for (name, now) in &changes.reset {
             let summary = Sentence::new(format!("reset option {name}")).of_volume(self.name).words("to its default");
@@ -204,7 +213,10 @@ impl VolumePlanner<'_> {
         }
         if !changes.set.is_empty() {
             // Options that are no longer managed are reset before the list of managed options is updated.
-            let step = self.set(&changes).requires(self.subject().is(SubjectState::WithoutOutdatedOptions));
+            let mut step = self.set(&changes).requires(self.subject().is(SubjectState::WithoutOutdatedOptions));
+            if there.started && options::switches_tls(&changes.set, &there.options) {
+                step = step.at_risk(Risk::Disruptive, options::TLS_IMPACT);
+            }
             // Pacemaker has to know first that clients wait less time for a lost node.
             let lowers = self.cx.spec.has_manager() && options::lowers_ping_timeout(&changes.set, &there.options);
             found.add_step(if lowers { step.requires(conditions::pacemaker_configured(self.cx.spec)) } else { step });

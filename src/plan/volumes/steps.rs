@@ -11,6 +11,7 @@ use crate::model::{
 use crate::observed::gluster::GlusterState;
 use crate::observed::{PlanContext, lockstep};
 use crate::tools::gluster;
+use crate::tools::gluster_options::special::TRASH;
 
 /// Plans one volume. This file builds the individual steps; `planner.rs` decides which are needed.
 pub(super) struct VolumePlanner<'a> {
@@ -61,9 +62,13 @@ impl VolumePlanner<'_> {
         holders.into_iter().flat_map(|node| conditions::can_hold_bricks(self.cx.spec, node))
     }
 
-    /// Whether to run `gluster` with `force`: only if the spec allows bricks on the root file system.
+    /// Whether to run `gluster` with `force`: only if the spec allows bricks on the root file system, or has two bricks of
+    /// a set on one node, which needs an exception.
     fn force(&self) -> bool {
-        self.volume.allow_root_partition
+        let shares_a_node =
+            |set: &[Brick]| set.iter().map(|brick| &brick.node).collect::<BTreeSet<_>>().len() < set.len();
+        let mut sets = self.volume.bricks.chunks(self.volume.set_size());
+        self.volume.allow_root_partition || sets.any(shares_a_node)
     }
 
     pub(super) fn start(&self) -> Step {
@@ -89,7 +94,12 @@ impl VolumePlanner<'_> {
         let summary = Sentence::new(format!("set {number} option{plural}")).of_volume(self.name);
         let mut step = self.step(Verb::Set, summary, gluster::set(self.name.as_str(), &changes.set));
         step.why.clone_from(&changes.why);
-        step
+        if changes.set.contains_key(TRASH) { step.provides(self.has_feature(TRASH)) } else { step }
+    }
+
+    /// The condition that the option `feature` of the volume is on.
+    pub(super) fn has_feature(&self, feature: &str) -> Condition {
+        Subject::new(SubjectKind::Option, format!("{feature} of volume {}", self.name)).is(SubjectState::InForce)
     }
 
     pub(super) fn stop(&self) -> Step {

@@ -1,6 +1,7 @@
 //! Tests of reading a spec: the findings for each kind of mistake, and their positions.
 
 mod pacemaker;
+mod real_programs;
 mod spellings;
 
 use std::fmt::Write as _;
@@ -390,7 +391,7 @@ fn the_writeback_cache_of_the_kernel_gets_a_warning() {
 
 #[test]
 fn every_mount_option_is_a_single_word() {
-    for bad in ["'a,b'", "'a b'", "-o", "''", "'a%b'", "\"a\\nb\"", "'a\"b'"] {
+    for bad in ["'a,b'", "'a b'", "-o", "''", r"'a\b'", "\"a\\nb\"", "'a\"b'"] {
         let text = mounts(&format!("  m: {{volume: data, path: /m, options: [log-level=WARNING, {bad}]}}\n"));
         assert_findings(&text, &["11:60 mount-option"]);
     }

@@ -46,6 +46,25 @@ const AGENTS: [(DeviceKind, &str); 7] = [
     ),
 ];
 
+/// The agents that put the plug into a command line, with the characters that they can pass on besides letters,
+/// digits and `_ . , / @ + - : =`. Only the first three put the plug in quotes.
+const SHELL_AGENTS: [(&str, &str); 2] = [
+    ("ldom vbox vmware", " ()[]#"),
+    (
+        "alom amt apc bladecenter brocade cdu cyberpower_ssh drac5 eaton_ssh hds_cb hpblade ilo_moonshot ironic lpar \
+         mpath netio powerman raritan raritan_px3 sanbox2 sbd scsi virsh wti zvmip",
+        "",
+    ),
+];
+
+/// The first character of `plug` that a shell would interpret after `agent` has put it into a command line.
+#[must_use]
+pub fn unsafe_character(agent: &str, plug: &str) -> Option<char> {
+    let name = agent.strip_prefix("fence_")?;
+    let (_, more) = SHELL_AGENTS.iter().find(|(agents, _)| agents.split(' ').any(|known| known == name))?;
+    plug.chars().find(|c| c.is_ascii() && !c.is_alphanumeric() && !"_.,/@+-:=".contains(*c) && !more.contains(*c))
+}
+
 /// The default times of a kind of device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DeviceTiming {

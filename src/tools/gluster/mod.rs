@@ -3,11 +3,16 @@
 //! `gluster` exits with 0 on most failures. Only `opRet`, `opErrno` and `opErrstr` in the XML are reliable
 //! (`cli/src/cli-xml-output.c` in glusterfs). If glusterd is stopped, the output is plain text.
 
+pub mod names;
+pub mod options;
+pub mod quota;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use roxmltree::Node;
 
+pub use self::options::{reset, set};
 use super::{Judgement, xml};
 use crate::model::{Command, Daemon, Output, Program, Query, ReadError, Script, script};
 
@@ -57,6 +62,11 @@ fn reads<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
 
 fn changes<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
     Command::changes(Program::Tool(PROGRAM), args(words))
+}
+
+/// For the commands that print no XML. With `--xml`, some of them print no errors either.
+fn changes_without_xml<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
+    Command::changes(Program::Tool(PROGRAM), ["--mode=script"].into_iter().chain(words))
 }
 
 /// The trusted pool as one node's glusterd knows it.
@@ -307,7 +317,7 @@ pub struct VolumeShape {
     pub redundancy: u32,
 }
 
-/// Creates a volume. `force` allows bricks on the root file system.
+/// Creates a volume. `force` allows bricks on the root file system, and several bricks of a set on one node.
 #[must_use]
 pub fn create(volume: &str, shape: VolumeShape, bricks: &[String], force: bool) -> Command {
     let mut words = vec!["volume".to_owned(), "create".to_owned(), volume.to_owned()];
@@ -363,29 +373,16 @@ pub fn stop_all() -> Command {
     Command::changes(Program::Script(STOP_GLUSTER), [""; 0])
 }
 
-/// Sets options of a volume in a single transaction.
-#[must_use]
-pub fn set(volume: &str, options: &BTreeMap<String, String>) -> Command {
-    let pairs = options.iter().flat_map(|(name, value)| [name.as_str(), value.as_str()]);
-    changes(["volume", "set", volume].into_iter().chain(pairs))
-}
-
-/// Resets an option to its default.
-#[must_use]
-pub fn reset(volume: &str, option: &str) -> Command {
-    changes(["volume", "reset", volume, option])
-}
-
 /// Starts a volume. With `force`, this also restarts crashed bricks of a volume that is already started.
 #[must_use]
 pub fn start(volume: &str, force: bool) -> Command {
     changes(["volume", "start", volume].into_iter().chain(force.then_some("force")))
 }
 
-/// Starts self-heal now instead of at its next regular crawl. Without `--xml`, because this command prints no XML.
+/// Starts self-heal now instead of at its next regular crawl.
 #[must_use]
 pub fn heal_now(volume: &str) -> Command {
-    Command::changes(Program::Tool(PROGRAM), ["--mode=script", "volume", "heal", volume])
+    changes_without_xml(["volume", "heal", volume])
 }
 
 /// Like [`heal_now`], but also restores the files that a power cut has lost on one replica.

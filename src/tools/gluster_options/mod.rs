@@ -3,6 +3,7 @@
 //! With this table, bricklayer rejects a mistyped option before it changes anything. It also recognises different
 //! spellings of the same value (`on` and `enable`, `1GB` and `1024MB`), and does not set such an option again.
 
+pub mod special;
 mod table;
 
 use std::collections::BTreeMap;
@@ -73,24 +74,10 @@ pub enum OptionLookup {
     /// An option that users define themselves. Its name starts with `user.`.
     OfUser,
     /// An option of the whole trusted pool, not of a volume.
-    OfPool,
+    OfPool(&'static KnownOption),
     /// No known volume option has this name. Holds a similar name to suggest, if there is one.
     Unknown(Option<&'static str>),
 }
-
-/// The options of the whole trusted pool, which are set with `gluster volume set all`.
-const OF_POOL: &[&str] = &[
-    "cluster.brick-graceful-cleanup",
-    "cluster.brick-multiplex",
-    "cluster.daemon-log-level",
-    "cluster.enable-shared-storage",
-    "cluster.localtime-logging",
-    "cluster.max-bricks-per-process",
-    "cluster.max-op-version",
-    "cluster.op-version",
-    "cluster.server-quorum-ratio",
-    "glusterd.vol_count_per_thread",
-];
 
 /// The option group for databases, from `extras/group-db-workload` in glusterfs.
 pub const DB_WORKLOAD: &[(&str, &str)] = &[
@@ -166,14 +153,14 @@ pub fn is_sharding(name: &str) -> bool {
 /// Whether a volume with these options splits new files into shards.
 #[must_use]
 pub fn is_sharded(options: &BTreeMap<String, String>) -> bool {
-    options.get("features.shard").and_then(|value| parse_boolean(value)) == Some(true)
+    is_on(options, "features.shard")
 }
 
 /// The default value of an option. `None` if the option is unknown.
 #[must_use]
 pub fn default(name: &str) -> Option<&'static str> {
     match find(name) {
-        OptionLookup::Known(known) => Some(known.default),
+        OptionLookup::Known(known) | OptionLookup::OfPool(known) => Some(known.default),
         _ => None,
     }
 }
@@ -184,6 +171,17 @@ pub fn all() -> &'static [KnownOption] {
     table::KNOWN
 }
 
+/// The options of the whole trusted pool, which are set with `gluster volume set all`.
+#[must_use]
+pub fn of_pool() -> &'static [KnownOption] {
+    table::OF_POOL
+}
+
+#[must_use]
+pub fn is_of_pool(name: &str) -> bool {
+    table::OF_POOL.iter().any(|known| known.name == name)
+}
+
 #[must_use]
 pub fn find(name: &str) -> OptionLookup {
     if let Ok(at) = table::KNOWN.binary_search_by(|known| known.name.cmp(name)) {
@@ -192,8 +190,8 @@ pub fn find(name: &str) -> OptionLookup {
     if name.strip_prefix("user.").is_some_and(|rest| !rest.is_empty()) {
         return OptionLookup::OfUser;
     }
-    if OF_POOL.contains(&name) {
-        return OptionLookup::OfPool;
+    if let Some(known) = table::OF_POOL.iter().find(|known| known.name == name) {
+        return OptionLookup::OfPool(known);
     }
     match table::KNOWN.iter().find(|known| known.name.split_once('.').is_some_and(|(_, short)| short == name)) {
         Some(known) => OptionLookup::Short(known),
@@ -229,9 +227,10 @@ pub fn same(name: &str, a: &str, b: &str) -> bool {
     if a == b {
         return true;
     }
-    let OptionLookup::Known(known) = find(name) else { return false };
+    let (OptionLookup::Known(known) | OptionLookup::OfPool(known)) = find(name) else { return false };
     match known.kind {
-        ValueKind::Any => false,
+        // `gluster` removes all spaces from a value (`gf_strip_whitespace`).
+        ValueKind::Any => a.split_whitespace().flat_map(str::chars).eq(b.split_whitespace().flat_map(str::chars)),
         ValueKind::Bool => equal(parse_boolean(a), parse_boolean(b)),
         ValueKind::Int(..) => equal(int(a), int(b)),
         ValueKind::Size(..) => equal(size(a), size(b)),
@@ -246,6 +245,24 @@ pub fn same(name: &str, a: &str, b: &str) -> bool {
             a.eq_ignore_ascii_case(b) || (words.contains(&"on") && equal(parse_boolean(a), parse_boolean(b)))
         }
     }
+}
+
+/// `value` as glusterd needs it. It accepts a word of a list only in the case of that list.
+#[must_use]
+pub fn spelling<'a>(name: &str, value: &'a str) -> &'a str {
+    let (OptionLookup::Known(known) | OptionLookup::OfPool(known)) = find(name) else { return value };
+    match (known.kind, parse_boolean(value)) {
+        (ValueKind::OneOf(words), _) => words.iter().find(|word| word.eq_ignore_ascii_case(value)).unwrap_or(&value),
+        (_, Some(true)) if name == "cluster.localtime-logging" => "enable",
+        (_, Some(false)) if name == "cluster.localtime-logging" => "disable",
+        _ => value,
+    }
+}
+
+/// Whether `options` turn the option `name` on.
+#[must_use]
+pub fn is_on(options: &BTreeMap<String, String>, name: &str) -> bool {
+    options.get(name).and_then(|value| parse_boolean(value)) == Some(true)
 }
 
 /// Whether both values are valid and equal.
@@ -297,6 +314,14 @@ fn size(value: &str) -> Option<f64> {
         _ => return None,
     };
     Some(number * 1024_f64.powi(power))
+}
+
+/// Parses a size of at least one byte, such as `10GB` or `10GiB`. Both mean the same.
+#[must_use]
+pub fn bytes(value: &str) -> Option<u64> {
+    let bytes = size(&value.replace(' ', "").replace("iB", "B"))?;
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is in the range")]
+    (1.0..2_f64.powi(63)).contains(&bytes).then_some(bytes as u64)
 }
 
 fn percent(value: &str) -> Option<f64> {
@@ -357,7 +382,7 @@ mod tests {
                     };
                     assert_eq!(default, known.default, "{name}");
                 }
-                other => assert!(matches!(other, OptionLookup::OfPool | OptionLookup::OfUser), "{name} {other:?}"),
+                other => assert!(matches!(other, OptionLookup::OfPool(_) | OptionLookup::OfUser), "{name} {other:?}"),
             }
         }
     }
@@ -386,7 +411,7 @@ mod tests {
     fn short_and_mistyped_names_lead_to_the_full_name() {
         assert!(matches!(find("ping-timeout"), OptionLookup::Short(known) if known.name == "network.ping-timeout"));
         assert_eq!(find("network.pingtimeout"), OptionLookup::Unknown(Some("network.ping-timeout")));
-        assert_eq!(find("cluster.brick-multiplex"), OptionLookup::OfPool);
+        assert!(matches!(find("cluster.brick-multiplex"), OptionLookup::OfPool(_)));
     }
 
     #[test]

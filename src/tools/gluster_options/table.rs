@@ -14,6 +14,20 @@ const fn known(name: &'static str, kind: ValueKind, default: &'static str) -> Kn
     KnownOption { name, kind, default }
 }
 
+/// The options of the whole trusted pool (`valid_all_vol_opts` in glusterd).
+pub(super) static OF_POOL: &[KnownOption] = &[
+    known("cluster.brick-graceful-cleanup", Bool, "disable"),
+    known("cluster.brick-multiplex", Bool, "disable"),
+    known("cluster.daemon-log-level", OneOf(&["INFO", "WARNING", "ERROR", "DEBUG", "TRACE"]), "INFO"),
+    known("cluster.enable-shared-storage", Bool, "disable"),
+    known("cluster.localtime-logging", Bool, "disable"),
+    known("cluster.max-bricks-per-process", Int(2, MAX), "250"),
+    known("cluster.max-op-version", Int(1, MAX), ""),
+    known("cluster.op-version", Int(1, MAX), ""),
+    known("cluster.server-quorum-ratio", Percent, "51"),
+    known("glusterd.vol_count_per_thread", Int(5, 200), "100"),
+];
+
 /// All known volume options, sorted by name for binary search.
 pub(super) static KNOWN: &[KnownOption] = &[
     known("auth.allow", Any, "*"),
@@ -108,6 +122,7 @@ pub(super) static KNOWN: &[KnownOption] = &[
     known("config.gfproxyd", Bool, "off"),
     known("config.global-threading", Bool, "off"),
     known("config.memory-accounting", Bool, ""),
+    known("config.transport", Any, ""),
     known("ctime.noatime", Bool, "on"),
     known("debug.delay-gen", Bool, "off"),
     known("debug.error-failure", Percent, ""),
@@ -179,7 +194,7 @@ pub(super) static KNOWN: &[KnownOption] = &[
     known("features.expiry-time", Int(MIN, MAX), "120"),
     known("features.failover-hosts", Any, ""),
     known("features.hard-timeout", Time(0, 60), "5"),
-    known("features.inode-quota", Any, "off"),
+    known("features.inode-quota", Bool, "off"),
     known("features.lease-lock-recall-timeout", Int(MIN, MAX), "60"),
     known("features.leases", Bool, "off"),
     known("features.limit-usage", Any, ""),
@@ -189,17 +204,17 @@ pub(super) static KNOWN: &[KnownOption] = &[
     known("features.locks-revocation-clear-all", Bool, "false"),
     known("features.locks-revocation-max-blocked", Int(0, 2_147_483_647), "0"),
     known("features.locks-revocation-secs", Int(0, 2_147_483_647), "0"),
-    known("features.quota", Any, "off"),
+    known("features.quota", Bool, "off"),
     known("features.quota-deem-statfs", Bool, "off"),
     known("features.read-only", Bool, "off"),
-    known("features.retention-mode", Any, "relax"),
+    known("features.retention-mode", OneOf(&["relax", "enterprise"]), "relax"),
     known("features.s3plugin-bucketid", Any, ""),
     known("features.s3plugin-hostname", Any, ""),
     known("features.s3plugin-keyid", Any, ""),
     known("features.s3plugin-seckey", Any, ""),
-    known("features.scrub", Bool, "false"),
-    known("features.scrub-freq", Any, "biweekly"),
-    known("features.scrub-throttle", Any, "lazy"),
+    known("features.scrub", OneOf(&["Active", "pause", "Inactive"]), ""),
+    known("features.scrub-freq", OneOf(&["minute", "hourly", "daily", "weekly", "biweekly", "monthly"]), "biweekly"),
+    known("features.scrub-throttle", OneOf(&["lazy", "normal", "aggressive"]), "lazy"),
     known("features.sdfs", Bool, "off"),
     known("features.selinux", Bool, "on"),
     known("features.shard", Bool, "off"),
@@ -224,7 +239,7 @@ pub(super) static KNOWN: &[KnownOption] = &[
     known("ganesha.enable", Bool, "off"),
     known("geo-replication.ignore-pid-check", Any, "off"),
     known("geo-replication.indexing", Any, "off"),
-    known("locks.mandatory-locking", Any, "off"),
+    known("locks.mandatory-locking", OneOf(&["off", "file", "forced", "optimal"]), "off"),
     known("locks.trace", Bool, "off"),
     known("network.compression", Bool, "off"),
     known("network.compression.compression-level", Int(MIN, MAX), "-1"),

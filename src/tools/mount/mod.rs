@@ -1,5 +1,7 @@
 //! Reads the `GlusterFS` mounts and the state of mount points on a node.
 
+pub mod options;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

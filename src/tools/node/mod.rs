@@ -189,6 +189,16 @@ fn read_text_or_none(output: &Output) -> Result<Option<String>, ReadError> {
     }
 }
 
+/// Whether there is a file at `path` that is not empty. Unlike [`text_of`], it is safe for secrets.
+#[must_use]
+pub fn has_file(path: &str) -> Query<bool> {
+    let read = |output: &Output| match output.status {
+        0 | 1 => Ok(output.success()),
+        _ => Err(ReadError::Refused(error_message(output))),
+    };
+    Query { command: Command::reads(Program::Tool("test"), ["-s", path]), read }
+}
+
 /// Writes a file that every user can read and execute.
 #[must_use]
 pub fn write_program(path: &str, text: &str) -> Command {

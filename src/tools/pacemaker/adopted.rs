@@ -316,15 +316,29 @@ pub fn plugs(parameters: &BTreeMap<String, String>) -> BTreeMap<String, String> 
 
 /// Parses `pcmk_host_map` or `pcmk_host_list` into the plug of each node. In a list, the plug is the node's name.
 ///
-/// In a map, a comma separates the outlets of one node: `node01:1;node02:2,3`.
+/// In a map, a comma separates the outlets of one node: `node01:1;node02:2,3`. A backslash escapes the next character.
 #[must_use]
 pub fn parse_plugs(text: &str) -> BTreeMap<String, String> {
     let is_map = text.contains([':', '=']);
-    let separates = |c: char| matches!(c, ';' | ' ' | '\t') || (c == ',' && !is_map);
+    let mut is_escaped = false;
+    let separates = |c: char| {
+        let was_escaped = is_escaped;
+        is_escaped = c == '\\' && !was_escaped;
+        !was_escaped && (matches!(c, ';' | ' ' | '\t') || (c == ',' && !is_map))
+    };
     let entries = text.split(separates).filter(|entry| !entry.is_empty());
     let plug = |entry: &str| {
         let (node, plug) = entry.split_once([':', '=']).unwrap_or((entry, entry));
-        (node.to_owned(), plug.to_owned())
+        (node.to_owned(), plug.replace('\\', ""))
     };
     entries.map(plug).collect()
+}
+
+/// The value of `pcmk_host_map` for these nodes and their plugs. Pacemaker removes every backslash from a plug, so a plug
+/// cannot contain one (`build_port_aliases`, since Pacemaker 2.1.2).
+#[must_use]
+pub fn host_map(plugs: &BTreeMap<impl std::fmt::Display, String>) -> String {
+    let escape = |c: char| [' ', '\t', ';', ':', '='].contains(&c).then_some('\\').into_iter().chain([c]);
+    let entry = |(node, plug): (_, &String)| format!("{node}:{}", plug.chars().flat_map(escape).collect::<String>());
+    plugs.iter().map(entry).collect::<Vec<_>>().join(";")
 }

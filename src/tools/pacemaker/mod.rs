@@ -16,8 +16,8 @@ mod render;
 mod tests;
 
 pub use adopted::{
-    has_failback, is_preference, needed_stickiness, pacemaker_duration, parse_plugs, plugs, preferences, preferred_to,
-    stops_after_failures, timeout,
+    has_failback, host_map, is_preference, needed_stickiness, pacemaker_duration, parse_plugs, plugs, preferences,
+    preferred_to, stops_after_failures, timeout,
 };
 pub use cib::{
     ADOPTED, Cib, DATABASE, MEASURED, OWNED, boolean, cib, excluded, has_created_resources, is_fence_device, meta,

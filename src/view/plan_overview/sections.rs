@@ -65,7 +65,7 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
         | SubjectKind::Drain
         | SubjectKind::Resume
         | SubjectKind::Replace => OverviewSection::Nodes,
-        SubjectKind::Peer => OverviewSection::Pool,
+        SubjectKind::Peer | SubjectKind::Option => OverviewSection::Pool,
         SubjectKind::Volume | SubjectKind::Gate | SubjectKind::Recovery => OverviewSection::Volume(name.clone()),
         SubjectKind::Brick => {
             let volume = volumes_of_bricks.get(subject);

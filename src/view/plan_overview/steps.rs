@@ -43,7 +43,9 @@ pub(super) fn lines(plan: &Plan) -> Vec<OverviewLine> {
 fn lines_of(step: &Step, group: OverviewSection) -> Vec<OverviewLine> {
     let Work::Run(run) = &step.work else { return Vec::new() };
     let mut lines = match step.subject.kind {
-        SubjectKind::Volume if is_tuning(step) && !step.why.is_empty() && step.why.iter().all(is_bookkeeping) => {
+        SubjectKind::Volume
+            if step.verb == Verb::Set && !step.why.is_empty() && step.why.iter().all(is_bookkeeping) =>
+        {
             let text = Sentence::new("update the list of options that bricklayer manages");
             vec![OverviewLine::new(group.clone(), plan_symbols::CHANGED, &text, None)]
         }

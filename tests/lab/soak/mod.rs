@@ -11,5 +11,6 @@ mod power_cuts;
 mod readiness;
 mod replace_node;
 mod upgrade;
+mod volume_features;
 mod walkthrough;
 mod watchdog;

@@ -32,6 +32,13 @@ fn seconds(world: &World, volume: &str, option: &str) -> Option<u64> {
     options.iter().find(|(name, _)| name == option)?.1.parse().ok()
 }
 
+/// Whether `mount` or `mount.glusterfs` accepts an option. The list has one option in each line, with `=` if it needs a
+/// value.
+fn is_mount_option(option: &str) -> bool {
+    let name = option.split_inclusive('=').next().unwrap_or_default();
+    name.to_ascii_lowercase().starts_with("x-") || include_str!("mount_options.txt").lines().any(|known| known == name)
+}
+
 /// Whether `at` can mount `HOST:/VOLUME`. This requires a reachable glusterd that has started the volume, and a
 /// quorum of bricks.
 #[must_use]
@@ -39,6 +46,7 @@ pub fn can_mount(world: &World, at: &NodeName, source: &str, options: &str) -> b
     let Some((host, volume)) = source.split_once(':') else { return false };
     let client_packages = ["glusterfs-client", "glusterfs-fuse"];
     if world.nodes[at].host.lacks_fuse
+        || !options.split_terminator(',').all(is_mount_option)
         || !client_packages.iter().any(|package| world.nodes[at].packages.contains_key(*package))
     {
         return false;

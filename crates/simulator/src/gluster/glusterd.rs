@@ -19,6 +19,7 @@ pub(crate) fn start_glusterd(world: &mut World, at: &NodeName) {
 
 /// Each glusterd adopts newer volume configurations from its connected peers.
 pub(crate) fn sync_glusterds(world: &mut World) {
+    sync_pool_options(world);
     let mut configurations = world.nodes.values().map(|node| {
         let volumes = node.glusterd.volumes.iter();
         volumes.map(|volume| (&volume.name, volume.version))
@@ -40,6 +41,20 @@ pub(crate) fn sync_glusterds(world: &mut World) {
             glusterd.store_volume(volume);
             start_bricks(world, reader);
         }
+    }
+}
+
+fn sync_pool_options(world: &mut World) {
+    let version = |node: &NodeName| world.nodes[node].glusterd.pool_options.version;
+    let newest = world.nodes.keys().map(version).max().unwrap_or(0);
+    let from_peer = |reader: &NodeName| {
+        let peers = world.members(reader).into_iter().filter(|(_, _, state)| *state == PeerConnection::Connected);
+        let peer = peers.map(|(name, ..)| name).find(|peer| version(peer) > version(reader))?;
+        Some((reader.clone(), world.nodes[&peer].glusterd.pool_options.clone()))
+    };
+    let outdated = world.nodes.keys().filter(|node| version(node) < newest && world.nodes[*node].serves());
+    for (reader, options) in outdated.filter_map(from_peer).collect::<Vec<_>>() {
+        world.node_mut(&reader).glusterd.pool_options = options;
     }
 }
 

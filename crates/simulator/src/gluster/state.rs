@@ -1,6 +1,6 @@
 //! The state of a glusterd: its peers and its copy of each volume's configuration.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +22,23 @@ pub struct Glusterd {
     pub bricks_from_peers: BTreeSet<String>,
     /// The process ID of the self-heal daemon.
     pub shd_pid: u32,
+    /// This node's copy of the options of the whole pool.
+    #[serde(default, skip_serializing_if = "PoolOptions::is_new")]
+    pub pool_options: PoolOptions,
+}
+
+/// The file `/var/lib/glusterd/options`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PoolOptions {
+    /// Raised by each change. Peers adopt the highest version.
+    pub version: u64,
+    pub values: BTreeMap<String, String>,
+}
+
+impl PoolOptions {
+    fn is_new(&self) -> bool {
+        self.version == 0
+    }
 }
 
 impl Glusterd {
@@ -73,6 +90,14 @@ pub struct Volume {
     pub bricks: Vec<BrickRef>,
     /// The options that are set, newest first.
     pub options: Vec<(String, String)>,
+    /// The quota limits in bytes, by directory.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub limits: BTreeMap<String, u64>,
+}
+
+/// Whether the value of an option means `on`.
+pub(crate) fn is_true(value: &str) -> bool {
+    ["on", "yes", "true", "enable", "1"].contains(&value.to_ascii_lowercase().as_str())
 }
 
 /// The [`Volume::status`] of a started volume.
@@ -83,6 +108,19 @@ impl Volume {
     #[must_use]
     pub fn set_size(&self) -> usize {
         self.disperse.max(self.replica).max(1)
+    }
+
+    /// The value of an option, if it is set.
+    #[must_use]
+    pub fn option(&self, name: &str) -> Option<&str> {
+        self.options.iter().find(|(set, _)| set == name).map(|(_, value)| value.as_str())
+    }
+
+    pub(crate) fn set_option(&mut self, name: &str, value: &str) {
+        match self.options.iter_mut().find(|(known, _)| known == name) {
+            Some((_, known)) => value.clone_into(known),
+            None => self.options.insert(0, (name.to_owned(), value.to_owned())),
+        }
     }
 
     /// Whether self-heal applies to this type of volume.

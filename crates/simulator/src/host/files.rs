@@ -24,6 +24,13 @@ pub fn cat(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     output
 }
 
+/// Simulates `test -s FILE`.
+pub fn test(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let ["-s", path] = call.args else { return failed(2, "test: the simulator supports only -s\n") };
+    let has_text = world.nodes[at].files.get(*path).is_some_and(|file| !file.text.is_empty());
+    Output { status: i32::from(!has_text), ..silent() }
+}
+
 /// Simulates `grep -rhs --include=*SUFFIX -e ^PREFIX... FOLDER`.
 pub fn grep(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let ["-rhs", include, patterns @ .., folder] = call.args else { return failed(2, "Usage: grep [OPTION]...\n") };

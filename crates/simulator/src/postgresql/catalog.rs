@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::data_directory;
 use super::state::DataDirectory;
+use super::{data_directory, values};
 use crate::pacemaker::cib::config::is_true;
 use crate::pacemaker::state::StartedResource;
 use crate::program::{Call, failed, printed, silent};
@@ -63,7 +63,7 @@ fn megabytes(size: &str) -> Option<u64> {
     }
 }
 
-/// Simulates `check-settings USER BIN`. It rejects only text for a setting in `SETTINGS` whose default is a number.
+/// Simulates `check-settings USER BIN`.
 pub fn check_settings(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(settings_error(&world.nodes[at], call.stdin).map(|error| error + "\n").unwrap_or_default())
 }
@@ -72,27 +72,19 @@ pub fn check_settings(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outp
 pub(super) fn fatal_error(node: &Node, text: &str) -> Option<String> {
     let all = settings(text);
     let no_file = |path| format!("could not load server certificate file \"{path}\": No such file or directory");
-    invalid_value(&all).or_else(|| missing_certificate(node, &all).map(no_file))
+    values::error(node, &all).or_else(|| missing_certificate(node, &all).map(no_file))
 }
 
 fn settings_error(node: &Node, text: &str) -> Option<String> {
     let all = settings(text);
     let no_file = |path| format!("ssl is on, but postgres cannot read the ssl_cert_file \"{path}\"");
-    invalid_value(&all).or_else(|| missing_certificate(node, &all).map(no_file))
+    values::error(node, &all).or_else(|| missing_certificate(node, &all).map(no_file))
 }
 
 /// Simulated data directories have no certificates.
 fn missing_certificate<'a>(node: &Node, all: &'a BTreeMap<String, String>) -> Option<&'a str> {
     let path = all.get("ssl_cert_file").map_or("server.crt", String::as_str);
     (all.get("ssl").is_some_and(|value| is_true(value)) && !node.files.contains_key(path)).then_some(path)
-}
-
-fn invalid_value(all: &BTreeMap<String, String>) -> Option<String> {
-    let begins_with_digit = |text: &str| text.trim_start_matches('-').starts_with(|c: char| c.is_ascii_digit());
-    let default = |name: &str| SETTINGS.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('\t'));
-    let is_wrong =
-        |(name, value): &(&String, &String)| !begins_with_digit(value) && default(name).is_some_and(begins_with_digit);
-    all.iter().find(is_wrong).map(|(name, value)| format!("invalid value for parameter \"{name}\": \"{value}\""))
 }
 
 /// Simulates `check-password USER BIN PORT ROLE`.

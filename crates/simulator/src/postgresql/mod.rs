@@ -5,3 +5,4 @@ pub(crate) mod catalog;
 pub(crate) mod data_directory;
 pub(crate) mod package;
 pub(crate) mod state;
+mod values;

@@ -53,7 +53,7 @@ pub(super) fn unit_text<'w>(world: &'w World, at: &NodeName, unit: &str) -> Opti
 }
 
 pub(super) fn has_file(world: &World, at: &NodeName, unit: &str) -> bool {
-    unit_file(world, at, unit).is_some() || (unit.ends_with(".service") && unit_state(world, at, unit).is_some())
+    unit_file(world, at, unit).is_some() || (!is_mount(unit) && unit_state(world, at, unit).is_some())
 }
 
 /// Whether systemd has generated the unit of a mount from `/etc/fstab`.

@@ -9,7 +9,7 @@ use crate::cli::CliError;
 use crate::cli::cluster::session::login;
 use crate::desired::SshSpec;
 use crate::import::live::{Answers, missing_nodes, queries};
-use crate::model::{Address, NodeName};
+use crate::model::{Address, Command, NodeName, Outcome};
 use crate::transport::{Ssh, Transport};
 
 /// Queries the first of `hosts` that answers, and then all other nodes of its cluster.
@@ -28,6 +28,11 @@ pub(super) async fn observe(hosts: &[String], ssh: &SshSpec) -> Result<Vec<Answe
         // If Pacemaker is stopped on the first node, only its peers in the trusted pool know the members.
         ask_missing(&mut all, ssh).await?;
         ask_missing(&mut all, ssh).await?;
+        // Only one node is asked, because each query locks its volume.
+        if let Some(node) = all.iter_mut().find(|node| !node.quota_queries().is_empty()) {
+            let outcomes = run(&node.address, ssh, &node.quota_queries()).await?;
+            node.read_quota(&outcomes);
+        }
         return Ok(all);
     }
     Err(unreachable.unwrap_or_else(|| CliError::new("no host was given")))
@@ -53,13 +58,17 @@ async fn ask_any(addresses: Vec<String>, ssh: &SshSpec) -> Result<Answers, CliEr
 }
 
 async fn ask(address: &str, ssh: &SshSpec) -> Result<Answers, CliError> {
+    Ok(Answers::read(address, &run(address, ssh, &queries()).await?)?)
+}
+
+async fn run(address: &str, ssh: &SshSpec, commands: &[Command]) -> Result<Vec<Outcome>, CliError> {
     Address::new(address).map_err(CliError::new)?;
     // The name is only for the log. An IPv6 address is not a valid one.
     let name = NodeName::new(address).or_else(|_| NodeName::new("host")).map_err(CliError::new)?;
     let transport = login(ssh, Path::new(""))
         .and_then(|login| Ssh::new(login, BTreeMap::from([(name.clone(), address.to_owned())])))
         .map_err(|error| CliError::new(format!("cannot prepare the connection to {address}: {error}")))?;
-    let outcomes = transport.run(&name, &queries(), None).await;
+    let outcomes = transport.run(&name, commands, None).await;
     transport.close().await;
-    Ok(Answers::read(address, &outcomes)?)
+    Ok(outcomes)
 }

@@ -2,54 +2,63 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use crate::desired::Cidr;
-use crate::desired::rules::agent_options;
+use super::hba::{self, HbaRule};
+use crate::features::postgresql::server::FIRST_ACCESS_RULE;
+use crate::features::postgresql::server::settings::parse_bool;
 use crate::features::postgresql::spec::Postgresql;
 use crate::model::secret_masking::is_secret;
 use crate::model::{Findings, SpecPath};
 
-/// Connection types for the network (PostgreSQL manual, "The `pg_hba.conf` File").
-const NETWORK_TYPES: &[&str] = &["host", "hostssl", "hostnossl", "hostgssenc", "hostnogssenc"];
-
-/// The authentication methods of `pg_hba.conf`.
-const METHODS: &[&str] = &[
-    "trust",
-    "reject",
-    "scram-sha-256",
-    "md5",
-    "password",
-    "gss",
-    "sspi",
-    "ident",
-    "peer",
-    "ldap",
-    "radius",
-    "cert",
-    "pam",
-    "bsd",
-];
-
-/// The keywords that `pg_hba.conf` accepts in place of an address.
-const ADDRESS_KEYWORDS: &[&str] = &["all", "samehost", "samenet"];
-
 pub(super) fn check_access(server: &Postgresql, path: &SpecPath, findings: &mut Findings) {
+    let first = hba::parse(FIRST_ACCESS_RULE, None).ok().flatten();
+    // Only lines for all databases or users hide others in practice, and real files have few of them.
+    let mut broad: Vec<(&str, HbaRule)> = first.map(|rule| (FIRST_ACCESS_RULE, rule)).into_iter().collect();
     for (index, line) in server.access.iter().enumerate() {
         let path = path.at(index);
-        match parse(line) {
+        match hba::parse(line, server.version) {
             Err(message) => {
                 let hint = "write `host DATABASE USER ADDRESS METHOD`, such as `host all all 10.0.0.0/8 scram-sha-256`";
                 findings.error(path, "bad-access", message, hint);
             }
-            Ok(entry) => check_entry(&entry, path, findings),
+            Ok(None) => {}
+            Ok(Some(rule)) => {
+                check_match(server, &rule, &broad, &path, findings);
+                check_entry(&rule, path, findings);
+                if broad.len() < MAX_COMPARED && (rule.databases == "all" || rule.users == "all") {
+                    broad.push((line, rule));
+                }
+            }
         }
     }
 }
 
-/// The fields of a `pg_hba.conf` line that validation checks.
-struct HbaRule {
-    address: Option<String>,
-    method: String,
-    options: Vec<String>,
+/// With how many earlier lines a line is compared at most.
+const MAX_COMPARED: usize = 100;
+
+/// Warns about a line that no connection matches, unless an earlier one has the same effect.
+fn check_match(
+    server: &Postgresql,
+    rule: &HbaRule,
+    earlier: &[(&str, HbaRule)],
+    path: &SpecPath,
+    findings: &mut Findings,
+) {
+    let is_ssl =
+        |(name, value): (&String, &String)| name.eq_ignore_ascii_case("ssl") && parse_bool(value) == Some(true);
+    let (message, hint) = match earlier.iter().find(|(_, earlier)| earlier.covers(rule)) {
+        Some((_, other)) if (&other.method, &other.options) == (&rule.method, &rule.options) => return,
+        Some(_) if rule.kind == "local" => (
+            format!("this line never matches: bricklayer puts `{FIRST_ACCESS_RULE}` first, which the agent needs"),
+            "connect to 127.0.0.1 instead, and write `host DATABASE USER 127.0.0.1/32 METHOD`",
+        ),
+        Some((line, _)) => (format!("this line never matches, because `{line}` comes first"), "move it up"),
+        None if rule.kind == "hostssl" && !server.settings.iter().any(is_ssl) => (
+            "this line matches only if `ssl` is on".to_owned(),
+            "add `ssl: on` and the files of the certificate to `settings`, or write `host`",
+        ),
+        None => return,
+    };
+    findings.warn(path.clone(), "unmatched-access", message, hint);
 }
 
 fn check_entry(entry: &HbaRule, path: SpecPath, findings: &mut Findings) {
@@ -78,84 +87,6 @@ fn is_loopback(address: &str) -> bool {
     }
 }
 
-/// Parses a `pg_hba.conf` line as PostgreSQL does.
-fn parse(line: &str) -> Result<HbaRule, String> {
-    if !agent_options::is_one_line(line) && line.contains(|c: char| c != '\t' && c.is_control()) {
-        return Err(format!("`{}` is not a single line", line.escape_debug()));
-    }
-    let fields = fields(line)?;
-    let mut rest = fields.iter().map(String::as_str);
-    let mut next = |what: &str| rest.next().ok_or_else(|| format!("`{line}` has no {what}"));
-    let kind = next("connection type")?;
-    if kind != "local" && !NETWORK_TYPES.contains(&kind) {
-        return Err(format!(
-            "`{kind}` is not a connection type; the types are `local`, `{}`",
-            NETWORK_TYPES.join("`, `")
-        ));
-    }
-    next("database")?;
-    next("user")?;
-    let mut address = None;
-    let mut method = next(if kind == "local" { "method" } else { "address" })?;
-    if kind != "local" {
-        let mut hosts = method.to_owned();
-        method = next("method")?;
-        if let (Ok(_), Ok(mask)) = (hosts.parse::<IpAddr>(), method.parse::<IpAddr>()) {
-            hosts = format!("{hosts} {mask}");
-            method = next("method")?;
-        } else if !is_address(&hosts) {
-            return Err(format!("`{hosts}` is not a valid address: write a network with its prefix length, or `all`"));
-        }
-        address = Some(hosts);
-    }
-    if !METHODS.contains(&method) {
-        return Err(format!("`{method}` is not an authentication method; the methods are `{}`", METHODS.join("`, `")));
-    }
-    let options: Vec<String> = rest.map(str::to_owned).collect();
-    match options.iter().find(|option| !option.contains('=')) {
-        Some(invalid) => Err(format!("`{invalid}` is not a valid option; write it as `NAME=VALUE`")),
-        None => Ok(HbaRule { address, method: method.to_owned(), options }),
-    }
-}
-
-/// Whether `text` is an address with a prefix length, a host name, or a keyword.
-fn is_address(text: &str) -> bool {
-    if ADDRESS_KEYWORDS.contains(&text) {
-        return true;
-    }
-    if text.contains('/') {
-        let is_everything = text.strip_suffix("/0").is_some_and(|address| address.parse::<IpAddr>().is_ok());
-        return is_everything || Cidr::try_from(text.to_owned()).is_ok();
-    }
-    // The server looks up names, but rejects an IP address without a prefix length.
-    let is_allowed = |c: char| c.is_ascii_alphanumeric() || ".-_".contains(c);
-    text.parse::<IpAddr>().is_err() && text.contains(|c: char| c.is_ascii_alphabetic()) && text.chars().all(is_allowed)
-}
-
-/// Splits a `pg_hba.conf` line into fields. Spaces in quotes do not separate fields.
-fn fields(line: &str) -> Result<Vec<String>, String> {
-    let mut fields: Vec<String> = Vec::new();
-    let (mut is_quoted, mut in_field) = (false, false);
-    for c in line.chars() {
-        match c {
-            '#' if !is_quoted => return Err(format!("`{line}` contains a comment; write it as a comment of the spec")),
-            '"' => is_quoted = !is_quoted,
-            c if c.is_whitespace() && !is_quoted => {
-                in_field = false;
-                continue;
-            }
-            _ => {}
-        }
-        if !std::mem::replace(&mut in_field, true) {
-            fields.push(String::new());
-        }
-        if let Some(field) = fields.last_mut() {
-            field.push(c);
-        }
-    }
-    if is_quoted { Err(format!("`{line}` has an opening quote without a closing one")) } else { Ok(fields) }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -169,44 +100,6 @@ mod tests {
             ["192.168.7.0/24", "127.0.0.0/7", "127.0.0.1 0.0.0.0", "::1/0", "::/0", "all", "samenet", "db.local"]
         {
             assert!(!is_loopback(other), "{other}");
-        }
-    }
-
-    #[test]
-    fn valid_lines_are_accepted() {
-        for good in [
-            "local all all peer",
-            "local \"my db\" all scram-sha-256",
-            "host all all 192.168.7.0/24 scram-sha-256",
-            "host all all 0.0.0.0/0 scram-sha-256",
-            "hostssl all,other +admins ::/0 cert map=people clientcert=verify-full",
-            "host all all 10.0.0.0 255.0.0.0 md5",
-            "host all all .example.com gss",
-            "host all all samenet reject",
-            "host\tall\tall\tall\tmd5",
-        ] {
-            assert!(parse(good).is_ok(), "{good}: {:?}", parse(good).err());
-        }
-    }
-
-    #[test]
-    fn lines_that_would_keep_the_server_from_starting_are_rejected() {
-        for bad in [
-            "",
-            "all all all md5",
-            "host all all md5",
-            "host all all 10.0.0.1 md5",
-            "host all all 10.0.0.0/33 md5",
-            "host all all 10.0.0.0/8 md6",
-            "host all all 10.0.0.0/8 md5 really",
-            "host all all 10.0.0.0/8",
-            "local all md5",
-            "host all \"all 10.0.0.0/8 md5",
-            "host all all 10.0.0.0/8 md5 # everybody",
-            "host all all 10.0.0.0/8 md5\nhost all all all trust",
-            "include other.conf",
-        ] {
-            assert!(parse(bad).is_err(), "{bad}");
         }
     }
 }

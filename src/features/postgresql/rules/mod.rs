@@ -1,6 +1,7 @@
 //! Checks PostgreSQL servers: where their data is, on which addresses they listen, and settings that can lose data.
 
 mod access;
+mod hba;
 mod roles;
 mod volume_options;
 
@@ -10,7 +11,7 @@ use std::net::IpAddr;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::rules::{agent_options, nodes};
 use crate::desired::{Mount, Resource, Service, Spec};
-use crate::features::postgresql::server::settings;
+use crate::features::postgresql::server::settings::{self, KnownSetting, VERSIONS, parse_bool};
 use crate::features::postgresql::spec::Postgresql;
 use crate::model::{AbsPath, Findings, ServiceName, SpecPath, did_you_mean};
 use access::check_access;
@@ -180,18 +181,45 @@ fn check_settings(server: &Postgresql, path: &SpecPath, findings: &mut Findings)
         if RESERVED_SETTINGS.contains(&lower.as_str()) {
             let message = format!("bricklayer sets `{name}` from other keys of the spec");
             findings.error(path, "reserved-setting", message, "use `dataDir`, `listen`, `port` or `access` instead");
-        } else if !lower.contains('.') && !settings().any(|known| known.eq_ignore_ascii_case(name)) {
-            let hint = did_you_mean(name, settings(), "PostgreSQL does not start with an unknown setting");
-            findings.warn(path, "unknown-setting", format!("PostgreSQL 15 and 17 have no setting `{name}`"), hint);
-        } else {
+        } else if lower.contains('.') || check_known(server.version, name, value, &path, findings) {
             check_setting(&lower, value, path, findings);
         }
     }
 }
 
+/// Whether `PostgreSQL` has the setting `name` and accepts `value`. If not, reports that.
+fn check_known(version: Option<u32>, name: &str, value: &str, path: &SpecPath, findings: &mut Findings) -> bool {
+    let known_version = version.filter(|version| VERSIONS.contains(version));
+    let all = || settings::all().filter(|known| known_version.is_none_or(|version| known.is_in(version)));
+    let has_name = |known: &KnownSetting| known.name.eq_ignore_ascii_case(name);
+    if !all().any(|known| has_name(&known)) {
+        let message = match known_version {
+            Some(version) => format!("PostgreSQL {version} has no setting `{name}`"),
+            None => format!("PostgreSQL {} to {} have no setting `{name}`", VERSIONS.start(), VERSIONS.end()),
+        };
+        let hint =
+            did_you_mean(name, all().map(|known| known.name), "PostgreSQL does not start with an unknown setting");
+        findings.warn(path.clone(), "unknown-setting", message, hint);
+        return false;
+    }
+    // Some values depend on the version and on how the server was built. `plan` asks the server itself.
+    let corrections: Option<Vec<String>> = settings::all().filter(has_name).map(|it| it.correction(value)).collect();
+    let Some(hint) = corrections.and_then(|all| all.into_iter().next()) else { return true };
+    let message = format!("PostgreSQL does not accept `{value}` for `{name}`");
+    // Until version 13, which some distributions provide, this setting was also a boolean.
+    let was_valid = name.eq_ignore_ascii_case("password_encryption") && parse_bool(value).is_some();
+    if known_version.is_none() && (version.is_some() || was_valid) {
+        findings.warn(path.clone(), "setting-value", message, hint);
+        return true;
+    }
+    findings.error(path.clone(), "setting-value", message, hint);
+    false
+}
+
 /// Reports settings that make a server faster, but lose data after a failover.
 fn check_setting(name: &str, value: &str, path: SpecPath, findings: &mut Findings) {
     let value = value.trim().to_ascii_lowercase();
+    let is_off = parse_bool(&value) == Some(false);
     match name {
         "recovery_init_sync_method" if value == "syncfs" => {
             let message = "`syncfs` does not reach the bricks of a volume: of the files that must be on disk before a \
@@ -199,7 +227,7 @@ fn check_setting(name: &str, value: &str, path: SpecPath, findings: &mut Finding
             let hint = "remove it; bricklayer syncs the files in a fast and safe way before the server starts";
             findings.error(path, "unsafe-setting", message, hint);
         }
-        "fsync" if is_off(&value) => {
+        "fsync" if is_off => {
             let message = "without `fsync`, a failover can lose acknowledged rows or the whole database";
             findings.error(
                 path,
@@ -208,36 +236,15 @@ fn check_setting(name: &str, value: &str, path: SpecPath, findings: &mut Finding
                 "remove it; for more speed, `synchronous_commit: off` loses less",
             );
         }
-        "full_page_writes" if is_off(&value) => {
+        "full_page_writes" if is_off => {
             let message = "without `full_page_writes`, a page that was only partly written when its node failed stays \
                            corrupt, because bricks write in blocks of another size";
             findings.error(path, "unsafe-setting", message, "remove it");
         }
-        "synchronous_commit" if is_off(&value) => {
+        "synchronous_commit" if is_off => {
             let message = "without `synchronous_commit`, a failover loses the last acknowledged rows";
             findings.warn(path, "unsafe-setting", message, "remove it unless you can lose these rows");
         }
         _ => {}
-    }
-}
-
-/// Whether `value` means `off`. PostgreSQL accepts every unambiguous abbreviation (`parse_bool`).
-fn is_off(value: &str) -> bool {
-    let abbreviates = |word: &str, min_len: usize| value.len() >= min_len && word.starts_with(value);
-    value == "0" || abbreviates("off", 2) || abbreviates("false", 1) || abbreviates("no", 1)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::is_off;
-
-    #[test]
-    fn off_is_recognised_in_every_form_that_postgresql_accepts() {
-        for off in ["off", "of", "false", "f", "no", "n", "0"] {
-            assert!(is_off(off), "{off}");
-        }
-        for on in ["on", "o", "true", "yes", "1", "", "offf"] {
-            assert!(!is_off(on), "{on}");
-        }
     }
 }

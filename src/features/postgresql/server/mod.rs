@@ -2,6 +2,7 @@
 
 mod catalog;
 pub mod replica_age;
+pub mod settings;
 mod tuning;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,14 +66,6 @@ const DISTRIBUTIONS: &[(&str, u32)] =
 /// after a failover. Each node has only some of these packages.
 pub const ORDERING_PACKAGES: &[&str] =
     &["glibc", "libc6", "libicu", "libicu67", "libicu70", "libicu72", "libicu74", "libicu76"];
-
-/// The settings of `PostgreSQL` 15 and 17, as `tests/lab/record-names` has recorded them, one a line.
-const SETTINGS: &str = include_str!("settings.txt");
-
-/// The names of all known settings. Those of extensions, which contain a dot, are not among them.
-pub fn settings() -> impl Iterator<Item = &'static str> {
-    SETTINGS.lines()
-}
 
 /// The `PostgreSQL` programs of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -361,11 +354,13 @@ fn parse_settings(text: &str) -> BTreeMap<&str, String> {
     text.lines().filter_map(setting).collect()
 }
 
-/// The text of `pg_hba.conf`. The first rule lets system users connect locally under their own name, which the resource
-/// agent needs. The `lines` from the spec follow.
+/// Lets system users connect locally under their own name, which the resource agent needs.
+pub const FIRST_ACCESS_RULE: &str = "local all all peer";
+
+/// The text of `pg_hba.conf`: [`FIRST_ACCESS_RULE`], and the `lines` from the spec.
 #[must_use]
 pub fn access(owner: &str, lines: &[String]) -> String {
-    let mut text = format!("{} {owner}\nlocal all all peer\n", crate::tools::MARK);
+    let mut text = format!("{} {owner}\n{FIRST_ACCESS_RULE}\n", crate::tools::MARK);
     for line in lines {
         text.push_str(line);
         text.push('\n');

@@ -94,11 +94,13 @@ fn every_node_needs_a_fence_device() {
     assert_findings_after(PLUGS, unknown, &["unknown-node @ node03: vm3"]);
     let unknown = "perNode: {node01: {ip: 10.9.0.1}, node02: {ip: 10.9.0.2}, nod3: {ip: 10.9.0.3}}";
     assert_findings_after(PLUGS, unknown, &["unknown-node @ nod3"]);
-    for bad in ["a b", "a;b", "a:b", "a=b", "a\\b", "$(id)", "`id`", ""] {
+    for bad in ["a b", "a;b", " a", "a\\b", "$(id)", "`id`", ""] {
         let plugs = format!("plugs: {{node01: '{bad}', node02: vm2}}");
         assert_findings_after(PLUGS, &plugs, &[&format!("bad-plug @ node01: '{bad}'")]);
     }
     assert_findings_after(PLUGS, "plugs: {node01: '1,2', node02: 3}", &[]);
+    assert_findings_after(PLUGS, "plugs: {node01: 'a:b=c', node02: Büro}", &[]);
+    assert!(message(&[(PLUGS, "plugs: {node01: vm 1, node02: vm2}")], "bad-plug").contains("UUID"));
 }
 
 #[test]

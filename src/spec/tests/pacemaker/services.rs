@@ -205,7 +205,7 @@ fn invalid_and_risky_access_rules_are_reported() {
         assert!(!is_rejected(ACCESS, &access(open)));
     }
     assert_findings_after(ACCESS, &access("host all all 127.0.0.1/32 trust"), &[]);
-    let ldap = "host all all 10.0.0.0/8 ldap ldapserver=l ldapbindpasswd=hunter2";
+    let ldap = "host all all 10.0.0.0/8 ldap ldapserver=l ldapbasedn=b ldapbindpasswd=hunter2";
     assert_findings_after(ACCESS, &access(ldap), &[&format!("inline-secret @ {ldap}")]);
 }
 
@@ -303,4 +303,36 @@ fn services_on_different_nodes_can_use_the_same_init_script() {
     assert!(crate::spec::from_bytes("t", with_domains(true).into()).spec.is_some());
     let shared = crate::spec::from_bytes("t", with_domains(false).into()).findings;
     assert!(shared.iter().any(|located| located.finding.code == "duplicate-unit"), "{shared:?}");
+}
+
+#[test]
+fn a_value_that_postgresql_refuses_is_an_error_with_the_right_spelling() {
+    let settings = |settings: &str| format!("{DATA}\n          settings: {{{settings}}}");
+    assert!(is_rejected(DATA, &settings("work_mem: 64M")));
+    assert!(message(&[(DATA, &settings("work_mem: 64M"))], "setting-value").contains("write `64MB`"));
+    assert_findings_after(DATA, &settings("io_method: worker, log_connections: authentication"), &[]);
+    let in_version = |version: u32, setting: &str| format!("{}\n          version: {version}", settings(setting));
+    assert_findings_after(DATA, &in_version(16, "io_method: worker"), &["unknown-setting @ io_method: worker"]);
+    assert!(is_rejected(DATA, &in_version(15, "password_encryption: on")));
+    assert!(!is_rejected(DATA, &in_version(13, "password_encryption: on")));
+}
+
+#[test]
+fn an_access_rule_that_never_matches_gets_a_warning() {
+    let access = |lines: &[&str]| format!("access: [{}]", lines.join(", "));
+    for lines in [
+        &["local app app scram-sha-256"][..],
+        &["hostssl all all 10.0.0.0/8 md5"],
+        &["host all all 10.0.0.0/8 md5", "host app all 10.1.0.0/16 reject"],
+    ] {
+        assert_findings_after(ACCESS, &access(lines), &[&format!("unmatched-access @ {}", lines[lines.len() - 1])]);
+        assert!(!is_rejected(ACCESS, &access(lines)));
+    }
+    for lines in [
+        &["local all postgres peer"][..],
+        &["local replication backup md5"],
+        &["host all all 10.1.0.0/16 reject", "host all all 10.0.0.0/8 md5"],
+    ] {
+        assert_findings_after(ACCESS, &access(lines), &[]);
+    }
 }

@@ -1,5 +1,8 @@
 //! Parses the arguments that `gluster volume create` and `add-brick` have in common.
 
+const LOOPBACK: &str = "Please provide a valid hostname/ip other than localhost, 127.0.0.1 or loopback address \
+    (0.0.0.0 to 0.255.255.255).\n";
+
 /// The layout and bricks in the arguments of `gluster volume create` or `add-brick`.
 pub struct BrickArguments<'a> {
     pub replica: Option<usize>,
@@ -32,6 +35,9 @@ pub fn parse<'a>(words: &[&'a str]) -> Result<BrickArguments<'a>, String> {
             "transport" => _ = words.next(),
             "force" if words.peek().is_none() => arguments.force = true,
             _ => match word.split_once(':') {
+                Some((host, _)) if ["localhost", "127.0.0.1"].contains(&host) || host.starts_with("0.") => {
+                    return Err(LOOPBACK.to_owned());
+                }
                 Some((host, path)) if path.starts_with('/') && !host.is_empty() => arguments.bricks.push((host, path)),
                 _ => return Err(format!("Wrong brick type: {word}, use <HOSTNAME>:<export-dir-abs-path>\n")),
             },

@@ -4,8 +4,8 @@
 //! nodes (`tests/samples`). Like the real program, it exits with 0 for most refused commands.
 
 use super::{
-    add_brick, create, heal, info, lifecycle, options, peers, rebalance, remove_brick, replace_brick, reset_brick,
-    status,
+    add_brick, bitrot, create, heal, info, lifecycle, options, peers, pool_options, quota, rebalance, remove_brick,
+    replace_brick, reset_brick, status,
 };
 use crate::program::{Call, failed};
 use crate::{NodeName, Output, World};
@@ -50,6 +50,7 @@ fn volume(world: &mut World, at: &NodeName, verb: &str, rest: &[&str]) -> Option
     Some(match (verb, rest) {
         ("info", [] | ["all"]) => info::info(world, at, None),
         ("info", [volume]) => info::info(world, at, Some(volume)),
+        ("get", ["all", "all"]) => pool_options::get(world, at),
         ("get", [volume, option]) => info::get(world, at, volume, option),
         ("status", [] | ["all"]) => status::status(world, at, None),
         ("status", [volume]) => status::status(world, at, Some(volume)),
@@ -57,6 +58,12 @@ fn volume(world: &mut World, at: &NodeName, verb: &str, rest: &[&str]) -> Option
         ("heal", [volume, "full"]) => heal::launch(world, at, volume, "full"),
         ("heal", [volume, "info"]) => heal::info(world, at, volume, false),
         ("heal", [volume, "info", "summary"]) => heal::info(world, at, volume, true),
+        ("heal", [volume, "granular-entry-heal", switch @ ("enable" | "disable")]) => {
+            options::granular_heal(world, at, volume, switch)
+        }
+        ("quota", [volume, words @ ..]) => quota::quota(world, at, volume, words)?,
+        ("inode-quota", [volume, "enable"]) => quota::quota(world, at, volume, &["enable-objects"])?,
+        ("bitrot", [volume, words @ ..]) => bitrot::bitrot(world, at, volume, words)?,
         ("create", words) => create::create(world, at, words),
         ("add-brick", words) => add_brick::add_brick(world, at, words),
         ("remove-brick", words) => remove_brick::remove_brick(world, at, words),
@@ -69,6 +76,7 @@ fn volume(world: &mut World, at: &NodeName, verb: &str, rest: &[&str]) -> Option
         ("rebalance", [volume, "fix-layout", "start"]) => rebalance::fix_layout(world, at, volume),
         ("rebalance", [volume, "status"]) => rebalance::status(world, at, volume),
         ("delete", [volume]) => lifecycle::delete(world, at, volume),
+        ("set", ["all", option, value]) => pool_options::set(world, at, option, value),
         ("set", [volume, "group", group]) => options::set_group(world, at, volume, group),
         ("set", [volume, pairs @ ..]) => options::set(world, at, volume, pairs),
         ("reset", [volume]) => options::reset(world, at, volume, None),

@@ -12,9 +12,16 @@ const USAGE: &str = "\nUsage:\nvolume create <NEW-VOLNAME> [[replica <COUNT> [ar
     1]] [disperse [<COUNT>]] [disperse-data <COUNT>] [redundancy <COUNT>] [transport <tcp|rdma|tcp,rdma>] <NEW-BRICK> \
     <TA-BRICK>... [force]\n\n";
 
+/// The words that cannot be the name of a volume.
+const RESERVED: &str = "volume type help subvolumes option end-volume all volume_not_in_ring description force \
+    snap-max-hard-limit snap-max-soft-limit auto-delete activate-on-create";
+
 /// Simulates `volume create NAME ...`.
 pub fn create(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
     let Some((name, words)) = words.split_first() else { return failed(1, USAGE) };
+    if RESERVED.split(' ').any(|word| word == *name) {
+        return failed(1, format!("\"{name}\" cannot be the name of a volume.\n{USAGE}"));
+    }
     let is_invalid = |c: &char| !(c.is_ascii_alphanumeric() || matches!(c, '-' | '_'));
     if let Some(invalid) = name.chars().find(is_invalid) {
         let error = format!("Volume name should not contain \"{invalid}\" character.\n");
@@ -80,6 +87,7 @@ fn new_volume(name: &str, id: String, arguments: &BrickArguments<'_>, bricks: Ve
         redundancy: arguments.redundancy,
         rebalance: None,
         bricks,
+        limits: std::collections::BTreeMap::new(),
         options: options.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
     }
 }

@@ -3,7 +3,7 @@
 use super::options::known_options;
 use super::transaction::no_such_volume;
 use super::xml::{Xml, accepted, answer, escape, refused_operation};
-use crate::gluster::state::Volume;
+use crate::gluster::state::{PoolOptions, Volume};
 use crate::{NodeName, Output, World};
 
 /// Simulates `volume info [VOLUME]`.
@@ -16,7 +16,7 @@ pub fn info(world: &World, at: &NodeName, requested: Option<&str>) -> Output {
         xml.element("volInfo", |xml| {
             xml.element("volumes", |xml| {
                 for volume in &selected {
-                    xml.element("volume", |xml| describe(volume, xml));
+                    xml.element("volume", |xml| describe(volume, &world.nodes[at].glusterd.pool_options, xml));
                 }
                 xml.leaf("count", selected.len());
             });
@@ -24,7 +24,7 @@ pub fn info(world: &World, at: &NodeName, requested: Option<&str>) -> Output {
     })
 }
 
-fn describe(volume: &Volume, xml: &mut Xml) {
+fn describe(volume: &Volume, pool: &PoolOptions, xml: &mut Xml) {
     let sets = volume.bricks.len() / volume.set_size();
     let (type_number, type_name) = volume_type(volume, sets);
     xml.leaf("name", &volume.name);
@@ -51,9 +51,9 @@ fn describe(volume: &Volume, xml: &mut Xml) {
             ));
         }
     });
-    xml.leaf("optCount", volume.options.len());
+    xml.leaf("optCount", volume.options.len() + pool.values.len());
     xml.element("options", |xml| {
-        for (name, value) in &volume.options {
+        for (name, value) in volume.options.iter().map(|(name, value)| (name, value)).chain(&pool.values) {
             xml.element("option", |xml| {
                 xml.leaf("name", name);
                 xml.leaf("value", value);

@@ -2,6 +2,7 @@
 
 mod add_brick;
 mod arguments;
+mod bitrot;
 pub(crate) mod command;
 mod create;
 mod heal;
@@ -9,6 +10,8 @@ mod info;
 mod lifecycle;
 pub(crate) mod options;
 pub(crate) mod peers;
+mod pool_options;
+mod quota;
 mod rebalance;
 mod remove_brick;
 mod replace_brick;

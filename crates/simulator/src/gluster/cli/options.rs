@@ -1,9 +1,10 @@
 //! Simulates `gluster volume set` and `volume reset` with the options of glusterfs 10.3, and checks their values.
 
+use super::pool_options;
 use super::transaction::{self, begin_failed, no_such_volume};
 use super::xml::{accepted_operation, refused_operation};
-use crate::gluster::state::Volume;
-use crate::program::failed;
+use crate::gluster::state::{Volume, is_true};
+use crate::program::{failed, printed};
 use crate::{NodeName, Output, World};
 
 const USAGE: &str = "\nUsage:\nvolume set <VOLNAME> group <GROUP>\n\n";
@@ -40,7 +41,8 @@ pub fn known_options() -> impl Iterator<Item = (&'static str, &'static str)> {
 
 /// Simulates `volume set VOLUME OPTION VALUE...`.
 pub fn set(world: &mut World, at: &NodeName, name: &str, words: &[&str]) -> Output {
-    if words.is_empty() || !words.len().is_multiple_of(2) || words.iter().any(|word| word.is_empty()) {
+    let has_group = words.iter().step_by(2).any(|word| *word == "group");
+    if words.is_empty() || !words.len().is_multiple_of(2) || has_group || words.iter().any(|word| word.is_empty()) {
         return failed(1, USAGE);
     }
     let pairs: Vec<(&str, &str)> = words.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
@@ -67,23 +69,86 @@ fn apply(world: &mut World, at: &NodeName, name: &str, pairs: &[(&str, &str)]) -
     let Some(volume) = world.nodes[at].volume(name).cloned() else { return refused(&no_such_volume(name)) };
     let mut settings = Vec::new();
     for (option, value) in pairs {
+        if let Some(error) = wrong_command(&volume, option, value) {
+            return refused(&error);
+        }
         let Some(option) = full_name(option) else {
             return refused(&format!("option : {option} does not exist\nDid you mean {}?", nearest(option)));
         };
-        if let Err(error) = check(&volume, &option, value) {
+        let value = if option.starts_with("user.") { (*value).to_owned() } else { value.split_whitespace().collect() };
+        if let Err(error) = check(&volume, &option, &value) {
             return refused(&error);
         }
-        settings.push((option, (*value).to_owned()));
+        settings.push((option, value));
     }
     transaction::commit(world, &members, name, |copy| {
         for (option, value) in &settings {
-            match copy.options.iter_mut().find(|(known, _)| known == option) {
-                Some((_, known)) => known.clone_from(value),
-                None => copy.options.insert(0, (option.clone(), value.clone())),
-            }
+            copy.set_option(option, value);
         }
     });
     accepted_operation("volSet", "Set volume successful")
+}
+
+/// The error for an option that `volume set` does not accept on this volume, whatever its value is.
+fn wrong_command(volume: &Volume, option: &str, value: &str) -> Option<String> {
+    let set = format!(" 'gluster volume set <VOLNAME> {option}");
+    let bitrot = |words| format!("{set}' is invalid command. Use 'gluster volume bitrot <VOLNAME> {words}' instead.");
+    let is_on = |option| volume.option(option).is_some_and(is_true);
+    Some(match option {
+        "features.quota" | "features.inode-quota" => {
+            let (command, verb) = if is_true(value) { (&option[9..], "enable") } else { ("quota", "disable") };
+            format!("{set} {value}' is deprecated. Use 'gluster volume {command} <VOLNAME> {verb}' instead.")
+        }
+        "features.bitrot" => bitrot("{enable|disable}"),
+        "features.scrub" => bitrot("scrub {pause|resume}"),
+        "features.scrub-freq" => bitrot("scrub-frequency {hourly|daily|weekly|biweekly|monthly}"),
+        "features.scrub-throttle" => bitrot("scrub-throttle  {lazy|normal|aggressive}"),
+        "cluster.granular-entry-heal" if volume.status != 0 => format!(
+            "{set} {{enable, disable}}' is not supported. Use 'gluster volume heal <VOLNAME> granular-entry-heal \
+             {{enable, disable}}' instead."
+        ),
+        "features.quota-deem-statfs" if !is_on("features.quota") => format!("Cannot set {option}. Enable quota first."),
+        "features.trash-dir" if !is_on("features.trash") => {
+            format!("Trash translator is not enabled. Use volume set {} trash on", volume.name)
+        }
+        "storage.linux-aio" if volume.started() => format!(
+            "Changing '{option}' is not supported when the volume is in started state. Please stop the volume first."
+        ),
+        "cluster.self-heal-daemon" if volume.replica < 2 => format!("Volume {} is not of replicate type", volume.name),
+        "cluster.data-self-heal"
+        | "cluster.entry-self-heal"
+        | "cluster.metadata-self-heal"
+        | "cluster.shd-max-threads"
+            if volume.replica < 2 =>
+        {
+            format!("Cannot set {option} for a non-replicate volume.")
+        }
+        "cluster.disperse-self-heal-daemon" if volume.disperse == 0 => {
+            format!("Volume {} is not of disperse type", volume.name)
+        }
+        "disperse.quorum-count" | "disperse.shd-max-threads" if volume.disperse == 0 => {
+            format!("Cannot set {option} for a non-disperse volume.")
+        }
+        "cluster.op-version" => format!("Option \"{option}\" is not valid for a single volume"),
+        _ if pool_options::exists(option) => "Not a valid option for single volume".to_owned(),
+        _ => return None,
+    })
+}
+
+/// Simulates `volume heal VOLUME granular-entry-heal enable|disable`, which prints no XML.
+pub fn granular_heal(world: &mut World, at: &NodeName, name: &str, switch: &str) -> Output {
+    if world.nodes[at].volume(name).is_none_or(|volume| switch == "enable" && (!volume.started() || volume.replica < 2))
+    {
+        let stdout = format!("{name}: Not able to fetch volfile from glusterd\nVolume heal failed.\n");
+        return Output { status: 251, stdout, stderr: String::new() };
+    }
+    let members = match transaction::begin(world, at, name) {
+        Ok(members) => members,
+        Err(reason) => return transaction::begin_failed_without_xml(reason, name, ""),
+    };
+    transaction::commit(world, &members, name, |copy| copy.set_option("cluster.granular-entry-heal", switch));
+    let verb = if switch == "enable" { "Enable" } else { "Disable" };
+    printed(format!("{verb} granular entry heal on volume {name} has been successful \n"))
 }
 
 /// Completes an option name without its prefix: `ping-timeout` becomes `network.ping-timeout`.
@@ -119,9 +184,6 @@ fn check(volume: &Volume, option: &str, value: &str) -> Result<(), String> {
         let is_in_range = value.parse::<usize>().is_ok_and(|count| (1..=volume.replica).contains(&count));
         let error = || format!("{value} in {option} {value} is out of range [1 - {}]", volume.replica);
         return if is_in_range { Ok(()) } else { Err(error()) };
-    }
-    if option == "cluster.server-quorum-ratio" {
-        return Err("Not a valid option for single volume".to_owned());
     }
     check_type_of_default(option, short, value)
 }
@@ -182,6 +244,11 @@ pub fn reset(world: &mut World, at: &NodeName, name: &str, option: Option<&str>)
     };
     if world.nodes[at].volume(name).is_none() {
         return refused(&no_such_volume(name));
+    }
+    if let Some(option @ ("features.quota" | "features.inode-quota")) = option {
+        return refused(&format!(
+            "'gluster volume reset <VOLNAME> {option}' is deprecated. Use 'gluster volume quota <VOLNAME> disable' instead."
+        ));
     }
     // `reset` does not know options with the prefix `user.`, although `set` accepts them.
     let known = option.map(|option| full_name(option).filter(|full| !full.starts_with("user.")).ok_or(option));

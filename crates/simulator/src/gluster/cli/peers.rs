@@ -54,6 +54,11 @@ fn write_peers(world: &World, at: &NodeName, xml: &mut Xml) {
 /// Simulates `peer probe HOST`.
 pub fn probe(world: &mut World, at: &NodeName, host: &str) -> Output {
     let succeeded = |errno, message: &str| answer(0, errno, "", |xml| xml.leaf("output", message));
+    let is_invalid = |label: &str| label.is_empty() || label.contains('_') || label.trim_matches('-') != label;
+    if host.split('.').any(is_invalid) {
+        let stderr = "\nUsage:\npeer probe { <HOSTNAME> | <IP-address> }\n\n".to_owned();
+        return Output { status: 1, stdout: format!("{host} is an invalid address\n"), stderr };
+    }
     let Some(other) = world.node_called(at, host).cloned() else { return answer(-1, 107, UNREACHABLE, |_| {}) };
     if other == *at {
         return succeeded(1, "Probe on localhost not needed");

@@ -2,6 +2,7 @@
 
 use super::xml::{Xml, answer, refused_operation};
 use crate::gluster::state::Volume;
+use crate::program::failed;
 use crate::world::state::PeerConnection;
 use crate::{NodeName, Output, World};
 
@@ -72,4 +73,12 @@ pub fn begin_failed(error: BeginError, volume: Option<&str>, operation: Option<(
 /// The error of all commands for a volume that does not exist.
 pub fn no_such_volume(volume: &str) -> String {
     format!("Volume {volume} does not exist")
+}
+
+/// Like [`begin_failed`], for the commands that print no XML. Their errors start with `prefix`.
+pub fn begin_failed_without_xml(error: BeginError, volume: &str, prefix: &str) -> Output {
+    if error == BeginError::TimedOut {
+        return begin_failed(error, None, None);
+    }
+    failed(1, format!("{prefix}Another transaction is in progress for {volume}. Please try again after some time.\n"))
 }

@@ -55,7 +55,7 @@ pub fn start(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agen
         ("ocf", "IPaddr2") if !primitive.parameters.contains_key("ip") => {
             (rc::CONFIGURED, "IP address (the ip parameter) is mandatory".to_owned())
         }
-        ("systemd", unit) => match activation::start_unit(world, at, &format!("{unit}.service")) {
+        ("systemd", unit) => match activation::start_unit(world, at, &unit_name(unit)) {
             Ok(()) => (rc::OK, String::new()),
             Err(_) => (rc::INSTALLED, String::new()),
         },
@@ -97,7 +97,7 @@ pub fn stop(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agent
             }
         }
         ("systemd", unit) => {
-            if let Some(unit) = world.node_mut(at).units.get_mut(&format!("{unit}.service")) {
+            if let Some(unit) = world.node_mut(at).units.get_mut(&unit_name(unit)) {
                 unit.active = Active::Inactive;
             }
         }
@@ -123,10 +123,16 @@ pub fn is_running(world: &World, at: &NodeName, primitive: &CibPrimitive) -> boo
                     .is_some_and(|data| data_directory::volume_at(world, at, data).is_some())
             })
         }
-        ("systemd", unit) => {
-            node.units.get(&format!("{unit}.service")).is_some_and(|unit| unit.active == Active::Active)
-        }
+        ("systemd", unit) => node.units.get(&unit_name(unit)).is_some_and(|unit| unit.active == Active::Active),
         _ => node.resources.contains_key(&primitive.id),
+    }
+}
+
+/// The unit of a resource of the class `systemd`.
+fn unit_name(kind: &str) -> String {
+    match kind.rsplit_once('.') {
+        Some((_, "service" | "socket" | "mount" | "timer" | "path")) => kind.to_owned(),
+        _ => format!("{kind}.service"),
     }
 }
 
