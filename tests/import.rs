@@ -88,3 +88,45 @@ fn after_an_error_no_file_is_written() {
     assert_eq!(fs::read_to_string(folder.path().join("web.yaml")).unwrap(), "mine");
     assert_eq!(folder.path().read_dir().unwrap().count(), 2);
 }
+
+/// Imports `text`, and applies the spec to a simulated cluster. Returns what `apply` has printed.
+#[track_caller]
+fn import_and_apply(text: &str, code: i32) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("input"), text).unwrap();
+    bricklayer(folder.path(), &["import", "input", "--out", "web.yaml"]);
+    let spec = fs::read_to_string(folder.path().join("web.yaml")).unwrap();
+    fs::write(folder.path().join("web.yaml"), spec.replace("transport: ssh", "transport: simulated")).unwrap();
+    run(folder.path(), code, &["apply", "--yes", "web.yaml"])
+}
+
+#[test]
+fn an_imported_service_mounts_its_disk_and_its_share_on_a_simulated_cluster() {
+    let mounts = r#"<fs device="LABEL=www" mountpoint="/srv/www"/><netfs host="nas" export="/x" mountpoint="/srv/x"/>"#;
+    import_and_apply(&CLUSTER_CONF.replace("</service>", &format!("{mounts}</service>")), 0);
+}
+
+#[test]
+fn an_imported_cluster_without_fencing_is_refused_before_the_first_step() {
+    let unfenced = CLUSTER_CONF.replace("fence_apc", "fence_manual");
+    let without_services: Vec<&str> = unfenced.lines().filter(|line| !line.contains("<rm>")).collect();
+    for text in [&unfenced, &without_services.join("\n")] {
+        let printed = import_and_apply(text, 3);
+        assert!(printed.contains("hint: add `fenceDevices:`") && !printed.contains("done"), "{printed}");
+    }
+}
+
+#[test]
+fn an_imported_volume_with_nfs_options_and_replicas_on_one_node_is_created_on_a_simulated_cluster() {
+    let bricks = "<bricks><brick>web1:/a/brick</brick><brick>web1:/b/brick</brick></bricks>";
+    let options = "<options><option><name>nfs.acl</name><value>off</value></option></options>";
+    let volume =
+        format!("<volume><name>www</name><status>1</status><replicaCount>2</replicaCount>{bricks}{options}</volume>");
+    import_and_apply(&format!("<cliOutput>{volume}</cliOutput>"), 0);
+}
+
+#[test]
+fn an_imported_fence_agent_that_no_package_has_is_named_in_the_hint() {
+    let printed = import_and_apply(&CLUSTER_CONF.replace("fence_apc", "fence_homemade"), 3);
+    assert!(printed.contains("hint: Debian has no fence_homemade: install it on web1"), "{printed}");
+}

@@ -6,19 +6,37 @@ use super::{Resource, Service, Spec};
 use crate::model::{FenceDeviceName, NodeName, ServiceName, VolumeName};
 
 /// The Pacemaker ids of the resources of a service, in start order. Unless the spec sets an id, it is derived:
-/// `service01-ip`, and `service01-ip-2` for a second address.
+/// `service01-ip`, and `service01-ip-2` for a second address. In a running cluster, `observed::resource_ids` first sets
+/// the ids that the resources already have.
 pub(crate) fn members(name: &ServiceName, service: &Service) -> Vec<String> {
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    let ids = service.resources.iter().map(|resource| {
-        if let Some(id) = resource.id() {
-            return id.to_string();
+    let own = |resource: &Resource| resource.id().map(ToString::to_string).unwrap_or_default();
+    let mut ids: Vec<String> = service.resources.iter().map(own).collect();
+    for (stem, indices) in similar(name, service) {
+        for (number, index) in (1..).zip(indices) {
+            ids[index] = numbered(&stem, number);
         }
-        let id = format!("{name}-{}", label(resource));
-        let count = counts.entry(id.clone()).or_default();
-        *count += 1;
-        if *count == 1 { id } else { format!("{id}-{count}") }
-    });
-    ids.collect()
+    }
+    ids
+}
+
+/// The indices of the resources without an `id`, by the stem of their derived ids: `service01-ip`.
+pub(crate) fn similar(name: &ServiceName, service: &Service) -> BTreeMap<String, Vec<usize>> {
+    let mut found: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+    for (index, resource) in service.resources.iter().enumerate().filter(|(_, resource)| resource.id().is_none()) {
+        found.entry(format!("{name}-{}", label(resource))).or_default().push(index);
+    }
+    found
+}
+
+/// The derived id with this number. The first one is the stem itself.
+pub(crate) fn numbered(stem: &str, number: usize) -> String {
+    if number == 1 { stem.to_owned() } else { format!("{stem}-{number}") }
+}
+
+/// Whether `id` is one of the numbered ids of `stem`.
+pub(crate) fn has_stem(id: &str, stem: &str) -> bool {
+    let number = id.rsplit_once('-').and_then(|(_, number)| number.parse().ok());
+    id == stem || number.is_some_and(|number| id == numbered(stem, number))
 }
 
 /// The part of a derived resource id after the service name: `ip` in `service01-ip`.

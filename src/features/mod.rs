@@ -73,6 +73,12 @@ macro_rules! resource_types {
                 }
             }
 
+            pub(crate) fn set_id(&mut self, id: ResourceId) {
+                match self {
+                    $(Self::$variant(settings) => settings.id = Some(id),)+
+                }
+            }
+
             pub(crate) fn timeouts(&self) -> &Timeouts {
                 match self {
                     $(Self::$variant(settings) => &settings.timeouts,)+

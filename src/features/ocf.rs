@@ -46,6 +46,11 @@ pub struct Ocf {
 }
 
 impl Ocf {
+    /// Whether the resource mounts a file system.
+    pub(crate) fn is_filesystem(&self) -> bool {
+        self.agent.as_str() == "heartbeat:Filesystem"
+    }
+
     /// The parameters in the CIB, in which each secret refers to its file.
     pub(crate) fn all_parameters(&self) -> BTreeMap<String, String> {
         let secrets = self.secrets.keys().map(|name| (name.clone(), CIB_SECRET.to_owned()));

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use roxmltree::{Node, NodeId};
+use roxmltree::{Attribute, Node, NodeId};
 
 use super::source::SourceFile;
 use crate::model::{ImportResult, ImportedElement, SpecPath, Suggestion};
@@ -33,7 +33,7 @@ impl<'a> ElementLog<'a> {
     }
 
     /// Records that an XML element was imported unchanged, unless it already has a result.
-    pub fn imported(&mut self, node: Node<'_, '_>) {
+    fn imported(&mut self, node: Node<'_, '_>) {
         self.results.entry(node.id()).or_insert((ImportResult::Imported, Vec::new()));
     }
 
@@ -65,17 +65,23 @@ impl<'a> ElementLog<'a> {
         }
     }
 
-    /// Records an element as changed if it has non-empty attributes that are not in `known`, or else as imported.
+    /// Records an element as changed if it has attributes that are empty or not in `known`, or else as imported.
     pub fn check_attributes(&mut self, node: Node<'_, '_>, path: &SpecPath, known: &[&str]) {
-        let others =
-            node.attributes().filter(|attribute| !known.contains(&attribute.name()) && !attribute.value().is_empty());
-        let others: Vec<String> = others.map(|attribute| format!("`{}`", attribute.name())).collect();
-        match &others[..] {
-            [] => self.imported(node),
-            [one] => self.changed(node, path, format!("{one} has no equivalent")),
-            [first @ .., last] => {
-                self.changed(node, path, format!("{} and {last} have no equivalent", first.join(", ")));
-            }
+        self.imported(node);
+        let (empty, others): (Vec<_>, Vec<_>) = node.attributes().partition(|it| it.value().trim().is_empty());
+        let unknown = others.iter().map(Attribute::name).filter(|name| !known.contains(name));
+        if let Some(names) = listed(unknown, ["has", "have"]) {
+            self.changed(node, path, format!("{names} no equivalent"));
+        }
+        if let Some(names) = listed(empty.iter().map(Attribute::name), ["is", "are"]) {
+            self.changed(node, path, format!("{names} empty and left out"));
+        }
+    }
+
+    /// Records that the spec lacks an attribute of an element, if the element has it.
+    pub fn left_out(&mut self, node: Node<'_, '_>, path: &SpecPath, attribute: &str, because: &str) {
+        if node.attribute(attribute).is_some_and(|value| !value.trim().is_empty()) {
+            self.changed(node, path, format!("`{attribute}` was left out, because {because}"));
         }
     }
 
@@ -102,6 +108,15 @@ impl<'a> ElementLog<'a> {
         });
         Notes { elements: elements.collect(), suggestions: self.suggestions, comments: self.comments }
     }
+}
+
+/// The names of attributes as the start of a sentence, with the verb in the singular or the plural.
+fn listed<'a>(names: impl Iterator<Item = &'a str>, [singular, plural]: [&str; 2]) -> Option<String> {
+    let names: Vec<String> = names.map(|name| format!("`{name}`")).collect();
+    Some(match names.split_last()? {
+        (only, []) => format!("{only} {singular}"),
+        (last, first) => format!("{} and {last} {plural}", first.join(", ")),
+    })
 }
 
 /// Capitalizes `reason` and adds a full stop, for a comment in the generated spec.

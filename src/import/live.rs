@@ -182,10 +182,15 @@ pub fn missing_nodes(all: &[Answers]) -> Vec<Vec<String>> {
     members.into_iter().filter(|member| !answered.contains(&member.name)).map(|member| member.addresses).collect()
 }
 
-/// The quorum device in the settings of Corosync. `None` if there is none, or one that a spec cannot express.
-fn quorum_device(keys: &Keys) -> Option<QuorumDevice> {
+/// The quorum device in the settings of Corosync, or why a spec cannot express it. `None` if there is none.
+fn quorum_device(keys: &Keys) -> Option<Result<QuorumDevice, &'static str>> {
+    let reason = "the spec has only the model `net` with the algorithm `ffsplit` or `lms`";
+    keys.contains_key("quorum.device.model").then(|| net_device(keys).ok_or(reason))
+}
+
+fn net_device(keys: &Keys) -> Option<QuorumDevice> {
     let get = |name: &str| keys.get(&format!("quorum.device.{name}")).map(String::as_str);
-    let algorithm = match (get("model")?, get("net.algorithm")?) {
+    let algorithm = match (get("model")?, get("net.algorithm").unwrap_or("ffsplit")) {
         ("net", "ffsplit") => Algorithm::Ffsplit,
         ("net", "lms") => Algorithm::Lms,
         _ => return None,
@@ -296,7 +301,10 @@ mod tests {
         };
         let host = Address::new("admin").unwrap();
         let device = QuorumDevice { host, algorithm: Algorithm::Ffsplit, tls: Some(Tls::Required) };
-        assert_eq!(read("92-quorum-device"), Some(device));
+        assert_eq!(read("92-quorum-device"), Some(Ok(device)));
         assert_eq!(read("76-service-started"), None);
+        let keys = [("model", "net"), ("net.host", "admin"), ("net.algorithm", "2nodelms")];
+        let keys = keys.map(|(name, value)| (format!("quorum.device.{name}"), value.to_owned()));
+        assert!(matches!(quorum_device(&keys.into()), Some(Err(_))));
     }
 }

@@ -9,6 +9,8 @@ mod existing;
 pub mod live;
 pub(crate) mod names;
 pub(crate) mod password_files;
+#[cfg(test)]
+mod property_tests;
 pub(crate) mod source;
 
 pub use draft::Draft;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::PlanContext;
 use super::pacemaker::PacemakerState;
+use super::{PlanContext, resource_ids};
 use crate::desired::FenceDevice;
 use crate::desired::agent_secrets::{self, AgentSecret};
 use crate::model::{Failure, FenceDeviceName, NodeName, Observed, SecretRef, UnknownReason};
@@ -19,10 +19,15 @@ pub(crate) fn is_in_cib(cib: &Cib, secret: &AgentSecret<'_>) -> bool {
 /// The secrets that every node needs as files, by path.
 pub(crate) fn in_files<'a>(cx: &PlanContext<'a>) -> BTreeMap<String, &'a SecretRef> {
     let mut secrets = agent_secrets::all(cx.spec);
-    if !secrets.is_empty()
-        && let Observed::Known(pacemaker) = PacemakerState::observed(cx)
-    {
+    if secrets.is_empty() {
+        return BTreeMap::new();
+    }
+    if let Observed::Known(pacemaker) = PacemakerState::observed(cx) {
         secrets.retain(|secret| !is_in_cib(&pacemaker.cib, secret));
+    } else {
+        // The path has the id of the resource, so a wrong id would overwrite the secret of another resource.
+        let unconfirmed = resource_ids::unconfirmed(cx);
+        secrets.retain(|secret| !unconfirmed.contains(&secret.resource));
     }
     secrets.into_iter().map(|secret| (secret.path, secret.reference)).collect()
 }

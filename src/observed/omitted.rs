@@ -10,7 +10,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use super::pacemaker::PacemakerState;
-use super::{PlanContext, lockstep_choice};
+use super::{PlanContext, lockstep_choice, resource_ids};
 use crate::desired::saved_spec::{self, FORMAT_VERSION, SavedSpec};
 use crate::desired::{FailoverDomain, Mount, MountState, Spec, check_all, mount_unit, pacemaker_ids};
 use crate::model::{
@@ -61,6 +61,9 @@ impl<'a> OmittedObjects<'a> {
         let saved = Option::as_ref(&saved)
             .filter(|saved| cx.spec.has_manager() || saved.cluster.as_ref() == Some(&cx.spec.cluster));
         let conflict = cib.as_ref().zip(saved).and_then(|(cib, saved)| completion.add(cx, saved, cib).err());
+        if let Some(cib) = &cib {
+            resource_ids::keep_deployed(cib, &mut completion.spec);
+        }
         let without_lockstep = lockstep_choice::choose(cx, cib.as_deref(), &mut completion.spec);
         completion.mounts(cx);
         completion.volumes(cx);

@@ -29,8 +29,8 @@ use crate::desired::Spec;
 use crate::features;
 use crate::features::rgmanager::{self, state::Rgmanager};
 use crate::model::{Blocked, Cause, Facts, Intent, Next, PendingQueries, Plan, Risk, SpecArguments, Step, Verb, Work};
-use crate::observed::PlanContext;
 use crate::observed::omitted::{OmissionConflict, OmittedObjects};
+use crate::observed::{PlanContext, resource_ids};
 use planner::{Assessment, Planner};
 use safety::Rule;
 use volumes::FollowsShapes;
@@ -78,23 +78,22 @@ pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueri
     }
     let OmittedObjects { findings, spec: complete, .. } = OmittedObjects::observed(&cx);
     found.findings = findings;
-    match complete {
-        Ok(Cow::Borrowed(_)) => run_planners(cx, found),
-        Ok(Cow::Owned(complete)) => {
-            let (plan, mut questions) = run_planners(PlanContext::new(&complete, facts, intent), found);
-            for (node, commands) in cx.into_queries() {
-                questions.entry(node).or_default().extend(commands);
-            }
-            (plan, questions)
-        }
+    let complete = match complete {
+        Ok(complete) => complete,
         // A request changes only one thing, and it may be needed to rescue data. So a conflict does not block it.
-        Err(_) if intent.request.is_some() => run_planners(cx, found),
+        Err(_) if intent.request.is_some() => resource_ids::deployed(&cx),
         Err(conflict) => {
             let Some(step) = block_all(conflict) else { return run_planners(cx, found) };
             found.add_step(step);
-            (build_plan(spec, found, intent), cx.into_queries())
+            return (build_plan(spec, found, intent), cx.into_queries());
         }
+    };
+    let Cow::Owned(complete) = complete else { return run_planners(cx, found) };
+    let (plan, mut questions) = run_planners(PlanContext::new(&complete, facts, intent), found);
+    for (node, commands) in cx.into_queries() {
+        questions.entry(node).or_default().extend(commands);
     }
+    (plan, questions)
 }
 
 /// The step that blocks all changes while an omitted object conflicts with the spec. Applying the rest could remove a

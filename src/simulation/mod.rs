@@ -39,6 +39,7 @@ mod refused_shapes;
 mod safety_rules;
 mod scenario;
 mod seeds;
+mod similar_resources;
 mod spec_gen;
 
 use harness::Interference;

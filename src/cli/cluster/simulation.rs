@@ -8,7 +8,7 @@ use std::path::Path;
 
 use crate::desired::{Brick, FenceDevice, Node, Resource, Spec};
 use crate::model::NodeName;
-use crate::transport::simulated::{Alias, Machine, Simulated, World, WorldFileError};
+use crate::transport::simulated::{Alias, LocalFilesystem, Machine, Simulated, World, WorldFileError};
 
 /// Loads or creates the simulated cluster in `state_folder`, and adds nodes and disks that are new in the spec.
 pub(crate) fn open(spec: &Spec, state_folder: &Path) -> Result<Simulated, WorldFileError> {
@@ -27,6 +27,7 @@ pub(crate) fn open(spec: &Spec, state_folder: &Path) -> Result<Simulated, WorldF
                 add_disk(world, brick);
             }
         }
+        add_shared_storage(world, spec);
         add_fence_keys(world, spec);
         add_service_networks(world, spec);
         offer_packages(world, spec);
@@ -41,6 +42,20 @@ fn set_ip_addresses(world: &mut World, spec: &Spec) {
             if let Some(ip) = address.ip {
                 world.set_ip(&name.into(), address.name.as_str(), ip);
             }
+        }
+    }
+}
+
+/// Gives all nodes the disks and network shares that `Filesystem` resources mount, except GlusterFS volumes.
+fn add_shared_storage(world: &mut World, spec: &Spec) {
+    for resource in spec.services.values().flat_map(|service| &service.resources) {
+        let Resource::Ocf(ocf) = resource else { continue };
+        let kind = ocf.parameters.get("fstype").map_or("xfs", String::as_str);
+        let Some(device) = ocf.parameters.get("device").filter(|_| ocf.is_filesystem() && kind != "glusterfs") else {
+            continue;
+        };
+        for node in world.nodes.values_mut() {
+            node.devices.entry(device.clone()).or_default().get_or_insert_with(|| LocalFilesystem::new(kind));
         }
     }
 }

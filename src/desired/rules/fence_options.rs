@@ -2,6 +2,7 @@
 //! device fails when it is needed.
 
 use crate::desired::FenceDevice;
+use crate::features::rgmanager::mappings::old_option;
 use crate::model::{FenceDeviceName, Findings, SpecPath, did_you_mean};
 use crate::tools::pacemaker::Metadata;
 
@@ -42,7 +43,7 @@ fn check_missing(device: &FenceDevice, metadata: &Metadata, path: &SpecPath, fin
             || matches!(option, "port" | "plug" | "nodename" | "action")
     };
     for option in metadata.parameters.iter().filter(|(_, required)| **required).map(|(option, _)| option) {
-        if !is_given(option) {
+        if !is_given(option) && !old_option(option).is_some_and(is_given) {
             let message = format!("{} requires the option `{option}`", device.agent);
             findings.warn(path.clone(), "missing-fence-option", message, format!("add `{option}` below `options`"));
         }

@@ -3,12 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{fence_device, nodes};
-use crate::desired::{FenceDevice, Spec, fence_coverage, timing};
+use crate::desired::{Exception, FenceDevice, Spec, fence_coverage, timing};
 use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath, did_you_mean};
 use crate::tools::fencing::self_fencing;
-
-/// The highest fence level in Pacemaker (Pacemaker Explained, "Fencing Topologies").
-const MAX_LEVELS: usize = 9;
+use crate::tools::pacemaker::MAX_LEVELS;
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, device) in &spec.fence_devices {
@@ -85,6 +83,9 @@ fn report_unfenced_services(spec: &Spec, findings: &mut Findings) {
                 "without fencing, an unreachable node can still write to volume {volume} while another node takes over \
                  service {name}"
             ),
+            None if spec.exceptions.contains_key(&Exception::NoFencing) => {
+                format!("the spec has no fence devices, so service {name} depends on the fencing that the cluster has")
+            }
             None => format!("Pacemaker does not start service {name} without fencing"),
         };
         findings.error(SpecPath::of(["services"]).at(name), "no-fencing", message, hint);

@@ -21,6 +21,9 @@ pub(crate) use operations::longest_operation;
 pub(super) use operations::longest_ping_timeout;
 pub use operations::{min_io_timeout, operations, restart_window};
 
+/// The monitor interval of fence devices.
+pub(crate) const FENCE_MONITOR_INTERVAL: Duration = Duration::from_secs(60);
+
 /// The volume option that sets how long clients wait for an unresponsive brick before they continue without it.
 pub const PING_TIMEOUT: &str = "network.ping-timeout";
 

@@ -55,8 +55,6 @@ pub struct Counterpart {
     pub parameters: &'static [(&'static str, &'static str)],
     /// The parameters without which cman rejects the element.
     pub required: &'static [&'static str],
-    /// The `cluster.conf` attributes that need no equivalent in Pacemaker.
-    pub ignored: &'static [&'static str],
 }
 
 const COUNTERPARTS: &[Counterpart] = &[
@@ -65,63 +63,54 @@ const COUNTERPARTS: &[Counterpart] = &[
         agent: "apache",
         parameters: &[("config_file", "configfile"), ("httpd_options", "options")],
         required: &[],
-        ignored: &["server_root", "shutdown_wait"],
     },
     Counterpart {
         element: "mysql",
         agent: "mysql",
         parameters: &[("config_file", "config"), ("mysqld_options", "additional_parameters")],
         required: &[],
-        ignored: &["listen_address", "startup_wait", "shutdown_wait"],
     },
     Counterpart {
         element: "postgres-8",
         agent: "pgsql",
         parameters: &[("config_file", "config"), ("postmaster_user", "pgdba"), ("postmaster_options", "start_opt")],
         required: &[],
-        ignored: &["startup_wait", "shutdown_wait"],
     },
     Counterpart {
         element: "named",
         agent: "named",
         parameters: &[("config_file", "named_config"), ("named_options", "named_options")],
         required: &[],
-        ignored: &["shutdown_wait"],
     },
     Counterpart {
         element: "openldap",
         agent: "slapd",
-        parameters: &[("config_file", "config"), ("url_list", "services"), ("slapd_options", "options")],
+        parameters: &[("config_file", "config"), ("url_list", "services"), ("slapd_options", "parameters")],
         required: &[],
-        ignored: &["shutdown_wait"],
     },
     Counterpart {
         element: "orainstance",
         agent: "oracle",
         parameters: &[("name", "sid"), ("home", "home"), ("user", "user")],
         required: &["home", "user"],
-        ignored: &[],
     },
     Counterpart {
         element: "oracledb",
         agent: "oracle",
         parameters: &[("name", "sid"), ("home", "home"), ("user", "user")],
         required: &["home", "user"],
-        ignored: &["type"],
     },
     Counterpart {
         element: "nfsclient",
         agent: "exportfs",
         parameters: &[("target", "clientspec"), ("path", "directory"), ("options", "options"), ("fsid", "fsid")],
         required: &["clientspec"],
-        ignored: &[],
     },
     Counterpart {
         element: "lvm",
         agent: "LVM-activate",
         parameters: &[("vg_name", "vgname"), ("lv_name", "lvname")],
         required: &["vgname"],
-        ignored: &["self_fence"],
     },
     Counterpart {
         element: "SAPInstance",
@@ -135,14 +124,12 @@ const COUNTERPARTS: &[Counterpart] = &[
             ("AUTOMATIC_RECOVER", "AUTOMATIC_RECOVER"),
         ],
         required: &["InstanceName"],
-        ignored: &[],
     },
     Counterpart {
         element: "SAPDatabase",
         agent: "SAPDatabase",
         parameters: &[("SID", "SID"), ("DBTYPE", "DBTYPE"), ("DIR_EXECUTABLE", "DIR_EXECUTABLE")],
         required: &["SID", "DBTYPE"],
-        ignored: &[],
     },
 ];
 

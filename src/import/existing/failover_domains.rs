@@ -12,21 +12,17 @@ impl SpecBuilder<'_> {
     /// The failover domain with the preferences of a group. `None` if there are none, or if a domain cannot express
     /// them. `own` are the constraints of the group.
     pub(super) fn failover_domain(&mut self, group: &Element, own: Vec<Element>) -> Option<DomainName> {
+        let count = own.iter().filter(|constraint| is_preference(constraint)).count();
         // A search of the whole configuration for every group would take long if there are thousands of them.
         let configuration = Element::new("configuration")
             .with_children([Element::new("resources").with_children([group.clone()])])
             .with_children([Element::new("constraints").with_children(own)])
             .with_children(self.configuration.child("rsc_defaults").cloned());
         let scores = preferences(&configuration, group.id());
-        let domain = domain(self.spec.nodes.keys(), &scores);
-        let name = DomainName::new(group.id()).ok();
-        let (Some(mut domain), Some(name)) = (domain, name) else {
-            let own = configuration.child("constraints").into_iter().flat_map(|all| &all.children);
-            for constraint in own.filter(|constraint| is_preference(constraint)) {
-                self.leave(constraint.id(), "a failover domain cannot express these scores");
-            }
-            return None;
-        };
+        // Applying a domain would replace the constraints for other nodes, and those that add up for one node.
+        let is_plain = scores.len() == count && scores.keys().all(|node| self.spec.nodes.contains_key(*node));
+        let mut domain = domain(self.spec.nodes.keys(), &scores).filter(|_| is_plain)?;
+        let name = DomainName::new(group.id()).ok()?;
         domain.failback = domain.ordered && has_failback(&configuration, group.id(), &scores);
         self.spec.failover_domains.insert(name.clone(), domain);
         Some(name)

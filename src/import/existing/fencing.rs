@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::SpecBuilder;
-use super::services::parameters;
+use super::groups::is_stopped;
+use super::parameters::{CibParameters, REFERENCE};
 use crate::desired::{FenceDevice, Fencing, Watchdog};
 use crate::import::password_files::may_have_secret;
 use crate::model::secret_masking::is_secret;
@@ -11,6 +12,14 @@ use crate::model::{AgentName, FenceDeviceName, NodeName};
 use crate::tools::fencing::{DeviceKind, self_fencing};
 use crate::tools::pacemaker::{boolean, is_fence_device, plugs};
 use crate::tools::xml::Element;
+
+/// The parameters that say which nodes a device can fence.
+const OF_PLUGS: [&str; 4] = ["pcmk_host_map", "pcmk_host_list", "port", "plug"];
+
+/// The id of an option of a fence device in the import report.
+pub(super) fn option_id(device: &str, option: &str) -> String {
+    format!("fence device {device} option {option}")
+}
 
 impl SpecBuilder<'_> {
     pub(super) fn fencing(&mut self) {
@@ -49,7 +58,13 @@ impl SpecBuilder<'_> {
     fn fence_device(&mut self, device: &Element) -> Result<(FenceDeviceName, FenceDevice), String> {
         let name = FenceDeviceName::new(device.id()).map_err(|error| error.to_string())?;
         let agent = AgentName::new(device.get("type").unwrap_or_default()).map_err(|error| error.to_string())?;
-        let parameters = parameters(device);
+        if is_stopped(device) {
+            return Err("it is disabled".to_owned());
+        }
+        let CibParameters { fixed: parameters, varying } = CibParameters::of(device);
+        if OF_PLUGS.iter().chain(&[REFERENCE]).any(|name| varying.contains(*name)) {
+            return Err("the nodes that it can fence depend on a rule or on another resource".to_owned());
+        }
         let mut plugs = plugs(&parameters);
         // Without a list, Pacemaker asks the device, which must know the nodes by their names.
         if plugs.is_empty()
@@ -79,9 +94,7 @@ impl SpecBuilder<'_> {
             if is_secret(&option) {
                 let secret = self.secrets.add(&format!("{name}.{option}"), &value);
                 imported.secrets.insert(option, secret);
-            } else if may_have_secret(&option, &value) {
-                self.leave_parameter(device, &option);
-            } else {
+            } else if !may_have_secret(&option, &value) {
                 imported.options.insert(option, value);
             }
         }
@@ -89,10 +102,10 @@ impl SpecBuilder<'_> {
     }
 
     fn fence_levels(&mut self) {
-        let mut levels: BTreeMap<NodeName, Vec<(u32, String, Vec<FenceDeviceName>)>> = BTreeMap::new();
+        let mut levels: BTreeMap<NodeName, Vec<(u32, Vec<FenceDeviceName>)>> = BTreeMap::new();
         // The levels of a node are managed together. If the spec lacks one of them, it has none.
         let mut incomplete: BTreeSet<String> = BTreeSet::new();
-        for level in self.section("fencing-topology") {
+        for level in self.section("fencing-topology").iter().filter(|level| level.name == "fencing-level") {
             if self.spec.watchdog.is_some() && level.get("devices") == Some(self_fencing::FENCE_DEVICE) {
                 continue;
             }
@@ -110,7 +123,7 @@ impl SpecBuilder<'_> {
                 .filter(|node| self.spec.nodes.contains_key(node));
             let index = level.get("index").and_then(|index| index.parse().ok());
             if let (Some(node), Some(index), Some(devices)) = (node, index, known) {
-                levels.entry(node).or_default().push((index, level.id().to_owned(), devices));
+                levels.entry(node).or_default().push((index, devices));
             } else {
                 incomplete.extend(level.get("target").map(str::to_owned));
                 self.leave(level.id(), "its devices or its node are not in the spec");
@@ -118,13 +131,10 @@ impl SpecBuilder<'_> {
         }
         for (node, mut levels) in levels {
             if incomplete.contains(node.as_str()) {
-                for (_, id, _) in levels {
-                    self.leave(&id, "the spec cannot have all levels of its node");
-                }
                 continue;
             }
             levels.sort_unstable();
-            self.spec.fence_levels.insert(node, levels.into_iter().map(|(_, _, devices)| devices).collect());
+            self.spec.fence_levels.insert(node, levels.into_iter().map(|(_, devices)| devices).collect());
         }
     }
 }

@@ -5,24 +5,38 @@
 
 mod failover_domains;
 mod fencing;
+mod file_report;
 mod fstab;
+mod groups;
+mod machines;
+mod parameters;
 mod report;
+mod resource_report;
 mod services;
 mod suggestions;
+#[cfg(test)]
+mod tests;
+mod validity;
+mod volume_report;
 mod volumes;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::net::IpAddr;
 
-use roxmltree::Node as XmlNode;
+use roxmltree::{Node as XmlNode, NodeId};
 
 use super::names::free_name;
 use super::source::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
 use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
-use crate::model::{ClusterName, NodeName};
+use crate::model::{ClusterName, ImportResult, ImportedElement, NodeName};
 use crate::tools::gluster::quota::DirectoryLimits;
 use crate::tools::xml::Element;
 use crate::tools::{lockstep, pacemaker};
+
+/// The ids of the settings of Corosync in the import report.
+const QUORUM_DEVICE: &str = "quorum device";
+const TOKEN: &str = "token timeout";
 
 /// The state of a running cluster that is neither in the CIB nor in `gluster volume info`.
 #[derive(Clone, Debug, Default)]
@@ -31,7 +45,8 @@ pub struct Observations {
     /// The nodes with their addresses.
     pub nodes: BTreeMap<NodeName, Node>,
     pub corosync: Option<Corosync>,
-    pub quorum_device: Option<QuorumDevice>,
+    /// The quorum device of Corosync, or why a spec cannot express it.
+    pub quorum_device: Option<Result<QuorumDevice, &'static str>>,
     /// The nodes by their UUID in the trusted pool.
     pub peers: BTreeMap<String, NodeName>,
     pub mounts: BTreeMap<NodeName, MountTables>,
@@ -56,6 +71,8 @@ struct SpecBuilder<'a> {
     unmanaged: BTreeMap<String, String>,
     /// The nodes by their UUID in the trusted pool. Empty when importing from files.
     peers: BTreeMap<String, NodeName>,
+    /// The node of each `brick` element.
+    brick_nodes: HashMap<NodeId, NodeName>,
     /// The `<configuration>` element of the CIB to import. Empty if only volumes are imported.
     configuration: &'a Element,
     cib: Option<&'a SourceFile<'a>>,
@@ -84,6 +101,7 @@ pub(super) fn import(
         secrets,
         unmanaged: BTreeMap::new(),
         peers: observed.peers,
+        brick_nodes: HashMap::new(),
         configuration: &configuration,
         cib,
         volumes,
@@ -92,14 +110,22 @@ pub(super) fn import(
     import.volumes()?;
     import.quota(observed.quota);
     import.spec.corosync = observed.corosync.filter(|_| cib.is_some());
-    import.spec.quorum_device = observed.quorum_device.filter(|_| cib.is_some());
+    match observed.quorum_device.filter(|_| cib.is_some()) {
+        Some(Err(reason)) => import.leave(QUORUM_DEVICE, reason),
+        device => import.spec.quorum_device = device.and_then(Result::ok),
+    }
     import.fencing();
     import.services();
     import.fstab(&observed.mounts);
     import.keep_valid()?;
-    let suggestions = import.suggestions();
-    let mut elements = import.report();
+    let (mut elements, mut suggestions) = (Vec::new(), Vec::new());
+    for report in cib.map(|it| import.report_cib(it)).into_iter().chain(volumes.map(|it| import.report_volumes(it))) {
+        elements.extend(report.elements);
+        suggestions.extend(report.suggestions);
+    }
+    elements.extend(import.report_corosync());
     elements.extend(import.report_fstab(&observed.mounts));
+    suggestions.extend(import.suggestions());
     let SpecBuilder { spec, secrets, .. } = import;
     Ok(Draft { spec, is_adoption: true, comments: Vec::new(), secrets, elements, suggestions })
 }
@@ -146,16 +172,26 @@ impl<'a> SpecBuilder<'a> {
         }
         self.spec.nodes = observed;
         let mut taken = BTreeSet::new();
-        for node in self.section("nodes") {
-            let name = node.get("uname").map(NodeName::new);
-            match name {
-                Some(Ok(name)) if node.get("type").is_none_or(|kind| ["member", "normal"].contains(&kind)) => {
+        // Pacemaker ignores the case of a name, and keeps the old entry when a node gains or loses its domain.
+        let mut machines: BTreeMap<(&str, String), NodeName> = BTreeMap::new();
+        for node in self.section("nodes").iter().filter(|node| node.name == "node") {
+            let written = node.get("uname").unwrap_or_default();
+            let normalized = machines::normalized(written);
+            let short = normalized.split('.').next().filter(|_| written.parse::<IpAddr>().is_err()).unwrap_or(written);
+            let keys = [(node.id(), short.to_owned()), ("", normalized.clone())];
+            let other = keys.iter().find_map(|key| machines.get(key)).filter(|other| other.as_str() != written);
+            match (NodeName::new(written), other) {
+                _ if node.get("type").is_some_and(|kind| !["member", "normal"].contains(&kind)) => {
+                    self.leave(&node_id(written), "the spec has no remote nodes");
+                }
+                (Err(error), _) => self.leave(&node_id(written), error.to_string()),
+                (_, Some(other)) => self.leave(&node_id(written), format!("it is another name of node {other}")),
+                (Ok(name), None) => {
+                    machines.extend(keys.map(|key| (key, name.clone())));
                     let id = node.id().parse::<u32>().ok().filter(|id| *id > 0 && taken.insert(*id));
                     let entry = self.spec.nodes.entry(name).or_default();
                     entry.id = entry.id.or(id);
                 }
-                Some(Err(error)) => self.leave(node.id(), error.to_string()),
-                _ => self.leave(node.id(), "the spec has no remote nodes"),
             }
         }
         // The cluster managers before Corosync 2 had other IDs.
@@ -166,13 +202,22 @@ impl<'a> SpecBuilder<'a> {
             }
         }
     }
+
+    /// The settings of a running Corosync that were left out.
+    fn report_corosync(&self) -> impl Iterator<Item = ImportedElement> {
+        [TOKEN, QUORUM_DEVICE].into_iter().filter_map(|id| {
+            let (element, reason) = (id.to_owned(), Some(self.unmanaged.get(id)?.clone()));
+            Some(ImportedElement { file: None, line: None, element, result: ImportResult::Unmanaged, reason })
+        })
+    }
+}
+
+/// The id of a node in the import report. Its id in the CIB need not be unique.
+fn node_id(name: &str) -> String {
+    format!("node {name}")
 }
 
 /// The text in a child of an XML element.
 fn text<'a>(parent: XmlNode<'a, '_>, name: &str) -> Option<&'a str> {
     parent.children().find(|child| child.has_tag_name(name))?.text().map(str::trim)
 }
-
-#[cfg(test)]
-mod tests;
-mod validity;

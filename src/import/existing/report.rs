@@ -1,132 +1,195 @@
-//! Builds the import report: a result for each resource, constraint and property of a CIB, and each volume and option.
+//! Builds the import report for a CIB: a result for each node, resource, constraint and property, and for each part of
+//! them that the spec lacks.
+
+use std::collections::BTreeSet;
 
 use roxmltree::Node as XmlNode;
 
-use super::volumes::{option_id, volume_id};
-use super::{SpecBuilder, text};
+use super::file_report::{FileReport, NO_EQUIVALENT, OmissionReason, children};
+use super::{SpecBuilder, node_id};
 use crate::import::source::SourceFile;
-use crate::model::{ImportResult, ImportedElement};
-use crate::tools::pacemaker::{MEASURED, OWNED, is_preference};
+use crate::tools::fencing::self_fencing;
+use crate::tools::pacemaker::{MEASURED, OWNED, boolean, is_preference};
 use crate::tools::xml::Element;
 
 /// The properties that Pacemaker itself maintains.
-const OF_PACEMAKER: [&str; 5] =
-    ["dc-version", "cluster-infrastructure", "have-watchdog", "last-lrm-refresh", "cluster-name"];
+const OF_PACEMAKER: [&str; 4] = ["dc-version", "cluster-infrastructure", "have-watchdog", "last-lrm-refresh"];
 
-/// Why an element was left out of the spec. `None` if it was imported.
-type OmissionReason = Option<String>;
+/// The attributes of the root element that Pacemaker itself maintains.
+const BOOKKEEPING: [&str; 13] = [
+    "admin_epoch",
+    "cib-last-written",
+    "crm_feature_set",
+    "dc-uuid",
+    "epoch",
+    "execution-date",
+    "have-quorum",
+    "no-quorum-panic",
+    "num_updates",
+    "update-client",
+    "update-origin",
+    "update-user",
+    "validate-with",
+];
+
+const SECTIONS: [&str; 10] = [
+    "acls",
+    "alerts",
+    "constraints",
+    "crm_config",
+    "fencing-topology",
+    "nodes",
+    "op_defaults",
+    "resources",
+    "rsc_defaults",
+    "tags",
+];
+
+const RESOURCES: [&str; 6] = ["primitive", "group", "clone", "master", "bundle", "template"];
 
 impl SpecBuilder<'_> {
-    pub(super) fn report(&self) -> Vec<ImportedElement> {
-        let mut elements = Vec::new();
-        if let Some(cib) = self.cib {
-            let reasons = &self.unmanaged;
-            let parts = cib.document.root_element().children();
-            let all = parts.filter(|part| part.has_tag_name("configuration")).flat_map(|part| part.descendants());
-            for node in all.filter(XmlNode::is_element) {
-                let id = node.attribute("id").unwrap_or_default();
-                let of_part = || reasons.get(id).cloned().filter(|_| node.has_tag_name("nvpair")).map(Some);
-                if let Some(reason) = self.reason(node).or_else(of_part) {
-                    let mut element = element(cib, node, format!("{} {}", node.tag_name().name(), label(node)), reason);
-                    if let Some(change) = self.change(node) {
-                        (element.result, element.reason) = (ImportResult::Changed, Some(change));
-                    }
-                    elements.push(element);
+    pub(super) fn report_cib<'a>(&self, cib: &'a SourceFile<'a>) -> FileReport<'a> {
+        let mut report = FileReport::new(cib);
+        let root = cib.document.root_element();
+        report.other_attributes(root, &BOOKKEEPING);
+        // Import reads only the first element of each name.
+        let mut seen = BTreeSet::new();
+        for part in children(root).filter(|part| !part.has_tag_name("status")) {
+            if !part.has_tag_name("configuration") || !seen.insert("configuration") {
+                report.unknown(part);
+                continue;
+            }
+            report.other_attributes(part, &[]);
+            for section in children(part) {
+                let name = section.tag_name().name();
+                if SECTIONS.contains(&name) && seen.insert(name) {
+                    report.other_attributes(section, &[]);
+                    children(section).for_each(|object| self.report_object(name, object, &mut report));
+                } else {
+                    report.unknown(section);
                 }
             }
         }
-        if let Some(volumes) = self.volumes {
-            self.report_volumes(volumes, &mut elements);
-        }
-        elements
+        report
     }
 
-    /// The message for a node id or cluster name that import had to change. `None` for any other CIB element.
-    fn change(&self, node: XmlNode<'_, '_>) -> Option<String> {
-        if node.attribute("name") == Some("cluster-name") {
-            let name = self.spec.cluster.as_str();
-            let is_new = node.attribute("value") != Some(name);
-            return is_new.then(|| format!("the name of the cluster is invalid in a spec; there it is {name}"));
-        }
-        let name = node.attribute("uname")?;
-        let id = self.spec.nodes.get(name)?.id?.to_string();
-        let is_new = node.attribute("id") != Some(id.as_str());
-        is_new.then(|| format!("the id of {name} is invalid or used twice; it is now {id}"))
-    }
-
-    /// Why a CIB element is not in the spec. `Some(None)` if it was imported; `None` if the report does not list it.
-    fn reason(&self, node: XmlNode<'_, '_>) -> Option<OmissionReason> {
-        let id = node.attribute("id").unwrap_or_default();
-        let section =
-            node.ancestors().find(|above| above.parent().is_some_and(|parent| parent.has_tag_name("configuration")))?;
-        let own = || self.unmanaged.get(id).cloned();
-        let is_in_spec = |id: &str| self.spec.services.contains_key(id) || self.spec.fence_devices.contains_key(id);
-        let depth = node.ancestors().count() - section.ancestors().count();
-        match (section.tag_name().name(), node.tag_name().name()) {
-            ("resources", "primitive" | "group" | "clone" | "master" | "bundle" | "template") => {
-                let outer = node.ancestors().take(depth).filter_map(|above| above.attribute("id")).last()?;
-                let reason = || format!("{outer} is not in the spec");
-                Some(own().or_else(|| (!is_in_spec(outer)).then(reason)))
+    fn report_object(&self, section: &str, object: XmlNode<'_, '_>, report: &mut FileReport<'_>) {
+        let id = object.attribute("id").unwrap_or_default();
+        match (section, object.tag_name().name()) {
+            ("resources", _) => self.report_resource(object, report),
+            ("constraints", _) => {
+                if report.list(object, self.constraint_reason(object)) {
+                    report.other_parts(object, &["id", "rsc", "node", "score"]);
+                }
             }
-            ("constraints", _) if depth == 1 => Some(own().or_else(|| self.constraint(node))),
-            ("fencing-topology", _) if depth == 1 => Some(own()),
-            ("nodes", "node") => Some(own()),
-            ("crm_config", _) if node.ancestors().any(|above| above.attribute("id") == Some(MEASURED)) => None,
-            ("crm_config" | "rsc_defaults" | "op_defaults", "nvpair") => Some(self.property_reason(node)),
-            ("tags", "tag") if id.starts_with(OWNED) => None,
-            ("tags" | "acls" | "alerts", _) if depth == 1 => Some(Some("the spec has no equivalent".to_owned())),
-            _ => None,
+            ("fencing-topology", "fencing-level") => {
+                if report.list(object, self.level_reason(object)) {
+                    report.other_parts(object, &["id", "target", "index", "devices"]);
+                }
+            }
+            ("nodes", "node") => self.report_node(object, report),
+            ("crm_config", _) if id == MEASURED => {}
+            ("crm_config", "cluster_property_set") => self.report_properties(object, report),
+            ("rsc_defaults" | "op_defaults", "meta_attributes") => {
+                report.other_pairs(object, |_, _| Some("the spec has no such property".to_owned()));
+            }
+            ("tags", "tag") if id.starts_with(OWNED) => {}
+            _ => report.unknown(object),
         }
     }
 
-    fn constraint(&self, node: XmlNode<'_, '_>) -> OmissionReason {
+    fn report_resource(&self, resource: XmlNode<'_, '_>, report: &mut FileReport<'_>) {
+        let id = resource.attribute("id").unwrap_or_default();
+        if let Some((name, service)) = self.spec.services.get_key_value(id).filter(|_| resource.has_tag_name("group")) {
+            self.report_service(resource, name, service, report);
+        } else if let Some(device) = self.spec.fence_devices.get(id).filter(|_| resource.has_tag_name("primitive")) {
+            self.report_device(resource, device, report);
+        } else {
+            report.list(resource, Some(self.unmanaged.get(id).map_or(NO_EQUIVALENT, String::as_str).to_owned()));
+            for nested in resource.descendants().skip(1).filter(|it| RESOURCES.contains(&it.tag_name().name())) {
+                report.list(nested, Some(format!("{id} is not in the spec")));
+            }
+        }
+    }
+
+    fn report_node(&self, node: XmlNode<'_, '_>, report: &mut FileReport<'_>) {
+        let name = node.attribute("uname").unwrap_or_default();
+        let Some(imported) = self.spec.nodes.get(name) else {
+            let reason = self.unmanaged.get(&node_id(name)).map_or(NO_EQUIVALENT, String::as_str);
+            report.list(node, Some(reason.to_owned()));
+            return;
+        };
+        match imported.id.map(|id| id.to_string()).filter(|id| node.attribute("id") != Some(id)) {
+            Some(id) => report.changed(node, format!("the id of {name} is invalid or used twice; it is now {id}")),
+            None => _ = report.list(node, None),
+        }
+        report.other_attributes(node, &["id", "uname", "type"]);
+        for child in children(node) {
+            if !child.has_tag_name("instance_attributes") {
+                report.unknown(child);
+                continue;
+            }
+            report.other_pairs(child, |name, value| {
+                let is_default = ["standby", "maintenance"].contains(&name) && boolean(value) == Some(false);
+                (!is_default).then(|| "the spec has no attributes of nodes".to_owned())
+            });
+        }
+    }
+
+    fn report_properties(&self, set: XmlNode<'_, '_>, report: &mut FileReport<'_>) {
+        if children(set).any(|child| child.has_tag_name("rule")) {
+            return report.other_pairs(set, |_, _| None);
+        }
+        report.other_attributes(set, &["id"]);
+        for pair in children(set) {
+            let Some(name) = pair.attribute("name").filter(|_| pair.has_tag_name("nvpair")) else {
+                report.unknown(pair);
+                continue;
+            };
+            let (value, cluster) = (pair.attribute("value"), self.spec.cluster.as_str());
+            if name == "cluster-name" && value != Some(cluster) {
+                report.changed(pair, format!("the name of the cluster is invalid in a spec; there it is {cluster}"));
+            } else if !report.list(pair, self.property_reason(name, value)) {
+                continue;
+            }
+            report.other_parts(pair, &["id", "name", "value"]);
+        }
+    }
+
+    fn constraint_reason(&self, node: XmlNode<'_, '_>) -> OmissionReason {
         let constraint = Element::of(node);
         let service = constraint.get("rsc").and_then(|id| self.spec.services.get(id));
         if is_preference(&constraint) && service.is_some_and(|service| service.failover_domain.is_some()) {
             return None;
         }
-        Some(match constraint.name.as_str() {
-            _ if constraint.id().starts_with("cli-") => "`crm_resource --clear` removes it".to_owned(),
-            "rsc_location" if constraint.child("rule").is_some() => "the spec has no rules".to_owned(),
-            "rsc_location" => "only services have a failover domain".to_owned(),
-            "rsc_order" => "the spec orders only the resources of a service".to_owned(),
-            _ => "the spec has no such constraints".to_owned(),
-        })
+        let reason = match constraint.name.as_str() {
+            _ if constraint.id().starts_with("cli-") => "`crm_resource --clear` removes it",
+            "rsc_location" if constraint.child("rule").is_some() => "the spec has no rules",
+            "rsc_location" if service.is_some() => "a failover domain cannot express the constraints of its service",
+            "rsc_location" => "only services have a failover domain",
+            "rsc_order" => "the spec orders only the resources of a service",
+            _ => "the spec has no such constraints",
+        };
+        Some(reason.to_owned())
     }
 
-    fn property_reason(&self, node: XmlNode<'_, '_>) -> OmissionReason {
-        let name = node.attribute("name").unwrap_or_default();
-        let is_fencing = ["stonith-enabled", "fencing-enabled"].contains(&name);
-        match name {
-            _ if is_fencing && (self.spec.fencing.is_some() || self.spec.has_fencing()) => None,
-            "stonith-watchdog-timeout" | "fencing-watchdog-timeout" if self.spec.watchdog.is_some() => None,
-            _ if OF_PACEMAKER.contains(&name) => None,
-            _ => Some("the spec has no such property".to_owned()),
-        }
+    fn level_reason(&self, level: XmlNode<'_, '_>) -> OmissionReason {
+        let own = self.unmanaged.get(level.attribute("id").unwrap_or_default()).cloned();
+        let is_in_spec = level.attribute("devices") == Some(self_fencing::FENCE_DEVICE) && self.spec.watchdog.is_some();
+        let has_levels = level.attribute("target").is_some_and(|node| self.spec.fence_levels.contains_key(node));
+        own.or_else(|| (!is_in_spec && !has_levels).then(|| "the spec cannot have all levels of its node".to_owned()))
     }
 
-    fn report_volumes(&self, file: &SourceFile<'_>, elements: &mut Vec<ImportedElement>) {
-        let all = file.document.descendants().filter(|node| node.has_tag_name("volume"));
-        for (volume, name) in all.filter_map(|volume| Some((volume, text(volume, "name")?))) {
-            let left = self.unmanaged.get(&volume_id(name));
-            elements.push(element(file, volume, volume_id(name), left.cloned()));
-            for option in volume.descendants().filter(|node| node.has_tag_name("option")) {
-                let Some(option_name) = text(option, "name") else { continue };
-                let id = option_id(name, option_name);
-                let reason = left.map(|_| format!("{} is not in the spec", volume_id(name)));
-                let reason = reason.or_else(|| self.unmanaged.get(&id).cloned());
-                elements.push(element(file, option, id, reason));
-            }
-        }
+    fn property_reason(&self, name: &str, value: Option<&str>) -> OmissionReason {
+        let is_in_spec = match name {
+            "stonith-enabled" | "fencing-enabled" => match value.and_then(boolean) {
+                Some(true) => self.spec.has_fencing(),
+                Some(false) => self.spec.fencing.is_some(),
+                None => false,
+            },
+            "stonith-watchdog-timeout" | "fencing-watchdog-timeout" => self.spec.watchdog.is_some(),
+            _ => name == "cluster-name" || OF_PACEMAKER.contains(&name),
+        };
+        (!is_in_spec).then(|| "the spec has no such property".to_owned())
     }
-}
-
-fn element(file: &SourceFile<'_>, node: XmlNode<'_, '_>, element: String, reason: OmissionReason) -> ImportedElement {
-    let result = if reason.is_some() { ImportResult::Unmanaged } else { ImportResult::Imported };
-    ImportedElement { file: Some(file.name.to_owned()), line: Some(file.line(node)), element, result, reason }
-}
-
-/// The label of a CIB element in the report: its `name`, `uname` or `id`.
-fn label<'a>(node: XmlNode<'a, '_>) -> &'a str {
-    node.attribute("name").or_else(|| node.attribute("uname")).or_else(|| node.attribute("id")).unwrap_or_default()
 }

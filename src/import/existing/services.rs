@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::SpecBuilder;
+use super::groups::{Locations, is_stopped};
+use super::parameters::CibParameters;
 use crate::desired::{
     Cidr, HealGate, Ip, Lsb, Mount, MountResource, MountState, Ocf, Recovery, Resource, Service, Systemd, Timeouts,
 };
@@ -14,15 +16,10 @@ use crate::tools::xml::Element;
 
 impl SpecBuilder<'_> {
     pub(super) fn services(&mut self) {
-        let mut constraints: BTreeMap<String, Vec<Element>> = BTreeMap::new();
-        for constraint in self.section("constraints") {
-            if let Some(resource) = constraint.get("rsc").map(str::to_owned) {
-                constraints.entry(resource).or_default().push(constraint.clone());
-            }
-        }
+        let locations = Locations::new(self);
         for resource in self.section("resources") {
             match resource.name.as_str() {
-                "group" => self.service(resource, constraints.remove(resource.id()).unwrap_or_default()),
+                "group" => self.service(resource, &locations),
                 "primitive" if is_fence_device(resource) => {}
                 "primitive" => self.leave(resource.id(), "it is not in a group"),
                 "clone" | "master" => self.leave(resource.id(), "the spec has no clones"),
@@ -31,11 +28,15 @@ impl SpecBuilder<'_> {
         }
     }
 
-    fn service(&mut self, group: &Element, constraints: Vec<Element>) {
+    fn service(&mut self, group: &Element, locations: &Locations<'_>) {
         let name = match ServiceName::new(group.id()) {
             Ok(name) => name,
             Err(error) => return self.leave(group.id(), error.to_string()),
         };
+        let obstacles = self.obstacles(group, locations);
+        if !obstacles.is_empty() {
+            return self.leave(group.id(), obstacles.join("; "));
+        }
         let mut resources = Vec::new();
         for member in group.each("primitive") {
             match self.resource(member) {
@@ -64,8 +65,8 @@ impl SpecBuilder<'_> {
             threshold.filter(|_| recovery != Recovery::Disable).and_then(|_| interval(meta("failure-timeout")?));
         let has_mount = resources.iter().any(|resource| matches!(resource, Resource::Mount(_)));
         let service = Service {
-            failover_domain: self.failover_domain(group, constraints),
-            autostart: true,
+            failover_domain: self.failover_domain(group, locations.of(group).cloned().collect()),
+            autostart: !is_stopped(group),
             state: None,
             recovery,
             max_restarts: restarts,
@@ -87,14 +88,15 @@ impl SpecBuilder<'_> {
             "lsb" => Ok(Resource::Lsb(Lsb { script: agent(kind)?, packages: Vec::new(), id, timeouts })),
             "ocf" => {
                 let provider = member.get("provider").unwrap_or("heartbeat");
-                let parameters = parameters(member);
+                let CibParameters { fixed: mut parameters, varying } = CibParameters::of(member);
                 let special = match (provider, kind) {
+                    _ if !varying.is_empty() => None,
                     ("heartbeat", "IPaddr2") => ip(&parameters, id.clone(), timeouts.clone()),
                     ("heartbeat", "Filesystem") => self.mount(&parameters, id.clone(), timeouts.clone()),
                     _ => None,
                 };
                 let agent = agent(&format!("{provider}:{kind}"))?;
-                let parameters = self.public(member, parameters);
+                parameters.retain(|name, value| !value.is_empty() && !may_have_secret(name, value));
                 Ok(special.unwrap_or(Resource::Ocf(Ocf {
                     agent,
                     parameters,
@@ -106,24 +108,6 @@ impl SpecBuilder<'_> {
             }
             "" => Err(format!("its resource {} uses a template", member.id())),
             class => Err(format!("its resource {} has the class {class}", member.id())),
-        }
-    }
-
-    /// Returns the `parameters` that are neither empty nor possibly secret. Records the secret ones as unmanaged.
-    fn public(&mut self, member: &Element, parameters: BTreeMap<String, String>) -> BTreeMap<String, String> {
-        let (hidden, public): (BTreeMap<_, _>, BTreeMap<_, _>) =
-            parameters.into_iter().partition(|(name, value)| may_have_secret(name, value));
-        for name in hidden.keys() {
-            self.leave_parameter(member, name);
-        }
-        public.into_iter().filter(|(_, value)| !value.is_empty()).collect()
-    }
-
-    /// Records that the parameter `name` is not imported because it may be a secret. It stays in the CIB.
-    pub(super) fn leave_parameter(&mut self, resource: &Element, name: &str) {
-        let pairs = resource.each("instance_attributes").flat_map(|set| set.each("nvpair"));
-        for pair in pairs.filter(|pair| pair.get("name") == Some(name)) {
-            self.leave(pair.id(), "it may be a secret, and stays in the CIB");
         }
     }
 
@@ -149,7 +133,8 @@ impl SpecBuilder<'_> {
             return None;
         }
         let volume = VolumeName::new(get("device")?.rsplit_once(':')?.1.trim_matches('/')).ok()?;
-        let path = AbsPath::new(get("directory")?).ok()?;
+        // Adopting another spelling of the path would restart the resource.
+        let path = AbsPath::new(get("directory")?).ok().filter(|path| get("directory") == Some(path.as_str()))?;
         let options = client_options(get("options").unwrap_or_default());
         let options = options.into_iter().filter(|option| !option.starts_with(BACKUP_SERVERS)).collect();
         self.spec.volumes.get(&volume)?;
@@ -166,21 +151,15 @@ fn ip(parameters: &BTreeMap<String, String>, id: Option<ResourceId>, timeouts: T
     }
     let address = match parameters.get("cidr_netmask") {
         Some(prefix) => format!("{}/{prefix}", parameters.get("ip")?),
-        None => parameters.get("ip")?.clone(),
+        None => parameters.get("ip").filter(|ip| !ip.contains('/'))?.clone(),
     };
-    let address = Cidr::try_from(address).ok()?;
+    // Adopting another spelling of the address would restart the resource.
+    let address = Cidr::try_from(address.clone()).ok().filter(|parsed| String::from(*parsed) == address)?;
     let interface = match parameters.get("nic") {
         Some(nic) => Some(AgentName::new(nic.as_str()).ok()?),
         None => None,
     };
     Some(Resource::Ip(Ip { address, interface, monitor_link: false, id, timeouts }))
-}
-
-/// The parameters of a resource, without those that a rule limits to some nodes or times.
-pub(super) fn parameters(resource: &Element) -> BTreeMap<String, String> {
-    let sets = resource.each("instance_attributes").filter(|set| set.child("rule").is_none());
-    let pairs = sets.flat_map(|set| set.each("nvpair"));
-    pairs.filter_map(|pair| Some((pair.get("name")?.to_owned(), pair.get("value")?.to_owned()))).collect()
 }
 
 /// Parses a Pacemaker duration. `None` if it is invalid or a spec cannot express it.

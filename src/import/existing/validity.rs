@@ -4,7 +4,7 @@
 //! breaks it is left out of the spec.
 
 use super::volumes::{option_id, volume_id};
-use super::{ImportError, SpecBuilder};
+use super::{ImportError, QUORUM_DEVICE, SpecBuilder, TOKEN, fencing};
 use crate::desired::{Exception, Resource, check_all};
 use crate::model::{Finding, Severity};
 use crate::spec;
@@ -79,6 +79,10 @@ impl SpecBuilder<'_> {
                 self.spec.volumes.remove(name).is_some()
             }
             ["mounts", name, ..] => self.spec.mounts.remove(name).is_some(),
+            ["fenceDevices", name, "options", option, ..] => {
+                self.leave(&fencing::option_id(name, option), reason);
+                self.spec.fence_devices.get_mut(name).is_some_and(|device| device.options.remove(option).is_some())
+            }
             ["fenceDevices", name, ..] => {
                 self.leave(name, reason);
                 self.spec.fence_devices.remove(name).is_some()
@@ -102,9 +106,15 @@ impl SpecBuilder<'_> {
                 self.spec.failover_domains.remove(name);
                 true
             }
-            ["quorumDevice", ..] => self.spec.quorum_device.take().is_some(),
+            ["quorumDevice", ..] => {
+                self.leave(QUORUM_DEVICE, reason);
+                self.spec.quorum_device.take().is_some()
+            }
             ["watchdog", ..] => self.spec.watchdog.take().is_some(),
-            ["corosync", ..] => self.spec.corosync.take().is_some(),
+            ["corosync", ..] => {
+                self.leave(TOKEN, reason);
+                self.spec.corosync.take().is_some()
+            }
             _ => false,
         }
     }

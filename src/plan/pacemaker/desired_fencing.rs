@@ -11,9 +11,6 @@ use crate::observed::pacemaker::PacemakerState;
 use crate::tools::fencing::{DeviceKind, self_fencing};
 use crate::tools::pacemaker::host_map;
 
-/// The monitor interval of fence devices.
-const MONITOR_INTERVAL: Duration = Duration::from_secs(60);
-
 /// The shortest monitor timeout of fence devices. It is long because agents may log in to busy machines.
 const MONITOR_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -103,7 +100,8 @@ fn resources(spec: &Spec, name: &FenceDeviceName, device: &FenceDevice) -> Vec<F
         let mut parameters = common.clone();
         parameters.extend(own);
         let timeout = MONITOR_TIMEOUT.max(kind.timing().status_timeout * 2);
-        let monitor = Operation { name: "monitor", interval: Some(MONITOR_INTERVAL), timeout, on_fail: None };
+        let monitor =
+            Operation { name: "monitor", interval: Some(timing::FENCE_MONITOR_INTERVAL), timeout, on_fail: None };
         // A start is a status request too, and gets only 20 s by default.
         let start = (timeout > MONITOR_TIMEOUT).then_some(Operation { name: "start", interval: None, ..monitor });
         let operations = std::iter::once(monitor).chain(start).collect();

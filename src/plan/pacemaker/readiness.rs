@@ -14,6 +14,7 @@ use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, failover, next_boot};
 use crate::plan::corosync;
 use crate::plan::planner::Assessment;
+use crate::tools::fencing::catalog;
 use crate::tools::{pacemaker, systemd};
 
 /// Sends the queries that only `status` reads. It has no others than those of a plan.
@@ -41,7 +42,15 @@ pub(super) fn check_fence_devices(RunningCluster { cx, pacemaker }: &RunningClus
             PathState::Broken(why) => (Cause::Failed, why.clone()),
             PathState::Unknown(why) => (Cause::Unknown, why.to_string()),
         };
-        let hint = format!("check the options and secrets of the device, and that {from} reaches it");
+        let agent = pacemaker.cib.resource(device).and_then(|it| it.get("type")).unwrap_or_default();
+        let hint = if catalog::names().any(|known| known == agent) {
+            format!("check the options and secrets of the device, and that {from} reaches it")
+        } else {
+            format!(
+                "Debian has no {agent}: install it on {from} yourself and check its options, or set the device to \
+                 `state: absent` and remove it from `fenceLevels`"
+            )
+        };
         let subject = Subject::on(SubjectKind::FenceDevice, device, from);
         let summary = format!("check fence device {device} on {from}");
         found.add_step(Step::blocked(&subject, Verb::Check, summary, cause, because, hint).part(target));

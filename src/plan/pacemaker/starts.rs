@@ -174,7 +174,11 @@ fn lacks_package(service: &Service, name: &ServiceName, failure: &FailedOperatio
     let members = pacemaker_ids::members(name, service);
     let failed = members.iter().zip(&service.resources).find(|(id, _)| **id == failure.resource);
     failed.is_some_and(|(_, resource)| {
-        let can_have_packages = matches!(resource, Resource::Systemd(_) | Resource::Lsb(_) | Resource::Ocf(_));
+        let can_have_packages = match resource {
+            // This agent also reports a missing disk as "not installed".
+            Resource::Ocf(ocf) => !ocf.is_filesystem(),
+            other => matches!(other, Resource::Systemd(_) | Resource::Lsb(_)),
+        };
         can_have_packages && resource.settings().packages().is_empty() && failure.status == "not installed"
     })
 }

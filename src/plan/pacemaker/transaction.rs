@@ -10,6 +10,7 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
+use crate::tools::fencing;
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 
@@ -146,7 +147,7 @@ impl RunningCluster<'_> {
             }
             Observed::Known(trial) => {
                 let because = format!("Pacemaker rejects the configuration: {}", trial.errors.join("; "));
-                let hint = "the cause is probably an object that bricklayer does not manage: see `cibadmin -Q`";
+                let hint = self.rejection_hint();
                 found.add_step(Step { why: step.why, ..self.blocked(stage, Cause::Refused, because, hint) });
             }
             // Nothing is pushed without a dry run. The cluster will answer soon, and is observed again.
@@ -156,6 +157,15 @@ impl RunningCluster<'_> {
                 found.add_step(self.blocked(stage, Cause::Unknown, format!("the dry run has no result: {why}"), ""));
             }
         }
+    }
+
+    fn rejection_hint(&self) -> &'static str {
+        let (spec, cib) = (self.cx.spec, &self.pacemaker.cib);
+        let expects_fencing = cib.property("stonith-enabled").and_then(pacemaker::boolean) != Some(false);
+        if expects_fencing && !spec.has_fencing() && spec.fencing.is_none() && fencing::devices(cib).is_empty() {
+            return "add `fenceDevices:`, or `fencing: {none: \"the reason\"}` if its data may be lost";
+        }
+        "the cause is probably an object that bricklayer does not manage: see `cibadmin -Q`"
     }
 
     fn blocked(&self, stage: &Stage, cause: Cause, because: String, hint: &str) -> Step {

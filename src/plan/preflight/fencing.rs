@@ -58,10 +58,11 @@ fn without_daemon(cx: &PlanContext<'_>) -> Vec<Step> {
     device.targets().filter(lacks_daemon).map(refuse).collect()
 }
 
-/// The exception `no-fencing` leaves fencing as it is. A new Pacemaker has it turned on, and so starts nothing.
+/// A spec without services, or with the exception `no-fencing`, leaves fencing as it is. A new Pacemaker has it turned
+/// on, and so rejects every configuration without a fence device.
 fn no_fencing(cx: &PlanContext<'_>) -> Option<Step> {
     let spec = cx.spec;
-    let is_undecided = !spec.has_fencing() && spec.fencing.is_none() && spec.present_services().next().is_some();
+    let is_undecided = !spec.has_fencing() && spec.fencing.is_none() && spec.has_manager();
     (is_undecided && is_new_cluster(cx)).then(|| {
         let because = "the spec has no fence devices, and a new cluster starts no service without fencing";
         let hint = "add `fenceDevices:`, or `fencing: {none: \"the reason\"}` if its data may be lost";

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::model::{Absence, History, NodeName};
-use crate::observed::PlanContext;
+use crate::observed::{PlanContext, resource_ids};
 use crate::tools::logs;
 use absences::absences;
 use cluster_logs::ClusterLogs;
@@ -37,7 +37,7 @@ pub fn history(cx: &PlanContext<'_>) -> History {
     logs.events.sort_by_key(|(at, ..)| *at);
     let mut absences = absences(cx, &logs);
     let mut interruptions = Vec::new();
-    for (name, service) in cx.spec.present_services() {
+    for (name, service) in resource_ids::deployed(cx).present_services() {
         for interruption in interruptions_of(&logs, &absences, name, service) {
             match cause(&mut absences, &interruption) {
                 Some(list) => list.push(interruption),

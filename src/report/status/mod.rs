@@ -15,7 +15,7 @@ use crate::model::{
 use crate::observed::gluster::GlusterState;
 use crate::observed::omitted::OmittedObjects;
 use crate::observed::systemd_units::{self, Units};
-use crate::observed::{PlanContext, brick_health};
+use crate::observed::{PlanContext, brick_health, resource_ids};
 use crate::tools::gluster::{self, PeerState, Pool};
 use crate::tools::mount;
 
@@ -31,7 +31,7 @@ pub fn status(cx: &PlanContext<'_>) -> Status {
         }
         Err(conflict) => {
             conflict.warn(&mut findings);
-            of_complete_spec(cx)
+            of_complete_spec(&cx.with_spec(&resource_ids::deployed(cx)))
         }
     };
     Status { omitted: findings.0, ..status }

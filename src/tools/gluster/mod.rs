@@ -185,13 +185,20 @@ fn read_volume(volume: Node<'_, '_>) -> Result<VolumeInfo, ReadError> {
     let options = each(volume, "options", "option")
         .map(|option| Ok((text(option, "name")?, optional_text(option, "value"))))
         .collect::<Result<_, ReadError>>()?;
-    Ok(VolumeInfo {
-        id: text(volume, "id")?,
-        started: number(volume, "status")? == STARTED,
-        replica: number(volume, "replicaCount")?.max(1),
+    let counts = VolumeShape {
+        replica: number(volume, "replicaCount")?,
         arbiter: number(volume, "arbiterCount")?,
         disperse: number(volume, "disperseCount")?,
         redundancy: number(volume, "redundancyCount")?,
+    };
+    let VolumeShape { replica, arbiter, disperse, redundancy } = counts.of_type(&optional_text(volume, "typeStr"));
+    Ok(VolumeInfo {
+        id: text(volume, "id")?,
+        started: number(volume, "status")? == STARTED,
+        replica,
+        arbiter,
+        disperse,
+        redundancy,
         bricks,
         options,
     })
@@ -333,6 +340,16 @@ pub fn create(volume: &str, shape: VolumeShape, bricks: &[String], force: bool) 
 }
 
 impl VolumeShape {
+    /// The counts that apply to a volume with this `typeStr`. Old versions also list counts that mean nothing for it.
+    #[must_use]
+    pub fn of_type(self, kind: &str) -> Self {
+        if self.disperse > 0 && (kind.is_empty() || kind.contains("Disperse")) {
+            return Self { replica: 1, arbiter: 0, ..self };
+        }
+        let replica = if kind == "Distribute" { 1 } else { self.replica.max(1) };
+        Self { replica, arbiter: u32::from(replica == 3 && self.arbiter > 0), disperse: 0, redundancy: 0 }
+    }
+
     fn replica_words(self) -> Vec<String> {
         let mut words = Vec::new();
         if self.replica > 1 {

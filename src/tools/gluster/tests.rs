@@ -58,6 +58,13 @@ fn parses_every_type_of_volume() {
 }
 
 #[test]
+fn a_disperse_count_means_nothing_for_a_replicated_volume() {
+    let clean = sample("22-started/volume-info.txt");
+    let stale = Output { stdout: clean.stdout.replace("<disperseCount>0", "<disperseCount>6"), ..clean.clone() };
+    assert!(stale != clean && read_volumes(&stale) == read_volumes(&clean));
+}
+
+#[test]
 fn parses_the_host_the_path_and_the_host_uuid_of_a_brick() {
     let volumes = read_volumes(&sample("22-started/volume-info.txt")).unwrap();
     let volume = volumes.values().next().unwrap();

@@ -195,7 +195,8 @@ pub fn preferences<'a>(configuration: &'a Element, resource: &str) -> BTreeMap<&
 }
 
 /// Parses a score. INFINITY is 1,000,000 (Pacemaker Explained, "Scores").
-fn score(text: &str) -> Option<Score> {
+#[must_use]
+pub fn score(text: &str) -> Option<Score> {
     match text {
         "-INFINITY" => Some(Score::Never),
         "INFINITY" | "+INFINITY" => Some(Score::Always),

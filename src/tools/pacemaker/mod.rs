@@ -8,6 +8,7 @@ mod adopted;
 mod cib;
 mod compare;
 mod crm_mon;
+mod fence_levels;
 mod fence_metadata;
 mod first_cib;
 mod push;
@@ -17,7 +18,7 @@ mod tests;
 
 pub use adopted::{
     has_failback, host_map, is_preference, needed_stickiness, pacemaker_duration, parse_plugs, plugs, preferences,
-    preferred_to, stops_after_failures, timeout,
+    preferred_to, score, stops_after_failures, timeout,
 };
 pub use cib::{
     ADOPTED, Cib, DATABASE, MEASURED, OWNED, boolean, cib, excluded, has_created_resources, is_fence_device, meta,
@@ -25,6 +26,7 @@ pub use cib::{
 };
 pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};
+pub use fence_levels::MAX_LEVELS;
 pub use fence_metadata::{Metadata, metadata};
 pub use first_cib::{has_run, seed};
 pub use push::{ActionKind, DryRun, PredictedAction, dry_run, push};

@@ -9,8 +9,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::adopted;
 use super::cib::{self, ADOPTED, MEASURED, OWNED};
+use super::{adopted, fence_levels};
 use crate::model::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score,
 };
@@ -130,7 +130,8 @@ fn replace_fence_levels(
     owned_before: &BTreeSet<String>,
     owned: &mut BTreeSet<String>,
 ) {
-    let levels: Vec<Element> = config.levels.iter().flat_map(|(node, levels)| self::levels(node, levels)).collect();
+    let levels: Vec<Element> =
+        config.levels.iter().flat_map(|(node, levels)| fence_levels::elements(new, node, levels)).collect();
     if !levels.is_empty() || new.child("fencing-topology").is_some() {
         // Two levels of a node with the same number would conflict.
         let is_replaced = |level: &Element| {
@@ -520,16 +521,4 @@ fn watcher(watcher: &Primitive) -> Element {
     let meta = [("interleave", "true")].into_iter().chain(notify);
     let meta = pairs("meta_attributes", &format!("{}-all-meta", watcher.id), meta);
     Element::new("clone").with("id", watcher_id(&watcher.id)).with_children(meta).with_children([primitive(watcher)])
-}
-
-fn levels(node: &NodeName, levels: &[Vec<String>]) -> Vec<Element> {
-    let level = |(index, devices): (usize, &Vec<String>)| {
-        let index = index + 1;
-        Element::new("fencing-level")
-            .with("id", format!("{node}-level-{index}"))
-            .with("target", node.as_str())
-            .with("index", index.to_string())
-            .with("devices", devices.join(","))
-    };
-    levels.iter().enumerate().map(level).collect()
 }

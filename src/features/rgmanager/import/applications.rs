@@ -33,8 +33,10 @@ pub(super) fn convert(
         }
         _ => {}
     }
-    let attributes = counterpart.parameters.iter().map(|(attribute, _)| *attribute);
-    let known: Vec<&str> = attributes.chain(counterpart.ignored.iter().copied()).collect();
+    let mut known: Vec<&str> = counterpart.parameters.iter().map(|(attribute, _)| *attribute).collect();
+    if kind == "apache" && !text(member.definition, "config_file").is_some_and(|file| file.starts_with('/')) {
+        known.push("server_root");
+    }
     check_attributes(member, path, &known, log);
     ocf(counterpart.agent, parameters, member, path, log)
 }

@@ -31,7 +31,7 @@ impl ImportedDomains {
     pub fn read(rm: Xml<'_, '_>, nodes: &ImportedNodes<'_>, log: &mut ElementLog<'_>) -> Self {
         let mut found = Self::default();
         for list in rm.children().filter(|node| node.has_tag_name("failoverdomains")) {
-            log.imported(list);
+            log.check_attributes(list, &SpecPath::of(["failoverDomains"]), &[]);
             for element in list.children().filter(|node| node.has_tag_name("failoverdomain")) {
                 let wanted = text(element, "name").unwrap_or_default();
                 if found.named(wanted).is_some() {
@@ -73,9 +73,19 @@ fn members(element: Xml<'_, '_>, nodes: &ImportedNodes<'_>, log: &mut ElementLog
             log.dropped(member, format!("there is no node `{wanted}`"));
             continue;
         };
-        let priority = text(member, "priority").and_then(|priority| priority.parse().ok());
-        members.insert(name.clone(), priority.filter(|priority| (1..=WORST_PRIORITY).contains(priority)));
-        log.check_attributes(member, &SpecPath::of(["failoverDomains"]), &["name", "priority"]);
+        if members.contains_key(name) {
+            log.dropped(member, "the domain already has this node");
+            continue;
+        }
+        let path = SpecPath::of(["failoverDomains"]);
+        let written = text(member, "priority");
+        let priority = written.and_then(|it| it.parse().ok()).filter(|it| (1..=WORST_PRIORITY).contains(it));
+        // 0 is the default.
+        if priority.is_none() && written != Some("0") {
+            log.left_out(member, &path, "priority", &format!("it is not a number from 1 to {WORST_PRIORITY}"));
+        }
+        members.insert(name.clone(), priority);
+        log.check_attributes(member, &path, &["name", "priority"]);
     }
     members
 }

@@ -14,6 +14,9 @@ use crate::import::password_files::SecretFiles;
 use crate::model::secret_masking::is_secret;
 use crate::model::{AgentName, FenceDeviceName, NodeName, SpecPath};
 
+/// The attributes of a `device` or a `fencedevice` that do not become options of its agent.
+const NOT_OPTIONS: [&str; 4] = ["name", "action", "option", "delay"];
+
 /// The name that current fence agents prefer for an option.
 fn option_name(agent: &AgentName, name: &str) -> String {
     // fence_xvm called the virtual machine `domain` before it called it `port`.
@@ -29,6 +32,8 @@ pub(super) struct FenceDevices {
     pub levels: FenceLevels,
     /// The source XML element of each fence device.
     pub elements: BTreeMap<FenceDeviceName, NodeId>,
+    /// The `device` elements with which the nodes use a fence device.
+    pub uses: Vec<(FenceDeviceName, NodeName, NodeId)>,
 }
 
 /// A fence device in `cluster.conf`, and the nodes that use it.
@@ -37,6 +42,7 @@ struct ImportedDevice<'a> {
     name: FenceDeviceName,
     agent: AgentName,
     nodes: BTreeMap<NodeName, NodeOptions>,
+    uses: Vec<(NodeName, NodeId)>,
 }
 
 impl FenceDevices {
@@ -63,6 +69,7 @@ impl FenceDevices {
                 log.dropped(element, "no node uses this fence device");
                 continue;
             }
+            found.uses.extend(device.uses.iter().map(|(node, id)| (device.name.clone(), node.clone(), *id)));
             found.elements.insert(device.name.clone(), element.id());
             found.devices.insert(device.name.clone(), finish(device, secrets, log));
         }
@@ -78,7 +85,7 @@ fn declared<'a>(
 ) -> HashMap<&'a str, ImportedDevice<'a>> {
     let mut devices = HashMap::new();
     for list in root.children().filter(|node| node.has_tag_name("fencedevices")) {
-        log.imported(list);
+        log.check_attributes(list, &SpecPath::of(["fenceDevices"]), &[]);
         for element in list.children().filter(|node| node.has_tag_name("fencedevice")) {
             let wanted = text(element, "name").unwrap_or_default();
             let is_agent = |agent: &&str| {
@@ -110,7 +117,7 @@ fn declared<'a>(
                     format!("`{wanted}` is invalid or already used; the device is now called {name}"),
                 );
             }
-            devices.insert(wanted, ImportedDevice { element, name, agent, nodes: BTreeMap::new() });
+            devices.insert(wanted, ImportedDevice { element, name, agent, nodes: BTreeMap::new(), uses: Vec::new() });
         }
     }
     devices
@@ -125,15 +132,16 @@ fn levels<'a>(
 ) -> Vec<Vec<FenceDeviceName>> {
     let mut levels = Vec::new();
     let mut earlier = BTreeSet::new();
+    let path = SpecPath::of(["nodes", node.as_str()]);
     for fence in element.children().filter(|node| node.has_tag_name("fence")) {
-        log.imported(fence);
+        log.check_attributes(fence, &path, &[]);
         for method in fence.children().filter(|node| node.has_tag_name("method")) {
             let level = level(node, method, devices, &earlier, log);
             earlier.extend(level.iter().cloned());
             if level.is_empty() {
                 log.dropped(method, "it has no fence device");
             } else {
-                log.imported(method);
+                log.check_attributes(method, &path, &["name"]);
                 levels.push(level);
             }
         }
@@ -150,8 +158,6 @@ fn level<'a>(
 ) -> Vec<FenceDeviceName> {
     let mut level = Vec::new();
     let uses: Vec<_> = method.children().filter(|node| node.has_tag_name("device")).collect();
-    let action =
-        |device: Xml<'_, '_>| text(device, "action").or_else(|| text(device, "option")).map(str::to_ascii_lowercase);
     for element in &uses {
         let wanted = text(*element, "name").unwrap_or_default();
         let Some(device) = devices.get_mut(wanted) else {
@@ -163,33 +169,34 @@ fn level<'a>(
             continue;
         }
         let path = SpecPath::of(["fenceDevices", device.name.as_str()]);
-        let is_other = |other: &&Xml<'_, '_>, wanted_action: &str| {
-            text(**other, "name") == Some(wanted) && action(**other).as_deref() == Some(wanted_action)
+        device.uses.push((node.clone(), element.id()));
+        let mut options = own_options(*element, &device.agent, &path, log);
+        if text(*element, "nodename") != Some(node.as_str()) {
+            log.left_out(*element, &path, "nodename", "Pacemaker passes the name of the node itself");
+        }
+        options.remove("nodename");
+        let with_action = |wanted_action: &'static str| {
+            let same_device = uses.iter().filter(move |other| text(**other, "name") == Some(wanted));
+            same_device.filter(move |other| action(**other).as_deref() == Some(wanted_action))
         };
-        let mut options = use_options(*element, &device.agent);
+        let has_same_options = |other: &Xml<'_, '_>| {
+            let mut own = element.attributes().filter(|attribute| !NOT_OPTIONS.contains(&attribute.name()));
+            own.all(|attribute| other.attribute(attribute.name()) == Some(attribute.value()))
+        };
         match action(*element).as_deref() {
             // Pacemaker switches all devices of a level off, and then on again.
-            Some("on") if uses.iter().any(|other| is_other(&other, "off")) => {
-                log.imported(*element);
-                continue;
-            }
+            Some("on") if with_action("off").any(has_same_options) => continue,
             Some("on") => log.changed(*element, &path, "the device now switches the node off as well"),
-            Some("off") if !uses.iter().any(|other| is_other(&other, "on")) => {
+            Some("off") if with_action("on").next().is_none() => {
                 options.insert("pcmk_reboot_action".to_owned(), "off".to_owned());
             }
-            _ => {}
+            Some("off" | "reboot") | None => {}
+            Some(other) => log.changed(*element, &path, format!("the action `{other}` is now `reboot`")),
         }
-        if text(*element, "delay").is_some_and(|delay| delay != "0") {
-            log.changed(
-                *element,
-                &path,
-                "instead of a fixed delay, the node that runs a service now gets a head start",
-            );
-        }
-        log.imported(*element);
-        match device.nodes.get_mut(node) {
-            None => drop(device.nodes.insert(node.clone(), options)),
-            Some(first) => add_plug(first, &options),
+        let first = device.nodes.entry(node.clone()).or_insert_with(|| options.clone());
+        for name in merge(first, &options) {
+            let reason = format!("`{name}` was left out, because the node uses this device with another value first");
+            log.changed(*element, &path, reason);
         }
         if !level.contains(&device.name) {
             level.push(device.name.clone());
@@ -198,53 +205,65 @@ fn level<'a>(
     level
 }
 
-/// The options of a device that apply only to one node.
-fn use_options(element: Xml<'_, '_>, agent: &AgentName) -> NodeOptions {
-    let options = element.attributes().filter(|attribute| {
-        // Pacemaker passes the name of the node itself.
-        !["name", "action", "option", "delay", "nodename"].contains(&attribute.name())
-            && !attribute.value().trim().is_empty()
-    });
-    options.map(|option| (option_name(agent, option.name()), option.value().trim().to_owned())).collect()
+/// The action of a `device` or a `fencedevice`, in lower case. Its old name is `option`.
+fn action(element: Xml<'_, '_>) -> Option<String> {
+    text(element, "action").or_else(|| text(element, "option")).map(str::to_ascii_lowercase)
 }
 
-/// Appends the plug of `second` to `first`, for a node with two power supplies on one fence device: `1,2`.
-fn add_plug(first: &mut NodeOptions, second: &NodeOptions) {
-    for name in ["port", "plug"] {
-        if let (Some(plugs), Some(plug)) = (first.get_mut(name), second.get(name))
-            && !plugs.split(',').any(|other| other == plug)
-        {
-            plugs.push(',');
-            plugs.push_str(plug);
+/// The options of the agent in a `device` or a `fencedevice`, by their current names. Reports those that are left out.
+fn own_options(element: Xml<'_, '_>, agent: &AgentName, path: &SpecPath, log: &mut ElementLog<'_>) -> NodeOptions {
+    let names: Vec<&str> = element.attributes().map(|attribute| attribute.name()).collect();
+    log.check_attributes(element, path, &names);
+    if text(element, "delay").is_some_and(|delay| delay != "0") {
+        log.changed(element, path, "instead of a fixed delay, the node that runs a service now gets a head start");
+    }
+    if text(element, "action").is_some() {
+        log.left_out(element, path, "option", "it is the old name of `action`");
+    }
+    let is_device = element.has_tag_name("fencedevice");
+    let mut options = NodeOptions::new();
+    for attribute in element.attributes().filter(|attribute| !attribute.value().trim().is_empty()) {
+        let (name, value) = (attribute.name(), attribute.value());
+        if NOT_OPTIONS.contains(&name) || (is_device && name == "agent") {
+            continue;
+        }
+        // A password may start or end with a space.
+        let value = if is_secret(name) { value } else { value.trim() };
+        let current = option_name(agent, name);
+        if options.insert(current.clone(), value.to_owned()).is_some_and(|first| first != value) {
+            log.changed(element, path, format!("`{current}` is also set by its old name; the last value counts"));
         }
     }
+    options
+}
+
+/// Appends the plug of `second` to `first`, for a node with two power supplies on one fence device: `1,2`. Returns the
+/// other options of `second` that `first` does not have.
+fn merge<'a>(first: &mut NodeOptions, second: &'a NodeOptions) -> Vec<&'a str> {
+    let mut lost = Vec::new();
+    for (name, value) in second {
+        match first.get_mut(name) {
+            Some(own) if own == value => {}
+            Some(plugs) if name == "port" || name == "plug" => {
+                if !plugs.split(',').any(|other| other == value) {
+                    *plugs = format!("{plugs},{value}");
+                }
+            }
+            _ => lost.push(name.as_str()),
+        }
+    }
+    lost
 }
 
 fn finish(device: ImportedDevice<'_>, secrets: &mut SecretFiles, log: &mut ElementLog<'_>) -> FenceDevice {
-    let ImportedDevice { element, name, agent, mut nodes } = device;
+    let ImportedDevice { element, name, agent, mut nodes, .. } = device;
     let path = SpecPath::of(["fenceDevices", name.as_str()]);
-    let mut options = NodeOptions::new();
-    for attribute in element.attributes() {
-        let (key, value) = (attribute.name(), attribute.value());
-        match key {
-            _ if value.is_empty() => {}
-            "name" | "agent" => {}
-            "action" | "option" => match value.to_ascii_lowercase().as_str() {
-                "off" => drop(options.insert("pcmk_reboot_action".to_owned(), "off".to_owned())),
-                "reboot" => {}
-                other => log.changed(element, &path, format!("the action `{other}` is now `reboot`")),
-            },
-            "delay" => {
-                log.changed(
-                    element,
-                    &path,
-                    "instead of a fixed delay, the node that runs a service now gets a head start",
-                );
-            }
-            _ => drop(options.insert(option_name(&agent, key), value.to_owned())),
-        }
+    let mut options = own_options(element, &agent, &path, log);
+    match action(element).as_deref() {
+        Some("off") => drop(options.insert("pcmk_reboot_action".to_owned(), "off".to_owned())),
+        Some("reboot") | None => {}
+        Some(other) => log.changed(element, &path, format!("the action `{other}` is now `reboot`")),
     }
-    log.imported(element);
     share_common(&mut options, &mut nodes);
     let secrets =
         extract_secrets(&name, &mut options, &mut nodes, secrets, |reason| log.changed(element, &path, reason));

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 use roxmltree::Node as Xml;
 
-use attributes::text;
+use attributes::{flag, text};
 use failover_domains::ImportedDomains;
 use fencing::FenceDevices;
 use nodes::ImportedNodes;
@@ -43,7 +43,7 @@ pub(crate) fn import(file: &SourceFile<'_>, mut secrets: SecretFiles) -> Result<
     let fencing = FenceDevices::read(root, &nodes, &mut taken, &mut secrets, &mut log);
     let (mut domains, mut services) = (ImportedDomains::default(), ImportedServices::default());
     if let Some(rm) = root.children().find(|node| node.has_tag_name("rm")) {
-        log.check_attributes(rm, &SpecPath::of(["services"]), &["log_level", "log_facility", "central_processing"]);
+        log.check_attributes(rm, &SpecPath::of(["services"]), &[]);
         domains = ImportedDomains::read(rm, &nodes, &mut log);
         services = ImportedServices::read(rm, &domains, &mut taken, &mut log);
     }
@@ -67,6 +67,7 @@ pub(crate) fn import(file: &SourceFile<'_>, mut secrets: SecretFiles) -> Result<
         services: services.elements,
     };
     validity::repair(&mut spec, elements, &mut log);
+    validity::report_lost_uses(&spec, &fencing.uses, &mut log);
     let Notes { elements, suggestions, comments } = log.finish();
     Ok(Draft { spec, is_adoption: false, comments, secrets, elements, suggestions })
 }
@@ -77,6 +78,9 @@ fn cluster_name(root: Xml<'_, '_>, log: &mut ElementLog<'_>) -> ClusterName {
     let path = SpecPath::of(["cluster"]);
     if name.as_str() != wanted {
         log.changed(root, &path, format!("`{wanted}` is not a valid name; the cluster is now called {name}"));
+    }
+    if text(root, "alias") != Some(wanted) {
+        log.left_out(root, &path, "alias", "a cluster has only one name");
     }
     log.check_attributes(root, &path, &["name", "config_version", "alias"]);
     name
@@ -91,7 +95,15 @@ fn note_other_daemons(root: Xml<'_, '_>, log: &mut ElementLog<'_>) {
                 if text(element, "post_fail_delay").is_some_and(|delay| delay != "0") {
                     log.changed(element, &path, "a lost node is now fenced without the delay of `post_fail_delay`");
                 }
-                // After a start, the nodes now wait for each other (`wait_for_all`).
+                log.left_out(element, &path, "post_join_delay", "the nodes now wait for each other when they start");
+                if flag(element, "clean_start").unwrap_or_default() {
+                    log.left_out(
+                        element,
+                        &path,
+                        "clean_start",
+                        "Pacemaker fences the nodes that are missing at its start",
+                    );
+                }
                 log.check_attributes(element, &path, &["post_fail_delay", "post_join_delay", "clean_start"]);
             }
             "quorumd" => {

@@ -21,24 +21,24 @@ pub(super) struct ImportedNodes<'a> {
     pub by_name: BTreeMap<NodeName, Node>,
     /// The `clusternode` element of each node, in file order.
     pub elements: Vec<(NodeName, Xml<'a, 'a>)>,
-    /// Maps node names in `cluster.conf` to names in the spec.
-    names: HashMap<&'a str, NodeName>,
+    /// Maps node names in `cluster.conf` to names in the spec. Keys are in lower case, because host names ignore case.
+    names: HashMap<String, NodeName>,
 }
 
 impl<'a> ImportedNodes<'a> {
     /// The spec's name for the node that `cluster.conf` calls `name`.
     pub fn named(&self, name: &str) -> Option<&NodeName> {
-        self.names.get(name.trim())
+        self.names.get(&name.trim().to_ascii_lowercase())
     }
 
     pub fn read(root: Xml<'a, 'a>, log: &mut ElementLog<'_>) -> Self {
         let mut found = Self::default();
         let mut used_ids = BTreeSet::new();
         for list in root.children().filter(|node| node.has_tag_name("clusternodes")) {
-            log.imported(list);
+            log.check_attributes(list, &SpecPath::of(["nodes"]), &[]);
             for element in list.children().filter(|node| node.has_tag_name("clusternode")) {
                 let wanted = text(element, "name").unwrap_or_default();
-                if found.names.contains_key(wanted) {
+                if found.named(wanted).is_some() {
                     log.dropped(element, "another node has the same name");
                     continue;
                 }
@@ -54,7 +54,7 @@ impl<'a> ImportedNodes<'a> {
                 let id =
                     text(element, "nodeid").and_then(|id| id.parse().ok()).filter(|id| *id > 0 && used_ids.insert(*id));
                 found.by_name.insert(name.clone(), Node { id, addresses: Addresses::default() });
-                found.names.insert(wanted, name.clone());
+                found.names.insert(wanted.to_ascii_lowercase(), name.clone());
                 found.elements.push((name, element));
             }
         }
@@ -65,7 +65,7 @@ impl<'a> ImportedNodes<'a> {
             if text(*element, "votes").is_some_and(|votes| votes != "1") {
                 log.changed(*element, &path, "each node now has one vote");
             }
-            log.check_attributes(*element, &path, &["name", "nodeid", "votes", "weight"]);
+            log.check_attributes(*element, &path, &["name", "nodeid", "votes"]);
         }
         found
     }
@@ -111,15 +111,9 @@ impl<'a> ImportedNodes<'a> {
 pub(super) fn corosync(root: Xml<'_, '_>, nodes: &ImportedNodes<'_>, log: &mut ElementLog<'_>) -> Corosync {
     let path = SpecPath::of(["corosync"]);
     for cman in root.children().filter(|node| node.has_tag_name("cman")) {
-        check_quorum(root, cman, nodes.by_name.len(), log);
-        if text(cman, "transport").is_some_and(|transport| !["udp", "udpu"].contains(&transport)) {
-            log.changed(cman, &path, "Corosync now uses its transport knet");
-        }
-        log.check_attributes(
-            cman,
-            &path,
-            &["two_node", "expected_votes", "transport", "cluster_id", "hash_cluster_id"],
-        );
+        check_quorum(cman, nodes.by_name.len(), log);
+        log.left_out(cman, &path, "transport", "Corosync now uses knet");
+        log.check_attributes(cman, &path, &["two_node", "expected_votes", "transport"]);
     }
     let totem = root.children().find(|node| node.has_tag_name("totem"));
     let written = totem.and_then(|totem| text(totem, "token")).and_then(|token| token.parse::<u64>().ok());
@@ -129,28 +123,33 @@ pub(super) fn corosync(root: Xml<'_, '_>, nodes: &ImportedNodes<'_>, log: &mut E
         if token.milliseconds() != wanted {
             log.changed(totem, &path, format!("a token of {wanted} ms is not possible; it is now {token}"));
         }
-        let calculated = ["consensus", "join", "token_retransmits_before_loss_const", "fail_recv_const"];
-        if calculated.iter().any(|name| text(totem, name).is_some()) {
-            log.changed(totem, &path, "Corosync now calculates its other timeouts from the token");
+        if written.is_none() {
+            log.left_out(totem, &path, "token", "it is not a number");
         }
-        // bricklayer always encrypts the traffic of Corosync.
-        let known = [&calculated[..], &["token", "secauth", "keyfile", "rrp_mode"]].concat();
+        let calculated = ["consensus", "join", "token_retransmits_before_loss_const"];
+        for name in calculated {
+            log.left_out(totem, &path, name, "Corosync now uses its default");
+        }
+        if flag(totem, "secauth") == Some(false) {
+            log.left_out(totem, &path, "secauth", "the traffic of Corosync is now always encrypted");
+        }
+        let known = [&calculated[..], &["token", "secauth"]].concat();
         log.check_attributes(totem, &path, &known);
     }
     Corosync { token: Some(token), start: Start::OnBoot }
 }
 
 /// Compares the votes of cman with those that Corosync will count.
-fn check_quorum(root: Xml<'_, '_>, cman: Xml<'_, '_>, nodes: usize, log: &mut ElementLog<'_>) {
-    let has_disk = root.children().any(|node| node.has_tag_name("quorumd"));
+fn check_quorum(cman: Xml<'_, '_>, nodes: usize, log: &mut ElementLog<'_>) {
     let two_node = flag(cman, "two_node").unwrap_or_default();
-    let expected = text(cman, "expected_votes").and_then(|votes| votes.parse::<usize>().ok());
+    let expected = text(cman, "expected_votes").map(|votes| votes.parse::<usize>().ok());
     let path = SpecPath::of(["corosync"]);
     if nodes == 2 && !two_node {
         log.changed(cman, &path, "if one of the two nodes fails, the other one now always keeps quorum");
     } else if nodes != 2 && two_node {
         log.changed(cman, &path, format!("`two_node` has no effect with {nodes} nodes"));
-    } else if !has_disk && expected.is_some_and(|votes| votes != if two_node { 1 } else { nodes }) {
+    }
+    if expected.is_some_and(|votes| votes != Some(if two_node { 1 } else { nodes })) {
         log.changed(cman, &path, "Corosync now counts one vote for each node, whatever `expected_votes` is");
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use roxmltree::Node as Xml;
+use sha2::{Digest, Sha256};
 
 use super::applications;
 use super::attributes::{flag, text};
@@ -21,9 +22,6 @@ pub(super) struct ResourceElement<'a> {
     pub mount: Option<Xml<'a, 'a>>,
 }
 
-/// Attributes that any rgmanager resource can have, and that need no equivalent in the spec.
-const COMMON: [&str; 3] = ["name", "ref", "nfslock"];
-
 /// The parameters of a resource agent.
 pub(super) type Parameters = BTreeMap<String, String>;
 
@@ -37,11 +35,19 @@ pub(super) fn convert(member: &ResourceElement<'_>, path: &SpecPath, log: &mut E
         kind => applications::convert(kind, member, path, log),
     };
     match &resource {
-        Some(_) if member.element != member.definition => log.check_attributes(member.element, path, &COMMON),
+        Some(_) if member.element != member.definition => check_reference(member.element, path, log),
         None if member.element != member.definition => log.dropped(member.element, "its definition was dropped"),
         _ => {}
     }
     resource
+}
+
+fn check_reference(element: Xml<'_, '_>, path: &SpecPath, log: &mut ElementLog<'_>) {
+    let names: Vec<&str> = element.attributes().map(|attribute| attribute.name()).collect();
+    log.check_attributes(element, path, &names);
+    for name in names.into_iter().filter(|name| *name != "ref") {
+        log.left_out(element, path, name, "only the attributes of the definition count");
+    }
 }
 
 /// Records in the import log which attributes of an rgmanager resource are not in `known`, and so are not imported.
@@ -51,7 +57,8 @@ pub(super) fn check_attributes(
     known: &[&str],
     log: &mut ElementLog<'_>,
 ) {
-    log.check_attributes(member.definition, path, &[known, &COMMON].concat());
+    log.left_out(member.definition, path, "self_fence", "Pacemaker fences the node after every failed stop");
+    log.check_attributes(member.definition, path, &[known, &["name", "self_fence"]].concat());
 }
 
 /// Builds an `ocf` resource. Omits parameters that may be secret, because everyone in the cluster could read them.
@@ -85,9 +92,11 @@ fn ip(member: &ResourceElement<'_>, path: &SpecPath, log: &mut ElementLog<'_>) -
         return None;
     };
     let interface = text(definition, "prefer_interface").and_then(|name| AgentName::new(name).ok());
-    // `sleeptime` gives NFS clients time after a stop, and `family` follows from the address.
-    let known = ["address", "monitor_link", "prefer_interface", "family", "sleeptime", "disable_rdisc"];
-    check_attributes(member, path, &known, log);
+    if interface.is_none() {
+        log.left_out(definition, path, "prefer_interface", "it is not the name of an interface");
+    }
+    // `family` follows from the address.
+    check_attributes(member, path, &["address", "monitor_link", "prefer_interface", "family"], log);
     // rgmanager monitors the link by default (metadata of `ip.sh`).
     let monitor_link = flag(definition, "monitor_link").unwrap_or(true);
     Some(Resource::Ip(Ip { address, interface, monitor_link, id: None, timeouts: Timeouts::default() }))
@@ -136,24 +145,15 @@ fn filesystem(member: &ResourceElement<'_>, path: &SpecPath, log: &mut ElementLo
     if kind == Some("glusterfs") {
         log.suggest(definition, "replace this file system with a volume and a mount, so that bricklayer manages both");
     }
-    // `self_fence` is what Pacemaker does after every failed stop.
-    let known = [
-        "device",
-        "host",
-        "export",
-        "source",
-        "mountpoint",
-        "fstype",
-        "options",
-        "force_fsck",
-        "force_unmount",
-        "self_fence",
-        "fsid",
-        "quick_status",
-        "no_unmount",
-        "use_findmnt",
-    ];
-    check_attributes(member, path, &known, log);
+    let own: &[&str] = match definition.tag_name().name() {
+        "bind-mount" => &["source"],
+        "netfs" => &["host", "export", "fstype", "options"],
+        _ => &["device", "fstype", "options"],
+    };
+    if !member.element.descendants().any(|nested| nested.has_tag_name("nfsclient")) {
+        log.left_out(definition, path, "fsid", "the service does not export this file system");
+    }
+    check_attributes(member, path, &[own, &["mountpoint", "force_fsck", "force_unmount", "fsid"]].concat(), log);
     ocf("Filesystem", parameters, member, path, log)
 }
 
@@ -187,14 +187,23 @@ fn nfs_client(member: &ResourceElement<'_>, path: &SpecPath, log: &mut ElementLo
         return None;
     };
     let own = text(definition, "fsid").or_else(|| text(member.mount?, "fsid"));
-    // Every export needs its own number, which must be the same on all nodes.
-    let fsid = own.map_or_else(|| member.element.id().get_usize().to_string(), str::to_owned);
+    let fsid = own.map_or_else(|| fsid_of(directory), str::to_owned);
+    if own.is_none() {
+        log.changed(definition, path, format!("the export of {directory} needs an `fsid`, which is now {fsid}"));
+    }
     let mut parameters = Parameters::from([
         ("clientspec".to_owned(), client.to_owned()),
         ("directory".to_owned(), directory.to_owned()),
         ("fsid".to_owned(), fsid),
     ]);
     parameters.extend(text(definition, "options").map(|options| ("options".to_owned(), options.to_owned())));
-    check_attributes(member, path, &["target", "path", "options", "fsid", "allow_recover", "svcname"], log);
+    check_attributes(member, path, &["target", "path", "options", "fsid"], log);
     ocf("exportfs", parameters, member, path, log)
+}
+
+/// A number for the export of a directory. It stays the same if the file is edited and imported again, because clients
+/// must mount an export again when its number changes. 0 would make it the root of all exports.
+fn fsid_of(directory: &str) -> String {
+    let hash = Sha256::digest(directory);
+    (u32::from_be_bytes([0, hash[0], hash[1], hash[2]]) + 1).to_string()
 }

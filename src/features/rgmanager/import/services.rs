@@ -94,7 +94,7 @@ impl ImportedServices {
 fn definitions<'a>(rm: Xml<'a, 'a>, log: &mut ElementLog<'_>) -> Definitions<'a> {
     let mut definitions = Definitions::new();
     for list in rm.children().filter(|node| node.has_tag_name("resources")) {
-        log.imported(list);
+        log.check_attributes(list, &SpecPath::of(["services"]), &[]);
         for element in list.children().filter(Xml::is_element) {
             let key = if element.has_tag_name("ip") { "address" } else { "name" };
             let name = text(element, key).unwrap_or_default();
@@ -160,30 +160,32 @@ fn settings(
             log.changed(element, path, reason);
             Recovery::Restart
         }
-        _ => Recovery::Restart,
+        Some("restart") | None => Recovery::Restart,
+        Some(_) => {
+            log.left_out(element, path, "recovery", "its value is unknown; the service is restarted");
+            Recovery::Restart
+        }
     };
     let number = |name| text(element, name).and_then(|number| number.parse::<u32>().ok()).filter(|number| *number > 0);
     let max_restarts = number("max_restarts").filter(|_| recovery == Recovery::Restart);
     let window = number("restart_expire_time").filter(|_| max_restarts.is_some());
+    let window = window.and_then(|seconds| Interval::try_from(format!("{seconds}s")).ok());
+    for (name, is_imported, because) in [
+        ("max_restarts", max_restarts.is_some(), "it needs a number and `recovery=\"restart\"`"),
+        ("restart_expire_time", window.is_some(), "it needs a number and `max_restarts`"),
+    ] {
+        if !is_imported && text(element, name) != Some("0") {
+            log.left_out(element, path, name, because);
+        }
+    }
     if flag(element, "exclusive").unwrap_or_default() {
         log.changed(element, path, "other services may now run on the same node");
     }
     if let Some(other) = text(element, "depend") {
         log.changed(element, path, format!("the service no longer waits for {other}"));
     }
-    let known = [
-        "name",
-        "domain",
-        "autostart",
-        "recovery",
-        "max_restarts",
-        "restart_expire_time",
-        "exclusive",
-        "depend",
-        "depend_mode",
-        "hardrecovery",
-        "nfslock",
-    ];
+    let known =
+        ["name", "domain", "autostart", "recovery", "max_restarts", "restart_expire_time", "exclusive", "depend"];
     log.check_attributes(element, path, &known);
     Service {
         failover_domain,
@@ -191,7 +193,7 @@ fn settings(
         state: None,
         recovery,
         max_restarts,
-        restart_window: window.and_then(|seconds| Interval::try_from(format!("{seconds}s")).ok()),
+        restart_window: window,
         heal_gate: HealGate::default(),
         accept_data_loss: None,
         resources,

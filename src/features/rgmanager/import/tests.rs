@@ -118,3 +118,28 @@ fn fence_levels_that_cannot_be_imported_are_reported() {
     assert!(report(&draft).contains("until you add `fenceLevels` for 1st"), "{}", report(&draft));
     assert!(written.contains("`fenceLevels`"), "{written}");
 }
+
+#[test]
+fn each_attribute_that_is_left_out_is_reported() {
+    insta::assert_snapshot!("attributes", report(&import(include_str!("../../../import/fixtures/cluster.conf")).0));
+}
+
+#[test]
+fn the_number_of_an_export_does_not_depend_on_its_position() {
+    let services = |conf: &str| import(conf).0.spec.services;
+    assert_eq!(services(&MISTAKES.replace("<clusternodes>", "<logging/><clusternodes>")), services(MISTAKES));
+}
+
+#[test]
+fn a_node_that_loses_its_fence_device_is_reported() {
+    let (draft, _) = import(&INIT_SCRIPTS.replace("vm02", "vm01"));
+    let expected = "cluster.conf:15: dropped: device kvmhost01 (in the spec, kvmhost01 cannot fence node02h)";
+    assert!(report(&draft).contains(expected), "{}", report(&draft));
+}
+
+#[test]
+fn a_node_name_in_upper_case_is_the_same_node() {
+    let conf = INIT_SCRIPTS.replace(r#"domainnode name="node01h"#, r#"domainnode name="NODE01H"#);
+    let conf = conf.replace("</clusternodes>", r#"<clusternode name="Node02h"/></clusternodes>"#);
+    assert_eq!(import(&conf).0.spec, import(INIT_SCRIPTS).0.spec);
+}

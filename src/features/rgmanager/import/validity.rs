@@ -50,6 +50,17 @@ pub(super) fn repair(spec: &mut Spec, mut elements: RemovableElements, log: &mut
     }
 }
 
+/// Reports the `device` elements of the nodes that their fence device can no longer fence after [`repair`].
+pub(super) fn report_lost_uses(spec: &Spec, uses: &[(FenceDeviceName, NodeName, NodeId)], log: &mut ElementLog<'_>) {
+    for (name, node, element) in uses {
+        let can_fence = |device: &FenceDevice| device.plugs.contains_key(node) || device.per_node.contains_key(node);
+        let is_lost = !spec.fence_devices.get(name).is_some_and(can_fence);
+        if let Some(element) = log.file.document.get_node(*element).filter(|_| is_lost) {
+            log.dropped(element, format!("in the spec, {name} cannot fence {node}"));
+        }
+    }
+}
+
 /// Adds an exception to the spec, so that the broken rule causes only a warning.
 fn accept(spec: &mut Spec, exception: Exception, reason: &str) {
     spec.exceptions.entry(exception).or_insert_with(|| reason.to_owned());
@@ -106,6 +117,9 @@ fn repair_service(
     } else {
         spec.services.remove(name);
         log.removed(element.id(), &path, error.message.clone());
+        for resource in elements.services.remove(name).into_iter().flat_map(|(_, resources)| resources) {
+            log.removed(resource, &path, "its service was dropped");
+        }
     }
 }
 

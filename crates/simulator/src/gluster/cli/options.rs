@@ -11,6 +11,13 @@ const USAGE: &str = "\nUsage:\nvolume set <VOLNAME> group <GROUP>\n\n";
 const UNSUCCESSFUL: &str = "Set volume unsuccessful";
 /// Options with their defaults, as `volume get VOLUME all` prints them for a new replicated volume.
 const TABLE: &str = include_str!("options.tsv");
+/// The options of the NFS server, without `nfs.`. The packages lack the server, so they have no defaults, but glusterd
+/// accepts them.
+const OF_NFS: &str = "acl addr-namelookup auth-cache-ttl-sec auth-refresh-interval-sec drc drc-size dynamic-volumes \
+    enable-ino32 event-threads export-dir export-dirs export-volumes exports-auth-enable log-level \
+    mem-factor mount-rmtab mount-udp nlm outstanding-rpc-limit port ports-insecure rdirplus \
+    read-size readdir-size register-with-portmap rpc-auth-allow rpc-auth-null rpc-auth-reject \
+    rpc-auth-unix rpc-statd server-aux-gids trusted-sync trusted-write volume-access write-size";
 /// Numeric options: name, whether the value is a time in seconds, minimum and maximum.
 const RANGES: [(&str, bool, i64, i64); 7] = [
     ("network.ping-timeout", true, 0, 1013),
@@ -153,7 +160,8 @@ pub fn granular_heal(world: &mut World, at: &NodeName, name: &str, switch: &str)
 
 /// Completes an option name without its prefix: `ping-timeout` becomes `network.ping-timeout`.
 fn full_name(option: &str) -> Option<String> {
-    if option.starts_with("user.") || known_options().any(|(name, _)| name == option) {
+    let is_of_nfs = option.strip_prefix("nfs.").is_some_and(|rest| OF_NFS.split(' ').any(|name| name == rest));
+    if is_of_nfs || option.starts_with("user.") || known_options().any(|(name, _)| name == option) {
         return Some(option.to_owned());
     }
     let matches = |name: &str| name.split_once('.').is_some_and(|(_, short)| short == option);

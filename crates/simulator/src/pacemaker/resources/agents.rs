@@ -11,6 +11,9 @@ use crate::systemd::state::Active;
 use crate::world::node::Node;
 use crate::{NodeName, World, gluster, lockstep};
 
+/// The common types of file systems for which the agent `Filesystem` does not look for a block device.
+const WITHOUT_BLOCK_DEVICE: [&str; 6] = ["cifs", "glusterfs", "nfs", "nfs4", "none", "tmpfs"];
+
 /// How long an operation takes. Measured: 0.1 s for an address, 0.2 to 1 s for a mount, 0.7 s for a fence device.
 /// `PostgreSQL` starts in 1.3 s, or in 6 s after a crash, and stops in 1.2 s.
 #[must_use]
@@ -152,15 +155,21 @@ fn fence_device(world: &World, at: &NodeName, primitive: &CibPrimitive) -> Agent
 fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
     let get = |name: &str| primitive.parameters.get(name).cloned().unwrap_or_default();
     let (device, directory, options) = (get("device"), get("directory"), get("options"));
-    if !world.nodes[at].is_directory(&directory) {
-        return (rc::INSTALLED, format!("Couldn't find directory  [{directory}] to use as a mount point"));
+    let failure = (rc::ERROR, format!("Couldn't mount device [{device}] as {directory}"));
+    let (node, fstype) = (world.node_mut(at), get("fstype"));
+    if !WITHOUT_BLOCK_DEVICE.contains(&fstype.as_str()) && !node.devices.contains_key(&device) {
+        return (rc::INSTALLED, format!("Couldn't find device [{device}]. Expected /dev/??? to exist"));
     }
-    let glusterfs = get("fstype") == "glusterfs";
-    if !glusterfs
-        || !gluster::client::can_mount(world, at, &device, &options)
-        || !lockstep::agent::start_client(world, at, primitive)
+    node.make_directories(&directory);
+    if fstype != "glusterfs" {
+        let Some(Some(filesystem)) = node.devices.get(&device) else { return failure };
+        let mount = ActiveMount { source: device, fstype: filesystem.kind.clone(), tcp_timeout: None };
+        node.mounts.insert(directory, mount);
+        return (rc::OK, String::new());
+    }
+    if !gluster::client::can_mount(world, at, &device, &options) || !lockstep::agent::start_client(world, at, primitive)
     {
-        return (rc::ERROR, format!("Couldn't mount device [{device}] as {directory}"));
+        return failure;
     }
     let tcp_timeout = gluster::client::tcp_timeout(world, &device);
     let mount = ActiveMount { source: device, fstype: "fuse.glusterfs".to_owned(), tcp_timeout };

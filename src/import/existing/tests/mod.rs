@@ -1,5 +1,8 @@
 //! Tests of importing a typical hand-built CIB and its volumes.
 
+mod machines;
+mod omissions;
+
 use std::collections::BTreeSet;
 
 use crate::desired::{Exception, HealGate, check_all};
