@@ -30,6 +30,15 @@ hypervisor_runs() {
   pid=$(cat "$(hypervisor_dir)/pid" 2>/dev/null) && [[ $(readlink "/proc/$pid/exe") == */sshd ]]
 }
 
+# sshd reads its configuration again on SIGHUP.
+hypervisor_add_address() {
+  local dir
+  dir=$(hypervisor_dir)
+  grep -qxF "ListenAddress $1" "$dir/sshd_config" && return
+  printf 'ListenAddress %s\n' "$1" >>"$dir/sshd_config"
+  kill -HUP "$(<"$dir/pid")"
+}
+
 sshd_config() {
   local dir
   dir=$(hypervisor_dir)

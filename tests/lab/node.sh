@@ -154,8 +154,7 @@ node_groups() {
 node_answers() {
   # shellcheck disable=SC2016 # expanded by the inner shell
   nsenter --net="/run/netns/$(node_ns "$1")" bash -c \
-    'read -r -t 2 banner <"/dev/tcp/$1/22" && [[ $banner == SSH-* ]]' \
-    bash "$(node_address "$1" management)" 2>/dev/null
+    'read -r -t 2 banner </dev/tcp/127.0.0.1/22 && [[ $banner == SSH-* ]]' 2>/dev/null
 }
 
 node_in() {
