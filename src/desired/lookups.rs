@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::sections::services::StorageSections;
 use super::{Brick, FailoverDomain, Mount, Resource, Service, ServiceState, Spec, Volume, VolumeState};
-use crate::model::{MountName, NodeName, ServiceName, VolumeName};
+use crate::model::{MountName, NodeName, ServiceName, VolumeName, canonical_host};
 use crate::tools::gluster_options;
 
 impl Spec {
@@ -34,7 +34,8 @@ impl Spec {
 
     /// Whether `name` is a name or an address of `node` in the spec.
     pub(crate) fn is_called(&self, node: &NodeName, name: &str) -> bool {
-        self.names_of(node).contains(name)
+        let host = canonical_host(name);
+        self.names_of(node).iter().any(|own| canonical_host(own) == host)
     }
 
     /// The address that GlusterFS uses for `node`.

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
+use super::ipv6::settings::address_parameter;
 use super::resource_type::{FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
 use crate::model::{Agent, AgentName, InvalidValue, ResourceId, ServiceName, SpecPath};
 use crate::tools::node::helpers::{self, Helper};
@@ -62,10 +63,11 @@ impl ResourceType for Ip {
         FileAccess::Never
     }
 
-    fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
+    fn agent(&self, storage: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
         let mut parameters = BTreeMap::from([("ip".to_owned(), self.address.address.to_string())]);
         parameters.extend(self.address.prefix.map(|prefix| ("cidr_netmask".to_owned(), prefix.to_string())));
         parameters.extend(self.interface.as_ref().map(|interface| ("nic".to_owned(), interface.to_string())));
+        parameters.extend(address_parameter(storage.nodes, self.address.address));
         (heartbeat("IPaddr2"), parameters)
     }
 

@@ -6,6 +6,7 @@
 
 mod feature;
 mod ip;
+pub mod ipv6;
 mod lsb;
 mod mount;
 mod ocf;
@@ -109,7 +110,7 @@ resource_types! {
     "ocf" => Ocf(Ocf) read as Ocf,
 }
 
-static SECTIONS: &[&dyn Feature] = &[&watchdog::Watchdogs];
+static SECTIONS: &[&dyn Feature] = &[&ipv6::Ipv6, &watchdog::Watchdogs];
 
 /// All features, in the order in which a plan lists their steps.
 pub(crate) fn all() -> impl Iterator<Item = &'static dyn Feature> {

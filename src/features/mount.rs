@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::ipv6::settings::mount_option;
 use super::resource_type::{
     FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, heartbeat,
 };
 use crate::desired::sections::volumes::Volume;
 use crate::model::{Agent, InvalidValue, MountName, NodeName, ResourceId, ServiceName, SpecPath};
 use crate::tools::lockstep;
-use crate::tools::mount::BACKUP_SERVERS;
+use crate::tools::mount::{BACKUP_SERVERS, backup_servers};
 use crate::tools::node::helpers::{self, Helper};
 
 /// A mount from the section `mounts`. Pacemaker mounts it only on the node on which the service runs. To set timeouts,
@@ -65,8 +66,11 @@ impl MountResource {
             let bricks = storage.volumes.get(&mount.volume).map_or(&[][..], |volume| &volume.bricks);
             let has_brick = |node: &NodeName| bricks.iter().any(|brick| brick.node == *node);
             let servers = storage.nodes.iter().filter(|(name, _)| has_brick(name));
-            let servers: Vec<&str> = servers.map(|(name, node)| node.storage(name)).collect();
-            options.push(format!("{BACKUP_SERVERS}{}", servers.join(":")));
+            options.push(backup_servers(servers.map(|(name, node)| node.storage(name))));
+        }
+        if let Some(family) = mount_option(storage.nodes).filter(|it| !in_lockstep && !options.contains(it)) {
+            // GlusterFS 10 uses only the last `xlator-option`, which must be that of the spec.
+            options.insert(0, family);
         }
         let parameters = BTreeMap::from([
             ("device".to_owned(), format!("localhost:/{}", mount.volume)),

@@ -37,7 +37,7 @@ pub use invalid_value::InvalidValue;
 pub use memo::Memo;
 pub use names::{
     AbsPath, Address, AgentName, ClusterName, DomainName, FenceDeviceName, InvalidName, MountName, NodeName,
-    PackageName, ResourceId, ServiceName, SqlName, VolumeName,
+    PackageName, ResourceId, ServiceName, SqlName, VolumeName, canonical_host,
 };
 pub use pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,

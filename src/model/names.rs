@@ -229,6 +229,15 @@ fn is_address(s: &str) -> bool {
     if s.contains(':') { s.parse::<std::net::Ipv6Addr>().is_ok() } else { is_word(s, b"-_.", 253) }
 }
 
+/// The same text for all spellings of a host: upper and lower case, a final dot, and the forms of an IP address.
+#[must_use]
+pub fn canonical_host(host: &str) -> String {
+    match host.parse::<std::net::IpAddr>() {
+        Ok(ip) => ip.to_canonical().to_string(),
+        Err(_) => host.trim_end_matches('.').to_ascii_lowercase(),
+    }
+}
+
 fn is_abs_path(s: &str) -> bool {
     s.len() <= 1024
         && s.strip_prefix('/').is_some_and(|rest| {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::PlanContext;
 use super::pool::TrustedPool;
 use crate::desired::{Brick, Spec, Volume, volume_shape};
-use crate::model::{AbsPath, NodeName, NodeQuery, Observed, Query, UnknownReason, VolumeName};
+use crate::model::{AbsPath, NodeName, NodeQuery, Observed, Query, UnknownReason, VolumeName, canonical_host};
 use crate::tools::disks::BrickDir;
 use crate::tools::{disks, gluster};
 
@@ -36,7 +36,8 @@ impl GlusterState {
         let pool = TrustedPool::observed(cx);
         let queries = cx.of_spec(brick_queries);
         let brick_dirs = queries.iter().map(|(name, query)| (name.clone(), cx.query(name, query))).collect();
-        let by_name = cx.spec.nodes.keys().map(|name| (cx.spec.storage_of(name).to_owned(), name.clone())).collect();
+        let by_name =
+            cx.spec.nodes.keys().map(|name| (canonical_host(cx.spec.storage_of(name)), name.clone())).collect();
         let volumes = volumes(cx, &pool);
         let by_uuid = pool.by_uuid();
         let (members, relocated) = (BTreeMap::new(), BTreeMap::new());
@@ -143,7 +144,7 @@ impl GlusterState {
     /// The node of `brick`, if it is in the spec.
     pub(crate) fn node_of(&self, brick: &gluster::BrickInfo) -> Option<&NodeName> {
         // The UUID is unknown if the node does not answer and is in no peer list, or if it was reinstalled.
-        self.by_uuid.get(&brick.host_id).or_else(|| self.by_name.get(&brick.host))
+        self.by_uuid.get(&brick.host_id).or_else(|| self.by_name.get(&canonical_host(&brick.host)))
     }
 
     /// The observed state of the brick directory `path` on `node`, if known.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use crate::desired::heal_gates::brick_parameter;
 use crate::desired::{Brick, Service, Spec, Volume, VolumeState, lockstep, pacemaker_ids};
 use crate::features;
+use crate::features::ipv6;
 use crate::model::{Chapter, Command, Instruction, NodeName, Runbook, ServiceName, VolumeName};
 use crate::tools::lockstep::{AGENT_FILE, SCRIPT_FILE, attribute, recover, unit_file, unit_name};
 use crate::tools::{corosync, gluster, heal_gate, node, pacemaker};
@@ -202,7 +203,7 @@ fn replace_node(spec: &Spec) -> Option<Chapter> {
         step(
             "Create the brick directories on their mounted file systems, and give glusterd the UUID of the lost node.",
             node.as_str(),
-            create_bricks.chain([first_start, set_uuid, add_peer]),
+            create_bricks.chain(ipv6::settings::manual_setup(&spec.nodes)).chain([first_start, set_uuid, add_peer]),
         ),
         step(restart_text, node.as_str(), restart),
         step(

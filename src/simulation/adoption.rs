@@ -138,6 +138,25 @@ fn an_adopted_cluster_keeps_the_timeout_of_its_watchdog() {
 }
 
 #[test]
+fn an_adopted_service_on_ipv6_keeps_its_parameters_and_their_spelling() {
+    let address = |id| format!("{{id: {id}, addresses: {{storage: 'fd00:9::1{id}'}}}}");
+    let text = EXISTING.replace("{id: 1}", &address(1)).replace("{id: 2}", &address(2));
+    let text = text.replace("192.168.7.99/24", "'fd00:9::99/64'");
+    let sim = built_by_hand_like(&text);
+    edit_cib(&sim, |cib| cib.replace("fd00:9::99", "FD00:9:0::99").replace("preferred_lft", "arp_interval"));
+    for machine in sim.world().nodes.values_mut() {
+        let conf = machine.files.get_mut("/etc/corosync/corosync.conf").unwrap();
+        conf.text = conf.text.replace("fd00:9::", "FD00:9:0::");
+        for volume in &mut machine.glusterd.volumes {
+            volume.options.push(("transport.address-family".to_owned(), "inet6".to_owned()));
+        }
+    }
+    sim.advance(Duration::from_secs(60));
+    let first = plan(&sim, &parse(&text));
+    assert!(first.is_up_to_date(), "{:#?}", first.steps);
+}
+
+#[test]
 fn an_edit_of_an_adopted_cluster_changes_only_that_setting() {
     let edited =
         parse(&EXISTING.replace("cache-size: 64MB", "cache-size: 128MB").replace("monitor: 40s", "monitor: 90s"));

@@ -24,6 +24,8 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
             | [_, _, "volume", "reset", _],
         ) => Risk::Destructive,
         ("replace-mount", _) if replaces_active_mount(world, node, command) => Risk::Disruptive,
+        // It restarts a glusterd on IPv4, which ends the bricks.
+        ("listen-on-ipv6", _) if world.nodes[node].processes().next().is_some() => Risk::Disruptive,
         // If the new configuration requires more votes than there are, the partition loses quorum and stops all
         // services.
         ("corosync-cfgtool", ["-R"]) if simulator::would_lose_quorum(world, node) => Risk::Disruptive,
@@ -58,6 +60,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 "heal-now",
                 "hand-over",
                 "start-glusterd",
+                "listen-on-ipv6",
                 "make-brick",
                 "release-brick",
                 "write-hosts",

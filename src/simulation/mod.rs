@@ -24,7 +24,7 @@ mod dead_brick;
 mod deleted_lines;
 mod existing_pool;
 mod failed_seeds;
-mod failover;
+pub(crate) mod failover;
 mod fuzz;
 pub(crate) mod harness;
 mod heal_gate;

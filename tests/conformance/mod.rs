@@ -89,7 +89,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 }
 
 /// The shell scripts whose simulated output is not compared with the real one, each with the reason.
-const SCRIPTS_WITHOUT_STEPS: [&str; 22] = [
+const SCRIPTS_WITHOUT_STEPS: [&str; 24] = [
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
     // It prints the output of `gluster volume heal`. The lab's test of lost files runs it.
@@ -120,6 +120,9 @@ const SCRIPTS_WITHOUT_STEPS: [&str; 22] = [
     "go-on-alone",
     // Prints nothing. The lab's test of a dead brick and a power cut without lockstep covers it.
     "start-glusterd",
+    // Only for IPv6. `tests/scripts` tests them, and the lab's tests of IPv6 run them.
+    "query-family",
+    "listen-on-ipv6",
     // Its output differs in every run. `tests/samples` has a recording, and the lab's power cut test compares its
     // report with the outage that a client measured.
     "query-history",

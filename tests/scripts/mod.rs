@@ -1,6 +1,7 @@
 //! Tests the scripts that run on the nodes with a real `sh`, in a [`Sandbox`]. Programs of the cluster's packages have
 //! stand-ins. Tests that need the real program, or root, are ignored, and `tests/gate` runs them.
 
+mod address_family;
 pub mod catalog;
 mod disks;
 mod fence_check;

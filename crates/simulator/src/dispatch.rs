@@ -61,6 +61,8 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "install-packages" => packages::install,
         "release-hold" => packages::release_hold,
         "stop-gluster" => gluster::service::stop_gluster,
+        "query-family" => gluster::address_family::query,
+        "listen-on-ipv6" => gluster::service::listen_on_ipv6,
         "make-brick" => brick_setup::make_brick,
         "release-brick" => brick_setup::release_brick,
         "adopt-peer" => peers::adopt_peer,

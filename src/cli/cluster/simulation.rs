@@ -3,7 +3,7 @@
 //! The nodes are new Debian machines whose names all resolve. Each brick has a mounted file system, unless the spec
 //! gives it a device or allows the root file system. The cluster is saved in the state folder.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::Path;
 
 use crate::desired::{Brick, FenceDevice, Node, Resource, Spec};
@@ -85,14 +85,17 @@ fn offer_packages(world: &mut World, spec: &Spec) {
     }
 }
 
-/// Gives each simulated node an address in the /24 network of each floating IP: `.11`, `.12`, and so on.
+/// Gives each simulated node an address in the network of each floating IP, with the numbers 11, 12, and so on.
 fn add_service_networks(world: &mut World, spec: &Spec) {
     for resource in spec.services.values().flat_map(|service| &service.resources) {
         let Resource::Ip(service_ip) = resource else { continue };
-        let IpAddr::V4(address) = service_ip.address.address else { continue };
-        let [a, b, c, _] = address.octets();
-        for (number, node) in (11..).zip(world.nodes.values_mut()) {
-            let ip = format!("{a}.{b}.{c}.{number}");
+        for (number, node) in (11_u32..).zip(world.nodes.values_mut()) {
+            let ip = match service_ip.address.address {
+                IpAddr::V4(address) => Ipv4Addr::from_bits(address.to_bits() & !0xff | number).to_string(),
+                IpAddr::V6(address) => {
+                    Ipv6Addr::from_bits(address.to_bits() & !0xffff | u128::from(number)).to_string()
+                }
+            };
             if !node.aliases.iter().any(|alias| alias.ip == ip) {
                 node.aliases.push(Alias { name: None, ip });
             }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use crate::desired::{Hosts, NetworkAddress, Node, Spec, TransportSpec, packages};
-use crate::model::{Findings, NodeName, SpecPath, did_you_mean};
+use crate::model::{Findings, NodeName, SpecPath, canonical_host, did_you_mean};
 use crate::tools::gluster::names::is_valid_host;
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
@@ -19,7 +19,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
         check_id(name, node, &mut ids, &path, findings);
         let addresses = ConfiguredAddress::all(name, node, &path);
         for address in &addresses {
-            let host = canonical(&address.text);
+            let host = canonical_host(&address.text);
             match taken.get(&host) {
                 Some(other) if *other != name => {
                     let message = format!("`{}` is already an address of {other}", address.text);
@@ -42,14 +42,6 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     check_similar_hosts(spec, &taken, findings);
 }
 
-/// The same text for all spellings of a host: upper and lower case, a final dot, and the forms of an IP address.
-fn canonical(host: &str) -> String {
-    match host.parse::<IpAddr>() {
-        Ok(ip) => ip.to_canonical().to_string(),
-        Err(_) => host.trim_end_matches('.').to_ascii_lowercase(),
-    }
-}
-
 /// Warns about an address that only looks like an IPv4 address. Resolvers read a number with a leading zero as octal.
 fn check_numbers(address: &ConfiguredAddress, findings: &mut Findings) {
     let text = &address.text;
@@ -65,7 +57,7 @@ fn check_similar_hosts(spec: &Spec, hosts: &BTreeMap<String, &NodeName>, finding
     let mut names: BTreeMap<String, &NodeName> = BTreeMap::new();
     for (name, node) in &spec.nodes {
         let path = SpecPath::of(["nodes"]).at(name);
-        let (own, host) = (name.as_str().to_ascii_lowercase(), canonical(node.management(name)));
+        let (own, host) = (name.as_str().to_ascii_lowercase(), canonical_host(node.management(name)));
         // If the names are also the addresses, these have been reported already.
         if let Some(other) = names.insert(own, name).filter(|_| spec.has_manager() && hosts.get(&host) == Some(&name)) {
             let message = format!("Pacemaker ignores the case of names, so {name} and {other} are the same node");
@@ -201,8 +193,8 @@ pub(super) fn require<'a>(
 /// The node that has `address` as one of its names or addresses.
 pub(crate) fn at_address<'a>(spec: &'a Spec, address: &str) -> Option<&'a NodeName> {
     let ip = address.parse::<IpAddr>().ok();
-    let host = canonical(address);
-    let is_same = |text: &str| canonical(text) == host;
+    let host = canonical_host(address);
+    let is_same = |text: &str| canonical_host(text) == host;
     let has_address = |name: &NodeName, node: &Node| {
         let matches = |at: &Option<NetworkAddress>| {
             at.as_ref().is_some_and(|at| is_same(at.name.as_str()) || (ip.is_some() && at.ip == ip))

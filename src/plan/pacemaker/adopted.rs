@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::context::RunningCluster;
 use crate::desired::{
-    FenceDevice, MountResource, Recovery, Resource, Spec, agent_secrets, fence_ids, pacemaker_ids, subjects,
+    FenceDevice, Ip, MountResource, Recovery, Resource, Spec, agent_secrets, fence_ids, pacemaker_ids, subjects,
 };
+use crate::features::ipv6::settings::{PREFERRED_LIFETIME, mount_option};
 use crate::model::{
     DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Step, Subject, SubjectKind, Verb,
 };
@@ -66,9 +67,18 @@ fn reduce_group(spec: &Spec, cib: &Cib, group: &mut DesiredGroup) {
     group.meta.extend(window.map(|window| ("failure-timeout", window)));
     group.meta.extend(stickiness.map(|stickiness| ("resource-stickiness", stickiness.to_string())));
     for (member, resource) in group.members.iter_mut().zip(&service.resources) {
-        if let Resource::Mount(mount) = resource {
-            reduce_mount(spec, cib, mount, member);
+        match resource {
+            Resource::Mount(mount) => reduce_mount(spec, cib, mount, member),
+            Resource::Ip(ip) => reduce_address(cib, ip, member),
+            _ => {}
         }
+    }
+}
+
+/// Ignores another spelling of an adopted address, and the parameter that bricklayer would derive for it.
+fn reduce_address(cib: &Cib, ip: &Ip, member: &mut Primitive) {
+    if cib.parameter(&member.id, "ip").is_some_and(|now| now.parse() == Ok(ip.address.address)) {
+        member.parameters.retain(|name, _| name != "ip" && name != PREFERRED_LIFETIME);
     }
 }
 
@@ -86,6 +96,9 @@ fn reduce_mount(spec: &Spec, cib: &Cib, resource: &MountResource, member: &mut P
     let names_servers = |option: &String| option.starts_with(BACKUP_SERVERS);
     if !mount.options.iter().any(names_servers) {
         options.retain(|option| !names_servers(option));
+    }
+    if let Some(family) = mount_option(&spec.nodes).filter(|family| !mount.options.contains(family)) {
+        options.remove(&family);
     }
     let has_options = options == client_options(&mount.options.join(","));
     if has_volume {

@@ -6,6 +6,7 @@ use super::planner::{Assessment, POLL, Planner};
 use crate::desired::{conditions, subjects};
 use crate::model::{
     Cause, Difference, Lane, Next, NodeName, Observed, Phrase, Place, Sentence, SpecPath, Step, UnknownReason, Verb,
+    canonical_host,
 };
 use crate::observed::PlanContext;
 use crate::observed::pool::TrustedPool;
@@ -288,7 +289,7 @@ fn probe_from(node: &NodeName, prober: &NodeName, address: &str) -> Step {
 }
 
 fn has_name(peer: &Peer, address: &str) -> bool {
-    peer.hostnames.iter().any(|name| name == address)
+    peer.hostnames.iter().any(|name| name == address || canonical_host(name) == canonical_host(address))
 }
 
 fn may_have_gluster(cx: &PlanContext<'_>, node: &NodeName) -> bool {

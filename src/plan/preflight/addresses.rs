@@ -1,12 +1,12 @@
-//! Checks the addresses of Corosync's links and of the storage network.
+//! Checks the addresses of Corosync's links.
 
 use super::obstacle::obstacle;
-use crate::desired::{packages, subjects};
+use crate::desired::subjects;
 use crate::model::{Cause, Difference, NodeName, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
 use crate::observed::next_boot::{loopback_names, unloaded_setting};
-use crate::tools::{gluster, node};
+use crate::tools::node;
 
 /// Debian's installer writes `127.0.1.1 HOSTNAME` to `/etc/hosts`. Corosync then binds to that address.
 pub(super) fn loopback(cx: &PlanContext<'_>, viewer: &NodeName) -> Option<Step> {
@@ -29,17 +29,6 @@ pub(super) fn loopback(cx: &PlanContext<'_>, viewer: &NodeName) -> Option<Step> 
         format!("{viewer} resolves {name} to {loopback}, which Corosync cannot use"),
         hint,
     ))
-}
-
-/// glusterd listens only on IPv4, unless someone who has installed it has changed `glusterd.vol`.
-pub(super) fn ipv6_storage(cx: &PlanContext<'_>, node: &NodeName) -> Option<Step> {
-    let address = cx.spec.nodes[node].storage(node);
-    let is_installed = cx.node_facts(node).known()?.packages.contains_key(gluster::PACKAGE);
-    (address.parse::<std::net::Ipv6Addr>().is_ok() && packages::needs_gluster(cx.spec) && !is_installed).then(|| {
-        let because = format!("GlusterFS would not listen on the IPv6 address {address}");
-        let hint = format!("give {node} an IPv4 address for storage: `addresses: {{storage: 192.168.9.11}}`");
-        obstacle(node, "storage address", because, hint)
-    })
 }
 
 /// A running Corosync rejects a new address for an existing link. Once the file has it, no node can rejoin after a boot.

@@ -29,7 +29,6 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         for node in &new {
             obstacles.extend(host::obstacles(cx, corosync.as_ref(), node, &mut found.findings));
             obstacles.extend(addresses::loopback(cx, node));
-            obstacles.extend(addresses::ipv6_storage(cx, node));
             obstacles.extend(ports::closed(cx, corosync.as_ref(), node, &mut found.findings));
         }
         obstacles.extend(features::all().flat_map(|feature| feature.obstacles(cx)));

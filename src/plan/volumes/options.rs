@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::desired::timing::{self, FenceTimes, PING_TIMEOUT, TCP_TIMEOUT};
 use crate::desired::{Spec, Volume};
+use crate::features::ipv6;
 use crate::model::{Cause, Difference, FieldKind, Findings, SpecPath, Step, Subject, Verb, VolumeName};
 use crate::tools::gluster::{NOTHING_OWNED, OWNED_OPTIONS};
 use crate::tools::gluster_options::special::{self, BITROT, DEEM_STATFS, INODE_QUOTA, QUOTA, SCRUB};
@@ -39,6 +40,11 @@ pub(super) fn desired(
     set: &BTreeMap<String, String>,
 ) -> BTreeMap<String, String> {
     let mut desired_options = volume.configured_options();
+    // glusterd sets the address family of a new volume itself. It is managed only once it had to be restored.
+    let was_changed = |(name, value): &(String, String)| {
+        set.get(name).is_some_and(|now| now != value) || owned_options(set).contains(name.as_str())
+    };
+    desired_options.extend(ipv6::settings::volume_option(&spec.nodes).filter(was_changed));
     if volume.uses_lockstep() {
         desired_options.extend(lockstep::OPTIONS.map(|(name, value)| (name.to_owned(), value.to_owned())));
     }

@@ -1,6 +1,6 @@
 //! Checks that `status` is right about the next failure, and that `plan` finds the problems of new servers.
 
-pub(super) mod cluster;
+pub(crate) mod cluster;
 mod damage;
 mod distributions;
 mod fence_devices;

@@ -24,12 +24,6 @@ fn a_node_name_that_resolves_to_loopback_is_refused() {
 }
 
 #[test]
-fn an_ipv6_storage_address_is_refused_on_a_node_without_glusterfs() {
-    let cluster = Cluster::blank(&PAIR.text().replace("storage: node01m", "storage: 'fd00::11'"));
-    cluster.assert_refused(&["would not listen on the IPv6 address fd00::11", "give node01 an IPv4 address"]);
-}
-
-#[test]
 fn the_running_example_of_debians_corosync_is_named_as_the_obstacle() {
     let cluster = Cluster::blank(SMALL);
     cluster.run("node01", "install-packages debian corosync");

@@ -118,7 +118,7 @@ pub fn keys(text: &str) -> Keys {
 }
 
 /// Replaces the index of each node in the keys with its name, if it has one: `nodelist.node.0.nodeid` becomes
-/// `nodelist.node.node01.nodeid`.
+/// `nodelist.node.node01.nodeid`. Its IPv6 addresses get their shortest spelling.
 pub(super) fn by_name(settings: Keys) -> Keys {
     const NODE: &str = "nodelist.node.";
     let split =
@@ -129,7 +129,10 @@ pub(super) fn by_name(settings: Keys) -> Keys {
     };
     let names: BTreeMap<String, String> = settings.iter().filter_map(name_of).collect();
     let with_name = |(key, value): (String, String)| match split(&key) {
-        Some((index, rest)) => (format!("{NODE}{}.{rest}", names.get(&index).unwrap_or(&index)), value),
+        Some((index, rest)) => {
+            let value = value.parse().map_or(value, |ip: std::net::Ipv6Addr| ip.to_string());
+            (format!("{NODE}{}.{rest}", names.get(&index).unwrap_or(&index)), value)
+        }
         None => (key, value),
     };
     settings.into_iter().map(with_name).collect()

@@ -63,6 +63,12 @@ pub const FSTAB: &str = "/etc/fstab";
 /// The option that lists further servers from which a client can get the configuration of a volume.
 pub const BACKUP_SERVERS: &str = "backup-volfile-servers=";
 
+/// The option [`BACKUP_SERVERS`] with these hosts. `mount.glusterfs` splits it at each colon outside of brackets.
+pub fn backup_servers<'a>(hosts: impl IntoIterator<Item = &'a str>) -> String {
+    let word = |host: &str| if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+    format!("{BACKUP_SERVERS}{}", hosts.into_iter().map(word).collect::<Vec<_>>().join(":"))
+}
+
 /// A `GlusterFS` mount in `/etc/fstab`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FstabMount {

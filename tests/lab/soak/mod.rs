@@ -5,6 +5,7 @@ mod database_benchmarks;
 mod drain;
 mod failover;
 mod heal_gate;
+mod ipv6;
 mod killed_applies;
 mod lockstep;
 mod power_cuts;

@@ -1,6 +1,7 @@
 //! Parses `corosync.conf` as Corosync 3.1 does: sections and values become keys of its configuration map.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
@@ -101,6 +102,20 @@ impl CorosyncConf {
             if let Some(value) = self.get(key).filter(|value| value.parse::<u32>().is_err()) {
                 return Err(format!(
                     "parse error in config: {PATH}: Value of key {key} is expected to be integer, but \"{value}\" was given"
+                ));
+            }
+        }
+        self.check_families()
+    }
+
+    fn check_families(&self) -> Result<(), String> {
+        for link in 0..8 {
+            let addresses = self.nodes().iter().filter_map(|node| node.addresses.get(&link)?.parse::<IpAddr>().ok());
+            let addresses: Vec<IpAddr> = addresses.collect();
+            if let Some(other) = addresses.iter().find(|address| address.is_ipv6() != addresses[0].is_ipv6()) {
+                return Err(format!(
+                    "parse error in config: Nodes for link {link} have different IP families (compared {other} with {})",
+                    addresses[0]
                 ));
             }
         }

@@ -11,7 +11,7 @@ pub fn start_bricks(world: &mut World, name: &NodeName) {
     let started = node.glusterd.volumes.iter().filter(|volume| volume.status == STARTED);
     let own_bricks: Vec<(String, String)> = started
         .flat_map(|volume| volume.bricks.iter().map(move |brick| (volume, brick)))
-        .filter(|(_, brick)| brick.uuid == *uuid)
+        .filter(|(_, brick)| brick.uuid == *uuid && node.reaches_own_glusterd(&brick.host))
         .map(|(volume, brick)| (volume.id.clone(), brick.path.clone()))
         .collect();
     for (volume, path) in own_bricks {

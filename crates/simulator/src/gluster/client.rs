@@ -1,5 +1,6 @@
 //! Decides whether a client can mount and use a Gluster volume.
 
+use super::address_family::resolves_in;
 use super::state::Volume;
 use crate::host::disk::ActiveMount;
 use crate::program::{Call, printed};
@@ -52,13 +53,26 @@ pub fn can_mount(world: &World, at: &NodeName, source: &str, options: &str) -> b
         return false;
     }
     let backups = options.split(',').find_map(|option| option.strip_prefix("backup-volfile-servers="));
-    let hosts = std::iter::once(host).chain(backups.into_iter().flat_map(|list| list.split(':')));
+    // The client looks up a name only in one family.
+    let is_ipv6 = options.split(',').any(|option| option == "xlator-option=transport.address-family=inet6");
+    let is_usable = |host: &&str| host.contains(':') || resolves_in(world, at, host, is_ipv6);
+    let hosts = std::iter::once(host).chain(backups.into_iter().flat_map(backup_servers).filter(is_usable));
     let servers = hosts.filter_map(|host| world.node_called(at, host));
     let volume = volume.trim_start_matches('/');
     servers
         .filter(|server| world.reaches(at, server) && world.nodes[*server].serves())
         .filter_map(|server| world.nodes[server].volume(volume))
         .any(|volume| volume.started() && has_quorum(world, at, volume))
+}
+
+/// Splits a list of servers at each colon outside of brackets, as `mount.glusterfs` does.
+fn backup_servers(list: &str) -> impl Iterator<Item = &str> {
+    let mut is_inside = false;
+    let is_separator = move |c: char| {
+        is_inside = c == '[' || (is_inside && c != ']');
+        c == ':' && !is_inside
+    };
+    list.split(is_separator).map(|server| server.trim_matches(['[', ']']))
 }
 
 /// Whether `at` can reach a quorum of bricks in every set of a volume.

@@ -1,5 +1,6 @@
 //! Simulates the start of glusterd, and how it adopts the volume configurations of its peers.
 
+use super::address_family;
 use super::bricks::{self, start_bricks};
 use super::state::Volume;
 use crate::world::state::PeerConnection;
@@ -12,6 +13,7 @@ pub(crate) fn start_glusterd(world: &mut World, at: &NodeName) {
         node.glusterd.uuid = uuid;
     }
     node.glusterd.started_ms = now;
+    node.glusterd.uses_ipv6 = address_family::is_configured_for_ipv6(node);
     node.glusterd.bricks_from_peers.clear();
     node.glusterd.shd_pid = node.new_pid();
     bricks::start_bricks(world, at);

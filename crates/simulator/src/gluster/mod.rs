@@ -1,5 +1,6 @@
 //! Simulates `GlusterFS` 10.3: glusterd, bricks, clients and self-heal, and bricklayer's scripts for them.
 
+pub(crate) mod address_family;
 pub(crate) mod brick_queries;
 pub(crate) mod brick_setup;
 pub(crate) mod bricks;

@@ -1,7 +1,8 @@
 //! Simulates bricklayer's scripts that start and stop `glusterd.service`, and the retries of the split-brain guard.
 
+use super::address_family;
 use super::guard::{ALONE, STOPPED_BRICKS, UNIT};
-use crate::program::{Call, silent};
+use crate::program::{Call, failed, silent};
 use crate::systemd::jobs::run_job;
 use crate::systemd::{activation, systemctl};
 use crate::{NodeName, Output, World};
@@ -40,4 +41,14 @@ pub fn stop_gluster(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
         world.node_mut(at).end_bricks();
     }
     output
+}
+
+/// Simulates `listen-on-ipv6`.
+pub(crate) fn listen_on_ipv6(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
+    let node = world.node_mut(at);
+    if !node.packages.contains_key("glusterfs-server") {
+        return failed(1, format!("awk: cannot open {} (No such file or directory)\n", address_family::FILE));
+    }
+    address_family::configure_ipv6(node);
+    if node.serves() && !node.glusterd.uses_ipv6 { run_job(world, at, "restart", UNIT) } else { silent() }
 }

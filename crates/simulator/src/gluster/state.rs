@@ -22,6 +22,9 @@ pub struct Glusterd {
     pub bricks_from_peers: BTreeSet<String>,
     /// The process ID of the self-heal daemon.
     pub shd_pid: u32,
+    /// Whether it was last started with the address family `inet6`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub uses_ipv6: bool,
     /// This node's copy of the options of the whole pool.
     #[serde(default, skip_serializing_if = "PoolOptions::is_new")]
     pub pool_options: PoolOptions,
@@ -42,6 +45,13 @@ impl PoolOptions {
 }
 
 impl Glusterd {
+    /// Whether the address families of two peers let them connect in both directions.
+    pub(crate) fn has_family_of(&self, peer: &Self) -> bool {
+        let is_ipv6 = |(name, value): &(String, String)| value == "inet6" && name == "transport.address-family";
+        let needs_ipv6 = || self.volumes.first().is_some_and(|volume| volume.options.iter().any(is_ipv6));
+        self.uses_ipv6 == peer.uses_ipv6 && (self.uses_ipv6 || !needs_ipv6())
+    }
+
     /// Adds a volume, or replaces the one with the same name.
     pub fn store_volume(&mut self, volume: Volume) {
         match self.volumes.binary_search_by(|known| known.name.cmp(&volume.name)) {

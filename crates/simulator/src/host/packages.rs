@@ -2,6 +2,7 @@
 
 use super::repositories::{PREINSTALLED, Package, apt_repository, dnf_repository};
 use crate::corosync::conf::DEBIAN_COROSYNC_CONF;
+use crate::gluster::address_family;
 use crate::gluster::cli::options::GROUPS;
 use crate::program::{Call, failed, not_found, printed, silent};
 use crate::systemd::state::{Active, Unit};
@@ -91,6 +92,9 @@ impl Node {
         match *name {
             "glusterfs-server" => {
                 self.add_unit("glusterd.service");
+                if !self.files.contains_key(address_family::FILE) {
+                    self.put(address_family::FILE, address_family::PACKAGED, "644");
+                }
                 for (group, text) in GROUPS {
                     self.put(&format!("/var/lib/glusterd/groups/{group}"), text, "644");
                 }

@@ -3,6 +3,7 @@
 //! The `README.md` beside each script describes its output.
 
 use super::packages::is_held;
+use crate::gluster::address_family::resolves_in;
 use crate::program::{Call, printed};
 use crate::{NodeName, Output, World, rgmanager};
 
@@ -94,7 +95,7 @@ fn port_state(world: &World, at: &NodeName, target: &str) -> &'static str {
     }
     let open = match port.parse::<u16>() {
         Ok(22) => true,
-        Ok(24007) => node.serves(),
+        Ok(24007) => node.serves() && (node.glusterd.uses_ipv6 || resolves_in(world, at, host, false)),
         Ok(port) => node.processes().any(|(_, process)| process.port == port),
         Err(_) => false,
     };

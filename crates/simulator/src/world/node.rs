@@ -161,6 +161,12 @@ impl Node {
         self.power == Power::On
     }
 
+    /// Whether a brick reaches this node's glusterd as `host`. GlusterFS 11 takes the end of an IPv6 address for a port.
+    pub(crate) fn reaches_own_glusterd(&self, host: &str) -> bool {
+        let is_version_11 = || self.packages.get("glusterfs-server").is_some_and(|version| version.starts_with("11."));
+        !host.contains(':') || (self.glusterd.uses_ipv6 && !is_version_11())
+    }
+
     /// Whether glusterd is running.
     #[must_use]
     pub fn serves(&self) -> bool {

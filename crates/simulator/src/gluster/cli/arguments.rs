@@ -34,11 +34,11 @@ pub fn parse<'a>(words: &[&'a str]) -> Result<BrickArguments<'a>, String> {
             "redundancy" => arguments.redundancy = count()?,
             "transport" => _ = words.next(),
             "force" if words.peek().is_none() => arguments.force = true,
-            _ => match word.split_once(':') {
+            _ => match word.find(":/").map(|colon| (&word[..colon], &word[colon + 1..])) {
                 Some((host, _)) if ["localhost", "127.0.0.1"].contains(&host) || host.starts_with("0.") => {
                     return Err(LOOPBACK.to_owned());
                 }
-                Some((host, path)) if path.starts_with('/') && !host.is_empty() => arguments.bricks.push((host, path)),
+                Some((host, path)) if !host.is_empty() => arguments.bricks.push((host, path)),
                 _ => return Err(format!("Wrong brick type: {word}, use <HOSTNAME>:<export-dir-abs-path>\n")),
             },
         }

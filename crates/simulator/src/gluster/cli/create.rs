@@ -4,6 +4,7 @@ use super::arguments::{BrickArguments, parse};
 use super::staging::{SAME_SERVER, Staging, shares_a_node, stage};
 use super::transaction::{self, begin_failed};
 use super::xml::{accepted, answer, refused};
+use crate::gluster::address_family;
 use crate::gluster::state::{BrickRef, Volume};
 use crate::program::failed;
 use crate::{NodeName, Output, World};
@@ -51,7 +52,7 @@ pub fn create(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
     if bricks.len() % size != 0 {
         return refused("Failed to create volume files");
     }
-    let volume = new_volume(name, id, &arguments, bricks);
+    let volume = new_volume(name, id, &arguments, bricks, address_family::name(world.nodes[at].glusterd.uses_ipv6));
     for member in &members {
         world.node_mut(member).glusterd.store_volume(volume.clone());
     }
@@ -66,12 +67,12 @@ pub fn create(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
 }
 
 /// A volume that was just created, with the options that glusterd sets by default.
-fn new_volume(name: &str, id: String, arguments: &BrickArguments<'_>, bricks: Vec<BrickRef>) -> Volume {
+fn new_volume(name: &str, id: String, arguments: &BrickArguments<'_>, bricks: Vec<BrickRef>, family: &str) -> Volume {
     let replica = arguments.replica.unwrap_or(1);
     let options: &[(&str, &str)] = &[
         ("cluster.granular-entry-heal", "on"),
         ("storage.fips-mode-rchecksum", "on"),
-        ("transport.address-family", "inet"),
+        (address_family::OPTION, family),
         ("nfs.disable", "on"),
         ("performance.client-io-threads", "off"),
     ];

@@ -50,6 +50,10 @@ fn find_brick_error(world: &World, at: &NodeName, volume: &Volume, members: &[No
                 "Volume id mismatch for brick {}:{path}. Expected volume id {}, volume id {id} found",
                 brick.host, volume.id
             ),
+            Some(Some(_)) if !world.nodes[node].reaches_own_glusterd(&brick.host) => {
+                let shown = if node == at { "localhost".to_owned() } else { shown_name(world, at, node) };
+                return Some(format!("Commit failed on {shown}. Please check log file for details."));
+            }
             Some(Some(_)) => return None,
         };
         let remote_error = || format!("Pre Validation failed on {}. {error}", shown_name(world, at, node));

@@ -1,6 +1,7 @@
 //! Simulates `gluster peer` and `gluster pool`, and the script `adopt-peer`, which replaces a lost peer.
 
 use super::xml::{Xml, accepted, answer};
+use crate::gluster::address_family::can_connect;
 use crate::gluster::state::Peer;
 use crate::program::{Call, failed};
 use crate::systemd::jobs::run_job;
@@ -78,7 +79,7 @@ pub fn probe(world: &mut World, at: &NodeName, host: &str) -> Output {
     if world.nodes[at].glusterd.peers.iter().any(|peer| peer.names.iter().any(|name| name == host)) {
         return succeeded(2, &format!("Host {host} port 24007 already in peer list"));
     }
-    if !world.reaches(at, &other) || !world.nodes[&other].serves() {
+    if !world.reaches(at, &other) || !world.nodes[&other].serves() || !can_connect(world, at, &other, host) {
         return answer(-1, 107, UNREACHABLE, |_| {});
     }
     let new_peer = &world.nodes[&other].glusterd;

@@ -41,7 +41,9 @@ pub fn shares_a_node(world: &World, at: &NodeName, bricks: &[(&str, &str)], size
 /// glusterd compares the name with the known names of its peers, without resolving it. Only the node itself can also be
 /// given by any other name that resolves to one of its addresses.
 pub fn member(world: &World, at: &NodeName, host: &str) -> Option<NodeName> {
-    let peer = world.nodes[at].glusterd.peers.iter().find(|peer| peer.names.iter().any(|name| name == host));
+    let ip = host.parse::<std::net::Ipv6Addr>().ok();
+    let is_host = |name: &String| name == host || (ip.is_some() && name.parse().ok() == ip);
+    let peer = world.nodes[at].glusterd.peers.iter().find(|peer| peer.names.iter().any(is_host));
     match peer {
         Some(peer) => world.node_with(&peer.uuid).cloned(),
         None => world.node_called(at, host).filter(|node| *node == at).cloned(),

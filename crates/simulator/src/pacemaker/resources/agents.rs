@@ -58,6 +58,11 @@ pub fn start(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agen
         ("ocf", "IPaddr2") if !primitive.parameters.contains_key("ip") => {
             (rc::CONFIGURED, "IP address (the ip parameter) is mandatory".to_owned())
         }
+        ("ocf", "IPaddr2")
+            if primitive.parameters["ip"].starts_with("fe80::") && !primitive.parameters.contains_key("nic") =>
+        {
+            (rc::CONFIGURED, "[findif] failed".to_owned())
+        }
         ("systemd", unit) => match activation::start_unit(world, at, &unit_name(unit)) {
             Ok(()) => (rc::OK, String::new()),
             Err(_) => (rc::INSTALLED, String::new()),
