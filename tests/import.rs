@@ -130,3 +130,8 @@ fn an_imported_fence_agent_that_no_package_has_is_named_in_the_hint() {
     let printed = import_and_apply(&CLUSTER_CONF.replace("fence_apc", "fence_homemade"), 3);
     assert!(printed.contains("hint: Debian has no fence_homemade: install it on web1"), "{printed}");
 }
+
+#[test]
+fn a_simulated_cluster_has_the_package_of_an_imported_xvm_device() {
+    import_and_apply(&CLUSTER_CONF.replace("fence_apc", "fence_xvm"), 0);
+}

@@ -193,8 +193,11 @@ pub(super) fn require<'a>(
 /// The node that has `address` as one of its names or addresses.
 pub(crate) fn at_address<'a>(spec: &'a Spec, address: &str) -> Option<&'a NodeName> {
     let ip = address.parse::<IpAddr>().ok();
-    let host = canonical_host(address);
-    let is_same = |text: &str| canonical_host(text) == host;
+    // This runs for each pair of a node and a fence device, so it allocates nothing.
+    let is_same = |text: &str| match ip {
+        Some(ip) => text.parse::<IpAddr>().is_ok_and(|other| other.to_canonical() == ip.to_canonical()),
+        None => text.trim_end_matches('.').eq_ignore_ascii_case(address.trim_end_matches('.')),
+    };
     let has_address = |name: &NodeName, node: &Node| {
         let matches = |at: &Option<NetworkAddress>| {
             at.as_ref().is_some_and(|at| is_same(at.name.as_str()) || (ip.is_some() && at.ip == ip))

@@ -14,6 +14,7 @@ const DEBIAN: &[Package] = &[
     ("corosync", "3.1.7-1+deb12u2", &[]),
     ("corosync-qdevice", "3.0.3-1", &["corosync"]),
     ("fence-agents", "4.12.1-1", &[]),
+    ("fence-virt", "4.12.1-1", &[]),
     ("pacemaker", "2.1.5-1+deb12u1", &["corosync", "pacemaker-cli-utils", "resource-agents"]),
     ("pacemaker-cli-utils", "2.1.5-1+deb12u1", &[]),
     ("resource-agents", "1:4.12.0-2", &[]),
