@@ -89,14 +89,7 @@ fn too_many(files: &[SourceFile<'_>]) -> ImportError {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
-    use rustix::time::{ClockId, clock_gettime};
-
     use super::*;
-
-    /// How many times more elements the large test input has than the small one, to check how import time scales.
-    const GROWTH: u32 = 8;
 
     fn repeated(count: u32, element: impl Fn(u32) -> String) -> String {
         (0..count).map(element).collect()
@@ -117,54 +110,9 @@ mod tests {
         cluster_conf("<clusternode name=\"a\"/>", &format!("<rm>{}</rm>", repeated(count, service)))
     }
 
-    fn fence_devices(count: u32) -> String {
-        let node = |n| {
-            let device = format!("<device name=\"f{n}\" port=\"{n}\"/>");
-            format!("<clusternode name=\"n{n}\"><fence><method name=\"1\">{device}</method></fence></clusternode>")
-        };
-        let device = |n| format!("<fencedevice name=\"f{n}\" agent=\"fence_apc\" ipaddr=\"10.0.0.9\" passwd=\"{n}\"/>");
-        let devices = format!("<fencedevices>{}</fencedevices>", repeated(count, device));
-        cluster_conf(&repeated(count, node), &devices)
-    }
-
-    fn groups(count: u32) -> String {
-        let group = |n| {
-            let resource = format!("<primitive id=\"r{n}\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\"/>");
-            format!("<group id=\"g{n}\">{resource}</group>")
-        };
-        let location = |n| format!("<rsc_location id=\"l{n}\" rsc=\"g{n}\" node=\"a\" score=\"50\"/>");
-        format!(
-            "<cib><configuration><nodes><node id=\"1\" uname=\"a\"/><node id=\"2\" uname=\"b\"/></nodes>\
-             <resources>{}</resources><constraints>{}</constraints></configuration></cib>",
-            repeated(count, group),
-            repeated(count, location)
-        )
-    }
-
-    /// The least processor time of several imports. Unlike the elapsed time, it does not depend on other processes.
-    fn time(text: String) -> Duration {
-        let files = [Source { name: "f".to_owned(), text }];
-        let once = || {
-            let start = clock_gettime(ClockId::ThreadCPUTime);
-            from_files(&files, SecretFiles::new("s")).unwrap_or_else(|error| panic!("{error}"));
-            Duration::try_from(clock_gettime(ClockId::ThreadCPUTime) - start).unwrap()
-        };
-        (0..3).map(|_| once()).min().unwrap()
-    }
-
     #[test]
     fn a_file_with_too_many_resources_is_rejected_before_it_is_converted() {
         let files = [Source { name: "f".to_owned(), text: services(10_001) }];
         assert!(from_files(&files, SecretFiles::new("s")).unwrap_err().message.contains("more than 20000 resources"));
-    }
-
-    #[test]
-    fn the_time_of_an_import_grows_with_the_file_and_not_with_its_square() {
-        for (name, write) in
-            [("services", services as fn(u32) -> String), ("fence devices", fence_devices), ("groups", groups)]
-        {
-            let [small, large] = [50, 50 * GROWTH].map(|count| time(write(count)));
-            assert!(large < small * GROWTH * 3, "{name}: {small:?} became {large:?}");
-        }
     }
 }

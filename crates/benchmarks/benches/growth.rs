@@ -74,6 +74,17 @@ fn import_cluster_conf(bencher: Bencher, count: usize) {
 }
 
 #[divan::bench(args = COUNTS, sample_count = 10)]
+fn import_fence_devices(bencher: Bencher, count: usize) {
+    let nodes = repeated(count, |n, _| {
+        let method = format!("<method name='1'><device name='f{n}' port='{n}'/></method>");
+        format!("<clusternode name='n{n}'><fence>{method}</fence></clusternode>")
+    });
+    let devices = repeated(count, |n, ip| format!("<fencedevice name='f{n}' agent='fence_apc' ipaddr='{ip}'/>"));
+    let sections = format!("<clusternodes>{nodes}</clusternodes><fencedevices>{devices}</fencedevices>");
+    import(bencher, format!("<cluster name='bench'>{sections}</cluster>"));
+}
+
+#[divan::bench(args = COUNTS, sample_count = 10)]
 fn import_cib(bencher: Bencher, count: usize) {
     let nodes = "<nodes><node id='1' uname='a'/><node id='2' uname='b'/></nodes>";
     let groups =
