@@ -10,7 +10,7 @@ use roxmltree::Node as XmlNode;
 use super::{SpecBuilder, text};
 use crate::desired::{Addresses, Node};
 use crate::import::names::free_name;
-use crate::model::{Address, NodeName};
+use crate::model::{Address, NodeName, canonical_host};
 
 /// A brick in `gluster volume info --xml`.
 #[derive(Clone, Copy)]
@@ -66,7 +66,7 @@ fn machines<'a>(bricks: impl Iterator<Item = ListedBrick<'a>>) -> Vec<BrickHost<
     let mut machines: Vec<BrickHost<'a>> = Vec::new();
     let (mut by_id, mut by_name) = (BTreeMap::new(), BTreeMap::new());
     for (host, brick) in bricks {
-        let name = normalized(host);
+        let name = canonical_host(host);
         let similar = || with_other_domain(&by_name, &name).filter(|_| brick.host_id.is_none());
         let known = brick.host_id.and_then(|id| by_id.get(id)).or_else(|| by_name.get(&name)).or_else(similar);
         let index = known.copied().unwrap_or_else(|| {
@@ -90,11 +90,6 @@ fn with_other_domain<'a, T>(by_name: &'a BTreeMap<String, T>, name: &str) -> Opt
     (long.starts_with(&prefix) && !is_ip(long)).then_some(found)
 }
 
-/// A host name in the spelling that all of its spellings share.
-pub(super) fn normalized(host: &str) -> String {
-    host.parse::<IpAddr>().map_or_else(|_| host.trim_end_matches('.').to_ascii_lowercase(), |ip| ip.to_string())
-}
-
 fn is_ip(host: &str) -> bool {
     host.parse::<IpAddr>().is_ok()
 }
@@ -102,11 +97,11 @@ fn is_ip(host: &str) -> bool {
 impl SpecBuilder<'_> {
     /// Finds the node of each brick. Without a CIB, each unknown machine becomes a node.
     pub(super) fn assign_bricks<'a>(&mut self, bricks: impl Iterator<Item = ListedBrick<'a>>) {
-        let names = |node: &NodeName| self.spec.names_of(node).into_iter().map(|name| normalized(&name));
+        let names = |node: &NodeName| self.spec.names_of(node).into_iter().map(|name| canonical_host(&name));
         let nodes: BTreeMap<String, NodeName> =
             self.spec.nodes.keys().flat_map(|node| names(node).map(|name| (name, node.clone()))).collect();
         let known = |machine: BrickHost<'a>| {
-            let by_name = || machine.names().into_iter().find_map(|name| nodes.get(&normalized(name)));
+            let by_name = || machine.names().into_iter().find_map(|name| nodes.get(&canonical_host(name)));
             (machine.id.and_then(|id| self.peers.get(id)).or_else(by_name).cloned(), machine)
         };
         let mut machines: Vec<_> = machines(bricks).into_iter().map(known).collect();
@@ -138,9 +133,9 @@ impl SpecBuilder<'_> {
     /// Guesses the node of a brick host from its name: `web1` for `web1-storage`. Only an import from files needs this,
     /// because it has no peer UUIDs. `None` if the guess is ambiguous.
     fn node_similar_to(&self, host: &str) -> Option<NodeName> {
-        let host = normalized(host);
+        let host = canonical_host(host);
         let suffix = |node: &NodeName| {
-            let rest = host.strip_prefix(normalized(node.as_str()).split('.').next()?)?;
+            let rest = host.strip_prefix(canonical_host(node.as_str()).split('.').next()?)?;
             (!rest.starts_with(|c: char| c.is_ascii_digit())).then_some(rest.len())
         };
         let is_guess_needed = self.peers.is_empty() && !is_ip(&host);

@@ -29,7 +29,7 @@ use super::names::free_name;
 use super::source::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
 use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
-use crate::model::{ClusterName, ImportResult, ImportedElement, NodeName};
+use crate::model::{ClusterName, ImportResult, ImportedElement, NodeName, canonical_host};
 use crate::tools::gluster::quota::DirectoryLimits;
 use crate::tools::xml::Element;
 use crate::tools::{lockstep, pacemaker};
@@ -176,7 +176,7 @@ impl<'a> SpecBuilder<'a> {
         let mut machines: BTreeMap<(&str, String), NodeName> = BTreeMap::new();
         for node in self.section("nodes").iter().filter(|node| node.name == "node") {
             let written = node.get("uname").unwrap_or_default();
-            let normalized = machines::normalized(written);
+            let normalized = canonical_host(written);
             let short = normalized.split('.').next().filter(|_| written.parse::<IpAddr>().is_err()).unwrap_or(written);
             let keys = [(node.id(), short.to_owned()), ("", normalized.clone())];
             let other = keys.iter().find_map(|key| machines.get(key)).filter(|other| other.as_str() != written);

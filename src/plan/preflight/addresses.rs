@@ -1,12 +1,13 @@
-//! Checks the addresses of Corosync's links.
+//! Checks the addresses of Corosync's links and of the storage network.
 
 use super::obstacle::obstacle;
-use crate::desired::subjects;
+use crate::desired::{packages, subjects};
 use crate::model::{Cause, Difference, NodeName, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
 use crate::observed::next_boot::{loopback_names, unloaded_setting};
-use crate::tools::node;
+use crate::tools::gluster::names::is_valid_host;
+use crate::tools::{gluster, node};
 
 /// Debian's installer writes `127.0.1.1 HOSTNAME` to `/etc/hosts`. Corosync then binds to that address.
 pub(super) fn loopback(cx: &PlanContext<'_>, viewer: &NodeName) -> Option<Step> {
@@ -29,6 +30,16 @@ pub(super) fn loopback(cx: &PlanContext<'_>, viewer: &NodeName) -> Option<Step> 
         format!("{viewer} resolves {name} to {loopback}, which Corosync cannot use"),
         hint,
     ))
+}
+
+/// `validate` only warns, because a pool can already have such a name.
+pub(super) fn invalid_peer_name(cx: &PlanContext<'_>, node: &NodeName) -> Option<Step> {
+    let name = cx.spec.storage_of(node);
+    let is_new = !cx.node_facts(node).known()?.packages.contains_key(gluster::PACKAGE);
+    (is_new && !is_valid_host(name) && cx.spec.nodes.len() > 1 && packages::needs_gluster(cx.spec)).then(|| {
+        let hint = format!("write the IP address of {node} in the spec: `addresses: {{storage: 192.168.9.11}}`");
+        obstacle(node, "storage name", format!("`gluster peer probe` refuses the name `{name}`"), hint)
+    })
 }
 
 /// A running Corosync rejects a new address for an existing link. Once the file has it, no node can rejoin after a boot.

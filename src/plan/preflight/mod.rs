@@ -29,6 +29,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         for node in &new {
             obstacles.extend(host::obstacles(cx, corosync.as_ref(), node, &mut found.findings));
             obstacles.extend(addresses::loopback(cx, node));
+            obstacles.extend(addresses::invalid_peer_name(cx, node));
             obstacles.extend(ports::closed(cx, corosync.as_ref(), node, &mut found.findings));
         }
         obstacles.extend(features::all().flat_map(|feature| feature.obstacles(cx)));

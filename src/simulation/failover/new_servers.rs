@@ -24,6 +24,12 @@ fn a_node_name_that_resolves_to_loopback_is_refused() {
 }
 
 #[test]
+fn a_storage_name_that_gluster_rejects_is_refused_on_a_new_node() {
+    let cluster = Cluster::blank(&PAIR.text().replace("node02m", "node02_m"));
+    cluster.assert_refused(&["refuses the name `node02_m`", "write the IP address of node02"]);
+}
+
+#[test]
 fn the_running_example_of_debians_corosync_is_named_as_the_obstacle() {
     let cluster = Cluster::blank(SMALL);
     cluster.run("node01", "install-packages debian corosync");
