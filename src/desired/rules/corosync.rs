@@ -96,7 +96,7 @@ fn check_votes(spec: &Spec, findings: &mut Findings) {
     };
     let path = SpecPath::of(["quorumDevice"]);
     check_tls(device, &path, findings);
-    if let Some(node) = nodes::at_address(spec, device.host.as_str()) {
+    if let Some(node) = nodes::NodesByAddress::of(spec).get(device.host.as_str()) {
         let message = format!("`{}` is node {node}, so both votes would be lost together", device.host);
         let hint = "run corosync-qnetd on a host outside the cluster";
         findings.error(path.at("host"), "quorum-device-on-node", message, hint);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::fence_options::check_fence_options;
+use super::nodes::NodesByAddress;
 use super::{agent_options, nodes};
 use crate::desired::timing::{self, Seconds};
 use crate::desired::{FenceDevice, Spec};
@@ -20,7 +21,12 @@ const DELAY_OPTIONS: &[&str] = &["delay", "pcmk_delay_base", "pcmk_delay_max"];
 /// The fence agent options that contain the address of the fence device.
 const ADDRESS_OPTIONS: &[&str] = &["ip", "ipaddr"];
 
-pub(super) fn check(spec: &Spec, (name, device): (&FenceDeviceName, &FenceDevice), findings: &mut Findings) {
+pub(super) fn check(
+    spec: &Spec,
+    by_address: &NodesByAddress<'_>,
+    (name, device): (&FenceDeviceName, &FenceDevice),
+    findings: &mut Findings,
+) {
     let path = &SpecPath::of(["fenceDevices"]).at(name);
     check_agent(device.agent.as_str(), path.at("agent"), findings);
     check_options(spec, device, &device.options, &path.at("options"), findings);
@@ -45,7 +51,7 @@ pub(super) fn check(spec: &Spec, (name, device): (&FenceDeviceName, &FenceDevice
     }
     check_plugs(spec, device, path, findings);
     check_per_node(spec, device, path, findings);
-    check_location(spec, device, path, findings);
+    check_location(by_address, device, path, findings);
     if let Some(metadata) = catalog::metadata(device.agent.as_str()) {
         let mut of_agent = Findings::default();
         check_fence_options(name, device, &metadata, &mut of_agent);
@@ -190,7 +196,7 @@ fn report_same_outlet(other: &NodeName, node: &NodeName, path: SpecPath, finding
 }
 
 /// Checks where the fence device runs. A device that runs on a node is lost with that node.
-fn check_location(spec: &Spec, device: &FenceDevice, path: &SpecPath, findings: &mut Findings) {
+fn check_location(by_address: &NodesByAddress<'_>, device: &FenceDevice, path: &SpecPath, findings: &mut Findings) {
     let shared = device.options.iter().map(|(name, value)| (name, value, path.at("options").at(name), None));
     let per_node = device.per_node.iter().flat_map(|(node, options)| {
         let path = path.at("perNode").at(node);
@@ -208,7 +214,7 @@ fn check_location(spec: &Spec, device: &FenceDevice, path: &SpecPath, findings: 
             findings.error(path, "fence-device-on-its-node", message, hint);
             continue;
         }
-        let Some(host) = nodes::at_address(spec, address) else { continue };
+        let Some(host) = by_address.get(address) else { continue };
         let fences_it = only.map_or_else(|| device.targets().any(|target| target == host), |only| only == host);
         if fences_it {
             let message = format!(

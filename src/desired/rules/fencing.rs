@@ -9,8 +9,9 @@ use crate::tools::fencing::self_fencing;
 use crate::tools::pacemaker::MAX_LEVELS;
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
+    let by_address = nodes::NodesByAddress::of(spec);
     for (name, device) in &spec.fence_devices {
-        fence_device::check(spec, (name, device), findings);
+        fence_device::check(spec, &by_address, (name, device), findings);
     }
     check_none(spec, findings);
     check_levels(spec, findings);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use super::nodes;
+use super::nodes::NodesByAddress;
 use super::services::all_resources;
 use crate::desired::{Cidr, Ip, Resource, Spec};
 use crate::model::{Findings, ServiceName, SpecPath};
@@ -12,6 +12,7 @@ use crate::model::{Findings, ServiceName, SpecPath};
 const IFNAME_MAX: usize = 15;
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
+    let by_address = NodesByAddress::of(spec);
     let mut taken: BTreeMap<IpAddr, &ServiceName> = BTreeMap::new();
     for entry in all_resources(spec) {
         let Resource::Ip(ip) = entry.resource else { continue };
@@ -22,7 +23,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
             let message = format!("service {other} already uses `{address}`");
             findings.error(path.clone(), "duplicate-ip", message, "give each service its own address");
         }
-        check_unused(spec, address, path, findings);
+        check_unused(spec, &by_address, address, path, findings);
     }
 }
 
@@ -59,9 +60,15 @@ fn is_host(address: Ipv4Addr, prefix: u8) -> bool {
 }
 
 /// Checks that a floating address is not in use elsewhere in the spec, because two machines would respond to it.
-fn check_unused(spec: &Spec, address: IpAddr, path: SpecPath, findings: &mut Findings) {
+fn check_unused(
+    spec: &Spec,
+    by_address: &NodesByAddress<'_>,
+    address: IpAddr,
+    path: SpecPath,
+    findings: &mut Findings,
+) {
     let text = address.to_string();
-    let owner = if let Some(node) = nodes::at_address(spec, &text) {
+    let owner = if let Some(node) = by_address.get(&text) {
         format!("an address of node {node}")
     } else if spec.quorum_device.as_ref().is_some_and(|device| device.host.as_str().parse() == Ok(address)) {
         "the address of the quorum device".to_owned()

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use crate::desired::{Hosts, NetworkAddress, Node, Spec, TransportSpec, packages};
+use crate::desired::{Hosts, Node, Spec, TransportSpec, packages};
 use crate::model::{Findings, NodeName, SpecPath, canonical_host, did_you_mean};
 use crate::tools::gluster::names::is_valid_host;
 
@@ -190,22 +190,23 @@ pub(super) fn require<'a>(
     findings.error(path, "unknown-node", format!("there is no node `{node}`"), hint);
 }
 
-/// The node that has `address` as one of its names or addresses.
-pub(crate) fn at_address<'a>(spec: &'a Spec, address: &str) -> Option<&'a NodeName> {
-    let ip = address.parse::<IpAddr>().ok();
-    // This runs for each pair of a node and a fence device, so it allocates nothing.
-    let is_same = |text: &str| match ip {
-        Some(ip) => text.parse::<IpAddr>().is_ok_and(|other| other.to_canonical() == ip.to_canonical()),
-        None => text.trim_end_matches('.').eq_ignore_ascii_case(address.trim_end_matches('.')),
-    };
-    let has_address = |name: &NodeName, node: &Node| {
-        let matches = |at: &Option<NetworkAddress>| {
-            at.as_ref().is_some_and(|at| is_same(at.name.as_str()) || (ip.is_some() && at.ip == ip))
-        };
-        is_same(name.as_str())
-            || is_same(node.management(name))
-            || matches(&node.addresses.cluster)
-            || matches(&node.addresses.storage)
-    };
-    spec.nodes.iter().find(|(name, node)| has_address(name, node)).map(|(name, _)| name)
+/// The nodes by each of their names and addresses.
+pub(crate) struct NodesByAddress<'a>(BTreeMap<String, &'a NodeName>);
+
+impl<'a> NodesByAddress<'a> {
+    pub(crate) fn of(spec: &'a Spec) -> Self {
+        let mut nodes = BTreeMap::new();
+        for (name, node) in &spec.nodes {
+            let addresses = ConfiguredAddress::all(name, node, &SpecPath::of(["nodes"]).at(name));
+            for host in addresses.iter().map(|address| address.text.as_str()).chain([name.as_str()]) {
+                nodes.entry(canonical_host(host)).or_insert(name);
+            }
+        }
+        Self(nodes)
+    }
+
+    /// The first node that has `address`, in any spelling.
+    pub(crate) fn get(&self, address: &str) -> Option<&'a NodeName> {
+        self.0.get(&canonical_host(address)).copied()
+    }
 }

@@ -8,8 +8,9 @@ mod volume_options;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use crate::desired::rules::agent_options;
+use crate::desired::rules::nodes::NodesByAddress;
 use crate::desired::rules::services::{ServiceResource, all_resources};
-use crate::desired::rules::{agent_options, nodes};
 use crate::desired::{Mount, Resource, Service, Spec};
 use crate::features::postgresql::server::settings::{self, KnownSetting, VERSIONS, parse_bool};
 use crate::features::postgresql::spec::Postgresql;
@@ -39,6 +40,7 @@ pub(crate) fn check(spec: &Spec, findings: &mut Findings) {
     for (_, service) in spec.present_services() {
         volume_options::check(spec, service, findings);
     }
+    let by_address = NodesByAddress::of(spec);
     let mut ports: BTreeMap<u16, &ServiceName> = BTreeMap::new();
     let mut dirs: Vec<(&AbsPath, &ServiceName)> = Vec::new();
     for entry in all_resources(spec) {
@@ -66,7 +68,7 @@ pub(crate) fn check(spec: &Spec, findings: &mut Findings) {
             );
         }
         dirs.push((dir, entry.service_name));
-        check_listen(spec, &entry, server, findings);
+        check_listen(&by_address, &entry, server, findings);
         check_settings(server, &entry.path.at("settings"), findings);
         check_access(server, &entry.path.at("access"), findings);
         check_roles(server, &entry.path, findings);
@@ -106,7 +108,12 @@ fn check_data_dir(spec: &Spec, entry: &ServiceResource<'_>, server: &Postgresql,
     }
 }
 
-fn check_listen(spec: &Spec, entry: &ServiceResource<'_>, server: &Postgresql, findings: &mut Findings) {
+fn check_listen(
+    by_address: &NodesByAddress<'_>,
+    entry: &ServiceResource<'_>,
+    server: &Postgresql,
+    findings: &mut Findings,
+) {
     let path = entry.path.at("listen");
     let index_of = |ip: IpAddr| {
         let is_it = |resource: &Resource| matches!(resource, Resource::Ip(floating) if floating.address.address == ip);
@@ -119,7 +126,7 @@ fn check_listen(spec: &Spec, entry: &ServiceResource<'_>, server: &Postgresql, f
             let message = format!("`{}` is not an address on which a server can listen", item.escape_debug());
             let hint = "write addresses separated by commas, or remove `listen` to use all addresses";
             findings.error(path, "bad-listen", message, hint);
-        } else if let Some(node) = nodes::at_address(spec, item) {
+        } else if let Some(node) = by_address.get(item) {
             let message = format!("`{item}` is an address of {node}, so the server could not start on another node");
             findings.error(path, "listen-on-node", message, "remove it, or write the floating address of the service");
         } else if let Ok(ip) = item.parse::<IpAddr>() {
