@@ -246,10 +246,15 @@ impl Command {
         let needs_no_quotes = |b: u8| b.is_ascii_alphanumeric() || b"-_./:=,+@%".contains(&b);
         let args = self.args.iter().map(move |arg| {
             let is_plain = !arg.is_empty() && arg.bytes().all(needs_no_quotes);
-            if is_plain { arg.clone() } else { format!("'{}'", arg.replace('\'', r"'\''")) }
+            if is_plain { arg.clone() } else { single_quoted(arg) }
         });
         std::iter::once(self.program.name().to_owned()).chain(args)
     }
+}
+
+/// `word` in single quotes, inside which a POSIX shell treats only the closing quote as special.
+pub(crate) fn single_quoted(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 impl fmt::Display for Command {

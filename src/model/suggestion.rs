@@ -85,7 +85,7 @@ impl SpecArguments {
 pub fn shell_word(path: &Path) -> String {
     let path = path.display().to_string();
     let is_plain = |c: char| c.is_alphanumeric() || "/._-+@".contains(c);
-    if path.chars().all(is_plain) { path } else { format!("'{}'", path.replace('\'', r"'\''")) }
+    if path.chars().all(is_plain) { path } else { super::single_quoted(&path) }
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Quotes values for a POSIX shell.
 
+use crate::model::single_quoted;
+
 /// Quotes `word`, so that a POSIX shell reads it as one unchanged word. Returns `None` if it contains a NUL byte, which
 /// no program accepts as an argument.
 pub(crate) fn quoted(word: &str) -> Option<String> {
-    // Inside single quotes, only the closing quote is special.
-    (!word.contains('\0')).then(|| format!("'{}'", word.replace('\'', r"'\''")))
+    (!word.contains('\0')).then(|| single_quoted(word))
 }
 
 #[cfg(test)]
