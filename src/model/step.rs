@@ -300,6 +300,11 @@ impl Step {
         self
     }
 
+    /// Whether this step runs a command that changes the peers or volumes of the pool.
+    pub(crate) fn changes_pool(&self) -> bool {
+        matches!(&self.work, Work::Run(run) if run.lane == Lane::Gluster)
+    }
+
     /// Adds a condition that this step meets once it is complete, so that steps that require it can run.
     #[must_use]
     pub fn provides(mut self, condition: Condition) -> Self {

@@ -5,7 +5,7 @@ use super::glusterd::{self, AddressFamily, FILE, GlusterdFamilies};
 use super::obstacles;
 use super::settings::{FAMILY_OPTION, INET6};
 use crate::desired::{Spec, conditions, packages, subjects};
-use crate::model::{Difference, Lane, NodeName, Observed, Place, Risk, Sentence, Step, UnknownReason, Verb, Work};
+use crate::model::{Difference, NodeName, Observed, Place, Risk, Sentence, Step, UnknownReason, Verb};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 use crate::tools::gluster;
@@ -81,8 +81,7 @@ fn configure(cx: &PlanContext<'_>, node: &NodeName, now: GlusterdFamilies, found
 
 /// Makes all changes of peers and volumes wait for `node`.
 fn delay_pool(node: &NodeName, found: &mut Assessment) {
-    let changes_pool = |step: &&mut Step| matches!(&step.work, Work::Run(run) if run.lane == Lane::Gluster);
-    for change in found.steps.iter_mut().filter(changes_pool) {
+    for change in found.steps.iter_mut().filter(|step| step.changes_pool()) {
         change.requires.push(conditions::file_written(FILE, node));
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::Rule;
 use crate::desired::conditions;
 use crate::model::{
-    Blocked, Cause, Hazard, Lane, NodeName, Observed, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
+    Blocked, Cause, Hazard, NodeName, Observed, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
     VolumeName, Work,
 };
 use crate::observed::PlanContext;
@@ -30,7 +30,7 @@ pub(super) struct HazardRule {
 
 /// The rules, in the order in which they are applied to a plan.
 pub(super) static RULES: &[HazardRule] = &[
-    HazardRule { rule: Rule::UnnoticedPeer, applies_to: changes_pool, apply: unreachable_peers },
+    HazardRule { rule: Rule::UnnoticedPeer, applies_to: Step::changes_pool, apply: unreachable_peers },
     HazardRule { rule: Rule::PendingFencing, applies_to: changes_cluster, apply: fencing },
     HazardRule { rule: Rule::UnhealedReplicas, applies_to: changes_replicas, apply: healed },
     HazardRule { rule: Rule::SplitBrain, applies_to: changes_replicas, apply: no_split_brain },
@@ -50,10 +50,6 @@ pub(in crate::plan) fn guard(cx: &PlanContext<'_>, found: &mut Assessment) {
             super::mutations::record(*rule, cx);
         }
     }
-}
-
-fn changes_pool(step: &Step) -> bool {
-    matches!(&step.work, Work::Run(run) if run.lane == Lane::Gluster)
 }
 
 fn changes_cluster(step: &Step) -> bool {
@@ -88,7 +84,7 @@ fn unreachable_peers(cx: &PlanContext<'_>, found: &mut Assessment) {
     for node in unreachable_but_connected(cx) {
         let subject = Subject::new(SubjectKind::Peer, &node);
         let noticed = subject.is(SubjectState::KnownToBeDisconnected);
-        for step in runnable(found, changes_pool) {
+        for step in runnable(found, Step::changes_pool) {
             step.requires.push(noticed.clone());
         }
         let summary = format!("glusterd to notice that {node} is disconnected");
