@@ -1,4 +1,4 @@
-//! One-time requests, such as `service relocate` and `node drain`: shared arguments, prompts and output.
+//! One-time requests, such as `service relocate` and `node drain`: how they are run and reported.
 
 use std::path::Path;
 use std::time::Duration;
@@ -7,10 +7,10 @@ use clap::Args;
 
 use super::session::open;
 use super::specs::single_spec;
-use crate::cli::commands::apply::{apply_with_progress, exit_for, parse_duration, require_answer};
+use crate::cli::commands::apply::{apply_with_progress, exit_for, parse_duration};
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
-use crate::model::{Allow, NodeName, Report, Request, Risk, Verdict, did_you_mean};
+use crate::model::{Allow, Report, Request, Risk, Verdict, did_you_mean};
 use crate::run::cluster::Cluster;
 use crate::run::procedure::Procedure;
 use crate::view::{RunView, StepStream, Ui, apply_report};
@@ -83,47 +83,6 @@ pub async fn run_procedure(
         procedure.complete_first().map_err(CliError::new)?;
         last = Some(report);
     }
-}
-
-/// Asks the user to confirm that `node` is off, unless `confirmed` from the command line contains its name.
-pub fn confirm_off(ui: &mut Ui, node: &NodeName, confirmed: &[String]) -> Result<bool, CliError> {
-    let question = format!(
-        "The cluster will continue without {node}. If {node} is still running, both sides can write, and data is lost. \
-         Have you checked that {node} has no power?"
-    );
-    let hint = format!("add `--off {node}` if you have checked that it has no power");
-    confirm_node(ui, node, confirmed, &question, &hint)
-}
-
-/// Asks the user to confirm that the replica on `node` may be discarded, unless `confirmed` contains its name.
-pub fn confirm_discard(ui: &mut Ui, node: &NodeName, confirmed: &[String]) -> Result<bool, CliError> {
-    let question = format!(
-        "The replica on {node} will be discarded. Changes that no other replica has are lost. Discard the replica on \
-         {node}?"
-    );
-    confirm_node(ui, node, confirmed, &question, &format!("add `--discard {node}` to discard its replica"))
-}
-
-/// Asks the user to confirm that the disks of `node` are lost, unless `confirmed` contains its name.
-pub fn confirm_lost(ui: &mut Ui, node: &NodeName, confirmed: &[String]) -> Result<bool, CliError> {
-    let question = format!(
-        "{node} will be set up as a new machine, and its bricks will be filled from the other replicas. Data that only \
-         the old disks have is lost. Are the old disks lost?"
-    );
-    confirm_node(ui, node, confirmed, &question, &format!("add `--lost {node}` if its old disks are lost"))
-}
-
-fn confirm_node(
-    ui: &mut Ui,
-    node: &NodeName,
-    confirmed: &[String],
-    question: &str,
-    hint: &str,
-) -> Result<bool, CliError> {
-    if confirmed.iter().any(|name| name == node.as_str()) {
-        return Ok(true);
-    }
-    require_answer(ui.ask_for(question, node.as_str()), hint)
 }
 
 /// Prints `success` if the request was completed, or else the report of the run.

@@ -4,9 +4,8 @@ use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
 use super::completions;
-use crate::cli::cluster::request::{
-    RequestArgs, confirm_lost, confirm_off, find_by_name, print_result, run_request, with_cluster,
-};
+use crate::cli::cluster::prompts::{confirm_lost, confirm_off};
+use crate::cli::cluster::request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::model::{Next, Request};
 use crate::view::Ui;

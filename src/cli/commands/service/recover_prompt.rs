@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use crate::cli::CliError;
-use crate::cli::cluster::request::{confirm_discard, confirm_off};
+use crate::cli::cluster::prompts::{confirm_discard, confirm_off};
 use crate::desired::{Spec, Volume};
 use crate::model::{BrickStatus, MemberPhase, NodeName, ServiceName, Status, VolumeName};
 use crate::run::cluster::Cluster;
