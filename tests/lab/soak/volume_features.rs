@@ -1,6 +1,6 @@
 //! Tests quota, bitrot detection and the options of the pool on real nodes.
 
-use crate::lab::harness::Lab;
+use crate::lab::harness::{Lab, Release};
 
 const NODES: [&str; 2] = ["node01", "node02"];
 
@@ -21,7 +21,10 @@ volumes:
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn quota_bitrot_and_pool_options_are_applied_imported_and_turned_off() {
-    let lab = Lab::up(&NODES);
+    let lab = Lab::up_bare(Release::Bookworm, &NODES);
+    for node in NODES {
+        lab.sh(node, "printf '192.168.9.11 node01m\\n192.168.9.12 node02m\\n' >>/etc/hosts");
+    }
     let options = "    options: {features.bitrot: on, features.scrub-freq: daily, cluster.granular-entry-heal: off}\n";
     let spec = lab.spec(&NODES, &body(&format!("{options}    quota: {{/: 1GB, /web site: 10MB}}\n")));
     lab.apply(&spec).exits(3).prints("the volume has no directory /web site");
