@@ -3,6 +3,7 @@
 //! The code here never queries a node, so that observation and planning can both use it.
 
 pub(crate) mod agent_secrets;
+pub(crate) mod brick_mounts;
 pub(crate) mod conditions;
 pub(crate) mod corosync_conf;
 pub(crate) mod fence_coverage;

@@ -3,6 +3,8 @@
 //! Plans and `status` share it. Nothing here creates steps or runs commands.
 
 pub(crate) mod agent_secrets;
+pub(crate) mod boot_files;
+pub(crate) mod boot_mounts;
 pub(crate) mod boot_units;
 pub(crate) mod brick_health;
 pub(crate) mod context;

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanContext;
+use crate::desired::brick_mounts::BrickMount;
 use crate::desired::{Spec, lockstep};
 use crate::features;
 use crate::model::{NodeName, NodeQuery, Observed, Query};
@@ -47,7 +48,11 @@ fn queries(spec: &Spec) -> BTreeMap<NodeName, Query<BTreeMap<String, Unit>>> {
 
 fn query(spec: &Spec, node: &NodeName) -> Query<BTreeMap<String, Unit>> {
     let here = spec.mounts.values().filter(|mount| mount.is_on(node));
-    let mounts: BTreeSet<String> = here.map(|mount| systemd::mount_unit_name(&mount.path)).collect();
+    let mut mounts: BTreeSet<String> = here.map(|mount| systemd::mount_unit_name(&mount.path)).collect();
+    for (name, volume) in spec.present_volumes() {
+        let bricks = volume.bricks.iter().filter(|brick| brick.device.is_some() && brick.node == *node);
+        mounts.extend(bricks.filter_map(|it| BrickMount::of(name, it)).map(|it| systemd::mount_unit_name(&it.path)));
+    }
     let cluster = if spec.has_manager() { &[COROSYNC, QDEVICE, SBD, PACEMAKER, join_unit::UNIT][..] } else { &[] };
     let of_features = features::all().flat_map(|feature| feature.units(spec)).copied();
     let daemons: Vec<String> = lockstep::volumes_on(spec, node).map(|name| unit_name(name.as_str())).collect();

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::planner::{Assessment, POLL, Planner};
 use super::volumes::has_wrong_shape;
+use crate::desired::brick_mounts::BrickMount;
 use crate::desired::{Brick, Filesystem, Volume, conditions, subjects};
 use crate::model::{
     AbsPath, Cause, Condition, Difference, Next, NodeName, Observed, Place, Risk, Sentence, SpecPath, Step,
@@ -91,8 +92,8 @@ impl BrickPlanner<'_> {
         self.warn_if_full(dir, found);
         // A directory below a mount point whose device is not mounted says nothing about the brick.
         let mounted = self.brick.path.parent().is_some_and(|above| above.as_str() == dir.mount);
-        if let (Some(device), Some(devices), false) = (&self.brick.device, devices, mounted) {
-            return self.prepare(device, devices, found);
+        if let (Some(mount), Some(devices), false) = (BrickMount::of(self.name, self.brick), devices, mounted) {
+            return self.prepare(&mount, devices, found);
         }
         match &self.gluster.volumes {
             Observed::Pending(_) if dir.volume_id.is_some() => return found.add_step(self.wait_for_volumes()),
@@ -282,14 +283,13 @@ impl BrickPlanner<'_> {
     }
 
     /// Formats the device of a brick, and mounts it on the directory above the brick.
-    fn prepare(&self, device: &AbsPath, devices: &Observed<BTreeMap<String, BlockDevice>>, found: &mut Assessment) {
-        let node = &self.brick.node;
+    fn prepare(&self, mount: &BrickMount, devices: &Observed<BTreeMap<String, BlockDevice>>, found: &mut Assessment) {
+        let (node, device, filesystem) = (&self.brick.node, &mount.device, mount.filesystem);
         let seen = match devices {
             Observed::Known(devices) => devices.get(device.as_str()),
             Observed::Pending(_) => None,
             Observed::Unknown(why) => return found.unknown(conditions::brick_ready(self.brick), why),
         };
-        let filesystem = self.brick.filesystem.unwrap_or_default();
         let formatted = subjects::brick(self.brick).is(SubjectState::Formatted);
         let refuse = |because: String, hint: &str| {
             self.blocked(Verb::Device, because, hint).provides(conditions::brick_ready(self.brick))
@@ -325,7 +325,7 @@ impl BrickPlanner<'_> {
                 found.add_step(step.provides(formatted.clone()));
             }
         }
-        let mount = self.mount(device, filesystem).requires(formatted);
+        let mount = self.mount(mount).requires(formatted);
         if self.existing_id().is_some() && !self.is_replaced() {
             // The brick is on the device already. Whether it is the right one is checked after the mount.
             return found.add_step(mount.provides(conditions::brick_ready(self.brick)));
@@ -348,23 +348,14 @@ impl BrickPlanner<'_> {
         .at_risk(Risk::Destructive, format!("data on {device} without a known signature is lost"))
     }
 
-    fn mount(&self, device: &AbsPath, filesystem: Filesystem) -> Step {
-        let above = self.brick.path.parent().unwrap_or_else(|| self.brick.path.clone());
-        let unit = systemd::MountUnit {
-            owner: &format!("brick of volume {} in cluster {}", self.name, self.cx.spec.cluster),
-            what: device.as_str(),
-            path: &above,
-            fstype: filesystem.name(),
-            options: &["noatime".to_owned()],
-            before: &[gluster::UNIT],
-            after: &[],
-        };
+    fn mount(&self, mount: &BrickMount) -> Step {
+        let BrickMount { device, path: above, .. } = mount;
         Step::run(
             &subjects::brick(self.brick),
             Verb::Mount,
             Sentence::new(format!("mount {device} at {above}")).on(&self.brick.node),
             Place::On(self.brick.node.clone()),
-            systemd::replace_mount(&above, &unit.text()),
+            systemd::replace_mount(above, &mount.unit_text(self.cx.spec)),
         )
         .because(Difference::new("mount", format!("{device} at {above}")))
         .provides(subjects::brick(self.brick).is(SubjectState::Mounted))

@@ -5,6 +5,7 @@
 //! step provides it is no evidence.
 
 pub(crate) mod agent_secrets;
+mod brick_units;
 mod bricks;
 pub(crate) mod corosync;
 pub(crate) mod files;
@@ -40,6 +41,7 @@ static PLANNERS: &[&dyn Planner] = &[
     &nodes::NodeBasics,
     &pool::Peers,
     &bricks::Bricks,
+    &brick_units::BrickUnits,
     &volumes::Volumes,
     &FollowsShapes(split_brain::SplitBrainGuard),
     &mounts::Mounts,

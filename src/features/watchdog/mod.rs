@@ -29,4 +29,8 @@ impl Feature for Watchdogs {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         planner::assess(cx, found);
     }
+
+    fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        state::problems_at_boot(cx)
+    }
 }

@@ -25,7 +25,8 @@ query() {
 
 configure() {
   if [ "$(setting SBD_WATCHDOG_DEV /dev/watchdog) $(setting SBD_WATCHDOG_TIMEOUT 5)" != "$1 $2" ]; then
-    others=$(sed '/^[[:space:]]*SBD_WATCHDOG_\(DEV\|TIMEOUT\)=/d' "$file")
+    others=
+    if [ -e "$file" ]; then others=$(sed '/^[[:space:]]*SBD_WATCHDOG_\(DEV\|TIMEOUT\)=/d' "$file"); fi
     printf '%s\nSBD_WATCHDOG_DEV=%s\nSBD_WATCHDOG_TIMEOUT=%s\n' "$others" "$1" "$2" | put "$file" 0644
   fi
   systemctl --quiet enable sbd.service

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::desired::Watchdog;
+use crate::desired::timing::Seconds;
 use crate::features::watchdog::sbd::{self, Sbd, Settings};
-use crate::model::{NodeName, Observed};
+use crate::model::{Next, NodeName, Observed};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
 use crate::observed::pacemaker::PacemakerState;
@@ -89,4 +90,23 @@ impl<'a> WatchdogState<'a> {
     pub(crate) fn shortens_wait(&self) -> bool {
         self.desired_wait().is_some_and(|desired| self.wait.is_none_or(|now| desired < now))
     }
+}
+
+/// A sentence for each node whose sbd runs, but would not work with the settings that the next boot reads.
+pub(super) fn problems_at_boot(cx: &PlanContext<'_>) -> Vec<String> {
+    let Some(state) = WatchdogState::observed(cx) else { return Vec::new() };
+    let problem = |(name, node): (&NodeName, &NodeWatchdog)| {
+        let (Settings { device, timeout }, wait) = (&node.sbd.settings, state.wait?);
+        let cause = if !node.sbd.watchdogs.iter().any(|(path, _)| path == device) && *device != node.desired.device {
+            format!("the missing watchdog {device}")
+        } else if *timeout >= wait {
+            format!("a timeout of {}, but Pacemaker waits only {}", Seconds(*timeout), Seconds(wait))
+        } else if *timeout < node.desired.timeout.min(cx.spec.shortest_watchdog_timeout()) {
+            format!("a timeout of only {}, which can reset the node that survives", Seconds(*timeout))
+        } else {
+            return None;
+        };
+        Some(format!("after a boot, sbd on {name} would start with {cause}: run {}", cx.suggest(Next::Apply)))
+    };
+    state.known().filter(|(_, node)| node.unit.active()).filter_map(problem).collect()
 }

@@ -13,7 +13,7 @@ use crate::model::{NodeFailure, NodeName, ServiceName};
 use crate::tools::systemd::Unit;
 use takeover::Takeover;
 
-pub(crate) use programs::{managed_units, started_at_boot};
+pub(crate) use programs::{managed_units, missing_on_owners, started_at_boot};
 pub(crate) use takeover::Gaps;
 
 /// The result for one service and one node.

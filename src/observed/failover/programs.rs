@@ -1,10 +1,13 @@
 //! Whether the resources of a service can start on a node: their programs, files and networks.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::takeover::{Gaps, Takeover};
 use crate::desired::{Ip, Resource, Service, packages};
 use crate::features;
 use crate::model::{Next, NodeName};
 use crate::observed::lockstep::MountAgent;
+use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, agent_secrets};
 use crate::tools::node::{self, network};
 use crate::tools::pacemaker::link_attribute;
@@ -45,8 +48,7 @@ pub(crate) fn started_at_boot(cx: &PlanContext<'_>, node: &NodeName, unit: &str)
 /// Checks what `apply` installs.
 fn check_installation(takeover: &Takeover<'_>, gaps: &mut Gaps) {
     let Takeover { cx, pacemaker, name, service, to, .. } = *takeover;
-    let secrets = agent_secrets::outdated_on(cx, to).into_iter();
-    let mut missing: Vec<String> = secrets.map(|path| format!("the current secret in {path}")).collect();
+    let mut missing = outdated_secrets(cx, to);
     let facts = cx.node_facts(to);
     // An adopted service may have got its programs in another way.
     if let Some(facts) = gaps.need(&facts).filter(|_| !pacemaker.cib.is_adopted(name.as_str())) {
@@ -61,6 +63,26 @@ fn check_installation(takeover: &Takeover<'_>, gaps: &mut Gaps) {
     if !missing.is_empty() {
         gaps.on_node.push(format!("{to} lacks {}: run {apply}", missing.join(", "), apply = cx.suggest(Next::Apply)));
     }
+}
+
+fn outdated_secrets(cx: &PlanContext<'_>, node: &NodeName) -> Vec<String> {
+    agent_secrets::outdated_on(cx, node).into_iter().map(|path| format!("the current secret in {path}")).collect()
+}
+
+/// A sentence for each node that runs a service, but could not start it again. No takeover covers that node.
+pub(crate) fn missing_on_owners(cx: &PlanContext<'_>, pacemaker: &PacemakerState) -> Vec<String> {
+    let mut by_node: BTreeMap<&NodeName, BTreeSet<String>> = BTreeMap::new();
+    for (name, _) in cx.spec.present_services().filter(|(name, _)| !pacemaker.cib.is_adopted(name.as_str())) {
+        let owner = pacemaker.state.owner(name.as_str());
+        let Some(node) = cx.spec.nodes.keys().find(|node| Some(node.as_str()) == owner) else { continue };
+        let files = features::all().flat_map(|feature| feature.files(cx.spec, name));
+        let files = files.filter(|path| cx.query(node, &node::text_of(path)).known() == Some(&None));
+        by_node.entry(node).or_insert_with(|| outdated_secrets(cx, node).into_iter().collect()).extend(files);
+    }
+    let describe = |(node, missing): (&NodeName, BTreeSet<String>)| {
+        format!("{node} lacks {}: run {}", Vec::from_iter(missing).join(", "), cx.suggest(Next::Apply))
+    };
+    by_node.into_iter().filter(|(_, missing)| !missing.is_empty()).map(describe).collect()
 }
 
 /// `IPaddr2` chooses the interface by its route. Some networks need none, and then the active node has none either.

@@ -6,6 +6,7 @@ use crate::model::{
     SubjectState, Verb,
 };
 use crate::observed::PlanContext;
+use crate::observed::boot_mounts::{self, MountGap};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::pool::TrustedPool;
 use crate::observed::systemd_units::Units;
@@ -109,7 +110,8 @@ impl MountPlanner<'_> {
         if let Some(blocked) = self.foreign(now) {
             return found.add_step(blocked.provides(mounted));
         }
-        if now.is_in_fstab() {
+        let gap = now.mounted.then(|| boot_mounts::gap(self.cx, self.node, &self.mount.path)).flatten();
+        if now.is_in_fstab() && gap != Some(MountGap::NoUnit) {
             return self.compare_with_fstab(mounted, found);
         }
         let was_of_service = now.text.is_none() && self.was_used_by_service(now);

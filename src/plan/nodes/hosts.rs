@@ -8,7 +8,7 @@ use std::fmt::Write;
 
 use crate::desired::{Hosts, Spec, conditions, subjects};
 use crate::model::{Condition, Difference, FieldKind, NodeName, Observed, Place, Sentence, Step, Verb};
-use crate::observed::PlanContext;
+use crate::observed::{PlanContext, boot_files};
 use crate::plan::planner::Assessment;
 use crate::tools::{corosync, gluster, node};
 
@@ -41,6 +41,8 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &NodeName, desired: &str, found
             {
                 return found.met(condition);
             }
+            // `status` has no other queries than those of a plan.
+            boot_files::unresolved_names(cx, name);
             let step = Step::run(
                 &subjects::node(name),
                 Verb::Hosts,

@@ -1,7 +1,6 @@
 //! The part of `status` about the next failure: where each service can fail over to, and what would prevent that.
 
-use crate::model::{FailoverStatus, Next, NodeFailure, UnknownReason};
-use crate::observed::boot_units::{self, DisabledDaemon};
+use crate::model::{FailoverStatus, NodeFailure, UnknownReason};
 use crate::observed::failover::{self, Gaps, Readiness};
 use crate::observed::fence_checks::{FenceChecks, PathState};
 use crate::observed::pacemaker::PacemakerState;
@@ -12,17 +11,6 @@ pub(super) struct Reasons<'a> {
     pub(super) degraded: &'a mut Vec<String>,
     pub(super) unknown: &'a mut Vec<String>,
     pub(super) notices: &'a mut Vec<String>,
-}
-
-pub(super) fn check_boot_units(cx: &PlanContext<'_>, degraded: &mut Vec<String>, notices: &mut Vec<String>) {
-    for DisabledDaemon { node, name, effect, is_managed } in boot_units::disabled(cx) {
-        let problem = format!("{node} does not start {name} at boot, and {effect}");
-        if is_managed {
-            degraded.push(format!("{problem}: run {}", cx.suggest(Next::Apply)));
-        } else {
-            notices.push(problem);
-        }
-    }
 }
 
 /// Call this after the other checks of the present state: a gap is left out if another reason already explains it.
@@ -41,6 +29,7 @@ pub(super) fn status(cx: &PlanContext<'_>, reasons: Reasons<'_>) -> Vec<Failover
     }
     degraded.extend(next_boot::problems(cx, pacemaker));
     degraded.extend(units_at_boot(cx));
+    degraded.extend(failover::missing_on_owners(cx, pacemaker));
     let (is_degraded, is_unknown) = (!degraded.is_empty(), !unknown.is_empty());
     let mut all = Vec::new();
     for readiness in failover::of_all_services(cx, pacemaker) {

@@ -1,7 +1,7 @@
 //! Decides whether a cluster is healthy, and gives the reasons if it is not.
 
 use super::failover::{self, Reasons};
-use super::{lockstep, pacemaker};
+use super::{boot, lockstep, pacemaker};
 use crate::desired::{Brick, Volume, VolumeState, volume_shape};
 use crate::features;
 use crate::features::rgmanager::state::Rgmanager;
@@ -88,7 +88,7 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
         status.manager = Some(ManagerStatus { failover: failover::status(cx, reasons), ..manager });
     }
     if Rgmanager::observed(cx).is_none() {
-        failover::check_boot_units(cx, &mut degraded, &mut status.notices);
+        boot::check(cx, &mut degraded, &mut status.notices);
     }
     status.health = match (degraded.is_empty(), unknown.is_empty()) {
         (false, _) => Health::Degraded,

@@ -1,5 +1,6 @@
 //! What `status` shows: the state of nodes, pool, volumes, mounts and services.
 
+mod boot;
 mod failover;
 mod health;
 mod lockstep;

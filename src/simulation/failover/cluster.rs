@@ -122,7 +122,12 @@ impl Cluster {
     }
 
     pub fn status(&self) -> Status {
-        crate::report::status(&PlanContext::new(&self.spec, &self.observe().1, &Intent::default()))
+        self.plan_and_status().1
+    }
+
+    pub fn plan_and_status(&self) -> (Plan, Status) {
+        let (plan, facts) = self.observe();
+        (plan, crate::report::status(&PlanContext::new(&self.spec, &facts, &Intent::default())))
     }
 
     pub fn status_text(&self) -> String {

@@ -5,6 +5,7 @@ mod damage;
 mod distributions;
 mod fence_devices;
 mod gaps;
+mod lost_files;
 mod new_servers;
 mod next_boot;
 mod promise;

@@ -92,6 +92,21 @@ pub fn fstab(text: &str) -> Vec<FstabMount> {
     text.lines().filter_map(mount).collect()
 }
 
+/// Whether `/etc/fstab` mounts any file system at `path` without a command. `None` if it has no line for `path`.
+#[must_use]
+pub fn mounts_at_boot(fstab: &str, path: &str) -> Option<bool> {
+    fstab.lines().find_map(|line| {
+        let mut fields = line.split_whitespace();
+        let (source, target) = (fields.next()?, fields.next()?);
+        let options = fields.nth(1).unwrap_or_default().split(',');
+        // systemd ignores `noauto` next to these options, see systemd.mount(5).
+        let triggers = ["x-systemd.automount", "x-systemd.wanted-by=", "x-systemd.required-by="];
+        let is_triggered = options.clone().any(|option| triggers.iter().any(|it| option.starts_with(it)));
+        let is_manual = options.rev().find(|option| ["auto", "noauto"].contains(option)) == Some("noauto");
+        (!source.starts_with('#') && target.trim_end_matches('/') == path).then_some(is_triggered || !is_manual)
+    })
+}
+
 /// Splits a list of mount options, and leaves out those that only say when to mount.
 #[must_use]
 pub fn client_options(list: &str) -> BTreeSet<String> {
@@ -170,6 +185,13 @@ mod tests {
         let stdout = r#"{"filesystems": [{"target": "/db", "source": "/var/run/glusterd.socket:/data.unix"}]}"#;
         let mounts = read_mounts(&Output { stdout: stdout.to_owned(), ..Output::default() }).unwrap();
         assert_eq!(mounts["/db"], "/var/run/glusterd.socket:/data");
+    }
+
+    #[test]
+    fn a_line_in_fstab_mounts_at_boot_unless_it_has_noauto() {
+        let table = "#a /a xfs\nb /b/ xfs\nc /c xfs rw,noauto 0 0\nd /d xfs noauto,x-systemd.automount\n";
+        let found = ["/a", "/b", "/c", "/d"].map(|path| mounts_at_boot(table, path));
+        assert_eq!(found, [None, Some(true), Some(false), Some(true)]);
     }
 
     #[test]

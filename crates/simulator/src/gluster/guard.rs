@@ -10,6 +10,7 @@ use crate::{NodeName, World};
 pub const UNIT: &str = "glusterd.service";
 /// The glusterd drop-in that runs the split-brain guard.
 pub const UNIT_FILE: &str = "/etc/systemd/system/glusterd.service.d/bricklayer.conf";
+const SCRIPT_FILE: &str = "/usr/local/lib/bricklayer/guard";
 /// This file overrides the split-brain guard: a user has confirmed that the other replicas are lost.
 pub(super) const ALONE: &str = "/run/bricklayer/alone";
 /// This file lists the bricks of other nodes for which the split-brain guard does not wait.
@@ -34,6 +35,10 @@ type ReplicaPair = [String; 4];
 
 /// Whether glusterd may start. If a replica could not be reached, schedules another attempt.
 pub(crate) fn may_serve_bricks(world: &mut World, at: &NodeName) -> bool {
+    let files = &world.nodes[at].files;
+    if files.contains_key(UNIT_FILE) && !files.contains_key(SCRIPT_FILE) {
+        return false;
+    }
     let decisions = replica_pairs(world, at).into_iter().map(|pair| decide(world, at, &pair));
     let decision = decisions.max().unwrap_or(Decision::Serve);
     let again_ms = (decision == Decision::Retry).then_some(world.clock_ms + RETRY_MS);

@@ -79,5 +79,5 @@ fn start_corosync_for(world: &mut World, at: &NodeName) -> bool {
 
 /// Starts the script of `bricklayer-join.service`. It starts Corosync at once and Pacemaker later.
 fn start_joining(world: &mut World, at: &NodeName) -> bool {
-    start_unit(world, at, COROSYNC).is_ok()
+    world.nodes[at].files.contains_key("/usr/local/lib/bricklayer/join") && start_unit(world, at, COROSYNC).is_ok()
 }
