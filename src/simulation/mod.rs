@@ -12,7 +12,7 @@
 //! - If `status` reports that a service can fail over, each failure that it names ends in a failover.
 //! - These tests fail if any dependency or safety rule is removed from the planner.
 //!
-//! `cargo test` runs a few seeds of each test, `tests/gate` runs 300, and `tests/soak/simulation` runs any number.
+//! `cargo test` runs a few seeds of each test, `tests/gate` runs 100, and `tests/soak/simulation` runs any number.
 //! All of them also run the seeds that have ever failed.
 
 mod adoption;

@@ -20,11 +20,11 @@ mounts:
   raised: {volume: raised, path: /mnt/raised}
 ";
 
-const FILL: &str = "\
+pub const FILL: &str = "\
 for i in $(seq 120); do
   mkdir -p d$((i % 6)) && head -c $((i * 97)) /dev/urandom >d$((i % 6))/f$i
 done";
-const SUMS: &str = "find . -type f -exec sha256sum {} + | sort -k 2";
+pub const SUMS: &str = "find . -type f -exec sha256sum {} + | sort -k 2";
 const NAMES: &str = "find . -path ./.glusterfs -prune -o -print | sort";
 
 #[test]
@@ -52,45 +52,6 @@ fn adding_an_arbiter_keeps_all_files_and_apply_waits_for_the_heal() {
     assert!(lab.gluster("volume info raised").contains("Number of Bricks: 1 x (2 + 1) = 3"));
     for node in ["node01", "node03"] {
         assert_eq!(within(node, "/mnt/raised", SUMS), before);
-    }
-    lab.apply(&spec).exits(0).prints("no changes");
-}
-
-const ONE_SET: &str = "\
-volumes:
-  widened: {replica: 2, bricks: [node01:/glvol00/one, node02:/glvol00/one]}
-mounts:
-  widened: {volume: widened, path: /mnt/widened}
-";
-
-const TWO_SETS: &str = "\
-volumes:
-  widened:
-    replica: 2
-    bricks: [node01:/glvol00/one, node02:/glvol00/one, node01:/glvol00/two, node02:/glvol00/two]
-mounts:
-  widened: {volume: widened, path: /mnt/widened}
-";
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn adding_a_replica_set_keeps_all_files() {
-    let lab = Lab::up(&["node01", "node02"]);
-    let spec = lab.spec(&["node01", "node02"], ONE_SET);
-    lab.apply(&spec).exits(0);
-    let within = |node, words: &str| lab.sh(node, &format!("cd /mnt/widened && {words}"));
-    within("node01", FILL);
-    let before = within("node01", SUMS);
-
-    let spec = lab.spec(&["node01", "node02"], TWO_SETS);
-    let plan = lab.plan(&spec);
-    assert_eq!(plan.risky(), Vec::<&str>::new());
-    plan.assert_change("volume/widened/grow", "shape", "replica 2", "2 x replica 2");
-    lab.apply(&spec).exits(0);
-    assert!(lab.gluster("volume info widened").contains("Number of Bricks: 2 x 2 = 4"));
-    lab.assert_healed("widened");
-    for node in ["node01", "node02"] {
-        assert_eq!(within(node, SUMS), before);
     }
     lab.apply(&spec).exits(0).prints("no changes");
 }

@@ -1,6 +1,6 @@
 //! Tests whose result does not depend on timing. They run in parallel, each with its own lab.
 
-mod add_bricks;
+pub mod add_bricks;
 mod adopt;
 pub mod blackout;
 mod brick_devices;
@@ -16,7 +16,7 @@ mod lost_files;
 pub mod membership;
 mod migration;
 mod node_off;
-mod quorum_device;
+pub mod quorum_device;
 pub mod recovery;
 mod ssh;
 mod state_absent;

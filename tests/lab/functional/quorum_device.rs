@@ -2,10 +2,10 @@
 //! nodes. A real corosync-qnetd runs on the admin host.
 
 use crate::lab::functional::membership::{NODES, cluster_spec, wait_until_members_online};
-use crate::lab::harness::{Lab, report};
+use crate::lab::harness::Lab;
 
 /// The spec of a two-node cluster with a quorum device. `tls` is the device's TLS setting.
-fn spec_with_device(lab: &Lab, tls: &str) -> String {
+pub fn spec_with_device(lab: &Lab, tls: &str) -> String {
     cluster_spec(lab, "lab", "{token: 3s}", &format!("quorumDevice: {{host: admin, algorithm: ffsplit, tls: {tls}}}\n"))
 }
 
@@ -23,7 +23,7 @@ fn has_line(printed: &str, key: &str, value: &str) -> bool {
 }
 
 /// Asserts that both nodes are members and have the device's vote.
-fn assert_three_votes(lab: &Lab) {
+pub fn assert_three_votes(lab: &Lab) {
     for node in NODES {
         // corosync-quorumtool shows the new votes shortly before the new quorum state.
         lab.wait_until(
@@ -58,7 +58,7 @@ fn assert_two_votes(lab: &Lab) {
 }
 
 /// The start times of Corosync and Pacemaker on each node. Adding or removing a device must not restart them.
-fn start_times(lab: &Lab) -> Vec<String> {
+pub fn start_times(lab: &Lab) -> Vec<String> {
     NODES
         .iter()
         .map(|node| lab.sh(node, "systemctl show -p ActiveEnterTimestampMonotonic corosync pacemaker"))
@@ -144,34 +144,4 @@ fn the_device_is_removed_and_added_while_the_cluster_runs(lab: &Lab) {
     assert_three_votes(lab);
     lab.apply(&spec).exits(0).prints("no changes");
     assert_eq!(start_times(lab), before, "Corosync or Pacemaker was restarted");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_tls_quorum_device_waits_for_certificates_and_a_change_restarts_only_its_daemon() {
-    let lab = Lab::up(&NODES);
-    lab.run(&["qnetd", "on"]).exits(0);
-    let spec = spec_with_device(&lab, "required");
-    lab.apply(&spec).exits(3).prints("corosync-qdevice-net-certutil -Q -n lab admin");
-    for node in NODES {
-        assert_ne!(lab.try_sh(node, "systemctl is-active corosync").code, 0, "half a cluster");
-    }
-    lab.run(&["qnetd", "certify", "lab", "node01", "node02"]).exits(0);
-    lab.apply(&spec).exits(0);
-    assert_three_votes(&lab);
-    for node in NODES {
-        lab.sh(node, "corosync-qdevice-tool -sv | grep -q 'TLS active:.*Yes'");
-    }
-    lab.apply(&spec).exits(0).prints("no changes");
-
-    let before = start_times(&lab);
-    let spec = spec_with_device(&lab, "off");
-    lab.apply(&spec).exits(0);
-    assert_three_votes(&lab);
-    for node in NODES {
-        lab.sh(node, "corosync-qdevice-tool -sv | grep -q 'TLS active:.*No'");
-    }
-    lab.apply(&spec).exits(0).prints("no changes");
-    assert_eq!(start_times(&lab), before, "Corosync or Pacemaker was restarted");
-    report("changing the device restarts only its daemon");
 }

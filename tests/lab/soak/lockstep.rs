@@ -6,7 +6,9 @@ use std::time::Duration;
 use crate::lab::harness::{Lab, Release, random_number, report, seed};
 use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
 use crate::lab::timing::lockstep::cluster::{Cluster, WITHOUT_LOCKSTEP};
+use crate::lab::timing::lockstep::double_faults::cut_active_node_after;
 use crate::lab::timing::lockstep::faults::Fault;
+use crate::lab::timing::lockstep::sessions::survive;
 use crate::lab::timing::lockstep::takeover;
 
 const FAULTS: [Fault; 11] = [
@@ -263,4 +265,27 @@ fn without_its_only_current_replica_a_service_on_debian_13_stops_and_its_node_is
     Fault::LinkDown("storage").repair(lab, standby);
     Fault::BrickDies.repair(lab, active);
     cluster.assert_intact(client);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn on_bare_debian_13_a_session_survives_a_lost_brick_and_no_row_is_lost_in_a_failover() {
+    let lab = Lab::up_bare(Release::Trixie, &NODES);
+    lab.add_host_names();
+    let cluster = Cluster::deploy_on(lab);
+    let (active, standby) = cluster.active_and_standby();
+    let client = cluster.start_client();
+    survive(&cluster, Fault::BrickDies, (standby, active));
+    let log = client.stop();
+    assert_eq!(log.sessions(), 1, "the client has lost its session");
+
+    let client = cluster.start_client();
+    survive(&cluster, Fault::PowerCut, (active, standby));
+    cluster.assert_intact(client);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn after_a_dead_brick_and_a_power_cut_of_the_active_node_the_service_starts_by_itself() {
+    cut_active_node_after(Fault::BrickDies, Duration::from_millis(1500));
 }

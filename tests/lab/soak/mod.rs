@@ -11,6 +11,7 @@ mod lockstep;
 mod power_cuts;
 mod readiness;
 mod replace_node;
+mod shapes;
 mod upgrade;
 mod volume_features;
 mod walkthrough;

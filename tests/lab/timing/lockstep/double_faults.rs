@@ -7,7 +7,7 @@ use super::cluster::Cluster;
 use super::faults::Fault;
 
 /// Causes a fault on the standby node, and cuts the power of the active one after `delay`.
-fn cut_active_node_after(fault: Fault, delay: Duration) {
+pub fn cut_active_node_after(fault: Fault, delay: Duration) {
     let cluster = Cluster::deploy();
     let (active, standby) = cluster.active_and_standby();
     let client = cluster.start_client();
@@ -26,10 +26,4 @@ fn cut_active_node_after(fault: Fault, delay: Duration) {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_reset_connection_and_a_power_cut_of_the_active_node_lose_no_rows() {
     cut_active_node_after(Fault::BrickIsReset, Duration::from_millis(800));
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn after_a_dead_brick_and_a_power_cut_of_the_active_node_the_service_starts_by_itself() {
-    cut_active_node_after(Fault::BrickDies, Duration::from_millis(1500));
 }

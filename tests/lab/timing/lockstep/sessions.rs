@@ -4,8 +4,7 @@ use std::thread::sleep;
 
 use super::cluster::Cluster;
 use super::faults::Fault;
-use crate::lab::harness::{Lab, Release};
-use crate::lab::timing::failover::{NODES, STEADY_TIME};
+use crate::lab::timing::failover::STEADY_TIME;
 
 /// Causes a fault on `node`, lets the service run on the replica of `survivor`, and waits for the resync.
 pub fn survive(cluster: &Cluster, fault: Fault, (node, survivor): (&str, &str)) {
@@ -30,21 +29,4 @@ fn a_session_survives_each_loss_of_one_replica() {
     cluster.wait_until_resynced();
     survive(&cluster, Fault::BrickDies, (active, standby));
     assert_eq!(cluster.assert_intact(client), 1, "the client has lost its session");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_bare_debian_13_a_session_survives_a_lost_brick_and_no_row_is_lost_in_a_failover() {
-    let lab = Lab::up_bare(Release::Trixie, &NODES);
-    lab.add_host_names();
-    let cluster = Cluster::deploy_on(lab);
-    let (active, standby) = cluster.active_and_standby();
-    let client = cluster.start_client();
-    survive(&cluster, Fault::BrickDies, (standby, active));
-    let log = client.stop();
-    assert_eq!(log.sessions(), 1, "the client has lost its session");
-
-    let client = cluster.start_client();
-    survive(&cluster, Fault::PowerCut, (active, standby));
-    cluster.assert_intact(client);
 }
