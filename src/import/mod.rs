@@ -22,6 +22,7 @@ use source::{SourceFile, SourceKind};
 
 use crate::features::rgmanager::import;
 use crate::model::Source;
+use crate::tools::xml::Element;
 
 /// Imports the configuration in `files`. Passwords are added to `secrets`.
 ///
@@ -61,15 +62,16 @@ fn check_size(file: &SourceFile<'_>) -> Result<(), ImportError> {
     resources.nth(MAX_RESOURCES).map_or(Ok(()), |resource| Err(file.error(resource, &message, "")))
 }
 
-/// The `config_version` of a `cluster.conf`.
+/// The `config_version` and the root element of a `cluster.conf`.
 ///
 /// # Errors
 /// If the file is not a `cluster.conf` with a version.
-pub fn config_version(file: &Source) -> Result<u64, ImportError> {
+pub fn versioned_cluster_conf(file: &Source) -> Result<(u64, Element), ImportError> {
     let parsed = SourceFile::parse(&file.name, &file.text)?;
     let root = parsed.document.root_element();
     let version = root.attribute("config_version").and_then(|version| version.trim().parse::<u32>().ok());
-    version.map(u64::from).filter(|_| parsed.kind == SourceKind::ClusterConf).ok_or_else(|| {
+    let version = version.filter(|_| parsed.kind == SourceKind::ClusterConf);
+    version.map(|version| (version.into(), Element::of(root))).ok_or_else(|| {
         parsed.error(
             root,
             "this is not a `cluster.conf` with a `config_version`",

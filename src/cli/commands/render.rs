@@ -36,7 +36,7 @@ pub struct RenderArgs {
     /// The configuration format to generate
     #[arg(long, value_name = "FORMAT")]
     format: RenderFormat,
-    /// The `cluster.conf` to replace: the new `config_version` is one higher
+    /// The `cluster.conf` to replace: the new `config_version` is one higher, and nodes and resources keep their ids
     #[arg(long, value_name = "FILE")]
     previous: Option<PathBuf>,
     /// Write the result with its passwords to this new file, which only you can read
@@ -57,17 +57,16 @@ pub fn run(args: &RenderArgs, ui: &mut Ui) -> Result<Exit, CliError> {
     let RenderFormat::ClusterConf = args.format;
     let file = single_spec(ui, &args.path)?;
     let spec = read(ui, &file)?;
-    let version = match &args.previous {
-        Some(previous) => next_version(previous)?,
-        None => 1,
-    };
+    let previous = args.previous.as_ref().map(|path| input::read(path, InputKind::Configuration)).transpose()?;
+    let (version, previous) = previous.as_ref().map(import::versioned_cluster_conf).transpose()?.unzip();
     let folder = file.parent().unwrap_or(Path::new(""));
     let secret = |secret: &SecretRef| match &args.out {
         // Fence agents and Pacemaker also remove white space from the end of a secret file.
         Some(_) => read_secret(secret, folder).map(|text| text.trim_end().to_owned()),
         None => Ok(MASK.to_owned()),
     };
-    let rendered = export::cluster_conf(&spec, version, &secret);
+    // cman accepts a changed configuration only with a higher version.
+    let rendered = export::cluster_conf(&spec, version.unwrap_or(0) + 1, previous.as_ref(), &secret);
     let RenderedClusterConf { text, findings } = rendered.map_err(|error: SecretError| CliError::new(error))?;
     for finding in &findings.0 {
         ui.warning(&format!("{}: {}", finding.path, finding.message));
@@ -80,11 +79,6 @@ pub fn run(args: &RenderArgs, ui: &mut Ui) -> Result<Exit, CliError> {
         None => ui.data(&text)?,
     }
     Ok(if findings.0.is_empty() { Exit::Success } else { Exit::Differs })
-}
-
-/// The `config_version` for a new `cluster.conf`. cman accepts a changed configuration only with a higher version.
-fn next_version(previous: &Path) -> Result<u64, CliError> {
-    Ok(import::config_version(&input::read(previous, InputKind::Configuration)?)? + 1)
 }
 
 fn write_new(out: &Path, text: &str) -> Result<(), CliError> {

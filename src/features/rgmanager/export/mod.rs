@@ -4,6 +4,7 @@
 
 mod elements;
 mod fencing;
+mod previous;
 mod resources;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,7 @@ use std::collections::BTreeMap;
 use crate::desired::{FailoverDomain, Hosts, Recovery, Service, ServiceState, Spec, Start};
 use crate::model::{Findings, NodeName, SecretError, SecretRef, ServiceName, SpecPath};
 use crate::tools::xml::Element;
+use previous::PreviousNames;
 
 /// The generated `cluster.conf`, with a warning for each setting that rgmanager does not support.
 pub struct RenderedClusterConf {
@@ -24,16 +26,20 @@ pub struct RenderedClusterConf {
 /// A callback that resolves a secret reference to its value.
 pub type ReadSecret<'a> = &'a dyn Fn(&SecretRef) -> Result<String, SecretError>;
 
-/// Renders `spec` as an rgmanager `cluster.conf`, with `version` as its `config_version`.
+/// Renders `spec` as an rgmanager `cluster.conf`, with `version` as its `config_version`. Nodes and
+/// resources keep the ids that they have in the `previous` file.
 ///
 /// # Errors
 /// If a secret cannot be read.
 pub fn cluster_conf(
     spec: &Spec,
     version: u64,
+    previous: Option<&Element>,
     read_secret: ReadSecret<'_>,
 ) -> Result<RenderedClusterConf, SecretError> {
     let mut findings = Findings::default();
+    let empty = Element::new("cluster");
+    let previous = previous.unwrap_or(&empty);
     let names = node_names(spec, &mut findings);
     let two_nodes = spec.nodes.len() == 2;
     let cman = Element::new("cman").with("expected_votes", if two_nodes { 1 } else { spec.nodes.len() }.to_string());
@@ -43,9 +49,9 @@ pub fn cluster_conf(
         .with_children([
             if two_nodes { cman.with("two_node", "1") } else { cman },
             Element::new("totem").with("token", spec.token().milliseconds().to_string()),
-            Element::new("clusternodes").with_children(cluster_nodes(spec, &names, &mut findings)),
+            Element::new("clusternodes").with_children(cluster_nodes(spec, &names, previous, &mut findings)),
             Element::new("fencedevices").with_children(fencing::devices(spec, read_secret, &mut findings)?),
-            resource_manager(spec, &names, &mut findings),
+            resource_manager(spec, &names, previous, &mut findings),
         ]);
     report_missing_sections(spec, &mut findings);
     Ok(RenderedClusterConf { text: format!("<?xml version=\"1.0\"?>\n{cluster}"), findings })
@@ -63,15 +69,12 @@ fn node_names<'a>(spec: &'a Spec, findings: &mut Findings) -> ConfNodeNames<'a> 
     names
 }
 
-fn cluster_nodes(spec: &Spec, names: &ConfNodeNames<'_>, findings: &mut Findings) -> Vec<Element> {
+fn cluster_nodes(spec: &Spec, names: &ConfNodeNames<'_>, previous: &Element, findings: &mut Findings) -> Vec<Element> {
     let has_second_link = names.iter().all(|(node, name)| spec.storage_of(node) != *name);
-    let numbered = spec.nodes.iter().zip(1_u32..);
-    numbered
-        .map(|((node, configured), number)| {
-            let mut element = Element::new("clusternode")
-                .with("name", names[node])
-                .with("nodeid", configured.id.unwrap_or(number).to_string())
-                .with("votes", "1");
+    previous::node_ids(spec, previous)
+        .map(|(node, id)| {
+            let mut element =
+                Element::new("clusternode").with("name", names[node]).with("nodeid", id.to_string()).with("votes", "1");
             if has_second_link {
                 element.children.push(Element::new("altname").with("name", spec.storage_of(node)));
             }
@@ -81,9 +84,13 @@ fn cluster_nodes(spec: &Spec, names: &ConfNodeNames<'_>, findings: &mut Findings
         .collect()
 }
 
-fn resource_manager(spec: &Spec, names: &ConfNodeNames<'_>, findings: &mut Findings) -> Element {
+fn resource_manager(spec: &Spec, names: &ConfNodeNames<'_>, previous: &Element, findings: &mut Findings) -> Element {
     let domains = spec.failover_domains.iter().map(|(name, domain)| failover_domain(name.as_str(), domain, names));
-    let services = spec.present_services().map(|(name, service)| cluster_service(spec, name, service, findings));
+    let mut previous = PreviousNames::of(spec, previous);
+    let services = spec.present_services().map(|(name, service)| {
+        let element = cluster_service(spec, name, service, findings);
+        element.with_children(resources::tree(spec, (name, service), &mut previous, findings))
+    });
     let mut services: Vec<Element> = services.collect();
     Element::new("rm")
         .with_children([
@@ -140,7 +147,7 @@ fn cluster_service(spec: &Spec, name: &ServiceName, service: &Service, findings:
         let message = "rgmanager does not check whether a replica is up to date before it starts the service";
         findings.warn(path.at("healGate"), "not-in-rgmanager", message, "");
     }
-    element.with_children(resources::tree(spec, name, service, findings))
+    element
 }
 
 /// Reports the sections of the spec that `cluster.conf` does not have.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::elements;
+use super::previous::PreviousNames;
 use crate::desired::{Service, Spec, Timeouts, pacemaker_ids};
 use crate::features::rgmanager::mappings::start_order;
 use crate::model::{Findings, ServiceName, SpecPath};
@@ -10,13 +11,21 @@ use crate::tools::xml::Element;
 
 /// The elements of all resources. rgmanager sorts siblings by their type. A resource that would start too early becomes
 /// a child of the one before it.
-pub(super) fn tree(spec: &Spec, name: &ServiceName, service: &Service, findings: &mut Findings) -> Vec<Element> {
+pub(super) fn tree(
+    spec: &Spec,
+    (name, service): (&ServiceName, &Service),
+    previous: &mut PreviousNames<'_>,
+    findings: &mut Findings,
+) -> Vec<Element> {
     let ids = pacemaker_ids::members(name, service);
     let mut all = Vec::new();
     for (index, (resource, id)) in service.resources.iter().zip(&ids).enumerate() {
         let path = SpecPath::of(["services", name.as_str(), "resources"]).at(index);
         let mut warnings = Vec::new();
-        all.extend(elements::of(spec, resource, id, &mut warnings));
+        if let Some(element) = elements::of(spec, resource, id, &mut warnings) {
+            let has_derived_name = resource.id().is_none() && element.get("name") == Some(id);
+            all.push((element, has_derived_name));
+        }
         for warning in warnings {
             findings.warn(path.at(resource.key()), "not-in-rgmanager", warning, "");
         }
@@ -24,7 +33,8 @@ pub(super) fn tree(spec: &Spec, name: &ServiceName, service: &Service, findings:
             findings.warn(path.at("timeouts"), "not-in-rgmanager", "rgmanager does not enforce timeouts", "");
         }
     }
-    nested(all)
+    previous.restore(name, all.iter_mut().filter_map(|(element, is_derived)| is_derived.then_some(element)).collect());
+    nested(all.into_iter().map(|(element, _)| element).collect())
 }
 
 fn nested(elements: Vec<Element>) -> Vec<Element> {

@@ -142,7 +142,7 @@ proptest! {
             // Random names and addresses can be used twice.
             return Err(TestCaseError::reject("the spec is invalid"));
         };
-        let rendered = cluster_conf(&spec, 7, &|secret| Ok(value_of(secret))).unwrap();
+        let rendered = cluster_conf(&spec, 7, None, &|secret| Ok(value_of(secret))).unwrap();
         prop_assert!(rendered.findings.0.is_empty(), "{:#?}", rendered.findings);
         let source = Source { name: "cluster.conf".to_owned(), text: rendered.text.clone() };
         let mut draft = from_files(&[source], SecretFiles::new("t.secrets")).unwrap();
@@ -161,7 +161,7 @@ proptest! {
 fn what_rgmanager_cannot_express_is_reported() {
     let text = include_str!("../../../../specs/postgres-ha.yaml");
     let spec = spec::from_bytes("t", text.into()).spec.unwrap();
-    let rendered = cluster_conf(&spec, 2, &|_| Ok("(secret)".to_owned())).unwrap();
+    let rendered = cluster_conf(&spec, 2, None, &|_| Ok("(secret)".to_owned())).unwrap();
     let findings: Vec<_> =
         rendered.findings.0.iter().map(|found| format!("{}: {}", found.path, found.message)).collect();
     insta::assert_snapshot!(format!("{}\n{}", rendered.text, findings.join("\n")));
@@ -175,7 +175,7 @@ fn attributes_that_the_schema_of_rhel_6_rejects_are_not_written() {
     let text = text(3, false, 10, "plugs", &[], &[(true, "", 0, resources.to_vec())]);
     let text = text.replace("username: a", "username: a, ssh: 1, disable_timeout: 0").replace(", user: oracle", "");
     let spec = spec::from_bytes("t", text.into()).spec.unwrap();
-    let rendered = cluster_conf(&spec, 1, &|_| Ok(String::new())).unwrap();
+    let rendered = cluster_conf(&spec, 1, None, &|_| Ok(String::new())).unwrap();
     for expected in ["<SAPInstance InstanceName=\"A01_x\"/>", "<named config_file=", "secure=\"1\"", "port=\"spare\""] {
         assert!(rendered.text.contains(expected), "{expected}: {}", rendered.text);
     }
