@@ -22,12 +22,14 @@ pub(crate) fn database(world: &mut World, at: &NodeName, primitive: &CibPrimitiv
     if data_directory::database_at(world, at, &data).is_none() {
         return (rc::INSTALLED, format!("Configuration file {data}/postgresql.conf doesn't exist"));
     }
+    let version = data_directory::postgresql(world, at).and_then(|it| it.parse().ok()).unwrap_or_default();
     // PostgreSQL's packaged unit uses the same port.
     let node = world.node_mut(at);
     let is_port_taken = node.units.get("postgresql.service").is_some_and(|unit| unit.active == Active::Active);
     let config = get("config").map(|path| node.files.get(&path));
     let is_missing = config.is_some_and(|file| file.is_none());
     let fatal = config.flatten().and_then(|file| catalog::fatal_error(node, &file.text));
+    let fatal = fatal.or_else(|| catalog::access_error(node, &config.flatten()?.text, version));
     let fatal = fatal.or_else(|| selinux_error(node, &data));
     // bricklayer's `pg_ctl` keeps the message of the server, which the agent discards.
     if let Some(path) = get("logfile").filter(|_| is_our_wrapper).map(|log| log + ".error") {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::state::DataDirectory;
-use super::{data_directory, values};
+use super::{data_directory, hba, values};
 use crate::pacemaker::cib::config::is_true;
 use crate::pacemaker::state::StartedResource;
 use crate::program::{Call, failed, printed, silent};
@@ -73,6 +73,16 @@ pub(super) fn fatal_error(node: &Node, text: &str) -> Option<String> {
     let all = settings(text);
     let no_file = |path| format!("could not load server certificate file \"{path}\": No such file or directory");
     values::error(node, &all).or_else(|| missing_certificate(node, &all).map(no_file))
+}
+
+/// The message with which the major `version` exits on `node` if it cannot load the `hba_file` of this
+/// `postgresql.conf`.
+pub(super) fn access_error(node: &Node, text: &str, version: u32) -> Option<String> {
+    let path = settings(text).remove("hba_file")?;
+    let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
+    let has_file = |name: &str| node.files.contains_key(name) || node.files.contains_key(&format!("{folder}/{name}"));
+    let is_valid = node.files.get(&path).is_some_and(|file| hba::is_valid(&file.text, version, has_file));
+    (!is_valid).then(|| format!("could not load {}", if version >= 16 { &path } else { "pg_hba.conf" }))
 }
 
 fn settings_error(node: &Node, text: &str) -> Option<String> {

@@ -3,6 +3,7 @@
 pub(crate) mod agent;
 pub(crate) mod catalog;
 pub(crate) mod data_directory;
+mod hba;
 pub(crate) mod package;
 pub(crate) mod state;
 mod values;

@@ -37,6 +37,15 @@ const REQUIRED: [(&str, &[&str]); 5] = [
     ("oauth", &["scope"]),
 ];
 
+/// The options of `ldap` that exclude each other.
+const EXCLUSIVE: [(&[&str], &[&str]); 2] = [
+    (
+        &["ldapprefix", "ldapsuffix"],
+        &["ldapbasedn", "ldapbinddn", "ldapbindpasswd", "ldapsearchattribute", "ldapsearchfilter"],
+    ),
+    (&["ldapsearchattribute"], &["ldapsearchfilter"]),
+];
+
 /// The keywords that `pg_hba.conf` accepts in place of an address.
 const ADDRESS_KEYWORDS: &[&str] = &["all", "samehost", "samenet"];
 
@@ -106,7 +115,7 @@ pub(super) fn parse(line: &str, version: Option<u32>) -> Result<Option<HbaRule>,
         }
         address = Some(hosts);
     }
-    let (method, options) = (method.trim_matches('"').to_owned(), rest.map(|it| it.replace('"', "")).collect());
+    let (method, options) = (method.trim_matches('"').to_owned(), rest.flat_map(list_items).collect());
     let rule = HbaRule { kind: kind.to_owned(), databases, users, address, method, options };
     check_method(&rule, version).map(|()| Some(rule))
 }
@@ -128,7 +137,6 @@ fn check_method(rule: &HbaRule, version: Option<u32>) -> Result<(), String> {
         "oauth" if version < Some(18) => return Err(needs_version(method, 18)),
         _ => {}
     }
-    // A comma separates options, too, unless it is in quotes. Only the first option of such a list is checked.
     for option in &rule.options {
         let invalid = || format!("`{option}` is not a valid option; write it as `NAME=VALUE`");
         match option.split_once('=').ok_or_else(invalid)? {
@@ -140,11 +148,24 @@ fn check_method(rule: &HbaRule, version: Option<u32>) -> Result<(), String> {
             ("clientcert", _) if version.is_some_and(|version| version < 14) => {}
             ("clientcert", _) => return Err(format!("`{option}` is not valid here; write `clientcert=verify-full`")),
             ("clientname", _) => return Err("`clientname` must be `CN` or `DN`".to_owned()),
+            ("ldapport", port) if !port.trim_start_matches('0').starts_with(|c: char| c.is_ascii_digit()) => {
+                return Err(format!("`{option}` is not a port number"));
+            }
+            ("ldapurl", url) if !["ldap://", "ldaps://"].iter().any(|it| url.to_lowercase().starts_with(it)) => {
+                return Err("`ldapurl` must start with `ldap://` or `ldaps://`".to_owned());
+            }
             (name, _) if known.split_whitespace().any(|known| known == name) => {}
-            (name, _) => return Err(format!("the method `{method}` has no option `{name}`")),
+            (name, _) => {
+                return Err(format!("the method `{method}` has no option `{name}`; a value with a comma needs quotes"));
+            }
         }
     }
-    let has = |name: &&str| rule.options.iter().any(|option| option.contains(&format!("{name}=")));
+    let has = |name: &&str| rule.options.iter().any(|option| option.starts_with(&format!("{name}=")));
+    for (some, others) in EXCLUSIVE {
+        if let Some((one, other)) = some.iter().copied().find(has).zip(others.iter().copied().find(has)) {
+            return Err(format!("`{one}` and `{other}` cannot be used together"));
+        }
+    }
     match REQUIRED.iter().find(|(name, options)| *name == method && !options.iter().any(has)) {
         Some((_, options)) => Err(format!("the method `{method}` needs the option `{}`", options.join("` or `"))),
         None => Ok(()),
@@ -179,6 +200,16 @@ fn fields(line: &str) -> Result<Vec<String>, String> {
     }
     fields.extend((!field.is_empty()).then_some(field));
     if is_quoted { Err(format!("`{line}` has an opening quote without a closing one")) } else { Ok(fields) }
+}
+
+/// The items of a field, without their quotes. A comma separates them, unless it is in quotes.
+fn list_items(field: &str) -> impl Iterator<Item = String> {
+    let mut is_quoted = false;
+    let is_separator = move |c| {
+        is_quoted ^= c == '"';
+        c == ',' && !is_quoted
+    };
+    field.split(is_separator).filter(|item| !item.is_empty()).map(|item| item.replace('"', ""))
 }
 
 #[cfg(test)]
@@ -239,6 +270,17 @@ mod tests {
             "host all all all md5 \\",
         ] {
             assert!(parse(bad, None).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_line_is_valid_if_the_real_server_starts_with_it() {
+        // The server reads these addresses as 10.0.0.0 and 8.0.0.0, and only a node knows its files.
+        let exceptions = [" 10.0/16 ", " 010.0.0.0/8 ", " @missing "];
+        let recorded = include_str!("../../../../tests/samples/postgresql/access.tsv");
+        for (result, line) in recorded.lines().map(|line| line.split_once('\t').unwrap()) {
+            let is_exception = exceptions.iter().any(|part| line.contains(part));
+            assert_eq!(parse(line, Some(15)).is_ok(), (result == "starts") != is_exception, "{line}");
         }
     }
 
