@@ -94,14 +94,18 @@ fn listed(resource: &Resource) -> impl Iterator<Item = &str> {
     resource.settings().packages().iter().map(PackageName::as_str)
 }
 
+/// The `packages` of all resources.
+pub(crate) fn listed_in(spec: &Spec) -> impl Iterator<Item = &str> {
+    spec.present_services().flat_map(|(_, service)| &service.resources).flat_map(listed)
+}
+
 /// All packages that any node may need. Each node is asked for all of them in one query.
 pub(crate) fn candidates(spec: &Spec) -> Vec<&str> {
-    let of_services = spec.present_services().flat_map(|(_, service)| &service.resources).flat_map(listed);
     let of_features = features::all().flat_map(|feature| feature.package_candidates(spec));
     let all = GLUSTER.iter().copied().chain(pacemaker_candidates(spec)).chain(of_features);
     let of_lockstep = lockstep::volumes(spec).flat_map(|_| LOCKSTEP);
     let of_helpers: BTreeSet<&str> = helpers_used(spec).chain(of_lockstep).flat_map(Helper::candidates).collect();
-    all.chain(of_helpers).chain(of_services).chain([NEEDRESTART]).collect()
+    all.chain(of_helpers).chain(listed_in(spec)).chain([NEEDRESTART]).collect()
 }
 
 pub(crate) fn needs_gluster(spec: &Spec) -> bool {

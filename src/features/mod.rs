@@ -107,7 +107,7 @@ resource_types! {
     "postgresql" => Postgresql(postgresql::Postgresql) read as postgresql::Postgresql => postgresql::Databases,
     "systemd" => Systemd(Systemd) read as WordOr<Systemd>,
     "lsb" => Lsb(Lsb) read as WordOr<Lsb>,
-    "ocf" => Ocf(Ocf) read as Ocf,
+    "ocf" => Ocf(Ocf) read as Ocf => ocf::OcfAgents,
 }
 
 static SECTIONS: &[&dyn Feature] = &[&ipv6::Ipv6, &watchdog::Watchdogs];

@@ -16,6 +16,7 @@
 //! All of them also run the seeds that have ever failed.
 
 mod adoption;
+mod agent_checks;
 mod approval;
 pub(crate) mod cluster_gen;
 mod command_safety;

@@ -13,7 +13,10 @@ use crate::transport::simulated::Simulated;
 fn spec(resources: &str) -> Spec {
     let resource = |name: char| match name {
         '1'..='9' => format!("{{ip: {{address: 192.168.7.9{name}/24}}}}"),
-        _ => format!("{{ocf: {{agent: heartbeat:exportfs, parameters: {{directory: /srv/{name}, options: rw}}}}}}"),
+        _ => {
+            let parameters = format!("clientspec: '*', fsid: {}, directory: /srv/{name}, options: rw", u32::from(name));
+            format!("{{ocf: {{agent: heartbeat:exportfs, parameters: {{{parameters}}}}}}}")
+        }
     };
     with_resources(&resources.chars().map(resource).collect::<Vec<_>>().join(", "))
 }

@@ -55,6 +55,13 @@ fn load_mistakes(bencher: Bencher, count: usize) {
 }
 
 #[divan::bench(args = COUNTS, sample_count = 10)]
+fn load_mistyped_names(bencher: Bencher, count: usize) {
+    let volume = |n, _| format!("  volume{n}: {{bricks: [n1:/b/{n}]}}");
+    let mount = |n, _| format!("  m{n}: {{volume: volmue{n}, path: /m/{n}}}");
+    load(bencher, &format!("{HEAD}volumes:\n{}mounts:\n{}", repeated(count, volume), repeated(count, mount)), false);
+}
+
+#[divan::bench(args = COUNTS, sample_count = 10)]
 fn first_queries_of_services(bencher: Bencher, count: usize) {
     let spec = spec::from_bytes("bench.yaml", services(count).into()).spec.expect("the spec is valid");
     bencher.bench_local(|| plan::draft(black_box(&spec), &Facts::default(), &Intent::default()));

@@ -1,6 +1,6 @@
 //! Checks a fence device: its agent, its options, the nodes that it fences, and where it runs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::fence_options::check_fence_options;
@@ -8,7 +8,7 @@ use super::nodes::NodesByAddress;
 use super::{agent_options, nodes};
 use crate::desired::timing::{self, Seconds};
 use crate::desired::{FenceDevice, Spec};
-use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath, did_you_mean};
+use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath};
 use crate::tools::fencing::{DeviceKind, catalog, unsafe_character};
 
 /// Fence device options that a spec must not set, because bricklayer or Pacemaker sets them.
@@ -28,6 +28,7 @@ pub(super) fn check(
     findings: &mut Findings,
 ) {
     let path = &SpecPath::of(["fenceDevices"]).at(name);
+    let earlier = findings.0.len();
     check_agent(device.agent.as_str(), path.at("agent"), findings);
     check_options(spec, device, &device.options, &path.at("options"), findings);
     check_secrets(device, path, findings);
@@ -56,7 +57,8 @@ pub(super) fn check(
         let mut of_agent = Findings::default();
         check_fence_options(name, device, &metadata, &mut of_agent);
         // An invalid option is reported only once.
-        of_agent.0.retain(|finding| findings.0.iter().all(|other| other.path != finding.path));
+        let reported: BTreeSet<&SpecPath> = findings.0[earlier..].iter().map(|finding| &finding.path).collect();
+        of_agent.0.retain(|finding| !reported.contains(&finding.path));
         findings.0.append(&mut of_agent.0);
     }
 }
@@ -66,7 +68,8 @@ fn check_agent(agent: &str, path: SpecPath, findings: &mut Findings) {
     let is_word = |rest: &str| !rest.is_empty() && rest.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
     if agent.strip_prefix("fence_").is_some_and(is_word) {
         if !catalog::names().any(|known| known == agent) {
-            let hint = did_you_mean(agent, catalog::names(), "`ls /usr/sbin/fence_*` on a node lists all agents");
+            let hint =
+                findings.did_you_mean(agent, catalog::names(), "`ls /usr/sbin/fence_*` on a node lists all agents");
             findings.warn(path, "unknown-fence-agent", format!("Debian 12 and 13 have no fence agent `{agent}`"), hint);
         }
         return;

@@ -3,7 +3,7 @@
 
 use crate::desired::FenceDevice;
 use crate::features::rgmanager::mappings::old_option;
-use crate::model::{FenceDeviceName, Findings, SpecPath, did_you_mean};
+use crate::model::{FenceDeviceName, Findings, SpecPath};
 use crate::tools::pacemaker::Metadata;
 
 pub(crate) fn check_fence_options(
@@ -28,7 +28,7 @@ fn check_unknown(device: &FenceDevice, metadata: &Metadata, path: &SpecPath, fin
     let secret = device.secrets.keys().map(|option| (option, path.at("secrets").at(option)));
     for (option, path) in common.chain(own).chain(secret).filter(|(option, _)| !known(option)) {
         let all = format!("`{agent} -o metadata` lists its options");
-        let hint = did_you_mean(option, metadata.parameters.keys().map(String::as_str), all);
+        let hint = findings.did_you_mean(option, metadata.parameters.keys().map(String::as_str), all);
         findings.warn(path, "unknown-fence-option", format!("{agent} has no option `{option}`"), hint);
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{fence_device, nodes};
 use crate::desired::{Exception, FenceDevice, Spec, fence_coverage, timing};
-use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath, did_you_mean};
+use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath};
 use crate::tools::fencing::self_fencing;
 use crate::tools::pacemaker::MAX_LEVELS;
 
@@ -105,11 +105,6 @@ fn check_levels(spec: &Spec, findings: &mut Findings) {
             let message = format!("{node} has more than the {MAX_LEVELS} fence levels that Pacemaker supports");
             findings.error(path.clone(), "too-many-levels", message, "remove the last levels");
         }
-        if !node.as_str().starts_with(|c: char| c.is_ascii_alphabetic()) {
-            let message =
-                format!("the id `{node}-level-1` is not possible in Pacemaker, where ids start with a letter");
-            findings.error(path.clone(), "bad-id", message, "rename the node, or remove its fence levels");
-        }
         let mut taken: BTreeMap<&FenceDeviceName, usize> = BTreeMap::new();
         for (index, level) in levels.iter().enumerate() {
             for device in level {
@@ -132,7 +127,8 @@ fn check_in_level(spec: &Spec, node: &NodeName, device: &FenceDeviceName, path: 
         }
         None => {
             let all = "add it to `fenceDevices`, or write the name of an existing fence device";
-            let hint = did_you_mean(device.as_str(), spec.fence_devices.keys().map(FenceDeviceName::as_str), all);
+            let hint =
+                findings.did_you_mean(device.as_str(), spec.fence_devices.keys().map(FenceDeviceName::as_str), all);
             findings.error(path, "unknown-fence-device", format!("there is no fence device `{device}`"), hint);
         }
         Some(existing) if !existing.targets().any(|target| target == node) => {

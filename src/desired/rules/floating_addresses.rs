@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use super::nodes::NodesByAddress;
 use super::services::all_resources;
+use crate::desired::pacemaker_ids::link;
 use crate::desired::{Cidr, Ip, Resource, Spec};
 use crate::model::{Findings, ServiceName, SpecPath};
 
@@ -37,6 +38,11 @@ fn check_format(ip: &Ip, path: &SpecPath, findings: &mut Findings) {
         let message = format!("`{}` is not a valid address of a machine", String::from(ip.address));
         let hint = "write an unused address with the prefix length of its network: `192.168.7.99/24`";
         findings.error(path.at("address"), "bad-ip", message, hint);
+    }
+    if let Some(interface) = ip.interface.as_ref().filter(|name| ip.monitor_link && name.as_str().contains('@')) {
+        let message = format!("the id of the link monitor, `{}`, is not valid in Pacemaker", link(interface.as_str()));
+        let hint = "write only the part before `@`; after it, `ip link` prints the parent interface";
+        findings.error(path.at("interface"), "bad-id", message, hint);
     }
     if let Some(interface) = &ip.interface
         && (interface.as_str().len() > IFNAME_MAX || interface.as_str().contains([':', '\\']))

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::desired::pacemaker_ids::{fencer, gate, link, members};
 use crate::desired::{FenceDevice, Ip, Resource, Spec};
 use crate::model::{FenceDeviceName, Findings, SpecPath};
+use crate::tools::pacemaker::level_id;
 
 /// Ids that bricklayer and Pacemaker use for their own objects.
 const RESERVED_IDS: &[&str] = &["bricklayer", "cib-bootstrap-options"];
@@ -35,11 +36,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     }
     for (node, levels) in &spec.fence_levels {
         for level in 1..=levels.len() {
-            take(
-                format!("{node}-level-{level}"),
-                format!("a fence level of {node}"),
-                SpecPath::of(["fenceLevels"]).at(node),
-            );
+            take(level_id(node, level), format!("a fence level of {node}"), SpecPath::of(["fenceLevels"]).at(node));
         }
     }
     for name in spec.volumes.keys() {

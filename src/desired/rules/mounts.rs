@@ -2,7 +2,7 @@
 
 use super::nodes;
 use crate::desired::{Mount, MountState, Spec, VolumeState};
-use crate::model::{Findings, SpecPath, VolumeName, did_you_mean};
+use crate::model::{Findings, SpecPath, VolumeName};
 use crate::tools::mount::options as mount_options;
 use crate::tools::{gluster_options, systemd};
 
@@ -67,7 +67,7 @@ fn check_volume(spec: &Spec, mount: &Mount, path: &SpecPath, findings: &mut Find
         ),
         None => {
             let all = "add it to `volumes`, or write the name of an existing volume";
-            let hint = did_you_mean(volume.as_str(), spec.volumes.keys().map(VolumeName::as_str), all);
+            let hint = findings.did_you_mean(volume.as_str(), spec.volumes.keys().map(VolumeName::as_str), all);
             findings.error(path.clone(), "unknown-volume", format!("there is no volume `{volume}`"), hint);
         }
     }
@@ -87,7 +87,7 @@ fn check_option(option: &str, path: SpecPath, findings: &mut Findings) {
         let message = "with this option, GlusterFS silently corrupts files that programs append to";
         findings.warn(path, "writeback-cache", message, "remove the option");
     } else if !mount_options::is_known(option) {
-        let hint = did_you_mean(
+        let hint = findings.did_you_mean(
             option.split('=').next().unwrap_or(option),
             mount_options::names(),
             "see `man mount.glusterfs`",

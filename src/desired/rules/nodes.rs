@@ -1,10 +1,11 @@
 //! Checks the nodes: their ids and addresses.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use crate::desired::{Hosts, Node, Spec, TransportSpec, packages};
-use crate::model::{Findings, NodeName, SpecPath, canonical_host, did_you_mean};
+use crate::model::{Findings, NodeName, SpecPath, canonical_host};
 use crate::tools::gluster::names::is_valid_host;
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
@@ -184,9 +185,9 @@ pub(super) fn require<'a>(
         return;
     }
     let all = "add it to `nodes`, or write the name of an existing node";
-    let listed: BTreeSet<&NodeName> = listed.into_iter().collect();
+    let listed = LazyCell::new(|| listed.into_iter().collect::<BTreeSet<&NodeName>>());
     let others = spec.nodes.keys().filter(|other| !listed.contains(other));
-    let hint = did_you_mean(node.as_str(), others.map(NodeName::as_str), all);
+    let hint = findings.did_you_mean(node.as_str(), others.map(NodeName::as_str), all);
     findings.error(path, "unknown-node", format!("there is no node `{node}`"), hint);
 }
 

@@ -6,7 +6,7 @@ use super::floating_addresses;
 use crate::desired::{
     Lsb, MountResource, MountState, Recovery, Resource, Service, ServiceState, Spec, Systemd, VolumeState,
 };
-use crate::model::{DomainName, Findings, MountName, NodeName, ServiceName, SpecPath, did_you_mean};
+use crate::model::{DomainName, Findings, MountName, NodeName, ServiceName, SpecPath};
 
 /// A resource of a service, and its position in the spec.
 pub(crate) struct ServiceResource<'a> {
@@ -48,7 +48,7 @@ fn check_service(spec: &Spec, service: &Service, path: &SpecPath, findings: &mut
     }
     if let Some(domain) = service.failover_domain.as_ref().filter(|name| !spec.failover_domains.contains_key(*name)) {
         let all = "add it to `failoverDomains`, or write the name of an existing failover domain";
-        let hint = did_you_mean(domain.as_str(), spec.failover_domains.keys().map(DomainName::as_str), all);
+        let hint = findings.did_you_mean(domain.as_str(), spec.failover_domains.keys().map(DomainName::as_str), all);
         let message = format!("there is no failover domain `{domain}`");
         findings.error(path.at("failoverDomain"), "unknown-domain", message, hint);
     }
@@ -80,7 +80,7 @@ fn check_mounts(spec: &Spec, findings: &mut Findings) {
         let Resource::Mount(MountResource { name, .. }) = entry.resource else { continue };
         let Some(mount) = spec.mounts.get(name) else {
             let all = "add it to `mounts`, or write the name of an existing mount";
-            let hint = did_you_mean(name.as_str(), spec.mounts.keys().map(MountName::as_str), all);
+            let hint = findings.did_you_mean(name.as_str(), spec.mounts.keys().map(MountName::as_str), all);
             findings.error(entry.path, "unknown-mount", format!("there is no mount `{name}`"), hint);
             continue;
         };

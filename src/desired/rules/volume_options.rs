@@ -2,7 +2,7 @@
 
 use crate::desired::timing::{self, FenceTimes};
 use crate::desired::{Spec, Volume};
-use crate::model::{Findings, SpecPath, did_you_mean};
+use crate::model::{Findings, SpecPath};
 use crate::tools::gluster_options::special::{self, QUOTA};
 use crate::tools::gluster_options::{self, KnownOption, OptionLookup};
 
@@ -36,7 +36,8 @@ pub(super) fn check_pool_options(spec: &Spec, findings: &mut Findings) {
                 findings.error(path, "volume-option", message, "move it to the `options` of each volume");
             }
             (None, OptionLookup::Short(_) | OptionLookup::Unknown(_)) => {
-                let hint = did_you_mean(name, names, "`gluster volume get all all` lists the options of the pool");
+                let hint =
+                    findings.did_you_mean(name, names, "`gluster volume get all all` lists the options of the pool");
                 findings.error(path, "unknown-option", format!("the pool has no option `{name}`"), hint);
             }
         }

@@ -23,6 +23,8 @@ pub enum Exception {
     FavoriteChild,
     /// A fence device depends on the node that it has to fence.
     FenceDeviceOnItsNode,
+    /// An `ocf` resource lacks a parameter that its agent marks as required, but does not need.
+    MissingParameter,
     /// A service runs although the spec has no fence devices. The fencing of the cluster stays as it is.
     NoFencing,
     /// An operation times out while files can still hang after the loss of a node.

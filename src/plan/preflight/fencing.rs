@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::obstacle::obstacle;
-use crate::desired::{fence_coverage, fence_ids, subjects};
-use crate::model::{Cause, FenceDeviceName, Observed, Step, Subject, SubjectKind, Verb};
+use crate::desired::{fence_coverage, fence_ids, packages, subjects};
+use crate::model::{Cause, FenceDeviceName, NodeName, Observed, Step, Subject, SubjectKind, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units::{self, SBD};
-use crate::tools::fencing::DeviceKind;
+use crate::tools::fencing::{DeviceKind, catalog};
+use crate::tools::node::{self, NodeFacts};
 use crate::tools::pacemaker;
 
 pub(super) fn obstacles(cx: &PlanContext<'_>) -> Vec<Step> {
@@ -21,7 +22,7 @@ pub(super) fn obstacles(cx: &PlanContext<'_>) -> Vec<Step> {
         Step::blocked(&subject, Verb::Check, format!("add fence device {name}"), Cause::Refused, because, hint)
     };
     let ineffective = ineffective.into_iter().filter(|name| is_new_device(cx, name)).map(refuse);
-    ineffective.chain(without_daemon(cx)).chain(no_fencing(cx)).collect()
+    ineffective.chain(without_agent(cx)).chain(without_daemon(cx)).chain(no_fencing(cx)).collect()
 }
 
 fn is_new_device(cx: &PlanContext<'_>, name: &FenceDeviceName) -> bool {
@@ -32,9 +33,46 @@ fn is_new_device(cx: &PlanContext<'_>, name: &FenceDeviceName) -> bool {
     !fence_ids::resource_ids(name, device).iter().any(has_agent)
 }
 
-fn is_new_cluster(cx: &PlanContext<'_>) -> bool {
+/// Whether Pacemaker has never run on any node.
+pub(crate) fn is_new_cluster(cx: &PlanContext<'_>) -> bool {
     // `count` sends all queries in one round trip.
     cx.spec.nodes.keys().filter(|node| cx.query(node, &pacemaker::has_run()).known() != Some(&false)).count() == 0
+}
+
+/// Refuses a new device whose agent is not on a node, and is in no package that `apply` would install there.
+fn without_agent(cx: &PlanContext<'_>) -> Vec<Step> {
+    let mut steps = Vec::new();
+    for (name, device) in &cx.spec.fence_devices {
+        let agent = device.agent.as_str();
+        if catalog::names().any(|known| known == agent) || !is_new_device(cx, name) {
+            continue;
+        }
+        // Pacemaker looks for fence agents only in this folder.
+        let query = node::has_file(&format!("/usr/sbin/{agent}"));
+        let lacks_agent = |node: &&_| {
+            cx.node_facts(node).known().is_some_and(|facts| !may_get_agent(cx, agent, facts))
+                && cx.query(node, &query).known() == Some(&false)
+        };
+        let nodes: Vec<&str> = cx.spec.nodes.keys().filter(lacks_agent).map(NodeName::as_str).collect();
+        if !nodes.is_empty() {
+            let nodes = nodes.join(", ");
+            let because = format!("{agent} is not installed on {nodes}");
+            let hint = format!(
+                "Debian has no {agent}: install it on {nodes} yourself as /usr/sbin/{agent}, or remove the device from \
+                 `fenceDevices` and `fenceLevels`"
+            );
+            let (subject, summary) = (Subject::new(SubjectKind::FenceDevice, name), format!("add fence device {name}"));
+            steps.push(Step::blocked(&subject, Verb::Check, summary, Cause::Refused, because, hint).part("agent"));
+        }
+    }
+    steps
+}
+
+/// Whether a package that is not installed yet can contain an `agent` that the catalog lacks.
+fn may_get_agent(cx: &PlanContext<'_>, agent: &str, facts: &NodeFacts) -> bool {
+    let of_distribution =
+        (!catalog::is_complete_for(&facts.os)).then(|| catalog::package(agent, facts.family, &facts.os));
+    of_distribution.into_iter().chain(packages::listed_in(cx.spec)).any(|package| !facts.packages.contains_key(package))
 }
 
 /// The agents of SBD only wait for the daemon on the lost node.

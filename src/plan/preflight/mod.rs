@@ -17,6 +17,7 @@ use crate::model::{NodeName, Request, Step};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
 use crate::tools::gluster;
+pub(crate) use fencing::is_new_cluster;
 
 /// Replaces all steps with the obstacles, if there are any.
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {

@@ -25,7 +25,7 @@ fn accepts<T>(query: &Query<T>, output: &Output) -> bool {
 }
 
 /// Parsers with a part of the names of their recordings.
-const PARSERS: [(&str, Parser); 14] = [
+const PARSERS: [(&str, Parser); 15] = [
     ("pool-list", |output| accepts(&gluster::pool(), output)),
     ("volume-info", |output| accepts(&gluster::volumes(), output)),
     ("volume-heal", |output| accepts(&gluster::heal("vol"), output)),
@@ -36,6 +36,7 @@ const PARSERS: [(&str, Parser); 14] = [
     ("cibadmin-Q", |output| accepts(&pacemaker::cib(), output)),
     ("crm_mon", |output| accepts(&pacemaker::state(), output)),
     ("crm_verify-xml", |output| accepts(&pacemaker::dry_run(""), output)),
+    ("metadata-", |output| accepts(&pacemaker::ocf_metadata("a:b"), output)),
     ("systemctl-show", |output| accepts(&systemd::units([]), output)),
     ("findmnt", |output| accepts(&mount::gluster_mounts(), output)),
     ("95-history", |output| accepts(&logs::node_history(), output)),
@@ -43,7 +44,7 @@ const PARSERS: [(&str, Parser); 14] = [
 ];
 
 /// For each of the [`PARSERS`], the recordings of its real program.
-static RECORDINGS: LazyLock<[Vec<Output>; 14]> = LazyLock::new(|| {
+static RECORDINGS: LazyLock<[Vec<Output>; 15]> = LazyLock::new(|| {
     let all = samples("tests/samples", "txt");
     PARSERS.map(|(part, _)| {
         let names = all.iter().filter_map(|path| path.to_str()?.rsplit("tests/samples/").next());

@@ -75,6 +75,12 @@ fn has_single_package(os: &str) -> bool {
 /// `*` stands for in the others.
 const AGENTS: &str = include_str!("agents.txt");
 
+/// Whether [`names`] has all agents of a distribution such as `debian 12`.
+#[must_use]
+pub fn is_complete_for(os: &str) -> bool {
+    matches!(os, "debian 12" | "debian 13")
+}
+
 /// The names of all known agents.
 pub fn names() -> impl Iterator<Item = &'static str> {
     AGENTS.lines().skip(1).filter_map(|line| line.split(' ').next())

@@ -28,9 +28,16 @@ pub(super) fn elements(live: &Element, node: &NodeName, levels: &[Vec<String>]) 
     elements
 }
 
+/// The id of a new fence level. An XML id cannot start with a digit, but the name of a node can.
+#[must_use]
+pub fn level_id(node: &NodeName, number: usize) -> String {
+    let prefix = if node.as_str().starts_with(|c: char| c.is_ascii_digit()) { "_" } else { "" };
+    format!("{prefix}{node}-level-{number}")
+}
+
 fn level(node: &NodeName, number: usize, devices: String) -> Element {
     Element::new("fencing-level")
-        .with("id", format!("{node}-level-{number}"))
+        .with("id", level_id(node, number))
         .with("target", node.as_str())
         .with("index", number.to_string())
         .with("devices", devices)

@@ -5,11 +5,11 @@
 //! has changed since planning.
 
 mod adopted;
+mod agent_metadata;
 mod cib;
 mod compare;
 mod crm_mon;
 mod fence_levels;
-mod fence_metadata;
 mod first_cib;
 mod push;
 mod render;
@@ -20,14 +20,14 @@ pub use adopted::{
     has_failback, host_map, is_preference, needed_stickiness, pacemaker_duration, parse_plugs, plugs, preferences,
     preferred_to, score, stops_after_failures, timeout,
 };
+pub use agent_metadata::{Metadata, metadata, ocf_metadata};
 pub use cib::{
     ADOPTED, Cib, DATABASE, MEASURED, OWNED, boolean, cib, excluded, has_created_resources, is_fence_device, meta,
     owned_resources,
 };
 pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};
-pub use fence_levels::MAX_LEVELS;
-pub use fence_metadata::{Metadata, metadata};
+pub use fence_levels::{MAX_LEVELS, level_id};
 pub use first_cib::{has_run, seed};
 pub use push::{ActionKind, DryRun, PredictedAction, dry_run, push};
 pub use render::{

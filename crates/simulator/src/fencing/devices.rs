@@ -157,7 +157,8 @@ pub(crate) fn missing_agent(node: &Node, agent: &str) -> Option<String> {
     let of_ubuntu = if is_supported { "fence-agents-base" } else { "fence-agents-extra" };
     let is_installed = ((has("fence-agents") || has(of_ubuntu)) && AGENTS.lines().any(|name| name == agent))
         || (has("fence-agents-virsh") && agent == "fence_virsh")
-        || (has("fence-virt") && ["fence_virt", "fence_xvm"].contains(&agent));
+        || (has("fence-virt") && ["fence_virt", "fence_xvm"].contains(&agent))
+        || node.files.contains_key(&format!("/usr/sbin/{agent}"));
     (!is_installed).then(|| format!("/usr/sbin/{agent}{NO_SUCH_FILE}"))
 }
 

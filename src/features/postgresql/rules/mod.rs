@@ -14,7 +14,7 @@ use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Mount, Resource, Service, Spec};
 use crate::features::postgresql::server::settings::{self, KnownSetting, VERSIONS, parse_bool};
 use crate::features::postgresql::spec::Postgresql;
-use crate::model::{AbsPath, Findings, ServiceName, SpecPath, did_you_mean};
+use crate::model::{AbsPath, Findings, ServiceName, SpecPath};
 use access::check_access;
 use roles::check_roles;
 
@@ -204,8 +204,11 @@ fn check_known(version: Option<u32>, name: &str, value: &str, path: &SpecPath, f
             Some(version) => format!("PostgreSQL {version} has no setting `{name}`"),
             None => format!("PostgreSQL {} to {} have no setting `{name}`", VERSIONS.start(), VERSIONS.end()),
         };
-        let hint =
-            did_you_mean(name, all().map(|known| known.name), "PostgreSQL does not start with an unknown setting");
+        let hint = findings.did_you_mean(
+            name,
+            all().map(|known| known.name),
+            "PostgreSQL does not start with an unknown setting",
+        );
         findings.warn(path.clone(), "unknown-setting", message, hint);
         return false;
     }

@@ -113,7 +113,12 @@ fn names_with_a_meaning_in_yaml_give_a_valid_spec() {
 
 #[test]
 fn fence_levels_that_cannot_be_imported_are_reported() {
-    let (draft, written) = import(&POWER_SWITCHES.replace("shop1.example.com", "1st.example.com"));
+    let text = POWER_SWITCHES.replace("shop1.example.com", "1st.example.com");
+    assert_eq!(import(&text).0.spec.fence_levels.len(), 2);
+    let eight = |element: &str| (1..=8).map(|n| element.replace('#', &n.to_string())).collect::<String>();
+    let methods = eight("<method name='m#'><device name='spare#' port='1'/></method>") + "</fence>";
+    let devices = eight("<fencedevice name='spare#' agent='fence_apc' ipaddr='10.0.9.#'/>") + "</fencedevices>";
+    let (draft, written) = import(&text.replacen("</fence>", &methods, 1).replace("</fencedevices>", &devices));
     assert_eq!(draft.spec.fence_levels.len(), 1, "{written}");
     assert!(report(&draft).contains("until you add `fenceLevels` for 1st"), "{}", report(&draft));
     assert!(written.contains("`fenceLevels`"), "{written}");

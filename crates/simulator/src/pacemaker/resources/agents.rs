@@ -1,5 +1,6 @@
 //! Simulates what resource and fence agents do on a node: they start and stop addresses, mounts, databases and units.
 
+use super::metadata;
 use crate::fencing::devices::{agent_error, lacks_cib_secret, missing_agent};
 use crate::host::disk::{ActiveMount, is_below};
 use crate::pacemaker::cib::config::CibPrimitive;
@@ -63,6 +64,10 @@ pub fn start(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agen
         {
             (rc::CONFIGURED, "[findif] failed".to_owned())
         }
+        ("ocf", _) => match metadata::missing_parameter(primitive) {
+            Some(name) => (rc::CONFIGURED, format!("{name}: required parameter not set")),
+            None => (rc::OK, String::new()),
+        },
         ("systemd", unit) => match activation::start_unit(world, at, &unit_name(unit)) {
             Ok(()) => (rc::OK, String::new()),
             Err(_) => (rc::INSTALLED, String::new()),

@@ -2,6 +2,7 @@
 
 pub(crate) mod agents;
 pub(crate) mod cleanup;
+pub(crate) mod metadata;
 pub(crate) mod operations;
 pub(crate) mod probes;
 pub(crate) mod scheduler;

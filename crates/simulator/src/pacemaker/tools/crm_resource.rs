@@ -5,12 +5,15 @@ use crate::pacemaker::cib::config::{CibPrimitive, CibResource};
 use crate::pacemaker::cib::state::OperationKind;
 use crate::pacemaker::cib::xml::Element;
 use crate::pacemaker::partition;
-use crate::pacemaker::resources::{agents, cleanup};
+use crate::pacemaker::resources::{agents, cleanup, metadata};
 use crate::program::{Call, failed, printed, silent};
 use crate::{NodeName, Output, World};
 
-/// Simulates `crm_resource --cleanup --resource ID` and `crm_resource --restart --resource ID`.
+/// Simulates `crm_resource` with `--cleanup --resource ID`, `--restart --resource ID` and `--show-metadata=ocf:AGENT`.
 pub fn crm_resource(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    if let Some(agent) = call.args.first().and_then(|arg| arg.strip_prefix("--show-metadata=ocf:")) {
+        return show_metadata(agent);
+    }
     let value = |name: &str| call.args.iter().skip_while(|arg| **arg != name).nth(1).copied();
     let Some(id) = value("--resource") else { return failed(64, "crm_resource: no resource\n") };
     let Some(cib) = partition::cib(world, at) else {
@@ -50,6 +53,14 @@ pub fn crm_resource(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     } else {
         failed(64, "crm_resource: the simulator supports only --cleanup and --restart\n")
     }
+}
+
+fn show_metadata(agent: &str) -> Output {
+    let error = format!(
+        "crm_resource: Metadata query for ocf:{agent} failed: No such device or address\n\
+         Error performing operation: No such object\n"
+    );
+    metadata::xml(agent).map_or_else(|| failed(NO_SUCH, error), printed)
 }
 
 /// Simulates `crm_resource --restart`: changes the recorded parameter digest of each running resource in `members`, so
