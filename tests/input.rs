@@ -99,6 +99,22 @@ fn every_command_refuses_an_endless_file() {
 }
 
 #[test]
+fn an_endless_file_in_the_state_folder_is_refused() {
+    for (file, args, limit) in [
+        ("format-version", "plan a.yaml", "1 MiB"),
+        ("world.json", "plan a.yaml", "1 GiB"),
+        ("procedure-fence-test-n1.json", "fence test n1 --yes a.yaml", "1 MiB"),
+    ] {
+        let folder = folder();
+        run(folder.path(), 0, "apply --yes a.yaml");
+        let path = folder.path().join(".bricklayer/c1").join(file);
+        let _ = fs::remove_file(&path);
+        symlink("/dev/zero", path).unwrap();
+        assert!(run(folder.path(), 1, args).contains(&format!("is larger than {limit}")), "{file}");
+    }
+}
+
+#[test]
 fn each_command_names_the_skipped_files_of_a_folder_once() {
     let folder = folder();
     for name in [".gitlab-ci.yml", "B.YAML"] {

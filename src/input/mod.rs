@@ -25,13 +25,15 @@ pub enum InputKind {
     SavedPlan,
     /// The configuration of a cluster, for `import` or `render --previous`.
     Configuration,
+    /// A file of a state folder, other than the simulated cluster.
+    State,
 }
 
 impl InputKind {
     /// The size limit in bytes.
     pub const fn max_size(self) -> usize {
         match self {
-            Self::Spec => MIB,
+            Self::Spec | Self::State => MIB,
             Self::Secret => 64 << 10,
             Self::SavedPlan => 128 * MIB,
             Self::Configuration => 16 * MIB,
@@ -101,6 +103,16 @@ pub fn bytes(path: &Path, kind: InputKind) -> io::Result<Vec<u8>> {
     }
 }
 
+/// Reads a file that bricklayer has written to a state folder.
+pub fn state(path: &Path) -> io::Result<Vec<u8>> {
+    let bytes = bytes(path, InputKind::State)?;
+    if bytes.len() > InputKind::State.max_size() {
+        let error = InputError::TooLarge { name: name(path), kind: InputKind::State };
+        return Err(io::Error::other(format!("{error}; delete that file")));
+    }
+    Ok(bytes)
+}
+
 /// Reads at most one byte more than the limit. That is enough for [`decode`] to refuse a file, even an endless one.
 pub fn limited(from: impl Read, kind: InputKind) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
@@ -115,7 +127,7 @@ pub fn decode(bytes: &[u8], kind: InputKind) -> Result<String, DecodeError> {
     }
     let decoded = match kind {
         InputKind::Secret => encoding::decode_secret(bytes),
-        InputKind::Spec | InputKind::SavedPlan | InputKind::Configuration => {
+        InputKind::Spec | InputKind::SavedPlan | InputKind::Configuration | InputKind::State => {
             encoding::decode(bytes).map(with_line_feeds)
         }
     };

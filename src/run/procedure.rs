@@ -13,6 +13,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 
+use crate::input;
 use crate::model::Request;
 
 const FORMAT_VERSION: u64 = 1;
@@ -43,7 +44,7 @@ impl Procedure {
     /// The procedure `name` with the requests that an interrupted run has left, if that was less than `valid_for` ago.
     pub fn open(state_folder: &Path, name: &str, valid_for: Duration) -> Result<Self, ProcedureError> {
         let file = state_folder.join(format!("procedure-{name}.json"));
-        let left = match fs::read(&file) {
+        let left = match input::state(&file) {
             Ok(bytes) => match serde_json::from_slice(&bytes) {
                 Ok(StoredProcedure { format_version: FORMAT_VERSION, saved_at, left }) => {
                     let is_recent = Timestamp::now().duration_since(saved_at).unsigned_abs() < valid_for;

@@ -4,6 +4,10 @@ use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 
+/// `docs/limits.md` lists these limits of a folder.
+const MAX_ENTRIES: usize = 100_000;
+const MAX_SPECS: usize = 10_000;
+
 /// The specs at a path.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Listing {
@@ -20,6 +24,14 @@ pub struct SkippedFile {
     reason: &'static str,
 }
 
+impl SkippedFile {
+    /// A folder of specs that can no longer be listed.
+    #[must_use]
+    pub fn folder(path: &Path) -> Self {
+        Self { path: path.to_owned(), reason: "the folder cannot be read, or has too many files" }
+    }
+}
+
 impl fmt::Display for SkippedFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} is skipped: {}", self.path.display(), self.reason)
@@ -33,7 +45,11 @@ impl Listing {
             return Ok(Self { specs: vec![path.to_owned()], skipped: Vec::new() });
         }
         let mut listing = Self::default();
-        for path in entries(path)? {
+        let paths = entries(path, MAX_ENTRIES)?;
+        if paths.iter().filter(|path| has_yaml_extension(path) && !is_hidden(path)).count() > MAX_SPECS {
+            return Err(too_many(MAX_SPECS, "specs"));
+        }
+        for path in paths {
             if is_spec(&path) {
                 listing.specs.push(path);
             } else if let Some(reason) = reason_to_report(&path) {
@@ -44,10 +60,18 @@ impl Listing {
     }
 }
 
-fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut paths = folder.read_dir()?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
-    paths.sort();
-    Ok(paths)
+fn entries(folder: &Path, limit: usize) -> io::Result<Vec<PathBuf>> {
+    let names = folder.read_dir()?.take(limit + 1).map(|entry| Ok(entry?.file_name()));
+    let mut names = names.collect::<io::Result<Vec<_>>>()?;
+    if names.len() > limit {
+        return Err(too_many(limit, "entries"));
+    }
+    names.sort();
+    Ok(names.into_iter().map(|name| folder.join(name)).collect())
+}
+
+fn too_many(limit: usize, what: &str) -> io::Error {
+    io::Error::other(format!("the folder has more than {limit} {what}; split it, or pass the path of one spec"))
 }
 
 fn is_spec(path: &Path) -> bool {
@@ -70,7 +94,7 @@ fn reason_to_report(path: &Path) -> Option<&'static str> {
     if is_hidden(path) {
         has_yaml_extension(path).then_some("its name starts with a dot")
     } else if path.is_dir() {
-        let has_specs = entries(path).is_ok_and(|paths| paths.iter().any(|path| is_spec(path)));
+        let has_specs = entries(path, MAX_ENTRIES).is_ok_and(|paths| paths.iter().any(|path| is_spec(path)));
         (has_specs || is_similar).then_some("subfolders are not read")
     } else if !has_yaml_extension(path) {
         is_similar.then_some("the name of a spec ends with `.yaml` or `.yml`")
@@ -122,5 +146,16 @@ mod tests {
             ]
         );
         assert_eq!(Listing::of(&at("._a.yaml")).unwrap().specs, [at("._a.yaml")], "a named file is always read");
+    }
+
+    #[test]
+    fn a_folder_beyond_the_limits_is_refused() {
+        let folder = tempfile::tempdir().unwrap();
+        let add = |number: usize| fs::write(folder.path().join(format!("{number}.yaml")), "").unwrap();
+        (0..MAX_SPECS).for_each(add);
+        assert_eq!(Listing::of(folder.path()).unwrap().specs.len(), MAX_SPECS);
+        add(MAX_SPECS);
+        assert!(Listing::of(folder.path()).unwrap_err().to_string().contains("more than 10000 specs"));
+        assert!(entries(folder.path(), 100).unwrap_err().to_string().contains("more than 100 entries"));
     }
 }

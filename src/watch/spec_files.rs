@@ -86,9 +86,12 @@ impl SpecFiles {
         self.skipped = skipped;
     }
 
-    /// Finds the files that were added, changed or removed. If the folder cannot be read, reports no changes.
+    /// Finds the files that were added, changed or removed. If the folder cannot be read, only logs that.
     pub fn find_changes(&mut self) -> ChangedFiles {
-        let Ok(Listing { specs, skipped }) = self.list() else { return ChangedFiles::default() };
+        let Ok(Listing { specs, skipped }) = self.list() else {
+            self.log_skipped(BTreeSet::from([SkippedFile::folder(&self.path)]));
+            return ChangedFiles::default();
+        };
         self.log_skipped(skipped.into_iter().collect());
         let removed: Vec<PathBuf> =
             self.files.keys().filter(|file| specs.binary_search(file).is_err()).cloned().collect();

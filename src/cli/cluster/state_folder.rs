@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 
 use crate::cli::CliError;
+use crate::input;
 use crate::model::ClusterName;
 
 /// The version of the folder's layout and of new lines in its journal. Folders without a version have form 1 or 2.
@@ -46,13 +47,13 @@ fn create_private(folder: &Path) -> io::Result<()> {
 }
 
 fn check_version(folder: &Path) -> io::Result<()> {
-    let text = match fs::read_to_string(folder.join(VERSION_FILE)) {
+    let text = match input::state(&folder.join(VERSION_FILE)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             // `plan` and `status` must also work on a disk that is full or read-only.
             let _ = write_version(folder);
             return Ok(());
         }
-        text => text?,
+        bytes => String::from_utf8_lossy(&bytes?).into_owned(),
     };
     let problem = match text.trim().parse::<u64>() {
         Ok(..=VERSION) => return Ok(()),

@@ -13,6 +13,7 @@ mod fencing;
 mod floating_addresses;
 mod heal_gates;
 mod id_conflicts;
+mod limits;
 mod lockstep;
 mod mounts;
 pub(crate) mod nodes;
@@ -62,6 +63,10 @@ fn check_features(spec: &Spec, findings: &mut Findings) {
 #[must_use]
 pub fn check_all(spec: &Spec) -> Findings {
     let mut findings = Findings::default();
+    limits::check(spec, &mut findings);
+    if findings.has_errors() {
+        return findings;
+    }
     for check in RULES {
         check(spec, &mut findings);
     }

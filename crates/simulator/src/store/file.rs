@@ -15,6 +15,9 @@ use crate::World;
 /// The most real time that a saved simulated cluster catches up on. Heals, restarts and failovers finish within it.
 const MAX_ADVANCE_MS: u64 = 600_000;
 
+/// The size limit of the file, which `docs/limits.md` lists.
+const MAX_SIZE: u64 = 1 << 30;
+
 thread_local! {
     /// Caches the simulated cluster that was saved last, with its text: comparing the file is much faster than parsing
     /// it. One cache per `Store` would use too much memory with many clusters.
@@ -71,7 +74,7 @@ impl Store {
 
     fn load(&self) -> Result<World, WorldFileError> {
         match LAST_SAVED.take() {
-            Some((text, world)) if fs::read(&self.path).is_ok_and(|content| content == text.as_bytes()) => Ok(world),
+            Some((text, world)) if read(&self.path).is_ok_and(|content| content == text) => Ok(world),
             _ => Ok(World::load(&self.path)?.unwrap_or_default()),
         }
     }
@@ -94,6 +97,16 @@ impl Store {
     }
 }
 
+fn read(path: &Path) -> std::io::Result<String> {
+    let file = fs::metadata(path)?;
+    if !file.is_file() || file.len() > MAX_SIZE {
+        return Err(std::io::Error::other(
+            "it is larger than 1 GiB, or not a regular file; delete it to start a new one",
+        ));
+    }
+    fs::read_to_string(path)
+}
+
 /// Replaces the file `old` atomically, by `RENAME_EXCHANGE` if possible. A plain rename makes ext4 write each version
 /// to disk, which adds up to gigabytes for many simulated clusters.
 fn replace(new: &Path, old: &Path) -> std::io::Result<()> {
@@ -110,7 +123,7 @@ impl World {
     /// [`WorldFileError`] if the file cannot be read, is invalid, or has a newer format.
     pub fn load(path: &Path) -> Result<Option<Self>, WorldFileError> {
         let path_text = || path.display().to_string();
-        let text = match std::fs::read_to_string(path) {
+        let text = match read(path) {
             Ok(text) => text,
             Err(source) if source.kind() == std::io::ErrorKind::NotFound => return Ok(None),
             Err(source) => return Err(WorldFileError::Io { path: path_text(), source }),
