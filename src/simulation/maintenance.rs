@@ -361,7 +361,16 @@ fn a_wrong_fence_device_can_be_corrected_while_a_node_waits_to_be_fenced() {
     let sim = Simulated::new(new_cluster());
     let is_running = || sim.world().nodes.values().any(|node| node.is_on() && node.resources.contains_key("db-ip"));
     assert!(SPEC.contains("fence_virsh"));
+    // `apply` refuses an agent that is missing, so the nodes lose it afterwards.
+    let (agent, nodes) = ("/usr/sbin/fence_virhs", sim.world().nodes.keys().cloned().collect::<Vec<_>>());
+    for name in &nodes {
+        sim.world().node_mut(name).put(agent, "#!/bin/sh\n", "755");
+    }
     _ = run_with(&parse(&SPEC.replace("fence_virsh", "fence_virhs")), &sim, None);
+    assert!(is_running());
+    for name in &nodes {
+        sim.world().node_mut(name).files.remove(agent);
+    }
     sim.world().cut_power(&node("node01"), None);
     sim.advance(Duration::from_secs(60));
     assert!(!is_running(), "node01 cannot be fenced, so its service may still run there");

@@ -11,12 +11,12 @@ use crate::transport::simulated::Simulated;
 
 /// A spec with one service. Each resource is a letter for an export, or a digit for an address.
 fn spec(resources: &str) -> Spec {
-    let resource = |name: char| match name {
-        '1'..='9' => format!("{{ip: {{address: 192.168.7.9{name}/24}}}}"),
-        _ => {
-            let parameters = format!("clientspec: '*', fsid: {}, directory: /srv/{name}, options: rw", u32::from(name));
-            format!("{{ocf: {{agent: heartbeat:exportfs, parameters: {{{parameters}}}}}}}")
+    let resource = |name: char| {
+        if name.is_ascii_digit() {
+            return format!("{{ip: {{address: 192.168.7.9{name}/24}}}}");
         }
+        let parameters = format!("clientspec: '*', fsid: {}, directory: /srv/{name}, options: rw", u32::from(name));
+        format!("{{ocf: {{agent: heartbeat:exportfs, parameters: {{{parameters}}}}}}}")
     };
     with_resources(&resources.chars().map(resource).collect::<Vec<_>>().join(", "))
 }
