@@ -146,3 +146,19 @@ groups:
         annotations:
           summary: "No other node can take over {{ $labels.service }} of {{ $labels.cluster }}"
           runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-service-cannot-fail-over
+
+      - alert: BricklayerBackupFailing
+        expr: bricklayer_backup_ok == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Backup {{ $labels.backup }} of {{ $labels.cluster }} has failed, is overdue, or does not restore"
+          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-backup-fails
+
+      - alert: BricklayerArchiveLagging
+        expr: bricklayer_backup_archive_lag_seconds > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Backup {{ $labels.backup }} of {{ $labels.cluster }} lacks the recent changes of its database"
+          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-backup-fails

@@ -29,8 +29,8 @@ use options::{GlobalOptions, LogFormat, OutputFormat};
 #[cfg(feature = "simulator")]
 use crate::cli::commands::simulate;
 use crate::cli::commands::{
-    apply, bench, completions, explain, fence, import, init, man, node, plan, render, runbook, schema, service, status,
-    validate, volume, watch,
+    apply, backup, bench, completions, explain, fence, import, init, man, node, plan, render, runbook, schema, service,
+    status, validate, volume, watch,
 };
 use crate::view::{Colour, Ui};
 
@@ -77,6 +77,7 @@ enum CliCommand {
     Volume(volume::VolumeArgs),
     Node(node::NodeArgs),
     Fence(fence::FenceArgs),
+    Backup(backup::BackupArgs),
     Bench(bench::BenchArgs),
     Runbook(runbook::RunbookArgs),
     #[cfg(feature = "simulator")]
@@ -132,6 +133,7 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
         CliCommand::Volume(args) => block_on(volume::run(&args, &mut ui, global)),
         CliCommand::Node(args) => block_on(node::run(&args, &mut ui, global)),
         CliCommand::Fence(args) => block_on(fence::run(&args, &mut ui, global)),
+        CliCommand::Backup(args) => block_on(backup::run(&args, &mut ui, global)),
         CliCommand::Bench(args) => block_on(bench::run(&args, &mut ui, global)),
         CliCommand::Runbook(args) => runbook::run(&args, &mut ui),
         #[cfg(feature = "simulator")]

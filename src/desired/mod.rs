@@ -30,6 +30,7 @@ use schemars::JsonSchema;
 use sections::absent::OrAbsent;
 use serde::{Deserialize, Serialize};
 
+pub use crate::features::backups::spec::Backup;
 pub use crate::features::watchdog::spec::Watchdog;
 pub use rules::check_all;
 pub(crate) use rules::{check_fence_options, check_measured, is_mitigated, secrets};
@@ -50,7 +51,9 @@ pub use sections::services::{
 pub use sections::transport::{SshSpec, TransportSpec};
 pub use sections::volumes::{Brick, Filesystem, Profile, Volume, VolumeState};
 
-use crate::model::{ClusterName, DomainName, FenceDeviceName, Findings, MountName, NodeName, ServiceName, VolumeName};
+use crate::model::{
+    BackupName, ClusterName, DomainName, FenceDeviceName, Findings, MountName, NodeName, ServiceName, VolumeName,
+};
 
 /// The desired state of one cluster: its nodes, GlusterFS volumes and mounts, and highly available services.
 ///
@@ -120,6 +123,10 @@ pub struct Spec {
     /// The services, by name. Pacemaker runs each service on one node at a time and moves it if that node fails.
     #[serde(default)]
     pub services: BTreeMap<ServiceName, Service>,
+    /// The backups, by name. Replicas do not help after a wrong `DROP TABLE`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "BTreeMap<BackupName, OrAbsent<Backup>>")]
+    pub backups: BTreeMap<BackupName, Backup>,
     /// The rules that the cluster breaks on purpose, each with the reason: `{set-on-one-node: "a test cluster"}`.
     /// `bricklayer validate` then warns about them instead of reporting errors. It prints the name of each in brackets.
     ///
@@ -151,6 +158,7 @@ impl Spec {
             fencing: None,
             failover_domains: BTreeMap::new(),
             services: BTreeMap::new(),
+            backups: BTreeMap::new(),
             exceptions: BTreeMap::new(),
             absent: Absent::default(),
         }
@@ -176,6 +184,7 @@ impl Spec {
             fencing: reader.optional("fencing"),
             failover_domains: reader.objects("failoverDomains", None),
             services: reader.objects("services", None),
+            backups: reader.objects("backups", None),
             exceptions: reader.optional("exceptions").unwrap_or_default(),
             absent,
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Resource, Service, Spec};
-use crate::model::{FenceDeviceName, NodeName, ServiceName, VolumeName};
+use crate::model::{FenceDeviceName, MountName, NodeName, ServiceName, VolumeName};
 
 /// The Pacemaker ids of the resources of a service, in start order. Unless the spec sets an id, it is derived:
 /// `service01-ip`, and `service01-ip-2` for a second address. In a running cluster, `observed::resource_ids` first sets
@@ -17,6 +17,12 @@ pub(crate) fn members(name: &ServiceName, service: &Service) -> Vec<String> {
         }
     }
     ids
+}
+
+/// The id of the resource that a service starts right after its mount `mount`.
+pub(crate) fn after_mount(name: &ServiceName, service: &Service, mount: &MountName) -> Option<String> {
+    let index = service.resources.iter().position(|it| matches!(it, Resource::Mount(it) if it.name == *mount))?;
+    members(name, service).into_iter().nth(index + 1)
 }
 
 /// The indices of the resources without an `id`, by the stem of their derived ids: `service01-ip`.

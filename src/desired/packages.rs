@@ -37,7 +37,8 @@ pub(crate) fn needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeFacts) -> 
     }
     let here = spec.present_services().filter(|(_, service)| spec.eligible_nodes(service).contains(&node));
     packages.extend(here.flat_map(|(_, service)| servers(service, facts)));
-    for package in programs_needed(spec, node, facts) {
+    let of_features = features::all().flat_map(|feature| feature.packages(spec, node, facts));
+    for package in programs_needed(spec, node, facts).into_iter().chain(of_features.map(|it| it as &str)) {
         if !packages.contains(&package) {
             packages.push(package);
         }

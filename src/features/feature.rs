@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use super::resource_type::LocatedSecret;
 use crate::desired::{Brick, Resource, Spec, Volume};
-use crate::model::{Condition, Findings, NodeName, ServiceName, Step, VolumeName};
+use crate::model::{Chapter, Condition, Findings, NodeName, ServiceName, Status, Step, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::pacemaker::PacemakerState;
@@ -18,6 +19,16 @@ use crate::tools::pacemaker::FailedOperation;
 pub(crate) trait Feature: Sync {
     /// Finds mistakes in the spec.
     fn check(&self, spec: &Spec, findings: &mut Findings) {}
+
+    /// The secrets that its section refers to.
+    fn secrets<'a>(&self, spec: &'a Spec) -> Vec<LocatedSecret<'a>> {
+        Vec::new()
+    }
+
+    /// The packages that its section needs on `node`.
+    fn packages(&self, spec: &Spec, node: &NodeName, facts: &NodeFacts) -> Vec<&'static str> {
+        Vec::new()
+    }
 
     /// The packages whose versions it reads. Each node is asked for all packages in one query.
     fn package_candidates(&self, spec: &Spec) -> Vec<&'static str> {
@@ -82,6 +93,14 @@ pub(crate) trait Feature: Sync {
 
     /// Advice for `status`.
     fn notices(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Adds its own part of `status`, also if the cluster has no services.
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {}
+
+    /// Its chapters of the runbook.
+    fn chapters(&self, spec: &Spec) -> Vec<Chapter> {
         Vec::new()
     }
 

@@ -4,6 +4,7 @@
 //! of its own, that line also names its `Feature`. A section is a field of `Spec`, and its `Feature` is in `SECTIONS`.
 //! Other code reaches both through this file.
 
+pub mod backups;
 mod feature;
 mod ip;
 pub mod ipv6;
@@ -110,7 +111,7 @@ resource_types! {
     "ocf" => Ocf(Ocf) read as Ocf => ocf::OcfAgents,
 }
 
-static SECTIONS: &[&dyn Feature] = &[&ipv6::Ipv6, &watchdog::Watchdogs];
+static SECTIONS: &[&dyn Feature] = &[&ipv6::Ipv6, &watchdog::Watchdogs, &backups::Backups];
 
 /// All features, in the order in which a plan lists their steps.
 pub(crate) fn all() -> impl Iterator<Item = &'static dyn Feature> {

@@ -5,6 +5,7 @@
 
 mod answers;
 mod approval;
+mod backup_request;
 mod characters;
 mod command;
 mod difference;
@@ -27,6 +28,7 @@ mod vocabulary;
 
 pub use answers::{Answer, Facts, Observed, PendingQueries, UnknownReason};
 pub use approval::Approval;
+pub use backup_request::{BackupRequest, BackupTask, RestoreTarget};
 pub use characters::UnusualCharacter;
 pub use command::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Program, Query, ReadError, Script, Stdin};
 pub(crate) use command::{script, single_quoted};
@@ -36,13 +38,14 @@ pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPa
 pub use invalid_value::InvalidValue;
 pub use memo::Memo;
 pub use names::{
-    AbsPath, Address, AgentName, ClusterName, DomainName, FenceDeviceName, InvalidName, MountName, NodeName,
-    PackageName, ResourceId, ServiceName, SqlName, VolumeName, canonical_host,
+    AbsPath, Address, AgentName, BackupName, ClusterName, DomainName, FenceDeviceName, InvalidName, MountName,
+    NodeName, PackageName, ResourceId, ServiceName, SqlName, VolumeName, canonical_host,
 };
 pub use pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
 };
 pub use plan::{Allow, Intent, Plan, PlannedStep, Request, StepState};
+pub use reports::backups::{BackupList, BackupOutcome, BackupStatus, RepositoryContents, StoredBackup};
 pub use reports::benchmark::{
     Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency,
 };

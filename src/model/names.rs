@@ -126,6 +126,14 @@ name!(
     |s| is_name(s, b"-_", 255)
 );
 name!(
+    /// The name of a backup. It is also the name of its stanza in pgBackRest, and a part of the names of its units.
+    BackupName,
+    "backup name",
+    "letters, digits, `-` and `_`, starting with a letter or digit, at most 40 characters",
+    "^[A-Za-z0-9][A-Za-z0-9_-]{0,39}$",
+    |s| is_word(s, b"-_", 40)
+);
+name!(
     MountName,
     "mount name",
     "letters, digits, `-`, `_` and `.`, starting with a letter or digit, at most 63 characters",

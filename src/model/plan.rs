@@ -9,8 +9,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Approval, Cause, ClusterName, Finding, NodeName, NodeQuery, Risk, ServiceName, SpecArguments, Step, StepId,
-    VolumeName, Work,
+    Approval, BackupRequest, Cause, ClusterName, Finding, NodeName, NodeQuery, Risk, ServiceName, SpecArguments, Step,
+    StepId, VolumeName, Work,
 };
 
 /// The risks that the user allows for a run. [`Risk::Safe`] is always allowed.
@@ -67,6 +67,7 @@ pub enum Request {
     Relocate(ServiceName, NodeName),
     /// Stop the service and start it on the same node.
     Restart(ServiceName),
+    Backup(BackupRequest),
     /// Start the self-heal of the volume now.
     Heal(VolumeName),
     /// Fence the node as a test. The text is the time of its last fencing before this request, as Pacemaker reports it.

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::Path;
 
-use super::{NodeName, Risk, ServiceName};
+use super::{BackupName, NodeName, RestoreTarget, Risk, ServiceName};
 
 /// The spec that commands use by default.
 const DEFAULT_SPEC: &str = "bricklayer.yaml";
@@ -24,6 +24,8 @@ pub enum Next<'a> {
     /// The service and the node. Either can be a placeholder, if the user has to choose.
     Recover(&'a str, &'a str),
     Heal(&'a str),
+    Restore(&'a BackupName, RestoreTarget),
+    CancelRestore(&'a BackupName),
     FenceTest(&'a NodeName),
     ConfirmOff(&'a NodeName),
     /// The node, or a placeholder.
@@ -48,6 +50,8 @@ impl fmt::Display for Next<'_> {
             Self::Forget(service) => write!(f, "service forget {service}"),
             Self::Recover(service, from) => write!(f, "service recover {service} --from {from}"),
             Self::Heal(volume) => write!(f, "volume heal {volume}"),
+            Self::Restore(backup, to) => write!(f, "backup restore {backup} --to {to} --allow destructive"),
+            Self::CancelRestore(backup) => write!(f, "backup restore {backup} --cancel --allow destructive"),
             Self::FenceTest(node) => write!(f, "fence test {node}"),
             Self::ConfirmOff(node) => write!(f, "node confirm-off {node}"),
             Self::Resume(node) => write!(f, "node resume {node}"),

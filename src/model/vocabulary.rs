@@ -55,6 +55,7 @@ pub enum SubjectKind {
     FailoverDomain,
     #[serde(rename = "link monitor")]
     LinkMonitor,
+    Backup,
     /// An option of a volume or of the trusted pool.
     Option,
 }

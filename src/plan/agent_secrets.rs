@@ -35,7 +35,19 @@ fn subject(path: &str, node: &NodeName) -> Subject {
     Subject::on(SubjectKind::Secret, path, node)
 }
 
-fn place(cx: &PlanContext<'_>, node: &NodeName, path: &str, secret: &SecretRef, found: &mut Assessment) {
+/// Plans the file `path` with a secret on `node`, and returns the condition that it is in place.
+pub(crate) fn place(
+    cx: &PlanContext<'_>,
+    node: &NodeName,
+    path: &str,
+    secret: &SecretRef,
+    found: &mut Assessment,
+) -> Condition {
+    compare(cx, node, path, secret, found);
+    subject(path, node).is(SubjectState::Placed)
+}
+
+fn compare(cx: &PlanContext<'_>, node: &NodeName, path: &str, secret: &SecretRef, found: &mut Assessment) {
     let subject = subject(path, node);
     let secrets_in_place = subject.is(SubjectState::Placed);
     let summary = Sentence::new(format!("write the secret {path}")).on(node);

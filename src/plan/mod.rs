@@ -19,7 +19,7 @@ pub(crate) mod planner;
 mod pool;
 pub(crate) mod preflight;
 mod rejoin;
-mod requests;
+pub(crate) mod requests;
 pub(crate) mod safety;
 mod split_brain;
 mod volumes;

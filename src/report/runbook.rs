@@ -30,6 +30,7 @@ pub fn runbook(spec: &Spec) -> Runbook {
             chapters.push(run_without_pacemaker(spec, name, service));
         }
     }
+    chapters.extend(features::all().flat_map(|feature| feature.chapters(spec)));
     Runbook { cluster: spec.cluster.clone(), chapters }
 }
 

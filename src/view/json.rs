@@ -81,7 +81,9 @@ mod tests {
 
     use super::super::{apply_report, benchmark, import_report, outage_history, plan_text, status};
     use super::*;
-    use crate::model::{ServiceList, ServicePhase};
+    use crate::model::{
+        BackupList, BackupName, BackupOutcome, RepositoryContents, ServiceList, ServicePhase, StoredBackup,
+    };
     use crate::spec::schema::tests::assert_up_to_date;
 
     /// Checks that the schema in `schemas/` is up to date. `tests/schemas` validates the snapshot of
@@ -143,6 +145,27 @@ mod tests {
         let services = vec![status::tests::service(Some(ServicePhase::Started)), status::tests::service(None)];
         let list = ServiceList { cluster: status::tests::degraded().cluster, services };
         assert_schema("services", "Output of `bricklayer service list -o json`", &Document::new(list, None));
+    }
+
+    #[test]
+    fn the_backup_schemas_are_up_to_date() {
+        let (cluster, name) = (status::tests::degraded().cluster, BackupName::new("nightly").unwrap());
+        let (began, ended) = ("2026-01-04T00:00:10Z".parse().unwrap(), "2026-01-04T00:01:10Z".parse().unwrap());
+        let (label, kind) = ("20260104-000010F".to_owned(), "full".to_owned());
+        let contents = RepositoryContents {
+            name: name.clone(),
+            source: "the database of service db".to_owned(),
+            repository: "/mnt/nas/cluster01/nightly".to_owned(),
+            error: None,
+            stored: vec![StoredBackup { label, kind, began, ended, size: Some(23_068_672) }],
+        };
+        let list = BackupList { cluster: cluster.clone(), backups: vec![contents] };
+        assert_schema("backups", "Output of `bricklayer backup list -o json`", &Document::new(list, None));
+        let message = "backup 20260104-000010F is complete".to_owned();
+        let outcome =
+            BackupOutcome { cluster, backup: name, completed: true, message, hint: None, node: None, folder: None };
+        let title = "Output of `bricklayer backup run`, `verify`, `restore` and `clean` with `-o json`";
+        assert_schema("backup-outcome", title, &Document::new(outcome, None));
     }
 
     #[test]

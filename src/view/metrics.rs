@@ -15,8 +15,8 @@ use prometheus_client::registry::{Registry, Unit};
 
 use super::plan_text::Tally;
 use crate::model::{
-    BrickStatus, ClusterName, FencedStatus, Health, ManagerStatus, MemberStatus, NodeFailure, Plan, PlannedStep,
-    Status, StepState, VolumePhase, VolumeStatus, fencing_time,
+    BackupStatus, BrickStatus, ClusterName, FencedStatus, Health, ManagerStatus, MemberStatus, NodeFailure, Plan,
+    PlannedStep, Status, StepState, VolumePhase, VolumeStatus, fencing_time,
 };
 
 pub use prometheus_text::CONTENT_TYPE;
@@ -113,6 +113,7 @@ pub fn text(metrics: &Metrics<'_>) -> String {
     families.add_services();
     families.add_failover();
     families.add_storage();
+    families.add_backups();
     let mut text = String::new();
     let written = prometheus_text::encode(&mut text, &families.registry);
     debug_assert!(written.is_ok(), "a string accepts all text");
@@ -250,6 +251,23 @@ impl<'a> Families<'a> {
         self.of_bricks("brick_up", "Whether the brick process runs and answers", |brick| brick.online.map(u64::from));
         self.of_bricks("brick_free_bytes", "The free space of the brick's file system", |brick| brick.free);
         self.of_bricks("brick_size_bytes", "The size of the brick's file system", |brick| brick.size);
+    }
+
+    fn add_backups(&mut self) {
+        let help = "Whether the backup works on all its nodes, and is not overdue";
+        self.of_backups("backup_ok", help, |backup| backup.ok.map(u64::from));
+        let help = "When the last complete backup began";
+        self.of_backups("backup_last_timestamp_seconds", help, |backup| seconds(backup.last_backup?));
+        let help = "When a test restore last succeeded";
+        self.of_backups("backup_verified_timestamp_seconds", help, |backup| seconds(backup.verified?));
+        let help = "How long the oldest complete WAL file has been waiting for the archive";
+        self.of_backups("backup_archive_lag_seconds", help, |backup| backup.archive_lag_seconds);
+    }
+
+    fn of_backups(&mut self, name: &str, help: &str, value: impl Fn(&BackupStatus) -> Option<u64>) {
+        self.of_status(name, help, |status| {
+            status.backups.iter().filter_map(|backup| Some(sample([("backup", &backup.name)], value(backup)?)))
+        });
     }
 
     fn of_volumes(&mut self, name: &str, help: &str, value: impl Fn(&VolumeStatus) -> Option<u64>) {

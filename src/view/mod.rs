@@ -4,6 +4,7 @@
 //! of a value are made from the same value, so they have the same content.
 
 pub mod apply_report;
+pub mod backups;
 pub mod benchmark;
 mod buffer;
 pub mod diagnostics;

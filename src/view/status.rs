@@ -1,9 +1,11 @@
 //! The text output of `status`: the health of the cluster with its reasons, and a table for each type of object.
 
+use jiff::Timestamp;
+
 use super::plan_text::heading;
-use super::text::{Paint, Piece, TextStyle, WrappedText, clean};
+use super::text::{Paint, Piece, TextStyle, WrappedText, clean, format_age};
 use crate::model::{
-    BrickStatus, FailoverStatus, FencedStatus, FencingStatus, Finding, Health, Installed, LockstepStatus,
+    BackupStatus, BrickStatus, FailoverStatus, FencedStatus, FencingStatus, Finding, Health, Installed, LockstepStatus,
     ManagerStatus, MemberPhase, MemberStatus, MountStatus, NodeFailure, NodeName, NodeStatus, PeerStatus, PoolView,
     QuorumDeviceStatus, ReplicaStatus, ServicePhase, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size,
 };
@@ -13,7 +15,8 @@ type Cell = (Paint, String);
 /// Formats the status for users. `?` stands for an unknown value.
 #[must_use]
 pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String {
-    let Status { cluster, health, because, notices, nodes, pool, volumes, bricks, mounts, manager, omitted } = status;
+    let Status { cluster, health, because, notices, nodes, pool, volumes, bricks, mounts, manager, backups, omitted } =
+        status;
     let mut page = WrappedText::new(style);
     let (paint, word) = match health {
         Health::Healthy => (Paint::Good, "healthy"),
@@ -34,6 +37,11 @@ pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String 
     if let Some(manager) = manager {
         write_manager(&mut page, manager);
     }
+    write_table(
+        &mut page,
+        ["BACKUP", "WORKS", "LAST BACKUP", "VERIFIED", "ARCHIVE LAG"],
+        backups.iter().map(backup_row),
+    );
     write_table(&mut page, ["NODE", "REACHABLE", "OS", "GLUSTERFS", "GLUSTERD"], nodes.iter().map(node_row));
     write_table(&mut page, ["SEEN BY", "PEER", "STATE", "CONNECTED"], pool.iter().flat_map(peer_rows));
     write_table(&mut page, ["VOLUME", "TYPE", "STATE", "TO HEAL"], volumes.iter().map(volume_row));
@@ -109,6 +117,17 @@ fn write_manager(page: &mut WrappedText, manager: &ManagerStatus) {
 
 /// How many past fencing actions are shown.
 const FENCED_MAX: usize = 3;
+
+fn backup_row(backup: &BackupStatus) -> [Cell; 5] {
+    let BackupStatus { name, source: _, ok, checked, last_backup, verified, archive_lag_seconds } = backup;
+    let age = |at: Option<Timestamp>| match (at, checked) {
+        (_, None) => unknown(),
+        (None, Some(_)) => plain("never"),
+        (Some(at), Some(now)) => plain(format!("{} ago", format_age(now.as_second() - at.as_second()))),
+    };
+    let lag = archive_lag_seconds.map_or_else(|| plain("-"), |lag| plain(format_age(lag.cast_signed())));
+    [plain(name), yes_or_no(*ok, "yes", "no"), age(*last_backup), age(*verified), lag]
+}
 
 fn node_row(node: &NodeStatus) -> [Cell; 5] {
     let NodeStatus { name, reachable, drained, os, glusterfs, glusterd } = node;
@@ -347,6 +366,15 @@ pub(crate) mod tests {
             bricks: vec![brick("node01", Some(true)), brick("node02", None)],
             mounts: vec![mount("node01", Some(true)), mount("node02", None)],
             manager: None,
+            backups: vec![BackupStatus {
+                name: crate::model::BackupName::new("nightly").unwrap(),
+                source: "volume data00".to_owned(),
+                ok: Some(true),
+                checked: "2026-01-04T03:00:00Z".parse().ok(),
+                last_backup: "2026-01-04T00:00:10Z".parse().ok(),
+                verified: "2026-01-01T00:10:00Z".parse().ok(),
+                archive_lag_seconds: Some(4),
+            }],
             omitted: Vec::new(),
         }
     }

@@ -253,6 +253,16 @@ pub fn format_elapsed(time: Duration) -> String {
     }
 }
 
+/// Formats an age in its largest unit: `42s`, `3m`, `26h`, `5d`. Clocks differ, so a negative age is `0s`.
+pub fn format_age(seconds: i64) -> String {
+    match seconds {
+        ..60 => format!("{}s", seconds.max(0)),
+        60..3600 => format!("{}m", seconds / 60),
+        3600..172_800 => format!("{}h", seconds / 3600),
+        _ => format!("{}d", seconds / 86400),
+    }
+}
+
 /// Formats a number with its noun in singular or plural: `1 step`, `2 steps`.
 #[must_use]
 pub fn count(n: usize, noun: &str) -> String {

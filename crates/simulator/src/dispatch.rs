@@ -10,7 +10,7 @@ use crate::pacemaker::tools::{cibadmin, crm_attribute, crm_mon, crm_node, crm_re
 use crate::postgresql::{catalog, data_directory};
 use crate::program::{self, Call};
 use crate::systemd::systemctl;
-use crate::{NodeName, Output, World, rgmanager};
+use crate::{NodeName, Output, World, backups, rgmanager};
 
 /// A fake program. It changes the simulated cluster and prints the same as the real program.
 type Fake = fn(&mut World, &NodeName, &Call<'_>) -> Output;
@@ -77,6 +77,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "start-glusterd" => gluster::service::start_glusterd,
         "go-on-alone" => |world, node, _| gluster::service::go_on_alone(world, node),
         lockstep::unit::PROGRAM if world.nodes[node].files.contains_key(name) => lockstep::commands::run_command,
+        backups::PROGRAM if world.nodes[node].files.contains_key(name) => backups::script,
         "lease" => lease::lease,
         _ => {
             let (fake, package) = cluster_fake(name)?;

@@ -12,6 +12,7 @@
 //! bottom, in its `state.rs`, and do not use [`World`]. `world/` combines them. The programs and daemons that change a
 //! world are above it. `dispatch.rs` and `time.rs`, which run them, are on top.
 
+mod backups;
 mod corosync;
 mod dispatch;
 mod events;

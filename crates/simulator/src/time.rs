@@ -9,7 +9,7 @@ use crate::pacemaker::{election, join_script, partition};
 use crate::systemd::activation;
 use crate::systemd::state::Active;
 use crate::world::node::{Node, Power};
-use crate::{NodeName, World, lockstep};
+use crate::{NodeName, World, backups, lockstep};
 
 /// The longest step in which time advances. The order of events within a step is not simulated.
 const STEP_MS: u64 = 500;
@@ -43,6 +43,7 @@ fn step(world: &mut World, ms: u64) {
     sync_glusterds(world);
     run_cluster(world);
     self_heal::run_self_heal(world, before, now);
+    backups::run_timers(world, before);
 }
 
 /// Boots nodes and restarts services that are due.

@@ -50,8 +50,8 @@ pub async fn run_request(
     interrupt: &Interrupt,
 ) -> Result<Report, CliError> {
     let risks = match request {
-        // The user has confirmed the data loss by typing the name of the node.
-        Request::ConfirmOff(_) | Request::Recover(..) | Request::Replace(_) => {
+        // The user has confirmed the data loss by typing the name of the node, or with `--allow`.
+        Request::ConfirmOff(_) | Request::Recover(..) | Request::Replace(_) | Request::Backup(_) => {
             [Risk::Disruptive, Risk::Destructive].into()
         }
         _ => [Risk::Disruptive].into(),

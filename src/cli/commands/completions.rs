@@ -71,6 +71,10 @@ pub fn nodes() -> Vec<CompletionCandidate> {
     names(|spec| spec.nodes.keys().map(ToString::to_string).collect())
 }
 
+pub fn backups() -> Vec<CompletionCandidate> {
+    names(|spec| spec.backups.keys().map(ToString::to_string).collect())
+}
+
 pub fn volumes() -> Vec<CompletionCandidate> {
     names(|spec| spec.volumes.keys().map(ToString::to_string).collect())
 }

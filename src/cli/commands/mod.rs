@@ -1,6 +1,7 @@
 //! One module for each command, with its arguments.
 
 pub(crate) mod apply;
+pub(crate) mod backup;
 pub(crate) mod bench;
 pub(crate) mod completions;
 pub(crate) mod explain;

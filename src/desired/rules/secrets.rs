@@ -2,11 +2,11 @@
 
 use super::services::all_resources;
 use crate::desired::{Spec, agent_secrets};
-use crate::features::LocatedSecret;
+use crate::features::{self, LocatedSecret};
 use crate::model::SpecPath;
 use crate::tools::secrets::CIB_SECRET;
 
-/// The secrets of all fence devices and resources.
+/// The secrets of all fence devices, resources and features.
 pub(crate) fn secrets(spec: &Spec) -> Vec<LocatedSecret<'_>> {
     let of_devices = spec.fence_devices.iter().flat_map(|(name, device)| {
         let path = SpecPath::of(["fenceDevices"]).at(name).at("secrets");
@@ -18,5 +18,5 @@ pub(crate) fn secrets(spec: &Spec) -> Vec<LocatedSecret<'_>> {
         })
     });
     let of_resources = all_resources(spec).flat_map(|entry| entry.resource.settings().secrets(&entry.path));
-    of_devices.chain(of_resources).collect()
+    of_devices.chain(of_resources).chain(features::all().flat_map(|feature| feature.secrets(spec))).collect()
 }

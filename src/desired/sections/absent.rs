@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
 use crate::desired::format::reader::SectionReader;
-use crate::model::{DomainName, FenceDeviceName, MountName, NodeName, SpecPath};
+use crate::model::{BackupName, DomainName, FenceDeviceName, MountName, NodeName, SpecPath};
 
 /// The names of the objects to remove.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,6 +22,7 @@ pub struct Absent {
     pub fence_levels: BTreeSet<NodeName>,
     pub watchdog: bool,
     pub failover_domains: BTreeSet<DomainName>,
+    pub backups: BTreeSet<BackupName>,
 }
 
 impl Absent {
@@ -34,12 +35,14 @@ impl Absent {
             fence_levels: reader.absent_objects("fenceLevels"),
             watchdog: reader.is_absent("watchdog"),
             failover_domains: reader.absent_objects("failoverDomains"),
+            backups: reader.absent_objects("backups"),
         }
     }
 
     /// The position of each object in the spec.
     pub(crate) fn paths(&self) -> Vec<SpecPath> {
-        let Self { nodes, mounts, quorum_device, fence_devices, fence_levels, watchdog, failover_domains } = self;
+        let Self { nodes, mounts, quorum_device, fence_devices, fence_levels, watchdog, failover_domains, backups } =
+            self;
         let mut paths = Vec::new();
         paths.extend(nodes.iter().map(|name| SpecPath::of(["nodes"]).at(name)));
         paths.extend(quorum_device.then(|| SpecPath::of(["quorumDevice"])));
@@ -48,13 +51,14 @@ impl Absent {
         paths.extend(fence_levels.iter().map(|name| SpecPath::of(["fenceLevels"]).at(name)));
         paths.extend(watchdog.then(|| SpecPath::of(["watchdog"])));
         paths.extend(failover_domains.iter().map(|name| SpecPath::of(["failoverDomains"]).at(name)));
+        paths.extend(backups.iter().map(|name| SpecPath::of(["backups"]).at(name)));
         paths
     }
 
     /// Whether any of the objects to remove belongs to Corosync or Pacemaker. Nodes do not count: they may run only
     /// GlusterFS.
     pub(crate) fn has_manager(&self) -> bool {
-        let Self { nodes: _, mounts: _, quorum_device, fence_devices, fence_levels, watchdog, failover_domains } = self;
+        let Self { quorum_device, fence_devices, fence_levels, watchdog, failover_domains, .. } = self;
         *quorum_device
             || *watchdog
             || !(fence_devices.is_empty() && fence_levels.is_empty() && failover_domains.is_empty())

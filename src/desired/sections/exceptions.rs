@@ -25,6 +25,8 @@ pub enum Exception {
     FenceDeviceOnItsNode,
     /// An `ocf` resource lacks a parameter that its agent marks as required, but does not need.
     MissingParameter,
+    /// A database has no backup in the spec. `bricklayer status` no longer mentions that.
+    NoBackup,
     /// A service runs although the spec has no fence devices. The fencing of the cluster stays as it is.
     NoFencing,
     /// An operation times out while files can still hang after the loss of a node.

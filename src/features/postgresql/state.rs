@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::desired::{Brick, Mount, Resource, Spec, Volume, pacemaker_ids};
+use crate::desired::{Brick, Mount, Resource, Service, Spec, Volume, pacemaker_ids};
 use crate::features::postgresql::lookups::{self, access_file, settings_file};
 use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
 use crate::features::postgresql::spec::Postgresql;
@@ -34,10 +34,7 @@ impl<'a> Database<'a> {
 
     /// The ID of the server's resource in Pacemaker.
     pub(crate) fn resource_id(&self) -> String {
-        let service = &self.cx.spec.services[self.name];
-        let is_server = |resource: &Resource| matches!(resource, Resource::Postgresql(_));
-        let index = service.resources.iter().position(is_server).unwrap_or_default();
-        pacemaker_ids::members(self.name, service).swap_remove(index)
+        resource_id(self.name, &self.cx.spec.services[self.name])
     }
 
     pub(crate) fn of_service(cx: &'a PlanContext<'a>, service: &ServiceName) -> Option<Self> {
@@ -129,6 +126,13 @@ impl<'a> Database<'a> {
             Observed::Unknown(why) => Err(why),
         }
     }
+}
+
+/// The ID in Pacemaker of the server of a service with a database.
+pub(crate) fn resource_id(name: &ServiceName, service: &Service) -> String {
+    let is_server = |resource: &Resource| matches!(resource, Resource::Postgresql(_));
+    let index = service.resources.iter().position(is_server).unwrap_or_default();
+    pacemaker_ids::members(name, service).swap_remove(index)
 }
 
 /// The state of a `PostgreSQL` data directory on each brick of its volume.

@@ -1,5 +1,6 @@
 //! What the commands report, as values. `view` prints them.
 
+pub(crate) mod backups;
 pub(crate) mod benchmark;
 pub(crate) mod explanation;
 pub(crate) mod failover;

@@ -7,8 +7,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::model::{
-    AbsPath, ClusterName, FailoverStatus, Finding, MemberPhase, MountName, NodeName, ServiceName, ServicePhase,
-    VolumeName, VolumePhase,
+    AbsPath, BackupStatus, ClusterName, FailoverStatus, Finding, MemberPhase, MountName, NodeName, ServiceName,
+    ServicePhase, VolumeName, VolumePhase,
 };
 
 /// The observed state of a cluster.
@@ -36,6 +36,9 @@ pub struct Status {
     /// Pacemaker and Corosync, or rgmanager. Omitted if the spec does not configure them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub manager: Option<ManagerStatus>,
+    /// The backups of the spec. Omitted if it has none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub backups: Vec<BackupStatus>,
     /// Objects that the spec no longer contains. They stay as they were last applied.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub omitted: Vec<Finding>,

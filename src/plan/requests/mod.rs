@@ -1,5 +1,6 @@
 //! Plans one-time requests, such as `service relocate` and `node drain`. Each has a file here, and a line in `planner`.
 
+mod backup;
 mod confirm_off;
 mod disable;
 mod drain;
@@ -8,6 +9,7 @@ mod fence;
 mod forget;
 mod freeze;
 mod heal;
+pub(crate) mod hold;
 mod needs;
 mod recover;
 mod relocate;
@@ -37,6 +39,7 @@ fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
         Request::Relocate(service, to) => Box::new(relocate::Relocate(service, to)),
         Request::Restart(service) => Box::new(restart::Restart(service)),
         Request::Recover(service, from) => Box::new(recover::Recover(service, from)),
+        Request::Backup(request) => Box::new(backup::UseBackup(request)),
         Request::Heal(volume) => Box::new(heal::HealVolume(volume)),
         Request::Fence(node, since) => Box::new(fence::FenceTest(node, since.as_deref())),
         Request::Measured(node, ms) => Box::new(fence::SaveTime(node, *ms)),

@@ -89,6 +89,7 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
     }
     if Rgmanager::observed(cx).is_none() {
         boot::check(cx, &mut degraded, &mut status.notices);
+        features::all().for_each(|feature| feature.add_status(cx, status, &mut degraded));
     }
     status.health = match (degraded.is_empty(), unknown.is_empty()) {
         (false, _) => Health::Degraded,

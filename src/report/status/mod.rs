@@ -24,7 +24,7 @@ use crate::tools::mount;
 #[must_use]
 pub fn status(cx: &PlanContext<'_>) -> Status {
     let OmittedObjects { mut findings, spec, without_lockstep } = OmittedObjects::observed(cx);
-    let status = match spec {
+    let mut status = match spec {
         Ok(spec) => {
             let mut status = of_complete_spec(&cx.with_spec(&spec));
             status.notices.extend(lockstep::uncovered_volumes(&spec, &without_lockstep));
@@ -35,7 +35,8 @@ pub fn status(cx: &PlanContext<'_>) -> Status {
             of_complete_spec(&cx.with_spec(&resource_ids::deployed(cx)))
         }
     };
-    Status { omitted: findings.0, ..status }
+    status.omitted.splice(..0, findings.0);
+    status
 }
 
 fn of_complete_spec(cx: &PlanContext<'_>) -> Status {
@@ -51,6 +52,7 @@ fn of_complete_spec(cx: &PlanContext<'_>) -> Status {
         bricks: Vec::new(),
         mounts: mounts(cx),
         manager: None,
+        backups: Vec::new(),
         omitted: Vec::new(),
     };
     if !cx.spec.volumes.is_empty() {

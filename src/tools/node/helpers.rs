@@ -33,6 +33,12 @@ pub const AZURE: Helper = Helper { debian: &["python3-azure"], red_hat: &[] };
 pub const NOVA: Helper = Helper { debian: &["python3-novaclient"], red_hat: &[] };
 pub const KEYSTONE: Helper = Helper { debian: &["python3-keystoneclient"], red_hat: &[] };
 pub const OPENSHIFT: Helper = Helper { debian: &["python3-openshift"], red_hat: &[] };
+pub const JQ: Helper = Helper { debian: &["jq"], red_hat: &["jq"] };
+/// The Red Hat family has this and the next two in EPEL.
+pub const PGBACKREST: Helper = Helper { debian: &["pgbackrest"], red_hat: &["pgbackrest"] };
+pub const RESTIC: Helper = Helper { debian: &["restic"], red_hat: &["restic"] };
+pub const SSHFS: Helper = Helper { debian: &["sshfs"], red_hat: &["fuse-sshfs"] };
+pub const CERTIFICATES: Helper = Helper { debian: &["ca-certificates"], red_hat: &[] };
 /// The resource agents that call the API of a cloud.
 pub const CLOUD_AGENTS: Helper = Helper { debian: &[], red_hat: &["resource-agents-cloud"] };
 

@@ -16,6 +16,8 @@ pub const OWNED: &str = "bricklayer";
 pub const ADOPTED: &str = "bricklayer-adopted";
 /// The meta attribute of a service's group that stores the database system identifier.
 pub const DATABASE: &str = "bricklayer-database";
+/// The meta attribute of a resource that a restore has stopped. Its value is the name of the backup.
+pub const HELD: &str = "bricklayer-restore";
 /// The property set for bricklayer's own data: measured fencing times and saved service definitions.
 pub const MEASURED: &str = "bricklayer-properties";
 

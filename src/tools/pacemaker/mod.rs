@@ -22,8 +22,8 @@ pub use adopted::{
 };
 pub use agent_metadata::{Metadata, metadata, ocf_metadata};
 pub use cib::{
-    ADOPTED, Cib, DATABASE, MEASURED, OWNED, boolean, cib, excluded, has_created_resources, is_fence_device, meta,
-    owned_resources,
+    ADOPTED, Cib, DATABASE, HELD, MEASURED, OWNED, boolean, cib, excluded, has_created_resources, is_fence_device,
+    meta, owned_resources,
 };
 pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};
@@ -31,8 +31,8 @@ pub use fence_levels::{MAX_LEVELS, level_id};
 pub use first_cib::{has_run, seed};
 pub use push::{ActionKind, DryRun, PredictedAction, dry_run, push};
 pub use render::{
-    PROPERTIES, candidate, gate_id, link_attribute, location_id, with_measured_times, with_monitors, with_other_agent,
-    with_request, without_service,
+    PROPERTIES, candidate, gate_id, link_attribute, location_id, with_measured_times, with_meta, with_monitors,
+    with_other_agent, with_request, without_service,
 };
 
 use std::time::Duration;

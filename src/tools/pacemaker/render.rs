@@ -187,6 +187,20 @@ pub fn with_monitors(live: &Element, watchers: &[Primitive]) -> Element {
     new
 }
 
+/// The configuration `live` with other meta attributes for a group or for a member of one. An empty value removes one.
+#[must_use]
+pub fn with_meta(live: &Element, id: &str, meta: &[(&str, &str)]) -> Element {
+    let mut new = live.clone();
+    for top in &mut new.child_mut("resources").children {
+        let found = if top.id() == id { Some(top) } else { top.children.iter_mut().find(|child| child.id() == id) };
+        if let Some(resource) = found {
+            set_meta(resource, &format!("{id}-meta"), meta);
+            resource.children.retain(|child| child.name != "meta_attributes" || !child.children.is_empty());
+        }
+    }
+    new
+}
+
 /// Sets meta attributes of a resource. An empty value removes the attribute, and so does `maintenance=false`, because
 /// that is the default.
 pub(super) fn set_meta(resource: &mut Element, new_set_id: &str, meta: &[(&str, &str)]) {
@@ -362,7 +376,17 @@ fn group(group: &DesiredGroup, existing: Option<&Element>) -> Element {
     Element::new("group")
         .with("id", id.as_str())
         .with_children(pairs("meta_attributes", &format!("{id}-meta"), all))
-        .with_children(members.iter().map(primitive))
+        .with_children(members.iter().map(|member| with_hold(primitive(member), existing)))
+}
+
+/// A member stays stopped while a restore replaces its data.
+fn with_hold(mut member: Element, group: Option<&Element>) -> Element {
+    let current = group.and_then(|group| group.children.iter().find(|child| child.id() == member.id()));
+    if let Some(backup) = current.and_then(|current| cib::meta(current, cib::HELD)) {
+        let set = format!("{}-meta", member.id());
+        set_meta(&mut member, &set, &[("target-role", Role::Stopped.word()), (cib::HELD, backup)]);
+    }
+    member
 }
 
 impl Role {

@@ -14,6 +14,7 @@ pub(super) enum OverviewSection {
     Mounts,
     Cluster,
     Service(String),
+    Backup(String),
 }
 
 impl fmt::Display for OverviewSection {
@@ -25,6 +26,7 @@ impl fmt::Display for OverviewSection {
             Self::Mounts => f.write_str("mounts"),
             Self::Cluster => f.write_str("cluster"),
             Self::Service(name) => write!(f, "service {name}"),
+            Self::Backup(name) => write!(f, "backup {name}"),
         }
     }
 }
@@ -71,6 +73,7 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
             let volume = volumes_of_bricks.get(subject);
             volume.map_or(OverviewSection::Nodes, |volume| OverviewSection::Volume((*volume).to_owned()))
         }
+        SubjectKind::Backup => OverviewSection::Backup(name.clone()),
         SubjectKind::Mount => OverviewSection::Mounts,
         // Roles and databases are named `SERVICE.NAME`.
         SubjectKind::Service | SubjectKind::Database | SubjectKind::Role | SubjectKind::SqlDatabase => {
@@ -92,6 +95,9 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
 }
 
 fn of_file(path: &str) -> OverviewSection {
+    if let Some((backup, _)) = path.strip_prefix("/etc/bricklayer/backups/").and_then(|rest| rest.split_once('/')) {
+        return OverviewSection::Backup(backup.to_owned());
+    }
     let is_of_cluster = ["/etc/corosync/", "/etc/cluster/", "/usr/lib/ocf/"].iter().any(|at| path.starts_with(at));
     if is_of_cluster { OverviewSection::Cluster } else { OverviewSection::Nodes }
 }

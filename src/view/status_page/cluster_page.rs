@@ -5,7 +5,7 @@ use maud::{Markup, html};
 
 use super::widgets::{self, OverallState, Tone, badge, sentence};
 use super::{ClusterView, StatusPage, recent_outages, topology};
-use crate::model::{FailoverStatus, NodeFailure, PlannedStep, Status, StepState, Work};
+use crate::model::{BackupStatus, FailoverStatus, NodeFailure, PlannedStep, Status, StepState, Work};
 use crate::view::count;
 use crate::view::metrics::Snapshot;
 
@@ -32,6 +32,9 @@ pub fn cluster(cluster: &ClusterView<'_>, now: Timestamp) -> StatusPage {
     for volume in &status.volumes {
         let chart = cluster.heal_counts.chart(volume, now);
         page.add(&format!("volume-{}", volume.name), "card", &topology::volume(status, volume, &chart));
+    }
+    if !status.backups.is_empty() {
+        page.add("backups", "card", &backups(&status.backups));
     }
     // Only Pacemaker logs outages.
     let has_history = status.manager.as_ref().is_some_and(|manager| !manager.rgmanager);
@@ -93,6 +96,29 @@ fn failover(verdicts: &[FailoverStatus]) -> Markup {
                     div .spread {
                         span { b { (verdict.service) } " " (sentence(&verdict.verdict())) }
                         (badge(label(verdict)))
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn backups(backups: &[BackupStatus]) -> Markup {
+    let label = |backup: &BackupStatus| match backup.ok {
+        Some(true) => (Tone::Good, "works"),
+        Some(false) => (Tone::Bad, "failing"),
+        None => (Tone::Unknown, "none yet"),
+    };
+    let time = |at: Option<Timestamp>| at.map_or_else(|| html! { "never" }, widgets::moment);
+    html! {
+        h2 { "Backups" }
+        ul .list {
+            @for backup in backups {
+                li {
+                    div .spread { span { b { (backup.name) } " of " (backup.source) } (badge(label(backup))) }
+                    p .muted {
+                        "Last backup: " (time(backup.last_backup)) ". Verified: " (time(backup.verified)) "."
+                        @if let Some(lag) = backup.archive_lag_seconds { " Archive lag: " (lag) " s." }
                     }
                 }
             }

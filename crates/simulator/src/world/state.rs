@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::hash::mix;
 use super::name::NodeName;
 use super::node::{Alias, Node, Power};
+use crate::backups::state::BackupWorld;
 use crate::fencing::state::FenceMode;
 use crate::gluster::state::{BrickRef, Peer, Volume};
 use crate::heal_gate::rules::GateRule;
@@ -67,6 +68,8 @@ pub struct World {
     /// The simulated time of the last `gluster volume heal`, by volume.
     #[serde(default)]
     pub crawled: BTreeMap<String, u64>,
+    #[serde(default, skip_serializing_if = "BackupWorld::is_empty")]
+    pub backups: BackupWorld,
     /// State of the random number generator for simulated UUIDs and ports.
     pub draws: u64,
     /// A safety rule to disable in the heal gate, which keeps services off stale replicas. Tests use it to show that

@@ -1,10 +1,9 @@
 //! Plans `postgresql.conf` and `pg_hba.conf` on every node that may run a database. They are outside the data
 //! directory, so that they can be read and fixed while nothing is mounted.
 
-use std::collections::BTreeMap;
-
 use super::reload::RunningServer;
 use crate::desired::{Spec, conditions};
+use crate::features::backups::archiving;
 use crate::features::postgresql::lookups::{self, access_file, settings_file};
 use crate::features::postgresql::server::{self, PortOwner, ServerPrograms, ServerSettings};
 use crate::features::postgresql::spec::Postgresql;
@@ -16,11 +15,12 @@ use crate::plan::planner::Assessment;
 use crate::tools::node;
 
 pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
-    let all_texts = database.cx.of_spec(all_texts);
-    let texts = &all_texts[database.name];
+    let paths = [settings_file(database.name), access_file(database.name)];
     for name in &database.nodes {
-        let seen = texts.each_ref().map(|(path, _)| database.cx.query(name, &node::text_of(path)));
+        let seen = paths.each_ref().map(|path| database.cx.query(name, &node::text_of(path)));
         let Some(programs) = database.programs(name) else { continue };
+        let texts =
+            texts(database.cx.spec, database.name, database.desired, seen[0].known().and_then(Option::as_deref));
         let server = database.server(name);
         let old = seen[0].known().and_then(Option::as_deref).filter(|old| *old != texts[0].1);
         let settings = old.map(|old| server::setting_changes(old, &texts[0].1)).unwrap_or_default();
@@ -54,21 +54,20 @@ pub(super) fn control_program(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
 }
 
-fn all_texts(spec: &Spec) -> BTreeMap<ServiceName, [(String, String); 2]> {
-    lookups::all(spec).map(|(name, _, desired)| (name.clone(), texts(spec, name, desired))).collect()
-}
-
-/// The path and desired text of `postgresql.conf` and `pg_hba.conf`, in that order.
-fn texts(spec: &Spec, service: &ServiceName, desired: &Postgresql) -> [(String, String); 2] {
+/// The path and desired text of `postgresql.conf` and `pg_hba.conf`, in that order. `current` is the first of them as
+/// it is on the node.
+fn texts(spec: &Spec, service: &ServiceName, desired: &Postgresql, current: Option<&str>) -> [(String, String); 2] {
     let access_file = access_file(service);
     let owner = format!("service {service} of cluster {}", spec.cluster);
+    let mut others = archiving::settings(spec, (service, desired), current);
+    others.extend(desired.settings.clone());
     let settings = ServerSettings {
         owner: &owner,
         data: &desired.data_dir,
         listen: &desired.listen,
         port: desired.port,
         access_file: &access_file,
-        others: &desired.settings,
+        others: &others,
     };
     let settings = (settings_file(service), settings.text());
     let access = server::access(&owner, &desired.access);

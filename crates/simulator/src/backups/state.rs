@@ -1,0 +1,49 @@
+//! The repositories of backups, which are outside the nodes, and the jobs and restores that use them.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::postgresql::state::DataDirectory;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupWorld {
+    /// By their location.
+    pub repositories: BTreeMap<String, BackupRepository>,
+    /// The unfinished restores, by the ID of their volume.
+    pub restores: BTreeMap<String, StagedRestore>,
+    /// Whether no repository can be reached.
+    pub are_unreachable: bool,
+}
+
+impl BackupWorld {
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupRepository {
+    /// A digest of the password.
+    pub password: String,
+    /// The identifier of the database or volume.
+    pub source: Option<String>,
+    /// When each backup was made, in seconds since 1970, and whether it is a full one.
+    pub backups: Vec<(u64, bool)>,
+    /// Each state of the database, with the time from which it had it.
+    pub archive: Vec<(u64, DataDirectory)>,
+    pub is_damaged: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StagedRestore {
+    pub phase: String,
+    pub target: String,
+    pub job: String,
+    /// The database that is not in use: the restored one before the swap, and the old one after it.
+    pub aside: Option<DataDirectory>,
+}

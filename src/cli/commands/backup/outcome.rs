@@ -1,0 +1,124 @@
+//! Runs the requests of a command below `backup`, and reports how they ended.
+
+use std::time::Duration;
+
+use crate::cli::cluster::request::run_request;
+use crate::cli::cluster::session::{OpenCluster, random};
+use crate::cli::commands::apply::exit_for;
+use crate::cli::{CliError, Exit, Interrupt, OutputFormat};
+use crate::features::backups::report::{JobState, NodeReport};
+use crate::features::backups::state::BackupState;
+use crate::features::backups::{Job, program};
+use crate::model::{
+    BackupName, BackupOutcome, BackupRequest, BackupTask, Cause, Next, NodeName, Observed, Report, Request,
+    UnknownReason, Verdict, Work,
+};
+use crate::run::cluster::Cluster;
+use crate::view::json::Document;
+use crate::view::{Ui, apply_report};
+
+pub(super) struct BackupCommand<'a> {
+    pub(super) ui: &'a mut Ui,
+    pub(super) cluster: &'a mut OpenCluster,
+    pub(super) name: BackupName,
+    pub(super) timeout: Duration,
+    pub(super) interrupt: Interrupt,
+}
+
+/// How a command has ended.
+#[derive(Default)]
+pub(super) struct Ending {
+    pub(super) exit: Exit,
+    pub(super) message: String,
+    pub(super) hint: Option<String>,
+    pub(super) node: Option<NodeName>,
+    pub(super) folder: Option<String>,
+}
+
+impl Ending {
+    pub(super) fn new(exit: Exit, message: impl Into<String>, hint: impl Into<String>) -> Self {
+        Self { exit, message: message.into(), hint: Some(hint.into()), ..Self::default() }
+    }
+
+    /// Replaces the message of a success.
+    pub(super) fn saying(self, message: impl Into<String>) -> Self {
+        if self.exit == Exit::Success { Self { message: message.into(), ..self } } else { self }
+    }
+
+    fn of_incomplete(report: &Report) -> Self {
+        let blocked = report.left.blocked().find_map(|step| match &step.work {
+            Work::Blocked(blocked) => Some(blocked),
+            Work::Run(_) | Work::Wait(_) => None,
+        });
+        let Some(blocked) = blocked else {
+            let message = "the command is not finished; a job that has begun goes on";
+            return Self::new(exit_for(report.verdict), message, "run the same command again");
+        };
+        let exit = if blocked.cause == Cause::Failed { Exit::Error } else { exit_for(report.verdict) };
+        Self { exit, message: blocked.because.clone(), hint: blocked.hint.clone(), ..Self::default() }
+    }
+}
+
+impl BackupCommand<'_> {
+    pub(super) fn job(&self) -> Job<'_> {
+        Job::named(self.cluster.spec(), &self.name).expect("a valid spec has the source of each backup")
+    }
+
+    /// The reports of the nodes that answer, with the state of the job `id` and of a restore.
+    pub(super) async fn reports(&self, id: &str) -> Vec<(NodeName, NodeReport)> {
+        let job = self.job();
+        let owned = |(node, report): (&NodeName, &NodeReport)| (node.clone(), report.clone());
+        self.cluster.query(|cx| BackupState::observed(cx, &job, Some(id)).reports().map(owned).collect()).await
+    }
+
+    /// Runs a request. After a success, the message is that of its job.
+    pub(super) async fn request(&mut self, task: BackupTask) -> Result<Ending, CliError> {
+        let id = format!("{:016x}", random());
+        let request = Request::Backup(BackupRequest { backup: self.name.clone(), task, id: id.clone() });
+        let report = run_request(request, self.timeout, self.ui, self.cluster, &self.interrupt).await?;
+        if report.verdict != Verdict::UpToDate {
+            return Ok(Ending::of_incomplete(&report));
+        }
+        let done = self.reports(&id).await.into_iter().find_map(|(node, report)| match report.job {
+            Some(JobState::Done(message)) => Some((node, message)),
+            _ => None,
+        });
+        let (node, message) = done.unzip();
+        Ok(Ending { message: message.unwrap_or_else(|| "done".to_owned()), node, ..Ending::default() })
+    }
+
+    pub(super) fn print(&mut self, ending: Ending, output: OutputFormat) -> Result<Exit, CliError> {
+        let Ending { exit, message, hint, node, folder } = ending;
+        let completed = exit == Exit::Success;
+        if output == OutputFormat::Json {
+            let (cluster, backup) = (self.cluster.name().clone(), self.name.clone());
+            let outcome = BackupOutcome { cluster, backup, completed, message, hint, node, folder };
+            self.ui.data(&Document::new(&outcome, self.cluster.label()).text())?;
+        } else if completed {
+            self.ui.data(&apply_report::result(&format!("{}: {message}", self.name), self.ui.data_style()))?;
+            hint.inspect(|hint| self.ui.hint(hint));
+        } else {
+            self.ui.error(&message, hint.as_slice());
+        }
+        Ok(exit)
+    }
+}
+
+/// Lists the repository on the first node that can. The error is the reason of the last one.
+pub(super) async fn catalog(cluster: &OpenCluster, job: &Job<'_>) -> Result<NodeReport, String> {
+    let query = program::catalog(job.name);
+    let mut reason = None;
+    for node in &job.nodes {
+        match cluster.query(|cx| cx.query(node, &query)).await {
+            Observed::Known(report) => return Ok(NodeReport::clone(&report)),
+            Observed::Unknown(UnknownReason::Unreadable(_, text)) => {
+                let message = text.strip_prefix(&format!("`{}`: ", query.command)).unwrap_or(&text);
+                reason = Some(format!("{node}: {message}"));
+            }
+            Observed::Unknown(why) => reason = reason.or_else(|| Some(why.to_string())),
+            Observed::Pending(_) => {}
+        }
+    }
+    let apply = cluster.arguments().suggest(Next::Apply);
+    Err(reason.unwrap_or_else(|| format!("backup {} is not set up yet: run {apply}", job.name)))
+}

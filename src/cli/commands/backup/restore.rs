@@ -1,0 +1,176 @@
+//! `backup restore`: checks the time, shows what will be lost, and runs the requests of a restore.
+
+use clap::{ArgGroup, Args};
+
+use super::BackupTarget;
+use super::outcome::{BackupCommand, Ending, catalog};
+use super::time::{self, TypedTime};
+use crate::cli::commands::apply::AllowedRisk;
+use crate::cli::{CliError, Exit};
+use crate::features::backups::Job;
+use crate::features::backups::report::{NodeReport, RestorePhase, RestoreState};
+use crate::model::{BackupTask, Next, RestoreTarget, StoredBackup};
+use crate::run::cluster::Cluster;
+use crate::view::{Paint, WrappedText};
+
+/// Restore a database or a volume to a point in time
+///
+/// The data is first restored next to the current data, while the service keeps running. Then the service stops for a
+/// moment, and starts on the restored data. The old data is removed only after that.
+///
+/// After an interruption, run the same command again, or `--cancel` it.
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("what").required(true).args(["to", "cancel"]))]
+pub(super) struct RestoreArgs {
+    #[command(flatten)]
+    pub(super) target: BackupTarget,
+    /// `latest`, `10m ago`, a local time such as `2030-01-31 14:05:00`, or a time with its offset
+    #[arg(long, value_name = "TIME", value_parser = time::parse)]
+    to: Option<TypedTime>,
+    /// With `destructive`, replace the current data. Without it, only show what would be lost
+    #[arg(long, value_name = "RISKS", value_delimiter = ',', hide_possible_values = true)]
+    allow: Vec<AllowedRisk>,
+    /// Leave the service alone, and restore a copy to the scratch directory of its node
+    #[arg(long, conflicts_with = "cancel")]
+    beside: bool,
+    /// With `--beside`, restore only this file or directory of the volume
+    #[arg(long, value_name = "PATH", requires = "beside")]
+    only: Option<String>,
+    /// Undo a restore that is not finished
+    #[arg(long)]
+    cancel: bool,
+}
+
+pub(super) async fn run(args: &RestoreArgs, command: &mut BackupCommand<'_>) -> Result<Ending, CliError> {
+    let is_allowed = args.allow.contains(&AllowedRisk::Destructive);
+    let begun = command.reports("0").await.into_iter().find_map(|(_, report)| report.restore);
+    let Some(typed) = args.to else { return cancel(command, begun.as_ref(), is_allowed).await };
+    if args.only.is_some() && command.job().database.is_some() {
+        return Err(CliError::new("`--only` is for files, and this backup has a database")
+            .hint("leave it out, and copy the table from the restored database with `pg_dump`"));
+    }
+    // The rest of such a restore does not need the repository.
+    let is_swapping = |it: &&RestoreState| matches!(it.phase, RestorePhase::Swapping | RestorePhase::Swapped);
+    let to = match begun.as_ref().filter(is_swapping) {
+        Some(begun) if typed == TypedTime::Exact(begun.target) && !args.beside => begun.target,
+        _ => match choose(command, typed).await {
+            Ok((to, backup)) if args.beside => return beside(command, to, &backup, args.only.clone()).await,
+            Ok((to, backup)) => {
+                announce(command, to, &backup);
+                to
+            }
+            Err(ending) => return Ok(ending),
+        },
+    };
+    let again = command.cluster.arguments().suggest(Next::Restore(&command.name, to));
+    if !is_allowed {
+        let message = "nothing was restored, because that needs `--allow destructive`";
+        return Ok(Ending::new(Exit::Blocked, message, format!("run {again}")));
+    }
+    let staged = command.request(BackupTask::Stage(to)).await?;
+    let cancel = command.cluster.arguments().suggest(Next::CancelRestore(&command.name));
+    let unfinished = Some(format!("to continue, run {again}; to go back to the old data, run {cancel}"));
+    match staged.exit {
+        Exit::Success => {}
+        Exit::Differs => return Ok(Ending { hint: unfinished, ..staged }),
+        Exit::Blocked => return Ok(staged),
+        Exit::Error => return Ok(Ending { hint: Some("the current data was not changed".to_owned()), ..staged }),
+    }
+    let swapped = command.request(BackupTask::Swap).await?;
+    if swapped.exit != Exit::Success {
+        return Ok(Ending { hint: unfinished, ..swapped });
+    }
+    Ok(swapped.saying(format!("{} is restored to {}", command.job().source(), describe(to))))
+}
+
+fn describe(to: RestoreTarget) -> String {
+    match to {
+        RestoreTarget::Latest => "the latest state in the repository".to_owned(),
+        RestoreTarget::Time(time) => time.to_string(),
+    }
+}
+
+/// The exact time, and the backup from which a restore to it starts.
+async fn choose(command: &BackupCommand<'_>, typed: TypedTime) -> Result<(RestoreTarget, StoredBackup), Ending> {
+    let arguments = command.cluster.arguments();
+    let list = format!("`{}` shows the backups", arguments.command("backup list"));
+    let status = format!("{} shows the state of the backup", arguments.suggest(Next::Status));
+    let found = catalog(command.cluster, &command.job()).await;
+    let NodeReport { now, backups, .. } = found.map_err(|reason| Ending::new(Exit::Error, reason, &status))?;
+    let Some(oldest) = backups.first().map(|backup| backup.ended) else {
+        return Err(Ending::new(Exit::Error, "the repository has no backup yet", status));
+    };
+    let to = typed.at(now);
+    let limit = match to {
+        RestoreTarget::Latest => i64::MAX,
+        RestoreTarget::Time(time) if time.as_second() > now.as_second() => {
+            let message = format!("{time} is in the future: the nodes' time is {now}");
+            return Err(Ending::new(Exit::Error, message, "for the latest state, write `--to latest`"));
+        }
+        RestoreTarget::Time(time) => time.as_second(),
+    };
+    let backup = backups.into_iter().rfind(|backup| backup.ended.as_second() < limit);
+    let too_early = || Ending::new(Exit::Error, format!("only times after {oldest} can be restored, not {to}"), list);
+    Ok((to, backup.ok_or_else(too_early)?))
+}
+
+/// What a restore to `to` has. Files have only the state of their backup.
+fn state_of(job: &Job<'_>, to: RestoreTarget, backup: &StoredBackup) -> String {
+    if job.database.is_some() { describe(to) } else { backup.began.to_string() }
+}
+
+fn announce(command: &mut BackupCommand<'_>, to: RestoreTarget, backup: &StoredBackup) {
+    let job = command.job();
+    let what =
+        format!("This restores {} to {}, from backup {}.", job.source(), state_of(&job, to, backup), backup.label);
+    let pause = match job.service {
+        Some((name, _)) => format!("Service {name} runs until the data is restored and checked, and then restarts."),
+        None => "Stop the programs that use the volume first.".to_owned(),
+    };
+    let mut page = WrappedText::new(command.ui.message_style());
+    page.paragraph(
+        0,
+        0,
+        &[(Paint::Plain, &what), (Paint::Warn, "All later changes are lost."), (Paint::Plain, &pause)],
+    );
+    command.ui.message(&page.finish());
+}
+
+async fn beside(
+    command: &mut BackupCommand<'_>,
+    to: RestoreTarget,
+    backup: &StoredBackup,
+    only: Option<String>,
+) -> Result<Ending, CliError> {
+    let ending = command.request(BackupTask::Beside { to, only }).await?;
+    let Ending { exit: Exit::Success, node: Some(node), message: folder, .. } = &ending else { return Ok(ending) };
+    let job = command.job();
+    let clean = command.cluster.arguments().command(format_args!("backup clean {}", job.name));
+    let usage = match job.database {
+        Some(_) => format!("on {node}, connect with `runuser -u postgres -- psql -h {folder}`"),
+        None => format!("on {node}, the files are in {folder}"),
+    };
+    Ok(Ending {
+        message: format!("a copy of {} is restored to {}", job.source(), state_of(&job, to, backup)),
+        hint: Some(format!("{usage}; afterwards, run `{clean}`")),
+        folder: Some(folder.clone()),
+        ..ending
+    })
+}
+
+async fn cancel(
+    command: &mut BackupCommand<'_>,
+    begun: Option<&RestoreState>,
+    is_allowed: bool,
+) -> Result<Ending, CliError> {
+    if !is_allowed {
+        let loss = match begun.map(|restore| restore.phase) {
+            Some(RestorePhase::Staging | RestorePhase::Staged) => "it removes the restored data",
+            _ => "it loses all changes to the restored data",
+        };
+        let message = format!("cancelling a restore needs `--allow destructive`, because {loss}");
+        let again = command.cluster.arguments().suggest(Next::CancelRestore(&command.name));
+        return Ok(Ending::new(Exit::Blocked, message, format!("run {again}")));
+    }
+    Ok(command.request(BackupTask::Cancel).await?.saying("no unfinished restore is left"))
+}

@@ -1,0 +1,90 @@
+//! What a backup of the spec protects, and which nodes run it.
+
+use super::spec::{Backup, Repository};
+use crate::desired::{Mount, MountState, Service, Spec};
+use crate::features::postgresql::{self, Postgresql};
+use crate::model::{BackupName, MountName, NodeName, ServiceName, Subject, SubjectKind};
+use crate::tools::node::helpers::{self, Helper};
+
+/// A backup with the objects that it refers to.
+pub(crate) struct Job<'a> {
+    pub(crate) spec: &'a Spec,
+    pub(crate) name: &'a BackupName,
+    pub(crate) desired: &'a Backup,
+    /// The service that mounts the volume, if there is one.
+    pub(crate) service: Option<(&'a ServiceName, &'a Service)>,
+    /// `None` for a backup of files.
+    pub(crate) database: Option<&'a Postgresql>,
+    pub(crate) mount_name: &'a MountName,
+    pub(crate) mount: &'a Mount,
+    pub(crate) nodes: Vec<&'a NodeName>,
+}
+
+impl<'a> Job<'a> {
+    /// The backups whose references are valid.
+    pub(crate) fn all(spec: &'a Spec) -> impl Iterator<Item = Self> {
+        spec.backups.keys().filter_map(|name| Self::named(spec, name))
+    }
+
+    pub(crate) fn named(spec: &'a Spec, name: &BackupName) -> Option<Self> {
+        let (name, desired) = spec.backups.get_key_value(name)?;
+        let named = spec.present_services().find(|(name, _)| desired.service.as_ref() == Some(name));
+        let database = named.and_then(|(_, service)| postgresql::lookups::of_service(service));
+        let mut mounts = spec.mounts.iter().filter(|(_, mount)| mount.state == MountState::Mounted);
+        let (mount_name, mount) = match (named, database) {
+            (_, Some(database)) => {
+                let (holder, _) = postgresql::lookups::data_mount(spec, database)?;
+                mounts.find(|(_, mount)| mount.path == holder.path)?
+            }
+            (Some((_, service)), None) => {
+                let mut own = service.mounts(&spec.mounts);
+                own.next().filter(|_| own.next().is_none())?
+            }
+            // A mount of a service comes first, because a restore has to stop that service.
+            (None, None) => mounts
+                .filter(|(_, mount)| desired.volume.as_ref() == Some(&mount.volume))
+                .min_by_key(|(name, _)| !spec.is_managed(name))?,
+        };
+        let uses_mount = |(_, service): &(_, &Service)| service.mounts(&spec.mounts).any(|(it, _)| it == mount_name);
+        let service = named.or_else(|| spec.present_services().find(uses_mount));
+        let nodes = service.map_or_else(|| mount.on(spec), |(_, service)| spec.eligible_nodes(service));
+        Some(Self { spec, name, desired, service, database, mount_name, mount, nodes })
+    }
+
+    pub(super) fn helpers(&self) -> Vec<Helper> {
+        let mut all = vec![helpers::JQ, if self.database.is_some() { helpers::PGBACKREST } else { helpers::RESTIC }];
+        match self.desired.repository {
+            Repository::Directory(_) => {}
+            Repository::Ssh(_) => all.push(helpers::SSHFS),
+            Repository::S3(_) => all.push(helpers::CERTIFICATES),
+        }
+        all
+    }
+
+    pub(crate) fn subject(&self) -> Subject {
+        Subject::new(SubjectKind::Backup, self.name)
+    }
+
+    /// `the database of service db`, or `volume shared`.
+    pub(crate) fn source(&self) -> String {
+        match self.service.filter(|_| self.database.is_some()) {
+            Some((name, _)) => format!("the database of service {name}"),
+            None => format!("volume {}", self.mount.volume),
+        }
+    }
+
+    /// The folder of this backup below the path of its repository.
+    pub(super) fn below(&self) -> String {
+        format!("/{}/{}", self.spec.cluster, self.name)
+    }
+
+    /// Where the backups are, for people.
+    pub(crate) fn location(&self) -> String {
+        let place = match &self.desired.repository {
+            Repository::Directory(path) => path.to_string(),
+            Repository::Ssh(ssh) => format!("{}@{}:{}", ssh.user, ssh.host, ssh.path),
+            Repository::S3(s3) => format!("s3://{}{}", s3.bucket, s3.path.as_ref().map_or("", |path| path.as_str())),
+        };
+        place + &self.below()
+    }
+}

@@ -1,0 +1,145 @@
+//! Plans the script, the settings and the secrets of each backup on its nodes, and creates its repository.
+
+use super::lookups::Job;
+use super::state::{self, BackupState};
+use super::{program, settings};
+use crate::desired::conditions;
+use crate::features::postgresql::lookups::{self, settings_file};
+use crate::features::postgresql::state::Database;
+use crate::model::{
+    BackupName, Cause, Condition, Difference, Findings, Next, NodeName, Observed, Place, RestoreTarget, Sentence,
+    SpecPath, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
+};
+use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::planner::{Assessment, POLL};
+use crate::plan::{agent_secrets, files};
+use crate::tools::node;
+
+pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
+    let jobs: Vec<Job<'_>> = Job::all(cx.spec).collect();
+    for node in cx.spec.nodes.keys().filter(|node| jobs.iter().any(|job| job.nodes.contains(node))) {
+        files::ensure_text(cx, (program::FILE, node), program::SCRIPT.text, node::write_program, found);
+    }
+    for job in &jobs {
+        let state = BackupState::observed(cx, job, None);
+        for (node, report) in &state.by_node {
+            let inputs = install(cx, job, node, found);
+            let is_current = inputs.iter().all(|input| found.met.contains(input));
+            match report {
+                Observed::Known(report) if is_current && report.is_configured => found.met(configured(job, node)),
+                Observed::Unknown(UnknownReason::NotAsked) => {}
+                Observed::Unknown(why) if is_current || why.missing_node().is_some() => {
+                    found.unknown(configured(job, node), why);
+                }
+                _ => found.add_step(inputs.into_iter().fold(configure(job, node), Step::requires)),
+            }
+        }
+        found.steps.extend(repository(cx, job, &state));
+    }
+    for (name, nodes) in state::not_in_spec(cx) {
+        if cx.spec.absent.backups.contains(&name) {
+            found.steps.extend(nodes.into_iter().map(|node| remove(cx, &name, node)));
+        } else {
+            warn_omitted(&name, &mut found.findings);
+        }
+    }
+}
+
+pub(super) fn warn_omitted(name: &BackupName, findings: &mut Findings) {
+    let message = format!("backup {name} is not in the spec, and keeps running");
+    let hint = format!("to end it, write `backups: {{{name}: {{state: absent}}}}`");
+    findings.warn(SpecPath::default(), "omitted", message, hint);
+}
+
+fn configured(job: &Job<'_>, node: &NodeName) -> Condition {
+    Subject::on(SubjectKind::Backup, job.name, node).is(SubjectState::Configured)
+}
+
+/// Plans the files from which `node` configures the backup, and returns the conditions for that.
+fn install(cx: &PlanContext<'_>, job: &Job<'_>, node: &NodeName, found: &mut Assessment) -> Vec<Condition> {
+    let mut inputs = vec![conditions::file_written(program::FILE, node)];
+    for (path, text) in settings::files(job, node) {
+        files::ensure_text(cx, (&path, node), &text, node::write, found);
+        inputs.push(conditions::file_written(&path, node));
+    }
+    for secret in job.desired.secrets() {
+        let path = format!("{}/secrets/{}", program::folder(job.name), secret.file);
+        inputs.push(agent_secrets::place(cx, node, &path, secret.reference, found));
+    }
+    if let Some(facts) = cx.node_facts(node).known() {
+        // The server's package creates the user that runs pgBackRest.
+        let database = job.desired.service.as_ref().and_then(|service| Database::of_service(cx, service));
+        let server = database.and_then(|database| database.programs(node)).map(|programs| programs.package);
+        let packages = job.helpers().into_iter().filter_map(|helper| helper.package(facts)).chain(server);
+        inputs.extend(packages.map(|package| conditions::package_installed(node, package)));
+    }
+    inputs
+}
+
+fn configure(job: &Job<'_>, node: &NodeName) -> Step {
+    let condition = configured(job, node);
+    let summary = Sentence::new(format!("connect to the repository of backup {}, and schedule it", job.name)).on(node);
+    let command = program::run(job.name, &["configure"]);
+    Step::run(&condition.subject, Verb::Configure, summary, Place::On(node.clone()), command)
+        .because(Difference::state("backup", "not configured", "configured"))
+        .provides(condition)
+}
+
+/// The step that creates the repository, or that reports the backups of other data in it.
+fn repository(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> Option<Step> {
+    if state.is_of_other_data() {
+        let (because, hint) = other_data(cx, job);
+        let summary = format!("back up {}", job.source());
+        return Some(Step::blocked(&job.subject(), Verb::Check, summary, Cause::Refused, because, hint));
+    }
+    if state.repository().is_some() {
+        return None;
+    }
+    let create = |node: &NodeName| {
+        let summary = format!("create the repository {}", job.location());
+        Step::run(&job.subject(), Verb::Create, summary, Place::On(node.clone()), program::run(job.name, &["create"]))
+            .because(Difference::new("repository", "created"))
+            .requires(configured(job, node))
+            .provisional_if(!state.reports().any(|(_, report)| report.is_configured))
+    };
+    let first =
+        state.mounted().map(|(node, _)| node).or_else(|| job.nodes.iter().copied().find(|it| cx.answers(it)))?;
+    let Some((name, service)) = job.service.filter(|_| job.database.is_some()) else { return Some(create(first)) };
+    // pgBackRest reads the identifier from the running database.
+    if let Some((node, _)) = state.active() {
+        return Some(create(node));
+    }
+    let is_configured = conditions::pacemaker_configured(cx.spec);
+    match PacemakerState::observed(cx) {
+        Observed::Known(pacemaker) if pacemaker.cib.resource(name.as_str()).is_some() => {
+            let owner = pacemaker.state.owner(name.as_str()).filter(|_| !pacemaker.cib.is_frozen(name.as_str()))?;
+            let node = *job.nodes.iter().find(|node| node.as_str() == owner && cx.answers(node))?;
+            if !state.reports().any(|(other, report)| other == node && report.is_configured) {
+                return Some(create(node).provisional_if(true));
+            }
+            // It has started between two queries.
+            Some(Step::wait(&job.subject(), Verb::Answer, format!("{} to answer", job.source()), POLL))
+        }
+        Observed::Unknown(_) => None,
+        _ => service.should_run(None).then(|| create(first).requires(is_configured).provisional_if(true)),
+    }
+}
+
+/// Why nothing is backed up after the loss of all nodes, and what to do.
+pub(super) fn other_data(cx: &PlanContext<'_>, job: &Job<'_>) -> (String, String) {
+    let kind = if job.database.is_some() { "database" } else { "volume" };
+    let because = format!("{} has the backups of another {kind}", job.location());
+    let restore = cx.suggest(Next::Restore(job.name, RestoreTarget::Latest));
+    (because, format!("to get its data back, run {restore}; to start new backups, give the backup another name"))
+}
+
+fn remove(cx: &PlanContext<'_>, name: &BackupName, node: &NodeName) -> Step {
+    let subject = Subject::on(SubjectKind::Backup, name, node);
+    let summary = Sentence::new(format!("end backup {name}, and keep its repository")).on(node);
+    let step = Step::run(&subject, Verb::Remove, summary, Place::On(node.clone()), program::run(name, &["remove"]))
+        .because(Difference::ended("backup", "scheduled"));
+    // A database must stop archiving first.
+    let here = lookups::all(cx.spec).filter(|(_, service, _)| cx.spec.eligible_nodes(service).contains(&node));
+    here.map(|(service, ..)| conditions::file_written(&settings_file(service), node)).fold(step, Step::requires)
+}

@@ -1,0 +1,56 @@
+//! The command lines of the script on the nodes. `scripts/README.md` describes it.
+
+use std::time::Duration;
+
+use super::report::{self, NodeReport};
+use crate::model::{BackupName, Command, Output, Program, Query, Script, script};
+use crate::tools::{MARK, succeeded};
+
+pub(crate) const FILE: &str = "/usr/local/lib/bricklayer/backup";
+const FOLDERS: &str = "/etc/bricklayer/backups";
+pub(super) const SCRIPT: Script = script!(
+    "backup",
+    "scripts/settings.sh",
+    "../../tools/node/put.sh",
+    "scripts/repository.sh",
+    "scripts/database.sh",
+    "scripts/recovery.sh",
+    "scripts/files.sh",
+    "scripts/restore.sh",
+    "scripts/jobs.sh",
+);
+
+pub(super) fn folder(name: &BackupName) -> String {
+    format!("{FOLDERS}/{name}")
+}
+
+/// Runs a command of the script that changes the node.
+pub(super) fn run(name: &BackupName, words: &[&str]) -> Command {
+    let args = std::iter::once(name.as_str()).chain(words.iter().copied());
+    Command::changes(Program::Tool(FILE), args).within(Duration::from_secs(600))
+}
+
+/// The state of a backup on one node, and of the job with this id.
+pub(crate) fn query(name: &BackupName, job: Option<&str>) -> Query<NodeReport> {
+    let args = [name.as_str(), "query"].into_iter().chain(job);
+    Query { command: Command::reads(Program::Tool(FILE), args), read: report::read }
+}
+
+/// Lists the repository itself, where [`query`] has the result of the node's last check.
+pub(crate) fn catalog(name: &BackupName) -> Query<NodeReport> {
+    let command = Command::reads(Program::Tool(FILE), [name.as_str(), "catalog"]).within(Duration::from_secs(120));
+    Query { command, read: report::read }
+}
+
+/// The backups that are installed on a node, including those that are no longer in the spec.
+pub(super) fn installed() -> Query<Vec<BackupName>> {
+    let read = |output: &Output| {
+        // `grep` exits with 1 if it finds nothing, and with 2 if the folder does not exist.
+        if output.status > 2 {
+            succeeded(output, "grep")?;
+        }
+        Ok(output.stdout.lines().filter_map(|line| BackupName::new(line.rsplit(' ').next()?).ok()).collect())
+    };
+    let args = ["-rhs", "--include=*.settings", "-e", &format!("^{MARK} backup "), FOLDERS];
+    Query { command: Command::reads(Program::Tool("grep"), args), read }
+}

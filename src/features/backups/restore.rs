@@ -1,0 +1,117 @@
+//! Plans a restore in place, as two requests. The first restores next to the current data, which stays in use. The
+//! second stops the programs of the service, swaps the two, starts the programs, and then removes the old data.
+//!
+//! The second request never restores. So it cannot mistake its own end, when nothing is left on the volume, for a
+//! restore that has not begun.
+
+use super::program;
+use super::report::{NodeReport, RestorePhase, RestoreState};
+use super::request::{Requested, goal};
+use crate::model::{Blocked, Cause, Next, NodeName, Place, RestoreTarget, Risk, Sentence, Step, Verb};
+use crate::plan::planner::Assessment;
+use crate::plan::requests::hold::ServiceHold;
+
+pub(super) fn stage(requested: &Requested<'_>, to: RestoreTarget, found: &mut Assessment) {
+    let Requested { cx, request, job, .. } = requested;
+    let Some(on @ (_, report)) = mounted(requested, found) else { return };
+    match &report.restore {
+        Some(RestoreState { phase: RestorePhase::Staged, job, .. }) if *job == request.id => found.met(goal(request)),
+        Some(RestoreState { phase: RestorePhase::Swapping | RestorePhase::Swapped, target, .. }) if *target == to => {
+            found.met(goal(request));
+        }
+        None | Some(RestoreState { phase: RestorePhase::Staging | RestorePhase::Staged, .. }) => {
+            requested.run_to_end(on, &["stage", &to.to_string()], "restore next to the current data", found);
+        }
+        Some(RestoreState { phase, target, .. }) => {
+            let mut hint = format!("run {}", cx.suggest(Next::CancelRestore(job.name)));
+            if *phase != RestorePhase::SwappingBack {
+                hint = format!("{hint}, or finish it with {}", cx.suggest(Next::Restore(job.name, *target)));
+            }
+            let because = format!("a restore to {target} is not finished");
+            found.add_step(requested.blocked(Blocked::new(Cause::Refused, because, hint)));
+        }
+    }
+}
+
+pub(super) fn swap(requested: &Requested<'_>, found: &mut Assessment) {
+    let Some(on @ (node, report)) = mounted(requested, found) else { return };
+    match report.restore.as_ref().map(|restore| restore.phase) {
+        Some(RestorePhase::Staged | RestorePhase::Swapping) => {
+            let impact = format!("{} goes back to the restored state", requested.job.source());
+            exchange(requested, node, ("swap", "put the restored data in place"), impact, found);
+        }
+        Some(RestorePhase::Swapped) | None => resume(requested, on, "remove the old data", found),
+        Some(RestorePhase::Staging | RestorePhase::SwappingBack) => {
+            let because = "another command has changed the restore";
+            found.add_step(requested.blocked(Blocked::new(Cause::Refused, because, "")));
+        }
+    }
+}
+
+pub(super) fn cancel(requested: &Requested<'_>, found: &mut Assessment) {
+    let Some(on @ (node, report)) = mounted(requested, found) else { return };
+    match report.restore.as_ref().map(|restore| restore.phase) {
+        Some(RestorePhase::Swapping | RestorePhase::Swapped | RestorePhase::SwappingBack) => {
+            let impact = "changes to the restored data are lost".to_owned();
+            exchange(requested, node, ("swap-back", "put the old data back"), impact, found);
+        }
+        Some(RestorePhase::Staging | RestorePhase::Staged) | None => {
+            resume(requested, on, "remove the restored data", found);
+        }
+    }
+}
+
+fn hold<'a>(Requested { cx, job, .. }: &'a Requested<'a>) -> Option<ServiceHold<'a>> {
+    job.service.map(|(service, _)| ServiceHold { cx, service, mount: job.mount_name, backup: job.name })
+}
+
+/// The node that has mounted the volume. If there is none, adds the steps that get it mounted.
+fn mounted<'r>(requested: &'r Requested<'_>, found: &mut Assessment) -> Option<(&'r NodeName, &'r NodeReport)> {
+    let on = requested.state.mounted();
+    match (on, hold(requested)) {
+        (Some(_), _) => {}
+        (None, Some(hold)) if hold.await_mount(found) => {}
+        (None, _) if requested.state.reports().count() < requested.job.nodes.len() => {
+            found.add_step(requested.unknown());
+        }
+        (None, _) => {
+            let because = format!("no node has mounted volume {}", requested.job.mount.volume);
+            let hint = format!("run {} first", requested.cx.suggest(Next::Apply));
+            found.add_step(requested.blocked(Blocked::new(Cause::Refused, because, hint)));
+        }
+    }
+    on
+}
+
+/// Stops the programs of the service, and then renames the data with `command`.
+fn exchange(
+    requested: &Requested<'_>,
+    node: &NodeName,
+    (command, summary): (&str, &str),
+    impact: String,
+    found: &mut Assessment,
+) {
+    if hold(requested).is_none_or(|hold| hold.stop_programs(found)) {
+        let (job, summary) = (&requested.job, Sentence::new(summary).on(node));
+        let command = program::run(job.name, &[command]);
+        let step = Step::run(&job.subject(), Verb::Replace, summary, Place::On(node.clone()), command);
+        found.add_step(step.at_risk(Risk::Destructive, impact));
+    }
+}
+
+/// Starts the programs of the service. Only when they run, it removes the data that they do not use.
+fn resume(requested: &Requested<'_>, on: (&NodeName, &NodeReport), summary: &str, found: &mut Assessment) {
+    let (_, report) = on;
+    let is_swapped = report.restore.as_ref().is_some_and(|restore| restore.phase == RestorePhase::Swapped);
+    if hold(requested).is_some_and(|hold| {
+        // A restore that has not touched the service leaves it alone.
+        (is_swapped || hold.is_held()) && !hold.start_programs(report.identifier.as_deref(), found)
+    }) {
+        return;
+    }
+    if report.has_leftovers || report.job.is_some() {
+        requested.run_to_end(on, &["finish"], summary, found);
+    } else {
+        found.met(goal(requested.request));
+    }
+}

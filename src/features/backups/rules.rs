@@ -1,0 +1,148 @@
+//! The rules for the section `backups`.
+
+use super::lookups::Job;
+use super::spec::{Backup, Repository, S3Repository, SshRepository};
+use crate::desired::Spec;
+use crate::features::postgresql;
+use crate::model::{AbsPath, BackupName, Findings, SpecPath, did_you_mean};
+
+/// An older server ends a recovery without an error if the archive ends before the requested time.
+const OLDEST_POSTGRESQL: u32 = 13;
+
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
+    for (name, backup) in &spec.backups {
+        let path = SpecPath::of(["backups"]).at(name);
+        check_source(spec, (name, backup), &path, findings);
+        let at = path.at("repository");
+        let (host, directory) = match &backup.repository {
+            Repository::Directory(directory) => (None, Some(directory)),
+            Repository::Ssh(ssh) => {
+                check_ssh(ssh, &at.at("ssh"), findings);
+                (Some(ssh.host.clone()), None)
+            }
+            Repository::S3(s3) => {
+                check_s3(s3, &at.at("s3"), findings);
+                (s3.server().map(|(host, _)| host), None)
+            }
+        };
+        let node = host.and_then(|host| spec.nodes.keys().find(|node| spec.is_called(node, host.as_str())));
+        if let Some(place) = node.map(ToString::to_string).or_else(|| protected_place(spec, directory?)) {
+            let message = format!("the repository is on {place}, so one failure can destroy the data and its backups");
+            findings.warn(at, "repository-in-cluster", message, "use a host or a bucket outside the cluster");
+        }
+        if let Some(place) = backup.scratch.as_ref().and_then(|scratch| protected_place(spec, scratch)) {
+            let message = format!("a test restore could fill {place}");
+            findings.warn(path.at("scratch"), "scratch-in-cluster", message, "use a directory on another disk");
+        }
+    }
+}
+
+/// The volume or the disk of a brick that contains `directory`.
+fn protected_place(spec: &Spec, directory: &AbsPath) -> Option<String> {
+    let is_in = |folder: &str| !folder.is_empty() && format!("{directory}/").starts_with(&format!("{folder}/"));
+    let mount = spec.mounts.values().find(|mount| is_in(mount.path.as_str()));
+    mount.map(|mount| format!("volume {}", mount.volume)).or_else(|| {
+        let mut bricks = spec.present_volumes().flat_map(|(_, volume)| &volume.bricks);
+        let brick = bricks.find(|brick| brick.path.as_str().rsplit_once('/').is_some_and(|(disk, _)| is_in(disk)))?;
+        Some(format!("the disk of brick {}", brick.path))
+    })
+}
+
+fn check_source(spec: &Spec, (name, backup): (&BackupName, &Backup), path: &SpecPath, findings: &mut Findings) {
+    let mut error = |key, message: String, hint: String| findings.error(path.at(key), "backup-source", message, hint);
+    let services = || spec.present_services().map(|(name, _)| name.as_str());
+    let volumes = || spec.present_volumes().map(|(name, _)| name.as_str());
+    match (&backup.service, &backup.volume, Job::named(spec, name)) {
+        (None, None, _) | (Some(_), Some(_), _) => {
+            let hint = "write either `service: NAME` or `volume: NAME`";
+            findings.error(path.clone(), "backup-source", "a backup has one service or one volume", hint);
+        }
+        (.., Some(job)) => check_job(&job, path, findings),
+        (Some(service), ..) if !services().any(|name| name == service.as_str()) => {
+            let hint = did_you_mean(service.as_str(), services(), "add it to `services`".to_owned());
+            error("service", format!("there is no service `{service}`"), hint);
+        }
+        (Some(service), ..) => {
+            let message = format!("service {service} has neither a database on a volume nor exactly one mount");
+            error("service", message, "write a backup with `volume: NAME` for each volume".to_owned());
+        }
+        (_, Some(volume), _) if !volumes().any(|name| name == volume.as_str()) => {
+            let hint = did_you_mean(volume.as_str(), volumes(), "add it to `volumes`".to_owned());
+            error("volume", format!("there is no volume `{volume}`"), hint);
+        }
+        (_, Some(volume), _) => {
+            error("volume", format!("no node mounts volume {volume}"), "add it to `mounts`".to_owned());
+        }
+    }
+}
+
+fn check_job(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
+    let Some(database) = job.database else {
+        let is_on_volume = |(.., database): &(_, _, &postgresql::Postgresql)| {
+            postgresql::lookups::data_mount(job.spec, database).is_some_and(|(it, _)| it.volume == job.mount.volume)
+        };
+        if let Some((service, ..)) = postgresql::lookups::all(job.spec).find(is_on_volume) {
+            let message = format!("a copy of the files of the running database of service {service} would be corrupt");
+            findings.error(path.clone(), "backup-source", message, format!("write `service: {service}`"));
+        }
+        return;
+    };
+    let is_earlier = |other: &Job<'_>| other.name < job.name && other.desired.service == job.desired.service;
+    if let Some(other) = Job::all(job.spec).find(is_earlier) {
+        let message = format!("{} already has the backup {}", job.source(), other.name);
+        findings.error(path.clone(), "second-backup", message, "remove one; a database has only one archive");
+    }
+    if let Some(version) = database.version.filter(|version| *version < OLDEST_POSTGRESQL) {
+        let message = format!("PostgreSQL {version} does not report a restore that ends too early");
+        findings.error(path.clone(), "backup-version", message, format!("upgrade to {OLDEST_POSTGRESQL} or later"));
+    }
+    for setting in ["archive_mode", "archive_command", "archive_library"].into_iter().filter(|it| database.sets(it)) {
+        let message = format!("the backup needs `{setting}`, but the service sets it too");
+        findings.error(path.clone(), "archive-setting", message, "remove it from the `settings` of the database");
+    }
+    let is_minimal = |(name, value): (&String, &String)| {
+        name.eq_ignore_ascii_case("wal_level") && value.eq_ignore_ascii_case("minimal")
+    };
+    if database.settings.iter().any(is_minimal) {
+        let message = "PostgreSQL cannot archive with `wal_level: minimal`";
+        findings.error(path.clone(), "archive-setting", message, "remove it from the `settings` of the database");
+    }
+}
+
+fn is_word(text: &str, others: &str) -> bool {
+    !text.is_empty() && !text.starts_with('-') && text.chars().all(|c| c.is_ascii_alphanumeric() || others.contains(c))
+}
+
+fn check_ssh(ssh: &SshRepository, path: &SpecPath, findings: &mut Findings) {
+    if !is_word(&ssh.user, "-_.@") {
+        let hint = "use letters, digits, `-`, `_`, `.` and `@`";
+        findings.error(path.at("user"), "bad-repository", "this is not the name of a user", hint);
+    }
+    if host_key(ssh).is_none() {
+        let hint = format!("paste a line that `ssh-keyscan {}` prints", ssh.host);
+        findings.error(path.at("hostKey"), "bad-repository", "this is not a public SSH key", hint);
+    }
+}
+
+/// The type and the value of the host's key, from a line of a `.pub` file or of `known_hosts`.
+pub(super) fn host_key(ssh: &SshRepository) -> Option<String> {
+    let words: Vec<&str> = ssh.host_key.split_whitespace().collect();
+    let is_key = |pair: &&[&str]| is_word(pair[0], "-.@") && pair[1].starts_with("AAAA") && is_word(pair[1], "+/=");
+    words.windows(2).find(is_key).map(|pair| pair.join(" "))
+}
+
+fn check_s3(s3: &S3Repository, path: &SpecPath, findings: &mut Findings) {
+    let mut error = |key, message: &str, hint| findings.error(path.at(key), "bad-repository", message, hint);
+    if s3.server().is_none() {
+        error("endpoint", "this is not a server with HTTPS", "write `https://HOST` or `https://HOST:PORT`");
+    }
+    if !is_word(&s3.bucket, "-_.") {
+        error("bucket", "this is not the name of a bucket", "write only the name; a folder belongs in `path`");
+    }
+    if s3.region.as_ref().is_some_and(|region| !is_word(region, "-_.")) {
+        error("region", "this is not the name of a region", "write a name such as `eu-central-1`");
+    }
+    if s3.ca.as_ref().is_some_and(|ca| !ca.contains("-----BEGIN CERTIFICATE-----\n") || ca.contains("PRIVATE KEY")) {
+        error("ca", "this is not a certificate in PEM format", "write `ca: |`, and paste its lines below");
+    }
+}

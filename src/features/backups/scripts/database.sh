@@ -1,0 +1,150 @@
+# shellcheck disable=SC2154,SC2034 # see settings.sh
+
+sockets=/var/run/postgresql
+# It exists while the archive has a gap, and is on the volume so that it moves with the database.
+gap=$data/bricklayer-archive-gap
+
+backrest() { as_postgres pgbackrest --config="$config" --stanza="$name" "$@"; }
+
+# logged_backrest WHAT ARGUMENT...: runs pgBackRest with its output in the log, which shows the progress.
+logged_backrest() {
+  what=$1
+  shift
+  if backrest --log-level-console=detail --log-level-stderr=off "$@" >"$run/log" 2>&1; then return; fi
+  said=$(sed -n 's/^.*ERROR: \[[0-9]*\]: \(raised from [^:]*: \)\{0,1\}//p' "$run/log" | head -n 1)
+  fail "$what: ${said:-pgBackRest was ended}"
+}
+
+ask() { as_postgres timeout -k 1 6 psql -XAtq -F "$tab" -h "$sockets" -p "$port" -d template1 -c "$1"; }
+
+database_config() {
+  echo '[global]'
+  case $type in
+    directory) echo 'repo1-type=posix' ;;
+    # This type needs no symbolic links.
+    ssh) echo 'repo1-type=cifs' ;;
+    s3)
+      cat <<CONFIG
+repo1-type=s3
+repo1-s3-endpoint=$host
+repo1-storage-port=$host_port
+repo1-s3-uri-style=path
+repo1-s3-bucket=$bucket
+repo1-s3-region=$region
+repo1-s3-key=$(secret s3-key)
+repo1-s3-key-secret=$(secret s3-secret)
+CONFIG
+      if [ -s "$folder/ca.pem" ]; then echo "repo1-storage-ca-file=$folder/ca.pem"; fi
+      ;;
+  esac
+  cat <<CONFIG
+repo1-path=$location
+repo1-cipher-type=aes-256-cbc
+repo1-cipher-pass=$(secret password)
+repo1-retention-full-type=time
+repo1-retention-full=$keep_days
+repo1-bundle=y
+compress-type=zst
+start-fast=y
+process-max=2
+io-timeout=20
+log-level-file=off
+lock-path=$sockets/pgbackrest
+
+[global:restore]
+process-max=4
+
+[$name]
+pg1-path=$data
+pg1-port=$port
+pg1-socket-path=$sockets
+CONFIG
+}
+
+database_catalog() {
+  info=$(backrest info --output=json --log-level-console=off) || fail 'pgBackRest cannot read its configuration'
+  case $(printf %s "$info" | jq '.[0].status.code // 1') in
+    1 | 3)
+      printf 'repository\tempty\n'
+      return
+      ;;
+    0 | 2) ;;
+    *)
+      said=$(printf %s "$info" | jq -r '.[0].repo[0].status.message // .[0].status.message')
+      case $said in *CryptoError* | *FormatError*) fail 'the password does not open the repository' ;; esac
+      fail "the repository cannot be read: $(printf '%s\n' "$said" | sed '/unable to load info file/d' | head -n 1)"
+      ;;
+  esac
+  # jq 1.6 would round the identifier.
+  printf 'repository\tready\nsource\t%s\n' "$(printf %s "$info" | sed 's/.*"system-id":\([0-9]*\).*/\1/')"
+  printf %s "$info" | jq -r '.[0] | (["archive", .archive[-1].id // "-"],
+    (.backup[] | ["backup", .label, .type, .timestamp.start, .timestamp.stop, .info.size, .archive.stop[0:8]])) | @tsv'
+}
+
+database_create() { logged_backrest 'the repository cannot be created' stanza-create; }
+
+# Prints the identifier of the running database, its timeline, the age of the oldest WAL file that is not archived, and
+# whether the archive has a gap. Fails if the database does not run here.
+database_source() {
+  [ -S "$sockets/.s.PGSQL.$port" ] && ask "
+    select 'active', system_identifier, left(pg_walfile_name(pg_current_wal_lsn()), 8),
+      case when current_setting('archive_mode') = 'off' then '-' else (
+        select coalesce(greatest(0, extract(epoch from now() - min(modification)))::int, 0)::text
+        from pg_ls_archive_statusdir() where name like '%.ready') end,
+      case when (pg_stat_file('${gap##*/}', true)).size is null then 'no' else 'yes' end
+    from pg_control_system() where current_setting('data_directory') = '$data'" 2>/dev/null | grep .
+}
+
+# database_backup [full]: without `full`, the backup is differential if the last full one is less than a week old.
+database_backup() {
+  step 'backing up the database'
+  full=$(awk '$1 == "backup" && $3 == "full" { at = $4 } END { print at + 0 }' "$state/catalog")
+  backup_type='diff'
+  if [ "${1:-}" = full ] || [ $(($(now) - full)) -gt $((7 * 86400 - 3600)) ]; then backup_type=full; fi
+  discarded=$(cat "$gap" 2>/dev/null) || :
+  logged_backrest 'pgBackRest has failed' backup --type="$backup_type" --exclude="${gap##*/}"
+  if [ "$(cat "$gap" 2>/dev/null)" = "$discarded" ]; then rm -f -- "$gap"; fi
+}
+
+# Whether the server has been stopping for more than 5 s. It waits for the archiver, and a failover waits for it.
+delays_stop() {
+  grep -q '^stopping' "$data/postmaster.pid" && [ $(($(now) - $(stat -c %Y "$data/postmaster.pid"))) -ge 5 ]
+}
+
+# push PATH: the `archive_command`. PATH is relative to the data directory.
+push() {
+  cd "$data" || exit
+  waiting=$(find pg_wal/archive_status -name '*.ready' | wc -l)
+  # A full volume would stop the database. History files are tiny, and every later restore needs them.
+  if [ "$waiting" -gt 4 ] && [ "${1%.history}" = "$1" ] &&
+    [ $((waiting * $(stat -c %s -- "$1"))) -gt $(($(stat -f -c '%a * %S' .))) ]; then
+    echo "$1" >"$gap"
+    sync -- "$gap" .
+    echo "bricklayer: $1 is not archived, because waiting for the repository would fill the volume" >&2
+    exit 0
+  fi
+  if delays_stop; then exit 1; fi
+  pgbackrest --config="$config" --stanza="$name" archive-push "$1" &
+  pusher=$!
+  (
+    for _ in $(seq 60); do
+      sleep 1
+      if delays_stop; then break; fi
+    done
+    kill -KILL "$pusher"
+  ) >/dev/null 2>&1 &
+  status=0
+  wait "$pusher" || status=1
+  kill "$!" 2>/dev/null || :
+  exit "$status"
+}
+
+# fetch FILE PATH: the `restore_command`. PostgreSQL takes every exit status up to 125 for the end of the archive, and
+# would silently stop at a damaged file.
+fetch() {
+  status=0
+  cd "$OLDPWD" || exit
+  pgbackrest --config="$config" --stanza="$name" --pg1-path="$PWD" archive-get "$1" "$2" || status=$?
+  if [ "$status" -gt 1 ]; then exit 200; fi
+  exit "$status"
+}

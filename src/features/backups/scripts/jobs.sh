@@ -1,0 +1,180 @@
+# shellcheck disable=SC2154 # see settings.sh
+
+# After a failure, a scheduled job is tried again after this many seconds.
+retry_after=600
+
+# A node runs one job of a backup at a time.
+lock() {
+  mkdir -p -- "$run"
+  exec 9>"$run/lock"
+  flock "$@" 9
+}
+
+is_busy() { [ -e "$run/lock" ] && ! flock -n -s "$run/lock" true; }
+
+stop_jobs() { systemctl stop "$timer.servic[e]" "bricklayer-job-$name:*"; }
+
+# start_job ID TASK [ARGUMENT]...: runs a job in the background, so that it survives the connection.
+start_job() {
+  if systemctl is-active --quiet "bricklayer-job-$name:$1"; then return; fi
+  # A restore cannot wait for a scheduled backup, which is repeated later.
+  case $2 in
+    stage) systemctl stop "$timer.service" ;;
+    finish) stop_jobs ;;
+  esac
+  # systemd would expand variables in the arguments.
+  for word; do
+    set -- "$@" "$(printf %s "$word" | sed 's/\$/$$/g')"
+    shift
+  done
+  systemd-run --quiet --collect --unit "bricklayer-job-$name:$1" -- "$self" "$name" job "$@"
+}
+
+# attempt TASK [ARGUMENT]...: runs a task, records its result, and sets `said` to its last line.
+attempt() {
+  stop_server "$recovery_unit"
+  step starting
+  status=0
+  "$self" "$name" task "$@" >"$run/said" 2>"$run/error" 9>&- || status=$?
+  stop_server "$recovery_unit"
+  rm -rf -- "$scratch/verify"
+  if [ "$status" -eq 0 ]; then
+    said=$(tail -n 1 "$run/said")
+    rm -f -- "$state/failed-$1"
+    return
+  fi
+  said=$(tail -n 1 "$run/error" | tr '\t' ' ')
+  : "${said:=the job was ended}"
+  case $1 in
+    backup | verify) record "$state/failed-$1" "$(now)$tab$said" ;;
+    stage) if is_mounted && [ "$(phase)" = staging ]; then remove_staging; fi ;;
+    beside) clean_scratch ;;
+  esac
+  return 1
+}
+
+job() {
+  id=$1
+  shift
+  lock
+  if [ "$1" = stage ]; then set -- "$@" "$id"; fi
+  result=failed
+  if attempt "$@"; then result='done'; fi
+  record "$run/result.$id" "$result$tab${said:--}"
+  flock -u 9
+  # The restored database needs a backup of its own.
+  if [ "$1" = finish ]; then systemctl start --no-block "$timer.service"; fi
+}
+
+task() {
+  case $1 in
+    backup)
+      need_mount
+      refresh_catalog
+      "${kind}_backup" "${2:-}"
+      refresh_catalog
+      awk '$1 == "backup" { label = $2 } END { print "backup " label " is complete" }' "$state/catalog"
+      ;;
+    verify)
+      "${kind}_verify" "$scratch/verify"
+      record "$state/verified" "$(now)"
+      ;;
+    beside)
+      clean_scratch
+      "${kind}_beside" "$scratch/beside" "$2" "${3:-}"
+      ;;
+    clean) clean_scratch ;;
+    stage) stage "$2" "$3" ;;
+    finish) finish ;;
+  esac
+}
+
+# is_due LAST PERIOD OFFSET DELAY: whether a scheduled time has passed since LAST, and DELAY seconds after it.
+is_due() { [ "$1" -lt $((($(now) - $4 - $3) / $2 * $2 + $3)) ]; }
+
+has_just_failed() { [ -e "$state/failed-$1" ] && [ $(($(now) - $(cut -f 1 "$state/failed-$1"))) -lt "$retry_after" ]; }
+
+scheduled() { has_just_failed "$1" || attempt "$@" || fail "$said"; }
+
+# Runs every minute on each node. The repository shows whether a backup is due, so a backup that a failover has
+# interrupted is repeated, and a completed one is not.
+tick() {
+  lock -n || exit 0
+  step 'reading the repository'
+  rm -f -- "$state/restore"
+  refresh_catalog
+  is_mounted || exit 0
+  if [ "$(phase)" != none ]; then record "$state/restore" "$(cat "$staging/phase")"; fi
+  case $(phase) in none | staging | staged | swapped) ;; *) exit 0 ;; esac
+  grep -qx "repository${tab}ready" "$state/catalog" && active=$("${kind}_source") || exit 0
+  IFS=$tab read -r _ source line lag has_gap <<ACTIVE
+$active
+ACTIVE
+  # New, empty machines must not bury the backups of the lost ones.
+  if grep '^source' "$state/catalog" | grep -qvx "source$tab$source"; then exit 0; fi
+  if [ "$kind" = database ] && [ "$lag" = - ]; then exit 0; fi
+  last=$(awk '$1 == "backup" { it = $4 " " $7 } END { print it }' "$state/catalog")
+  if [ -z "$last" ]; then
+    # The node that has created the repository makes the first backup.
+    if [ "$kind" = database ] || ! is_locked; then scheduled backup full; fi
+  elif [ "${last#* }" != "$line" ] || [ "$has_gap" = yes ]; then
+    scheduled backup full
+  elif is_due "${last% *}" "$period" "$offset" "$delay"; then
+    if [ "$kind" = database ] || ! is_locked; then scheduled backup; fi
+  elif [ -n "$verify_period" ] && [ "$delay" -eq 0 ] &&
+    is_due "$(cat "$state/verified" 2>/dev/null || echo 0)" "$verify_period" "$verify_offset" 0; then
+    scheduled verify
+  fi
+}
+
+# query [ID]: prints the state of the backup on this node. It does not access the repository. With the ID of a job, it
+# also prints the state of that job, and reads the phase of a restore from the volume.
+query() {
+  printf 'now\t%s\n' "$(now)"
+  if is_configured; then echo configured; fi
+  if [ -e "$state/catalog" ]; then
+    awk '$1 == "backup" { last = $0; next } $1 != "now" { print } END { if (last) print last }' "$state/catalog"
+  fi
+  for file in failed-repository failed-backup failed-verify verified; do
+    if [ -e "$state/$file" ]; then printf '%s\t%s\n' "$file" "$(cat "$state/$file")"; fi
+  done
+  if is_mounted; then
+    echo mounted
+    "${kind}_source" || :
+  fi
+  if [ -e "$scratch/beside" ]; then printf 'beside\t%s\n' "$scratch/beside"; fi
+  if is_busy && [ -e "$run/step" ]; then
+    percent=$(tail -n 5 "$run/log" | sed -n 's/.*, \([0-9]*\)[.0-9]*%).*/\1/p; s/.*"percent_done":0\.\(..\).*/\1/p')
+    printf 'busy\t%s\t%s\n' "$(cat "$run/step")" "$(echo "${percent:--}" | tail -n 1)"
+  fi
+  if [ $# -eq 0 ]; then
+    if [ -e "$state/restore" ]; then printf 'restore\t%s\n' "$(cat "$state/restore")"; fi
+    return
+  fi
+  # In this order, a job that ends meanwhile never looks as if it had not started.
+  if systemctl is-active --quiet "bricklayer-job-$name:$1"; then printf 'job\trunning\t-\n'; fi
+  if [ -e "$run/result.$1" ]; then printf 'job\t%s\n' "$(cat "$run/result.$1")"; fi
+  if ! is_mounted; then return; fi
+  # This fails if the volume cannot be read, which would otherwise look like a restore that has ended.
+  entries=$(ls -A -- "$root")
+  case $entries in *"${staging##*/}"*) echo leftovers ;; esac
+  if [ -e "$staging/phase" ]; then printf 'restore\t%s\n' "$(cat "$staging/phase")"; fi
+  if [ "$kind" = database ] && [ -e "$data/global/pg_control" ]; then
+    printf 'identifier\t%s\n' "$(od -An -t u8 -N 8 -- "$data/global/pg_control" | tr -d ' ')"
+  fi
+}
+
+case $command in
+  catalog)
+    config=${1:-$config}
+    catalog
+    ;;
+  configure | remove | query | tick | job | task | swap | fetch) "$command" "$@" ;;
+  create) create_repository ;;
+  mount) mount_repository ;;
+  start) start_job "$@" ;;
+  swap-back) swap_back ;;
+  # pgBackRest checks that the `archive_command` contains its name.
+  pgbackrest-push) push "$1" ;;
+  *) fail "$command is not a command" ;;
+esac

@@ -1,0 +1,123 @@
+# shellcheck disable=SC2154 # see settings.sh
+
+# A restore keeps its state on the volume, so that any node can continue it. Each phase can be repeated:
+#
+#   staging → staged → clearing → filling → swapped      and back:      unfilling → unclearing → staging
+phase() {
+  if [ -e "$staging/phase" ]; then cut -f 1 "$staging/phase"; else echo none; fi
+}
+
+# enter PHASE [TIME JOB]
+enter() {
+  details=${2:+$2$tab$3}
+  sync -- "$staging" "$root"
+  printf '%s\t%s\n' "$1" "${details:-$(cut -f 2- "$staging/phase")}" | (put "$staging/phase" 0600)
+}
+
+# Renames first, because a part of the directory would look like an unfinished restore.
+remove_staging() {
+  rm -rf -- "$staging.old"
+  if [ -e "$staging" ]; then mv -T -- "$staging" "$staging.old"; fi
+  sync -- "$root"
+  rm -rf -- "$staging.old"
+}
+
+# stage TIME JOB: restores next to the current data, which stays in use.
+stage() {
+  need_mount
+  case $(phase) in none | staging | staged) ;; *) fail 'another restore is not finished' ;; esac
+  if [ "$1" = latest ] || [ "$(phase)" != staged ] || [ "$(cut -f 2 "$staging/phase")" != "$1" ]; then
+    install -d -m 0711 -- "$staging"
+    enter staging "$1" "$2"
+    "${kind}_stage" "$staging/new" "$1"
+  fi
+  enter staged "$1" "$2"
+}
+
+# take_out FOLDER: moves the data that is in use to FOLDER/data.
+take_out() {
+  mkdir -p -- "$1"
+  if [ "$kind" = files ]; then
+    mkdir -p -- "$1/data"
+    find "$root" -mindepth 1 -maxdepth 1 ! -name "${staging##*/}*" ! -name .trashcan -exec mv -t "$1/data" -- {} +
+    sync -- "$1/data"
+  elif [ -e "$data" ]; then
+    mv -T -- "$data" "$1/data"
+    sync -- "$1" "${data%/*}"
+  fi
+}
+
+# put_in FOLDER: the reverse.
+put_in() {
+  if [ "$kind" = files ]; then
+    find "$1/data" -mindepth 1 -maxdepth 1 -exec mv -t "$root" -- {} +
+  elif [ -e "$1/data" ]; then
+    mkdir -p -- "${data%/*}"
+    mv -T -- "$1/data" "$data"
+    sync -- "${data%/*}"
+  fi
+}
+
+prepare_move() {
+  need_mount
+  systemctl stop "$timer.service"
+  lock
+  if [ "$kind" = database ] && pg_isready -q -h "$sockets" -p "$port"; then fail 'the database is still running'; fi
+}
+
+swap() {
+  prepare_move
+  if [ "$(phase)" = staged ]; then
+    if [ "$kind" = files ]; then
+      chown --reference="$staging/new/data" -- "$root"
+      chmod --reference="$staging/new/data" -- "$root"
+    fi
+    enter clearing
+  fi
+  if [ "$(phase)" = clearing ]; then
+    take_out "$staging/old"
+    enter filling
+  fi
+  if [ "$(phase)" = filling ]; then
+    put_in "$staging/new"
+    enter swapped
+  fi
+}
+
+swap_back() {
+  prepare_move
+  case $(phase) in
+    filling | swapped) enter unfilling ;;
+    clearing) enter unclearing ;;
+  esac
+  if [ "$(phase)" = unfilling ]; then
+    take_out "$staging/new"
+    enter unclearing
+  fi
+  if [ "$(phase)" = unclearing ]; then
+    mkdir -p -- "$staging/old"
+    if [ "$kind" = files ]; then mkdir -p -- "$staging/old/data"; fi
+    put_in "$staging/old"
+    # The archive may have the abandoned timeline, which a restore follows until there is a later backup.
+    if [ "$kind" = database ] && [ -d "$data" ]; then echo cancelled | as_postgres tee "$gap" >/dev/null; fi
+    enter staging
+  fi
+}
+
+finish() {
+  need_mount
+  step 'removing the data that is no longer needed'
+  case $(phase) in none | staging | staged | swapped) ;; *) fail 'the restore is not finished' ;; esac
+  # From now on, the backups are those of this volume.
+  if [ "$kind" = files ] && [ "$(phase)" = swapped ] && ! grep -qx "source$tab$(volume_id)" "$state/catalog"; then
+    files_backup
+    refresh_catalog
+  fi
+  remove_staging
+  rm -f -- "$state/restore"
+}
+
+clean_scratch() {
+  stop_server "$beside_unit"
+  rm -rf -- "$scratch/beside"
+}

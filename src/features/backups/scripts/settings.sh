@@ -1,0 +1,85 @@
+#!/bin/sh
+# bricklayer: backup NAME COMMAND [ARGUMENT]...
+#
+# Runs pgBackRest or restic for the backup NAME. It is installed on the nodes, so that backups do not depend on
+# bricklayer. The repository has only the files of these programs.
+# shellcheck disable=SC2034 # the other parts of the script use the variables
+set -eu
+LC_ALL=C
+export LC_ALL
+umask 022
+cd /
+
+self=/usr/local/lib/bricklayer/backup
+name=$1 command=$2
+shift 2
+folder=/etc/bricklayer/backups/$name
+state=/var/lib/bricklayer/backups/$name
+run=/run/bricklayer/backups/$name
+timer=bricklayer-backup-$name
+tab=$(printf '\t')
+
+fail() {
+  printf '%s\n' "$*" >&2
+  exit 1
+}
+
+if [ ! -f "$folder/backup.settings" ]; then
+  echo "backup $name is not installed" >&2
+  exit 127
+fi
+kind='' root='' volume='' data='' port='' server_config='' period='' offset='' delay='' keep_days='' verify_period=''
+verify_offset='' scratch='' type='' base='' below='' host='' host_port='' user='' host_key='' bucket='' region=''
+while IFS='=' read -r key value; do
+  case $key in
+    kind | root | volume | data | port | server_config | period | offset | delay | keep_days | verify_period | \
+      verify_offset | scratch | type | base | below | host | host_port | user | host_key | bucket | region)
+      eval "$key=\$value"
+      ;;
+  esac
+done <"$folder/backup.settings"
+
+# The programs read only these files, which `configure` replaces after it has tried the new ones.
+live=$folder/live
+config=$live/pgbackrest.conf owner=postgres
+if [ "$kind" = files ]; then config=$live/restic.env owner=root; fi
+scratch=$scratch/bricklayer/$name
+staging=$root/.bricklayer-restore
+
+now() { date +%s; }
+as_postgres() { setpriv --reuid postgres --regid postgres --init-groups -- "$@"; }
+# Does not access the volume, which could hang.
+is_mounted() { findmnt -n -t fuse.glusterfs -M "$root" >/dev/null; }
+need_mount() { is_mounted || fail "volume $volume is not mounted on this node"; }
+
+# record FILE TEXT: replaces a file of this node's state atomically.
+record() {
+  printf '%s\n' "$2" >"$1.$$"
+  mv -f -- "$1.$$" "$1"
+}
+
+# step TEXT: reports what a job does now.
+step() {
+  : >"$run/log"
+  record "$run/step" "$1"
+}
+
+# need_space FOLDER BYTES: fails unless BYTES fit into FOLDER, with a tenth and 128 MiB to spare.
+need_space() {
+  needed=$((($2 + $2 / 10) / 1048576 + 128))
+  free=$(df -m --output=avail -- "$1" | tail -n 1)
+  if [ "$free" -lt "$needed" ]; then fail "the restore needs $needed MiB in $1, but only $((free)) MiB are free"; fi
+}
+
+# choose_backup TIME: sets `label`, `size` and `ended` to those of the last backup that has ended before TIME.
+choose_backup() {
+  refresh_catalog
+  limit=9999999999
+  if [ "$1" != latest ]; then limit=$(date -d "$1" +%s); fi
+  chosen=$(awk -F "$tab" -v limit="$limit" '$1 == "backup" && $5 < limit { it = $2 " " $6 " " $5 } END { print it }' \
+    "$state/catalog")
+  [ -n "$chosen" ] || fail 'the repository has no backup from before that time'
+  label=${chosen%% *} ended=${chosen##* }
+  size=${chosen#* }
+  size=${size% *}
+}

@@ -1,0 +1,60 @@
+//! The state of a backup, put together from the reports of its nodes.
+
+use std::collections::BTreeMap;
+
+use super::lookups::Job;
+use super::program;
+use super::report::NodeReport;
+use crate::model::{BackupName, NodeName, Observed};
+use crate::observed::PlanContext;
+
+pub(crate) struct BackupState<'a> {
+    pub(crate) by_node: Vec<(&'a NodeName, Observed<NodeReport>)>,
+}
+
+impl<'a> BackupState<'a> {
+    /// With the `id` of a request, the reports also have the state of its job and of a restore.
+    pub(crate) fn observed(cx: &PlanContext<'_>, job: &Job<'a>, id: Option<&str>) -> Self {
+        let query = program::query(job.name, id);
+        Self { by_node: job.nodes.iter().map(|node| (*node, cx.query(node, &query))).collect() }
+    }
+
+    pub(crate) fn reports(&self) -> impl Iterator<Item = (&'a NodeName, &NodeReport)> {
+        self.by_node.iter().filter_map(|(node, report)| Some((*node, report.known()?)))
+    }
+
+    /// The node on which the database runs, or the first one with the volume.
+    pub(crate) fn active(&self) -> Option<(&'a NodeName, &NodeReport)> {
+        self.reports().find(|(_, report)| report.active.is_some())
+    }
+
+    pub(crate) fn mounted(&self) -> Option<(&'a NodeName, &NodeReport)> {
+        self.reports().find(|(_, report)| report.is_mounted)
+    }
+
+    /// The most recent view of the repository. Each node lists it once a minute, and after its own jobs.
+    pub(super) fn repository(&self) -> Option<&NodeReport> {
+        let ready = self.reports().map(|(_, report)| report).filter(|report| report.has_repository);
+        ready.max_by_key(|report| report.backups.last().map(|backup| backup.began))
+    }
+
+    /// Whether the repository has the backups of another database or volume, as after the loss of all nodes.
+    pub(super) fn is_of_other_data(&self) -> bool {
+        let own = self.active().and_then(|(_, report)| report.active.as_ref());
+        let saved = self.repository().and_then(|report| report.source.as_ref());
+        own.zip(saved).is_some_and(|(own, saved)| own.identifier != *saved)
+    }
+}
+
+/// The backups that the spec does not have, with the nodes on which they are installed.
+pub(super) fn not_in_spec<'a>(cx: &PlanContext<'a>) -> BTreeMap<BackupName, Vec<&'a NodeName>> {
+    let mut found: BTreeMap<BackupName, Vec<&NodeName>> = BTreeMap::new();
+    let query = program::installed();
+    for node in cx.spec.nodes.keys().filter(|_| !cx.spec.mounts.is_empty() || !cx.spec.absent.backups.is_empty()) {
+        let installed = cx.query(node, &query);
+        for name in installed.known().into_iter().flatten().filter(|name| !cx.spec.backups.contains_key(*name)) {
+            found.entry(name.clone()).or_default().push(node);
+        }
+    }
+    found
+}

@@ -1,0 +1,146 @@
+//! What `status` says about backups.
+
+use jiff::Timestamp;
+
+use super::lookups::Job;
+use super::report::{JobFailure, NodeReport, RestorePhase};
+use super::state::{self, BackupState};
+use super::{archiving, planner};
+use crate::desired::Exception;
+use crate::features::postgresql::lookups::settings_file;
+use crate::features::postgresql::state::Database;
+use crate::model::{BackupStatus, Findings, Next, NodeName, Observed, Status};
+use crate::observed::PlanContext;
+use crate::tools::node;
+
+/// The archive is late if a WAL file waits longer than this, in seconds. PostgreSQL retries every minute.
+const LONGEST_LAG: u64 = 180;
+
+pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    for job in Job::all(cx.spec) {
+        let state = BackupState::observed(cx, &job, None);
+        let repository = state.repository();
+        let last_backup = repository.and_then(|report| report.backups.last()).map(|backup| backup.began);
+        let verified = state.reports().filter_map(|(_, report)| report.verified).max();
+        let mut problems = of_nodes(cx, &state);
+        problems.extend(of_data(cx, &job, &state, last_backup));
+        problems.extend(failure(&state, |it| it.backup_failure.as_ref(), last_backup, "the last backup"));
+        problems.extend(failure(&state, |it| it.verify_failure.as_ref(), verified, "the last verification"));
+        let mut notices = notices(cx, &job, &state);
+        if last_backup.is_none() && problems.is_empty() {
+            notices.push("the first backup is not complete yet".to_owned());
+        }
+        status.backups.push(BackupStatus {
+            name: job.name.clone(),
+            source: job.source(),
+            ok: if problems.is_empty() { last_backup.map(|_| true) } else { Some(false) },
+            checked: state.reports().map(|(_, report)| report.now).max(),
+            last_backup,
+            verified,
+            archive_lag_seconds: state.active().and_then(|(_, report)| report.active.as_ref()?.lag),
+        });
+        let named = |text: String| format!("backup {}: {text}", job.name);
+        degraded.extend(problems.into_iter().map(named));
+        status.notices.extend(notices.into_iter().map(named));
+    }
+    let mut omitted = Findings::default();
+    for name in state::not_in_spec(cx).keys().filter(|name| !cx.spec.absent.backups.contains(*name)) {
+        planner::warn_omitted(name, &mut omitted);
+    }
+    status.omitted.extend(omitted.0);
+    status.notices.extend(without_backup(cx));
+}
+
+fn without_backup(cx: &PlanContext<'_>) -> Vec<String> {
+    let has_none = |database: &Database<'_>| {
+        let config = node::text_of(&settings_file(database.name));
+        let archives = |node: &&NodeName| {
+            cx.query(node, &config).known().and_then(Option::as_deref).and_then(archiving::backup_in).is_some()
+        };
+        !cx.spec.backups.values().any(|backup| backup.service.as_ref() == Some(database.name))
+            && !database.nodes.iter().any(archives)
+    };
+    let notice = |Database { name, .. }| {
+        format!(
+            "the database of service {name} has no backup: add `backups`, or `exceptions: {{no-backup: \"the reason\"}}`"
+        )
+    };
+    let is_accepted = cx.spec.exceptions.contains_key(&Exception::NoBackup);
+    Database::all(cx).filter(|database| !is_accepted && has_none(database)).map(notice).collect()
+}
+
+/// Each node must be able to continue the backups after a failover.
+fn of_nodes(cx: &PlanContext<'_>, state: &BackupState<'_>) -> Vec<String> {
+    let problem = |(node, report): &(&NodeName, Observed<NodeReport>)| match report {
+        Observed::Known(report) if report.is_configured => {
+            let failure = report.repository_failure.as_ref()?;
+            Some(format!("{node} cannot use the repository: {}", failure.message))
+        }
+        Observed::Known(_) | Observed::Pending(_) => {
+            Some(format!("it is not set up on {node}: run {}", cx.suggest(Next::Apply)))
+        }
+        // `status` already names a node that does not answer.
+        Observed::Unknown(why) => why.missing_node().is_none().then(|| format!("its state is unknown: {why}")),
+    };
+    state.by_node.iter().filter_map(problem).collect()
+}
+
+fn of_data(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>, last: Option<Timestamp>) -> Vec<String> {
+    let Some((_, NodeReport { active: Some(active), now, is_configured: true, .. })) = state.active() else {
+        return Vec::new();
+    };
+    if state.is_of_other_data() {
+        let (because, hint) = planner::other_data(cx, job);
+        return vec![format!("{because}; {hint}")];
+    }
+    let mut problems = Vec::new();
+    if state.repository().is_none() {
+        problems.push(format!("its repository is not created yet: run {}", cx.suggest(Next::Apply)));
+    }
+    if let Some(lag) = active.lag.filter(|lag| *lag > LONGEST_LAG) {
+        problems.push(format!("changes of the database have not been archived for {} minutes", lag / 60));
+    }
+    if active.has_gap {
+        problems.push("the archive has a gap, so later changes cannot be restored until the next backup".to_owned());
+    }
+    let longest = 2 * i64::from(job.desired.schedule.period);
+    if let Some(last) = last.filter(|last| now.as_second() - last.as_second() > longest) {
+        problems.push(format!("it is overdue; the last one is from {last}"));
+    }
+    problems
+}
+
+/// The last failure on any node, unless a job has succeeded since.
+fn failure(
+    state: &BackupState<'_>,
+    of_node: fn(&NodeReport) -> Option<&JobFailure>,
+    success: Option<Timestamp>,
+    what: &str,
+) -> Option<String> {
+    let (failure, node) = state.reports().filter_map(|(node, report)| Some((of_node(report)?, node))).max()?;
+    (Some(failure.at) >= success).then(|| format!("{what} has failed on {node}: {}", failure.message))
+}
+
+fn notices(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> Vec<String> {
+    let mut notices = Vec::new();
+    if let Some((node, _)) = state.reports().find(|(_, report)| report.is_local) {
+        notices.push(format!("its repository is on a disk of {node}, and would be lost with it"));
+    }
+    for (node, report) in state.reports() {
+        if let Some(folder) = &report.beside {
+            let clean = cx.intent.arguments.command(format_args!("backup clean {}", job.name));
+            notices.push(format!("{node} has a restored copy in {folder}; `{clean}` removes it"));
+        }
+    }
+    if let Some(restore) = state.mounted().and_then(|(_, report)| report.restore.as_ref()) {
+        let cancel = cx.suggest(Next::CancelRestore(job.name));
+        notices.push(match restore.phase {
+            RestorePhase::SwappingBack => format!("a restore is partly cancelled: run {cancel}"),
+            _ => format!(
+                "a restore is not finished: run {}, or {cancel}",
+                cx.suggest(Next::Restore(job.name, restore.target))
+            ),
+        });
+    }
+    notices
+}

@@ -1,0 +1,94 @@
+//! What `status` and the commands below `backup` report about backups.
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::model::{BackupName, ClusterName, NodeName};
+
+/// The state of a backup of the spec.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupStatus {
+    /// The name of the backup.
+    pub name: BackupName,
+    /// What it protects: `the database of service db`, or `volume shared`.
+    pub source: String,
+    /// Whether it works. If not, `because` has the reasons. Null until the first backup is complete.
+    pub ok: Option<bool>,
+    /// When the nodes reported this, by their clocks.
+    #[schemars(with = "Option<String>")]
+    pub checked: Option<Timestamp>,
+    /// When the last complete backup began. Null if there is none.
+    #[schemars(with = "Option<String>")]
+    pub last_backup: Option<Timestamp>,
+    /// When a test restore last succeeded. Null if none has.
+    #[schemars(with = "Option<String>")]
+    pub verified: Option<Timestamp>,
+    /// How long the oldest complete WAL file has been waiting for the archive. Null without a running database.
+    pub archive_lag_seconds: Option<u64>,
+}
+
+/// The contents of the repositories of a cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupList {
+    /// The name of the cluster.
+    pub cluster: ClusterName,
+    /// One entry for each backup of the spec.
+    pub backups: Vec<RepositoryContents>,
+}
+
+/// The contents of one repository.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RepositoryContents {
+    /// The name of the backup in the spec.
+    pub name: BackupName,
+    /// What it protects: `the database of service db`, or `volume shared`.
+    pub source: String,
+    /// Where the backups are.
+    pub repository: String,
+    /// Why the repository cannot be listed. Null if it can.
+    pub error: Option<String>,
+    /// The complete backups, oldest first.
+    pub stored: Vec<StoredBackup>,
+}
+
+/// One complete backup in a repository.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct StoredBackup {
+    /// Its name in pgBackRest or restic.
+    pub label: String,
+    /// `full` or `diff` for a database, and `snapshot` for files.
+    pub kind: String,
+    /// When it began.
+    #[schemars(with = "String")]
+    pub began: Timestamp,
+    /// The earliest time that it can restore.
+    #[schemars(with = "String")]
+    pub ended: Timestamp,
+    /// The size of the restored data in bytes. Null for files.
+    pub size: Option<u64>,
+}
+
+/// The result of `backup run`, `backup verify`, `backup restore` or `backup clean`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupOutcome {
+    /// The name of the cluster.
+    pub cluster: ClusterName,
+    /// The name of the backup.
+    pub backup: BackupName,
+    /// Whether the command has done all of its work.
+    pub completed: bool,
+    /// The result in one sentence, or why the command is not completed.
+    pub message: String,
+    /// What to do next.
+    pub hint: Option<String>,
+    /// The node that has done the work.
+    pub node: Option<NodeName>,
+    /// After `--beside`, the folder on that node with the files, or with the socket of the database.
+    pub folder: Option<String>,
+}

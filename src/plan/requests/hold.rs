@@ -1,0 +1,127 @@
+//! Stops the programs of a service while its volume stays mounted, so that a restore can replace their data.
+//!
+//! The hold is in the CIB, so it survives a failover, and `apply` leaves it in place.
+
+use super::service;
+use crate::desired::{pacemaker_ids, subjects};
+use crate::model::{BackupName, DesiredGroup, MountName, Role, ServiceName, Verb};
+use crate::observed::PlanContext;
+use crate::observed::failures::final_failure;
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::pacemaker::context::RunningCluster;
+use crate::plan::pacemaker::stages::Stage;
+use crate::plan::pacemaker::starts;
+use crate::plan::planner::Assessment;
+use crate::tools::pacemaker::{self, DATABASE, HELD};
+use crate::tools::xml::Element;
+
+pub(crate) struct ServiceHold<'a> {
+    pub(crate) cx: &'a PlanContext<'a>,
+    pub(crate) service: &'a ServiceName,
+    pub(crate) mount: &'a MountName,
+    pub(crate) backup: &'a BackupName,
+}
+
+impl ServiceHold<'_> {
+    /// Adds the steps until the service has mounted the volume. Returns false if Pacemaker does not run.
+    ///
+    /// A service that only moves is waited for. One that is disabled or has failed gets its mount without its programs.
+    pub(crate) fn await_mount(&self, found: &mut Assessment) -> bool {
+        let seen = PacemakerState::observed(self.cx);
+        let Some(pacemaker) = seen.known() else { return false };
+        let (cluster, name) = (RunningCluster { cx: self.cx, pacemaker }, self.service);
+        let is_down = pacemaker.cib.meta(name.as_str(), "target-role") == Some(Role::Stopped.word())
+            || final_failure(pacemaker, self.cx.spec, name).is_some();
+        if self.can_change(&cluster, found) && (!is_down || self.hold(&cluster, found)) {
+            if is_down {
+                starts::clear_failures(&cluster, name, found);
+            }
+            let summary = format!("service {name} to mount its volume");
+            found.add_step(cluster.wait(&subjects::service(name), Verb::Mount, summary));
+        }
+        true
+    }
+
+    /// Returns whether the programs are stopped, and stay so. Otherwise, adds the steps for that.
+    pub(crate) fn stop_programs(&self, found: &mut Assessment) -> bool {
+        let seen = PacemakerState::observed(self.cx);
+        let Some(pacemaker) = seen.known() else { return false };
+        let (cluster, name) = (RunningCluster { cx: self.cx, pacemaker }, self.service);
+        if !self.can_change(&cluster, found) || !self.hold(&cluster, found) {
+            return false;
+        }
+        let first = self.first_program();
+        let mut programs = pacemaker.state.group(name.as_str()).skip_while(|it| Some(&it.id) != first.as_ref());
+        if programs.any(|program| program.active) || !pacemaker.has_dc_with_quorum() {
+            let summary = format!("the programs of service {name} to stop");
+            found.add_step(cluster.wait(&subjects::service(name), Verb::Stop, summary));
+            return false;
+        }
+        true
+    }
+
+    /// Returns whether the whole service runs. Otherwise, adds the steps for that. `identifier` is that of the database
+    /// that the service has from now on.
+    pub(crate) fn start_programs(&self, identifier: Option<&str>, found: &mut Assessment) -> bool {
+        let seen = PacemakerState::observed(self.cx);
+        let Some(pacemaker) = seen.known() else { return false };
+        let (cluster, name) = (RunningCluster { cx: self.cx, pacemaker }, self.service);
+        let mut released = self.with_hold(&pacemaker.cib.configuration, ("", ""));
+        if let Some(identifier) = identifier.filter(|_| pacemaker.cib.meta(name.as_str(), DATABASE).is_some()) {
+            released = pacemaker::with_meta(&released, name.as_str(), &[(DATABASE, identifier)]);
+        }
+        let steps = found.steps.len();
+        if self.is_held() {
+            starts::clear_failures(&cluster, name, found);
+        }
+        if found.steps.len() == steps
+            && configure(&cluster, released, found)
+            && let Some(group) = service::group(&cluster, name, found)
+        {
+            starts::assess_service(&cluster, &DesiredGroup { role: Some(Role::Started), ..group }, true, found);
+        }
+        found.steps.len() == steps && pacemaker.state.owner(name.as_str()).is_some()
+    }
+
+    pub(crate) fn is_held(&self) -> bool {
+        let seen = PacemakerState::observed(self.cx);
+        seen.known().zip(self.first_program()).is_some_and(|(pacemaker, id)| pacemaker.cib.meta(&id, HELD).is_some())
+    }
+
+    fn first_program(&self) -> Option<String> {
+        pacemaker_ids::after_mount(self.service, &self.cx.spec.services[self.service], self.mount)
+    }
+
+    fn can_change(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) -> bool {
+        if let Some(step) = service::frozen(cluster, self.service) {
+            found.add_step(step);
+            return false;
+        }
+        service::group(cluster, self.service, found).is_some()
+    }
+
+    /// Returns whether the CIB has the hold.
+    fn hold(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) -> bool {
+        let cib = &cluster.pacemaker.cib;
+        let mut held = self.with_hold(&cib.configuration, (Role::Stopped.word(), self.backup.as_str()));
+        if cib.meta(self.service.as_str(), "target-role") == Some(Role::Stopped.word()) {
+            held = pacemaker::with_meta(&held, self.service.as_str(), &[("target-role", Role::Started.word())]);
+        }
+        configure(cluster, held, found)
+    }
+
+    /// Stopping one member of a group also stops all that follow it.
+    fn with_hold(&self, live: &Element, (role, backup): (&str, &str)) -> Element {
+        match self.first_program() {
+            Some(id) => pacemaker::with_meta(live, &id, &[("target-role", role), (HELD, backup)]),
+            None => live.clone(),
+        }
+    }
+}
+
+/// Adds the change of the configuration. Returns whether Pacemaker already has it.
+fn configure(cluster: &RunningCluster<'_>, desired: Element, found: &mut Assessment) -> bool {
+    let stages = Stage::single(&cluster.pacemaker.cib.configuration, desired);
+    cluster.apply(&stages, found);
+    stages.is_empty()
+}
