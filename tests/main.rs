@@ -2,6 +2,7 @@
 #![allow(clippy::disallowed_methods, clippy::print_stderr, clippy::unwrap_used, missing_docs)] // tests run programs
 
 mod alerts;
+mod backups;
 mod binary;
 mod conformance;
 mod docs;

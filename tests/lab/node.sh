@@ -191,6 +191,8 @@ node_kill() {
 }
 
 # This must also work for incomplete nodes, so each step allows that there is nothing to remove.
+node_destroy() { node_remove "$1" && rm -rf --one-file-system "$(node_dir "$1")"; }
+
 node_remove() {
   local node=$1 dir group
   dir=$(node_dir "$node")

@@ -1,1 +1,54 @@
 //! Tests the rules for backups.
+
+use super::rules::host_key;
+use super::spec::Repository;
+
+const SPEC: &str = include_str!("../../../specs/quickstart.yaml");
+const VALID: &str = "service: db, repository: {directory: /mnt/nas}, password: {env: P}";
+const SSH: &str = "ssh: {host: nas, user: u, path: /b, key: {env: K}, hostKey: 'nas ssh-ed25519 AAAAC3+/= root@nas'}";
+const S3: &str = "s3: {endpoint: 'https://s3.example.com:9000/', bucket: b, key: {env: K}, secret: {env: S}}";
+
+fn load(spec: &str, backup: &str) -> crate::spec::LoadedSpec {
+    crate::spec::from_bytes("t.yaml", format!("{spec}backups:\n  nightly: {{{backup}}}\n").into())
+}
+
+/// The codes of the findings in the section.
+fn codes(spec: &str, backup: &str) -> Vec<&'static str> {
+    let findings = load(spec, backup).findings.into_iter().map(|located| located.finding);
+    findings.filter(|it| it.path.0.first().is_some_and(|key| key == "backups")).map(|it| it.code).collect()
+}
+
+#[test]
+fn each_mistake_in_a_backup_has_one_finding() {
+    let with = |repository: &str| VALID.replace("directory: /mnt/nas", repository);
+    for valid in [VALID.to_owned(), with(SSH), with(S3)] {
+        assert_eq!(codes(SPEC, &valid), [""; 0], "{valid}");
+    }
+    for (backup, code) in [
+        (VALID.replace("service: db", "service: bd"), "backup-source"),
+        (VALID.replace("service: db", "volume: data"), "backup-source"),
+        (VALID.replace("service: db, ", ""), "backup-source"),
+        (format!("{VALID}}}\n  other: {{{VALID}"), "second-backup"),
+        (with("directory: /data/backups"), "repository-in-cluster"),
+        (with("directory: /bricks/data/backups"), "repository-in-cluster"),
+        (with(&SSH.replace("host: nas", "host: node02")), "repository-in-cluster"),
+        (with(&SSH.replace("user: u", "user: \"u\\nProxyCommand x\"")), "bad-repository"),
+        (with(&SSH.replace("AAAA", "SHA256:")), "bad-repository"),
+        (with(&S3.replace("https", "http")), "bad-repository"),
+        (with(&S3.replace("bucket: b", "bucket: b/folder")), "bad-repository"),
+        (with(&S3.replace("bucket: b", "bucket: b, region: '$(id)'")), "bad-repository"),
+    ] {
+        assert_eq!(codes(SPEC, &backup), [code], "{backup}");
+    }
+    for setting in ["archive_command: 'true'", "wal_level: minimal"] {
+        let spec = SPEC.replace("/data/pgsql}", &format!("/data/pgsql, settings: {{{setting}}}}}"));
+        assert_eq!(codes(&spec, VALID), ["archive-setting"]);
+    }
+}
+
+#[test]
+fn a_host_key_is_taken_from_a_pasted_line() {
+    let spec = load(SPEC, &VALID.replace("directory: /mnt/nas", SSH)).spec.unwrap();
+    let Repository::Ssh(ssh) = &spec.backups["nightly"].repository else { panic!("it has `ssh`") };
+    assert_eq!(host_key(ssh).as_deref(), Some("ssh-ed25519 AAAAC3+/="));
+}

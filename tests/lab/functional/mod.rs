@@ -2,7 +2,8 @@
 
 pub mod add_bricks;
 mod adopt;
-pub mod blackout;
+pub pub mod backups;
+mod blackout;
 mod brick_devices;
 mod bricklayer_package;
 mod concurrent_applies;

@@ -135,6 +135,11 @@ impl Log {
         assert!(lost.is_empty(), "{} acknowledged rows are lost: {lost:?}", lost.len());
     }
 
+    /// The rows that were acknowledged before `time`.
+    pub fn until(&self, time: SystemTime) -> Self {
+        Self { acknowledged: self.acknowledged.iter().copied().filter(|(_, at)| *at < time).collect(), ..*self }
+    }
+
     /// The acknowledged rows that are missing from the database.
     #[track_caller]
     pub fn lost_rows(&self, lab: &Lab, address: &str) -> Vec<u64> {

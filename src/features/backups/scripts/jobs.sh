@@ -67,6 +67,7 @@ job() {
 }
 
 task() {
+  make_scratch
   case $1 in
     backup)
       need_mount

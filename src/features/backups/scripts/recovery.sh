@@ -25,7 +25,7 @@ start_server() {
   # With `archive_mode`, the server keeps the files of the new timeline, and the service archives them later.
   for setting in "config_file=$server_config" listen_addresses= port=5432 "unix_socket_directories=$socket" ssl=off \
     archive_mode=on archive_command= hot_standby=off shared_buffers=128MB huge_pages=off max_worker_processes=0 \
-    synchronous_standby_names= logging_collector=off log_destination=stderr lc_messages=C external_pid_file= \
+    synchronous_standby_names= logging_collector=off log_destination=stderr lc_messages=C \
     restart_after_crash=off log_timezone=UTC "restore_command=$self $name fetch %f %p"; do
     set -- "$@" "$setting"
   done
@@ -36,7 +36,7 @@ start_server() {
   systemd-run --quiet --collect --unit "$unit" --uid postgres -p ProtectSystem=strict -p PrivateTmp=yes \
     -p "ReadWritePaths=$place $socket" -p KillMode=mixed -p KillSignal=SIGINT -p TimeoutStopSec=1h \
     -p "StandardOutput=truncate:$server_log" -- "$bin/postgres" -D "$place/data" "$@"
-  until "$bin/pg_isready" -q -h "$socket" -p 5432; do
+  until "$bin/pg_isready" -q -h "$socket" -p 5432 -U postgres; do
     systemctl is-active --quiet "$unit" || fail "$(recovery_error)"
     sleep 0.2
   done

@@ -113,6 +113,7 @@ remove_mount() {
 
 configure() {
   mkdir -p -- "$live" "$state" "$run"
+  make_scratch
   rm -f -- "$state/checksums"
   if [ "$type" = ssh ]; then configure_ssh; else remove_mount; fi
   # A wrong password or key must not replace one that works.

@@ -52,6 +52,9 @@ as_postgres() { setpriv --reuid postgres --regid postgres --init-groups -- "$@";
 is_mounted() { findmnt -n -t fuse.glusterfs -M "$root" >/dev/null; }
 need_mount() { is_mounted || fail "volume $volume is not mounted on this node"; }
 
+# restic would create these folders so that only root can enter them.
+make_scratch() { install -d -m 0755 -- "${scratch%/*}" "$scratch"; }
+
 # record FILE TEXT: replaces a file of this node's state atomically.
 record() {
   printf '%s\n' "$2" >"$1.$$"

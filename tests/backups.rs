@@ -1,0 +1,202 @@
+//! Runs the commands for backups on simulated clusters.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::binary::run;
+
+const BACKUP: &str =
+    "backups:\n  nightly: {service: db, repository: {directory: /mnt/nas}, password: {file: ./password}}\n";
+const RESTORE: &str = "backup restore nightly --to latest --allow destructive";
+
+/// The cluster of the quick start, in a folder of its own.
+struct Quickstart(TempDir);
+
+impl Quickstart {
+    fn deploy(lines: &str) -> Self {
+        let cluster = Self(tempfile::tempdir().unwrap());
+        cluster.set_password("first");
+        cluster.write(lines).run("apply --yes", 0, &[]);
+        cluster
+    }
+
+    fn set_password(&self, password: &str) {
+        let file = self.0.path().join("password");
+        fs::write(&file, password).unwrap();
+        fs::set_permissions(file, fs::Permissions::from_mode(0o600)).unwrap();
+    }
+
+    /// Writes the spec with these further lines.
+    fn write(&self, lines: &str) -> &Self {
+        fs::write(self.0.path().join("c.yaml"), [include_str!("../specs/quickstart.yaml"), lines].concat()).unwrap();
+        self
+    }
+
+    /// Runs `bricklayer`, asserts its exit code and that it prints each of the `parts`, and returns its output.
+    #[track_caller]
+    fn run(&self, args: &str, code: i32, parts: &[&str]) -> String {
+        let words: Vec<&str> = args.split(' ').collect();
+        let output = run(&self.0.path().join("c.yaml"), &self.0.path().join("state"), &words);
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{args}\n{text}");
+        let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        for part in parts {
+            assert!(line.contains(part), "{part}\n{text}");
+        }
+        line
+    }
+
+    fn world(&self) -> Value {
+        serde_json::from_slice(&fs::read(self.0.path().join("state/quickstart/world.json")).unwrap()).unwrap()
+    }
+
+    fn change(&self, change: impl FnOnce(&mut Value)) {
+        let mut world = self.world();
+        change(&mut world);
+        fs::write(self.0.path().join("state/quickstart/world.json"), world.to_string()).unwrap();
+    }
+
+    fn repository(&self) -> Value {
+        self.world()["backups"]["repositories"][REPOSITORY].clone()
+    }
+
+    fn backups(&self) -> usize {
+        self.repository()["backups"].as_array().unwrap().len()
+    }
+}
+
+const REPOSITORY: &str = "/mnt/nas/quickstart/nightly";
+
+#[test]
+fn a_running_database_is_restarted_for_its_first_backup_only_if_that_is_allowed() {
+    let cluster = Quickstart::deploy("");
+    cluster.run("status", 0, &["the database of service db has no backup"]);
+    assert!(!cluster.write("exceptions: {no-backup: a cache}\n").run("status", 0, &[]).contains("no backup"));
+    cluster.write(BACKUP).run("apply --yes", 3, &["archive_mode", "--allow disruptive"]);
+    cluster.run("status", 2, &["archive_mode"]);
+    cluster.run("apply --yes --allow disruptive", 0, &[]);
+    cluster.run("simulate pass 2m", 0, &[]);
+    cluster.run("status", 0, &["nightly yes"]);
+    cluster.run("status -o prometheus", 0, &["bricklayer_backup_ok{cluster=\"quickstart\",backup=\"nightly\"} 1"]);
+}
+
+#[test]
+fn a_scheduled_backup_runs_once_also_across_a_failover() {
+    let cluster = Quickstart::deploy(&BACKUP.replace("db,", "db, schedule: hourly, verify: daily,"));
+    cluster.run("simulate pass 50m", 0, &[]);
+    cluster.run("simulate cut node01", 0, &[]);
+    cluster.run("simulate pass 20m", 0, &[]);
+    assert_eq!(cluster.backups(), 2);
+    cluster.run("backup list", 0, &["full", "diff"]);
+    assert!(!cluster.run("status", 0, &[]).contains("never -"));
+}
+
+#[test]
+fn a_restore_shows_the_loss_first_and_leaves_the_cluster_up_to_date() {
+    let cluster = Quickstart::deploy(BACKUP);
+    cluster.run("backup restore nightly --to latest", 3, &["All later changes are lost", "--allow destructive"]);
+    assert_eq!(cluster.world()["backups"]["restores"], json!({}));
+    cluster.run(&format!("{RESTORE} -o json"), 0, &["\"completed\": true", "put the restored data in place"]);
+    cluster.run("plan", 0, &["no changes"]);
+    cluster.run("backup restore nightly --to latest --beside", 0, &["psql -h"]);
+    cluster.run("status", 0, &["backup clean nightly"]);
+    cluster.run("backup clean nightly", 0, &[]);
+    assert!(!cluster.run("status", 0, &[]).contains("backup clean"));
+}
+
+#[test]
+fn a_restore_that_is_interrupted_at_any_time_can_be_continued_or_cancelled() {
+    let cluster = Quickstart::deploy(BACKUP);
+    let (start, mut held) = (cluster.world(), 0);
+    for limit in (1..).map(|step| step * 700) {
+        cluster.change(|world| world.clone_from(&start));
+        let args = format!("{RESTORE} --timeout {limit}ms");
+        let words: Vec<&str> = args.split(' ').collect();
+        if run(&cluster.0.path().join("c.yaml"), &cluster.0.path().join("state"), &words).status.success() {
+            break;
+        }
+        let interrupted = cluster.world();
+        if interrupted.to_string().contains("bricklayer-restore") {
+            held += 1;
+            cluster.run("simulate pass 30s", 0, &[]);
+            cluster.run("apply --yes", 3, &["a restore from backup nightly has stopped it"]);
+            cluster.run("simulate cut node01", 0, &[]);
+        }
+        cluster.run("simulate pass 3m", 0, &[]);
+        cluster.run(RESTORE, 0, &[]);
+        cluster.run("plan", 0, &["no changes"]);
+        cluster.change(|world| *world = interrupted);
+        cluster.run("backup restore nightly --cancel --allow destructive", 0, &[]);
+        cluster.run("apply --yes", 0, &[]);
+        assert_eq!(cluster.world()["backups"]["restores"], json!({}));
+    }
+    assert!(held > 0);
+}
+
+#[test]
+fn a_disabled_service_is_restored_and_started() {
+    let cluster = Quickstart::deploy(BACKUP);
+    cluster.run("service disable db", 0, &[]);
+    cluster.run("backup run nightly", 3, &["is not available on any node"]);
+    cluster.run(RESTORE, 0, &[]);
+    cluster.run("service list", 0, &["started"]);
+    cluster.run("service freeze db", 0, &[]);
+    cluster.run(RESTORE, 3, &["is frozen"]);
+}
+
+#[test]
+fn new_machines_never_back_up_over_the_old_database_and_get_it_back() {
+    let old = Quickstart::deploy(BACKUP).world()["backups"].clone();
+    let cluster = Quickstart::deploy("");
+    cluster.change(|world| {
+        world["backups"] = old;
+        let repository = &mut world["backups"]["repositories"][REPOSITORY];
+        repository["source"] = "7".into();
+        repository["archive"][0][1]["identifier"] = "7".into();
+    });
+    cluster.write(BACKUP).run("apply --yes --allow disruptive", 3, &["another database", RESTORE]);
+    cluster.run("backup run nightly", 3, &["another database"]);
+    cluster.run("simulate pass 2m", 0, &[]);
+    assert_eq!(cluster.backups(), 1);
+    cluster.run(RESTORE, 0, &[]);
+    cluster.run("plan", 0, &["no changes"]);
+}
+
+#[test]
+fn errors_leave_the_service_alone_and_show_in_the_status() {
+    let cluster = Quickstart::deploy(BACKUP);
+    let server = || cluster.world()["nodes"]["node01"]["resources"]["db-postgresql"]["sinceMs"].as_u64().unwrap();
+    let started = server();
+    cluster.run("backup restore nightly --to 2001-01-01T00:00Z --allow destructive", 1, &["only times after"]);
+    cluster.run("backup restore nightly --to 2101-01-01T00:00Z --allow destructive", 1, &["in the future"]);
+    cluster.set_password("second");
+    cluster.run("apply --yes", 1, &["the password does not open the repository"]);
+    cluster.set_password("first");
+    cluster.run("apply --yes", 0, &[]);
+    cluster.change(|world| world["backups"]["repositories"][REPOSITORY]["isDamaged"] = true.into());
+    cluster.run(RESTORE, 1, &["cannot be restored", "the current data was not changed"]);
+    cluster.run("backup verify nightly -o json", 1, &["\"completed\": false"]);
+    cluster.run("status", 2, &["the last verification has failed"]);
+    cluster.change(|world| world["backups"]["areUnreachable"] = true.into());
+    cluster.run("simulate pass 2m", 0, &[]);
+    cluster.run("status", 2, &["node02 cannot use the repository"]);
+    cluster.run("backup list", 1, &["does not answer"]);
+    assert_eq!(server(), started);
+}
+
+#[test]
+fn neither_missing_lines_nor_state_absent_delete_a_backup_or_restart_the_database() {
+    let cluster = Quickstart::deploy(BACKUP);
+    let repository = cluster.repository();
+    cluster.write("").run("plan", 0, &["backup nightly is not in the spec", "no changes"]);
+    assert!(!cluster.run("status", 0, &["keeps running"]).contains("has no backup"));
+    cluster.write("backups: {nightly: {state: absent}}\n").run("apply --yes", 0, &["end backup nightly"]);
+    cluster.run("plan", 0, &["no changes"]);
+    cluster.write("").run("status", 0, &["has no backup"]);
+    assert_eq!(cluster.repository(), repository);
+    cluster.write(BACKUP).run("apply --yes", 0, &[]);
+    cluster.run("backup verify nightly", 0, &[]);
+}

@@ -1,0 +1,71 @@
+//! Tests backups of files with restic.
+
+use super::commands_by_hand;
+use crate::lab::functional::backups::{BackedUp, NODES};
+use crate::lab::harness::Release;
+
+const LISTING: &str = "cd /shared && find . -path ./.trashcan -prune -o -printf '%p %u %m\\n' | sort && cat d/*";
+
+/// A volume that both nodes mount, with the backup `nightly`.
+fn deploy(release: Release, server: &str) -> BackedUp {
+    let mut cluster = BackedUp::boot(release, server);
+    let body = format!(
+        "volumes: {{shared: {{replica: 2, bricks: [node01:/glvol00/brick, node02:/glvol00/brick]}}}}\n\
+         mounts: {{shared: {{volume: shared, path: /shared}}}}\n\
+         backups: {{nightly: {{volume: shared, password: {{file: ./password}}, repository: {}}}}}\n",
+        cluster.repository
+    );
+    cluster.spec = cluster.lab.spec(&NODES, &body);
+    cluster.run("apply --yes").exits(0);
+    cluster
+}
+
+fn assert_restores(release: Release, server: &str) {
+    let cluster = deploy(release, server);
+    let lab = &cluster.lab;
+    lab.sh("node01", "cd /shared && mkdir -m 750 d && echo 1 >'d/a $b*' && echo 2 >.hidden && chown -R nobody d");
+    let before = lab.sh("node01", LISTING);
+    cluster.run("backup run nightly").exits(0);
+    cluster.run("backup verify nightly").exits(0);
+    lab.sh("node02", "rm -r /shared/d && echo 3 >/shared/later");
+
+    let beside = ["backup", "restore", "nightly", "--to", "latest", "--beside", "--only"];
+    lab.bricklayer(&[&beside[..], &["missing", &cluster.spec]].concat()).exits(1).prints("does not contain");
+    lab.bricklayer(&[&beside[..], &["d/a $b*", &cluster.spec]].concat()).exits(0);
+    assert_eq!(lab.sh("node01", "find /var/cache/bricklayer/nightly/beside/data -type f -exec cat {} +"), "1\n");
+    cluster.run("backup clean nightly").exits(0);
+    lab.sh("node02", &commands_by_hand(&cluster).join(" && ").replace("ID", "latest"));
+    lab.sh("node02", "grep 2 /var/cache/restored/shared/.hidden");
+    cluster.restore("latest").exits(0);
+    assert_eq!(lab.sh("node02", LISTING), before);
+
+    lab.run(&["destroy", NODES[0], NODES[1]]).exits(0);
+    lab.run(&["up", NODES[0], NODES[1]]).exits(0);
+    lab.run(&["source", NODES[0], NODES[1]]).exits(0);
+    cluster.run("apply --yes").exits(3).prints("another volume");
+    lab.sh("node01", "systemctl start bricklayer-backup-nightly");
+    cluster.restore("latest").exits(0);
+    assert_eq!(lab.sh("node02", LISTING), before);
+    cluster.run("apply --yes").exits(0);
+
+    let text = std::fs::read_to_string(&cluster.spec).unwrap();
+    std::fs::write(&cluster.spec, text.replace("{volume: shared, password", "{state: absent, password")).unwrap();
+    cluster.run("apply --yes").exits(0);
+    let left = "find /etc /var/lib/bricklayer /var/cache/bricklayer /run/bricklayer -name '*nightly*'";
+    assert_eq!(lab.sh("node01", left), "");
+    std::fs::write(&cluster.spec, text).unwrap();
+    cluster.run("apply --yes").exits(0);
+    cluster.run("backup verify nightly").exits(0);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn files_come_back_from_s3_beside_the_volume_in_place_and_on_new_machines() {
+    assert_restores(Release::Bookworm, "s3");
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn files_come_back_over_ssh_on_debian_13() {
+    assert_restores(Release::Trixie, "ssh");
+}

@@ -1,0 +1,67 @@
+//! Prints the figures about backups in `docs/performance.md`. They are only reported, because they depend on the machine.
+
+use std::time::Instant;
+
+use super::commands_by_hand;
+use crate::lab::functional::backups::BackedUp;
+use crate::lab::harness::{Release, report};
+use crate::lab::timing::failover::VIP;
+
+const RUNS: usize = 3;
+
+fn seconds(work: impl FnOnce()) -> f64 {
+    let start = Instant::now();
+    work();
+    start.elapsed().as_secs_f64()
+}
+
+/// Alternates between the two, so that other load affects both, and prints their medians.
+fn compare(what: &str, ours: impl Fn() -> f64, other: impl Fn() -> f64) {
+    let (mut first, mut second): (Vec<f64>, Vec<f64>) = (0..RUNS).map(|_| (ours(), other())).unzip();
+    first.sort_by(f64::total_cmp);
+    second.sort_by(f64::total_cmp);
+    report(&format!("RATIO {what}: {:.2} = {first:.1?} / {second:.1?}", first[RUNS / 2] / second[RUNS / 2]));
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn compared_with_pgbackrest_by_hand() {
+    let cluster = BackedUp::deploy(Release::Bookworm, "ssh");
+    let (lab, node) = (&cluster.lab, cluster.nodes().0);
+    let pgbench = |options: &str| lab.sh(node, &format!("pgbench -h {VIP} -U postgres {options} postgres 2>&1"));
+    pgbench("-i -q -s 40");
+    let by_hand = commands_by_hand(&cluster);
+    let tool = by_hand[0].strip_suffix(" info").expect("the first command lists the backups");
+    lab.sh(node, &format!("{tool} check"));
+    compare(
+        "backup",
+        || seconds(|| _ = cluster.run("backup run nightly").exits(0)),
+        || seconds(|| _ = lab.sh(node, &format!("{tool} backup --type=full"))),
+    );
+
+    // After each restore, the node makes a backup, which must not run during the next measurement.
+    let rest = || _ = lab.sh(node, "sleep 2; systemctl start bricklayer-backup-nightly");
+    let restore_by_hand = || {
+        for command in &by_hand[1..] {
+            lab.sh(node, command.split(" --type=time").next().expect("a command"));
+        }
+        lab.wait_until(node, "runuser -u postgres -- psql -Atc 'SELECT pg_is_in_recovery()' | grep f");
+        lab.sh(node, "rm -r /gldata00/pgsql.old");
+    };
+    let rested = |work: &dyn Fn()| {
+        rest();
+        seconds(work)
+    };
+    compare("restore", || rested(&|| _ = cluster.restore("latest").exits(0)), || rested(&restore_by_hand));
+
+    rest();
+    let throughput = |command: &str| {
+        lab.psql(VIP, &format!("ALTER SYSTEM {command}"));
+        lab.psql(VIP, "SELECT pg_reload_conf()");
+        lab.psql(VIP, "CHECKPOINT");
+        let output = pgbench("-c 8 -j 2 -T 20");
+        let tps = output.lines().find_map(|line| line.strip_prefix("tps = ")?.split(' ').next()?.parse::<f64>().ok());
+        tps.expect("pgbench prints its throughput")
+    };
+    compare("pgbench", || throughput("RESET archive_command"), || throughput("SET archive_command = '/bin/true'"));
+}
