@@ -75,7 +75,7 @@ fn a_running_database_is_restarted_for_its_first_backup_only_if_that_is_allowed(
     let cluster = Quickstart::deploy("");
     cluster.run("status", 0, &["the database of service db has no backup"]);
     assert!(!cluster.write("exceptions: {no-backup: a cache}\n").run("status", 0, &[]).contains("no backup"));
-    cluster.write(BACKUP).run("apply --yes", 3, &["archive_mode", "--allow disruptive"]);
+    cluster.write(BACKUP).run("apply --yes", 3, &["restart the database", "--allow disruptive"]);
     cluster.run("status", 2, &["archive_mode"]);
     cluster.run("apply --yes --allow disruptive", 0, &[]);
     cluster.run("simulate pass 2m", 0, &[]);
@@ -119,7 +119,7 @@ fn a_restore_that_is_interrupted_at_any_time_can_be_continued_or_cancelled() {
             break;
         }
         let interrupted = cluster.world();
-        if interrupted.to_string().contains("bricklayer-restore") {
+        if interrupted["nodes"]["node01"]["pacemaker"].to_string().contains("bricklayer-restore") {
             held += 1;
             cluster.run("simulate pass 30s", 0, &[]);
             cluster.run("apply --yes", 3, &["a restore from backup nightly has stopped it"]);

@@ -31,10 +31,14 @@ tests:
       - {series: 'bricklayer_spec_valid{file="c1.yaml"}', values: "0x180"}
       - {series: 'bricklayer_node_fencing_tested{cluster="c1", node="n1"}', values: "0x180"}
       - {series: 'bricklayer_service_failover_ready{cluster="c1", service="db", node="n2", failure="crash"}', values: "0x180"}
+      - {series: 'bricklayer_backup_ok{cluster="c1", backup="nightly"}', values: "0x180"}
+      - {series: 'bricklayer_backup_archive_lag_seconds{cluster="c1", backup="nightly"}', values: "0+60x180"}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 2h
         exp_samples:
+          - {labels: '{alertname="BricklayerBackupFailing"}', value: 1}
+          - {labels: '{alertname="BricklayerArchiveLagging"}', value: 1}
           - {labels: '{alertname="BricklayerServiceDown"}', value: 1}
           - {labels: '{alertname="BricklayerServiceUnknown"}', value: 1}
           - {labels: '{alertname="BricklayerQuorumLost"}', value: 1}
@@ -90,6 +94,8 @@ tests:
       - {series: 'bricklayer_node_fencing_tested{cluster="c1", node="n1"}', values: "1x180"}
       - {series: 'bricklayer_service_failover_ready{cluster="c1", service="db", node="n2", failure="crash"}', values: "1x60 0x10 1x109"}
       - {series: 'bricklayer_service_failover_ready{cluster="c1", service="db", node="n3", failure="crash"}', values: "0x180"}
+      - {series: 'bricklayer_backup_ok{cluster="c1", backup="nightly"}', values: "1x60 0x12 1x107"}
+      - {series: 'bricklayer_backup_archive_lag_seconds{cluster="c1", backup="nightly"}', values: "0x60 0+60x6 0x113"}
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertstate="firing"}[3h])
         eval_time: 3h

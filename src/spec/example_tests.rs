@@ -65,7 +65,7 @@ fn complete(example: &str) -> String {
     let bricks = "bricks: [node01:/bricks/data00/brick, node02:/bricks/data00/brick]";
     let pacemaker_sections =
         ["corosync", "quorumDevice", "fenceDevices", "fencing", "watchdog", "failoverDomains", "services"];
-    let needs_pacemaker = section == "resources" || pacemaker_sections.contains(&section);
+    let needs_pacemaker = ["resources", "backups"].contains(&section) || pacemaker_sections.contains(&section);
     let mut parts = vec![
         ("transport", "transport: simulated\n".to_owned()),
         ("nodes", "nodes: {node01: {id: 1}, node02: {id: 2}}\n".to_owned()),

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::lookups::Job;
 use super::program::FILE;
 use crate::desired::Spec;
-use crate::features::postgresql::Postgresql;
+use crate::features::postgresql::spec::Postgresql;
 use crate::model::{BackupName, ServiceName};
 
 /// The command after a backup was removed. Turning `archive_mode` off would need a restart, and until then the WAL would
@@ -31,9 +30,9 @@ pub(crate) fn settings(
     current: Option<&str>,
 ) -> BTreeMap<String, String> {
     let push = |name: &BackupName| format!("{FILE} {name} {PUSH}");
-    let job = Job::all(spec).find(|job| job.desired.service.as_ref() == Some(service));
+    let job = spec.backups.iter().find(|(_, backup)| backup.service.as_ref() == Some(service));
     let command = match (job, current.and_then(backup_in)) {
-        (Some(job), _) => push(job.name),
+        (Some((name, _)), _) => push(name),
         _ if ["archive_mode", "archive_command"].iter().any(|it| database.sets(it)) => return BTreeMap::new(),
         (None, Some(name)) if !spec.absent.backups.contains(&name) && !spec.backups.contains_key(&name) => push(&name),
         (None, Some(_)) => DISCARD.to_owned(),

@@ -1,6 +1,6 @@
 //! What a backup of the spec protects, and which nodes run it.
 
-use super::spec::{Backup, Repository};
+use super::spec::{Backup, BackupRepository};
 use crate::desired::{Mount, MountState, Service, Spec};
 use crate::features::postgresql::{self, Postgresql};
 use crate::model::{BackupName, MountName, NodeName, ServiceName, Subject, SubjectKind};
@@ -54,9 +54,9 @@ impl<'a> Job<'a> {
     pub(super) fn helpers(&self) -> Vec<Helper> {
         let mut all = vec![helpers::JQ, if self.database.is_some() { helpers::PGBACKREST } else { helpers::RESTIC }];
         match self.desired.repository {
-            Repository::Directory(_) => {}
-            Repository::Ssh(_) => all.push(helpers::SSHFS),
-            Repository::S3(_) => all.push(helpers::CERTIFICATES),
+            BackupRepository::Directory(_) => {}
+            BackupRepository::Ssh(_) => all.push(helpers::SSHFS),
+            BackupRepository::S3(_) => all.push(helpers::CERTIFICATES),
         }
         all
     }
@@ -81,9 +81,11 @@ impl<'a> Job<'a> {
     /// Where the backups are, for people.
     pub(crate) fn location(&self) -> String {
         let place = match &self.desired.repository {
-            Repository::Directory(path) => path.to_string(),
-            Repository::Ssh(ssh) => format!("{}@{}:{}", ssh.user, ssh.host, ssh.path),
-            Repository::S3(s3) => format!("s3://{}{}", s3.bucket, s3.path.as_ref().map_or("", |path| path.as_str())),
+            BackupRepository::Directory(path) => path.to_string(),
+            BackupRepository::Ssh(ssh) => format!("{}@{}:{}", ssh.user, ssh.host, ssh.path),
+            BackupRepository::S3(s3) => {
+                format!("s3://{}{}", s3.bucket, s3.path.as_ref().map_or("", |path| path.as_str()))
+            }
         };
         place + &self.below()
     }

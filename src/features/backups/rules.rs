@@ -1,7 +1,7 @@
 //! The rules for the section `backups`.
 
 use super::lookups::Job;
-use super::spec::{Backup, Repository, S3Repository, SshRepository};
+use super::spec::{Backup, BackupRepository, S3Repository, SshRepository};
 use crate::desired::Spec;
 use crate::features::postgresql;
 use crate::model::{AbsPath, BackupName, Findings, SpecPath, did_you_mean};
@@ -15,12 +15,12 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
         check_source(spec, (name, backup), &path, findings);
         let at = path.at("repository");
         let (host, directory) = match &backup.repository {
-            Repository::Directory(directory) => (None, Some(directory)),
-            Repository::Ssh(ssh) => {
+            BackupRepository::Directory(directory) => (None, Some(directory)),
+            BackupRepository::Ssh(ssh) => {
                 check_ssh(ssh, &at.at("ssh"), findings);
                 (Some(ssh.host.clone()), None)
             }
-            Repository::S3(s3) => {
+            BackupRepository::S3(s3) => {
                 check_s3(s3, &at.at("s3"), findings);
                 (s3.server().map(|(host, _)| host), None)
             }

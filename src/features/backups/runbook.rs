@@ -3,50 +3,21 @@
 use super::lookups::Job;
 use super::{program, settings};
 use crate::desired::pacemaker_ids;
+use crate::features::postgresql::Postgresql;
+use crate::features::postgresql::lookups::settings_file;
+use crate::features::postgresql::server::program_for;
 use crate::features::postgresql::state::resource_id;
-use crate::model::{Chapter, Instruction};
+use crate::model::{Chapter, Instruction, ServiceName};
 use crate::tools::pacemaker::HELD;
 
+/// What to do, and the commands for it.
+type ManualStep = (String, Vec<String>);
+
 pub(super) fn restore_by_hand(job: &Job<'_>) -> Chapter {
-    let on = format!("the node that has mounted {}", job.mount.path);
-    let step = |says: &str, commands: &[String]| Instruction {
-        says: says.to_owned(),
-        on: on.clone(),
-        commands: commands.to_vec(),
-    };
-    let (name, live) = (job.name, format!("{}/live", program::folder(job.name)));
-    let elsewhere = format!("On another machine, use {} and the password of the backup.", job.location());
+    let list = format!("List the backups. On another machine, use {} and the password of the backup.", job.location());
     let mut steps = match job.database.zip(job.service) {
-        Some((database, (service, desired))) => {
-            let (data, id) = (&database.data_dir, resource_id(service, desired));
-            let tool = format!("runuser -u postgres -- pgbackrest --config={live}/pgbackrest.conf --stanza={name}");
-            let role = |role| format!("crm_resource --resource {id} --meta -p target-role -v {role} --wait");
-            let restore = format!("{tool} restore --type=time --target='TIME' --target-action=promote");
-            let folder = format!("install -d -o postgres -g postgres -m 700 {data}");
-            vec![
-                step(&format!("List the backups. {elsewhere}"), &[format!("{tool} info")]),
-                step(
-                    "Stop the database, and keep its files.",
-                    &[role("Stopped"), format!("mv {data} {data}.old"), folder],
-                ),
-                step(
-                    "Restore to a TIME such as `2030-01-31 14:05:00+00`. For the latest state, leave out the last three \
-                     options.",
-                    &[restore],
-                ),
-                step("Start the database. It replays the archive first.", &[role("Started")]),
-            ]
-        }
-        None => vec![
-            step(
-                &format!("List the backups. {elsewhere}"),
-                &[format!(". {live}/restic.env"), "restic snapshots --tag complete".to_owned()],
-            ),
-            step(
-                "Restore the backup with this ID, and copy the files that you need.",
-                &[format!("restic restore ID --target {}/restored", settings::scratch(job))],
-            ),
-        ],
+        Some((database, (name, service))) => of_database(job, list, (name, database), &resource_id(name, service)),
+        None => of_files(job, list),
     };
     if let Some(id) = job.service.and_then(|(name, it)| pacemaker_ids::after_mount(name, it, job.mount_name)) {
         let says = format!(
@@ -54,8 +25,62 @@ pub(super) fn restore_by_hand(job: &Job<'_>) -> Chapter {
              Move one of them into place, and let the service start.",
             job.mount.path
         );
-        let delete = |meta| format!("crm_resource --resource {id} --meta --delete-parameter {meta}");
-        steps.push(step(&says, &[delete(HELD), delete("target-role")]));
+        let delete = |name| meta(&id, &format!("--delete-parameter {name}"));
+        steps.push((says, vec![delete(HELD), delete("target-role")]));
     }
-    Chapter { title: format!("Restore {} from backup {name}", job.source()), steps }
+    let on = format!("the node that has mounted {}", job.mount.path);
+    let steps = steps.into_iter().map(|(says, commands)| Instruction { says, on: on.clone(), commands }).collect();
+    Chapter { title: format!("Restore {} from backup {}", job.source(), job.name), steps }
+}
+
+/// Without `--force`, `crm_resource` would change the attribute of the whole group.
+fn meta(id: &str, change: &str) -> String {
+    format!("crm_resource --resource {id} --force --meta {change}")
+}
+
+fn of_database(
+    job: &Job<'_>,
+    list: String,
+    (service, database): (&ServiceName, &Postgresql),
+    id: &str,
+) -> Vec<ManualStep> {
+    let (name, data, port) = (job.name, &database.data_dir, database.port);
+    let tool = format!(
+        "runuser -u postgres -- pgbackrest --config={}/live/pgbackrest.conf --stanza={name}",
+        program::folder(name)
+    );
+    let pg_ctl = |words: &str| format!("su postgres -c '{} -D {data} {words}'", program_for("pg_ctl", data.as_str()));
+    let wait = || "crm_resource --wait".to_owned();
+    let stop = vec![
+        meta(id, "--set-parameter target-role --parameter-value Stopped"),
+        wait(),
+        format!("test ! -e {data}/postmaster.pid && mv {data} {data}.old"),
+        format!("install -d -o postgres -g postgres -m 700 {data}"),
+    ];
+    let options = format!("-c config_file={} -c listen_addresses= -c hot_standby=off", settings_file(service));
+    let replay = vec![
+        pg_ctl(&format!("-l ~/recovery.log -o \"{options}\" start")),
+        format!("until pg_isready -p {port} || test ! -e {data}/postmaster.pid; do sleep 1; done"),
+        pg_ctl("stop"),
+    ];
+    let restore = "Restore to a TIME such as `2030-01-31 14:05:00+00`. For the latest state, leave out the last three \
+                   options.";
+    let why = "Replay the archive. Do not leave that to Pacemaker, whose agent deletes `backup_label` and so corrupts \
+               the database. If the server ends early, ~postgres/recovery.log has the reason.";
+    vec![
+        (list, vec![format!("{tool} info")]),
+        ("Stop the database, and keep its files.".to_owned(), stop),
+        (restore.to_owned(), vec![format!("{tool} restore --type=time --target='TIME' --target-action=promote")]),
+        (why.to_owned(), replay),
+        ("Start the database.".to_owned(), vec![meta(id, "--delete-parameter target-role"), wait()]),
+    ]
+}
+
+fn of_files(job: &Job<'_>, list: String) -> Vec<ManualStep> {
+    let environment = format!(". {}/live/restic.env", program::folder(job.name));
+    let restore = format!("restic restore ID --target {}/restored", settings::scratch(job));
+    vec![
+        (list, vec![environment, "restic snapshots --tag complete".to_owned()]),
+        ("Restore the backup with this ID, and copy the files that you need.".to_owned(), vec![restore]),
+    ]
 }

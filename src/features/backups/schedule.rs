@@ -12,7 +12,7 @@ const WEEKDAYS: [&str; 7] = ["thursday", "friday", "saturday", "sunday", "monday
 /// `daily 02:30`. The default time is midnight.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
-pub struct Schedule {
+pub struct BackupSchedule {
     text: String,
     /// The seconds between two runs.
     pub(super) period: u32,
@@ -20,13 +20,13 @@ pub struct Schedule {
     pub(super) offset: u32,
 }
 
-impl Default for Schedule {
+impl Default for BackupSchedule {
     fn default() -> Self {
         Self { text: "daily".to_owned(), period: DAY, offset: 0 }
     }
 }
 
-impl TryFrom<String> for Schedule {
+impl TryFrom<String> for BackupSchedule {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
@@ -54,8 +54,8 @@ fn period_and_offset(text: &str) -> Option<(u32, u32)> {
     }
 }
 
-impl From<Schedule> for String {
-    fn from(schedule: Schedule) -> Self {
+impl From<BackupSchedule> for String {
+    fn from(schedule: BackupSchedule) -> Self {
         schedule.text
     }
 }
@@ -105,12 +105,12 @@ mod tests {
             ("weekly", 7, "Sunday 00:00"),
             ("wednesday 23:59", 7, "Wednesday 23:59"),
         ] {
-            let Schedule { period, offset, .. } = Schedule::try_from(text.to_owned()).unwrap();
+            let BackupSchedule { period, offset, .. } = BackupSchedule::try_from(text.to_owned()).unwrap();
             let at = Timestamp::from_second(offset.into()).unwrap().strftime("%A %R").to_string();
             assert_eq!((period, at.as_str()), (days * DAY, first));
         }
         for wrong in ["", "0 2 * * *", "hourly 00:30", "daily 24:00", "daily 2", "monthly"] {
-            assert!(Schedule::try_from(wrong.to_owned()).is_err(), "{wrong}");
+            assert!(BackupSchedule::try_from(wrong.to_owned()).is_err(), "{wrong}");
         }
     }
 

@@ -3,7 +3,7 @@
 use super::lookups::Job;
 use super::program::folder;
 use super::rules::host_key;
-use super::spec::Repository;
+use super::spec::BackupRepository;
 use crate::features::postgresql::lookups::settings_file;
 use crate::model::NodeName;
 use crate::tools::MARK;
@@ -16,7 +16,7 @@ pub(super) fn files(job: &Job<'_>, node: &NodeName) -> Vec<(String, String)> {
     let lines = values(job, node).into_iter().map(|(key, value)| [key, "=", &value, "\n"].concat());
     let text = format!("{MARK} backup {}\n{}", job.name, lines.collect::<String>());
     let mut files = vec![(format!("{}/backup.settings", folder(job.name)), text)];
-    if let Repository::S3(s3) = &job.desired.repository {
+    if let BackupRepository::S3(s3) = &job.desired.repository {
         files.push((format!("{}/ca.pem", folder(job.name)), s3.ca.clone().unwrap_or_default()));
     }
     files
@@ -54,10 +54,10 @@ fn values(job: &Job<'_>, node: &NodeName) -> Vec<(&'static str, String)> {
     values
 }
 
-fn of_repository(repository: &Repository) -> Vec<(&'static str, String)> {
+fn of_repository(repository: &BackupRepository) -> Vec<(&'static str, String)> {
     match repository {
-        Repository::Directory(path) => vec![("type", "directory".to_owned()), ("base", path.to_string())],
-        Repository::Ssh(ssh) => vec![
+        BackupRepository::Directory(path) => vec![("type", "directory".to_owned()), ("base", path.to_string())],
+        BackupRepository::Ssh(ssh) => vec![
             ("type", "ssh".to_owned()),
             ("base", ssh.path.to_string()),
             ("host", ssh.host.to_string()),
@@ -65,7 +65,7 @@ fn of_repository(repository: &Repository) -> Vec<(&'static str, String)> {
             ("user", ssh.user.clone()),
             ("host_key", host_key(ssh).unwrap_or_default()),
         ],
-        Repository::S3(s3) => {
+        BackupRepository::S3(s3) => {
             let (host, port) = s3.server().map(|(host, port)| (host.to_string(), port.to_string())).unwrap_or_default();
             vec![
                 ("type", "s3".to_owned()),

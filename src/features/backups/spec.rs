@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::schedule::{Retention, Schedule};
+use super::schedule::{BackupSchedule, Retention};
 use crate::model::{AbsPath, Address, InvalidValue, SecretRef, ServiceName, VolumeName};
 
 /// An encrypted backup of a service or a volume. pgBackRest backs up a database, and archives its changes at least
@@ -12,7 +12,7 @@ use crate::model::{AbsPath, Address, InvalidValue, SecretRef, ServiceName, Volum
 /// ```yaml
 /// backups:
 ///   nightly:
-///     service: db
+///     service: service01
 ///     repository: {directory: /mnt/nas}
 ///     password: {file: ./backup.password}
 /// ```
@@ -30,15 +30,15 @@ pub struct Backup {
     pub volume: Option<VolumeName>,
     /// When to back up: `daily 02:30`. The default is `daily`.
     #[serde(default)]
-    pub schedule: Schedule,
+    pub schedule: BackupSchedule,
     /// How far back a restore can go: `8w`. The default is `14d`.
     #[serde(default)]
     pub keep: Retention,
     /// When to test a restore, as `bricklayer backup verify` does: `weekly`. By default, never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub verify: Option<Schedule>,
+    pub verify: Option<BackupSchedule>,
     /// Where the backups are stored. Each backup has the folder `CLUSTER/NAME` there.
-    pub repository: Repository,
+    pub repository: BackupRepository,
     /// A reference to the password that encrypts the backups: `{file: ./backup.password}`. It cannot be changed later.
     /// Keep a copy outside the cluster, because nothing can be restored without it.
     pub password: SecretRef,
@@ -50,7 +50,7 @@ pub struct Backup {
 /// The place of the backups: a map with one of the keys `directory`, `ssh` and `s3`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub enum Repository {
+pub enum BackupRepository {
     /// A directory that is mounted on every node, for example with NFS: `/mnt/nas`.
     Directory(AbsPath),
     /// A directory on another host, which needs only an SSH server with SFTP.
@@ -110,7 +110,7 @@ struct RawRepository {
     s3: Option<S3Repository>,
 }
 
-impl<'de> Deserialize<'de> for Repository {
+impl<'de> Deserialize<'de> for BackupRepository {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let RawRepository { directory, ssh, s3 } = RawRepository::deserialize(deserializer)?;
         match (directory, ssh, s3) {
@@ -148,14 +148,14 @@ impl Backup {
         let line = |file, keys, reference| BackupSecret { file, keys, reference, is_one_line: true };
         let mut all = vec![line("password", &["password"], &self.password)];
         match &self.repository {
-            Repository::Directory(_) => {}
-            Repository::Ssh(ssh) => {
+            BackupRepository::Directory(_) => {}
+            BackupRepository::Ssh(ssh) => {
                 all.push(BackupSecret {
                     is_one_line: false,
                     ..line("ssh-key", &["repository", "ssh", "key"], &ssh.key)
                 });
             }
-            Repository::S3(s3) => all.extend([
+            BackupRepository::S3(s3) => all.extend([
                 line("s3-key", &["repository", "s3", "key"], &s3.key),
                 line("s3-secret", &["repository", "s3", "secret"], &s3.secret),
             ]),

@@ -1,7 +1,7 @@
 //! Tests the rules for backups.
 
 use super::rules::host_key;
-use super::spec::Repository;
+use super::spec::BackupRepository;
 
 const SPEC: &str = include_str!("../../../specs/quickstart.yaml");
 const VALID: &str = "service: db, repository: {directory: /mnt/nas}, password: {env: P}";
@@ -49,6 +49,6 @@ fn each_mistake_in_a_backup_has_one_finding() {
 #[test]
 fn a_host_key_is_taken_from_a_pasted_line() {
     let spec = load(SPEC, &VALID.replace("directory: /mnt/nas", SSH)).spec.unwrap();
-    let Repository::Ssh(ssh) = &spec.backups["nightly"].repository else { panic!("it has `ssh`") };
+    let BackupRepository::Ssh(ssh) = &spec.backups["nightly"].repository else { panic!("it has `ssh`") };
     assert_eq!(host_key(ssh).as_deref(), Some("ssh-ed25519 AAAAC3+/="));
 }

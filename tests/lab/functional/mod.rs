@@ -2,8 +2,8 @@
 
 pub mod add_bricks;
 mod adopt;
-pub pub mod backups;
-mod blackout;
+pub mod backups;
+pub mod blackout;
 mod brick_devices;
 mod bricklayer_package;
 mod concurrent_applies;

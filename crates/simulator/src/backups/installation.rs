@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::state::BackupRepository;
+use super::state::RemoteRepository;
 use crate::gluster::state::Volume;
 use crate::postgresql::data_directory;
 use crate::postgresql::state::DataDirectory;
 use crate::world::hash::digest;
 use crate::{NodeName, World};
 
+pub(crate) const PROGRAM: &str = "/usr/local/lib/bricklayer/backup";
 pub(super) const FOLDERS: &str = "/etc/bricklayer/backups/";
 
 pub(super) struct Installation<'a> {
@@ -63,8 +64,7 @@ impl<'a> Installation<'a> {
     pub(super) fn checksums(&self) -> String {
         let (folder, timer) = (format!("{FOLDERS}{}/", self.name), self.timer_file());
         let files = self.world.nodes[self.at].files.iter();
-        let own =
-            files.filter(|(path, _)| path.starts_with(&folder) || [super::PROGRAM, &timer].contains(&path.as_str()));
+        let own = files.filter(|(path, _)| path.starts_with(&folder) || [PROGRAM, &timer].contains(&path.as_str()));
         digest(&own.flat_map(|(path, file)| [path.as_str(), &file.text]).collect::<String>())
     }
 
@@ -78,7 +78,7 @@ impl<'a> Installation<'a> {
     }
 
     /// The repository, if it exists, opened with `password`.
-    pub(super) fn open_with(&self, password: &str) -> Result<Option<&BackupRepository>, String> {
+    pub(super) fn open_with(&self, password: &str) -> Result<Option<&RemoteRepository>, String> {
         if self.world.backups.are_unreachable {
             return Err("the repository does not answer".to_owned());
         }
@@ -88,11 +88,11 @@ impl<'a> Installation<'a> {
         }
     }
 
-    pub(super) fn open(&self) -> Result<Option<&BackupRepository>, String> {
+    pub(super) fn open(&self) -> Result<Option<&RemoteRepository>, String> {
         self.open_with(self.recorded("password").unwrap_or_default())
     }
 
-    pub(super) fn repository_mut(&mut self) -> Result<&mut BackupRepository, String> {
+    pub(super) fn repository_mut(&mut self) -> Result<&mut RemoteRepository, String> {
         self.open()?;
         let location = self.location();
         self.world.backups.repositories.get_mut(&location).ok_or_else(|| "the repository does not exist".to_owned())

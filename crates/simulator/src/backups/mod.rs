@@ -10,10 +10,10 @@ use std::fmt::Write;
 
 use crate::program::{Call, failed, printed};
 use crate::{NodeName, Output, World};
+pub(crate) use installation::PROGRAM;
 use installation::{FOLDERS, Installation};
-use state::BackupRepository;
+use state::RemoteRepository;
 
-pub(crate) const PROGRAM: &str = "/usr/local/lib/bricklayer/backup";
 const TICK_MS: u64 = 60_000;
 /// The size of a new database.
 const SIZE: u64 = 23_068_672;
@@ -83,7 +83,7 @@ impl Installation<'_> {
             return Err("the repository cannot be created: unable to find primary cluster - cannot proceed".to_owned());
         }
         if self.open()?.is_none() {
-            let repository = BackupRepository { password: self.new_password(), source, ..BackupRepository::default() };
+            let repository = RemoteRepository { password: self.new_password(), source, ..RemoteRepository::default() };
             let location = self.location();
             self.world.backups.repositories.insert(location, repository);
         }
@@ -98,7 +98,7 @@ impl Installation<'_> {
     }
 
     /// The lines about the repository, without its first `skipped` backups.
-    fn listing(&self, repository: Option<&BackupRepository>, skipped: usize) -> String {
+    fn listing(&self, repository: Option<&RemoteRepository>, skipped: usize) -> String {
         let Some(repository) = repository else { return "repository\tempty\n".to_owned() };
         let mut text = "repository\tready\n".to_owned();
         text.extend(repository.source.iter().map(|source| ["source\t", source, "\n"].concat()));

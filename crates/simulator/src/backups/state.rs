@@ -10,7 +10,7 @@ use crate::postgresql::state::DataDirectory;
 #[serde(rename_all = "camelCase")]
 pub struct BackupWorld {
     /// By their location.
-    pub repositories: BTreeMap<String, BackupRepository>,
+    pub repositories: BTreeMap<String, RemoteRepository>,
     /// The unfinished restores, by the ID of their volume.
     pub restores: BTreeMap<String, StagedRestore>,
     /// Whether no repository can be reached.
@@ -26,7 +26,7 @@ impl BackupWorld {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct BackupRepository {
+pub struct RemoteRepository {
     /// A digest of the password.
     pub password: String,
     /// The identifier of the database or volume.

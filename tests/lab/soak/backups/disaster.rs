@@ -73,7 +73,6 @@ fn the_runbook_restores_with_pgbackrest_alone_and_a_later_restore_undoes_that() 
     for command in commands_by_hand(&cluster) {
         lab.sh(node, &command.replace("TIME", &format!("{}+00", &time[..26])));
     }
-    lab.wait_until(node, "runuser -u postgres -- psql -Atc 'SELECT pg_is_in_recovery()' | grep f");
     assert_eq!(numbers(), [1]);
     insert(4);
     cluster.restore("latest").exits(0);

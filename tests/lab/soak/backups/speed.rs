@@ -45,7 +45,6 @@ fn compared_with_pgbackrest_by_hand() {
         for command in &by_hand[1..] {
             lab.sh(node, command.split(" --type=time").next().expect("a command"));
         }
-        lab.wait_until(node, "runuser -u postgres -- psql -Atc 'SELECT pg_is_in_recovery()' | grep f");
         lab.sh(node, "rm -r /gldata00/pgsql.old");
     };
     let rested = |work: &dyn Fn()| {
