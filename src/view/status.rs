@@ -387,6 +387,9 @@ pub(crate) mod tests {
           - data00 has 12 entries to heal
           - brick node01:/glvol00/brick is nearly full (5.1 GiB of 60 GiB free)
 
+        BACKUP   WORKS  LAST BACKUP  VERIFIED  ARCHIVE LAG
+        nightly  yes    2h ago       3d ago    4s
+
         NODE    REACHABLE  OS         GLUSTERFS  GLUSTERD
         node01  yes        debian 12  10.3-5     running
         node02  no         ?          ?          ?

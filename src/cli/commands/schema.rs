@@ -35,6 +35,10 @@ enum SchemaFormat {
     Import,
     /// The output of `bench -o json`
     Bench,
+    /// The output of `backup list -o json`
+    Backups,
+    /// The output of the other commands below `backup`, with `-o json`
+    BackupOutcome,
 }
 
 pub fn run(args: &SchemaArgs, ui: &mut Ui) -> Result<Exit, CliError> {
@@ -47,6 +51,8 @@ pub fn run(args: &SchemaArgs, ui: &mut Ui) -> Result<Exit, CliError> {
         SchemaFormat::Services => include_str!("../../../schemas/services.json"),
         SchemaFormat::Import => include_str!("../../../schemas/import.json"),
         SchemaFormat::Bench => include_str!("../../../schemas/bench.json"),
+        SchemaFormat::Backups => include_str!("../../../schemas/backups.json"),
+        SchemaFormat::BackupOutcome => include_str!("../../../schemas/backup-outcome.json"),
     })?;
     Ok(Exit::Success)
 }
