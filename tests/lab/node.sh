@@ -194,7 +194,6 @@ node_kill() {
 # The kernel would remove the cables only some time after the namespace, and the next node could not get its own.
 node_destroy() {
   local network
-  node_cut "$1"
   for network in "${NETWORKS[@]}"; do ip -n "$(admin_ns)" link delete "$(port_of "$1" "$network")"; done
   node_remove "$1" && rm -rf --one-file-system "$(node_dir "$1")"
 }

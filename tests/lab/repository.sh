@@ -21,7 +21,7 @@ lab_repository() {
 # The sessions of sshd outlive it.
 repository_disconnect() {
   local sessions
-  sessions=$(nsenter --net="/run/netns/$(admin_ns)" -- ss -Hatnp "sport = $SFTP_PORT" | grep -oP 'pid=\K\d+' | sort -u) || :
+  sessions=$(nsenter --net="/run/netns/$(admin_ns)" -- ss -Hatnp "sport = $SFTP_PORT" | grep -oP 'pid=\K\d+') || :
   end_processes "$sessions"
 }
 

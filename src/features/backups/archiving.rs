@@ -7,8 +7,8 @@ use crate::desired::Spec;
 use crate::features::postgresql::spec::Postgresql;
 use crate::model::{BackupName, ServiceName};
 
-/// The command after a backup was removed. Turning `archive_mode` off would need a restart, and until then the WAL would
-/// fill the volume.
+/// The command after a backup was removed. Turning `archive_mode` off would need a restart, and until then the WAL
+/// would fill the volume.
 const DISCARD: &str = "/bin/true # bricklayer has no backup of this database";
 const PUSH: &str = "pgbackrest-push %p";
 
@@ -22,8 +22,8 @@ fn command_in(config: &str) -> Option<&str> {
     config.lines().find_map(|line| line.strip_prefix("archive_command = '")?.strip_suffix('\''))
 }
 
-/// The settings to add to those of the spec. `current` is the `postgresql.conf` on the node, from which a backup that the
-/// spec omits keeps its settings.
+/// The settings to add to those of the spec. `current` is the `postgresql.conf` on the node, from which a backup that
+/// the spec omits keeps its settings.
 pub(crate) fn settings(
     spec: &Spec,
     (service, database): (&ServiceName, &Postgresql),

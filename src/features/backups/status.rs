@@ -62,7 +62,8 @@ fn without_backup(cx: &PlanContext<'_>) -> Vec<String> {
     };
     let notice = |Database { name, .. }| {
         format!(
-            "the database of service {name} has no backup: add `backups`, or `exceptions: {{no-backup: \"the reason\"}}`"
+            "the database of service {name} has no backup: add `backups`, or \
+             `exceptions: {{no-backup: \"the reason\"}}`"
         )
     };
     let is_accepted = cx.spec.exceptions.contains_key(&Exception::NoBackup);

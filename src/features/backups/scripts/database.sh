@@ -63,6 +63,8 @@ CONFIG
 
 database_catalog() {
   info=$(backrest info --output=json --log-level-console=off) || fail 'pgBackRest cannot read its configuration'
+  # With a wrong password, the message quotes random bytes, and the output may be invalid JSON.
+  case $info in *CryptoError* | *FormatError*) fail 'the password does not open the repository' ;; esac
   case $(printf %s "$info" | jq '.[0].status.code // 1') in
     1 | 3)
       printf 'repository\tempty\n'
@@ -71,7 +73,6 @@ database_catalog() {
     0 | 2) ;;
     *)
       said=$(printf %s "$info" | jq -r '.[0].repo[0].status.message // .[0].status.message')
-      case $said in *CryptoError* | *FormatError*) fail 'the password does not open the repository' ;; esac
       fail "the repository cannot be read: $(printf '%s\n' "$said" | sed '/unable to load info file/d' | head -n 1)"
       ;;
   esac
@@ -146,5 +147,11 @@ fetch() {
   cd "$OLDPWD" || exit
   pgbackrest --config="$config" --stanza="$name" --pg1-path="$PWD" archive-get "$1" "$2" || status=$?
   if [ "$status" -gt 1 ]; then exit 200; fi
+  # pgBackRest does not compare a file with the checksum in its name.
+  if [ "$status" -eq 0 ] && grep -q "/$1-" "$run/archive" &&
+    ! grep -q "/$1-$(sha1sum <"$2" | cut -c 1-40)" "$run/archive"; then
+    echo "FATAL: its file $1 is damaged" >&2
+    exit 200
+  fi
   exit "$status"
 }

@@ -5,15 +5,14 @@ recovery_unit=bricklayer-copy-$name:recovery beside_unit=bricklayer-copy-$name:b
 # Prints the timeline that the database had at `limit`. Each restore starts a new one, and leaves the old one in the
 # archive, so a restore can be undone with another.
 timeline() {
-  archive=$(awk '$1 == "archive" { print $2 }' "$state/catalog")
   histories=$(backrest repo-ls --output=json --filter='\.history$' "archive/$name/$archive")
   printf %s "$histories" | jq -r --argjson from "$ended" --argjson to "$limit" '
     [to_entries[] | select(.key != "." and .value.time >= $from and .value.time <= $to) | "0x" + .key[0:8]]
     | max // "current"'
 }
 
-# start_server UNIT FOLDER SETTING...: starts a server on FOLDER/data that cannot disturb the service. It has no network,
-# archives nothing, and can write only to FOLDER, also if the archive has the path of a tablespace.
+# start_server UNIT FOLDER SETTING...: starts a server on FOLDER/data that cannot disturb the service. It has no
+# network, archives nothing, and can write only to FOLDER, also if the archive has the path of a tablespace.
 start_server() {
   unit=$1 place=$2
   shift 2
@@ -44,7 +43,7 @@ start_server() {
 
 recovery_error() {
   if grep -q 'recovery ended before configured recovery target' "$server_log"; then
-    last=$(sed -n 's/.*last completed transaction was at log time //p' "$server_log" | tail -n 1)
+    last=$(last_transaction)
     echo "the archive ends before that time${last:+, with a transaction at $last}; \`--to latest\` restores all of it"
   else
     said=$(grep -av 'the database system is' "$server_log" |
@@ -78,9 +77,23 @@ recover() {
   as_postgres touch -- "$2/data/recovery.signal"
   target=''
   if [ "$3" != latest ]; then target=$(date -u -d "$3" '+%F %T.%6N+00'); fi
+  archive=$(awk '$1 == "archive" { print $2 }' "$state/catalog")
+  backrest repo-ls --recurse "archive/$name/$archive" >"$run/archive"
   line=$(timeline)
   start_server "$1" "$2" "recovery_target_time=$target" "recovery_target_timeline=$line" recovery_target_action=promote
+  if [ "$3" = latest ] && [ "$line" = current ]; then check_end; fi
 }
+
+# PostgreSQL takes a missing file for the end of the archive.
+check_end() {
+  replayed=$(sed -n 's/.*restored log file "\([0-9A-F]\{24\}\)".*/\1/p' "$server_log" | sort | tail -n 1)
+  newest=$(grep -o "/${replayed%????????????????}[0-9A-F]\{16\}-" "$run/archive" | tr -d /- | sort | tail -n 1)
+  if [ "$(printf '%s\n' "$replayed" "$newest" | sort | tail -n 1)" != "$replayed" ]; then
+    fail "the archive has a gap after its file $replayed; restore to a time before $(last_transaction)"
+  fi
+}
+
+last_transaction() { sed -n 's/.*last completed transaction was at log time //p' "$server_log" | tail -n 1; }
 
 stop_server() { if systemctl is-active --quiet "$1"; then systemctl stop "$1"; fi; }
 

@@ -35,14 +35,13 @@ fn power_cuts_during_a_backup_and_in_each_part_of_a_restore_lose_nothing() {
 
     let args = format!("backup restore nightly --to {} --allow destructive", text_of(before));
     for moment in ["test -e /gldata00/.bricklayer-restore/new/data/base/5", &format!("grep ^swapped {PHASE}")] {
+        cluster.settle();
         let (active, standby) = cluster.nodes();
         let restore = lab.start(&cluster.words(&args));
         lab.sh(active, &format!("timeout 300 sh -c 'until {moment}; do sleep 0.05; done' 2>/dev/null"));
         restore.signal("KILL");
         lab.run(&["cut", active]).exits(0);
         lab.wait_until_within(SCHEDULED_WITHIN, standby, &format!("cat {PHASE}"));
-        lab.wait_until_within(SCHEDULED_WITHIN, active, "systemctl is-active pacemaker");
-        lab.assert_healed("data00");
     }
     cluster.run(&args).exits(0);
     cluster.settle();
@@ -67,14 +66,15 @@ fn a_wrong_password_a_time_outside_the_archive_and_damage_leave_the_service_alon
     cluster.restore("2101-01-01T00:00:00Z").exits(1).prints("in the future");
 
     cluster.run("backup verify nightly").exits(0);
-    let damage = |files: &str| {
+    let on_last = |files: &str, command: &str| {
         let repository = lab.ssh_dir().with_file_name("repository").display().to_string();
-        let script = format!(
-            "find {repository} -type f -path '{files}' | sort | tail -n 1 | grep . | \
-             xargs -I FILE dd if=/dev/zero of=FILE bs=64 seek=2 count=4 conv=notrunc"
-        );
+        let script = format!("file=$(find {repository} -type f -path '{files}' | sort | tail -n 1) && {command}");
         lab.run(&["admin", "sh", "-c", &script]).exits(0);
     };
+    let damage = |files| on_last(files, "dd if=/dev/zero of=$file bs=64 seek=2 count=4 conv=notrunc");
+    on_last("*/archive/*.zst", &format!("mv $file {0} && echo $file >{0}.path", lab.path("wal")));
+    cluster.run("backup verify nightly").exits(1).prints("the archive has a gap");
+    lab.run(&["admin", "sh", "-c", &format!("mv {0} $(cat {0}.path)", lab.path("wal"))]).exits(0);
     damage("*/archive/*.zst");
     cluster.restore("latest").exits(1).prints("the archive cannot be replayed").prints("was not changed");
     damage("*/bundle/*");

@@ -1,4 +1,4 @@
-//! Prints the figures about backups in `docs/performance.md`. They are only reported, because they depend on the machine.
+//! Prints the figures about backups in `docs/performance.md`. They depend on the machine, so nothing is asserted.
 
 use std::time::Instant;
 
@@ -29,7 +29,7 @@ fn compared_with_pgbackrest_by_hand() {
     let cluster = BackedUp::deploy(Release::Bookworm, "ssh");
     let (lab, node) = (&cluster.lab, cluster.nodes().0);
     let pgbench = |options: &str| lab.sh(node, &format!("pgbench -h {VIP} -U postgres {options} postgres 2>&1"));
-    pgbench("-i -q -s 40");
+    pgbench("-i -q -s 20");
     let by_hand = commands_by_hand(&cluster);
     let tool = by_hand[0].strip_suffix(" info").expect("the first command lists the backups");
     lab.sh(node, &format!("{tool} check"));
@@ -58,7 +58,7 @@ fn compared_with_pgbackrest_by_hand() {
         lab.psql(VIP, &format!("ALTER SYSTEM {command}"));
         lab.psql(VIP, "SELECT pg_reload_conf()");
         lab.psql(VIP, "CHECKPOINT");
-        let output = pgbench("-c 8 -j 2 -T 20");
+        let output = pgbench("-c 8 -j 2 -T 15");
         let tps = output.lines().find_map(|line| line.strip_prefix("tps = ")?.split(' ').next()?.parse::<f64>().ok());
         tps.expect("pgbench prints its throughput")
     };
