@@ -89,7 +89,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 }
 
 /// The shell scripts whose simulated output is not compared with the real one, each with the reason.
-const SCRIPTS_WITHOUT_STEPS: [&str; 24] = [
+const SCRIPTS_WITHOUT_STEPS: [&str; 25] = [
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
     // It prints the output of `gluster volume heal`. The lab's test of lost files runs it.
@@ -130,6 +130,8 @@ const SCRIPTS_WITHOUT_STEPS: [&str; 24] = [
     "query-bench",
     "bench-files",
     "bench-database",
+    // A simulated volume has no contents. The lab's tests of backups run it.
+    "backup",
 ];
 
 #[test]

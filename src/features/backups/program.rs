@@ -49,7 +49,8 @@ pub(super) fn installed() -> Query<Vec<BackupName>> {
         if output.status > 2 {
             succeeded(output, "grep")?;
         }
-        Ok(output.stdout.lines().filter_map(|line| BackupName::new(line.rsplit(' ').next()?).ok()).collect())
+        let names = output.stdout.lines().filter_map(|line| line.strip_prefix(MARK)?.strip_prefix(" backup "));
+        Ok(names.filter_map(|name| BackupName::new(name).ok()).collect())
     };
     let args = ["-rhs", "--include=*.settings", "-e", &format!("^{MARK} backup "), FOLDERS];
     Query { command: Command::reads(Program::Tool("grep"), args), read }
