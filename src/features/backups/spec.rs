@@ -53,9 +53,11 @@ pub struct Backup {
 pub enum BackupRepository {
     /// A directory that is mounted on every node, for example with NFS: `/mnt/nas`.
     Directory(AbsPath),
-    /// A directory on another host, which needs only an SSH server with SFTP.
+    /// A directory on another host, which needs only an SSH server with SFTP:
+    /// `{host: nas, user: backup, path: /srv/backups, key: {file: ./backup.key}, hostKey: ssh-ed25519 AAAAC3Nz}`.
     Ssh(SshRepository),
-    /// A bucket of Amazon S3, or of a compatible server.
+    /// A bucket of Amazon S3, or of a compatible server:
+    /// `{endpoint: s3.example.com, bucket: backups, key: {file: ./s3.key}, secret: {file: ./s3.secret}}`.
     S3(S3Repository),
 }
 
@@ -74,7 +76,7 @@ pub struct SshRepository {
     pub path: AbsPath,
     /// A reference to the user's private key, without a passphrase: `{file: ./backup.key}`.
     pub key: SecretRef,
-    /// The public key of the host, as in its `/etc/ssh/ssh_host_ed25519_key.pub`.
+    /// The public key of the host, as ssh-keyscan prints it: `ssh-ed25519 AAAAC3Nz`.
     pub host_key: String,
 }
 
@@ -86,7 +88,7 @@ pub struct S3Repository {
     pub endpoint: String,
     /// An existing bucket: `backups`.
     pub bucket: String,
-    /// The region of the bucket. The default is `us-east-1`.
+    /// The region of the bucket: `eu-central-1`. The default is `us-east-1`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
     /// A folder in the bucket: `/production`.
@@ -96,8 +98,8 @@ pub struct S3Repository {
     pub key: SecretRef,
     /// A reference to the secret of the access key: `{file: ./s3.secret}`.
     pub secret: SecretRef,
-    /// The certificate of the authority that has signed the server's, as PEM text. By default, the nodes use the
-    /// authorities of their distribution.
+    /// The certificate of the authority that has signed the server's, as PEM text:
+    /// `"-----BEGIN CERTIFICATE-----\nMIIB..."`. By default, the nodes use the authorities of their distribution.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
 }

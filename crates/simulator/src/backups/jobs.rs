@@ -98,7 +98,7 @@ impl Installation<'_> {
         self.restored(target)?;
         let folder = format!("{}/bricklayer/{}/beside", self.setting("scratch"), self.name);
         self.record("beside", Some(&folder));
-        Ok(if self.is_database() { format!("/run/bricklayer/backups/{}/beside", self.name) } else { folder + "/data" })
+        Ok(if self.is_database() { format!("/run/bricklayer-backup/{}/beside", self.name) } else { folder + "/data" })
     }
 
     fn volume_id(&self) -> Result<String, String> {

@@ -2,7 +2,7 @@
 
 # pgBackRest supports SFTP only since version 2.46, so sshfs mounts a repository on an SSH host.
 mount_unit=bricklayer-repository-$name.service
-mount_point=/var/lib/bricklayer/repositories/$name
+mount_point=$run.repository
 location=$base$below
 if [ "$type" = ssh ]; then location=$mount_point$below; fi
 units=/etc/systemd/system

@@ -15,7 +15,8 @@ name=$1 command=$2
 shift 2
 folder=/etc/bricklayer/backups/$name
 state=/var/lib/bricklayer/backups/$name
-run=/run/bricklayer/backups/$name
+# The user postgres needs this folder, and cannot enter /run/bricklayer.
+run=/run/bricklayer-backup/$name
 timer=bricklayer-backup-$name
 tab=$(printf '\t')
 

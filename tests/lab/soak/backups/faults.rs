@@ -20,11 +20,7 @@ fn power_cuts_during_a_backup_and_in_each_part_of_a_restore_lose_nothing() {
     let lab = &cluster.lab;
     cluster.run("apply --yes").exits(0);
     // The first scheduled backup is interrupted, and nobody asks for it again.
-    lab.wait_until_within(
-        SCHEDULED_WITHIN,
-        cluster.nodes().0,
-        "grep 'backup file' /run/bricklayer/backups/nightly/log",
-    );
+    lab.wait_until_within(SCHEDULED_WITHIN, cluster.nodes().0, "grep 'backup file' /run/bricklayer-backup/nightly/log");
     cluster.fail_over();
     let client = Client::start(lab, VIP);
     cluster.settle();
