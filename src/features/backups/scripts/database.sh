@@ -96,6 +96,16 @@ database_source() {
     from pg_control_system() where current_setting('data_directory') = '$data'" 2>/dev/null | grep .
 }
 
+# After a crash recovery, the checkpointer sleeps until its next checkpoint, by default five minutes, and ignores
+# `archive_timeout` meanwhile. A checkpoint wakes it.
+wake_checkpointer() {
+  [ -S "$sockets/.s.PGSQL.$port" ] || return 0
+  process=$(ask "select pid, backend_start from pg_stat_activity where backend_type = 'checkpointer'") || return 0
+  if [ "$process" != "$(cat "$state/checkpointer" 2>/dev/null)" ] && ask checkpoint; then
+    record "$state/checkpointer" "$process"
+  fi
+}
+
 # database_backup [full]: without `full`, the backup is differential if the last full one is less than a week old.
 database_backup() {
   step 'backing up the database'

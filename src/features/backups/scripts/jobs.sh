@@ -100,6 +100,7 @@ scheduled() { has_just_failed "$1" || attempt "$@" || fail "$said"; }
 # Runs every minute on each node. The repository shows whether a backup is due, so a backup that a failover has
 # interrupted is repeated, and a completed one is not.
 tick() {
+  if [ "$kind" = database ]; then wake_checkpointer; fi
   lock -n || exit 0
   step 'reading the repository'
   rm -f -- "$state/restore"
