@@ -4,7 +4,7 @@ use super::lookups::Job;
 use super::spec::{Backup, BackupRepository, S3Repository, SshRepository};
 use crate::desired::Spec;
 use crate::features::postgresql;
-use crate::model::{AbsPath, BackupName, Findings, SpecPath, did_you_mean};
+use crate::model::{AbsPath, BackupName, Findings, SpecPath};
 
 /// An older server ends a recovery without an error if the archive ends before the requested time.
 const OLDEST_POSTGRESQL: u32 = 13;
@@ -49,7 +49,6 @@ fn protected_place(spec: &Spec, directory: &AbsPath) -> Option<String> {
 }
 
 fn check_source(spec: &Spec, (name, backup): (&BackupName, &Backup), path: &SpecPath, findings: &mut Findings) {
-    let mut error = |key, message: String, hint: String| findings.error(path.at(key), "backup-source", message, hint);
     let services = || spec.present_services().map(|(name, _)| name.as_str());
     let volumes = || spec.present_volumes().map(|(name, _)| name.as_str());
     match (&backup.service, &backup.volume, Job::named(spec, name)) {
@@ -59,19 +58,29 @@ fn check_source(spec: &Spec, (name, backup): (&BackupName, &Backup), path: &Spec
         }
         (.., Some(job)) => check_job(&job, path, findings),
         (Some(service), ..) if !services().any(|name| name == service.as_str()) => {
-            let hint = did_you_mean(service.as_str(), services(), "add it to `services`".to_owned());
-            error("service", format!("there is no service `{service}`"), hint);
+            let hint = findings.did_you_mean(service.as_str(), services(), "add it to `services`");
+            findings.error(path.at("service"), "backup-source", format!("there is no service `{service}`"), hint);
         }
         (Some(service), ..) => {
             let message = format!("service {service} has neither a database on a volume nor exactly one mount");
-            error("service", message, "write a backup with `volume: NAME` for each volume".to_owned());
+            findings.error(
+                path.at("service"),
+                "backup-source",
+                message,
+                "write a backup with `volume: NAME` for each volume",
+            );
         }
         (_, Some(volume), _) if !volumes().any(|name| name == volume.as_str()) => {
-            let hint = did_you_mean(volume.as_str(), volumes(), "add it to `volumes`".to_owned());
-            error("volume", format!("there is no volume `{volume}`"), hint);
+            let hint = findings.did_you_mean(volume.as_str(), volumes(), "add it to `volumes`");
+            findings.error(path.at("volume"), "backup-source", format!("there is no volume `{volume}`"), hint);
         }
         (_, Some(volume), _) => {
-            error("volume", format!("no node mounts volume {volume}"), "add it to `mounts`".to_owned());
+            findings.error(
+                path.at("volume"),
+                "backup-source",
+                format!("no node mounts volume {volume}"),
+                "add it to `mounts`",
+            );
         }
     }
 }
