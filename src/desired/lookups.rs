@@ -23,13 +23,7 @@ impl Spec {
 
     /// All names and addresses of `node` in the spec.
     pub(crate) fn names_of(&self, node: &NodeName) -> BTreeSet<String> {
-        let Some(configured) = self.nodes.get(node) else { return BTreeSet::new() };
-        let mut names = BTreeSet::from([node.to_string(), configured.management(node).to_owned()]);
-        for address in [&configured.addresses.cluster, &configured.addresses.storage].into_iter().flatten() {
-            names.insert(address.name.to_string());
-            names.extend(address.ip.map(|ip| ip.to_string()));
-        }
-        names
+        self.nodes.get(node).map(|configured| configured.names(node)).unwrap_or_default()
     }
 
     /// Whether `name` is a name or an address of `node` in the spec.

@@ -167,7 +167,7 @@ impl Spec {
     /// Reads all sections. Placeholders replace invalid nodes and volumes, so that references to them are valid.
     pub(crate) fn read(reader: &mut impl SectionReader) -> Self {
         let absent = Absent::read(reader);
-        Self {
+        let mut spec = Self {
             api_version: reader.required("apiVersion", "write `apiVersion: bricklayer/v1`").unwrap_or(ApiVersion::V1),
             cluster: reader.required("cluster", "write `cluster: NAME`").unwrap_or_else(placeholder_name),
             transport: reader.required("transport", TransportSpec::HINT).unwrap_or(TransportSpec::Simulated),
@@ -187,6 +187,29 @@ impl Spec {
             backups: reader.objects("backups", None),
             exceptions: reader.optional("exceptions").unwrap_or_default(),
             absent,
+        };
+        spec.drop_absent_nodes();
+        spec
+    }
+
+    /// Removes the references to nodes with `state: absent`, so that retiring a node takes one line. Their bricks stay,
+    /// and are reported as errors.
+    pub(crate) fn drop_absent_nodes(&mut self) {
+        let Absent { nodes: retired, fence_devices: removed, .. } = &mut self.absent;
+        self.fence_levels.retain(|node, _| !retired.contains(node));
+        self.fence_devices.retain(|name, device| {
+            let had_targets = device.targets().next().is_some();
+            device.plugs.retain(|node, _| !retired.contains(node));
+            device.per_node.retain(|node, _| !retired.contains(node));
+            let is_unused = had_targets && device.targets().next().is_none();
+            removed.extend(is_unused.then(|| name.clone()));
+            !is_unused
+        });
+        for domain in self.failover_domains.values_mut() {
+            domain.nodes.retain(|node, _| !retired.contains(node));
+        }
+        for nodes in self.mounts.values_mut().filter_map(|mount| mount.nodes.as_mut()) {
+            nodes.retain(|node| !retired.contains(node));
         }
     }
 

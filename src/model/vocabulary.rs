@@ -58,6 +58,8 @@ pub enum SubjectKind {
     Backup,
     /// An option of a volume or of the trusted pool.
     Option,
+    /// The removal of a node from the cluster.
+    Retirement,
 }
 
 /// A state that an object can be in.

@@ -187,9 +187,23 @@ impl<'a> CorosyncState<'a> {
         Some(left.is_quorate(others().any(|(_, other)| other.has_device_vote())))
     }
 
-    /// The node ID of a Corosync member that is not in the spec.
+    /// Whether the nodes of the spec have quorum after the members with these IDs have left.
+    pub(crate) fn stays_quorate_without(&self, leaving: &[u32]) -> bool {
+        self.running().any(|(name, cmap)| {
+            let mut left = cmap.clone();
+            left.members.retain(|id| !leaving.contains(id));
+            left.is_quorate(self.nodes[name].has_device_vote())
+        })
+    }
+
+    /// The node ID of a Corosync member that is not in the spec, and that this run does not retire.
     pub(crate) fn member_not_in_spec(&self) -> Option<u32> {
-        self.running().flat_map(|(_, cmap)| &cmap.members).copied().find(|id| self.by_id(*id).is_none())
+        let is_retired = |cmap: &Cmap, id: u32| {
+            let has_id = |name| cmap.keys.get(&format!("nodelist.node.{name}.nodeid")) == Some(&id.to_string());
+            self.cx.intent.request.is_none() && self.spec().absent.nodes.iter().any(has_id)
+        };
+        let is_stranger = |cmap, id| self.by_id(id).is_none() && !is_retired(cmap, id);
+        self.running().find_map(|(_, cmap)| cmap.members.iter().copied().find(|id| is_stranger(cmap, *id)))
     }
 
     /// A message and a hint about a quorum device or node that Corosync still has but the spec omits. Does not use the

@@ -301,6 +301,7 @@ impl CompletedSpec<'_> {
         add: impl FnOnce(&mut Spec),
     ) -> Result<(), OmissionConflict> {
         add(self.spec.to_mut());
+        self.spec.to_mut().drop_absent_nodes();
         let is_error = |finding: &Finding| finding.severity == Severity::Error;
         if let Some(error) = check_all(&self.spec).0.into_iter().find(is_error) {
             let because =

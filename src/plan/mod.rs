@@ -20,6 +20,7 @@ mod pool;
 pub(crate) mod preflight;
 mod rejoin;
 pub(crate) mod requests;
+mod retire;
 pub(crate) mod safety;
 mod split_brain;
 mod volumes;
@@ -116,6 +117,8 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
     } else {
         if let Some(request) = &intent.request {
             requests::keep_needed_steps(&cx, request, &mut found);
+        } else {
+            retire::assess(&cx, &mut found);
         }
         preflight::assess(&cx, &mut found);
     }

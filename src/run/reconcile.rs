@@ -356,8 +356,13 @@ impl Session<'_> {
 
     /// Returns whether this run already has the lease of every node that answers. If it does not, tries to take them.
     async fn ensure_leases(&mut self, plan: &Plan, events: &mut EventHandler<'_>) -> bool {
-        let answering: BTreeSet<NodeName> =
+        let mut answering: BTreeSet<NodeName> =
             self.facts.iter().filter(|(_, _, answer)| answer.outcome.is_ok()).map(|(node, ..)| node.clone()).collect();
+        // The address of a retired node may belong to another machine by now.
+        let is_changed = |node: &NodeName| {
+            plan.steps.iter().any(|step| matches!(&step.work, Work::Run(run) if run.place.first() == Some(node)))
+        };
+        answering.retain(|node| !self.reconciler.spec.absent.nodes.contains(node) || is_changed(node));
         let now = self.now();
         if answering.iter().all(|node| self.leases.is_fresh(node, now)) {
             return true;

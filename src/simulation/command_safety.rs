@@ -20,7 +20,6 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         | (
             "gluster",
             [_, _, "volume", "delete" | "remove-brick" | "reset-brick" | "replace-brick", ..]
-            | [_, _, "peer", "detach", ..]
             | [_, _, "volume", "reset", _],
         ) => Risk::Destructive,
         ("replace-mount", _) if replaces_active_mount(world, node, command) => Risk::Disruptive,
@@ -35,7 +34,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         },
         ("crm_node", [.., name]) if simulator::runs_pacemaker(world, &Machine::from(*name)) => Risk::Disruptive,
         ("gluster", [_, _, "volume", "stop", ..])
-        | ("stonith_admin" | "stop-gluster", _)
+        | ("stonith_admin" | "stop-gluster" | "retire-node" | "remove-mount", _)
         | ("sbd", ["restart"])
         | ("crm_resource", ["--restart", ..])
         | ("crm_attribute", [.., "--update", _]) => Risk::Disruptive,

@@ -192,6 +192,18 @@ impl SectionReader for Reader<'_> {
         names
     }
 
+    fn absent_entries<N, T>(&mut self, key: &'static str) -> BTreeMap<N, T>
+    where
+        N: Ord + TryFrom<String, Error = InvalidName>,
+        T: DeserializeOwned,
+    {
+        let Some(YamlValue::Map(map)) = self.map.get(key).map(|entry| &entry.value.value) else {
+            return BTreeMap::new();
+        };
+        let read = |entry: &YamlEntry| N::try_from(entry.key.clone()).ok().zip(yaml_deserializer::read(entry).ok());
+        map.entries().iter().filter(|entry| is_absent(key, entry)).filter_map(read).collect()
+    }
+
     fn is_absent(&self, key: &'static str) -> bool {
         self.map.get(key).is_some_and(|entry| is_absent(key, entry))
     }

@@ -120,6 +120,10 @@ const SCRIPTS_WITHOUT_STEPS: [&str; 25] = [
     "go-on-alone",
     // Prints nothing. The lab's test of a dead brick and a power cut without lockstep covers it.
     "start-glusterd",
+    // It takes a node out of the cluster for good. The lab's test of a cluster's life runs it.
+    "retire-node",
+    // Only for a retired node. `tests/scripts` tests it.
+    "remove-mount",
     // Only for IPv6. `tests/scripts` tests them, and the lab's tests of IPv6 run them.
     "query-family",
     "listen-on-ipv6",

@@ -513,3 +513,14 @@ fn adopt_peer_refuses_a_glusterd_that_already_has_volumes_or_peers() {
     );
     assert_eq!(names_in(&sandbox.path("var/lib/glusterd/peers")), [one, three]);
 }
+
+#[test]
+fn remove_mount_keeps_the_unit_file_while_the_mount_is_busy() {
+    let sandbox = Sandbox::new();
+    let file = sandbox.write("data.mount", "[Mount]\n");
+    let remove = || sandbox.status(catalog::script("remove-mount"), &["data.mount", &file], "");
+    sandbox.fake_program("systemctl", "exit 1");
+    assert_eq!((remove(), Path::new(&file).exists()), (1, true));
+    sandbox.fake_program("systemctl", "");
+    assert_eq!((remove(), remove(), Path::new(&file).exists()), (0, 0, false));
+}

@@ -4,7 +4,7 @@ use crate::corosync::{self, authkey, qdevice};
 use crate::fencing::{devices, sbd_script, stonith_admin};
 use crate::gluster::cli::{self, peers};
 use crate::gluster::{self, brick_queries, brick_setup};
-use crate::host::{self, files, findmnt, ip, lease, logs, packages, queries, secrets};
+use crate::host::{self, files, findmnt, ip, lease, lifecycle, logs, packages, queries, secrets};
 use crate::lockstep::{self, hand_over};
 use crate::pacemaker::tools::{cibadmin, crm_attribute, crm_mon, crm_node, crm_resource, first_cib};
 use crate::postgresql::{catalog, data_directory};
@@ -68,6 +68,8 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "adopt-peer" => peers::adopt_peer,
         "format-device" => brick_setup::format_device,
         "replace-mount" => files::replace_mount,
+        "remove-mount" => lifecycle::remove_mount,
+        "retire-node" => lifecycle::retire_node,
         "base64" => files::base64,
         "write-config" => files::write_config,
         "set-key" => files::set_key,

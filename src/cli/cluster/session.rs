@@ -105,7 +105,9 @@ pub(crate) fn login(ssh: &SshSpec, spec_folder: &Path) -> io::Result<Login> {
 }
 
 fn management_addresses(spec: &Spec) -> BTreeMap<NodeName, String> {
-    spec.nodes.iter().map(|(name, node)| (name.clone(), node.management(name).to_owned())).collect()
+    let retired =
+        spec.absent.nodes.iter().map(|name| (name.clone(), spec.absent.node(name).management(name).to_owned()));
+    spec.nodes.iter().map(|(name, node)| (name.clone(), node.management(name).to_owned())).chain(retired).collect()
 }
 
 impl OpenCluster {

@@ -100,7 +100,9 @@ pub async fn run(args: &NodeArgs, ui: &mut Ui, global: &GlobalOptions) -> Result
     | NodeCommand::Replace(ReplaceArgs { node, options, .. })
     | NodeCommand::ConfirmOff(ConfirmOffArgs { node, options, .. })) = &args.command;
     with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
-        let node = find_by_name("node", node, cluster.spec().nodes.keys())?.clone();
+        // A dead node can be retired only once it is known to be off.
+        let retired = cluster.spec().absent.nodes.iter().filter(|_| matches!(args.command, NodeCommand::ConfirmOff(_)));
+        let node = find_by_name("node", node, cluster.spec().nodes.keys().chain(retired))?.clone();
         let is_confirmed = match &args.command {
             NodeCommand::Drain(_) | NodeCommand::Resume(_) => true,
             NodeCommand::Replace(ReplaceArgs { lost, .. }) => confirm_lost(ui, &node, lost)?,

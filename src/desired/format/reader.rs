@@ -26,6 +26,12 @@ pub(crate) trait SectionReader {
     where
         N: Ord + TryFrom<String, Error = InvalidName>;
 
+    /// The entries with `state: absent` that can be read as `T`. The others are no mistake, because no key is needed.
+    fn absent_entries<N, T>(&mut self, key: &'static str) -> BTreeMap<N, T>
+    where
+        N: Ord + TryFrom<String, Error = InvalidName>,
+        T: DeserializeOwned;
+
     /// Whether a section has `state: absent`.
     fn is_absent(&self, key: &'static str) -> bool;
 }

@@ -184,6 +184,11 @@ pub(super) fn require<'a>(
     if spec.nodes.contains_key(node) {
         return;
     }
+    if spec.absent.nodes.contains(node) {
+        let message = format!("{node} has `state: absent`, but still has a brick");
+        let hint = "only a node without bricks can be retired: remove `state: absent`";
+        return findings.error(path, "unknown-node", message, hint);
+    }
     let all = "add it to `nodes`, or write the name of an existing node";
     let listed = LazyCell::new(|| listed.into_iter().collect::<BTreeSet<&NodeName>>());
     let others = spec.nodes.keys().filter(|other| !listed.contains(other));

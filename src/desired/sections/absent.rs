@@ -3,10 +3,12 @@
 //! Such an entry needs no other key, so the spec may not say how the object was configured. Volumes, services and
 //! mounts with a `path` keep their `state` in their own types.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::Deserialize;
 
+use super::nodes::{Addresses, Node};
 use crate::desired::format::reader::SectionReader;
 use crate::model::{BackupName, DomainName, FenceDeviceName, MountName, NodeName, SpecPath};
 
@@ -14,6 +16,8 @@ use crate::model::{BackupName, DomainName, FenceDeviceName, MountName, NodeName,
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Absent {
     pub nodes: BTreeSet<NodeName>,
+    /// The addresses of those `nodes` whose entry still has any.
+    pub addresses: BTreeMap<NodeName, Addresses>,
     /// The mounts to remove whose entry has no `path`. Those with a `path` are in `Spec::mounts`.
     pub mounts: BTreeSet<MountName>,
     pub quorum_device: bool,
@@ -27,8 +31,14 @@ pub struct Absent {
 
 impl Absent {
     pub(crate) fn read(reader: &mut impl SectionReader) -> Self {
+        #[derive(Deserialize)]
+        struct Entry {
+            addresses: Addresses,
+        }
+        let entries = reader.absent_entries("nodes").into_iter();
         Self {
             nodes: reader.absent_objects("nodes"),
+            addresses: entries.map(|(name, Entry { addresses })| (name, addresses)).collect(),
             mounts: reader.absent_objects("mounts"),
             quorum_device: reader.is_absent("quorumDevice"),
             fence_devices: reader.absent_objects("fenceDevices"),
@@ -39,10 +49,24 @@ impl Absent {
         }
     }
 
+    /// What the spec still says about a node to remove.
+    pub(crate) fn node(&self, name: &NodeName) -> Node {
+        Node { id: None, addresses: self.addresses.get(name).cloned().unwrap_or_default() }
+    }
+
     /// The position of each object in the spec.
     pub(crate) fn paths(&self) -> Vec<SpecPath> {
-        let Self { nodes, mounts, quorum_device, fence_devices, fence_levels, watchdog, failover_domains, backups } =
-            self;
+        let Self {
+            nodes,
+            addresses: _,
+            mounts,
+            quorum_device,
+            fence_devices,
+            fence_levels,
+            watchdog,
+            failover_domains,
+            backups,
+        } = self;
         let mut paths = Vec::new();
         paths.extend(nodes.iter().map(|name| SpecPath::of(["nodes"]).at(name)));
         paths.extend(quorum_device.then(|| SpecPath::of(["quorumDevice"])));

@@ -1,5 +1,6 @@
 //! The section `nodes` of a spec, with the addresses of each node.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -18,9 +19,8 @@ use crate::model::{Address, NodeName};
 ///   node02: {id: 2, addresses: {management: 192.168.8.12, cluster: node02h, storage: node02m}}
 /// ```
 ///
-/// To remove a node from the cluster, stop Pacemaker and Corosync there, set its `state` to `absent`, and run
-/// `bricklayer apply`. Then run `gluster peer detach NODE`. If a member of the cluster is missing from the spec without
-/// `state: absent`, the configuration of Corosync is not changed.
+/// To retire a node without bricks, add `state: absent` to its entry, and keep its `addresses`. If a member of the
+/// cluster is missing from the spec without `state: absent`, the configuration of Corosync is not changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Node {
@@ -112,6 +112,16 @@ impl Node {
     #[must_use]
     pub fn management<'a>(&'a self, name: &'a NodeName) -> &'a str {
         self.addresses.management.as_ref().map_or(name.as_str(), Address::as_str)
+    }
+
+    /// All names and addresses of the node.
+    pub(crate) fn names(&self, name: &NodeName) -> BTreeSet<String> {
+        let mut names = BTreeSet::from([name.to_string(), self.management(name).to_owned()]);
+        for address in [&self.addresses.cluster, &self.addresses.storage].into_iter().flatten() {
+            names.insert(address.name.to_string());
+            names.extend(address.ip.map(|ip| ip.to_string()));
+        }
+        names
     }
 
     /// The address of the node as a GlusterFS peer.

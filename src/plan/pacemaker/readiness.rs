@@ -60,9 +60,8 @@ pub(super) fn check_fence_devices(RunningCluster { cx, pacemaker }: &RunningClus
 /// Removes the nodes with `state: absent` from Pacemaker, once Corosync has forgotten them.
 pub(super) fn remove_members(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let RunningCluster { cx, pacemaker } = *cluster;
-    let stale = next_boot::stale_members(cx, pacemaker);
     let is_adopted = || CorosyncState::observed(cx).is_none_or(|state| state.is_adopted());
-    for node in cx.spec.absent.nodes.iter().filter(|node| stale.contains(&node.as_str())) {
+    for node in cx.spec.absent.nodes.iter().filter(|node| pacemaker.state.member(node.as_str()).is_some()) {
         let (summary, command) =
             (Sentence::new("remove").node(node).words("from Pacemaker"), pacemaker::remove_node(node.as_str()));
         let step = Step::run(&subjects::member(cx.spec, node), Verb::Remove, summary, cluster.place(), command)

@@ -80,6 +80,13 @@ rules! {
     /// No drain while another brick of a replica set is offline.
     DrainBesideOfflineBrick,
 
+    /// No retirement of a node with bricks.
+    RetireBricks,
+    /// No retirement unless the other members keep quorum.
+    RetireLastVote,
+    /// No retirement of the only node that can run a service.
+    RetireOnlyHost,
+
     /// No replacement of the node that had the only current replica of a lockstep volume.
     ReplaceOnlyReplica,
     /// No replacement of a brick that has changes which the others lack.

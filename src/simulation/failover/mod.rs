@@ -9,6 +9,7 @@ mod lost_files;
 mod new_servers;
 mod next_boot;
 mod promise;
+mod retire;
 mod secrets;
 pub(super) mod shapes;
 mod time_limit;

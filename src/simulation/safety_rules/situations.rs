@@ -50,6 +50,9 @@ pub fn of(rule: Rule) -> Situation {
         Rule::DrainUnhealed => drain(stale(replicas(), "node02", BRICK), "node01", Harm::VainWait),
         Rule::DrainLastBrick => drain(file_server(&format!("bricks: [node01:{BRICK}]")), "node01", Harm::Unwritable),
         Rule::DrainBesideOfflineBrick => drain(without_brick(replicas(), "node02"), "node01", Harm::Unwritable),
+        Rule::RetireBricks => apply(with_retired_brick(), Harm::State(|it| is_unmounted(it, "node03"))),
+        Rule::RetireLastVote => apply(with_retired_last_vote(), Harm::State(|it| !is_member(it, "node03"))),
+        Rule::RetireOnlyHost => apply(with_retired_host(), Harm::State(|it| !is_member(it, "node03"))),
         Rule::ReplaceOnlyReplica => replace(with_reinstalled_current_replica(), "node01", Harm::HalfDone),
         Rule::ReplaceNewerBrick => replace(moved(stale(replicas(), "node01", BRICK)), "node02", Harm::LostFiles),
         Rule::ReplaceBesideOfflineBrick => replace(moved(with_lost_disk()), "node02", Harm::LostFiles),
@@ -121,8 +124,47 @@ fn with_omitted_quorum_device() -> Cluster {
     with_spec(without_saved_spec(Cluster::deployed(&format!("{SMALL}quorumDevice: {{host: qd1, tls: off}}\n"))), SMALL)
 }
 
+fn retired(cluster: Cluster) -> Cluster {
+    with_spec(cluster, &replaced(SMALL, "{id: 2}", "{id: 2}, node03: {state: absent}"))
+}
+
+/// Without its key, node03 does not count as a machine of the cluster, so bricklayer does not stop it.
 fn with_absent_member() -> Cluster {
-    with_spec(three_nodes(), &replaced(SMALL, "{id: 2}", "{id: 2}, node03: {state: absent}"))
+    let cluster = three_nodes();
+    cluster.change_node("node03", |node| node.files.remove(corosync::KEY));
+    retired(cluster)
+}
+
+fn with_retired_last_vote() -> Cluster {
+    let cluster = three_nodes();
+    cluster.run("node02", "systemctl stop pacemaker corosync");
+    cluster.pass(30);
+    retired(cluster)
+}
+
+fn with_retired_host() -> Cluster {
+    let cluster = fulfilled(three_nodes(), Request::Relocate(node("db"), node("node03")));
+    retired(fulfilled(cluster, Request::Freeze(node("db"))))
+}
+
+fn with_retired_brick() -> Cluster {
+    let mut cluster = file_server(&format!("replica: 3, bricks: [node01:{BRICK}, node02:{BRICK}, node03:{BRICK}]"));
+    cluster.edit("volumes:", "mounts: {data: {volume: data, path: /data}}\nvolumes:");
+    cluster.converge();
+    cluster.edit(
+        &format!("3, bricks: [node01:{BRICK}, node02:{BRICK}, node03"),
+        &format!("2, bricks: [node01:{BRICK}, node02"),
+    );
+    cluster.edit("node03: {}", "node03: {state: absent}");
+    cluster
+}
+
+fn is_member(cluster: &Cluster, name: &str) -> bool {
+    cluster.change_node(name, |node| node.corosync.is_some())
+}
+
+fn is_unmounted(cluster: &Cluster, name: &str) -> bool {
+    cluster.change_node(name, |node| !node.mounts.contains_key("/data"))
 }
 
 fn with_forgotten_service() -> Cluster {

@@ -32,6 +32,9 @@ fn tree_of(spec: &Spec) -> serde_json::Result<OutputValue> {
     for path in spec.absent.paths() {
         root.set(&path.0, OutputValue::of(&json!({ "state": "absent" }))?);
     }
+    for (name, addresses) in &spec.absent.addresses {
+        root.set(&SpecPath::of(["nodes", name.as_str(), "addresses"]).0, OutputValue::of(addresses)?);
+    }
     Ok(root)
 }
 

@@ -289,6 +289,12 @@ pub fn probe(address: &str) -> Command {
     changes(["peer", "probe", address])
 }
 
+/// Removes a peer without bricks from the pool. Without `force`, all other peers must be connected.
+#[must_use]
+pub fn detach(address: &str, force: bool) -> Command {
+    changes(["peer", "detach", address].into_iter().chain(force.then_some("force")))
+}
+
 /// Gives the glusterd of a new machine the identity of a lost member, `uuid`. `peers` are the host names of the other
 /// members, by UUID.
 #[must_use]

@@ -19,6 +19,7 @@ const WRITE_HOSTS: Script = script!("write-hosts", "put.sh", "write-hosts.sh");
 pub(crate) const INSTALL_PACKAGES: Script = script!("install-packages", "install-packages.sh");
 /// Allows services to start again after an interrupted `install-packages`.
 const RELEASE_HOLD: Script = script!("release-hold", "release-hold.sh");
+const RETIRE_NODE: Script = script!("retire-node", "../gluster/end-bricks.sh", "retire-node.sh");
 
 /// How long the installation of packages may take.
 const INSTALL_DEADLINE: Duration = Duration::from_secs(900);
@@ -234,6 +235,19 @@ pub fn mark_drained() -> Command {
 #[must_use]
 pub fn unmark_drained() -> Command {
     Command::changes(Program::Script(REMOVE_FILE), [DRAINED])
+}
+
+/// The random ID that the kernel creates at each boot. Unlike the machine ID, it also differs between cloned machines.
+#[must_use]
+pub fn boot_id() -> Query<String> {
+    let read = |output: &Output| read_text(output).map(|text| text.trim().to_owned());
+    Query { command: Command::reads(Program::Tool("cat"), ["/proc/sys/kernel/random/boot_id"]), read }
+}
+
+/// Disables the daemons of the cluster, and deletes the Corosync key and the secrets, also those of the fence `devices`.
+pub fn retire<'a>(stop_glusterd: bool, devices: impl IntoIterator<Item = &'a str>) -> Command {
+    let glusterd = if stop_glusterd { "stop" } else { "keep" };
+    Command::changes(Program::Script(RETIRE_NODE), std::iter::once(glusterd).chain(devices))
 }
 
 /// The text of `/etc/hosts`.

@@ -7,6 +7,7 @@ use super::{MARK, node, succeeded};
 use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, script};
 
 const REPLACE_MOUNT: Script = script!("replace-mount", "../node/put.sh", "replace-mount.sh");
+const REMOVE_MOUNT: Script = script!("remove-mount", "remove-mount.sh");
 
 const PROGRAM: &str = "systemctl";
 
@@ -146,6 +147,18 @@ pub fn reload() -> Command {
 #[must_use]
 pub fn disable_now(unit: &str) -> Command {
     systemctl(&["disable", "--now"], &[unit])
+}
+
+/// Like [`disable_now`], in a single transaction.
+#[must_use]
+pub fn disable_all_now(units: &[&str]) -> Command {
+    systemctl(&["disable", "--now"], units)
+}
+
+/// Unmounts `path`, and removes its unit.
+#[must_use]
+pub fn remove_mount(path: &AbsPath) -> Command {
+    Command::changes(Program::Script(REMOVE_MOUNT), [mount_unit_name(path), mount_unit_file(path)])
 }
 
 fn systemctl(subcommand: &[&str], units: &[&str]) -> Command {

@@ -65,6 +65,7 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
         | SubjectKind::MountPoint
         | SubjectKind::Guard
         | SubjectKind::Drain
+        | SubjectKind::Retirement
         | SubjectKind::Resume
         | SubjectKind::Replace => OverviewSection::Nodes,
         SubjectKind::Peer | SubjectKind::Option => OverviewSection::Pool,

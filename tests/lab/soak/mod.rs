@@ -8,6 +8,7 @@ mod failover;
 mod heal_gate;
 mod ipv6;
 mod killed_applies;
+mod lifecycle;
 mod lockstep;
 mod power_cuts;
 mod readiness;

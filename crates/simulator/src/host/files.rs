@@ -15,6 +15,8 @@ pub fn cat(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     for path in call.args.iter().filter(|arg| **arg != "--") {
         if let Some(file) = node.files.get(*path) {
             output.stdout += &file.text;
+        } else if *path == "/proc/sys/kernel/random/boot_id" {
+            output.stdout += &super::lifecycle::boot_id(world, at);
         } else {
             let reason = if node.is_directory(path) { "Is a directory" } else { "No such file or directory" };
             output.stderr += &["cat: ", path, ": ", reason, "\n"].concat();

@@ -1,6 +1,7 @@
 //! Simulates the election of the DC (designated controller), and how nodes join it.
 
 use super::cib::state::{CibCopy, CibNodeState, set_option};
+use super::cib::xml::Element;
 use super::partition::{dc_of, id_of, pacemaker_peers, replicate, runs_pacemaker};
 use super::resources::probes::probe_all;
 use crate::{NodeName, World, corosync, heal_gate};
@@ -182,6 +183,7 @@ fn join(world: &mut World, dc: &NodeName, name: &NodeName, state: &mut CibNodeSt
         own.configuration = joining_cib.configuration;
         own.version = (joining_cib.version.0, joining_cib.version.1, 0);
     }
+    add_node_entry(world, dc, name);
     state.member = true;
     state.expected = true;
     state.presumed_down = false;
@@ -192,6 +194,20 @@ fn join(world: &mut World, dc: &NodeName, name: &NodeName, state: &mut CibNodeSt
     }
     let config = world.nodes[dc].pacemaker.cib.as_ref().map(|cib| cib.configuration.config()).unwrap_or_default();
     state.history = probe_all(world, name, &config, &state.history);
+}
+
+/// The DC adds a node that is new to its configuration (`populate_cib_nodes` in Pacemaker's controller).
+fn add_node_entry(world: &mut World, dc: &NodeName, name: &NodeName) {
+    let Some(corosync) = corosync::daemon::running_daemon(world, dc) else { return };
+    let Some(entry) = corosync::daemon::entry_of(world, dc, name, &corosync.conf).cloned() else { return };
+    let now = world.clock_ms;
+    let Some(cib) = &mut world.node_mut(dc).pacemaker.cib else { return };
+    let mut known = cib.configuration.child("nodes").into_iter().flat_map(|nodes| &nodes.children);
+    if !known.any(|node| node.get("uname") == Some(&entry.name)) {
+        let node = Element::new("node").with("id", entry.id).with("uname", &entry.name);
+        cib.configuration.child_mut("nodes").children.push(node);
+        cib.record_config_change(now, dc, "crmd", "hacluster");
+    }
 }
 
 /// Sets the options that a new DC writes about itself. Each missing option is a separate change.

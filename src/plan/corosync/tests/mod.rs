@@ -105,11 +105,12 @@ impl TestCluster {
 
     fn plan_with(&self, intent: &Intent) -> TestPlan {
         let mut facts = Facts::default();
+        let lost = FakeNode { is_unreachable: true, ..FakeNode::default() };
         loop {
             let (plan, questions) = crate::plan::draft(&self.spec, &facts, intent);
             let mut news = false;
             for (node, command) in questions.iter().flat_map(|(node, all)| all.iter().map(move |one| (node, one))) {
-                if let Some(outcome) = self.nodes[node.as_str()].answer_to(command) {
+                if let Some(outcome) = self.nodes.get(node.as_str()).unwrap_or(&lost).answer_to(command) {
                     facts.record(node, command.clone(), Answer::new(outcome, Timestamp::UNIX_EPOCH));
                     news = true;
                 }
@@ -476,6 +477,8 @@ fn a_third_node_joins_after_the_others_have_reloaded_their_file() {
     });
     let back = back.with_spec(FILE);
     assert_eq!(back.plan().blocked(CONF_1), (Cause::Unsafe, "node node03 is no longer in the spec"));
+    let back = back.with("node03", |node| node.is_unreachable = true);
     let plan = back.with_spec(&FILE.replace("corosync:", "  node03: {state: absent}\ncorosync:")).plan();
-    assert!(plan.blocked(CONF_1).1.contains("the node with ID 3 is a member"), "{:?}", plan.blocked(CONF_1));
+    let refusal = "node03 is a member of the cluster, but bricklayer does not reach it";
+    assert_eq!((plan.blocked("retirement/node03/begin"), plan.runs()), ((Cause::Unsafe, refusal), vec![]));
 }

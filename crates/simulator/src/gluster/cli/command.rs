@@ -34,7 +34,8 @@ pub fn gluster(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         ["peer", "status"] => peers::status(world, at),
         ["pool", "list"] => peers::pool_list(world, at),
         ["peer", "probe", host] => peers::probe(world, at, host),
-        ["peer", "detach", host] => peers::detach(world, at, host),
+        ["peer", "detach", host] => peers::detach(world, at, host, false),
+        ["peer", "detach", host, "force"] => peers::detach(world, at, host, true),
         ["volume", verb, rest @ ..] => volume(world, at, verb, rest).unwrap_or_else(|| unrecognized(&words)),
         _ => unrecognized(&words),
     }

@@ -133,13 +133,20 @@ fn add_peer_name(world: &mut World, at: &NodeName, uuid: &str, host: &str) {
     }
 }
 
-/// Simulates `peer detach HOST`.
-pub fn detach(world: &mut World, at: &NodeName, host: &str) -> Output {
+/// Simulates `peer detach HOST [force]`. A node that is disconnected keeps its list of peers.
+pub fn detach(world: &mut World, at: &NodeName, host: &str, force: bool) -> Output {
     let peers = &world.nodes[at].glusterd.peers;
     let Some(uuid) = peers.iter().find(|peer| peer.names.iter().any(|name| name == host)).map(|peer| peer.uuid.clone())
     else {
         return answer(-1, 2, &format!("{host} is not part of cluster"), |_| {});
     };
+    let members = world.members(at).into_iter();
+    let connected = members.filter(|(_, _, connection)| *connection == PeerConnection::Connected);
+    let informed: Vec<NodeName> = connected.map(|(name, _, _)| name).chain([at.clone()]).collect();
+    let is_down = |peer: &Peer| informed.iter().all(|name| world.nodes[name].glusterd.uuid != peer.uuid);
+    if !force && peers.iter().any(|peer| peer.uuid != uuid && is_down(peer)) {
+        return answer(-1, 4, "One of the peers is probably down. Check with 'peer status'", |_| {});
+    }
     let volumes = &world.nodes[at].glusterd.volumes;
     if volumes.iter().flat_map(|volume| &volume.bricks).any(|brick| brick.uuid == uuid) {
         let error = format!(
@@ -149,7 +156,8 @@ pub fn detach(world: &mut World, at: &NodeName, host: &str) -> Output {
         );
         return answer(1, 3, &error, |_| {});
     }
-    for node in world.nodes.values_mut() {
+    for name in &informed {
+        let node = world.node_mut(name);
         if node.glusterd.uuid == uuid {
             node.glusterd.peers.clear();
             node.glusterd.volumes.clear();
