@@ -278,6 +278,9 @@ impl CompletedSpec<'_> {
         let Some(pools) = answers.iter().map(Observed::known).collect::<Option<Vec<_>>>() else { return };
         let own: BTreeSet<&str> = pools.iter().map(|pool| pool.own.as_str()).collect();
         let others = pools.iter().flat_map(|pool| &pool.peers).filter(|(uuid, _)| !own.contains(uuid.as_str()));
+        let absent = &cx.spec.absent;
+        let retired: BTreeSet<String> = absent.nodes.iter().flat_map(|name| absent.node(name).names(name)).collect();
+        let others = others.filter(|(_, peer)| !peer.hostnames.iter().any(|host| retired.contains(host)));
         // The name becomes part of a command that people paste.
         let name = |peer: &gluster::Peer| Address::new(peer.hostnames.first()?.as_str()).ok();
         let names: BTreeMap<&str, Address> =

@@ -34,7 +34,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         },
         ("crm_node", [.., name]) if simulator::runs_pacemaker(world, &Machine::from(*name)) => Risk::Disruptive,
         ("gluster", [_, _, "volume", "stop", ..])
-        | ("stonith_admin" | "stop-gluster" | "retire-node" | "remove-mount", _)
+        | ("stonith_admin" | "stop-gluster" | "retire-node" | "retire-backups" | "remove-mount", _)
         | ("sbd", ["restart"])
         | ("crm_resource", ["--restart", ..])
         | ("crm_attribute", [.., "--update", _]) => Risk::Disruptive,

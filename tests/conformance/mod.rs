@@ -89,7 +89,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 }
 
 /// The shell scripts whose simulated output is not compared with the real one, each with the reason.
-const SCRIPTS_WITHOUT_STEPS: [&str; 25] = [
+const SCRIPTS_WITHOUT_STEPS: [&str; 27] = [
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
     // It prints the output of `gluster volume heal`. The lab's test of lost files runs it.
@@ -120,7 +120,8 @@ const SCRIPTS_WITHOUT_STEPS: [&str; 25] = [
     "go-on-alone",
     // Prints nothing. The lab's test of a dead brick and a power cut without lockstep covers it.
     "start-glusterd",
-    // It takes a node out of the cluster for good. The lab's test of a cluster's life runs it.
+    // They take a node out of the cluster for good. The lab's test of a cluster's life runs them.
+    "retire-backups",
     "retire-node",
     // Only for a retired node. `tests/scripts` tests it.
     "remove-mount",

@@ -69,6 +69,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "format-device" => brick_setup::format_device,
         "replace-mount" => files::replace_mount,
         "remove-mount" => lifecycle::remove_mount,
+        "retire-backups" => lifecycle::retire_backups,
         "retire-node" => lifecycle::retire_node,
         "base64" => files::base64,
         "write-config" => files::write_config,

@@ -44,6 +44,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     let force = all.iter().filter(|node| node.peer.is_some()).count() > 1;
     for node in &all {
         node.leave(found);
+        node.stop_backups(found);
         node.unmount(found);
         node.detach(force, found);
         node.remove_keys(found);
@@ -120,6 +121,21 @@ impl RetiredNode<'_> {
         }
     }
 
+    /// Until the node has left, it may run a database that archives its WAL.
+    fn stop_backups(&self, found: &mut Assessment) {
+        let stopped = self.is(SubjectState::Stopped);
+        if !self.machine.as_ref().is_some_and(|machine| machine.has_backups) {
+            return found.met(stopped);
+        }
+        let summary = Sentence::new("remove the backup jobs and their secrets").on(self.name);
+        let mut step = self
+            .run(Verb::Stop, summary, node::retire_backups())
+            .because(Difference::ended(node::BACKUP_PROGRAM, "installed"))
+            .at_risk(Risk::Disruptive, format!("a backup that runs on {} is interrupted", self.name));
+        step.requires = self.pool_is_complete();
+        found.add_step(step.requires(self.is(SubjectState::OutOfTheCluster)).provides(stopped));
+    }
+
     fn unmount(&self, found: &mut Assessment) {
         let unmounted = self.is(SubjectState::Unmounted);
         let paths: Vec<&AbsPath> = self.machine.iter().flat_map(|machine| &machine.mounts).collect();
@@ -134,6 +150,7 @@ impl RetiredNode<'_> {
                 step.because(Difference::ended(path.as_str(), "mounted"))
                     .at_risk(Risk::Disruptive, format!("programs on {} lose access to {path}", self.name))
                     .requires(self.is(SubjectState::OutOfTheCluster))
+                    .requires(self.is(SubjectState::Stopped))
                     .provides(unmounted.clone()),
             );
         }
@@ -150,6 +167,7 @@ impl RetiredNode<'_> {
             .in_lane(Lane::Gluster)
             .requires(self.is(SubjectState::OutOfTheCluster))
             .requires(self.is(SubjectState::Unmounted))
+            .requires(self.is(SubjectState::Stopped))
             .provides(detached);
         step.requires.extend(self.pool_is_complete());
         if self.is_unnoticed_peer() {
@@ -176,6 +194,7 @@ impl RetiredNode<'_> {
             .because(Difference::ended(corosync::KEY, "key of the cluster"))
             .at_risk(Risk::Disruptive, format!("{} can no longer join the cluster", self.name));
         let earlier = [SubjectState::OutOfTheCluster, SubjectState::Off, SubjectState::Unmounted, SubjectState::Gone];
+        let step = step.requires(self.is(SubjectState::Stopped));
         found.add_step(earlier.into_iter().map(|state| self.is(state)).fold(step, Step::requires));
     }
 

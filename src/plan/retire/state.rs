@@ -44,6 +44,7 @@ pub(super) struct RetiredMachine {
     pub(super) has_key: bool,
     /// False if its glusterd has become part of another pool.
     pub(super) may_stop_glusterd: bool,
+    pub(super) has_backups: bool,
     /// The paths of bricklayer's mounts.
     pub(super) mounts: Vec<AbsPath>,
     units: Units,
@@ -128,6 +129,7 @@ impl RetiredMachine {
         let pool = cx.query_even_if_drained(name, &gluster::pool());
         let volumes = cx.query_even_if_drained(name, &gluster::volumes());
         let mounts = cx.query_even_if_drained(name, &systemd::own_mounts());
+        let backups = cx.query_even_if_drained(name, &node::has_file(node::BACKUP_PROGRAM));
         let (key, pool) = (available(key)?.flatten(), available(pool)?);
         let mut keys = corosync.iter().flat_map(|state| state.nodes.values()).filter_map(|it| it.key.known()?.as_ref());
         let has_key = key.is_some_and(|key| keys.any(|other| other.digest == key.digest));
@@ -137,12 +139,13 @@ impl RetiredMachine {
             return Ok(None);
         }
         available(units.clone())?;
+        let has_backups = available(backups)?.unwrap_or_default();
         let has_volumes = available(volumes)?.is_some_and(|volumes| !volumes.is_empty());
         let may_stop_glusterd = !cx.spec.volumes.is_empty() && pool.is_none_or(|it| is_unused(cx, &it, has_volumes));
         let mounts = available(mounts)?.unwrap_or_default();
         let mounts = mounts.iter().filter(|mount| is_of_cluster(cx, &mount.owner));
         let mounts = mounts.filter_map(|mount| AbsPath::new(&mount.path).ok()).collect();
-        Ok(Some((Self { has_key, may_stop_glusterd, mounts, units }, uuid)))
+        Ok(Some((Self { has_key, may_stop_glusterd, has_backups, mounts, units }, uuid)))
     }
 }
 

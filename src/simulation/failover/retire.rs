@@ -61,6 +61,7 @@ fn a_running_node_is_retired_without_a_restart_and_loses_its_keys() {
     let active = cluster.active_node().unwrap();
     let started_ms = || cluster.sim.world().nodes[&active].resources["db-postgresql"].since_ms;
     let before = started_ms();
+    assert!(!cluster.plan_text().contains("no longer in the spec"), "{}", cluster.plan_text());
     assert_eq!(cluster.plan().blocked().filter(|step| !step.id.0.starts_with("retirement/")).count(), 0);
     cluster.converge();
     assert_eq!(started_ms(), before);
@@ -142,14 +143,19 @@ fn a_machine_that_is_not_in_the_cluster_is_left_alone() {
 }
 
 #[test]
-fn a_client_of_a_file_server_is_unmounted_and_detached() {
+fn a_client_of_a_file_server_is_unmounted_and_detached_and_loses_its_backup_secrets() {
+    const SECRET: &str = "/etc/bricklayer/backups/data/secrets/password";
     let mut cluster = Cluster::deployed(
         "apiVersion: bricklayer/v1\ncluster: test\ntransport: simulated\nnodes: {node01: {}, node02: {}, node03: {}}\n\
          volumes: {data: {replica: 2, bricks: [node01:/bricks/data/brick, node02:/bricks/data/brick]}}\n\
          mounts: {data: {volume: data, path: /data, nodes: [node01, node03]}}\n",
     );
+    for path in [SECRET, crate::tools::node::BACKUP_PROGRAM] {
+        cluster.change_node("node03", |node| node.put(path, "text", "700"));
+    }
     cluster.edit("node03: {}", "node03: {state: absent}");
     cluster.converge();
+    assert_eq!(cluster.file("node03", SECRET), None);
     assert!(cluster.change_node("node03", |node| !node.mounts.contains_key("/data") && node.glusterd.peers.is_empty()));
     assert!(!cluster.run("node01", "gluster --mode=script --xml pool list").contains("node03"));
 }

@@ -19,6 +19,7 @@ const WRITE_HOSTS: Script = script!("write-hosts", "put.sh", "write-hosts.sh");
 pub(crate) const INSTALL_PACKAGES: Script = script!("install-packages", "install-packages.sh");
 /// Allows services to start again after an interrupted `install-packages`.
 const RELEASE_HOLD: Script = script!("release-hold", "release-hold.sh");
+const RETIRE_BACKUPS: Script = script!("retire-backups", "retire-backups.sh");
 const RETIRE_NODE: Script = script!("retire-node", "../gluster/end-bricks.sh", "retire-node.sh");
 
 /// How long the installation of packages may take.
@@ -244,7 +245,16 @@ pub fn boot_id() -> Query<String> {
     Query { command: Command::reads(Program::Tool("cat"), ["/proc/sys/kernel/random/boot_id"]), read }
 }
 
-/// Disables the daemons of the cluster, and deletes the Corosync key and the secrets, also those of the fence `devices`.
+/// Every node that runs backups has this program.
+pub const BACKUP_PROGRAM: &str = "/usr/local/lib/bricklayer/backup";
+
+/// Removes the jobs and secrets of all backups from a node. Their repositories stay.
+#[must_use]
+pub fn retire_backups() -> Command {
+    Command::changes(Program::Script(RETIRE_BACKUPS), [BACKUP_PROGRAM])
+}
+
+/// Disables the daemons of the cluster, and deletes the Corosync key and the secrets, also of the fence `devices`.
 pub fn retire<'a>(stop_glusterd: bool, devices: impl IntoIterator<Item = &'a str>) -> Command {
     let glusterd = if stop_glusterd { "stop" } else { "keep" };
     Command::changes(Program::Script(RETIRE_NODE), std::iter::once(glusterd).chain(devices))

@@ -35,6 +35,16 @@ pub fn retire_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
     silent()
 }
 
+/// Simulates `retire-backups PROGRAM`.
+pub fn retire_backups(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [program] = call.args else { return failed(2, "retire-backups: PROGRAM\n") };
+    let is_unit = |name: &str| name.contains("bricklayer-backup-") || name.contains("bricklayer-repository-");
+    let node = world.node_mut(at);
+    node.files.retain(|path, _| !(path == program || path.starts_with("/etc/bricklayer/backups/") || is_unit(path)));
+    node.units.retain(|name, _| !is_unit(name));
+    silent()
+}
+
 /// Simulates `remove-mount UNIT PATH`.
 pub fn remove_mount(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [unit, path] = call.args else { return failed(2, "remove-mount: UNIT PATH\n") };
