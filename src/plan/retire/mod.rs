@@ -12,8 +12,8 @@ use std::time::Duration;
 use super::planner::{Assessment, POLL};
 use crate::desired::conditions;
 use crate::model::{
-    AbsPath, Command, Condition, Difference, Hazard, Lane, NodeName, Phrase, Place, Risk, Sentence, SpecPath, Step,
-    Subject, SubjectKind, SubjectState, Verb,
+    AbsPath, Command, Condition, Difference, FenceDeviceName, Hazard, Lane, NodeName, Phrase, Place, Risk, Sentence,
+    SpecPath, Step, Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::PlanContext;
 use crate::tools::{corosync, gluster, node, systemd};
@@ -187,7 +187,7 @@ impl RetiredNode<'_> {
             return;
         }
         let spec = self.cx.spec;
-        let devices = spec.fence_devices.keys().chain(&spec.absent.fence_devices).map(|name| name.as_str());
+        let devices = spec.fence_devices.keys().chain(&spec.absent.fence_devices).map(FenceDeviceName::as_str);
         let summary = Sentence::new("disable the daemons and delete the keys").on(self.name);
         let step = self
             .run(Verb::Delete, summary, node::retire(machine.may_stop_glusterd, devices))

@@ -7,6 +7,11 @@ use std::time::SystemTime;
 use crate::lab::harness::{Client, FinishedCommand, Lab, Log, TUNED_SPEC, now, report};
 use crate::lab::timing::failover::{MAX_RESYNC_PAUSE, NODES, SERVICE, STEADY_TIME, VIP};
 
+/// Installs a backup whose program only records its arguments.
+const FAKE_BACKUP: &str = r#"install -D /dev/null /etc/bricklayer/backups/db/backup.settings
+printf '#!/bin/sh\necho "$*" >>/run/backup-calls\n' >/run/backup
+install -D /run/backup /usr/local/lib/bricklayer/backup"#;
+
 struct Life {
     lab: Lab,
     spec: String,
@@ -70,7 +75,9 @@ impl Life {
     }
 
     fn retire_running_node(&mut self) {
+        self.lab.sh("node03", FAKE_BACKUP);
         self.retire("retire a running node", &[3, 4], "node03");
+        self.lab.sh("node03", "grep -x 'db remove' /run/backup-calls && test ! -e /etc/bricklayer/backups");
         self.assert_cleaned("node03");
         self.lab.run(&["cut", "node03"]).exits(0);
     }
