@@ -89,7 +89,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 }
 
 /// The shell scripts whose simulated output is not compared with the real one, each with the reason.
-const SCRIPTS_WITHOUT_STEPS: [&str; 27] = [
+const SCRIPTS_WITHOUT_STEPS: [&str; 28] = [
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
     // It prints the output of `gluster volume heal`. The lab's test of lost files runs it.
