@@ -116,7 +116,7 @@ pub(crate) fn needs_gluster(spec: &Spec) -> bool {
 /// The storage packages that `node` needs: GlusterFS, `attr`, and the mkfs programs for its bricks.
 fn gluster_needed(spec: &Spec, node: &NodeName, family: Family) -> Vec<&'static str> {
     let Some(client) = gluster_client(family) else { return Vec::new() };
-    let bricks = spec.volumes.values().flat_map(|volume| &volume.bricks).filter(|brick| brick.node == *node);
+    let bricks = spec.volumes.values().flat_map(super::Volume::all_bricks).filter(|brick| brick.node == *node);
     let made: BTreeSet<&str> = bricks.filter_map(|brick| brick.filesystem).map(Filesystem::package).collect();
     ["attr", client, gluster::PACKAGE].into_iter().chain(made).collect()
 }

@@ -64,7 +64,8 @@ impl SavedSpec {
             ..Self::default()
         };
         for (name, service) in spec.present_services() {
-            saved.volumes.extend(service.volumes(spec).map(cloned));
+            let kept = |volume: &Volume| Volume { absent_bricks: Vec::new(), ..volume.clone() };
+            saved.volumes.extend(service.volumes(spec).map(|(name, volume)| (name.clone(), kept(volume))));
             saved.mounts.extend(service.mounts(&spec.mounts).map(cloned));
             saved.failover_domains.extend(domain(service, &spec.failover_domains).map(cloned));
             saved.services.insert(name.clone(), without_references(service.clone()));

@@ -9,6 +9,7 @@ mod feature;
 mod ip;
 pub mod ipv6;
 mod lsb;
+pub mod migration;
 mod mount;
 mod ocf;
 pub mod postgresql;
@@ -111,7 +112,7 @@ resource_types! {
     "ocf" => Ocf(Ocf) read as Ocf => ocf::OcfAgents,
 }
 
-static SECTIONS: &[&dyn Feature] = &[&ipv6::Ipv6, &watchdog::Watchdogs, &backups::Backups];
+static SECTIONS: &[&dyn Feature] = &[&ipv6::Ipv6, &watchdog::Watchdogs, &backups::Backups, &migration::Migrations];
 
 /// All features, in the order in which a plan lists their steps.
 pub(crate) fn all() -> impl Iterator<Item = &'static dyn Feature> {

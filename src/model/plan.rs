@@ -70,6 +70,10 @@ pub enum Request {
     Backup(BackupRequest),
     /// Start the self-heal of the volume now.
     Heal(VolumeName),
+    /// Start to spread the files of the volume over all its sets, unless that has begun.
+    Rebalance(VolumeName),
+    /// Wait for the end of that.
+    AwaitRebalance(VolumeName),
     /// Fence the node as a test. The text is the time of its last fencing before this request, as Pacemaker reports it.
     /// Once Pacemaker reports another time, the test is complete.
     Fence(NodeName, Option<String>),

@@ -75,6 +75,11 @@ pub enum Hazard {
     /// The step creates something on this volume that must be created only once, such as a database. A stale replica
     /// could hide that it exists already.
     Once(VolumeName),
+    /// The step makes the clients of this volume switch to a new graph, or moves files between its bricks. A database
+    /// on it must be stopped.
+    OpenFiles(VolumeName),
+    /// The step takes bricks out of this volume. All services on it must be stopped.
+    Clients(VolumeName),
     /// The step takes this volume away from its clients.
     Access(VolumeName),
     /// The step changes what Pacemaker does.

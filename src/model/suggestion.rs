@@ -24,6 +24,7 @@ pub enum Next<'a> {
     /// The service and the node. Either can be a placeholder, if the user has to choose.
     Recover(&'a str, &'a str),
     Heal(&'a str),
+    Rebalance(&'a str),
     Restore(&'a BackupName, RestoreTarget),
     CancelRestore(&'a BackupName),
     FenceTest(&'a NodeName),
@@ -50,6 +51,7 @@ impl fmt::Display for Next<'_> {
             Self::Forget(service) => write!(f, "service forget {service}"),
             Self::Recover(service, from) => write!(f, "service recover {service} --from {from}"),
             Self::Heal(volume) => write!(f, "volume heal {volume}"),
+            Self::Rebalance(volume) => write!(f, "volume rebalance {volume}"),
             Self::Restore(backup, to) => write!(f, "backup restore {backup} --to {to} --allow destructive"),
             Self::CancelRestore(backup) => write!(f, "backup restore {backup} --cancel --allow destructive"),
             Self::FenceTest(node) => write!(f, "fence test {node}"),

@@ -79,6 +79,8 @@ pub enum SubjectState {
     #[serde(rename = "coordinated")]
     LedByDc,
     Created,
+    Emptied,
+    Emptying,
     Filled,
     Formatted,
     #[serde(rename = "free of resources")]
@@ -86,6 +88,7 @@ pub enum SubjectState {
     Gone,
     Grown,
     Healed,
+    Idle,
     #[serde(rename = "in force")]
     InForce,
     #[serde(rename = "in shape")]
@@ -112,11 +115,13 @@ pub enum SubjectState {
     OutOfTheCluster,
     #[serde(rename = "over")]
     Finished,
+    Paused,
     Placed,
     ReadOnly,
     Ready,
     #[serde(rename = "ready for use")]
     ReadyForUse,
+    Released,
     Reloaded,
     Restarted,
     Running,
@@ -147,6 +152,7 @@ pub enum Verb {
     #[serde(rename = "away")]
     Disconnect,
     Begin,
+    Cancel,
     Certify,
     Change,
     Check,
@@ -165,6 +171,7 @@ pub enum Verb {
     Disable,
     Enable,
     End,
+    Evacuate,
     Fence,
     Fill,
     Filled,
@@ -198,7 +205,9 @@ pub enum Verb {
     #[serde(rename = "note")]
     MarkLayout,
     Open,
+    Pause,
     Place,
+    Rebalance,
     Rejected,
     Release,
     Reload,
@@ -207,6 +216,7 @@ pub enum Verb {
     Replace,
     Reset,
     Restart,
+    Resume,
     Retire,
     Return,
     Seal,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::PlanContext;
 use super::gluster::GlusterState;
-use crate::desired::Brick;
+use crate::desired::{Brick, Volume};
 use crate::model::{NodeName, VolumeName, human_size};
 use crate::tools::disks::{BrickDir, PathKind};
 use crate::tools::node::network;
@@ -53,7 +53,10 @@ pub(crate) fn needs_filling(cx: &PlanContext<'_>, gluster: &GlusterState, brick:
 /// heal counts stay at zero for some seconds after the new brick starts.
 pub(crate) fn awaits_heal_list(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeName, brick: &Brick) -> bool {
     let coded = cx.spec.volumes.get(name).filter(|volume| volume.disperse.is_some());
-    let Some(volume) = coded.filter(|_| cx.is_replaced(&brick.node) && gluster.has_brick(name, brick)) else {
+    let may_be_new = |volume: &&Volume| {
+        cx.is_replaced(&brick.node) || !volume.absent_bricks.is_empty() || volume.migration.is_some()
+    };
+    let Some(volume) = coded.filter(may_be_new).filter(|_| gluster.has_brick(name, brick)) else {
         return false;
     };
     let set = volume.bricks.chunks(volume.set_size()).find(|set| set.contains(brick)).unwrap_or_default();

@@ -203,7 +203,7 @@ pub(crate) fn heal_queries(cx: &PlanContext<'_>) -> Vec<NodeQuery> {
 /// For each node, the query for its bricks of all volumes that are not to be deleted.
 fn brick_queries(spec: &Spec) -> Vec<(NodeName, Query<BTreeMap<String, BrickDir>>)> {
     let mut paths: BTreeMap<&NodeName, BTreeSet<&AbsPath>> = BTreeMap::new();
-    for brick in spec.present_volumes().flat_map(|(_, volume)| &volume.bricks) {
+    for brick in spec.present_volumes().flat_map(|(_, volume)| volume.all_bricks()) {
         paths.entry(&brick.node).or_default().insert(&brick.path);
     }
     paths.into_iter().map(|(name, paths)| (name.clone(), disks::bricks(paths))).collect()

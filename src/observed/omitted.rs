@@ -13,6 +13,7 @@ use super::pacemaker::PacemakerState;
 use super::{PlanContext, lockstep_choice, resource_ids};
 use crate::desired::saved_spec::{self, FORMAT_VERSION, SavedSpec};
 use crate::desired::{FailoverDomain, Mount, MountState, Spec, check_all, mount_unit, pacemaker_ids};
+use crate::features::migration;
 use crate::model::{
     AbsPath, Address, DomainName, FenceDeviceName, Finding, Findings, MountName, Next, NodeName, Observed, ServiceName,
     Severity, SpecPath, Subject, SubjectKind, UnknownReason, VolumeName,
@@ -68,6 +69,7 @@ impl<'a> OmittedObjects<'a> {
         completion.mounts(cx);
         completion.volumes(cx);
         completion.peers(cx);
+        migration::stage::apply(cx, &mut completion.spec);
         let CompletedSpec { spec, findings } = completion;
         Self { findings, spec: conflict.map_or(Ok(spec), Err), without_lockstep }
     }

@@ -51,7 +51,7 @@ fn planned<'a>(
     let mut by_node: BTreeMap<&NodeName, Vec<_>> = BTreeMap::new();
     for (name, volume) in cx.spec.present_volumes() {
         let is_refused = has_wrong_shape(cx, name, volume);
-        let bricks = gluster.planned_bricks(cx, name, volume);
+        let bricks = gluster.planned_bricks(cx, name, volume).chain(volume.incoming_bricks());
         for brick in bricks.filter(|brick| !is_refused || gluster.has_brick(name, brick)) {
             by_node.entry(&brick.node).or_default().push((name, brick));
         }

@@ -73,7 +73,7 @@ fn check_mounted(
 }
 
 /// The Pacemaker resources that run the heal gate agent, one for each gated volume.
-pub(super) fn agents(cx: &PlanContext<'_>, times: &FenceTimes) -> Vec<Primitive> {
+pub(crate) fn agents(cx: &PlanContext<'_>, times: &FenceTimes) -> Vec<Primitive> {
     let watched = heal_gates::volumes(cx.spec);
     // Without a gate, no node is queried for volumes.
     if watched.is_empty() {

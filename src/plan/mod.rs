@@ -9,7 +9,7 @@ mod brick_units;
 mod bricks;
 pub(crate) mod corosync;
 pub(crate) mod files;
-mod gate_agent;
+pub(crate) mod gate_agent;
 mod lockstep;
 mod mounts;
 mod nodes;
@@ -23,12 +23,13 @@ pub(crate) mod requests;
 mod retire;
 pub(crate) mod safety;
 mod split_brain;
-mod volumes;
+pub(crate) mod volumes;
 
 use std::borrow::Cow;
 
 use crate::desired::Spec;
 use crate::features;
+use crate::features::migration;
 use crate::features::rgmanager::{self, state::Rgmanager};
 use crate::model::{Blocked, Cause, Facts, Intent, Next, PendingQueries, Plan, Risk, SpecArguments, Step, Verb, Work};
 use crate::observed::omitted::{OmissionConflict, OmittedObjects};
@@ -112,17 +113,22 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
     for planner in PLANNERS {
         planner.assess(&cx, &mut found);
     }
-    if let Some(seen) = Rgmanager::observed(&cx) {
-        rgmanager::requests::assess(&cx, &seen, &mut found);
+    let legacy = Rgmanager::observed(&cx);
+    if let Some(seen) = &legacy {
+        rgmanager::requests::assess(&cx, seen, &mut found);
     } else {
         if let Some(request) = &intent.request {
             requests::keep_needed_steps(&cx, request, &mut found);
         } else {
+            migration::planner::assess(&cx, &mut found);
             retire::assess(&cx, &mut found);
         }
         preflight::assess(&cx, &mut found);
     }
     safety::guard(&cx, &mut found);
+    if legacy.is_none() {
+        migration::pause::assess(&cx, &mut found);
+    }
     for step in &mut found.steps {
         block_if_not_allowed(step, intent);
     }

@@ -15,6 +15,8 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         ("systemctl", ["disable", "--now", .., unit]) if unit.contains("-lockstep-") && !has_lockstep_mount(world) => {
             Risk::Safe
         }
+        // They only move files, and remove no brick.
+        ("gluster", [_, _, "volume", "remove-brick", .., "start" | "stop"]) => Risk::Safe,
         // `corosync-cmapctl` cancels `wait_for_all`, so a node that is still running could write, too.
         ("format-device" | "corosync-cmapctl" | lockstep::SCRIPT_FILE, _)
         | (

@@ -32,6 +32,7 @@ mod heal_gate;
 mod helper_programs;
 pub(crate) mod lockstep;
 mod maintenance;
+mod migration;
 mod mutations;
 mod omissions;
 mod pacemaker_gen;

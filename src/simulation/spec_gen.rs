@@ -91,6 +91,8 @@ fn volume(rng: &mut Rng, spec: &Spec, name: &VolumeName) -> Volume {
         disperse: layout.disperse,
         redundancy: layout.disperse.filter(|_| rng.chance(50)).map(|_| 1),
         bricks,
+        absent_bricks: Vec::new(),
+        migration: None,
         profile: profile(rng),
         options: options(rng, 35),
         quota: BTreeMap::new(),

@@ -89,7 +89,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 }
 
 /// The shell scripts whose simulated output is not compared with the real one, each with the reason.
-const SCRIPTS_WITHOUT_STEPS: [&str; 28] = [
+const SCRIPTS_WITHOUT_STEPS: [&str; 29] = [
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
     // It prints the output of `gluster volume heal`. The lab's test of lost files runs it.
@@ -125,6 +125,8 @@ const SCRIPTS_WITHOUT_STEPS: [&str; 28] = [
     "retire-node",
     // Only for a retired node. `tests/scripts` tests it.
     "remove-mount",
+    // Simulated files have no size. `tests/scripts` tests it, and the lab's test of removing a set runs it.
+    "query-contents",
     // Only for IPv6. `tests/scripts` tests them, and the lab's tests of IPv6 run them.
     "query-family",
     "listen-on-ipv6",

@@ -116,9 +116,10 @@ fn gluster(text: &str) -> String {
     let text = by_line(text, |line| {
         let numbered = |(tag, word)| {
             let value = line.trim().strip_prefix(&format!("<{tag}>"))?.strip_suffix(&format!("</{tag}>"))?;
-            value.parse::<u32>().ok().map(|_| line.replace(value, word))
+            value.parse::<f64>().ok().map(|_| line.replace(value, word))
         };
-        [("pid", "PID"), ("port", "PORT"), ("tcp", "PORT")].into_iter().find_map(numbered).unwrap_or(line.to_owned())
+        let masked = [("pid", "PID"), ("port", "PORT"), ("tcp", "PORT"), ("runtime", "TIME")];
+        masked.into_iter().find_map(numbered).unwrap_or(line.to_owned())
     });
     let text = without_daemon_states(&text);
     ["option", "peer", "node", "hostname"].into_iter().fold(text, |text, tag| sorted(&text, &[tag]))

@@ -524,3 +524,17 @@ fn remove_mount_keeps_the_unit_file_while_the_mount_is_busy() {
     sandbox.fake_program("systemctl", "");
     assert_eq!((remove(), remove(), Path::new(&file).exists()), (0, 0, false));
 }
+
+#[test]
+fn query_contents_counts_only_the_files_of_the_volume() {
+    let sandbox = Sandbox::new();
+    sandbox.write("brick/.glusterfs/indices/x", "internal");
+    sandbox.write("brick/folder/file", "data");
+    sandbox.write("brick/empty", "");
+    let pointer = sandbox.write("brick/pointer", "");
+    fs::set_permissions(pointer, std::os::unix::fs::PermissionsExt::from_mode(0o1000)).unwrap();
+    let query =
+        |path: &str| sandbox.run(catalog::script("query-contents"), &[&sandbox.path(path).display().to_string()], "");
+    assert!(query("brick").stdout.starts_with("2\t"), "{:?}", query("brick"));
+    assert!(!query("missing").success() && query("missing").stdout.is_empty());
+}

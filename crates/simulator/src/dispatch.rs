@@ -49,6 +49,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "query-node" => queries::query_node,
         "query-host" => host::setup::query_host,
         "query-bricks" => brick_queries::query_bricks,
+        "query-contents" => brick_queries::query_contents,
         "ss" => brick_queries::ss,
         "getfattr" if has("attr") => brick_queries::getfattr,
         "query-devices" => queries::query_devices,

@@ -1,4 +1,4 @@
-//! `volume heal`: starts the self-heal of a volume and waits until it is complete.
+//! `volume heal` and `volume rebalance`: start a task of GlusterFS, and wait until it is complete.
 
 use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
@@ -6,12 +6,14 @@ use clap_complete::engine::ArgValueCandidates;
 use super::completions;
 use crate::cli::cluster::request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
-use crate::model::Request;
+use crate::model::{Request, Verdict};
 use crate::view::Ui;
 
-/// Heal a volume
+/// Heal or rebalance a volume
 #[derive(Debug, Args)]
-#[command(after_long_help = "Examples:\n  bricklayer volume heal data00 clusters/db.yaml")]
+#[command(
+    after_long_help = "Examples:\n  bricklayer volume heal data00 clusters/db.yaml\n  bricklayer volume rebalance data00 --timeout 24h"
+)]
 pub struct VolumeArgs {
     #[command(subcommand)]
     command: VolumeCommand,
@@ -20,11 +22,15 @@ pub struct VolumeArgs {
 #[derive(Debug, Subcommand)]
 enum VolumeCommand {
     /// Start the self-heal now, and wait until all replicas are up to date
-    Heal(HealArgs),
+    Heal(NamedVolume),
+    /// Spread the existing files over all sets of bricks, after the volume has grown
+    ///
+    /// The nodes continue if the command ends early. Run it again to wait for them.
+    Rebalance(NamedVolume),
 }
 
 #[derive(Debug, Args)]
-struct HealArgs {
+struct NamedVolume {
     /// The name of the volume
     #[arg(value_name = "NAME", add = ArgValueCandidates::new(completions::volumes))]
     name: String,
@@ -33,11 +39,20 @@ struct HealArgs {
 }
 
 pub async fn run(args: &VolumeArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
-    let VolumeCommand::Heal(HealArgs { name, options }) = &args.command;
+    let (VolumeCommand::Heal(volume) | VolumeCommand::Rebalance(volume)) = &args.command;
+    let NamedVolume { name, options } = volume;
     with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
         let name = find_by_name("volume", name, cluster.spec().volumes.keys())?.clone();
-        let report = run_request(Request::Heal(name.clone()), options.timeout, ui, cluster, interrupt).await?;
-        print_result(ui, cluster, &report, &format!("volume {name}: nothing left to heal"))
+        if let VolumeCommand::Heal(_) = args.command {
+            let report = run_request(Request::Heal(name.clone()), options.timeout, ui, cluster, interrupt).await?;
+            return print_result(ui, cluster, &report, &format!("volume {name}: nothing left to heal"));
+        }
+        let mut report = run_request(Request::Rebalance(name.clone()), options.timeout, ui, cluster, interrupt).await?;
+        if report.verdict == Verdict::UpToDate {
+            report =
+                run_request(Request::AwaitRebalance(name.clone()), options.timeout, ui, cluster, interrupt).await?;
+        }
+        print_result(ui, cluster, &report, &format!("volume {name}: the rebalance is complete"))
     })
     .await
 }

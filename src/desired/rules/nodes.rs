@@ -186,7 +186,7 @@ pub(super) fn require<'a>(
     }
     if spec.absent.nodes.contains(node) {
         let message = format!("{node} has `state: absent`, but still has a brick");
-        let hint = "only a node without bricks can be retired: remove `state: absent`";
+        let hint = "delete the brick here and lower `replica`, or write a brick of another node in its place";
         return findings.error(path, "unknown-node", message, hint);
     }
     let all = "add it to `nodes`, or write the name of an existing node";

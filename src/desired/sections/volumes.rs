@@ -9,6 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::desired::format::options_schema;
 use crate::desired::format::short_form::{MapReader, word_or_map};
+use crate::features::migration::route::Migration;
 use crate::model::{AbsPath, InvalidValue, NodeName};
 use crate::tools::gluster_options::{self, special};
 
@@ -49,6 +50,15 @@ pub struct Volume {
     /// set. The bricks of a set must be on different nodes.
     #[serde(default)]
     pub bricks: Vec<Brick>,
+    /// The bricks to take out of the volume: `[node03:/glvol00/brick]`. Move an entry here from `bricks`, and lower
+    /// `replica`, remove its whole set, or write a new brick in its place. The files of a set that is removed move to the
+    /// other sets first. This needs `--allow destructive`, but deletes no directory. Afterwards, you can delete the
+    /// entry.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub absent_bricks: Vec<Brick>,
+    /// What is left to do for `absent_bricks`. While it is set, the shape and the bricks are not those of the spec.
+    #[serde(skip)]
+    pub migration: Option<Box<Migration>>,
     /// A group of options for a workload. An option in `options` takes precedence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<Profile>,
@@ -98,6 +108,15 @@ impl Volume {
     /// Whether the volume uses the lockstep protocol. Every decision about the protocol starts here.
     pub(crate) fn uses_lockstep(&self) -> bool {
         self.lockstep.unwrap_or(self.lockstep_by_default) && self.state != VolumeState::Absent
+    }
+
+    /// Its bricks, and those that are about to replace some of them.
+    pub(crate) fn all_bricks(&self) -> impl Iterator<Item = &Brick> {
+        self.bricks.iter().chain(self.incoming_bricks())
+    }
+
+    pub(crate) fn incoming_bricks(&self) -> &[Brick] {
+        self.migration.as_ref().map_or(&[], |migration| &migration.incoming)
     }
 
     pub(crate) fn has_brick_on(&self, node: &NodeName) -> bool {

@@ -11,6 +11,7 @@ mod freeze;
 mod heal;
 pub(crate) mod hold;
 mod needs;
+mod rebalance;
 mod recover;
 mod relocate;
 mod replace;
@@ -41,6 +42,8 @@ fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
         Request::Recover(service, from) => Box::new(recover::Recover(service, from)),
         Request::Backup(request) => Box::new(backup::UseBackup(request)),
         Request::Heal(volume) => Box::new(heal::HealVolume(volume)),
+        Request::Rebalance(name) => Box::new(rebalance::RebalanceVolume { name, has_begun: false }),
+        Request::AwaitRebalance(name) => Box::new(rebalance::RebalanceVolume { name, has_begun: true }),
         Request::Fence(node, since) => Box::new(fence::FenceTest(node, since.as_deref())),
         Request::Measured(node, ms) => Box::new(fence::SaveTime(node, *ms)),
         Request::ConfirmOff(node) => Box::new(confirm_off::ConfirmOff(node)),

@@ -48,12 +48,8 @@ fn bricks(node: &RetiredNode<'_>) -> Option<Blocked> {
         Observed::Unknown(why) => return Some(unknown(format!("it is not known whether {name} has bricks: {why}"))),
     };
     let because =
-        format!("volume {volume} has the brick {}:{}, and bricklayer removes no bricks", brick.host, brick.path);
-    let hint = format!(
-        "{} and keep its bricks in the spec; to give them a new machine, run {}",
-        keep(node),
-        node.cx.suggest(Next::Replace(name))
-    );
+        format!("volume {volume} has the brick {}:{}, which the spec does not remove", brick.host, brick.path);
+    let hint = format!("describe volume {volume} in the spec without that brick, and keep the `addresses` of {name}");
     Rule::RetireBricks.block(because, hint)
 }
 

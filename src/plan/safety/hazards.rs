@@ -108,14 +108,14 @@ fn dangerous_steps(
 fn replicas(hazard: &Hazard) -> Option<&VolumeName> {
     match hazard {
         Hazard::Replicas(volume) | Hazard::Once(volume) => Some(volume),
-        Hazard::Access(_) | Hazard::Cluster | Hazard::Fencing | Hazard::Quorum => None,
+        _ => None,
     }
 }
 
 fn access(hazard: &Hazard) -> Option<&VolumeName> {
     match hazard {
         Hazard::Access(volume) => Some(volume),
-        Hazard::Replicas(_) | Hazard::Once(_) | Hazard::Cluster | Hazard::Fencing | Hazard::Quorum => None,
+        _ => None,
     }
 }
 

@@ -10,10 +10,8 @@ use super::steps::VolumePlanner;
 use crate::model::{Cause, Command, Condition, Difference, Observed, Sentence, Step, SubjectState, Verb};
 use crate::observed::pool::unreachable_but_connected;
 use crate::plan::planner::{Assessment, POLL};
-use crate::tools::gluster::{self, FixLayoutStatus, LAYOUT};
-
-/// The value of the `user.*` volume option that tracks `rebalance fix-layout`, while that is still due.
-const PENDING: &str = "owed";
+use crate::tools::gluster::transfer::{self, TransferPhase};
+use crate::tools::gluster::{self, LAYOUT, LAYOUT_IS_DUE};
 
 /// The value of the `user.*` option that tracks fix-layout, once done. glusterd cannot reset a single such option.
 const DONE: &str = "done";
@@ -23,7 +21,7 @@ fn set_mark(volume: &VolumePlanner<'_>, value: &str) -> Command {
 }
 
 fn is_due(there: &gluster::VolumeInfo) -> bool {
-    there.options.get(LAYOUT).is_some_and(|value| value == PENDING)
+    there.options.get(LAYOUT).is_some_and(|value| value == LAYOUT_IS_DUE)
 }
 
 /// Plans to mark a volume as needing a fix-layout before it grows. Returns the condition that the marker is set.
@@ -33,8 +31,9 @@ pub(super) fn mark(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo, foun
         found.met(marked.clone());
     } else {
         let summary = Sentence::new("mark the layout").of_volume(volume.name).words("as outdated");
-        let step =
-            volume.step(Verb::MarkLayout, summary, set_mark(volume, PENDING)).because(Difference::new(LAYOUT, PENDING));
+        let step = volume
+            .step(Verb::MarkLayout, summary, set_mark(volume, LAYOUT_IS_DUE))
+            .because(Difference::new(LAYOUT, LAYOUT_IS_DUE));
         found.add_step(step.provides(marked.clone()));
     }
     marked
@@ -47,22 +46,22 @@ pub(super) fn rebalance(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo,
     }
     let Some(node) = volume.gluster.pool.connected.first() else { return };
     let subject = volume.subject();
-    match volume.cx.query(node, &gluster::fix_layout_status(volume.name.as_str())) {
-        Observed::Known(status) => match *status {
-            FixLayoutStatus::NotBegun => {
+    match volume.cx.query(node, &transfer::rebalance_status(volume.name.as_str())) {
+        Observed::Known(status) => match status.phase {
+            TransferPhase::NotBegun | TransferPhase::Aborted => {
                 let summary = Sentence::new("rebalance the layout").of_volume(volume.name).words("(fix-layout)");
-                let step = volume.step(Verb::FixLayout, summary, gluster::fix_layout(volume.name.as_str()));
+                let step = volume.step(Verb::FixLayout, summary, transfer::fix_layout(volume.name.as_str()));
                 let why = Difference::changed("layout", "without the new bricks", "all bricks");
                 found.add_step(step.because(why));
             }
-            FixLayoutStatus::Underway => {
+            TransferPhase::Underway => {
                 let summary = format!("the layout rebalance of volume {} to end", volume.name);
                 found.add_step(Step::wait(&subject, Verb::FixLayout, summary, POLL));
             }
-            FixLayoutStatus::Done => {
+            TransferPhase::Complete => {
                 let summary = Sentence::new("mark the layout").of_volume(volume.name).words("as up to date");
                 let step = volume.step(Verb::MarkLayout, summary, set_mark(volume, DONE));
-                found.add_step(step.because(Difference::changed(LAYOUT, PENDING, DONE)));
+                found.add_step(step.because(Difference::changed(LAYOUT, LAYOUT_IS_DUE, DONE)));
             }
         },
         Observed::Pending(_) => {}

@@ -19,6 +19,7 @@ use steps::VolumePlanner;
 pub(super) use refused::{FollowsShapes, has_wrong_shape};
 pub(super) use reshape::{BrickSetChange, change};
 pub(super) use steps::heal_now;
+pub(crate) use steps::needs_all_bricks;
 
 pub(super) struct Volumes;
 

@@ -158,15 +158,15 @@ impl VolumePlanner<'_> {
             BrickSetChange::Impossible(because) => {
                 found.met(self.subject().is(SubjectState::Grown));
                 let (summary, limit) = if self.volume.shape() == volume_shape::of_existing(there) {
-                    let limit = "bricks can only be added, or get new paths on one node at a time";
+                    let limit = "a brick is removed only if `absentBricks` lists it";
                     (format!("change the bricks of volume {}", self.name), limit)
                 } else {
                     let desired = volume_shape::describe(self.volume.shape(), self.volume.bricks.len());
-                    let limit = "the type of a volume and the order of its bricks cannot be changed";
+                    let limit =
+                        "a replica is removed only if `absentBricks` lists it, and the type of a volume cannot change";
                     (format!("change volume {} to {desired}", self.name), limit)
                 };
-                let hint =
-                    format!("{limit}: set the existing ones in the spec, or create a second volume and copy the data");
+                let hint = format!("{limit}: list the old bricks there, or set the existing ones in the spec");
                 let step = Step::blocked(&self.subject(), Verb::Shape, summary, Cause::Refused, because, hint);
                 found.add_step(step.provides(conditions::volume_shaped(self.name)));
                 return false;
@@ -198,6 +198,7 @@ impl VolumePlanner<'_> {
             let summary = Sentence::new(format!("reset option {name}")).of_volume(self.name).words("to its default");
             let command = gluster::reset(self.name.as_str(), name);
             let step = self.step(Verb::Reset, summary, command).part(name).because(Difference::removed(name, now));
+            let step = self.with_graph_switch(step, there, [(name.as_str(), None)]);
             if let Some(impact) = options::impact_of_reset(name, self.volume) {
                 found.add_step(step.at_risk(Risk::Disruptive, impact));
             } else {
@@ -214,6 +215,8 @@ impl VolumePlanner<'_> {
         if !changes.set.is_empty() {
             // Options that are no longer managed are reset before the list of managed options is updated.
             let mut step = self.set(&changes).requires(self.subject().is(SubjectState::WithoutOutdatedOptions));
+            let new = changes.set.iter().map(|(name, value)| (name.as_str(), Some(value.as_str())));
+            step = self.with_graph_switch(step, there, new);
             if there.started && options::switches_tls(&changes.set, &there.options) {
                 step = step.at_risk(Risk::Disruptive, options::TLS_IMPACT);
             }
@@ -221,6 +224,20 @@ impl VolumePlanner<'_> {
             let lowers = self.cx.spec.has_manager() && options::lowers_ping_timeout(&changes.set, &there.options);
             found.add_step(if lowers { step.requires(conditions::pacemaker_configured(self.cx.spec)) } else { step });
         }
+    }
+
+    /// Marks a step that adds or removes a translator of the clients. A value of `None` is the default.
+    fn with_graph_switch<'o>(
+        &self,
+        step: Step,
+        there: &gluster::VolumeInfo,
+        new: impl IntoIterator<Item = (&'o str, Option<&'o str>)>,
+    ) -> Step {
+        let switches = |(name, new)| special::switches_graph(name, there.options.get(name).map(String::as_str), new);
+        if there.started && new.into_iter().any(switches) {
+            return step.endangers(Hazard::OpenFiles(self.name.clone()));
+        }
+        step
     }
 
     /// The bricks of the spec that the volume has, at any path on their nodes.

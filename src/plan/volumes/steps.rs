@@ -119,8 +119,8 @@ impl VolumePlanner<'_> {
             moved.map(|(desired, existing)| format!("{}, not {}", existing.path, desired.path)).collect();
         let because = format!("its bricks on {node} are at other paths: {}", moved.join("; "));
         let hint = format!(
-            "to keep them, correct the paths in the spec; to move them, run {}, which fills the new directories \
-             from the other replicas and discards the old ones",
+            "to keep them, correct the paths in the spec; to move them, list the old ones in `absentBricks`; if they are \
+             lost, run {}",
             self.cx.suggest(Next::Replace(node))
         );
         let summary = format!("move the bricks of volume {} on {node}", self.name);
@@ -140,6 +140,7 @@ impl VolumePlanner<'_> {
         let mut step = self
             .step(Verb::Grow, format!("grow volume {} to {then}", self.name), command)
             .because(Difference::changed("shape", now, then))
+            .endangers(Hazard::OpenFiles(self.name.clone()))
             .requires(started(self.name));
         if volume_shape::set_size(volume_shape::of_existing(there)) > 1 {
             step = step.endangers(Hazard::Replicas(self.name.clone()));
@@ -149,9 +150,14 @@ impl VolumePlanner<'_> {
         }
         step = self.node_requirements(new.iter().copied()).fold(step, Step::requires);
         let impact = if raise {
-            "self-heal copies all files to the new bricks while clients continue to read and write"
+            "self-heal copies all files to the new bricks while clients continue to read and write".to_owned()
+        } else if self.volume.migration.is_some() {
+            "new files are spread over all bricks".to_owned()
         } else {
-            "new files are spread over all bricks; existing files stay where they are until you rebalance the volume"
+            let rebalance = self.cx.suggest(Next::Rebalance(self.name.as_str()));
+            format!(
+                "new files are spread over all bricks; existing files stay where they are until you run {rebalance}"
+            )
         };
         step.at_risk(Risk::Safe, impact)
     }
@@ -174,4 +180,13 @@ pub(in crate::plan) fn heal_now(cx: &PlanContext<'_>, gluster: &GlusterState, na
     let now =
         Step::run(&Subject::new(SubjectKind::Volume, name), Verb::HealNow, summary, place, gluster::resume_heal(name));
     (!cx.intent.ran.contains(&now.id) && !lockstep::has_options(gluster, name)).then(|| now.in_lane(Lane::Gluster))
+}
+
+/// Makes a step that moves files wait until all bricks of the volume run and are healed.
+pub(crate) fn needs_all_bricks(step: Step, name: &VolumeName, volume: &Volume) -> Step {
+    if volume.is_redundant() {
+        step.endangers(Hazard::Replicas(name.clone()))
+    } else {
+        step.requires(conditions::volume_healed(name))
+    }
 }

@@ -122,12 +122,13 @@ fn a_retired_node_hands_over_its_service_and_can_be_added_again() {
 }
 
 #[test]
-fn a_node_with_bricks_is_refused_at_once() {
+fn a_node_with_a_brick_that_the_spec_does_not_remove_is_refused_at_once() {
     let arbiter = Shape(Layout::Arbiter, Fencing::Controller);
     let text = replaced(&arbiter.text(), "node03: {id: 3,", "node03: {state: absent, id: 3,");
     assert_shows(&validate(&text), &["node03 has `state: absent`, but still has a brick"]);
     let mut cluster = arbiter.deployed();
-    let text = replaced(&text, ", node03:/bricks/data/brick", "");
+    let text =
+        replaced(&text, ", node02:/bricks/data/brick, node03:/bricks/data/brick", ", node02:/bricks/other/brick");
     cluster.set_spec(&replaced(&text, "replica: 3, arbiter: 1", "replica: 2"));
     cluster.assert_refused(&["volume data has the brick node03m:/bricks/data/brick"]);
 }

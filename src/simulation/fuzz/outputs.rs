@@ -29,7 +29,7 @@ const PARSERS: [(&str, Parser); 15] = [
     ("pool-list", |output| accepts(&gluster::pool(), output)),
     ("volume-info", |output| accepts(&gluster::volumes(), output)),
     ("volume-heal", |output| accepts(&gluster::heal("vol"), output)),
-    ("rebalance", |output| accepts(&gluster::fix_layout_status("vol"), output)),
+    ("rebalance", |output| accepts(&gluster::transfer::rebalance_status("vol"), output)),
     ("cmapctl", |output| accepts(&corosync::cmap(), output)),
     ("qdevice-tool", |output| accepts(&corosync::device(), output)),
     ("certutil", |output| accepts(&corosync::certificate(), output)),

@@ -151,10 +151,8 @@ fn with_retired_brick() -> Cluster {
     let mut cluster = file_server(&format!("replica: 3, bricks: [node01:{BRICK}, node02:{BRICK}, node03:{BRICK}]"));
     cluster.edit("volumes:", "mounts: {data: {volume: data, path: /data}}\nvolumes:");
     cluster.converge();
-    cluster.edit(
-        &format!("3, bricks: [node01:{BRICK}, node02:{BRICK}, node03"),
-        &format!("2, bricks: [node01:{BRICK}, node02"),
-    );
+    // The spec does not remove the brick of node02, so it does not describe this volume.
+    cluster.edit(&format!("replica: 3, bricks: [node01:{BRICK}, node02:{BRICK}, node03"), "bricks: [node01");
     cluster.edit("node03: {}", "node03: {state: absent}");
     cluster
 }

@@ -49,7 +49,7 @@ fn shorten_at(path: &[&str], value: &mut OutputValue, forms: &Forms) {
 
 /// The schema has no default for the file system of a brick, because only a brick with a device has one.
 fn is_default_filesystem(path: &[&str], key: &str, value: &OutputValue) -> bool {
-    matches!((path, key, value), ([.., "bricks"], "filesystem", OutputValue::Text(name)) if name == Filesystem::default().name())
+    matches!((path, key, value), ([.., "bricks" | "absentBricks"], "filesystem", OutputValue::Text(name)) if name == Filesystem::default().name())
 }
 
 /// The word that says the same as `map`.

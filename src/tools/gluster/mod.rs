@@ -6,6 +6,7 @@
 pub mod names;
 pub mod options;
 pub mod quota;
+pub mod transfer;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -36,6 +37,8 @@ pub const NOTHING_OWNED: &str = "none";
 
 /// The volume option that marks a volume with new bricks whose layout must be rebalanced (fix-layout).
 pub const LAYOUT: &str = "user.bricklayer.layout";
+/// The value of [`LAYOUT`] until that has ended on every node.
+pub const LAYOUT_IS_DUE: &str = "owed";
 
 /// The peer state "Peer in Cluster" (`gd_friend_sm_state` in glusterd-sm.h).
 const IN_CLUSTER: u32 = 3;
@@ -241,46 +244,6 @@ fn read_heal(output: &Output) -> Result<PendingHeals, ReadError> {
         }
         Ok(heal)
     })
-}
-
-/// The progress of a layout rebalance (fix-layout).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FixLayoutStatus {
-    /// Directories are not extended to the new bricks yet: fix-layout has not started, was stopped or has failed.
-    NotBegun,
-    Underway,
-    /// The rebalance is complete on every node.
-    Done,
-}
-
-/// Reads the progress of a layout rebalance. This needs a transaction of the whole pool, which a node that does not
-/// answer delays.
-#[must_use]
-pub fn fix_layout_status(volume: &str) -> Query<FixLayoutStatus> {
-    Query { command: reads(["volume", "rebalance", volume, "status"]), read: read_fix_layout_status }
-}
-
-fn read_fix_layout_status(output: &Output) -> Result<FixLayoutStatus, ReadError> {
-    let status = reply(output, |root| {
-        each(root, "volRebalance", "node").map(|node| number(node, "status")).collect::<Result<Vec<u32>, _>>()
-    });
-    match status {
-        // In `gf_defrag_status` in rpc/xdr, 1 and 5 mean started, 3 and 7 complete. All others mean not started,
-        // stopped or failed.
-        Ok(nodes) if nodes.iter().any(|status| matches!(status, 1 | 5)) => Ok(FixLayoutStatus::Underway),
-        Ok(nodes) if !nodes.is_empty() && nodes.iter().all(|status| matches!(status, 3 | 7)) => {
-            Ok(FixLayoutStatus::Done)
-        }
-        Ok(_) => Ok(FixLayoutStatus::NotBegun),
-        Err(ReadError::Refused(error)) if error.contains("not started") => Ok(FixLayoutStatus::NotBegun),
-        Err(error) => Err(error),
-    }
-}
-
-/// Starts a layout rebalance (fix-layout), which extends the directories to new bricks. Existing files are not moved.
-#[must_use]
-pub fn fix_layout(volume: &str) -> Command {
-    changes(["volume", "rebalance", volume, "fix-layout", "start"])
 }
 
 /// Adds a node to the trusted pool.

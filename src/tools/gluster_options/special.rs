@@ -98,3 +98,32 @@ pub fn misfit(name: &str, value: &str, shape: VolumeShape) -> Option<String> {
         _ => None,
     }
 }
+
+/// The options that add a translator to the graph of each client (`client_graph_builder` in glusterd-volgen.c).
+const TRANSLATORS: [&str; 18] = [
+    "debug.delay-gen",
+    "debug.error-gen",
+    "debug.trace",
+    "features.cloudsync",
+    "features.ctime",
+    "features.shard",
+    "features.uss",
+    "network.compression",
+    "performance.client-io-threads",
+    "performance.io-cache",
+    "performance.nl-cache",
+    "performance.open-behind",
+    "performance.parallel-readdir",
+    "performance.quick-read",
+    "performance.read-ahead",
+    "performance.readdir-ahead",
+    "performance.stat-prefetch",
+    "performance.write-behind",
+];
+
+/// Whether a change of the option makes mounted clients switch to a new graph. A value of `None` is the default.
+#[must_use]
+pub fn switches_graph(name: &str, from: Option<&str>, to: Option<&str>) -> bool {
+    let [from, to] = [from, to].map(|value| value.or_else(|| super::default(name)).unwrap_or("off"));
+    TRANSLATORS.contains(&name) && !super::same(name, from, to)
+}

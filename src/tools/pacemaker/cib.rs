@@ -18,6 +18,8 @@ pub const ADOPTED: &str = "bricklayer-adopted";
 pub const DATABASE: &str = "bricklayer-database";
 /// The meta attribute of a resource that a restore has stopped. Its value is the name of the backup.
 pub const HELD: &str = "bricklayer-restore";
+/// The meta attribute of a resource that is stopped while the bricks of a volume change. Its value is that volume.
+pub const PAUSED: &str = "bricklayer-pause";
 /// The property set for bricklayer's own data: measured fencing times and saved service definitions.
 pub const MEASURED: &str = "bricklayer-properties";
 

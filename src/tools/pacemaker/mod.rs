@@ -22,8 +22,8 @@ pub use adopted::{
 };
 pub use agent_metadata::{Metadata, metadata, ocf_metadata};
 pub use cib::{
-    ADOPTED, Cib, DATABASE, HELD, MEASURED, OWNED, boolean, cib, excluded, has_created_resources, is_fence_device,
-    meta, owned_resources,
+    ADOPTED, Cib, DATABASE, HELD, MEASURED, OWNED, PAUSED, boolean, cib, excluded, has_created_resources,
+    is_fence_device, meta, owned_resources,
 };
 pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};

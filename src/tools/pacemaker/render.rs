@@ -379,12 +379,14 @@ fn group(group: &DesiredGroup, existing: Option<&Element>) -> Element {
         .with_children(members.iter().map(|member| with_hold(primitive(member), existing)))
 }
 
-/// A member stays stopped while a restore replaces its data.
+/// A member stays stopped while a restore replaces its data, or while the bricks of its volume change.
 fn with_hold(mut member: Element, group: Option<&Element>) -> Element {
     let current = group.and_then(|group| group.children.iter().find(|child| child.id() == member.id()));
-    if let Some(backup) = current.and_then(|current| cib::meta(current, cib::HELD)) {
-        let set = format!("{}-meta", member.id());
-        set_meta(&mut member, &set, &[("target-role", Role::Stopped.word()), (cib::HELD, backup)]);
+    for mark in [cib::HELD, cib::PAUSED] {
+        if let Some(reason) = current.and_then(|current| cib::meta(current, mark)) {
+            let set = format!("{}-meta", member.id());
+            set_meta(&mut member, &set, &[("target-role", Role::Stopped.word()), (mark, reason)]);
+        }
     }
     member
 }

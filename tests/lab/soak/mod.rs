@@ -10,6 +10,7 @@ mod ipv6;
 mod killed_applies;
 mod lifecycle;
 mod lockstep;
+mod migration;
 mod power_cuts;
 mod readiness;
 mod replace_node;

@@ -47,6 +47,14 @@ fn query_brick(world: &World, at: &NodeName, path: &str) -> Result<String, Strin
     Ok(format!("{path}\t{kind}\t{mount}\t{partition}\t{volume}\t{pending}\t{process}\t{size}\t{free}\t{empty}\n"))
 }
 
+/// Simulates the script `query-contents BRICK`. Each simulated file has 4 KiB.
+pub fn query_contents(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    match call.args.first().and_then(|path| world.nodes[at].directory(path)) {
+        Some(directory) => printed(format!("{}\t{}\n", directory.files, directory.files * 4)),
+        None => failed(2, "cd: can't cd to the brick\n"),
+    }
+}
+
 fn is_empty(world: &World, at: &NodeName, path: &str) -> bool {
     let node = &world.nodes[at];
     let below = |other: &String| other != path && is_below(path, other);

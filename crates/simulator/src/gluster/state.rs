@@ -96,6 +96,9 @@ pub struct Volume {
     /// The ID of the last `fix-layout` task. None if none was started since bricks were last added.
     #[serde(default)]
     pub rebalance: Option<String>,
+    /// The last task that moves files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub task: Option<MoveTask>,
     /// The bricks, set by set.
     pub bricks: Vec<BrickRef>,
     /// The options that are set, newest first.
@@ -103,6 +106,18 @@ pub struct Volume {
     /// The quota limits in bytes, by directory.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub limits: BTreeMap<String, u64>,
+}
+
+/// A `rebalance` or a `remove-brick ... start`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MoveTask {
+    pub id: String,
+    /// The bricks to empty. A rebalance has none.
+    pub leaving: Vec<BrickRef>,
+    pub ends_ms: u64,
+    /// Once it has ended: how many files have moved, and how many were skipped.
+    pub result: Option<(u64, u64)>,
 }
 
 /// Whether the value of an option means `on`.

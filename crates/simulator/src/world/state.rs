@@ -65,6 +65,12 @@ pub struct World {
     /// For each volume, how many entries the simulated self-heal leaves pending until `gluster volume heal` runs.
     #[serde(default)]
     pub left_behind: BTreeMap<String, u64>,
+    /// For each volume, how many files clients keep writing to. `remove-brick` does not move them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub busy_files: BTreeMap<String, u64>,
+    /// The volumes whose bricks have changed under a running database, which can lose rows.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub changed_under_database: BTreeSet<String>,
     /// The simulated time of the last `gluster volume heal`, by volume.
     #[serde(default)]
     pub crawled: BTreeMap<String, u64>,

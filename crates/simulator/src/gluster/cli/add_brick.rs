@@ -102,7 +102,7 @@ fn extend_volume(
     transaction::commit(world, members, &volume.name, |copy| {
         copy.bricks.clone_from(&bricks);
         (copy.replica, copy.arbiter) = (replica, arbiter);
-        copy.rebalance = None;
+        (copy.rebalance, copy.task) = (None, None);
     });
     if replica > volume.replica {
         mark_stale(world, &Volume { replica, bricks, ..volume.clone() }, new);

@@ -87,6 +87,7 @@ fn new_volume(name: &str, id: String, arguments: &BrickArguments<'_>, bricks: Ve
         disperse: arguments.disperse,
         redundancy: arguments.redundancy,
         rebalance: None,
+        task: None,
         bricks,
         limits: std::collections::BTreeMap::new(),
         options: options.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),

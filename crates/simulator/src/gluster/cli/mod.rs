@@ -19,4 +19,5 @@ mod reset_brick;
 mod staging;
 mod status;
 mod transaction;
+mod transfer;
 mod xml;

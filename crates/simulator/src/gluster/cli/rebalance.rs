@@ -1,8 +1,8 @@
-//! Simulates `gluster volume rebalance VOLUME fix-layout start` and `status`. The task finishes at once.
+//! Simulates `gluster volume rebalance`. A fix-layout finishes at once.
 
-use super::staging;
 use super::transaction::{self, begin_failed, no_such_volume};
-use super::xml::{Xml, accepted, answer, refused};
+use super::transfer;
+use super::xml::{accepted, answer, refused};
 use crate::gluster::state::Volume;
 use crate::{NodeName, Output, World};
 
@@ -16,8 +16,8 @@ fn begin(world: &mut World, at: &NodeName, name: &str) -> Result<(Vec<NodeName>,
     if volume.bricks.len() == volume.set_size() { Err(not_distributed(name)) } else { Ok((members, volume)) }
 }
 
-/// Simulates `volume rebalance VOLUME fix-layout start`.
-pub fn fix_layout(world: &mut World, at: &NodeName, name: &str) -> Output {
+/// Simulates `volume rebalance VOLUME [fix-layout] start`.
+pub fn start(world: &mut World, at: &NodeName, name: &str, is_layout_only: bool) -> Output {
     let (members, volume) = match begin(world, at, name) {
         Ok(begun) => begun,
         Err(output) => return output,
@@ -25,12 +25,28 @@ pub fn fix_layout(world: &mut World, at: &NodeName, name: &str) -> Output {
     if !volume.started() {
         return refused_rebalance(&format!("Rebalance on volume {name} failed. Volume is not started."));
     }
-    let task = world.uuid();
-    transaction::commit(world, &members, name, |copy| copy.rebalance = Some(task.clone()));
+    match transfer::current(world, &members, &volume) {
+        Some(task) if !task.leaving.is_empty() => {
+            return refused_rebalance(&format!(
+                "A remove-brick task on volume {name} is not yet committed. Either commit or stop the remove-brick task."
+            ));
+        }
+        Some(task) if task.result.is_none() => {
+            return refused_rebalance(&format!("Rebalance on {name} is already started"));
+        }
+        _ => {}
+    }
+    let task = if is_layout_only {
+        let task = world.uuid();
+        transaction::commit(world, &members, name, |copy| (copy.rebalance, copy.task) = (Some(task.clone()), None));
+        task
+    } else {
+        transfer::start(world, &members, &volume, Vec::new())
+    };
     accepted(|xml| {
         xml.element(OPERATION, |xml| {
             xml.leaf("task-id", &task);
-            xml.leaf("op", 4);
+            xml.leaf("op", if is_layout_only { 4 } else { 1 });
         });
     })
 }
@@ -41,40 +57,21 @@ pub fn status(world: &mut World, at: &NodeName, name: &str) -> Output {
         Ok(begun) => begun,
         Err(output) => return output,
     };
-    let Some(task) = &volume.rebalance else {
-        return refused_rebalance(&format!("Rebalance not started for volume {name}."));
+    let (id, state) = match (transfer::current(world, &members, &volume), volume.rebalance) {
+        (Some(task), _) if task.leaving.is_empty() => {
+            let state = (transfer::phase(&task), task.result.unwrap_or_default());
+            (task.id, state)
+        }
+        (None, Some(id)) => (id, ((7, "fix-layout completed"), (0, 0))),
+        _ => return refused_rebalance(&format!("Rebalance not started for volume {name}.")),
     };
-    let nodes: Vec<(String, String)> = members.iter().map(|member| name_and_uuid(world, at, member)).collect();
     accepted(|xml| {
         xml.element(OPERATION, |xml| {
-            xml.leaf("task-id", task);
+            xml.leaf("task-id", &id);
             xml.leaf("op", 3);
-            xml.leaf("nodeCount", nodes.len());
-            for (name, id) in &nodes {
-                xml.element("node", |xml| {
-                    xml.leaf("nodeName", name);
-                    xml.leaf("id", id);
-                    progress(xml);
-                });
-            }
-            xml.element("aggregate", progress);
+            transfer::progress(xml, (world, at), (&members, &volume.bricks), state);
         });
     })
-}
-
-fn progress(xml: &mut Xml) {
-    for count in ["files", "size", "lookups", "failures", "skipped"] {
-        xml.leaf(count, 0);
-    }
-    xml.leaf("status", 7);
-    xml.leaf("statusStr", "fix-layout completed");
-    xml.leaf("runtime", "0.00");
-}
-
-fn name_and_uuid(world: &World, at: &NodeName, member: &NodeName) -> (String, String) {
-    let id = world.nodes[member].glusterd.uuid.clone();
-    let name = if member == at { "localhost".to_owned() } else { staging::shown_name(world, at, member) };
-    (name, id)
 }
 
 fn not_distributed(name: &str) -> Output {

@@ -3,6 +3,7 @@
 use super::xml::{Xml, answer, refused_operation};
 use crate::gluster::state::Volume;
 use crate::program::failed;
+use crate::world::node::Node;
 use crate::world::state::PeerConnection;
 use crate::{NodeName, Output, World};
 
@@ -44,12 +45,22 @@ pub(crate) fn begin(world: &mut World, at: &NodeName, volume: &str) -> Result<Ve
 
 /// Changes a volume in the configuration of each member that takes part in the transaction.
 pub(crate) fn commit(world: &mut World, members: &[NodeName], volume: &str, mut change: impl FnMut(&mut Volume)) {
+    let mut has_other_bricks = false;
     for member in members {
         let volumes = world.nodes.get_mut(member).map(|node| &mut node.glusterd.volumes);
         if let Some(copy) = volumes.and_then(|volumes| volumes.iter_mut().find(|copy| copy.name == volume)) {
+            let bricks = copy.bricks.clone();
             change(copy);
             copy.version += 1;
+            has_other_bricks |= copy.bricks != bricks;
         }
+    }
+    let runs_database = |node: &Node| {
+        node.mounts.values().any(|mount| mount.source.rsplit_once('/').is_some_and(|(_, name)| name == volume))
+            && node.resources.values().any(|resource| resource.agent == "pgsql")
+    };
+    if has_other_bricks && world.nodes.values().any(runs_database) {
+        world.changed_under_database.insert(volume.to_owned());
     }
 }
 

@@ -1,0 +1,301 @@
+//! Stops services while a step changes the graph of their volume's clients, or moves files between bricks.
+//!
+//! After a graph switch, the kernel has two caches for each open file, and a database loses rows. A pause is in the
+//! CIB, so it survives a failover and an interrupted run. It begins only when such a step needs nothing else, and it
+//! ends as soon as no such step can run: a step that fails or is blocked never keeps a service stopped.
+
+use crate::desired::{Service, conditions, pacemaker_ids, subjects};
+use crate::model::{
+    Blocked, Cause, Condition, Difference, Hazard, Lane, Next, Observed, Place, Risk, Role, Sentence, ServiceName,
+    Step, SubjectState, Verb, VolumeName, Work,
+};
+use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::gate_agent;
+use crate::plan::planner::{Assessment, POLL};
+use crate::tools::pacemaker::{self, PAUSED};
+use crate::tools::xml::Element;
+
+/// The member of the service that has the mark of a pause, and the volume that the mark names.
+fn mark<'a>(pacemaker: &'a PacemakerState, service: &ServiceName) -> Option<(&'a str, &'a str)> {
+    let mut members = pacemaker.cib.top_level(service.as_str())?.each("primitive");
+    members.find_map(|member| Some((member.id(), pacemaker::meta(member, PAUSED)?)))
+}
+
+fn running_pacemaker(cx: &PlanContext<'_>) -> Option<PacemakerState> {
+    let is_needed = !cx.spec.services.is_empty() && !cx.spec.volumes.is_empty();
+    is_needed.then(|| PacemakerState::observed(cx).known().cloned())?
+}
+
+/// The volumes of the services that are paused, or that have not started yet after a pause of this run.
+pub(super) fn interrupted_volumes<'a>(cx: &PlanContext<'a>) -> Vec<&'a VolumeName> {
+    let Some(pacemaker) = running_pacemaker(cx) else { return Vec::new() };
+    let is_interrupted = |(name, _): &(&ServiceName, &Service)| {
+        let was_paused = || cx.intent.ran.contains(&subjects::service(name).step_id(Verb::Resume));
+        mark(&pacemaker, name).is_some() || (was_paused() && pacemaker.state.owner(name.as_str()).is_none())
+    };
+    let services = cx.spec.present_services().filter(is_interrupted);
+    services.flat_map(|(_, service)| service.volumes(cx.spec)).map(|(name, _)| name).collect()
+}
+
+fn paused_message(service: &ServiceName, volume: &str) -> String {
+    format!("service {service} is stopped for a change of volume {volume}")
+}
+
+pub(super) fn problems(cx: &PlanContext<'_>) -> Vec<String> {
+    let Some(pacemaker) = running_pacemaker(cx) else { return Vec::new() };
+    let problem = |(name, _): (&ServiceName, &Service)| {
+        let message = paused_message(name, mark(&pacemaker, name)?.1);
+        Some(format!("{message}; unless a run is in progress, {} starts it again", cx.suggest(Next::Apply)))
+    };
+    cx.spec.present_services().filter_map(problem).collect()
+}
+
+/// Runs after the safety rules, because it needs to know everything that a step waits for.
+pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
+    if cx.spec.services.is_empty() || cx.spec.volumes.is_empty() {
+        return;
+    }
+    let seen = PacemakerState::observed(cx);
+    let with_hazards = |(index, step): (usize, &Step)| (!step.hazards.is_empty()).then_some(index);
+    let candidates: Vec<usize> = found.steps.iter().enumerate().filter_map(with_hazards).collect();
+    for (name, service) in cx.spec.present_services() {
+        let disturb = |index: &usize| disturbed_volume(cx, service, &found.steps[*index]).is_some();
+        let causes = candidates.iter().copied().filter(|_| cx.intent.request.is_none()).filter(disturb).collect();
+        match &seen {
+            Observed::Known(pacemaker) => ServicePause { cx, pacemaker, name, service, causes }.plan(found),
+            // Without Pacemaker, no service runs.
+            Observed::Pending(_) => {}
+            Observed::Unknown(why) => {
+                let stopped = subjects::service(name).is(SubjectState::Paused);
+                causes.iter().for_each(|index| found.steps[*index].requires.push(stopped.clone()));
+                found.unknown(stopped, why);
+            }
+        }
+    }
+}
+
+/// The volume of `service` that `step` must not change while the service runs.
+fn disturbed_volume<'a>(cx: &PlanContext<'_>, service: &Service, step: &'a Step) -> Option<&'a VolumeName> {
+    let is_database = || service.resources.iter().any(|resource| resource.settings().is_database());
+    let mut volumes = step.hazards.iter().filter_map(|hazard| match hazard {
+        Hazard::Clients(volume) => Some(volume),
+        Hazard::OpenFiles(volume) if is_database() => Some(volume),
+        _ => None,
+    });
+    volumes.find(|volume| service.volumes(cx.spec).any(|(used, _)| used == *volume))
+}
+
+struct ServicePause<'a> {
+    cx: &'a PlanContext<'a>,
+    pacemaker: &'a PacemakerState,
+    name: &'a ServiceName,
+    service: &'a Service,
+    /// The indices of the steps for which the service must be stopped.
+    causes: Vec<usize>,
+}
+
+impl ServicePause<'_> {
+    fn is(&self, state: SubjectState) -> Condition {
+        subjects::service(self.name).is(state)
+    }
+
+    fn plan(&self, found: &mut Assessment) {
+        let cib = &self.pacemaker.cib;
+        match mark(self.pacemaker, self.name) {
+            Some(mark) => self.continue_or_end(mark, found),
+            None if self.causes.is_empty() || cib.resource(self.name.as_str()).is_none() => {}
+            None if cib.meta(self.name.as_str(), "target-role") == Some(Role::Stopped.word()) => self.await_stop(found),
+            None => self.begin(found),
+        }
+    }
+
+    /// Whether the step may run in this run at all.
+    fn is_permitted(&self, step: &Step) -> bool {
+        let intent = self.cx.intent;
+        match &step.work {
+            Work::Run(run) => {
+                intent.allow.permits(run.risk)
+                    && !intent.retries_exhausted.contains_key(&step.id)
+                    && intent.approval.as_ref().is_none_or(|approval| approval.objection(step, run).is_none())
+            }
+            Work::Wait(_) => true,
+            Work::Blocked(_) => false,
+        }
+    }
+
+    /// The first permitted step that waits for nothing but pauses.
+    fn ready<'f>(&self, found: &'f Assessment) -> Option<&'f Step> {
+        let is_ready = |step: &&Step| prerequisites(step).all(|condition| found.met.contains(condition));
+        self.causes.iter().map(|index| &found.steps[*index]).filter(|step| self.is_permitted(step)).find(is_ready)
+    }
+
+    fn begin(&self, found: &mut Assessment) {
+        if let Some(blocked) = self.obstacle(found) {
+            let steps = self.causes.iter().map(|index| &found.steps[*index]);
+            let runnable: Vec<bool> = steps.map(|step| matches!(step.work, Work::Run(_))).collect();
+            for (index, _) in self.causes.iter().zip(runnable).filter(|(_, is_runnable)| *is_runnable) {
+                found.steps[*index].work = Work::Blocked(blocked.clone());
+            }
+            return;
+        }
+        let permitted = || self.causes.iter().map(|index| &found.steps[*index]).find(|step| self.is_permitted(step));
+        let Some(cause) = self.ready(found).or_else(permitted) else { return };
+        let members = self.pacemaker.cib.top_level(self.name.as_str()).into_iter().flat_map(|it| it.each("primitive"));
+        let (Some(first), Some(volume)) = (members.into_iter().next(), disturbed_volume(self.cx, self.service, cause))
+        else {
+            return;
+        };
+        let (name, volume) = (self.name, volume.clone());
+        // Stopping one member of a group also stops all that follow it.
+        let paused = self.with_mark(first.id(), (Role::Stopped.word(), volume.as_str()));
+        let mut step = self
+            .push(Verb::Pause, format!("stop service {name} for the change of volume {volume}"), &paused)
+            .part(&cause.id)
+            .because(Difference::state("state", "started", "stopped"))
+            .at_risk(Risk::Disruptive, Sentence::about(name).words("is stopped until the change is made"))
+            .provides(self.is(SubjectState::Marked));
+        step.requires.extend(prerequisites(cause).cloned());
+        if self.cx.intent.ran.contains(&step.id) {
+            let because = "the change could not be made while the service was stopped, so it was started again";
+            step.work = Work::Blocked(Blocked::new(Cause::Failed, because, ""));
+        }
+        found.add_step(step);
+        self.await_stop_after(Some(self.is(SubjectState::Marked)), found);
+        self.end_later((first.id(), volume.as_str()), found);
+        self.share_with_transaction(found);
+    }
+
+    /// A new brick can change the options of the mount. If that happens during the pause, it interrupts nothing.
+    fn share_with_transaction(&self, found: &mut Assessment) {
+        let configured = conditions::pacemaker_configured(self.cx.spec);
+        // Leaving lockstep begins with the transaction.
+        let follows_it =
+            |it: &Condition| *it == configured || matches!(it.state, SubjectState::Gone | SubjectState::Released);
+        if self.causes.iter().flat_map(|index| &found.steps[*index].requires).any(follows_it) {
+            return;
+        }
+        for step in found.steps.iter_mut().filter(|step| step.provides.contains(&configured)) {
+            if matches!(&step.work, Work::Run(run) if run.risk == Risk::Disruptive) {
+                step.requires.push(self.is(SubjectState::Paused));
+            }
+        }
+    }
+
+    fn obstacle(&self, found: &Assessment) -> Option<Blocked> {
+        let Self { cx, pacemaker, name, .. } = *self;
+        let risks = self.causes.iter().filter_map(|index| match &found.steps[*index].work {
+            Work::Run(run) => Some(run.risk),
+            Work::Wait(_) | Work::Blocked(_) => None,
+        });
+        let mut needed: Vec<Risk> = risks.chain([Risk::Disruptive]).chain(cx.intent.allow.0.iter().copied()).collect();
+        needed.retain(|risk| *risk != Risk::Safe);
+        needed.sort();
+        needed.dedup();
+        let because = |problem: &str| format!("service {name} must stop for it, {problem}");
+        if !cx.intent.allow.permits(Risk::Disruptive) {
+            let hint = format!("to allow it, run {}", cx.suggest(Next::ApplyAllowing(&needed)));
+            return Some(Blocked::new(Cause::NotAllowed, because("which is disruptive"), hint));
+        }
+        if pacemaker.cib.is_frozen(name.as_str()) {
+            let hint = format!("run {} first", cx.suggest(Next::Unfreeze(name)));
+            return Some(Blocked::new(Cause::Refused, because("but is frozen"), hint));
+        }
+        if pacemaker.state.maintenance {
+            let hint = "run `crm_attribute --name maintenance-mode --delete` on a node to end it";
+            return Some(Blocked::new(Cause::Refused, because("but Pacemaker is in maintenance mode"), hint));
+        }
+        let unclean = pacemaker.state.members.iter().find(|member| member.unclean)?;
+        Some(Blocked::new(Cause::Unknown, because(&format!("but {} is not fenced yet", unclean.name)), ""))
+    }
+
+    fn continue_or_end(&self, mark: (&str, &str), found: &mut Assessment) {
+        let is_unknown =
+            |index: &usize| matches!(&found.steps[*index].work, Work::Blocked(it) if it.cause == Cause::Unknown);
+        // Files may be moving while the state of the volume is unknown.
+        let may_end = self.cx.intent.request.is_none()
+            && GlusterState::observed(self.cx).volumes.known().is_some()
+            && !self.causes.iter().any(is_unknown);
+        let (started, resumed) = (subjects::service(self.name).step_id(Verb::Start), self.is(SubjectState::Released));
+        if self.ready(found).is_some() {
+            self.await_stop(found);
+            self.end_later(mark, found);
+        } else if may_end {
+            // The other steps need a pause of their own, which a later plan begins.
+            self.require(&resumed, found);
+            found.add_step(self.end(mark));
+        } else {
+            let blocked = Blocked::new(
+                Cause::Unknown,
+                paused_message(self.name, mark.1),
+                format!("run {}", self.cx.suggest(Next::Apply)),
+            );
+            for step in found.steps.iter_mut().filter(|step| step.id == started) {
+                step.work = Work::Blocked(blocked.clone());
+            }
+            return;
+        }
+        found.steps.iter_mut().filter(|step| step.id == started).for_each(|step| step.requires.push(resumed.clone()));
+    }
+
+    fn require(&self, condition: &Condition, found: &mut Assessment) {
+        self.causes.iter().for_each(|index| found.steps[*index].requires.push(condition.clone()));
+    }
+
+    fn await_stop(&self, found: &mut Assessment) {
+        if self.pacemaker.has_dc_with_quorum() && self.pacemaker.state.is_group_stopped(self.name.as_str()) {
+            found.met(self.is(SubjectState::Paused));
+        } else {
+            self.await_stop_after(None, found);
+        }
+    }
+
+    fn await_stop_after(&self, earlier: Option<Condition>, found: &mut Assessment) {
+        let (subject, paused) = (subjects::service(self.name), self.is(SubjectState::Paused));
+        self.require(&paused, found);
+        let wait = Step::wait(&subject, Verb::Pause, format!("service {} to stop", self.name), POLL);
+        found.add_step(
+            earlier.into_iter().fold(wait.polling(self.pacemaker.state_query()).provides(paused), Step::requires),
+        );
+    }
+
+    /// Shows the end of the pause in the plan, so that a user approves it together with its beginning.
+    fn end_later(&self, mark: (&str, &str), found: &mut Assessment) {
+        let changed = self.is(SubjectState::Finished);
+        for index in &self.causes {
+            if self.is_permitted(&found.steps[*index]) {
+                found.steps[*index].provides.push(changed.clone());
+            }
+        }
+        found.add_step(self.end(mark).requires(changed).provisional_if(true));
+    }
+
+    /// The heal gate learns the new bricks in the same transaction. With the old ones, it could stay closed.
+    fn end(&self, (member, volume): (&str, &str)) -> Step {
+        let mut gates = gate_agent::agents(self.cx, &self.pacemaker.fence_times());
+        gates.retain(|gate| VolumeName::new(volume).is_ok_and(|volume| gate.id == pacemaker_ids::gate(&volume)));
+        let resumed = pacemaker::with_monitors(&self.with_mark(member, ("", "")), &gates);
+        self.push(Verb::Resume, format!("start service {} again", self.name), &resumed)
+            .because(Difference::state("state", "stopped", "started"))
+            .provides(self.is(SubjectState::Released))
+    }
+
+    fn with_mark(&self, member: &str, (role, volume): (&str, &str)) -> Element {
+        pacemaker::with_meta(&self.pacemaker.cib.configuration, member, &[("target-role", role), (PAUSED, volume)])
+    }
+
+    fn push(&self, verb: Verb, summary: String, configuration: &Element) -> Step {
+        let PacemakerState { node, cib, .. } = self.pacemaker;
+        let command = pacemaker::push(&configuration.to_string(), (cib.admin_epoch, cib.epoch));
+        let step = Step::run(&subjects::service(self.name), verb, summary, Place::On(node.clone()), command);
+        step.replacing(Some(cib.configuration.to_string()))
+            .in_lane(Lane::Cib)
+            .requires(conditions::has_dc(self.cx.spec))
+    }
+}
+
+/// What a step requires apart from the pauses of services.
+fn prerequisites(step: &Step) -> impl Iterator<Item = &Condition> {
+    step.requires.iter().filter(|condition| condition.state != SubjectState::Paused)
+}

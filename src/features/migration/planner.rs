@@ -1,0 +1,207 @@
+//! Plans the next operation for each volume that still has old bricks. It runs after the other planners, because the
+//! operation must follow some of their steps.
+
+use std::collections::BTreeSet;
+
+use super::route::{BrickSetLayout, Migration, Operation, name, names};
+use super::{evacuation, obstacles};
+use crate::desired::{Brick, Volume, conditions, subjects, volume_shape};
+use crate::model::{
+    Blocked, Cause, Command, Condition, Difference, Hazard, Lane, Place, Risk, Sentence, Step, StepId, Subject,
+    SubjectKind, SubjectState, Verb, VolumeName, Work,
+};
+use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
+use crate::observed::lockstep::has_options;
+use crate::plan::planner::Assessment;
+use crate::tools::gluster::{self, VolumeInfo};
+
+/// An existing volume whose bricks may change.
+pub(super) struct ChangingVolume<'a> {
+    pub(super) cx: &'a PlanContext<'a>,
+    pub(super) gluster: &'a GlusterState,
+    pub(super) name: &'a VolumeName,
+    pub(super) volume: &'a Volume,
+    pub(super) there: &'a VolumeInfo,
+}
+
+pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
+    if cx.spec.volumes.is_empty() {
+        return;
+    }
+    let gluster = GlusterState::observed(cx);
+    let mut own = BTreeSet::new();
+    for (name, volume) in cx.spec.present_volumes() {
+        let Some(there) = gluster.volumes.known().and_then(|all| all.get(name.as_str())) else { continue };
+        let (changing, earlier) = (ChangingVolume { cx, gluster: &gluster, name, volume, there }, found.steps.len());
+        evacuation::end_obsolete(&changing, found);
+        if let Some(migration) = &volume.migration {
+            changing.plan(migration, found);
+            let grows = found.steps[..earlier].iter().filter(|step| changing.grows(step));
+            own.extend(grows.chain(&found.steps[earlier..]).map(|step| step.id.clone()));
+        }
+    }
+    if cx.spec.volumes.values().flat_map(|volume| &volume.migration).any(|it| !it.retired.is_empty()) {
+        keep_only(own, found);
+    }
+}
+
+/// Keeps these steps and those that they need. The others would configure a cluster that still has the retired node,
+/// although the spec no longer says how to fence it.
+fn keep_only(mut kept: BTreeSet<StepId>, found: &mut Assessment) {
+    loop {
+        let steps = found.steps.iter().filter(|step| kept.contains(&step.id));
+        let needed: BTreeSet<&Condition> = steps.flat_map(|step| &step.requires).collect();
+        let is_needed = |step: &&Step| {
+            step.provides.iter().any(|condition| needed.contains(condition) && !found.met.contains(condition))
+                || step.speeds_up.as_ref().is_some_and(|wait| kept.contains(wait))
+        };
+        let more = found.steps.iter().filter(is_needed).filter(|step| step.subject.kind != SubjectKind::Cib);
+        let more: Vec<StepId> = more.map(|step| step.id.clone()).filter(|id| !kept.contains(id)).collect();
+        if more.is_empty() {
+            return found.steps.retain(|step| kept.contains(&step.id));
+        }
+        kept.extend(more);
+    }
+}
+
+impl ChangingVolume<'_> {
+    pub(super) fn subject(&self) -> Subject {
+        subjects::volume(self.name)
+    }
+
+    /// The bricks that the volume has now.
+    pub(super) fn layout(&self) -> BrickSetLayout {
+        let bricks = self.volume.bricks.iter().filter(|brick| self.gluster.has_brick(self.name, brick));
+        BrickSetLayout { shape: volume_shape::of_existing(self.there), bricks: bricks.cloned().collect() }
+    }
+
+    pub(super) fn gluster_names(&self, bricks: &[Brick]) -> Vec<String> {
+        let host = |brick| self.gluster.host(self.cx.spec, self.name, brick);
+        bricks.iter().map(|brick| format!("{}:{}", host(brick), brick.path)).collect()
+    }
+
+    /// Two peers that change a volume while they are disconnected reject each other.
+    pub(super) fn step(&self, verb: Verb, summary: impl Into<Sentence>, command: Command) -> Step {
+        let place = Place::AnyOf(self.gluster.pool.connected.clone());
+        let step = Step::run(&self.subject(), verb, summary, place, command).in_lane(Lane::Gluster);
+        self.gluster.pool.disconnected().map(conditions::in_pool).fold(step, Step::requires)
+    }
+
+    fn grows(&self, step: &Step) -> bool {
+        step.verb == Verb::Grow && step.subject == self.subject()
+    }
+
+    fn plan(&self, migration: &Migration, found: &mut Assessment) {
+        let (next, later) = match migration.route.as_deref().map(<[_]>::split_first) {
+            Ok(Some(route)) => route,
+            Ok(None) => return,
+            Err(refusal) => return self.block(Blocked::new(Cause::Refused, &refusal.because, refusal.hint), found),
+        };
+        if let Some(blocked) = obstacles::of(self, migration, next, later) {
+            return self.block(blocked, found);
+        }
+        let mut required: Vec<Condition> = migration.incoming.iter().map(conditions::brick_ready).collect();
+        required.push(self.subject().is(SubjectState::Started));
+        if self.cx.intent.allow.permits(Risk::Destructive) {
+            required.extend(self.out_of_lockstep(found));
+        } else {
+            self.stay_in_lockstep(found);
+        }
+        let first = match next {
+            Operation::Grow(_) => found.steps.iter().position(|step| self.grows(step)),
+            Operation::Evacuate(bricks) => evacuation::plan(self, bricks, found),
+            Operation::Lower { bricks, replica } => Some(add(self.lower(migration, bricks, *replica), found)),
+            Operation::Replace { old, new } => Some(add(self.replace(migration, old, new), found)),
+        };
+        let Some(step) = first.map(|index| &mut found.steps[index]) else { return };
+        step.requires.extend(required);
+        step.provides.push(conditions::volume_shaped(self.name));
+        // A route that has begun must be allowed to end.
+        if let Work::Run(run) = &mut step.work {
+            run.risk = Risk::Destructive;
+            run.impact.extend(later.iter().map(|operation| format!("afterwards: {}", operation.summary()).into()));
+        }
+    }
+
+    fn block(&self, blocked: Blocked, found: &mut Assessment) {
+        let shaped = conditions::volume_shaped(self.name);
+        found.steps.iter_mut().filter(|step| self.grows(step)).for_each(|step| step.requires.push(shaped.clone()));
+        let summary = Sentence::new("remove the old bricks").of_volume(self.name);
+        found.add_step(blocked.step(&self.subject(), Verb::Shape, summary).provides(shaped));
+        self.stay_in_lockstep(found);
+    }
+
+    fn leaves_lockstep(&self) -> bool {
+        has_options(self.gluster, self.name.as_str()) && !self.volume.uses_lockstep()
+    }
+
+    /// The transaction is the first step that ends lockstep. It must not run for a change that is blocked.
+    fn stay_in_lockstep(&self, found: &mut Assessment) {
+        let configured = conditions::pacemaker_configured(self.cx.spec);
+        for step in found.steps.iter_mut().filter(|step| step.provides.contains(&configured)) {
+            if self.leaves_lockstep() {
+                step.requires.push(conditions::volume_shaped(self.name));
+            }
+        }
+        // It would wait for that transaction.
+        for step in found.steps.iter_mut().filter(|step| self.leaves_lockstep() && self.grows(step)) {
+            step.requires.retain(|condition| condition.state != SubjectState::Gone);
+        }
+    }
+
+    /// The condition that the volume no longer has the options of lockstep, which turn self-heal off.
+    fn out_of_lockstep(&self, found: &mut Assessment) -> Option<Condition> {
+        let is_out = self.leaves_lockstep().then(|| self.subject().is(SubjectState::Released))?;
+        let changes_options = |step: &&mut Step| matches!(step.verb, Verb::Set | Verb::Reset);
+        for step in found.steps.iter_mut().filter(changes_options).filter(|step| step.subject == self.subject()) {
+            step.provides.push(is_out.clone());
+        }
+        Some(is_out)
+    }
+
+    fn lower(&self, migration: &Migration, bricks: &[Brick], replica: u32) -> Step {
+        let now = self.layout();
+        let then = now.after(&Operation::Lower { bricks: bricks.to_vec(), replica });
+        let [now, then] = [now, then].map(|layout| volume_shape::describe(layout.shape, layout.bricks.len()));
+        let replicas = usize::try_from(replica).unwrap_or(usize::MAX);
+        let command = gluster::remove_bricks(self.name.as_str(), replicas, &self.gluster_names(bricks));
+        let step = self.step(Verb::Remove, format!("shrink volume {} to {then}", self.name), command).part(replica);
+        let step = step.because(Difference::changed("shape", now, then));
+        let step = bricks.iter().map(|brick| Difference::removed("brick", name(brick))).fold(step, Step::because);
+        self.takes_out(migration, bricks, step)
+    }
+
+    fn replace(&self, migration: &Migration, old: &Brick, new: &Brick) -> Step {
+        let (spec, bricks) = (self.cx.spec, std::slice::from_ref(old));
+        let command =
+            gluster::replace_brick(self.name.as_str(), &self.gluster_names(bricks)[0], &new.gluster_name(spec));
+        let summary = Sentence::new(format!("move brick {}", name(old))).of_volume(self.name);
+        let step = self.step(Verb::Move, summary.words(format!("to {}", name(new))), command).part(name(old));
+        let step = conditions::can_hold_bricks(spec, &new.node).into_iter().fold(step, Step::requires);
+        self.takes_out(migration, bricks, step.because(Difference::changed("brick", name(old), name(new))))
+            .at_risk(Risk::Destructive, "its set has one copy less until self-heal has filled the new brick")
+    }
+
+    /// A lost brick never heals, so the others only have to run. `obstacles` has checked that they are enough.
+    fn takes_out(&self, migration: &Migration, bricks: &[Brick], step: Step) -> Step {
+        let step = step.endangers(Hazard::Clients(self.name.clone())).at_risk(Risk::Destructive, unused(bricks));
+        if migration.lost.is_empty() {
+            return step.endangers(Hazard::Replicas(self.name.clone()));
+        }
+        let others = self.volume.bricks.iter().filter(|brick| !migration.lost.contains(brick));
+        let step = others.map(conditions::brick_served).fold(step, Step::requires);
+        step.at_risk(Risk::Destructive, format!("changes that only {} has are lost", names(&migration.lost)))
+    }
+}
+
+/// The impact of removing `bricks`.
+pub(super) fn unused(bricks: &[Brick]) -> String {
+    format!("the volume no longer uses {}; no directory is deleted", names(bricks))
+}
+
+/// Adds a step, and returns its index.
+pub(super) fn add(step: Step, found: &mut Assessment) -> usize {
+    found.add_step(step);
+    found.steps.len() - 1
+}

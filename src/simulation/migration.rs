@@ -1,0 +1,369 @@
+//! Checks that bricks are removed and moved without losing a file, and never under a running database.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::failover::cluster::{Cluster, assert_shows, report_text, validate};
+use super::seeds::{Rng, check_seeds};
+use super::{comparison, harness, node};
+use crate::model::{Allow, Health, NodeFailure, Request, Risk, Verdict};
+use crate::transport::simulated::{BrickRef, FenceMode, Schedule};
+
+/// The files of a volume, including those of its database.
+const FILES: u64 = 1200;
+const DATABASE: &str = "{ip: {address: 192.168.7.99/24}}, {mount: data}, {postgresql: {dataDir: /data/pg}}";
+
+/// `1a` is the directory `/a/data/b` on `n1`.
+fn brick(short: &str) -> String {
+    format!("n{}:/{}/data/b", &short[..1], &short[1..])
+}
+
+fn bricks(shorts: &str) -> String {
+    shorts.split_whitespace().map(brick).collect::<Vec<_>>().join(", ")
+}
+
+/// `volume` is like `replica: 2 | 1a 2a | 3a`: the shape, the bricks, and the absent bricks. Without `resources`, it is a
+/// file server.
+fn spec(volume: &str, resources: &str) -> String {
+    let mut parts = volume.split('|');
+    let [shape, present, absent] = [(); 3].map(|()| parts.next().unwrap_or_default().trim());
+    let shape = if shape.is_empty() { String::new() } else { format!("{shape}, ") };
+    let storage = format!(
+        "apiVersion: bricklayer/v1\ncluster: test\ntransport: simulated\n\
+         nodes: {{n1: {{id: 1}}, n2: {{id: 2}}, n3: {{id: 3}}, n4: {{id: 4}}}}\n\
+         volumes:\n  data: {{{shape}bricks: [{}], absentBricks: [{}]}}\n\
+         mounts:\n  data: {{volume: data, path: /data}}\n",
+        bricks(present),
+        bricks(absent)
+    );
+    if resources.is_empty() {
+        return storage;
+    }
+    format!(
+        "{storage}fenceDevices:\n  hv: {{agent: fence_virsh, options: {{ip: 192.168.8.1, username: root}}, \
+         plugs: {{n1: a, n2: b, n3: c, n4: d}}}}\nservices:\n  db: {{resources: [{resources}]}}\n"
+    )
+}
+
+/// A cluster with files that was deployed with `from`, and whose spec is now `to`.
+#[track_caller]
+fn changing(from: &str, to: &str, resources: &str) -> Cluster {
+    let disks: Vec<String> = ('a'..='f').flat_map(|disk| (1..=4).map(move |node| format!("{node}{disk}"))).collect();
+    let mut cluster = Cluster::blank(&spec(&format!("| {}", disks.join(" ")), resources));
+    cluster.set_spec(&spec(from, resources));
+    cluster.converge();
+    cluster.pass(30);
+    let missing = FILES - files(&cluster).iter().sum::<u64>();
+    cluster.sim.world().write_files("data", missing).unwrap();
+    cluster.set_spec(&spec(to, resources));
+    cluster
+}
+
+/// The number of files in each set, if all of its bricks agree.
+fn files(cluster: &Cluster) -> Vec<u64> {
+    let world = cluster.sim.world();
+    let volume = world.volume("data").unwrap();
+    let of_set = |set: &[_]| {
+        let of_brick = |brick: &BrickRef| world.brick(&brick.uuid, &brick.path).unwrap().1.files;
+        let counts: BTreeSet<u64> = set.iter().map(of_brick).collect();
+        assert_eq!(counts.len(), 1, "the bricks of a set differ: {counts:?}");
+        counts.into_iter().sum()
+    };
+    volume.bricks.chunks(volume.set_size()).map(of_set).collect()
+}
+
+fn existing_bricks(cluster: &Cluster) -> BTreeSet<String> {
+    let world = cluster.sim.world();
+    world.volume("data").unwrap().bricks.iter().map(|brick| format!("{}:{}", brick.host, brick.path)).collect()
+}
+
+#[track_caller]
+fn assert_changed(cluster: &Cluster) {
+    let desired = &cluster.spec.volumes["data"];
+    assert_eq!(existing_bricks(cluster), desired.bricks.iter().map(|it| it.gluster_name(&cluster.spec)).collect());
+    assert_eq!(files(cluster).iter().sum::<u64>(), FILES);
+    assert!(cluster.sim.world().changed_under_database.is_empty());
+}
+
+#[track_caller]
+fn assert_survives_a_cold_start(cluster: &Cluster) {
+    for name in cluster.spec.nodes.keys() {
+        cluster.sim.world().cut_power(&name.into(), Some(5000));
+    }
+    cluster.pass(180);
+    assert_eq!(cluster.status().health, Health::Healthy, "{}", cluster.status_text());
+    assert!(cluster.node_after(NodeFailure::Crash).is_some());
+}
+
+#[test]
+fn each_change_under_a_database_keeps_all_files_and_the_next_failover() {
+    for (from, to) in [
+        ("replica: 3 | 1a 2a 3a", "replica: 2, lockstep: true | 1a 2a | 3a"),
+        ("replica: 3 | 1a 2a 3a", "replica: 3, arbiter: 1 | 1a 2a 3b | 3a"),
+        ("replica: 3 | 1a 2a 3a 2b 3b 4b", "replica: 3 | 1a 2a 3a | 2b 3b 4b"),
+        ("replica: 2, lockstep: true | 1a 2a", "replica: 2, lockstep: true | 4a 2a | 1a"),
+        ("replica: 2, lockstep: true | 1a 2a", "replica: 2, lockstep: true | 1a 2b | 2a"),
+    ] {
+        let cluster = changing(from, to, DATABASE);
+        cluster.converge();
+        assert_changed(&cluster);
+        assert_survives_a_cold_start(&cluster);
+    }
+}
+
+#[test]
+fn a_file_server_changes_its_bricks_while_it_is_mounted() {
+    for (from, to) in [
+        ("| 1a 2a", "| 1a 3a | 2a"),
+        ("disperse: 3 | 1a 2a 3a", "disperse: 3 | 4a 2b 3a | 1a 2a"),
+        ("replica: 3, arbiter: 1 | 1a 2a 3a", "replica: 3, arbiter: 1 | 1a 3b 2b | 2a 3a"),
+    ] {
+        let cluster = changing(from, to, "");
+        cluster.converge();
+        assert_changed(&cluster);
+    }
+}
+
+fn apply_allowing(cluster: &Cluster, risks: &[Risk]) -> String {
+    let allow = Allow(risks.iter().copied().collect());
+    let report = harness::run_allowed(&cluster.sim, &cluster.spec, None, &allow).unwrap();
+    assert_eq!(report.verdict, Verdict::Blocked, "{}", report_text(&report));
+    report_text(&report)
+}
+
+#[test]
+fn a_service_does_not_stop_for_a_change_that_is_not_allowed() {
+    let lockstep = "replica: 2, lockstep: true | 1a";
+    for (from, to) in [
+        ("replica: 3 | 1a 2a 3a", "replica: 2 | 1a 2a | 3a"),
+        (&format!("{lockstep} 2a"), &format!("{lockstep} 3a | 2a")),
+        (&format!("{lockstep} 2a"), &format!("{lockstep} 2b | 2a")),
+    ] {
+        let cluster = changing(from, to, DATABASE);
+        let (active, before) = (cluster.active_node().unwrap(), existing_bricks(&cluster));
+        let started_ms = || cluster.sim.world().nodes[&active].resources["db-postgresql"].since_ms;
+        let since = started_ms();
+        for allowed in [&[][..], &[Risk::Disruptive], &[Risk::Destructive]] {
+            assert_shows(&apply_allowing(&cluster, allowed), &["--allow disruptive,destructive"]);
+            assert_eq!((started_ms(), &existing_bricks(&cluster)), (since, &before));
+        }
+    }
+}
+
+#[test]
+fn a_database_stops_for_a_new_brick_or_translator() {
+    let grown = "replica: 3 | 1a 2a 3a 2b 3b 4b";
+    for to in [grown, "replica: 3, profile: postgresql | 1a 2a 3a"] {
+        let cluster = changing("replica: 3 | 1a 2a 3a", to, DATABASE);
+        assert_shows(&apply_allowing(&cluster, &[]), &["service db must stop for it"]);
+        let report = cluster.apply();
+        assert!(report.done.iter().any(|done| done.id.0.starts_with("service/db/pause")), "{}", report_text(&report));
+        assert_changed(&cluster);
+        assert!(cluster.active_node().is_some());
+    }
+}
+
+#[test]
+fn a_run_without_permission_starts_the_service_that_an_interrupted_one_has_stopped() {
+    let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 2 | 1a 2a | 3a", DATABASE);
+    let is_paused = |cluster: &Cluster| cluster.run("n1", "cibadmin -Q").contains("bricklayer-pause");
+    let interrupted = |milliseconds| {
+        let copy = cluster.clone();
+        let _ = copy.reconcile(None, Duration::from_millis(milliseconds), Schedule::none());
+        (is_paused(&copy) && existing_bricks(&copy).len() == 3).then_some(copy)
+    };
+    let cluster = (1..30).map(|step| step * 200).find_map(interrupted).expect("a run ends during the pause");
+    cluster.pass(30);
+    assert_shows(&cluster.status_text(), &["service db is stopped for a change of volume data"]);
+    apply_allowing(&cluster, &[]);
+    assert!(!is_paused(&cluster) && cluster.active_node().is_some());
+}
+
+#[test]
+fn a_set_stays_while_a_file_was_skipped_and_can_be_kept_after_all() {
+    let (both, one) = ("replica: 2 | 1a 2a 3a 4a", "replica: 2 | 1a 2a | 3a 4a");
+    let mut cluster = changing(both, one, "");
+    cluster.sim.world().busy_files.insert("data".to_owned(), 2);
+    assert_shows(&report_text(&cluster.apply()), &["2 files could not be moved", "no file is lost"]);
+    assert_eq!(files(&cluster), [FILES - 2, 2]);
+    let continued = cluster.clone();
+    continued.sim.world().busy_files.clear();
+    continued.converge();
+    assert_changed(&continued);
+    cluster.set_spec(&spec(both, ""));
+    cluster.converge();
+    assert_changed(&cluster);
+    assert_eq!(cluster.sim.world().volume("data").unwrap().task, None);
+}
+
+#[test]
+fn too_little_space_is_found_before_the_first_change() {
+    let set_free = |cluster: &Cluster, name, path, kib| {
+        cluster.change_node(name, |node| node.filesystem_mut(path).unwrap().free_kb = kib);
+    };
+    let cluster = changing("replica: 2 | 1a 2a 3a 4a", "replica: 2 | 1a 2a | 3a 4a", "");
+    set_free(&cluster, "n2", "/a/data", 208_800);
+    cluster.assert_refused(&["its files need 2.3 MiB, but there is room for only 109 KiB on the remaining bricks"]);
+    // The other contents of the old disks do not count.
+    set_free(&cluster, "n2", "/a/data", 212_000);
+    cluster.converge();
+
+    let cluster = changing("replica: 2 | 1a 2a", "replica: 2 | 1a 3a | 2a", "");
+    set_free(&cluster, "n3", "/a/data", 21_000);
+    assert_shows(&report_text(&cluster.apply()), &["room for only 131 KiB on n3:/a/data/b"]);
+    assert_eq!(existing_bricks(&cluster).len(), 2);
+}
+
+fn lose(cluster: &Cluster, name: &str) {
+    cluster.sim.world().fence_modes.insert("hv".to_owned(), FenceMode::OnlyOff);
+    cluster.sim.world().cut_power(&node(name), None);
+    cluster.pass(60);
+}
+
+#[test]
+fn a_node_with_a_brick_is_retired_in_one_run_alive_or_dead() {
+    for (from, to) in [
+        ("replica: 3, arbiter: 1 | 1a 2a 3a", "replica: 2 | 1a 2a"),
+        ("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 4a"),
+    ] {
+        let mut start = changing(from, to, DATABASE);
+        start.edit("n3: {id: 3}", "n3: {id: 3, state: absent}");
+        for is_dead in [false, true] {
+            let cluster = start.clone();
+            if is_dead {
+                lose(&cluster, "n3");
+            }
+            cluster.converge();
+            assert_changed(&cluster);
+            cluster.sim.world().fence_modes.clear();
+            assert_survives_a_cold_start(&cluster);
+        }
+    }
+}
+
+#[test]
+fn a_lost_brick_stays_if_the_others_may_lack_writes() {
+    for (from, to, resources, reason) in [
+        (
+            "replica: 2, lockstep: true | 1a 3a",
+            "replica: 2 | 1a 4a | 3a",
+            DATABASE,
+            "the other replica may lack writes",
+        ),
+        ("| 1a 3a", "| 1a | 3a", "", "no other brick has its files"),
+        ("replica: 2 | 1a 2a 3a 4a", "replica: 2 | 1a 2a | 3a 4a", "", "this change needs all bricks"),
+    ] {
+        let cluster = changing(from, to, resources);
+        lose(&cluster, "n3");
+        let before = existing_bricks(&cluster);
+        assert_shows(&report_text(&cluster.apply()), &["n3:/a/data/b is not available", reason]);
+        assert_eq!(existing_bricks(&cluster), before);
+    }
+}
+
+#[test]
+fn a_rebalance_spreads_the_files_but_not_under_a_running_database() {
+    let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 3a 2b 3b 4b", DATABASE);
+    let run = |request| report_text(&cluster.request(request));
+    assert_shows(&run(Request::Rebalance(node("data"))), &["its bricks are not those of the spec yet"]);
+    cluster.converge();
+    assert_shows(&run(Request::Rebalance(node("data"))), &["must not move while it runs"]);
+    for request in
+        [Request::Disable(node("db")), Request::Rebalance(node("data")), Request::AwaitRebalance(node("data"))]
+    {
+        assert_shows(&run(request), &["up to date"]);
+    }
+    assert_eq!(files(&cluster), [FILES / 2; 2]);
+}
+
+#[test]
+fn a_brick_cannot_be_both_kept_and_absent() {
+    assert_shows(&validate(&spec("replica: 2 | 1a 2a | 2a", "")), &["`n2:/a/data/b` is also in `bricks`"]);
+    assert_shows(&validate(&spec("replica: 2 | 1a 2a | 5a", "")), &["there is no node `n5`"]);
+}
+
+/// The sets of a volume, and whether their last bricks are arbiters.
+struct RandomVolume {
+    sets: Vec<Vec<String>>,
+    has_arbiter: bool,
+    /// Every directory that was ever a brick.
+    used: BTreeSet<String>,
+}
+
+impl RandomVolume {
+    /// A new brick on a node that has none of `set`.
+    fn new_brick(&mut self, set: &[String], rng: &mut Rng) -> String {
+        let nodes: Vec<char> =
+            "1234".chars().filter(|node| !set.iter().any(|brick| brick.starts_with(*node))).collect();
+        let node = *rng.pick(&nodes);
+        let brick = ('a'..='f').map(|path| format!("{node}{path}")).find(|brick| !self.used.contains(brick)).unwrap();
+        self.used.insert(brick.clone());
+        brick
+    }
+
+    fn change(&mut self, rng: &mut Rng) {
+        let mut sets = std::mem::take(&mut self.sets);
+        let (set, size) = (rng.below(sets.len()), sets[0].len());
+        match rng.below(4) {
+            0 if sets.len() > 1 => _ = sets.remove(set),
+            0 => {
+                sets.push((0..size).fold(Vec::new(), |set, _| [set.clone(), vec![self.new_brick(&set, rng)]].concat()))
+            }
+            1 | 2 => {
+                let place = rng.below(size);
+                sets[set].remove(place);
+                let new = self.new_brick(&sets[set], rng);
+                sets[set].insert(place, new);
+            }
+            _ => {
+                let (had_arbiter, gets_third) = (self.has_arbiter, size == 2 || rng.chance(50));
+                self.has_arbiter = gets_third && if size == 2 { rng.chance(50) } else { !had_arbiter };
+                for set in &mut sets {
+                    set.truncate(2);
+                    let third = gets_third.then(|| self.new_brick(set, rng));
+                    set.extend(third);
+                }
+            }
+        }
+        self.sets = sets;
+    }
+
+    fn text(&self, with_absent: bool) -> String {
+        let (size, present) = (self.sets[0].len(), self.sets.concat());
+        let absent: Vec<&str> =
+            self.used.iter().filter(|it| with_absent && !present.contains(it)).map(String::as_str).collect();
+        let arbiter = if self.has_arbiter { ", arbiter: 1" } else { "" };
+        format!("replica: {size}{arbiter} | {} | {}", present.join(" "), absent.join(" "))
+    }
+}
+
+/// The state of a cluster without the order of its bricks, and without which set has which files.
+fn configuration(cluster: &Cluster) -> comparison::NormalizedState {
+    let sorted = |word: &str| word.split(',').collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>().join(",");
+    let lines = comparison::normalize_configured(&cluster.sim.world(), &cluster.spec).into_iter();
+    let lines = lines.filter(|line| line.split(' ').nth(1) != Some("directory"));
+    lines.map(|line| line.split(' ').map(sorted).collect::<Vec<_>>().join(" ")).collect()
+}
+
+#[test]
+fn random_changes_with_interruptions_end_like_a_new_cluster() {
+    check_seeds(2, &[], "random_changes_with_interruptions_end_like_a_new_cluster", |seed| {
+        let (rng, first) = (&mut Rng::new(seed), ["1a", "2a", "3a"].map(str::to_owned));
+        let resources = if seed.is_multiple_of(10) { DATABASE } else { "" };
+        let mut volume = RandomVolume { sets: vec![first.to_vec()], has_arbiter: false, used: first.into() };
+        let mut cluster = changing(&volume.text(true), &volume.text(true), resources);
+        for _ in 0..3 {
+            volume.change(rng);
+            cluster.set_spec(&spec(&volume.text(true), resources));
+            for _ in 0..rng.below(3) {
+                let _ = cluster.reconcile(None, Duration::from_millis(rng.below(8000) as u64), Schedule::none());
+                cluster.pass(rng.below(20) as u64);
+            }
+            cluster.converge();
+            assert_changed(&cluster);
+        }
+        let new = changing(&volume.text(false), &volume.text(false), resources);
+        let [changed, new] = [&cluster, &new].map(configuration);
+        if changed == new { Ok(()) } else { Err(comparison::diff(&changed, &new)) }
+    });
+}
