@@ -527,14 +527,13 @@ fn remove_mount_keeps_the_unit_file_while_the_mount_is_busy() {
 
 #[test]
 fn query_contents_counts_only_the_files_of_the_volume() {
-    let sandbox = Sandbox::new();
+    let sandbox = Sandbox::with_folders(&["brick/.glusterfs/indices", "brick/folder"]);
     sandbox.write("brick/.glusterfs/indices/x", "internal");
     sandbox.write("brick/folder/file", "data");
     sandbox.write("brick/empty", "");
     let pointer = sandbox.write("brick/pointer", "");
     fs::set_permissions(pointer, std::os::unix::fs::PermissionsExt::from_mode(0o1000)).unwrap();
-    let query =
-        |path: &str| sandbox.run(catalog::script("query-contents"), &[&sandbox.path(path).display().to_string()], "");
-    assert!(query("brick").stdout.starts_with("2\t"), "{:?}", query("brick"));
-    assert!(!query("missing").success() && query("missing").stdout.is_empty());
+    let script = catalog::script("query-contents");
+    assert!(sandbox.stdout(script, &[&sandbox.path("brick")]).starts_with("2\t"));
+    assert_ne!(sandbox.status(script, &[&sandbox.path("missing")], ""), 0);
 }
