@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use super::{Difference, Plan, Risk, Run, Sentence, Step, StepId, Work};
+use super::{Difference, Plan, Risk, Run, Sentence, Step, StepId, SubjectKind, Verb, Work};
 
 /// The steps of a plan that a user has reviewed and approved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -44,10 +44,11 @@ impl Approval {
     /// Returns why a step needs a new approval, or `None` if the user has approved it.
     ///
     /// A provisional step was shown before its details were known. They may change, but the risk may not increase.
-    /// A step that speeds up a wait is part of that wait.
+    /// A step that speeds up a wait is part of that wait. A service that a run has stopped never waits for a user.
     #[must_use]
     pub fn objection(&self, step: &Step, run: &Run) -> Option<&'static str> {
-        if step.speeds_up.as_ref().is_some_and(|wait| self.waits.contains(wait)) {
+        let ends_pause = step.subject.kind == SubjectKind::Service && step.verb == Verb::Resume;
+        if ends_pause || step.speeds_up.as_ref().is_some_and(|wait| self.waits.contains(wait)) {
             return None;
         }
         let Some(approved) = self.steps.get(&step.id) else {
@@ -75,7 +76,6 @@ impl ApprovedStep {
 mod tests {
     use super::*;
     use crate::model::{ClusterName, Command, NodeName, Place, PlannedStep, Program, StepState, Subject};
-    use crate::model::{SubjectKind, Verb};
 
     fn step(verb: Verb, value: &str) -> Step {
         let place = Place::On(NodeName::new("node01").unwrap());

@@ -132,6 +132,7 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
     for step in &mut found.steps {
         block_if_not_allowed(step, intent);
     }
+    volumes::hold_back_for_blocked_growth(&cx, &mut found);
     (build_plan(spec, found, intent), cx.into_queries())
 }
 

@@ -100,6 +100,7 @@ fn each_change_under_a_database_keeps_all_files_and_the_next_failover() {
     for (from, to) in [
         ("replica: 3 | 1a 2a 3a", "replica: 2, lockstep: true | 1a 2a | 3a"),
         ("replica: 3 | 1a 2a 3a", "replica: 3, arbiter: 1 | 1a 2a 3b | 3a"),
+        ("replica: 3, arbiter: 1 | 1a 2a 3a", "replica: 3, arbiter: 1 | 1a 3b 2b | 2a 3a"),
         ("replica: 3 | 1a 2a 3a 2b 3b 4b", "replica: 3 | 1a 2a 3a | 2b 3b 4b"),
         ("replica: 2, lockstep: true | 1a 2a", "replica: 2, lockstep: true | 4a 2a | 1a"),
         ("replica: 2, lockstep: true | 1a 2a", "replica: 2, lockstep: true | 1a 2b | 2a"),
@@ -113,11 +114,7 @@ fn each_change_under_a_database_keeps_all_files_and_the_next_failover() {
 
 #[test]
 fn a_file_server_changes_its_bricks_while_it_is_mounted() {
-    for (from, to) in [
-        ("| 1a 2a", "| 1a 3a | 2a"),
-        ("disperse: 3 | 1a 2a 3a", "disperse: 3 | 4a 2b 3a | 1a 2a"),
-        ("replica: 3, arbiter: 1 | 1a 2a 3a", "replica: 3, arbiter: 1 | 1a 3b 2b | 2a 3a"),
-    ] {
+    for (from, to) in [("| 1a 2a", "| 1a 3a | 2a"), ("disperse: 3 | 1a 2a 3a", "disperse: 3 | 4a 2b 3a | 1a 2a")] {
         let cluster = changing(from, to, "");
         cluster.converge();
         assert_changed(&cluster);
@@ -177,6 +174,40 @@ fn a_run_without_permission_starts_the_service_that_an_interrupted_one_has_stopp
     assert_shows(&cluster.status_text(), &["service db is stopped for a change of volume data"]);
     apply_allowing(&cluster, &[]);
     assert!(!is_paused(&cluster) && cluster.active_node().is_some());
+}
+
+#[test]
+fn a_database_cannot_start_while_its_files_move() {
+    let cluster = changing("replica: 3 | 1a 2a 3a 2b 3b 4b", "replica: 3 | 1a 2a 3a | 2b 3b 4b", DATABASE);
+    assert_eq!(cluster.request(Request::Disable(node("db"))).verdict, Verdict::UpToDate);
+    let _ = cluster.reconcile(None, Duration::from_secs(10), Schedule::none());
+    assert!(cluster.sim.world().volume("data").unwrap().task.is_some());
+    assert_shows(&report_text(&cluster.request(Request::Enable(node("db")))), &["is stopped for a change of volume"]);
+    lose(&cluster, "n4");
+    let _ = cluster.reconcile(None, Duration::from_secs(10), Schedule::none());
+    assert_eq!(cluster.active_node(), None);
+    cluster.sim.world().fence_modes.clear();
+    cluster.sim.world().boot(&node("n4"));
+    cluster.pass(60);
+    cluster.converge();
+    assert_changed(&cluster);
+    assert!(cluster.active_node().is_some());
+}
+
+#[test]
+fn two_replicas_keep_their_guard_and_gate_while_the_third_is_not_allowed() {
+    let cluster = changing("replica: 2, lockstep: false | 1a 2a", "replica: 3, arbiter: 1 | 1a 2a 3a", DATABASE);
+    let protection = || {
+        let options = cluster.sim.world().volume("data").unwrap().options.clone();
+        (
+            cluster.file("n1", crate::tools::guard::UNIT_FILE),
+            options,
+            cluster.run("n1", "cibadmin -Q").contains("n3:/a"),
+        )
+    };
+    let before = protection();
+    apply_allowing(&cluster, &[]);
+    assert_eq!(protection(), before);
 }
 
 #[test]
@@ -242,6 +273,14 @@ fn a_node_with_a_brick_is_retired_in_one_run_alive_or_dead() {
 }
 
 #[test]
+fn the_brick_of_a_retired_node_moves_in_several_operations() {
+    let mut cluster = changing("replica: 2 | 1a 2a", "replica: 2 | 1a 3a", "");
+    cluster.edit("n2: {id: 2}", "n2: {id: 2, state: absent}");
+    cluster.converge();
+    assert_changed(&cluster);
+}
+
+#[test]
 fn a_lost_brick_stays_if_the_others_may_lack_writes() {
     for (from, to, resources, reason) in [
         (
@@ -250,12 +289,15 @@ fn a_lost_brick_stays_if_the_others_may_lack_writes() {
             DATABASE,
             "the other replica may lack writes",
         ),
+        ("disperse: 3 | 4a 2a 3a", "disperse: 3 | 4a 2a 1b | 1a 3a", "", "the replacement for n1 may be incomplete"),
         ("| 1a 3a", "| 1a | 3a", "", "no other brick has its files"),
         ("replica: 2 | 1a 2a 3a 4a", "replica: 2 | 1a 2a | 3a 4a", "", "this change needs all bricks"),
     ] {
-        let cluster = changing(from, to, resources);
+        let mut cluster = changing(from, to, resources);
         lose(&cluster, "n3");
         let before = existing_bricks(&cluster);
+        assert_shows(&report_text(&cluster.apply()), &["if it is gone for good, add `state: absent`"]);
+        cluster.edit("n3: {id: 3}", "n3: {id: 3, state: absent}");
         assert_shows(&report_text(&cluster.apply()), &["n3:/a/data/b is not available", reason]);
         assert_eq!(existing_bricks(&cluster), before);
     }

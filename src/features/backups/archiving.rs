@@ -8,8 +8,8 @@ use crate::features::postgresql::spec::Postgresql;
 use crate::model::{BackupName, ServiceName};
 
 /// The command after a backup was removed. Turning `archive_mode` off would need a restart, and until then the WAL
-/// would fill the volume.
-const DISCARD: &str = "/bin/true # bricklayer has no backup of this database";
+/// would fill the volume. The file makes a backup that is added later begin with a full one.
+const DISCARD: &str = "touch bricklayer-archive-gap # bricklayer has no backup of this database";
 const PUSH: &str = "pgbackrest-push %p";
 
 /// The backup that a server archives to, by the text of its `postgresql.conf`.

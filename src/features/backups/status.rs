@@ -11,6 +11,7 @@ use crate::features::postgresql::lookups::settings_file;
 use crate::features::postgresql::state::Database;
 use crate::model::{BackupStatus, Findings, Next, NodeName, Observed, Status};
 use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
 use crate::tools::node;
 
 /// The archive is late if a WAL file waits longer than this, in seconds. PostgreSQL retries every minute.
@@ -88,7 +89,7 @@ fn of_nodes(cx: &PlanContext<'_>, state: &BackupState<'_>) -> Vec<String> {
 
 fn of_data(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>, last: Option<Timestamp>) -> Vec<String> {
     let Some((_, NodeReport { active: Some(active), now, is_configured: true, .. })) = state.active() else {
-        return Vec::new();
+        return silent_database(cx, job, state).into_iter().collect();
     };
     if state.is_of_other_data() {
         let (because, hint) = planner::other_data(cx, job);
@@ -108,7 +109,23 @@ fn of_data(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>, last: O
     if let Some(last) = last.filter(|last| now.as_second() - last.as_second() > longest) {
         problems.push(format!("it is overdue; the last one is from {last}"));
     }
+    let verified = state.reports().filter_map(|(_, report)| report.verified).max();
+    if let Some((schedule, last)) = job.desired.verify.as_ref().zip(verified)
+        && now.as_second() - last.as_second() > 2 * i64::from(schedule.period)
+    {
+        problems.push(format!("its verification is overdue; the last one is from {last}"));
+    }
     problems
+}
+
+/// A database that runs, but refuses the queries of the backup, is neither backed up nor checked.
+fn silent_database(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> Option<String> {
+    let (service, _) = job.service.filter(|_| job.database.is_some())?;
+    let (node, _) = state.mounted().filter(|(_, report)| report.is_configured)?;
+    let runs = PacemakerState::observed(cx).known()?.state.owner(service.as_str()) == Some(node.as_str());
+    runs.then(|| {
+        format!("the database on {node} does not answer `psql -d template1` as postgres, so it is not backed up")
+    })
 }
 
 /// The last failure on any node, unless a job has succeeded since.

@@ -70,7 +70,7 @@ fn unmark(changing: &ChangingVolume<'_>, has_moved_files: bool) -> Step {
 pub(super) fn end_obsolete(changing: &ChangingVolume<'_>, found: &mut Assessment) {
     let bricks = marked(changing);
     let next = changing.volume.migration.as_ref().and_then(|it| it.route.as_ref().ok()?.first());
-    let is_wanted = matches!(next, Some(Operation::Evacuate(wanted)) if changing.gluster_names(wanted) == bricks);
+    let is_wanted = matches!(next, Some(Operation::Evacuate(wanted)) if is_marked(changing, wanted));
     if bricks.is_empty() || is_wanted {
         return;
     }
@@ -86,12 +86,18 @@ pub(super) fn end_obsolete(changing: &ChangingVolume<'_>, found: &mut Assessment
     found.add_step(step);
 }
 
-/// Adds the steps that are left. Returns the index of the first one, unless the bricks are marked already.
-pub(super) fn plan(changing: &ChangingVolume<'_>, bricks: &[Brick], found: &mut Assessment) -> Option<usize> {
+pub(super) fn is_marked(changing: &ChangingVolume<'_>, bricks: &[Brick]) -> bool {
+    marked(changing) == changing.gluster_names(bricks)
+}
+
+/// Adds all steps, and returns the index of the first one.
+pub(super) fn begin(changing: &ChangingVolume<'_>, bricks: &[Brick], found: &mut Assessment) -> usize {
+    Evacuation { changing, bricks, called: changing.gluster_names(bricks) }.mark(found)
+}
+
+/// Adds the steps that are left once the bricks are marked.
+pub(super) fn continue_task(changing: &ChangingVolume<'_>, bricks: &[Brick], found: &mut Assessment) {
     let task = Evacuation { changing, bricks, called: changing.gluster_names(bricks) };
-    if marked(changing) != task.called {
-        return Some(task.mark(found));
-    }
     found.met(changing.subject().is(SubjectState::Marked));
     match status(changing, &task.called) {
         Ok(Transfer { phase: TransferPhase::NotBegun, .. }) => task.start(found),
@@ -105,11 +111,13 @@ pub(super) fn plan(changing: &ChangingVolume<'_>, bricks: &[Brick], found: &mut 
                 task.commit(found);
             }
             Ok(Some(because)) => found.add_step(task.repeat(because)),
-            Err(why) => found.add_step(unknown(changing, &why)),
+            Err(why) => {
+                let because = format!("it is not known whether they are empty: {why}");
+                found.add_step(task.blocked(Blocked::new(Cause::Unknown, because, "")));
+            }
         },
         Err(why) => found.add_step(unknown(changing, &why)),
     }
-    None
 }
 
 struct Evacuation<'a> {
@@ -210,12 +218,13 @@ impl Evacuation<'_> {
         Ok(None)
     }
 
-    /// A task moves the remaining files only if it is stopped and started again. Each run does that once.
+    /// A task moves the remaining files only if it is stopped and started again. Each run that may remove the
+    /// bricks does that once.
     fn repeat(&self, because: String) -> Step {
         let changing = self.changing;
         let again = stop(changing, &self.called, "prepare to move the remaining files");
         if !changing.cx.intent.ran.contains(&again.id) {
-            return again.at_risk(Risk::Safe, because).endangers(Hazard::OpenFiles(changing.name.clone()));
+            return again.at_risk(Risk::Destructive, because).endangers(Hazard::OpenFiles(changing.name.clone()));
         }
         let hint = format!(
             "no file is lost; /var/log/glusterfs/{}-rebalance.log on their nodes has the reason. Stop the programs that \
@@ -223,7 +232,11 @@ impl Evacuation<'_> {
             changing.name,
             changing.cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive, Risk::Destructive]))
         );
-        let summary = Sentence::new("remove the old bricks").of_volume(changing.name);
-        Blocked::new(Cause::Failed, because, hint).step(&changing.subject(), Verb::Remove, summary)
+        self.blocked(Blocked::new(Cause::Failed, because, hint))
+    }
+
+    fn blocked(&self, blocked: Blocked) -> Step {
+        let summary = Sentence::new("remove the old bricks").of_volume(self.changing.name);
+        blocked.step(&self.changing.subject(), Verb::Remove, summary)
     }
 }

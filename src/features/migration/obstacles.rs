@@ -4,7 +4,7 @@ use super::planner::ChangingVolume;
 use super::route::{Migration, Operation, name, names};
 use super::space;
 use crate::desired::{Brick, VolumeState, lockstep};
-use crate::model::{Blocked, Cause, Next};
+use crate::model::{Blocked, Cause, Next, NodeName};
 use crate::observed::lockstep::has_options;
 use crate::plan::safety::Rule;
 use crate::tools::disks::PathKind;
@@ -20,10 +20,34 @@ pub(super) fn of(
         return Some(Blocked::new(Cause::Refused, because, "set `state: started` until the old bricks are gone"));
     }
     let route = || std::iter::once(next).chain(later);
-    lost_bricks(changing, migration, next)
+    silent_node(changing, migration)
+        .or_else(|| lost_bricks(changing, migration, next))
+        .or_else(|| earlier_move(changing, migration))
         .or_else(|| retired_in_lockstep(changing, migration))
         .or_else(|| migration.incoming.iter().find_map(|brick| not_empty(changing, brick)))
         .or_else(|| space::shortage(changing, route()))
+}
+
+fn silent_node(changing: &ChangingVolume<'_>, migration: &Migration) -> Option<Blocked> {
+    let is_silent = |brick: &&Brick| changing.cx.node_facts(&brick.node).is_absent() && !migration.lost.contains(brick);
+    let node = &changing.volume.bricks.iter().find(is_silent)?.node;
+    let hint = format!("bring {node} back; if it is gone for good, add `state: absent` to its entry below `nodes`");
+    Some(Blocked::new(Cause::Unknown, format!("{node} has a brick, and is drained or does not answer"), hint))
+}
+
+/// While a brick is lost, no heal can be seen to end. So a brick that an earlier operation has added may still be empty.
+fn earlier_move(changing: &ChangingVolume<'_>, migration: &Migration) -> Option<Blocked> {
+    let ChangingVolume { cx, gluster, name: volume_name, volume, .. } = changing;
+    let lost = &migration.lost;
+    let is_other = |node: &&NodeName| !lost.is_empty() && !lost.iter().any(|brick| brick.node == **node);
+    let removed = volume.absent_bricks.iter().filter(|brick| !gluster.has_brick(volume_name, brick));
+    let earlier = removed.map(|brick| &brick.node).chain(&cx.spec.absent.nodes).find(is_other)?;
+    let because = format!("{} is not available, and the replacement for {earlier} may be incomplete", names(lost));
+    let hint = format!(
+        "bring it back; or, if the other bricks of its set have all files, delete {earlier} from `absentBricks` and \
+         from the absent nodes"
+    );
+    Rule::ReplaceBesideOfflineBrick.block(because, hint)
 }
 
 /// Nothing shows what a lost brick had. So it may only go if the others have each acknowledged write by design, or if

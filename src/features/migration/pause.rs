@@ -60,19 +60,32 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     let seen = PacemakerState::observed(cx);
     let with_hazards = |(index, step): (usize, &Step)| (!step.hazards.is_empty()).then_some(index);
     let candidates: Vec<usize> = found.steps.iter().enumerate().filter_map(with_hazards).collect();
+    let mut pauses = Vec::new();
     for (name, service) in cx.spec.present_services() {
         let disturb = |index: &usize| disturbed_volume(cx, service, &found.steps[*index]).is_some();
         let causes = candidates.iter().copied().filter(|_| cx.intent.request.is_none()).filter(disturb).collect();
-        match &seen {
-            Observed::Known(pacemaker) => ServicePause { cx, pacemaker, name, service, causes }.plan(found),
-            // Without Pacemaker, no service runs.
-            Observed::Pending(_) => {}
-            Observed::Unknown(why) => {
-                let stopped = subjects::service(name).is(SubjectState::Paused);
-                causes.iter().for_each(|index| found.steps[*index].requires.push(stopped.clone()));
-                found.unknown(stopped, why);
+        let required = match &seen {
+            Observed::Known(pacemaker) => {
+                pauses.push(ServicePause { cx, pacemaker, name, service, causes });
+                continue;
             }
+            // Pacemaker could start the service during the step.
+            Observed::Pending(_) => conditions::has_dc(cx.spec),
+            Observed::Unknown(why) => {
+                found.unknown(subjects::service(name).is(SubjectState::Paused), why);
+                subjects::service(name).is(SubjectState::Paused)
+            }
+        };
+        for index in causes {
+            found.steps[index].requires.push(required.clone());
         }
+    }
+    // No service may stop for a step that another service blocks.
+    for pause in &pauses {
+        pause.block_if_impossible(found);
+    }
+    for pause in &pauses {
+        pause.plan(found);
     }
 }
 
@@ -101,13 +114,37 @@ impl ServicePause<'_> {
         subjects::service(self.name).is(state)
     }
 
+    fn is_configured(&self) -> bool {
+        self.pacemaker.cib.resource(self.name.as_str()).is_some()
+    }
+
+    /// Such a service gets the mark too, so that it cannot be enabled while the step runs.
+    fn is_disabled(&self) -> bool {
+        let (name, PacemakerState { cib, state, .. }) = (self.name.as_str(), self.pacemaker);
+        cib.meta(name, "target-role") == Some(Role::Stopped.word()) && state.is_group_stopped(name)
+    }
+
+    fn block_if_impossible(&self, found: &mut Assessment) {
+        let must_begin = !self.causes.is_empty() && self.is_configured() && mark(self.pacemaker, self.name).is_none();
+        let Some(blocked) = must_begin.then(|| self.obstacle(found)).flatten() else { return };
+        for index in &self.causes {
+            if let work @ Work::Run(_) = &mut found.steps[*index].work {
+                *work = Work::Blocked(blocked.clone());
+            }
+        }
+    }
+
     fn plan(&self, found: &mut Assessment) {
-        let cib = &self.pacemaker.cib;
         match mark(self.pacemaker, self.name) {
             Some(mark) => self.continue_or_end(mark, found),
-            None if self.causes.is_empty() || cib.resource(self.name.as_str()).is_none() => {}
-            None if cib.meta(self.name.as_str(), "target-role") == Some(Role::Stopped.word()) => self.await_stop(found),
-            None => self.begin(found),
+            None if self.causes.is_empty() => {}
+            None if self.is_configured() => self.begin(found),
+            // A new service is added only afterwards.
+            None if self.causes.iter().any(|index| self.is_permitted(&found.steps[*index])) => {
+                let changed = self.after_causes(found);
+                self.delay_transaction(&changed, Risk::Safe, found);
+            }
+            None => {}
         }
     }
 
@@ -132,14 +169,6 @@ impl ServicePause<'_> {
     }
 
     fn begin(&self, found: &mut Assessment) {
-        if let Some(blocked) = self.obstacle(found) {
-            let steps = self.causes.iter().map(|index| &found.steps[*index]);
-            let runnable: Vec<bool> = steps.map(|step| matches!(step.work, Work::Run(_))).collect();
-            for (index, _) in self.causes.iter().zip(runnable).filter(|(_, is_runnable)| *is_runnable) {
-                found.steps[*index].work = Work::Blocked(blocked.clone());
-            }
-            return;
-        }
         let permitted = || self.causes.iter().map(|index| &found.steps[*index]).find(|step| self.is_permitted(step));
         let Some(cause) = self.ready(found).or_else(permitted) else { return };
         let members = self.pacemaker.cib.top_level(self.name.as_str()).into_iter().flat_map(|it| it.each("primitive"));
@@ -148,13 +177,14 @@ impl ServicePause<'_> {
             return;
         };
         let (name, volume) = (self.name, volume.clone());
+        let risk = if self.is_disabled() { Risk::Safe } else { Risk::Disruptive };
         // Stopping one member of a group also stops all that follow it.
         let paused = self.with_mark(first.id(), (Role::Stopped.word(), volume.as_str()));
         let mut step = self
             .push(Verb::Pause, format!("stop service {name} for the change of volume {volume}"), &paused)
             .part(&cause.id)
             .because(Difference::state("state", "started", "stopped"))
-            .at_risk(Risk::Disruptive, Sentence::about(name).words("is stopped until the change is made"))
+            .at_risk(risk, Sentence::about(name).words("stays stopped until the change is made"))
             .provides(self.is(SubjectState::Marked));
         step.requires.extend(prerequisites(cause).cloned());
         if self.cx.intent.ran.contains(&step.id) {
@@ -164,11 +194,12 @@ impl ServicePause<'_> {
         found.add_step(step);
         self.await_stop_after(Some(self.is(SubjectState::Marked)), found);
         self.end_later((first.id(), volume.as_str()), found);
-        self.share_with_transaction(found);
+        // A new brick can change the options of the mount. If that happens during the pause, it interrupts nothing.
+        self.delay_transaction(&self.is(SubjectState::Paused), Risk::Disruptive, found);
     }
 
-    /// A new brick can change the options of the mount. If that happens during the pause, it interrupts nothing.
-    fn share_with_transaction(&self, found: &mut Assessment) {
+    /// Makes a transaction with at least this risk wait, unless the change itself waits for it.
+    fn delay_transaction(&self, until: &Condition, risk: Risk, found: &mut Assessment) {
         let configured = conditions::pacemaker_configured(self.cx.spec);
         // Leaving lockstep begins with the transaction.
         let follows_it =
@@ -177,8 +208,8 @@ impl ServicePause<'_> {
             return;
         }
         for step in found.steps.iter_mut().filter(|step| step.provides.contains(&configured)) {
-            if matches!(&step.work, Work::Run(run) if run.risk == Risk::Disruptive) {
-                step.requires.push(self.is(SubjectState::Paused));
+            if matches!(&step.work, Work::Run(run) if run.risk >= risk) {
+                step.requires.push(until.clone());
             }
         }
     }
@@ -194,7 +225,7 @@ impl ServicePause<'_> {
         needed.sort();
         needed.dedup();
         let because = |problem: &str| format!("service {name} must stop for it, {problem}");
-        if !cx.intent.allow.permits(Risk::Disruptive) {
+        if !cx.intent.allow.permits(Risk::Disruptive) && !self.is_disabled() {
             let hint = format!("to allow it, run {}", cx.suggest(Next::ApplyAllowing(&needed)));
             return Some(Blocked::new(Cause::NotAllowed, because("which is disruptive"), hint));
         }
@@ -260,14 +291,20 @@ impl ServicePause<'_> {
         );
     }
 
-    /// Shows the end of the pause in the plan, so that a user approves it together with its beginning.
-    fn end_later(&self, mark: (&str, &str), found: &mut Assessment) {
+    /// Returns the condition that the permitted steps are done.
+    fn after_causes(&self, found: &mut Assessment) -> Condition {
         let changed = self.is(SubjectState::Finished);
         for index in &self.causes {
             if self.is_permitted(&found.steps[*index]) {
                 found.steps[*index].provides.push(changed.clone());
             }
         }
+        changed
+    }
+
+    /// Shows the end of the pause in the plan.
+    fn end_later(&self, mark: (&str, &str), found: &mut Assessment) {
+        let changed = self.after_causes(found);
         found.add_step(self.end(mark).requires(changed).provisional_if(true));
     }
 
@@ -276,7 +313,7 @@ impl ServicePause<'_> {
         let mut gates = gate_agent::agents(self.cx, &self.pacemaker.fence_times());
         gates.retain(|gate| VolumeName::new(volume).is_ok_and(|volume| gate.id == pacemaker_ids::gate(&volume)));
         let resumed = pacemaker::with_monitors(&self.with_mark(member, ("", "")), &gates);
-        self.push(Verb::Resume, format!("start service {} again", self.name), &resumed)
+        self.push(Verb::Resume, format!("let service {} start again", self.name), &resumed)
             .because(Difference::state("state", "stopped", "started"))
             .provides(self.is(SubjectState::Released))
     }

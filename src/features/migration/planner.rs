@@ -37,8 +37,16 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         evacuation::end_obsolete(&changing, found);
         if let Some(migration) = &volume.migration {
             changing.plan(migration, found);
-            let grows = found.steps[..earlier].iter().filter(|step| changing.grows(step));
-            own.extend(grows.chain(&found.steps[earlier..]).map(|step| step.id.clone()));
+            // The safety rules make the operation wait for the heal only later.
+            let heals = |step: &Step| step.verb == Verb::Heal && step.subject == changing.subject();
+            let is_needed = |step: &&Step| changing.grows(step) || (migration.lost.is_empty() && heals(step));
+            own.extend(
+                found.steps[..earlier]
+                    .iter()
+                    .filter(is_needed)
+                    .chain(&found.steps[earlier..])
+                    .map(|step| step.id.clone()),
+            );
         }
     }
     if cx.spec.volumes.values().flat_map(|volume| &volume.migration).any(|it| !it.retired.is_empty()) {
@@ -98,19 +106,26 @@ impl ChangingVolume<'_> {
             Ok(None) => return,
             Err(refusal) => return self.block(Blocked::new(Cause::Refused, &refusal.because, refusal.hint), found),
         };
+        // Once files move, only the end of that task may end the pause of a database.
+        if let Operation::Evacuate(bricks) = next
+            && evacuation::is_marked(self, bricks)
+        {
+            return evacuation::continue_task(self, bricks, found);
+        }
         if let Some(blocked) = obstacles::of(self, migration, next, later) {
             return self.block(blocked, found);
         }
         let mut required: Vec<Condition> = migration.incoming.iter().map(conditions::brick_ready).collect();
         required.push(self.subject().is(SubjectState::Started));
         if self.cx.intent.allow.permits(Risk::Destructive) {
+            self.stay_in_lockstep_until(&required, found);
             required.extend(self.out_of_lockstep(found));
         } else {
-            self.stay_in_lockstep(found);
+            self.stay_in_lockstep_until(&[conditions::volume_shaped(self.name)], found);
         }
         let first = match next {
             Operation::Grow(_) => found.steps.iter().position(|step| self.grows(step)),
-            Operation::Evacuate(bricks) => evacuation::plan(self, bricks, found),
+            Operation::Evacuate(bricks) => Some(evacuation::begin(self, bricks, found)),
             Operation::Lower { bricks, replica } => Some(add(self.lower(migration, bricks, *replica), found)),
             Operation::Replace { old, new } => Some(add(self.replace(migration, old, new), found)),
         };
@@ -126,27 +141,26 @@ impl ChangingVolume<'_> {
 
     fn block(&self, blocked: Blocked, found: &mut Assessment) {
         let shaped = conditions::volume_shaped(self.name);
-        found.steps.iter_mut().filter(|step| self.grows(step)).for_each(|step| step.requires.push(shaped.clone()));
-        let summary = Sentence::new("remove the old bricks").of_volume(self.name);
-        found.add_step(blocked.step(&self.subject(), Verb::Shape, summary).provides(shaped));
-        self.stay_in_lockstep(found);
+        if let Some(grow) = found.steps.iter_mut().find(|step| self.grows(step)) {
+            grow.work = Work::Blocked(blocked);
+            grow.provides.push(shaped.clone());
+        } else {
+            let summary = Sentence::new("remove the old bricks").of_volume(self.name);
+            found.add_step(blocked.step(&self.subject(), Verb::Shape, summary).provides(shaped.clone()));
+        }
+        self.stay_in_lockstep_until(&[shaped], found);
     }
 
     fn leaves_lockstep(&self) -> bool {
         has_options(self.gluster, self.name.as_str()) && !self.volume.uses_lockstep()
     }
 
-    /// The transaction is the first step that ends lockstep. It must not run for a change that is blocked.
-    fn stay_in_lockstep(&self, found: &mut Assessment) {
+    /// The transaction is the first step that ends lockstep. It must not run for a change that cannot be made.
+    fn stay_in_lockstep_until(&self, conditions: &[Condition], found: &mut Assessment) {
         let configured = conditions::pacemaker_configured(self.cx.spec);
-        for step in found.steps.iter_mut().filter(|step| step.provides.contains(&configured)) {
-            if self.leaves_lockstep() {
-                step.requires.push(conditions::volume_shaped(self.name));
-            }
-        }
-        // It would wait for that transaction.
-        for step in found.steps.iter_mut().filter(|step| self.leaves_lockstep() && self.grows(step)) {
-            step.requires.retain(|condition| condition.state != SubjectState::Gone);
+        for step in found.steps.iter_mut().filter(|step| self.leaves_lockstep() && step.provides.contains(&configured))
+        {
+            step.requires.extend_from_slice(conditions);
         }
     }
 
@@ -166,7 +180,8 @@ impl ChangingVolume<'_> {
         let [now, then] = [now, then].map(|layout| volume_shape::describe(layout.shape, layout.bricks.len()));
         let replicas = usize::try_from(replica).unwrap_or(usize::MAX);
         let command = gluster::remove_bricks(self.name.as_str(), replicas, &self.gluster_names(bricks));
-        let step = self.step(Verb::Remove, format!("shrink volume {} to {then}", self.name), command).part(replica);
+        let step =
+            self.step(Verb::Remove, format!("shrink volume {} to {then}", self.name), command).part(name(&bricks[0]));
         let step = step.because(Difference::changed("shape", now, then));
         let step = bricks.iter().map(|brick| Difference::removed("brick", name(brick))).fold(step, Step::because);
         self.takes_out(migration, bricks, step)

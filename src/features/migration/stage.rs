@@ -64,7 +64,8 @@ fn staged(cx: &PlanContext<'_>, name: &VolumeName, desired: &Volume) -> Option<V
         ..desired.clone()
     };
     // The record of the protocol is about these very bricks, so a volume leaves lockstep before they change.
-    set_lockstep(&mut volume, has_options(&gluster, name.as_str()) && (next.is_none() || !lost.is_empty()));
+    let can_leave = next.is_some() && lost.is_empty() && now.bricks.iter().all(|brick| cx.answers(&brick.node));
+    set_lockstep(&mut volume, has_options(&gluster, name.as_str()) && !can_leave);
     volume.migration = Some(Box::new(Migration { route, incoming, lost, retired: retired.collect() }));
     Some(volume)
 }
@@ -84,10 +85,12 @@ fn in_spec(spec: &Spec, gluster: &GlusterState, desired: &Volume, brick: &BrickI
     listed.cloned().or_else(|| (retired == Some(&plain.node)).then_some(plain))
 }
 
+/// A node that does not answer may only be rebooting. Its brick is lost once the spec retires the node.
 fn is_lost(cx: &PlanContext<'_>, there: &VolumeInfo, brick: &Brick) -> bool {
     let seen = cx.query(&brick.node, &disks::bricks([&brick.path]));
     let is_other = |dir: &BrickDir| dir.volume_id.as_ref() != Some(&there.id);
-    seen.is_absent() || seen.known().and_then(|dirs| dirs.get(brick.path.as_str())).is_some_and(is_other)
+    (seen.is_absent() && cx.spec.absent.nodes.contains(&brick.node))
+        || seen.known().and_then(|dirs| dirs.get(brick.path.as_str())).is_some_and(is_other)
 }
 
 /// A node is retired only once it has no bricks. Its ID does not matter, because no step for Corosync runs until then.

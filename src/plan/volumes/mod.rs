@@ -16,7 +16,7 @@ use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use steps::VolumePlanner;
 
-pub(super) use refused::{FollowsShapes, has_wrong_shape};
+pub(super) use refused::{FollowsShapes, has_wrong_shape, hold_back_for_blocked_growth};
 pub(super) use reshape::{BrickSetChange, change};
 pub(super) use steps::heal_now;
 pub(crate) use steps::needs_all_bricks;

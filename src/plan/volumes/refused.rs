@@ -3,7 +3,7 @@
 
 use super::reshape::{self, BrickSetChange};
 use crate::desired::{Volume, VolumeState, conditions, subjects};
-use crate::model::{Step, Verb, VolumeName, Work};
+use crate::model::{Step, SubjectState, Verb, VolumeName, Work};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::plan::planner::{Assessment, Planner};
@@ -36,6 +36,29 @@ impl<Inner: Planner> Planner for FollowsShapes<Inner> {
                 if others.is_empty() || has_shape_of(name, step) {
                     step.requires.push(conditions::volume_shaped(name));
                 }
+            }
+        }
+    }
+}
+
+/// While a service's volume may not grow, its guard, its options and its heal gate stay those for its present bricks.
+pub(in crate::plan) fn hold_back_for_blocked_growth(cx: &PlanContext<'_>, found: &mut Assessment) {
+    let is_blocked_growth = |step: &Step| step.verb == Verb::Grow && matches!(step.work, Work::Blocked(_));
+    if cx.intent.request.is_some() || !found.steps.iter().any(is_blocked_growth) {
+        return;
+    }
+    let configured = conditions::pacemaker_configured(cx.spec);
+    for (name, _) in cx.spec.present_services().flat_map(|(_, service)| service.volumes(cx.spec)) {
+        let subject = subjects::volume(name);
+        let grown = subject.is(SubjectState::Grown);
+        let is_it = |step: &&mut Step| is_blocked_growth(step) && step.provides.contains(&grown);
+        let Some(growth) = found.steps.iter_mut().find(is_it) else { continue };
+        // It could wait for the steps that now wait for it.
+        growth.requires.clear();
+        for step in &mut found.steps {
+            let sets_options = step.subject == subject && matches!(step.verb, Verb::Set | Verb::Reset);
+            if sets_options || step.subject.name == guard::UNIT_FILE || step.provides.contains(&configured) {
+                step.requires.push(grown.clone());
             }
         }
     }

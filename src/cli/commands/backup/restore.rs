@@ -18,7 +18,7 @@ use crate::view::{Paint, WrappedText};
 /// The data is first restored next to the current data, while the service keeps running. Then the service stops for a
 /// moment, and starts on the restored data. The old data is removed only after that.
 ///
-/// After an interruption, run the same command again, or `--cancel` it.
+/// After an interruption, run it again with the exact time that it has printed, or `--cancel` it.
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("what").required(true).args(["to", "cancel"]))]
 pub(super) struct RestoreArgs {
@@ -48,6 +48,11 @@ pub(super) async fn run(args: &RestoreArgs, command: &mut BackupCommand<'_>) -> 
     if args.only.is_some() && command.job().database.is_some() {
         return Err(CliError::new("`--only` is for files, and this backup has a database")
             .hint("leave it out, and copy the table from the restored database with `pg_dump`"));
+    }
+    if let (Some(begun), TypedTime::Ago(_), false) = (&begun, typed, args.beside) {
+        let again = command.cluster.arguments().suggest(Next::Restore(&command.name, begun.target));
+        let message = format!("a restore to {} has begun, and a relative time now means a later one", begun.target);
+        return Ok(Ending::new(Exit::Blocked, message, format!("to continue, run {again}; or name an exact time")));
     }
     // The rest of such a restore does not need the repository.
     let is_swapping = |it: &&RestoreState| matches!(it.phase, RestorePhase::Swapping | RestorePhase::Swapped);

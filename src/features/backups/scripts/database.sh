@@ -34,7 +34,7 @@ repo1-s3-region=$region
 repo1-s3-key=$(secret s3-key)
 repo1-s3-key-secret=$(secret s3-secret)
 CONFIG
-      if [ -s "$folder/ca.pem" ]; then echo "repo1-storage-ca-file=$folder/ca.pem"; fi
+      if [ -s "$folder/ca.pem" ]; then echo "repo1-storage-ca-file=$(live_authority)"; fi
       ;;
   esac
   cat <<CONFIG

@@ -13,7 +13,7 @@ files_config() {
   echo "export RESTIC_REPOSITORY=s3:https://$host:$host_port/$bucket$location AWS_DEFAULT_REGION=$region"
   secret s3-key | assignment AWS_ACCESS_KEY_ID
   secret s3-secret | assignment AWS_SECRET_ACCESS_KEY
-  if [ -s "$folder/ca.pem" ]; then echo "export SSL_CERT_FILE=$folder/ca.pem"; fi
+  if [ -s "$folder/ca.pem" ]; then echo "export SSL_CERT_FILE=$(live_authority)"; fi
 }
 
 run_restic() (
@@ -46,7 +46,8 @@ files_catalog() {
   # All snapshots are made in UTC.
   printf '%s\n' "$info" | tail -n 1 | jq -r '(. // []) | sort_by(.time) |
     ((.[-1].tags // [])[] | select(startswith("volume=")) | ["source", .[7:]]),
-    (.[] | (.time[0:19] + "Z" | fromdate) as $at | ["backup", .short_id, "snapshot", $at, $at, "-", "-"]) | @tsv'
+    (.[] | (.time[0:19] + "Z" | fromdate) as $at | ([.tags[] | select(startswith("ended="))[6:] | tonumber][0]) as $to |
+      ["backup", .short_id, "snapshot", $at, $to // $at, "-", "-"]) | @tsv'
 }
 
 files_create() { logged_restic 'the repository cannot be created' init; }
@@ -71,11 +72,15 @@ files_backup() {
   if [ "$status" -ne 0 ]; then
     fail "restic has failed: $(head -n 1 "$run/errors" | sed 's/^Fatal: //; s/^{.*"item":"\(.*\)"}$/cannot read \1/')"
   fi
-  # restic also saves an incomplete snapshot, so only one with this tag counts.
-  logged_restic 'the snapshot cannot be tagged' tag --add complete \
+  # restic also saves an incomplete snapshot, so only one with this tag counts. It records only when a backup began.
+  logged_restic 'the snapshot cannot be tagged' tag --add "complete,ended=$(now)" \
     "$(jq -r 'select(.message_type == "summary").snapshot_id' "$run/log")"
   step 'removing expired backups'
-  logged_restic 'expired backups cannot be removed' forget --group-by '' --keep-within "${keep_days}d" --prune
+  # A restore to the oldest time that is kept needs the last backup before it.
+  needed=$(awk -v from="$(($(now) - keep_days * 86400))" '$1 == "backup" && $5 >= from { n++ } END { print n + 2 }' \
+    "$state/catalog")
+  logged_restic 'expired backups cannot be removed' forget --group-by '' --tag complete --keep-last "$needed"
+  logged_restic 'expired backups cannot be removed' forget --group-by '' --keep-tag complete --keep-within 1d --prune
 }
 
 # extract FOLDER TIME [PATH]: restores the files of the volume to FOLDER/data, or only those below PATH.

@@ -119,6 +119,9 @@ ACTIVE
   if [ -z "$last" ]; then
     # The node that has created the repository makes the first backup.
     if [ "$kind" = database ] || ! is_locked; then scheduled backup full; fi
+  elif [ "$kind" = database ] && [ $((0x${last#* })) -gt $((0x$line)) ] && ! grep -qsx cancelled "$gap"; then
+    said='a restored copy of the database writes to the repository; end its backup, then make one here'
+    record "$state/failed-backup" "$(now)$tab$said"
   elif [ "${last#* }" != "$line" ] || [ "$has_gap" = yes ]; then
     scheduled backup full
   elif is_due "${last% *}" "$period" "$offset" "$delay"; then

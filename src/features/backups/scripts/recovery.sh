@@ -37,6 +37,11 @@ start_server() {
     -p "StandardOutput=truncate:$server_log" -- "$bin/postgres" -D "$place/data" "$@"
   until "$bin/pg_isready" -q -h "$socket" -p 5432 -U postgres; do
     systemctl is-active --quiet "$unit" || fail "$(recovery_error)"
+    # Nobody knows in advance how much the archive adds, and the running database may need the rest.
+    if [ "$(df -m --output=avail -- "$place" | tail -n 1)" -lt 128 ]; then
+      systemctl kill --signal=SIGQUIT "$unit"
+      fail "replaying the archive would fill the disk of $place"
+    fi
     sleep 0.2
   done
 }
@@ -52,9 +57,11 @@ recovery_error() {
   fi
 }
 
+saved_source() { awk '$1 == "source" { print $2 }' "$state/catalog"; }
+
 # Archives everything that the running database has written. A recovery to a time ends only at a later commit.
 flush_archive() {
-  if [ "$(database_source | cut -f 2)" != "$(awk '$1 == "source" { print $2 }' "$state/catalog")" ]; then return; fi
+  if [ "$(database_source | cut -f 2)" != "$(saved_source)" ]; then return; fi
   step 'archiving the last changes'
   ask 'select txid_current()' >/dev/null
   logged_backrest 'the last changes cannot be archived' check
@@ -64,6 +71,11 @@ flush_archive() {
 recover() {
   choose_backup "$3"
   flush_archive
+  archive=$(awk '$1 == "archive" { print $2 }' "$state/catalog")
+  line=$(timeline)
+  last_line=${line#0x}
+  if [ "$line" = current ]; then last_line=$backup_line; fi
+  if [ "$3" = latest ]; then check_timeline; fi
   step "restoring backup $label"
   install -d -o postgres -g postgres -m 0700 -- "$2"
   # pgBackRest continues an interrupted restore if it recognizes the directory.
@@ -77,17 +89,23 @@ recover() {
   as_postgres touch -- "$2/data/recovery.signal"
   target=''
   if [ "$3" != latest ]; then target=$(date -u -d "$3" '+%F %T.%6N+00'); fi
-  archive=$(awk '$1 == "archive" { print $2 }' "$state/catalog")
   backrest repo-ls --recurse "archive/$name/$archive" >"$run/archive"
-  line=$(timeline)
   start_server "$1" "$2" "recovery_target_time=$target" "recovery_target_timeline=$line" recovery_target_action=promote
-  if [ "$3" = latest ] && [ "$line" = current ]; then check_end; fi
+  if [ "$3" = latest ]; then check_end; fi
+}
+
+# The newest timeline can be that of a cancelled restore, or of a copy on other machines.
+check_timeline() {
+  running=$(database_source | awk -v id="$(saved_source)" '$2 "" == id { print $3 }')
+  if [ -n "$running" ] && [ "$running" != "$last_line" ]; then
+    fail "the repository ends with timeline $last_line, but the database has $running; make a backup first, or name a time"
+  fi
 }
 
 # PostgreSQL takes a missing file for the end of the archive.
 check_end() {
   replayed=$(sed -n 's/.*restored log file "\([0-9A-F]\{24\}\)".*/\1/p' "$server_log" | sort | tail -n 1)
-  newest=$(grep -o "/${replayed%????????????????}[0-9A-F]\{16\}-" "$run/archive" | tr -d /- | sort | tail -n 1)
+  newest=$(grep -o "/${last_line}[0-9A-F]\{16\}-" "$run/archive" | tr -d /- | sort | tail -n 1)
   if [ "$(printf '%s\n' "$replayed" "$newest" | sort | tail -n 1)" != "$replayed" ]; then
     fail "the archive has a gap after its file $replayed; restore to a time before $(last_transaction)"
   fi

@@ -10,6 +10,13 @@ units=/etc/systemd/system
 # The first line of a secret, without the spaces around it, which both programs ignore in their files.
 secret() { sed -n '1{s/^[[:space:]]*//;s/[[:space:]]*$//;p}' "$folder/secrets/$1"; }
 
+# Copies the certificate authority, and prints the path. Each has its own, so that a wrong one replaces none in use.
+live_authority() {
+  copy=$live/ca-$(sha256sum <"$folder/ca.pem" | cut -c 1-16).pem
+  (put "$copy" 0644 <"$folder/ca.pem")
+  echo "$copy"
+}
+
 # ssh_config KEY KNOWN_HOSTS
 ssh_config() {
   cat <<CONFIG
@@ -32,7 +39,7 @@ CONFIG
 mount_repository() {
   access=allow_other,default_permissions,umask=077,uid=$(id -u "$owner"),gid=$(id -g "$owner")
   mkdir -p -- "$mount_point"
-  exec sshfs -f -F "$live/ssh_config" -o "$access,reconnect,dir_cache=no" "repository:$base" "$mount_point"
+  exec sshfs -f -F "$live/ssh_config" -o "$access,reconnect,dir_cache=no" "repository:$(cat "$live/base")" "$mount_point"
 }
 
 is_repository_mounted() { findmnt -n -M "$mount_point" >/dev/null; }
@@ -48,6 +55,7 @@ configure_ssh() {
     fail "cannot open $base on $host as $user: $said"
   fi
   (put "$live/ssh-key" 0600 <"$run/ssh-key")
+  echo "$base" | (put "$live/base" 0644)
   (put "$live/known_hosts" 0644 <"$run/known_hosts")
   ssh_config "$live/ssh-key" "$live/known_hosts" | (put "$live/ssh_config" 0644)
   rm -f -- "$run/ssh-key"
@@ -108,14 +116,14 @@ UNIT
 
 remove_mount() {
   if [ -e "$units/$mount_unit" ]; then systemctl disable --quiet --now "$mount_unit"; fi
-  rm -f -- "$units/$mount_unit" "$live/ssh-key" "$live/ssh_config" "$live/known_hosts"
+  rm -f -- "$units/$mount_unit" "$live/ssh-key" "$live/ssh_config" "$live/known_hosts" "$live/base"
 }
 
 configure() {
   mkdir -p -- "$live" "$state" "$run"
   make_scratch
   rm -f -- "$state/checksums"
-  if [ "$type" = ssh ]; then configure_ssh; else remove_mount; fi
+  if [ "$type" = ssh ]; then configure_ssh; fi
   # A wrong password or key must not replace one that works.
   "${kind}_config" | (put "$config.new" 0640 "root:$owner")
   if ! "$self" "$name" catalog "$config.new" >"$run/catalog"; then
@@ -123,6 +131,7 @@ configure() {
     exit 1
   fi
   mv -f -- "$config.new" "$config"
+  if [ "$type" != ssh ]; then remove_mount; fi
   save_catalog "$(cat "$run/catalog")"
   configure_timer
   checksums | (put "$state/checksums" 0600)

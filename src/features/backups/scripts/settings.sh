@@ -31,7 +31,9 @@ if [ ! -f "$folder/backup.settings" ]; then
 fi
 kind='' root='' volume='' data='' port='' server_config='' period='' offset='' delay='' keep_days='' verify_period=''
 verify_offset='' scratch='' type='' base='' below='' host='' host_port='' user='' host_key='' bucket='' region=''
-while IFS='=' read -r key value; do
+# With `IFS='='`, a value would lose the `=` at its end, as in a host key.
+while IFS= read -r entry; do
+  key=${entry%%=*} value=${entry#*=}
   case $key in
     kind | root | volume | data | port | server_config | period | offset | delay | keep_days | verify_period | \
       verify_offset | scratch | type | base | below | host | host_port | user | host_key | bucket | region)
@@ -75,15 +77,15 @@ need_space() {
   if [ "$free" -lt "$needed" ]; then fail "the restore needs $needed MiB in $1, but only $((free)) MiB are free"; fi
 }
 
-# choose_backup TIME: sets `label`, `size` and `ended` to those of the last backup that has ended before TIME.
+# choose_backup TIME: sets `label`, `size`, `ended` and `backup_line`, its timeline, to those of the last backup that has
+# ended before TIME.
 choose_backup() {
   refresh_catalog
   limit=9999999999
   if [ "$1" != latest ]; then limit=$(date -d "$1" +%s); fi
-  chosen=$(awk -F "$tab" -v limit="$limit" '$1 == "backup" && $5 < limit { it = $2 " " $6 " " $5 } END { print it }' \
-    "$state/catalog")
+  chosen=$(awk -F "$tab" -v limit="$limit" '$1 == "backup" && $5 < limit { it = $0 } END { print it }' "$state/catalog")
   [ -n "$chosen" ] || fail 'the repository has no backup from before that time'
-  label=${chosen%% *} ended=${chosen##* }
-  size=${chosen#* }
-  size=${size% *}
+  IFS=$tab read -r _ label _ _ ended size backup_line <<CHOSEN
+$chosen
+CHOSEN
 }

@@ -25,15 +25,15 @@ pub fn start(world: &mut World, at: &NodeName, name: &str, is_layout_only: bool)
     if !volume.started() {
         return refused_rebalance(&format!("Rebalance on volume {name} failed. Volume is not started."));
     }
+    let op = if is_layout_only { 4 } else { 1 };
+    let refuse = |error: String| answer(-1, 30800, &error, |xml| xml.element(OPERATION, |xml| xml.leaf("op", op)));
     match transfer::current(world, &members, &volume) {
         Some(task) if !task.leaving.is_empty() => {
-            return refused_rebalance(&format!(
+            return refuse(format!(
                 "A remove-brick task on volume {name} is not yet committed. Either commit or stop the remove-brick task."
             ));
         }
-        Some(task) if task.result.is_none() => {
-            return refused_rebalance(&format!("Rebalance on {name} is already started"));
-        }
+        Some(task) if task.result.is_none() => return refuse(format!("Rebalance on {name} is already started")),
         _ => {}
     }
     let task = if is_layout_only {
@@ -46,7 +46,7 @@ pub fn start(world: &mut World, at: &NodeName, name: &str, is_layout_only: bool)
     accepted(|xml| {
         xml.element(OPERATION, |xml| {
             xml.leaf("task-id", &task);
-            xml.leaf("op", if is_layout_only { 4 } else { 1 });
+            xml.leaf("op", op);
         });
     })
 }

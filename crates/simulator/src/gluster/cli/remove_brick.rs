@@ -22,6 +22,11 @@ fn refuse(error: &str) -> Output {
     finish(-1, error, |_| {})
 }
 
+/// glusterd has an error number only for what it checks after it has locked the volume.
+fn refuse_task(error: &str) -> Output {
+    answer(-1, 30800, error, |xml: &mut Xml| xml.element("volRemoveBrick", |_| {}))
+}
+
 pub fn remove_brick(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
     let [name, rest @ .., action] = words else { return failed(1, USAGE) };
     let members = match transaction::begin(world, at, name) {
@@ -59,17 +64,17 @@ fn start(world: &mut World, members: &[NodeName], volume: &Volume, names: &[&str
     let leaving: Vec<BrickRef> = sets.flatten().cloned().collect();
     let task = transfer::current(world, members, volume);
     if leaving.len() != names.len() {
-        return refuse("Bricks not from same subvol for replica");
+        return refuse_task("Bricks not from same subvol for replica");
     } else if leaving.len() == volume.bricks.len() {
-        return refuse("Deleting all the bricks of the volume is not allowed");
+        return refuse_task("Deleting all the bricks of the volume is not allowed");
     } else if task.as_ref().is_some_and(|task| !task.leaving.is_empty()) {
-        return refuse(&format!(
+        return refuse_task(&format!(
             "An earlier remove-brick task exists for volume {name}. Either commit it or stop it before starting a new task."
         ));
     } else if task.is_some_and(|task| task.result.is_none()) {
-        return refuse("Rebalance is in progress. Please retry after completion");
+        return refuse_task("Rebalance is in progress. Please retry after completion");
     } else if let Some(brick) = leaving.iter().find(|brick| !world.brick_is_up(&brick.uuid, &brick.path)) {
-        return refuse(&format!(
+        return refuse_task(&format!(
             "Found stopped brick {}. Use force option to remove the offline brick",
             full_name(brick)
         ));
@@ -80,7 +85,7 @@ fn start(world: &mut World, members: &[NodeName], volume: &Volume, names: &[&str
 
 fn continue_task(world: &mut World, (at, members): (&NodeName, &[NodeName]), volume: &Volume, action: &str) -> Output {
     let Some(task) = transfer::current(world, members, volume).filter(|task| !task.leaving.is_empty()) else {
-        return refuse(&format!("remove-brick not started for volume {}.", volume.name));
+        return refuse_task(&format!("remove-brick not started for volume {}.", volume.name));
     };
     if action != "commit" {
         if action == "stop" {
@@ -93,13 +98,15 @@ fn continue_task(world: &mut World, (at, members): (&NodeName, &[NodeName]), vol
         });
     }
     match task.result {
-        None => refuse("use 'force' option as migration is in progress"),
-        Some((_, 1..)) => refuse("use 'force' option as migration of some files might have been skipped or has failed"),
+        None => refuse_task("use 'force' option as migration is in progress"),
+        Some((_, 1..)) => {
+            refuse_task("use 'force' option as migration of some files might have been skipped or has failed")
+        }
         Some(_) => {
             let remaining: Vec<BrickRef> =
                 volume.bricks.iter().filter(|it| !task.leaving.contains(it)).cloned().collect();
             shrink(world, members, volume, volume.replica, &remaining);
-            finish(0, "Remove Brick commit successful", |_| {})
+            finish(0, "Remove Brick commit successful", |xml| xml.leaf("task-id", &task.id))
         }
     }
 }
