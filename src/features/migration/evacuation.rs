@@ -165,7 +165,7 @@ impl Evacuation<'_> {
             .endangers(Hazard::OpenFiles(volume.clone()))
             .requires(changing.subject().is(SubjectState::Marked))
             .provides(changing.subject().is(SubjectState::Emptying));
-        found.add_step(needs_all_bricks(step, volume, changing.volume));
+        found.add_step(needs_all_bricks(step, (volume, changing.volume), found));
         self.wait(0, found);
     }
 
@@ -188,7 +188,7 @@ impl Evacuation<'_> {
             .endangers(Hazard::Clients(volume.clone()))
             .requires(changing.subject().is(SubjectState::Emptied))
             .provides(removed.clone());
-        let step = needs_all_bricks(step, volume, changing.volume);
+        let step = needs_all_bricks(step, (volume, changing.volume), found);
         found.add_step(self.bricks.iter().map(|it| Difference::removed("brick", name(it))).fold(step, Step::because));
         found.add_step(unmark(changing, false).requires(removed));
     }

@@ -14,6 +14,7 @@ use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::has_options;
 use crate::plan::planner::Assessment;
+use crate::plan::volumes::needs_all_bricks;
 use crate::tools::gluster::{self, VolumeInfo};
 
 /// An existing volume whose bricks may change.
@@ -37,7 +38,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         evacuation::end_obsolete(&changing, found);
         if let Some(migration) = &volume.migration {
             changing.plan(migration, found);
-            // The safety rules make the operation wait for the heal only later.
+            // The safety rules make growth wait for the heal only later.
             let heals = |step: &Step| step.verb == Verb::Heal && step.subject == changing.subject();
             let is_needed = |step: &&Step| changing.grows(step) || (migration.lost.is_empty() && heals(step));
             own.extend(
@@ -126,8 +127,10 @@ impl ChangingVolume<'_> {
         let first = match next {
             Operation::Grow(_) => found.steps.iter().position(|step| self.grows(step)),
             Operation::Evacuate(bricks) => Some(evacuation::begin(self, bricks, found)),
-            Operation::Lower { bricks, replica } => Some(add(self.lower(migration, bricks, *replica), found)),
-            Operation::Replace { old, new } => Some(add(self.replace(migration, old, new), found)),
+            Operation::Lower { bricks, replica } => {
+                Some(self.take_out(migration, next, self.lower(bricks, *replica), found))
+            }
+            Operation::Replace { old, new } => Some(self.take_out(migration, next, self.replace(old, new), found)),
         };
         let Some(step) = first.map(|index| &mut found.steps[index]) else { return };
         step.requires.extend(required);
@@ -174,7 +177,7 @@ impl ChangingVolume<'_> {
         Some(is_out)
     }
 
-    fn lower(&self, migration: &Migration, bricks: &[Brick], replica: u32) -> Step {
+    fn lower(&self, bricks: &[Brick], replica: u32) -> Step {
         let now = self.layout();
         let then = now.after(&Operation::Lower { bricks: bricks.to_vec(), replica });
         let [now, then] = [now, then].map(|layout| volume_shape::describe(layout.shape, layout.bricks.len()));
@@ -183,30 +186,34 @@ impl ChangingVolume<'_> {
         let step =
             self.step(Verb::Remove, format!("shrink volume {} to {then}", self.name), command).part(name(&bricks[0]));
         let step = step.because(Difference::changed("shape", now, then));
-        let step = bricks.iter().map(|brick| Difference::removed("brick", name(brick))).fold(step, Step::because);
-        self.takes_out(migration, bricks, step)
+        bricks.iter().map(|brick| Difference::removed("brick", name(brick))).fold(step, Step::because)
     }
 
-    fn replace(&self, migration: &Migration, old: &Brick, new: &Brick) -> Step {
+    fn replace(&self, old: &Brick, new: &Brick) -> Step {
         let (spec, bricks) = (self.cx.spec, std::slice::from_ref(old));
         let command =
             gluster::replace_brick(self.name.as_str(), &self.gluster_names(bricks)[0], &new.gluster_name(spec));
         let summary = Sentence::new(format!("move brick {}", name(old))).of_volume(self.name);
         let step = self.step(Verb::Move, summary.words(format!("to {}", name(new))), command).part(name(old));
         let step = conditions::can_hold_bricks(spec, &new.node).into_iter().fold(step, Step::requires);
-        self.takes_out(migration, bricks, step.because(Difference::changed("brick", name(old), name(new))))
+        step.because(Difference::changed("brick", name(old), name(new)))
             .at_risk(Risk::Destructive, "its set has one copy less until self-heal has filled the new brick")
     }
 
-    /// A lost brick never heals, so the others only have to run. `obstacles` has checked that they are enough.
-    fn takes_out(&self, migration: &Migration, bricks: &[Brick], step: Step) -> Step {
-        let step = step.endangers(Hazard::Clients(self.name.clone())).at_risk(Risk::Destructive, unused(bricks));
+    /// Adds the step of an operation that takes bricks out, and returns its index.
+    fn take_out(&self, migration: &Migration, operation: &Operation, step: Step, found: &mut Assessment) -> usize {
+        let step = step.endangers(Hazard::Clients(self.name.clone()));
+        let step = step.at_risk(Risk::Destructive, unused(operation.leaving()));
         if migration.lost.is_empty() {
-            return step.endangers(Hazard::Replicas(self.name.clone()));
+            return add(needs_all_bricks(step, (self.name, self.volume), found), found);
         }
+        // A lost brick never heals, so the others only have to run. `obstacles` has checked that they are enough.
         let others = self.volume.bricks.iter().filter(|brick| !migration.lost.contains(brick));
         let step = others.map(conditions::brick_served).fold(step, Step::requires);
-        step.at_risk(Risk::Destructive, format!("changes that only {} has are lost", names(&migration.lost)))
+        add(
+            step.at_risk(Risk::Destructive, format!("changes that only {} has are lost", names(&migration.lost))),
+            found,
+        )
     }
 }
 

@@ -41,7 +41,10 @@ impl RequestPlanner for RebalanceVolume<'_> {
 
     fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         match self.status(cx).and_then(|(node, status)| self.next_step(cx, node, status)) {
-            Ok(Some(step)) => found.add_step(step),
+            Ok(Some(step)) if matches!(step.work, Work::Run(_)) => {
+                found.add_step(needs_all_bricks(step, (self.name, &cx.spec.volumes[self.name]), found));
+            }
+            Ok(Some(wait)) => found.add_step(wait),
             Ok(None) => found.met(self.goal(cx.spec)),
             Err(blocked) => found.add_step(self.blocked(blocked)),
         }
@@ -99,8 +102,7 @@ impl RebalanceVolume<'_> {
             return Ok(None);
         }
         let start = start.because(Difference::state("files", "where they were created", "spread over all sets"));
-        let start = needs_all_bricks(start.in_lane(Lane::Gluster), name, &cx.spec.volumes[name]);
-        self.running_database(cx).map_or(Ok(Some(start)), Err)
+        self.running_database(cx).map_or(Ok(Some(start.in_lane(Lane::Gluster))), Err)
     }
 
     fn running_database(&self, cx: &PlanContext<'_>) -> Option<Blocked> {

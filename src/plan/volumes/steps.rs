@@ -10,6 +10,7 @@ use crate::model::{
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::{PlanContext, lockstep};
+use crate::plan::planner::Assessment;
 use crate::tools::gluster;
 use crate::tools::gluster_options::special::TRASH;
 
@@ -182,11 +183,14 @@ pub(in crate::plan) fn heal_now(cx: &PlanContext<'_>, gluster: &GlusterState, na
     (!cx.intent.ran.contains(&now.id) && !lockstep::has_options(gluster, name)).then(|| now.in_lane(Lane::Gluster))
 }
 
-/// Makes a step that moves files wait until all bricks of the volume run and are healed.
-pub(crate) fn needs_all_bricks(step: Step, name: &VolumeName, volume: &Volume) -> Step {
-    if volume.is_redundant() {
-        step.endangers(Hazard::Replicas(name.clone()))
-    } else {
-        step.requires(conditions::volume_healed(name))
+/// Makes a step wait until all bricks of the volume run and are healed.
+///
+/// The hazard makes each plan look for a split-brain, which takes minutes during a large heal. A service may be waiting
+/// for that plan to start it again. So the step gets the hazard only once it waits for nothing else.
+pub(crate) fn needs_all_bricks(step: Step, (name, volume): (&VolumeName, &Volume), found: &Assessment) -> Step {
+    let step = step.requires(conditions::volume_healed(name));
+    if volume.is_redundant() && step.requires.iter().all(|condition| found.met.contains(condition)) {
+        return step.endangers(Hazard::Replicas(name.clone()));
     }
+    step
 }
