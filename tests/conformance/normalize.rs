@@ -116,7 +116,7 @@ fn gluster(text: &str) -> String {
     let text = by_line(text, |line| {
         let numbered = |(tag, word)| {
             let value = line.trim().strip_prefix(&format!("<{tag}>"))?.strip_suffix(&format!("</{tag}>"))?;
-            value.parse::<f64>().ok().map(|_| line.replace(value, word))
+            value.parse::<f64>().ok().filter(|number| *number >= 0.0).map(|_| line.replace(value, word))
         };
         let masked = [("pid", "PID"), ("port", "PORT"), ("tcp", "PORT"), ("runtime", "TIME")];
         masked.into_iter().find_map(numbered).unwrap_or(line.to_owned())

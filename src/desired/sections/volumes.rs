@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::desired::format::options_schema;
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::features::migration::route::Migration;
+use crate::features::migration::state::Migration;
 use crate::model::{AbsPath, InvalidValue, NodeName};
 use crate::tools::gluster_options::{self, special};
 

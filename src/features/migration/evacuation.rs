@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::planner::{ChangingVolume, add, unused};
-use super::route::{Operation, name, names};
+use super::route::{name, names};
+use super::state::BrickOperation;
+use super::volume::{ChangingVolume, add, unused};
 use crate::desired::Brick;
 use crate::model::{
     Blocked, Cause, Command, Difference, Hazard, Next, Observed, Risk, Sentence, Step, SubjectState, UnknownReason,
@@ -70,7 +71,7 @@ fn unmark(changing: &ChangingVolume<'_>, has_moved_files: bool) -> Step {
 pub(super) fn end_obsolete(changing: &ChangingVolume<'_>, found: &mut Assessment) {
     let bricks = marked(changing);
     let next = changing.volume.migration.as_ref().and_then(|it| it.route.as_ref().ok()?.first());
-    let is_wanted = matches!(next, Some(Operation::Evacuate(wanted)) if is_marked(changing, wanted));
+    let is_wanted = matches!(next, Some(BrickOperation::Evacuate(wanted)) if is_marked(changing, wanted));
     if bricks.is_empty() || is_wanted {
         return;
     }

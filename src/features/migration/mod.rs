@@ -8,10 +8,12 @@ mod evacuation;
 mod obstacles;
 pub(crate) mod pause;
 pub(crate) mod planner;
-pub mod route;
+mod route;
 mod rules;
 mod space;
 pub(crate) mod stage;
+pub mod state;
+mod volume;
 
 use super::feature::Feature;
 use crate::desired::Spec;

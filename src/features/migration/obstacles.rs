@@ -1,8 +1,9 @@
 //! Why the bricks of a volume cannot change now. The whole route is checked before its first operation.
 
-use super::planner::ChangingVolume;
-use super::route::{Migration, Operation, name, names};
+use super::route::{name, names};
 use super::space;
+use super::state::{BrickOperation, Migration};
+use super::volume::ChangingVolume;
 use crate::desired::{Brick, VolumeState, lockstep};
 use crate::model::{Blocked, Cause, Next, NodeName};
 use crate::observed::lockstep::has_options;
@@ -12,8 +13,8 @@ use crate::tools::disks::PathKind;
 pub(super) fn of(
     changing: &ChangingVolume<'_>,
     migration: &Migration,
-    next: &Operation,
-    later: &[Operation],
+    next: &BrickOperation,
+    later: &[BrickOperation],
 ) -> Option<Blocked> {
     if changing.volume.state == VolumeState::Stopped {
         let because = "it is stopped, and only a running volume heals and moves files";
@@ -52,7 +53,7 @@ fn earlier_move(changing: &ChangingVolume<'_>, migration: &Migration) -> Option<
 
 /// Nothing shows what a lost brick had. So it may only go if the others have each acknowledged write by design, or if
 /// no service depends on that.
-fn lost_bricks(changing: &ChangingVolume<'_>, migration: &Migration, next: &Operation) -> Option<Blocked> {
+fn lost_bricks(changing: &ChangingVolume<'_>, migration: &Migration, next: &BrickOperation) -> Option<Blocked> {
     let ChangingVolume { cx, name: volume_name, volume, .. } = changing;
     let (lost, layout) = (&migration.lost, changing.layout());
     let node = &lost.first()?.node;
@@ -62,7 +63,7 @@ fn lost_bricks(changing: &ChangingVolume<'_>, migration: &Migration, next: &Oper
         let hint = "bring it back, or create the volume again and restore its files from a backup";
         return Some(Blocked::new(Cause::Refused, because("no other brick has its files"), hint));
     }
-    if !next.leaving().iter().any(|brick| lost.contains(brick)) || matches!(next, Operation::Evacuate(_)) {
+    if !next.leaving().iter().any(|brick| lost.contains(brick)) || matches!(next, BrickOperation::Evacuate(_)) {
         return Some(Blocked::new(Cause::Refused, because("this change needs all bricks"), new_machine));
     }
     let is_gated = lockstep::service(cx.spec, volume_name).is_some() && volume.client_quorum().is_none();

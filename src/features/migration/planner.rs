@@ -3,28 +3,20 @@
 
 use std::collections::BTreeSet;
 
-use super::route::{BrickSetLayout, Migration, Operation, name, names};
+use super::route::{name, names};
+use super::state::{BrickOperation, Migration};
+use super::volume::{ChangingVolume, add, unused};
 use super::{evacuation, obstacles};
-use crate::desired::{Brick, Volume, conditions, subjects, volume_shape};
+use crate::desired::{Brick, conditions, volume_shape};
 use crate::model::{
-    Blocked, Cause, Command, Condition, Difference, Hazard, Lane, Place, Risk, Sentence, Step, StepId, Subject,
-    SubjectKind, SubjectState, Verb, VolumeName, Work,
+    Blocked, Cause, Condition, Difference, Hazard, Risk, Sentence, Step, StepId, SubjectKind, SubjectState, Verb, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::has_options;
 use crate::plan::planner::Assessment;
 use crate::plan::volumes::needs_all_bricks;
-use crate::tools::gluster::{self, VolumeInfo};
-
-/// An existing volume whose bricks may change.
-pub(super) struct ChangingVolume<'a> {
-    pub(super) cx: &'a PlanContext<'a>,
-    pub(super) gluster: &'a GlusterState,
-    pub(super) name: &'a VolumeName,
-    pub(super) volume: &'a Volume,
-    pub(super) there: &'a VolumeInfo,
-}
+use crate::tools::gluster;
 
 pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     if cx.spec.volumes.is_empty() {
@@ -75,28 +67,6 @@ fn keep_only(mut kept: BTreeSet<StepId>, found: &mut Assessment) {
 }
 
 impl ChangingVolume<'_> {
-    pub(super) fn subject(&self) -> Subject {
-        subjects::volume(self.name)
-    }
-
-    /// The bricks that the volume has now.
-    pub(super) fn layout(&self) -> BrickSetLayout {
-        let bricks = self.volume.bricks.iter().filter(|brick| self.gluster.has_brick(self.name, brick));
-        BrickSetLayout { shape: volume_shape::of_existing(self.there), bricks: bricks.cloned().collect() }
-    }
-
-    pub(super) fn gluster_names(&self, bricks: &[Brick]) -> Vec<String> {
-        let host = |brick| self.gluster.host(self.cx.spec, self.name, brick);
-        bricks.iter().map(|brick| format!("{}:{}", host(brick), brick.path)).collect()
-    }
-
-    /// Two peers that change a volume while they are disconnected reject each other.
-    pub(super) fn step(&self, verb: Verb, summary: impl Into<Sentence>, command: Command) -> Step {
-        let place = Place::AnyOf(self.gluster.pool.connected.clone());
-        let step = Step::run(&self.subject(), verb, summary, place, command).in_lane(Lane::Gluster);
-        self.gluster.pool.disconnected().map(conditions::in_pool).fold(step, Step::requires)
-    }
-
     fn grows(&self, step: &Step) -> bool {
         step.verb == Verb::Grow && step.subject == self.subject()
     }
@@ -108,7 +78,7 @@ impl ChangingVolume<'_> {
             Err(refusal) => return self.block(Blocked::new(Cause::Refused, &refusal.because, refusal.hint), found),
         };
         // Once files move, only the end of that task may end the pause of a database.
-        if let Operation::Evacuate(bricks) = next
+        if let BrickOperation::Evacuate(bricks) = next
             && evacuation::is_marked(self, bricks)
         {
             return evacuation::continue_task(self, bricks, found);
@@ -125,12 +95,12 @@ impl ChangingVolume<'_> {
             self.stay_in_lockstep_until(&[conditions::volume_shaped(self.name)], found);
         }
         let first = match next {
-            Operation::Grow(_) => found.steps.iter().position(|step| self.grows(step)),
-            Operation::Evacuate(bricks) => Some(evacuation::begin(self, bricks, found)),
-            Operation::Lower { bricks, replica } => {
+            BrickOperation::Grow(_) => found.steps.iter().position(|step| self.grows(step)),
+            BrickOperation::Evacuate(bricks) => Some(evacuation::begin(self, bricks, found)),
+            BrickOperation::Lower { bricks, replica } => {
                 Some(self.take_out(migration, next, self.lower(bricks, *replica), found))
             }
-            Operation::Replace { old, new } => Some(self.take_out(migration, next, self.replace(old, new), found)),
+            BrickOperation::Replace { old, new } => Some(self.take_out(migration, next, self.replace(old, new), found)),
         };
         let Some(step) = first.map(|index| &mut found.steps[index]) else { return };
         step.requires.extend(required);
@@ -179,7 +149,7 @@ impl ChangingVolume<'_> {
 
     fn lower(&self, bricks: &[Brick], replica: u32) -> Step {
         let now = self.layout();
-        let then = now.after(&Operation::Lower { bricks: bricks.to_vec(), replica });
+        let then = now.after(&BrickOperation::Lower { bricks: bricks.to_vec(), replica });
         let [now, then] = [now, then].map(|layout| volume_shape::describe(layout.shape, layout.bricks.len()));
         let replicas = usize::try_from(replica).unwrap_or(usize::MAX);
         let command = gluster::remove_bricks(self.name.as_str(), replicas, &self.gluster_names(bricks));
@@ -201,7 +171,7 @@ impl ChangingVolume<'_> {
     }
 
     /// Adds the step of an operation that takes bricks out, and returns its index.
-    fn take_out(&self, migration: &Migration, operation: &Operation, step: Step, found: &mut Assessment) -> usize {
+    fn take_out(&self, migration: &Migration, operation: &BrickOperation, step: Step, found: &mut Assessment) -> usize {
         let step = step.endangers(Hazard::Clients(self.name.clone()));
         let step = step.at_risk(Risk::Destructive, unused(operation.leaving()));
         if migration.lost.is_empty() {
@@ -215,15 +185,4 @@ impl ChangingVolume<'_> {
             found,
         )
     }
-}
-
-/// The impact of removing `bricks`.
-pub(super) fn unused(bricks: &[Brick]) -> String {
-    format!("the volume no longer uses {}; no directory is deleted", names(bricks))
-}
-
-/// Adds a step, and returns its index.
-pub(super) fn add(step: Step, found: &mut Assessment) -> usize {
-    found.add_step(step);
-    found.steps.len() - 1
 }

@@ -2,50 +2,10 @@
 //!
 //! The route is found anew for each plan, and only its first operation is run. So nothing has to be stored.
 
-use std::collections::BTreeSet;
-
+use super::state::{BrickOperation, BrickSetLayout, NoRoute};
 use crate::desired::Brick;
 use crate::desired::volume_shape::{describe, set_size};
-use crate::model::NodeName;
 use crate::tools::gluster::VolumeShape;
-
-/// What is left to do for a volume that still has bricks which the spec removes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Migration {
-    /// At least one operation, or why the change is impossible.
-    pub(super) route: Result<Vec<Operation>, NoRoute>,
-    /// The bricks of the spec that the volume lacks. All are prepared before the first operation.
-    pub(crate) incoming: Vec<Brick>,
-    /// The old bricks whose node or directory is gone.
-    pub(super) lost: Vec<Brick>,
-    /// The nodes with `state: absent` that still have bricks.
-    pub(super) retired: BTreeSet<NodeName>,
-}
-
-/// The shape and the bricks of a volume.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct BrickSetLayout {
-    pub(super) shape: VolumeShape,
-    pub(super) bricks: Vec<Brick>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Operation {
-    /// Adds sets or replicas, so that the volume has this layout.
-    Grow(BrickSetLayout),
-    /// Moves the files of whole sets to the other sets, and then removes these bricks.
-    Evacuate(Vec<Brick>),
-    /// Removes the same number of replicas from each set.
-    Lower { bricks: Vec<Brick>, replica: u32 },
-    /// Replaces a brick with an empty one, which self-heal fills.
-    Replace { old: Brick, new: Brick },
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct NoRoute {
-    pub(super) because: String,
-    pub(super) hint: &'static str,
-}
 
 const IN_TWO_RUNS: &str = "make one change at a time: remove or move bricks, apply the spec, and then add the others";
 const COPY: &str = "create a second volume, and copy the data";
@@ -62,7 +22,7 @@ pub(super) fn names(bricks: &[Brick]) -> String {
     bricks.iter().map(name).collect::<Vec<_>>().join(", ")
 }
 
-impl Operation {
+impl BrickOperation {
     /// The old bricks that the operation takes out of the volume.
     pub(super) fn leaving(&self) -> &[Brick] {
         match self {
@@ -110,15 +70,15 @@ impl BrickSetLayout {
         self.sets().filter(|set| other.sets_with(set).next().is_none()).flatten().cloned().collect()
     }
 
-    pub(super) fn after(&self, operation: &Operation) -> Self {
+    pub(super) fn after(&self, operation: &BrickOperation) -> Self {
         let kept = || self.bricks.iter().filter(|brick| !operation.leaving().contains(brick)).cloned().collect();
         match operation {
-            Operation::Grow(grown) => grown.clone(),
-            Operation::Evacuate(_) => Self { shape: self.shape, bricks: kept() },
-            Operation::Lower { replica, .. } => {
+            BrickOperation::Grow(grown) => grown.clone(),
+            BrickOperation::Evacuate(_) => Self { shape: self.shape, bricks: kept() },
+            BrickOperation::Lower { replica, .. } => {
                 Self { shape: VolumeShape { replica: *replica, arbiter: 0, ..self.shape }, bricks: kept() }
             }
-            Operation::Replace { old, new } => {
+            BrickOperation::Replace { old, new } => {
                 let bricks = self.bricks.iter().map(|brick| if brick == old { new } else { brick });
                 Self { shape: self.shape, bricks: bricks.cloned().collect() }
             }
@@ -127,7 +87,11 @@ impl BrickSetLayout {
 }
 
 /// The operations after which `now` has only bricks of `goal`. Those that it still lacks then are ordinary growth.
-pub(super) fn find(now: &BrickSetLayout, goal: &BrickSetLayout, lost: &[Brick]) -> Result<Vec<Operation>, NoRoute> {
+pub(super) fn find(
+    now: &BrickSetLayout,
+    goal: &BrickSetLayout,
+    lost: &[Brick],
+) -> Result<Vec<BrickOperation>, NoRoute> {
     check_kept_bricks(now, goal)?;
     let (mut now, mut route) = (now.clone(), Vec::new());
     while !now.bricks.iter().all(|brick| goal.bricks.contains(brick)) {
@@ -167,24 +131,24 @@ fn check_kept_bricks(now: &BrickSetLayout, goal: &BrickSetLayout) -> Result<(), 
     }
 }
 
-fn next(now: &BrickSetLayout, goal: &BrickSetLayout, lost: &[Brick]) -> Result<Operation, NoRoute> {
+fn next(now: &BrickSetLayout, goal: &BrickSetLayout, lost: &[Brick]) -> Result<BrickOperation, NoRoute> {
     let (old_sets, new_sets) = (now.sets_outside(goal), goal.sets_outside(now));
     if !old_sets.is_empty() {
         // New sets come first, so that the files move only once.
         return if !new_sets.is_empty() && now.shape == goal.shape {
-            Ok(Operation::Grow(BrickSetLayout { shape: now.shape, bricks: [&*now.bricks, &new_sets].concat() }))
+            Ok(BrickOperation::Grow(BrickSetLayout { shape: now.shape, bricks: [&*now.bricks, &new_sets].concat() }))
         } else if old_sets.len() < now.bricks.len() {
-            Ok(Operation::Evacuate(old_sets))
+            Ok(BrickOperation::Evacuate(old_sets))
         } else {
             Err(NoRoute { because: "the spec changes the replica count and all bricks".to_owned(), hint: IN_TWO_RUNS })
         };
     }
     let moves: Vec<Option<(&Brick, &Brick)>> = now.sets().map(|set| next_move(now, goal, set, lost)).collect();
     if let Some(grown) = with_third_replicas(now, &moves, lost) {
-        return Ok(Operation::Grow(grown));
+        return Ok(BrickOperation::Grow(grown));
     }
     match moves.into_iter().flatten().min_by_key(|(old, _)| !lost.contains(old)) {
-        Some((old, new)) => Ok(Operation::Replace { old: old.clone(), new: new.clone() }),
+        Some((old, new)) => Ok(BrickOperation::Replace { old: old.clone(), new: new.clone() }),
         None => lower(now, goal),
     }
 }
@@ -221,11 +185,11 @@ fn with_third_replicas(
 }
 
 /// Removes one replica from each set. Of a set with an arbiter, glusterd removes only the arbiter.
-fn lower(now: &BrickSetLayout, goal: &BrickSetLayout) -> Result<Operation, NoRoute> {
+fn lower(now: &BrickSetLayout, goal: &BrickSetLayout) -> Result<BrickOperation, NoRoute> {
     let can_go = |brick: &&Brick| !goal.bricks.contains(brick) && (now.shape.arbiter == 0 || now.is_arbiter(brick));
     let bricks: Option<Vec<Brick>> = now.sets().map(|set| set.iter().find(can_go).cloned()).collect();
     match bricks.filter(|_| now.shape.disperse == 0) {
-        Some(bricks) => Ok(Operation::Lower { bricks, replica: now.shape.replica - 1 }),
+        Some(bricks) => Ok(BrickOperation::Lower { bricks, replica: now.shape.replica - 1 }),
         None => Err(NoRoute {
             because: "GlusterFS cannot make these changes in any order".to_owned(),
             hint: "move one brick of each set at a time, to a node that has no other brick of that set",
@@ -254,7 +218,7 @@ mod tests {
 
     fn route(now: &str, goal: &str, lost: &[Brick]) -> String {
         let text = match find(&layout(now), &layout(goal), lost) {
-            Ok(route) => route.iter().map(Operation::summary).collect::<Vec<_>>().join("; "),
+            Ok(route) => route.iter().map(BrickOperation::summary).collect::<Vec<_>>().join("; "),
             Err(refusal) => refusal.because,
         };
         ["a:/", "b:/", "c:/", "d:/", "e:/"].iter().fold(text, |text, prefix| text.replace(prefix, ""))

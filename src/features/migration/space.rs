@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::planner::ChangingVolume;
-use super::route::{BrickSetLayout, Operation, name};
+use super::route::name;
+use super::state::{BrickOperation, BrickSetLayout};
+use super::volume::ChangingVolume;
 use crate::desired::Brick;
 use crate::model::{Blocked, Cause, Observed, UnknownReason, human_size};
 use crate::tools::disks::BrickDir;
@@ -22,15 +23,15 @@ pub(super) fn directory<'a>(changing: &'a ChangingVolume<'_>, brick: &Brick) -> 
 
 pub(super) fn shortage<'a>(
     changing: &ChangingVolume<'_>,
-    route: impl Iterator<Item = &'a Operation>,
+    route: impl Iterator<Item = &'a BrickOperation>,
 ) -> Option<Blocked> {
     let mut before = changing.layout();
     for operation in route {
         let after = before.after(operation);
         let blocked = match operation {
-            Operation::Evacuate(bricks) => for_sets(changing, &before, &after, bricks),
-            Operation::Lower { .. } => None,
-            Operation::Grow(_) | Operation::Replace { .. } => {
+            BrickOperation::Evacuate(bricks) => for_sets(changing, &before, &after, bricks),
+            BrickOperation::Lower { .. } => None,
+            BrickOperation::Grow(_) | BrickOperation::Replace { .. } => {
                 let mut new = after.bricks.iter().filter(|it| !before.bricks.contains(it) && !after.is_arbiter(it));
                 new.find_map(|brick| for_replica(changing, &after, brick))
             }

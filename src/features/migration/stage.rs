@@ -3,7 +3,8 @@
 use std::borrow::Cow;
 
 use super::pause;
-use super::route::{self, BrickSetLayout, Migration, Operation, is_same};
+use super::route::{self, is_same};
+use super::state::{BrickOperation, BrickSetLayout, Migration};
 use crate::desired::{Brick, Node, Spec, Volume, volume_shape};
 use crate::model::{AbsPath, NodeName, Request, VolumeName, canonical_host};
 use crate::observed::PlanContext;
@@ -53,7 +54,8 @@ fn staged(cx: &PlanContext<'_>, name: &VolumeName, desired: &Volume) -> Option<V
     let retired = old.iter().map(|brick| &brick.node).filter(|node| cx.spec.absent.nodes.contains(*node)).cloned();
     let route = route::find(&now, &BrickSetLayout { shape: desired.shape(), bricks: desired.bricks.clone() }, &lost);
     let next = route.as_deref().ok().and_then(<[_]>::first).filter(|_| cx.intent.request.is_none());
-    let BrickSetLayout { shape, bricks } = if let Some(Operation::Grow(grown)) = next { grown } else { &now }.clone();
+    let BrickSetLayout { shape, bricks } =
+        if let Some(BrickOperation::Grow(grown)) = next { grown } else { &now }.clone();
     let incoming = desired.bricks.iter().filter(|brick| next.is_some() && !bricks.contains(brick)).cloned().collect();
     let mut volume = Volume {
         replica: Some(shape.replica).filter(|count| *count > 1),
