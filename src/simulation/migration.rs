@@ -349,7 +349,7 @@ impl RandomVolume {
         match rng.below(4) {
             0 if sets.len() > 1 => _ = sets.remove(set),
             0 => {
-                sets.push((0..size).fold(Vec::new(), |set, _| [set.clone(), vec![self.new_brick(&set, rng)]].concat()))
+                sets.push((0..size).fold(Vec::new(), |set, _| [set.clone(), vec![self.new_brick(&set, rng)]].concat()));
             }
             1 | 2 => {
                 let place = rng.below(size);

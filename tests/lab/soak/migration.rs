@@ -144,7 +144,9 @@ fn a_file_server_grows_and_shrinks_through_a_power_cut_without_losing_a_file() {
     let acknowledged = lab.sh_unlogged("node01", "cat /run/acknowledged");
     lab.run(&["cut", "node01", "node02", "node03"]).exits(0);
     lab.run(&["boot", "node01", "node02", "node03"]).exits(0);
-    NODES.iter().for_each(|node| lab.wait_until_booted(node));
+    for node in NODES {
+        lab.wait_until_booted(node);
+    }
     converge(&lab, &spec(NEW, ""));
     assert_eq!(sums("node02"), before);
     let present = lab.sh_unlogged("node02", "cat /data/new/*");
