@@ -2,8 +2,10 @@
 //! `tests/lab/soak/drain.rs` does the same with real daemons.
 
 mod degraded_cluster;
+mod power;
 mod refused_changes;
 mod replace;
+mod update;
 
 use crate::binary::{quickstart_arguments, run_quickstart};
 

@@ -29,8 +29,8 @@ use options::{GlobalOptions, LogFormat, OutputFormat};
 #[cfg(feature = "simulator")]
 use crate::cli::commands::simulate;
 use crate::cli::commands::{
-    apply, backup, bench, completions, explain, fence, import, init, man, node, plan, render, runbook, schema, service,
-    status, validate, volume, watch,
+    apply, backup, bench, completions, explain, fence, import, init, man, node, plan, power, render, runbook, schema,
+    service, status, validate, volume, watch,
 };
 use crate::view::{Colour, Ui};
 
@@ -76,6 +76,7 @@ enum CliCommand {
     Service(service::ServiceArgs),
     Volume(volume::VolumeArgs),
     Node(node::NodeArgs),
+    Cluster(power::ClusterArgs),
     Fence(fence::FenceArgs),
     Backup(backup::BackupArgs),
     Bench(bench::BenchArgs),
@@ -132,6 +133,7 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
         CliCommand::Service(args) => block_on(service::run(&args, &mut ui, global)),
         CliCommand::Volume(args) => block_on(volume::run(&args, &mut ui, global)),
         CliCommand::Node(args) => block_on(node::run(&args, &mut ui, global)),
+        CliCommand::Cluster(args) => block_on(power::run(&args, &mut ui, global)),
         CliCommand::Fence(args) => block_on(fence::run(&args, &mut ui, global)),
         CliCommand::Backup(args) => block_on(backup::run(&args, &mut ui, global)),
         CliCommand::Bench(args) => block_on(bench::run(&args, &mut ui, global)),

@@ -44,7 +44,7 @@ pub use names::{
 pub use pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
 };
-pub use plan::{Allow, Intent, Plan, PlannedStep, Request, StepState};
+pub use plan::{Allow, Intent, NodeTurn, Plan, PlannedStep, Request, StepState};
 pub use reports::backups::{BackupList, BackupOutcome, BackupStatus, RepositoryContents, StoredBackup};
 pub use reports::benchmark::{
     Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency,

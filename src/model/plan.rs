@@ -83,12 +83,34 @@ pub enum Request {
     Drain(NodeName),
     /// Return a drained node to service.
     Resume(NodeName),
+    /// Drain a node, update it, and reboot it.
+    Update(NodeTurn),
+    /// Stop all services and daemons. If `degraded`, also without some nodes, and with replicas that are not in sync.
+    StopCluster {
+        degraded: bool,
+    },
+    /// Start a stopped cluster. If `degraded`, also without some nodes or bricks.
+    StartCluster {
+        degraded: bool,
+    },
     /// The node is a new machine that replaces a lost one of the same name.
     Replace(NodeName),
     /// Start the service from the replicas on this node. The replicas on nodes that are off are discarded.
     Recover(ServiceName, NodeName),
     /// Save in the CIB how long it took to fence the node, in milliseconds.
     Measured(NodeName, u64),
+}
+
+/// The turn of one node in `node update` or `node reboot`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeTurn {
+    pub node: NodeName,
+    /// All nodes of the procedure, in order.
+    pub nodes: Vec<NodeName>,
+    /// The node records its progress under this random ID.
+    pub id: String,
+    /// The shell command that updates the node.
+    pub command: Option<String>,
 }
 
 impl Request {
@@ -98,7 +120,8 @@ impl Request {
     pub fn uses_answers_of(&self, node: &NodeName) -> bool {
         match self {
             Self::Drain(subject) | Self::Resume(subject) | Self::Replace(subject) => subject == node,
-            Self::ConfirmOff(_) | Self::Recover(..) => true,
+            Self::Update(turn) => turn.node == *node,
+            Self::ConfirmOff(_) | Self::Recover(..) | Self::StopCluster { .. } | Self::StartCluster { .. } => true,
             _ => false,
         }
     }

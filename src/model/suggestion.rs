@@ -31,6 +31,9 @@ pub enum Next<'a> {
     ConfirmOff(&'a NodeName),
     /// The node, or a placeholder.
     Resume(&'a str),
+    StartCluster,
+    StartDegraded,
+    StopDegraded,
     Replace(&'a NodeName),
 }
 
@@ -57,6 +60,9 @@ impl fmt::Display for Next<'_> {
             Self::FenceTest(node) => write!(f, "fence test {node}"),
             Self::ConfirmOff(node) => write!(f, "node confirm-off {node}"),
             Self::Resume(node) => write!(f, "node resume {node}"),
+            Self::StartCluster => f.write_str("cluster start"),
+            Self::StartDegraded => f.write_str("cluster start --degraded"),
+            Self::StopDegraded => f.write_str("cluster stop --degraded"),
             Self::Replace(node) => write!(f, "node replace {node}"),
         }
     }

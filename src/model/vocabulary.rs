@@ -49,6 +49,7 @@ pub enum SubjectKind {
     SqlDatabase,
     Drain,
     Resume,
+    Update,
     Replace,
     Section,
     #[serde(rename = "failover domain")]

@@ -22,6 +22,7 @@ pub(crate) mod omitted;
 pub(crate) mod pacemaker;
 pub(crate) mod pool;
 pub(crate) mod resource_ids;
+pub(crate) mod stopped;
 pub(crate) mod systemd_units;
 
 pub use context::PlanContext;

@@ -124,6 +124,7 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
             retire::assess(&cx, &mut found);
         }
         preflight::assess(&cx, &mut found);
+        requests::power::leave_stopped(&cx, &mut found);
     }
     safety::guard(&cx, &mut found);
     if legacy.is_none() {

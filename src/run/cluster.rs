@@ -53,6 +53,11 @@ pub trait Cluster {
     /// Reads past outages from the logs of the nodes.
     fn history(&mut self) -> LocalBoxFuture<'_, History>;
 
+    /// Lets time pass. A simulated cluster skips it.
+    fn pause(&self, time: Duration) -> LocalBoxFuture<'_, ()> {
+        Box::pin(tokio::time::sleep(time))
+    }
+
     /// Closes the connections.
     fn close(&mut self) -> LocalBoxFuture<'_, ()> {
         Box::pin(std::future::ready(()))

@@ -36,7 +36,11 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         },
         ("crm_node", [.., name]) if simulator::runs_pacemaker(world, &Machine::from(*name)) => Risk::Disruptive,
         ("gluster", [_, _, "volume", "stop", ..])
-        | ("stonith_admin" | "stop-gluster" | "retire-node" | "retire-backups" | "remove-mount", _)
+        | (
+            "run-update" | "reboot-node" | "stonith_admin" | "stop-gluster" | "retire-node" | "retire-backups"
+            | "remove-mount",
+            _,
+        )
         | ("sbd", ["restart"])
         | ("crm_resource", ["--restart", ..])
         | ("crm_attribute", [.., "--update", _]) => Risk::Disruptive,
@@ -58,6 +62,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 // It refuses to run on a node that is already in a pool.
                 "adopt-peer",
                 "release-hold",
+                "hold-daemons",
                 "heal-now",
                 "hand-over",
                 "start-glusterd",

@@ -15,10 +15,12 @@ pub mod logs;
 pub mod mount;
 pub mod node;
 pub mod pacemaker;
+pub mod power;
 #[cfg(test)]
 pub(crate) mod recorded_output;
 pub mod secrets;
 pub mod systemd;
+pub mod update;
 mod verdict;
 pub mod xml;
 

@@ -31,14 +31,27 @@ pub fn plan(plan: &Plan, caption: &Caption<'_>, style: TextStyle) -> String {
     if plan.is_empty() {
         return page.finish();
     }
-    if style.detail {
-        write_unblocked_steps(&mut page, plan);
-    } else {
-        plan_overview::write_steps(&mut page, plan);
-    }
-    write_blocked_steps(&mut page, plan);
+    write_all_steps(&mut page, plan);
     write_summary(&mut page, plan, caption.command.as_deref());
     page.finish()
+}
+
+/// Formats the plan of a one-time request, which needs no `--allow`.
+#[must_use]
+pub fn request(plan: &Plan, label: Option<&str>, style: TextStyle) -> String {
+    let mut page = WrappedText::new(style);
+    write_head(&mut page, plan, label);
+    write_all_steps(&mut page, plan);
+    page.finish()
+}
+
+fn write_all_steps(page: &mut WrappedText, plan: &Plan) {
+    if page.style().detail {
+        write_unblocked_steps(page, plan);
+    } else {
+        plan_overview::write_steps(page, plan);
+    }
+    write_blocked_steps(page, plan);
 }
 
 /// Formats the findings and the first line of a plan, for a run that continues without a question.

@@ -130,13 +130,14 @@ fn backup_row(backup: &BackupStatus) -> [Cell; 5] {
 }
 
 fn node_row(node: &NodeStatus) -> [Cell; 5] {
-    let NodeStatus { name, reachable, drained, os, glusterfs, glusterd } = node;
+    let NodeStatus { name, reachable, drained, stopped, os, glusterfs, glusterd } = node;
     let glusterfs = match glusterfs {
         Some(Installed::Version(version)) => plain(version),
         Some(Installed::Missing) => (Paint::Bad, "missing".to_owned()),
         None => unknown(),
     };
     let reachable = match drained {
+        _ if *stopped == Some(true) => (Paint::Warn, "stopped".to_owned()),
         Some(true) => (Paint::Warn, "drained".to_owned()),
         _ => yes_or_no(Some(*reachable), "yes", "no"),
     };
@@ -331,6 +332,7 @@ pub(crate) mod tests {
                     name: node("node01"),
                     reachable: true,
                     drained: Some(false),
+                    stopped: Some(false),
                     os: Some("debian 12".into()),
                     glusterfs: Some(Installed::Version("10.3-5".into())),
                     glusterd: Some(true),
@@ -339,6 +341,7 @@ pub(crate) mod tests {
                     name: node("node02"),
                     reachable: false,
                     drained: None,
+                    stopped: None,
                     os: None,
                     glusterfs: None,
                     glusterd: None,

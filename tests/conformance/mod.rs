@@ -89,7 +89,7 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 }
 
 /// The shell scripts whose simulated output is not compared with the real one, each with the reason.
-const SCRIPTS_WITHOUT_STEPS: [&str; 29] = [
+const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
     // It prints the output of `gluster volume heal`. The lab's test of lost files runs it.
@@ -108,6 +108,12 @@ const SCRIPTS_WITHOUT_STEPS: [&str; 29] = [
     "set-database-owner",
     // Called by the resource agent of the database. `tests/scripts` tests it.
     "pg-ctl",
+    // Prints nothing. The lab's test of a planned power outage runs it.
+    "hold-daemons",
+    // They end in a reboot. The lab's test of `node update` runs them.
+    "run-update",
+    "query-update",
+    "reboot-node",
     // Called by Pacemaker. `tests/scripts` tests its actions, and the lab's heal gate tests its effect.
     "healgate",
     // Called by systemd before glusterd starts. The lab's tests without lockstep cover it.
@@ -148,7 +154,7 @@ fn every_script_is_part_of_a_command_list_or_listed_as_an_exception() {
         steps.iter().filter_map(ListLine::command).map(|command| command.program.name()).collect();
     let missing: BTreeSet<&str> =
         catalog::all().iter().map(|script| script.name).filter(|name| !used.contains(name)).collect();
-    assert_eq!(missing, SCRIPTS_WITHOUT_STEPS.into());
+    assert_eq!(missing, SCRIPTS_WITHOUT_STEPS.iter().copied().collect());
 }
 
 /// Removes the event of a race in Pacemaker. After `stonith_admin --reboot`, the controller learns at the same moment

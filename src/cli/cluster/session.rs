@@ -262,6 +262,10 @@ impl Cluster for OpenCluster {
         })
     }
 
+    fn pause(&self, time: Duration) -> LocalBoxFuture<'_, ()> {
+        self.transport.wait(time)
+    }
+
     fn close(&mut self) -> LocalBoxFuture<'_, ()> {
         self.transport.close()
     }

@@ -11,6 +11,7 @@ pub(crate) mod init;
 pub(crate) mod man;
 pub(crate) mod node;
 pub(crate) mod plan;
+pub(crate) mod power;
 pub(crate) mod render;
 pub(crate) mod runbook;
 pub(crate) mod schema;
@@ -18,6 +19,7 @@ pub(crate) mod service;
 #[cfg(feature = "simulator")]
 pub(crate) mod simulate;
 pub(crate) mod status;
+pub(crate) mod update;
 pub(crate) mod validate;
 pub(crate) mod volume;
 pub(crate) mod watch;

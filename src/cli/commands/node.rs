@@ -1,21 +1,24 @@
-//! `node`: takes a node out of service, brings it back, replaces it, or confirms that it is off.
+//! `node`: takes a node out of service, brings it back, replaces it, or confirms that it is off. `update/` has the
+//! commands for all nodes.
 
 use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
 use super::completions;
+use super::update::{self, RebootArgs, UpdateArgs};
 use crate::cli::cluster::prompts::{confirm_lost, confirm_off};
 use crate::cli::cluster::request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::model::{Next, Request};
 use crate::view::Ui;
 
-/// Drain, resume or replace a node, or confirm that it is off
+/// Drain, resume, update or replace nodes, or confirm that one is off
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
   bricklayer node drain node02
   bricklayer node resume node02
+  bricklayer node update --run 'apt-get update; apt-get -y upgrade'
   bricklayer node replace node02 clusters/db.yaml")]
 pub struct NodeArgs {
     #[command(subcommand)]
@@ -24,6 +27,24 @@ pub struct NodeArgs {
 
 #[derive(Debug, Subcommand)]
 enum NodeCommand {
+    #[command(flatten)]
+    One(OneNodeCommand),
+    /// Run a command on all nodes and reboot them, one node at a time
+    ///
+    /// Drains a node, runs the command there, reboots the node, waits for the heal, and resumes it. The next node
+    /// follows once the cluster is healthy. Nodes with services come last, and no service moves more than twice.
+    ///
+    /// The run stops at the first failure. If it has stopped or was interrupted, run the same command within 24 hours
+    /// to continue. Nodes that are done are not updated again.
+    Update(UpdateArgs),
+    /// Reboot all nodes, one at a time
+    ///
+    /// This is `bricklayer node update` without a command.
+    Reboot(RebootArgs),
+}
+
+#[derive(Debug, Subcommand)]
+enum OneNodeCommand {
     /// Take a node out of service, so that you can switch it off
     ///
     /// Moves its services to other nodes, waits until all volumes are healed, and stops Pacemaker, Corosync and the
@@ -95,34 +116,42 @@ struct ConfirmOffArgs {
 }
 
 pub async fn run(args: &NodeArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
-    let (NodeCommand::Drain(DrainArgs { node, options })
-    | NodeCommand::Resume(DrainArgs { node, options })
-    | NodeCommand::Replace(ReplaceArgs { node, options, .. })
-    | NodeCommand::ConfirmOff(ConfirmOffArgs { node, options, .. })) = &args.command;
+    match &args.command {
+        NodeCommand::One(command) => run_for_one(command, ui, global).await,
+        NodeCommand::Update(UpdateArgs { run, reboot }) => update::run(Some(run), reboot, ui, global).await,
+        NodeCommand::Reboot(args) => update::run(None, args, ui, global).await,
+    }
+}
+
+async fn run_for_one(command: &OneNodeCommand, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
+    let (OneNodeCommand::Drain(DrainArgs { node, options })
+    | OneNodeCommand::Resume(DrainArgs { node, options })
+    | OneNodeCommand::Replace(ReplaceArgs { node, options, .. })
+    | OneNodeCommand::ConfirmOff(ConfirmOffArgs { node, options, .. })) = command;
     with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
         // A dead node can be retired only once it is known to be off.
-        let retired = cluster.spec().absent.nodes.iter().filter(|_| matches!(args.command, NodeCommand::ConfirmOff(_)));
+        let retired = cluster.spec().absent.nodes.iter().filter(|_| matches!(command, OneNodeCommand::ConfirmOff(_)));
         let node = find_by_name("node", node, cluster.spec().nodes.keys().chain(retired))?.clone();
-        let is_confirmed = match &args.command {
-            NodeCommand::Drain(_) | NodeCommand::Resume(_) => true,
-            NodeCommand::Replace(ReplaceArgs { lost, .. }) => confirm_lost(ui, &node, lost)?,
-            NodeCommand::ConfirmOff(ConfirmOffArgs { off, .. }) => confirm_off(ui, &node, off)?,
+        let is_confirmed = match command {
+            OneNodeCommand::Drain(_) | OneNodeCommand::Resume(_) => true,
+            OneNodeCommand::Replace(ReplaceArgs { lost, .. }) => confirm_lost(ui, &node, lost)?,
+            OneNodeCommand::ConfirmOff(ConfirmOffArgs { off, .. }) => confirm_off(ui, &node, off)?,
         };
         if !is_confirmed {
             ui.message("nothing was run\n");
             return Ok(Exit::Differs);
         }
-        let (request, success) = match &args.command {
-            NodeCommand::Drain(_) => {
+        let (request, success) = match command {
+            OneNodeCommand::Drain(_) => {
                 let resume =
                     format!("run {} to bring it back", cluster.arguments().suggest(Next::Resume(node.as_str())));
                 (Request::Drain(node.clone()), format!("{node} is drained and can be switched off; {resume}"))
             }
-            NodeCommand::Resume(_) => (Request::Resume(node.clone()), format!("{node} is back in service")),
-            NodeCommand::Replace(_) => {
+            OneNodeCommand::Resume(_) => (Request::Resume(node.clone()), format!("{node} is back in service")),
+            OneNodeCommand::Replace(_) => {
                 (Request::Replace(node.clone()), format!("{node} has taken the place of the lost machine"))
             }
-            NodeCommand::ConfirmOff(_) => {
+            OneNodeCommand::ConfirmOff(_) => {
                 (Request::ConfirmOff(node.clone()), format!("the cluster goes on without {node}"))
             }
         };

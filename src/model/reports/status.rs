@@ -174,6 +174,8 @@ pub struct NodeStatus {
     pub reachable: bool,
     /// Whether the node is drained. The other values of a drained node are unknown.
     pub drained: Option<bool>,
+    /// Whether `cluster stop` has stopped the node, or has begun to.
+    pub stopped: Option<bool>,
     /// The operating system: `debian 12`.
     pub os: Option<String>,
     /// The installed version of GlusterFS.

@@ -11,6 +11,7 @@ mod freeze;
 mod heal;
 pub(crate) mod hold;
 mod needs;
+pub(super) mod power;
 mod rebalance;
 mod recover;
 mod relocate;
@@ -19,6 +20,7 @@ mod request;
 mod restart;
 mod resume;
 mod service;
+mod update;
 
 use std::collections::BTreeSet;
 
@@ -49,6 +51,9 @@ fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
         Request::ConfirmOff(node) => Box::new(confirm_off::ConfirmOff(node)),
         Request::Drain(node) => Box::new(drain::DrainNode(node)),
         Request::Resume(node) => Box::new(resume::Resume(node)),
+        Request::Update(turn) => Box::new(update::UpdateNode(turn)),
+        Request::StopCluster { degraded } => Box::new(power::StopCluster { degraded: *degraded }),
+        Request::StartCluster { degraded } => Box::new(power::StartCluster { degraded: *degraded }),
         Request::Replace(node) => Box::new(replace::ReplaceNode(node)),
     }
 }

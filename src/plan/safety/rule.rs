@@ -80,6 +80,11 @@ rules! {
     /// No drain while another brick of a replica set is offline.
     DrainBesideOfflineBrick,
 
+    /// No stop of the cluster while Pacemaker would leave a resource running.
+    StopUnmanaged,
+    /// No stop of the cluster while a volume cannot heal, unless the user accepts that.
+    StopUnhealable,
+
     /// No retirement of a node with bricks.
     RetireBricks,
     /// No retirement unless the other members keep quorum.

@@ -11,6 +11,7 @@ use crate::model::{
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::is_standby;
+use crate::observed::stopped::StoppedCluster;
 use crate::observed::{PlanContext, brick_health, drained};
 
 /// Completes `status` with the cluster manager's state, notices, the overall health and the reasons for it.
@@ -90,6 +91,17 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
     if Rgmanager::observed(cx).is_none() {
         boot::check(cx, &mut degraded, &mut status.notices);
         features::all().for_each(|feature| feature.add_status(cx, status, &mut degraded));
+    }
+    match StoppedCluster::observed(cx) {
+        // All other reasons follow from the stop.
+        Some(StoppedCluster { is_whole: true, because, hint }) => {
+            degraded = vec![format!("{because}; {hint}")];
+            let silent = status.nodes.iter().filter(|node| !node.reachable);
+            unknown = silent.map(|node| format!("{} does not answer", node.name)).collect();
+            status.notices.clear();
+        }
+        Some(StoppedCluster { because, hint, .. }) => degraded.insert(0, format!("{because}; {hint}")),
+        None => {}
     }
     status.health = match (degraded.is_empty(), unknown.is_empty()) {
         (false, _) => Health::Degraded,

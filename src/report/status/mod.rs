@@ -16,7 +16,7 @@ use crate::model::{
 use crate::observed::gluster::GlusterState;
 use crate::observed::omitted::OmittedObjects;
 use crate::observed::systemd_units::{self, Units};
-use crate::observed::{PlanContext, brick_health, resource_ids};
+use crate::observed::{PlanContext, brick_health, resource_ids, stopped};
 use crate::tools::gluster::{self, PeerState, Pool};
 use crate::tools::mount;
 
@@ -79,6 +79,7 @@ fn node(cx: &PlanContext<'_>, name: &NodeName, units: &Units) -> NodeStatus {
         // Only a node that answers can report that it is drained.
         reachable: facts.is_some() || cx.is_drained(name) == Some(true),
         drained: cx.is_drained(name),
+        stopped: stopped::is_marked(cx, name),
         os: facts.map(|facts| facts.os.clone()),
         glusterfs: version(gluster::PACKAGE).map(|found| found.map_or(Installed::Missing, Installed::Version)),
         glusterd: units.known().map(|units| systemd_units::glusterd(units).active()),

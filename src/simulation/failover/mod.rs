@@ -8,6 +8,7 @@ mod gaps;
 mod lost_files;
 mod new_servers;
 mod next_boot;
+mod power;
 mod promise;
 mod retire;
 mod secrets;

@@ -50,6 +50,10 @@ pub fn of(rule: Rule) -> Situation {
         Rule::DrainUnhealed => drain(stale(replicas(), "node02", BRICK), "node01", Harm::VainWait),
         Rule::DrainLastBrick => drain(file_server(&format!("bricks: [node01:{BRICK}]")), "node01", Harm::Unwritable),
         Rule::DrainBesideOfflineBrick => drain(without_brick(replicas(), "node02"), "node01", Harm::Unwritable),
+        Rule::StopUnmanaged => request(in_maintenance(), Request::StopCluster { degraded: false }, Harm::HalfDone),
+        Rule::StopUnhealable => {
+            request(without_brick(replicas(), "node02"), Request::StopCluster { degraded: false }, Harm::HalfDone)
+        }
         Rule::RetireBricks => apply(with_retired_brick(), Harm::State(|it| is_unmounted(it, "node03"))),
         Rule::RetireLastVote => apply(with_retired_last_vote(), Harm::State(|it| !is_member(it, "node03"))),
         Rule::RetireOnlyHost => apply(with_retired_host(), Harm::State(|it| !is_member(it, "node03"))),

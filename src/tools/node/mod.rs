@@ -224,8 +224,14 @@ pub const DRAINED: &str = "/var/lib/bricklayer/drained";
 
 #[must_use]
 pub fn drained() -> Query<bool> {
+    exists(DRAINED)
+}
+
+/// Whether a marker file exists. It is read with `cat`, which costs the node less than another program.
+#[must_use]
+pub fn exists(path: &str) -> Query<bool> {
     let read = |output: &Output| read_text_or_none(output).map(|text| text.is_some());
-    Query { command: Command::reads(Program::Tool("cat"), [DRAINED]), read }
+    Query { command: Command::reads(Program::Tool("cat"), [path]), read }
 }
 
 #[must_use]

@@ -22,6 +22,8 @@ pub const HELD: &str = "bricklayer-restore";
 pub const PAUSED: &str = "bricklayer-pause";
 /// The property set for bricklayer's own data: measured fencing times and saved service definitions.
 pub const MEASURED: &str = "bricklayer-properties";
+/// The cluster property that keeps all resources stopped.
+pub const STOP_ALL: &str = "stop-all-resources";
 
 /// The cluster properties that Pacemaker 3.0.2 has renamed, each with its new name.
 const RENAMED: [(&str, &str); 4] = [
@@ -143,6 +145,11 @@ impl Cib {
         let node = nodes.into_iter().flat_map(|nodes| &nodes.children).filter(|node| node.get("uname") == Some(name));
         let value = node.flat_map(|node| node.each("instance_attributes")).find_map(|set| nvpair(set, "standby"));
         value.and_then(boolean) == Some(true)
+    }
+
+    #[must_use]
+    pub fn stops_all_resources(&self) -> bool {
+        self.property(STOP_ALL).and_then(boolean) == Some(true)
     }
 
     #[must_use]

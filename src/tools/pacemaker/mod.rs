@@ -22,7 +22,7 @@ pub use adopted::{
 };
 pub use agent_metadata::{Metadata, metadata, ocf_metadata};
 pub use cib::{
-    ADOPTED, Cib, DATABASE, HELD, MEASURED, OWNED, PAUSED, boolean, cib, excluded, has_created_resources,
+    ADOPTED, Cib, DATABASE, HELD, MEASURED, OWNED, PAUSED, STOP_ALL, boolean, cib, excluded, has_created_resources,
     is_fence_device, meta, owned_resources,
 };
 pub use compare::{ObjectChange, changes};
@@ -90,6 +90,14 @@ pub fn standby(node: &str, standby: bool) -> Command {
     let change = if standby { vec!["--update", "on"] } else { vec!["--delete"] };
     let args = ["--node", node, "--name", "standby"].into_iter().chain(change);
     Command::changes(Program::Tool("crm_attribute"), args).within(DEADLINE * 2)
+}
+
+/// Makes Pacemaker stop all resources, or lets it start them again. The setting survives reboots.
+#[must_use]
+pub fn stop_all_resources(stop: bool) -> Command {
+    let change = if stop { vec!["--update", "true"] } else { vec!["--delete"] };
+    Command::changes(Program::Tool("crm_attribute"), ["--name", STOP_ALL].into_iter().chain(change))
+        .within(DEADLINE * 2)
 }
 
 /// Fences a node: its fence device reboots the machine.

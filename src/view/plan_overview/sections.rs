@@ -67,6 +67,7 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
         | SubjectKind::Drain
         | SubjectKind::Retirement
         | SubjectKind::Resume
+        | SubjectKind::Update
         | SubjectKind::Replace => OverviewSection::Nodes,
         SubjectKind::Peer | SubjectKind::Option => OverviewSection::Pool,
         SubjectKind::Volume | SubjectKind::Gate | SubjectKind::Recovery => OverviewSection::Volume(name.clone()),

@@ -134,6 +134,7 @@ pub fn membership(status: &Status, node: &NodeStatus) -> Option<MemberPhase> {
 pub fn node_label(status: &Status, node: &NodeStatus) -> (Tone, &'static str) {
     match membership(status, node) {
         _ if !node.reachable => (Tone::Bad, "no answer"),
+        _ if node.stopped == Some(true) => (Tone::Warn, "stopped"),
         _ if node.drained == Some(true) => (Tone::Warn, "drained"),
         Some(state @ MemberPhase::Online) => (Tone::Good, state.word()),
         Some(state @ (MemberPhase::Offline | MemberPhase::ToBeFenced)) => (Tone::Bad, state.word()),

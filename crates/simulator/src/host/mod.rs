@@ -7,6 +7,7 @@ pub(crate) mod ip;
 pub(crate) mod lease;
 pub(crate) mod lifecycle;
 pub(crate) mod logs;
+pub(crate) mod maintenance;
 pub(crate) mod packages;
 pub(crate) mod queries;
 mod repositories;

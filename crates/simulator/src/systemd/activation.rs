@@ -2,7 +2,7 @@
 
 use super::names::{COROSYNC, JOIN, PACEMAKER, QDEVICE, is_mount};
 use super::state::{Active, Unit};
-use super::units::{UnitError, active, load_state, setting, unit_text};
+use super::units::{UnitError, active, is_held, load_state, setting, unit_text};
 use crate::corosync::{self, qdevice};
 use crate::fencing::sbd;
 use crate::gluster::{self, glusterd, guard};
@@ -14,6 +14,7 @@ pub(crate) fn start_unit(world: &mut World, at: &NodeName, unit: &str) -> Result
         "not-found" => return Err(UnitError::NotFound),
         "bad-setting" => return Err(UnitError::BadSetting),
         _ if active(world, at, unit) == Active::Active => return Ok(()),
+        _ if is_held(world, at, unit) => return Ok(()),
         // systemd skips a unit if its `ExecCondition` fails, and reports no error.
         _ if unit == guard::UNIT && !guard::may_serve_bricks(world, at) => return Ok(()),
         _ => {}

@@ -86,3 +86,19 @@ pub(super) fn load_state(world: &World, at: &NodeName, unit: &str) -> &'static s
 pub(crate) fn is_local_mount(world: &World, at: &NodeName, unit: &str) -> bool {
     unit_file(world, at, unit).and_then(|text| setting(text, "What")).is_some_and(|what| what.starts_with("/dev/"))
 }
+
+pub(crate) const HOLD_CONDITION: &str = "ConditionPathExists=!";
+
+/// The drop-in with which `cluster stop` keeps a unit from starting.
+pub(crate) fn hold_file(unit: &str) -> String {
+    format!("/etc/systemd/system/{unit}.d/bricklayer-hold.conf")
+}
+
+/// Whether the condition of a hold fails. systemd then skips the start of the unit, and reports no error.
+pub(crate) fn is_held(world: &World, at: &NodeName, unit: &str) -> bool {
+    let files = &world.nodes[at].files;
+    files
+        .get(&hold_file(unit))
+        .and_then(|it| it.text.strip_prefix(HOLD_CONDITION))
+        .is_some_and(|it| files.contains_key(it))
+}

@@ -50,7 +50,7 @@ struct Drain<'a> {
     subject: Subject,
 }
 
-fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
+pub(super) fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessment) {
     let state = DrainCandidate::observed(cx, node);
     let subject = Subject::new(SubjectKind::Drain, node);
     if let Some(mut blocked) = state.obstacle() {

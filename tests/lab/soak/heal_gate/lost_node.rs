@@ -28,7 +28,7 @@ fn a_recovery_removes_the_lost_brick_and_leaves_its_data_alone() {
     lab.bricklayer(&["apply", "--yes", "--timeout", "15s", &spec]).prints("is no longer a brick of volume data00");
     assert_eq!(lab.psql(VIP, COUNT).trim(), "1000");
     lab.sh("node02", "rm -rf /glvol00/brick");
-    lab.apply(&spec).exits(0);
+    lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &spec]).exits(0);
     lab.assert_healed("data00");
     assert_eq!(lab.plan(&spec).code, 0);
     assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));

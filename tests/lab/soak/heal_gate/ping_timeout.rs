@@ -70,6 +70,7 @@ fn a_split_brain_is_contained_and_resolved_while_the_service_runs() {
     lab.bricklayer(&[&recover[..], &["--discard", "node01"]].concat()).exits(0).prints("started on node02");
     assert_eq!(database_start_time(&lab), since);
     lab.sh("node01", "rm -rf /glvol00/brick");
+    lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &spec]).exits(0);
     apply_and_assert_recovered(&lab, &spec);
 }
 

@@ -110,9 +110,10 @@ fn running_nodes(cluster: &ClusterState, id: &str) -> Vec<NodeName> {
     cluster.running(id).map(|instance| instance.node.clone()).collect()
 }
 
-/// Whether the partition must not run resources because it has no quorum.
-fn lacks_quorum(config: &Config, cluster: &ClusterState) -> bool {
-    !cluster.quorate && config.options.get("no-quorum-policy").is_none_or(|policy| policy != "ignore")
+/// Whether the partition must not run resources, because it has no quorum or is configured so.
+fn stops_everything(config: &Config, cluster: &ClusterState) -> bool {
+    config.is_on("stop-all-resources", false)
+        || (!cluster.quorate && config.options.get("no-quorum-policy").is_none_or(|policy| policy != "ignore"))
 }
 
 /// The nodes that should run a clone.
@@ -121,7 +122,7 @@ fn clone_nodes<'a>(
     cluster: &'a ClusterState,
     resource: &'a CibResource,
 ) -> impl Iterator<Item = NodeName> + 'a {
-    let runs_nowhere = lacks_quorum(config, cluster) || resource.members.iter().any(CibPrimitive::is_stopped);
+    let runs_nowhere = stops_everything(config, cluster) || resource.members.iter().any(CibPrimitive::is_stopped);
     let nodes =
         cluster.nodes.iter().filter(move |(_, node)| !runs_nowhere && node.can_run_resources() && !node.maintenance);
     let may_run = |name: &NodeName| node_score(config, cluster, resource, resource.members.len(), name).is_some();
@@ -139,7 +140,7 @@ fn best_node(
     resource: &CibResource,
     load: &BTreeMap<NodeName, usize>,
 ) -> Option<(NodeName, usize)> {
-    if lacks_quorum(config, cluster) {
+    if stops_everything(config, cluster) {
         return None;
     }
     let most = resource.members.iter().position(CibPrimitive::is_stopped).unwrap_or(resource.members.len());

@@ -1,0 +1,112 @@
+//! `cluster`: stops and starts the whole cluster, for a planned power outage.
+
+use clap::{Args, Subcommand};
+
+use super::apply::ask;
+use crate::cli::cluster::request::{RequestArgs, print_result, run_request, with_cluster};
+use crate::cli::{CliError, Exit, GlobalOptions};
+use crate::model::{Allow, Next, Request};
+use crate::run::cluster::Cluster;
+use crate::view::{Ui, plan_text};
+
+/// Stop or start the whole cluster
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  bricklayer cluster stop clusters/db.yaml
+  bricklayer cluster start clusters/db.yaml")]
+pub struct ClusterArgs {
+    #[command(subcommand)]
+    command: ClusterCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum ClusterCommand {
+    /// Stop all services and daemons, so that you can switch all nodes off
+    ///
+    /// Stops the services, unmounts the volumes, and waits until all replicas are in sync. Then it stops Pacemaker,
+    /// Corosync and the bricks. No node is fenced. The cluster stays stopped until you run `bricklayer cluster start`,
+    /// even if the nodes reboot. `apply` and `watch` leave it alone.
+    ///
+    /// If the command was interrupted, run it again to continue, or run `bricklayer cluster start` to cancel it.
+    Stop(StopArgs),
+    /// Start a cluster that `cluster stop` has stopped
+    ///
+    /// Switch all nodes on first. The command starts the bricks, Corosync and Pacemaker, and then the services that ran
+    /// before. It waits until they run and all replicas are current. If it was interrupted, run it again to continue.
+    Start(StartArgs),
+}
+
+#[derive(Debug, Args)]
+struct StopArgs {
+    /// Do not ask for confirmation
+    #[arg(short, long)]
+    yes: bool,
+    /// Skip nodes that do not answer, and do not wait until the replicas are in sync
+    #[arg(long)]
+    degraded: bool,
+    #[command(flatten)]
+    options: RequestArgs,
+}
+
+#[derive(Debug, Args)]
+struct StartArgs {
+    /// Go on without nodes that do not answer and bricks that do not start
+    #[arg(long)]
+    degraded: bool,
+    #[command(flatten)]
+    options: RequestArgs,
+}
+
+pub async fn run(args: &ClusterArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
+    let (ClusterCommand::Stop(StopArgs { options, .. }) | ClusterCommand::Start(StartArgs { options, .. })) =
+        &args.command;
+    with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
+        let name = cluster.name().clone();
+        let (request, success) = match &args.command {
+            ClusterCommand::Stop(stop) => {
+                let request = Request::StopCluster { degraded: stop.degraded };
+                if !stop.yes
+                    && let Some(exit) = confirm(ui, cluster, stop.degraded).await?
+                {
+                    return Ok(exit);
+                }
+                let nodes = if stop.degraded { "the nodes that answer" } else { "all nodes" };
+                let start = cluster.arguments().suggest(Next::StartCluster);
+                (request, format!("{name} is stopped, and you can shut down {nodes}; run {start} to start it again"))
+            }
+            ClusterCommand::Start(StartArgs { degraded: false, .. }) => {
+                (Request::StartCluster { degraded: false }, format!("{name} is running"))
+            }
+            ClusterCommand::Start(_) => {
+                let status = cluster.arguments().suggest(Next::Status);
+                (Request::StartCluster { degraded: true }, format!("{name} is running; {status} shows what it lacks"))
+            }
+        };
+        let report = run_request(request, options.timeout, ui, cluster, interrupt).await?;
+        print_result(ui, cluster, &report, &success)
+    })
+    .await
+}
+
+/// Shows the plan of the stop and asks. Returns the exit code if the command ends here.
+async fn confirm(ui: &mut Ui, cluster: &mut dyn Cluster, degraded: bool) -> Result<Option<Exit>, CliError> {
+    cluster.request(Request::StopCluster { degraded });
+    let plan = cluster.plan(&Allow::all()).await;
+    if plan.is_empty() {
+        return Ok(None);
+    }
+    ui.data(&plan_text::request(&plan, cluster.label(), ui.data_style()))?;
+    if !plan.can_proceed() {
+        return Ok(Some(Exit::Blocked));
+    }
+    let flag = if degraded { " --degraded" } else { "" };
+    let without_prompt = cluster.arguments().command(format_args!("cluster stop --yes{flag}"));
+    let question = format!("Stop all services and daemons of {}?", cluster.name());
+    ui.message("\n");
+    if ask(ui, &question, &format!("run `{without_prompt}` to stop the cluster without a prompt"))? {
+        return Ok(None);
+    }
+    ui.message("nothing was run\n");
+    Ok(Some(Exit::Differs))
+}

@@ -1,0 +1,23 @@
+# hold-daemons on|off FILE UNIT...: keeps the units from starting, also at boot, or lets them start again.
+#
+# A condition leaves them enabled or disabled, as they were. All conditions depend on FILE, so it switches them at once.
+set -eu
+switch=$1 file=$2
+shift 2
+for unit; do
+  folder=/etc/systemd/system/$unit.d
+  if [ "$switch" = on ]; then
+    mkdir -p -- "$folder"
+    printf '# bricklayer: the cluster is stopped\n[Unit]\nConditionPathExists=!%s\n' "$file" |
+      put "$folder/bricklayer-hold.conf" 0644
+  elif [ -d "$folder" ]; then
+    rm -f -- "$folder/bricklayer-hold.conf"
+    rmdir --ignore-fail-on-non-empty -- "$folder"
+  fi
+done
+systemctl daemon-reload
+if [ "$switch" = on ]; then
+  echo '# bricklayer: the daemons of the cluster do not start while this file exists' | put "$file" 0644
+else
+  rm -f -- "$file"
+fi
