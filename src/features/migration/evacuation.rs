@@ -24,8 +24,7 @@ const POLL: Duration = Duration::from_secs(2);
 
 /// The bricks of the task that may exist.
 fn marked(changing: &ChangingVolume<'_>) -> Vec<String> {
-    let list = changing.there.options.get(REMOVING).filter(|list| *list != NOTHING_OWNED);
-    list.iter().flat_map(|list| list.split(';')).map(str::to_owned).collect()
+    transfer::removing(changing.there).iter().flat_map(|list| list.split(';')).map(str::to_owned).collect()
 }
 
 fn set(changing: &ChangingVolume<'_>, options: &[(&str, &str)]) -> Command {

@@ -7,13 +7,14 @@
 use crate::desired::{Service, conditions, pacemaker_ids, subjects};
 use crate::model::{
     Blocked, Cause, Condition, Difference, Hazard, Lane, Next, Observed, Place, Risk, Role, Sentence, ServiceName,
-    Step, SubjectState, Verb, VolumeName, Work,
+    Step, SubjectKind, SubjectState, Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::gate_agent;
 use crate::plan::planner::{Assessment, POLL};
+use crate::tools::gluster::transfer;
 use crate::tools::pacemaker::{self, PAUSED};
 use crate::tools::xml::Element;
 
@@ -242,12 +243,7 @@ impl ServicePause<'_> {
     }
 
     fn continue_or_end(&self, mark: (&str, &str), found: &mut Assessment) {
-        let is_unknown =
-            |index: &usize| matches!(&found.steps[*index].work, Work::Blocked(it) if it.cause == Cause::Unknown);
-        // Files may be moving while the state of the volume is unknown.
-        let may_end = self.cx.intent.request.is_none()
-            && GlusterState::observed(self.cx).volumes.known().is_some()
-            && !self.causes.iter().any(is_unknown);
+        let may_end = self.cx.intent.request.is_none() && !self.may_move_files(mark.1, found);
         let (started, resumed) = (subjects::service(self.name).step_id(Verb::Start), self.is(SubjectState::Released));
         if self.ready(found).is_some() {
             self.await_stop(found);
@@ -268,6 +264,17 @@ impl ServicePause<'_> {
             return;
         }
         found.steps.iter_mut().filter(|step| step.id == started).for_each(|step| step.requires.push(resumed.clone()));
+    }
+
+    /// A refusal of the whole plan hides the steps of a task, but does not stop it.
+    fn may_move_files(&self, volume: &str, found: &Assessment) -> bool {
+        let gluster = GlusterState::observed(self.cx);
+        let Some(volumes) = gluster.volumes.known() else { return true };
+        let is_hidden =
+            !found.steps.iter().any(|it| it.subject.kind == SubjectKind::Volume && it.subject.name == volume);
+        let is_unknown = |step: &Step| matches!(&step.work, Work::Blocked(it) if it.cause == Cause::Unknown);
+        volumes.get(volume).is_some_and(|there| transfer::removing(there).is_some())
+            && (is_hidden || self.causes.iter().any(|index| is_unknown(&found.steps[*index])))
     }
 
     fn require(&self, condition: &Condition, found: &mut Assessment) {

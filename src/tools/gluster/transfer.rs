@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{changes, each, number, reads, reply, text};
+use super::{NOTHING_OWNED, VolumeInfo, changes, each, number, reads, reply, text};
 use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, script};
 use crate::tools::{field, rows, succeeded};
 
@@ -10,6 +10,12 @@ const QUERY_CONTENTS: Script = script!("query-contents", "query-contents.sh");
 
 /// The volume option with the bricks whose files are being moved away, separated by `;`.
 pub const REMOVING: &str = "user.bricklayer.removing";
+
+/// The value of [`REMOVING`], while a removal has not ended.
+#[must_use]
+pub fn removing(volume: &VolumeInfo) -> Option<&String> {
+    volume.options.get(REMOVING).filter(|list| *list != NOTHING_OWNED)
+}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum TransferPhase {
