@@ -26,10 +26,11 @@ impl BrickMount {
         })
     }
 
-    pub(crate) fn unit_text(&self, spec: &Spec) -> String {
+    /// `source` is a name of the device.
+    pub(crate) fn unit_text(&self, spec: &Spec, source: &str) -> String {
         let unit = systemd::MountUnit {
             owner: &format!("brick of volume {} in cluster {}", self.volume, spec.cluster),
-            what: self.device.as_str(),
+            what: source,
             path: &self.path,
             fstype: self.filesystem.name(),
             options: &["noatime".to_owned()],

@@ -62,6 +62,11 @@ pub(crate) fn volume_healed(volume: &VolumeName) -> Condition {
     subjects::volume(volume).is(SubjectState::Healed)
 }
 
+/// The condition that no volume is mounted at `path` on `node`. Only the steps that unmount it provide this.
+pub(crate) fn unmounted(path: &str, node: &NodeName) -> Condition {
+    Subject::on(SubjectKind::MountPoint, path, node).is(SubjectState::Unmounted)
+}
+
 /// The condition that the file at `path` has the text that bricklayer writes there.
 pub(crate) fn file_written(path: &str, node: &NodeName) -> Condition {
     subjects::file(path, node).is(SubjectState::Configured)

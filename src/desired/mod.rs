@@ -48,6 +48,7 @@ pub use sections::services::{
     Cidr, HealGate, Ip, Lsb, MountResource, Ocf, Operations, Recovery, Resource, Service, ServiceState, Systemd,
     Timeouts,
 };
+pub use sections::state::ClusterState;
 pub use sections::transport::{SshSpec, TransportSpec};
 pub use sections::volumes::{Brick, Filesystem, Profile, Volume, VolumeState};
 
@@ -72,6 +73,9 @@ pub struct Spec {
     pub api_version: ApiVersion,
     /// The name of the cluster: `db01`. No other spec may use the same name.
     pub cluster: ClusterName,
+    /// `state: absent` removes the whole cluster from its nodes. The default is `present`.
+    #[serde(default)]
+    pub state: ClusterState,
     /// How bricklayer connects to the nodes.
     pub transport: TransportSpec,
     /// Who adds the node names to `/etc/hosts`. The default is `unmanaged`.
@@ -144,6 +148,7 @@ impl Spec {
         Self {
             api_version: ApiVersion::V1,
             cluster,
+            state: ClusterState::default(),
             transport,
             hosts: Hosts::default(),
             nodes: BTreeMap::new(),
@@ -170,6 +175,7 @@ impl Spec {
         let mut spec = Self {
             api_version: reader.required("apiVersion", "write `apiVersion: bricklayer/v1`").unwrap_or(ApiVersion::V1),
             cluster: reader.required("cluster", "write `cluster: NAME`").unwrap_or_else(placeholder_name),
+            state: reader.optional("state").unwrap_or_default(),
             transport: reader.required("transport", TransportSpec::HINT).unwrap_or(TransportSpec::Simulated),
             hosts: reader.optional("hosts").unwrap_or_default(),
             nodes: reader.objects("nodes", Some(Node::default)),

@@ -13,6 +13,7 @@ pub mod migration;
 mod mount;
 mod ocf;
 pub mod postgresql;
+pub(crate) mod removal;
 mod resource_type;
 pub mod rgmanager;
 mod systemd;

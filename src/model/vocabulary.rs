@@ -61,6 +61,8 @@ pub enum SubjectKind {
     Option,
     /// The removal of a node from the cluster.
     Retirement,
+    /// The removal of the whole cluster.
+    Removal,
 }
 
 /// A state that an object can be in.

@@ -7,6 +7,7 @@ pub(crate) mod boot_files;
 pub(crate) mod boot_mounts;
 pub(crate) mod boot_units;
 pub(crate) mod brick_health;
+pub(crate) mod brick_sources;
 pub(crate) mod context;
 pub(crate) mod corosync;
 pub(crate) mod drained;

@@ -8,8 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::PlanContext;
-use crate::model::{NodeName, NodeQuery, Observed, UnknownReason};
-use crate::tools::pacemaker::{self, Cib, MEASURED, PartitionState};
+use crate::desired::{ServiceState, Spec};
+use crate::model::{NodeName, NodeQuery, Observed, ServiceName, UnknownReason};
+use crate::tools::pacemaker::{self, Cib, MEASURED, PartitionState, ResourceState};
 use crate::tools::xml::Element;
 
 #[derive(Clone, Debug)]
@@ -78,6 +79,24 @@ impl PacemakerState {
     /// Whether there is a DC with quorum.
     pub(crate) fn has_dc_with_quorum(&self) -> bool {
         self.state.dc.is_some() && self.state.quorate
+    }
+
+    /// The services with `state: absent` that are still in the CIB. A frozen one is not removed.
+    pub(crate) fn removed_services<'a>(&self, spec: &'a Spec) -> impl Iterator<Item = &'a ServiceName> {
+        let absent = spec.services.iter().filter(|(_, service)| service.state == Some(ServiceState::Absent));
+        let is_removed = |id: &str| self.cib.top_level(id).is_some() && !self.cib.is_frozen(id);
+        absent.map(|(name, _)| name).filter(move |name| is_removed(name.as_str()))
+    }
+
+    /// The resources that are no longer in the CIB, and that Pacemaker has yet to stop.
+    pub(crate) fn stopping_resources(&self) -> impl Iterator<Item = &ResourceState> {
+        self.state.resources.iter().filter(|it| it.removed && it.active && it.managed && !it.blocked)
+    }
+
+    /// Whether a service with `state: absent` still runs, before or after it was removed from the CIB.
+    pub(crate) fn runs_removed_service(&self, spec: &Spec) -> bool {
+        self.removed_services(spec).any(|name| !self.state.is_group_stopped(name.as_str()))
+            || self.stopping_resources().next().is_some()
     }
 
     /// The query for [`Self::state`], for a wait that ends when members or resources have changed.

@@ -5,9 +5,10 @@ use super::planner::{Assessment, Planner};
 use crate::desired::brick_mounts::{self, BrickMount};
 use crate::desired::{conditions, subjects};
 use crate::model::{Difference, Place, Sentence, SpecPath, Step, Verb};
-use crate::observed::PlanContext;
 use crate::observed::boot_mounts::{self, MountGap};
-use crate::tools::{node, systemd};
+use crate::observed::brick_sources::BrickSources;
+use crate::observed::{PlanContext, systemd_units};
+use crate::tools::{disks, node, systemd};
 
 pub(super) struct BrickUnits;
 
@@ -21,6 +22,7 @@ impl Planner for BrickUnits {
                     MountGap::Foreign => warn(mount, found),
                 }
             }
+            mounts.values().for_each(|mount| name_by_uuid(cx, mount, found));
         }
     }
 }
@@ -28,8 +30,37 @@ impl Planner for BrickUnits {
 /// The brick is in use, so the device stays mounted.
 fn write_unit(cx: &PlanContext<'_>, mount: &BrickMount, found: &mut Assessment) {
     let (file, node) = (systemd::mount_unit_file(&mount.path), &mount.brick.node);
-    files::ensure_text(cx, (&file, node), &mount.unit_text(cx.spec), node::write, found);
+    let Ok(sources) = BrickSources::observed(cx, mount) else { return };
+    files::ensure_text(cx, (&file, node), &mount.unit_text(cx.spec, &sources.of_device), node::write, found);
     found.add_step(enable(mount).requires(conditions::file_written(&file, node)));
+}
+
+/// Replaces the name of the device in the unit of a mounted brick. The kernel can give that name to another disk at the
+/// next boot. systemd leaves the mount as it is.
+fn name_by_uuid(cx: &PlanContext<'_>, mount: &BrickMount, found: &mut Assessment) {
+    let (file, node) = (systemd::mount_unit_file(&mount.path), &mount.brick.node);
+    let Ok(BrickSources { in_unit: Some(in_unit), of_device, is_mounted: true, .. }) =
+        BrickSources::observed(cx, mount)
+    else {
+        return;
+    };
+    let subject = subjects::file(&file, node);
+    let summary = Sentence::new("reload the units of systemd").on(node);
+    let reload = Step::run(&subject, Verb::Reload, summary, Place::On(node.clone()), systemd::reload())
+        .because(Difference::state(&file, "not loaded", "loaded"));
+    if !in_unit.starts_with(disks::BY_UUID) && of_device.starts_with(disks::BY_UUID) {
+        let summary = Sentence::new(format!("mount {} by its UUID from the next boot", mount.device)).on(node);
+        let command = node::write(&file, &mount.unit_text(cx.spec, &of_device));
+        let written = conditions::file_written(&file, node);
+        let write = Step::run(&subject, Verb::Write, summary, Place::On(node.clone()), command);
+        found.add_step(write.because(Difference::state("What", in_unit, of_device)).provides(written.clone()));
+        found.add_step(reload.requires(written));
+    } else if cx.intent.ran.contains(&subject.step_id(Verb::Write)) && !cx.intent.ran.contains(&reload.id) {
+        let units = systemd_units::of_node(cx, node);
+        let unit = units.known().and_then(|units| units.get(&systemd::mount_unit_name(&mount.path)));
+        // Enabling a unit also reloads it.
+        found.steps.extend(unit.is_some_and(|unit| unit.needs_reload && unit.enabled).then_some(reload));
+    }
 }
 
 fn enable(BrickMount { brick, path, .. }: &BrickMount) -> Step {

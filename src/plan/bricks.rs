@@ -16,6 +16,7 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{full_message, is_blank, nearly_full_message};
+use crate::observed::brick_sources::BrickSources;
 use crate::observed::gluster::GlusterState;
 use crate::tools::disks::{BlockDevice, BrickDir, DeviceContent, PathKind};
 use crate::tools::{disks, gluster, systemd};
@@ -290,6 +291,13 @@ impl BrickPlanner<'_> {
             Observed::Pending(_) => None,
             Observed::Unknown(why) => return found.unknown(conditions::brick_ready(self.brick), why),
         };
+        let sources = match BrickSources::observed(self.cx, mount) {
+            Ok(sources) => sources,
+            Err(why) => return found.unknown(conditions::brick_ready(self.brick), &why),
+        };
+        if let Some(step) = self.mount_known_disk(mount, &sources) {
+            return found.add_step(step.provides(conditions::brick_ready(self.brick)));
+        }
         let formatted = subjects::brick(self.brick).is(SubjectState::Formatted);
         let refuse = |because: String, hint: &str| {
             self.blocked(Verb::Device, because, hint).provides(conditions::brick_ready(self.brick))
@@ -325,7 +333,7 @@ impl BrickPlanner<'_> {
                 found.add_step(step.provides(formatted.clone()));
             }
         }
-        let mount = self.mount(mount).requires(formatted);
+        let mount = self.mount(mount, &sources.of_device, device.as_str()).requires(formatted);
         if self.existing_id().is_some() && !self.is_replaced() {
             // The brick is on the device already. Whether it is the right one is checked after the mount.
             return found.add_step(mount.provides(conditions::brick_ready(self.brick)));
@@ -348,14 +356,36 @@ impl BrickPlanner<'_> {
         .at_risk(Risk::Destructive, format!("data on {device} without a known signature is lost"))
     }
 
-    fn mount(&self, mount: &BrickMount) -> Step {
+    /// The step for a brick whose unit names its file system. After a boot, `device` can be another disk.
+    fn mount_known_disk(&self, mount: &BrickMount, sources: &BrickSources) -> Option<Step> {
+        let is_new = self.is_replaced() || (self.gluster.volumes.known().is_some() && self.existing_id().is_none());
+        let name = sources.in_unit.as_ref().filter(|name| name.starts_with(disks::BY_UUID) && !is_new)?;
+        if sources.unit_has_disk {
+            return Some(self.mount(
+                mount,
+                name,
+                if *name == sources.of_device { mount.device.as_str() } else { name },
+            ));
+        }
+        let (node, unit) = (&self.brick.node, systemd::mount_unit_file(&mount.path));
+        let because = format!("the disk of the brick is missing on {node}: there is no {name}");
+        let hint = format!(
+            "attach it again; if its data is lost, run {}; if you have copied it to {}, delete {unit}",
+            self.cx.suggest(Next::Replace(node)),
+            mount.device
+        );
+        Some(self.blocked(Verb::Identity, because, &hint))
+    }
+
+    /// The plan shows `shown` in place of the `source` of the mount.
+    fn mount(&self, mount: &BrickMount, source: &str, shown: &str) -> Step {
         let BrickMount { device, path: above, .. } = mount;
         Step::run(
             &subjects::brick(self.brick),
             Verb::Mount,
-            Sentence::new(format!("mount {device} at {above}")).on(&self.brick.node),
+            Sentence::new(format!("mount {shown} at {above}")).on(&self.brick.node),
             Place::On(self.brick.node.clone()),
-            systemd::replace_mount(above, &mount.unit_text(self.cx.spec)),
+            systemd::replace_mount(above, &mount.unit_text(self.cx.spec, source)),
         )
         .because(Difference::new("mount", format!("{device} at {above}")))
         .provides(subjects::brick(self.brick).is(SubjectState::Mounted))

@@ -27,7 +27,7 @@ pub(crate) mod volumes;
 
 use std::borrow::Cow;
 
-use crate::desired::Spec;
+use crate::desired::{ClusterState, Spec};
 use crate::features;
 use crate::features::migration;
 use crate::features::rgmanager::{self, state::Rgmanager};
@@ -79,6 +79,12 @@ pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueri
     if let Some(refused) = intent.request.as_ref().and_then(|request| requests::refusal(spec, request)) {
         found.add_step(refused);
         return (build_plan(spec, found, intent), PendingQueries::new());
+    }
+    if spec.state == ClusterState::Absent && intent.request.is_none() {
+        features::removal::assess(&cx, &mut found);
+        requests::power::leave_stopped(&cx, &mut found);
+        found.steps.iter_mut().for_each(|step| block_if_not_allowed(step, intent));
+        return (build_plan(spec, found, intent), cx.into_queries());
     }
     let OmittedObjects { findings, spec: complete, .. } = OmittedObjects::observed(&cx);
     found.findings = findings;

@@ -38,7 +38,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         ("gluster", [_, _, "volume", "stop", ..])
         | (
             "run-update" | "reboot-node" | "stonith_admin" | "stop-gluster" | "retire-node" | "retire-backups"
-            | "remove-mount",
+            | "remove-mount" | "remove-traces",
             _,
         )
         | ("sbd", ["restart"])

@@ -129,6 +129,11 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // They take a node out of the cluster for good. The lab's test of a cluster's life runs them.
     "retire-backups",
     "retire-node",
+    // They remove a whole cluster. The lab's test of that runs them, and compares the files of the nodes.
+    "query-traces",
+    "remove-traces",
+    // The lab's nodes have no udev. The lab's test of swapped disks has a stand-in, and runs it.
+    "query-uuids",
     // Only for a retired node. `tests/scripts` tests it.
     "remove-mount",
     // Simulated files have no size. `tests/scripts` tests it, and the lab's test of removing a set runs it.

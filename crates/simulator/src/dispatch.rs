@@ -4,7 +4,7 @@ use crate::corosync::{self, authkey, qdevice};
 use crate::fencing::{devices, sbd_script, stonith_admin};
 use crate::gluster::cli::{self, peers};
 use crate::gluster::{self, brick_queries, brick_setup};
-use crate::host::{self, files, findmnt, ip, lease, lifecycle, logs, packages, queries, secrets};
+use crate::host::{self, files, findmnt, ip, lease, lifecycle, logs, packages, queries, secrets, traces};
 use crate::lockstep::{self, hand_over};
 use crate::pacemaker::tools::{cibadmin, crm_attribute, crm_mon, crm_node, crm_resource, first_cib};
 use crate::postgresql::{catalog, data_directory};
@@ -53,6 +53,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "ss" => brick_queries::ss,
         "getfattr" if has("attr") => brick_queries::getfattr,
         "query-devices" => queries::query_devices,
+        "query-uuids" => queries::query_uuids,
         "query-names" => queries::query_names,
         "query-ports" => queries::query_ports,
         "query-history" => logs::query_history,
@@ -76,6 +77,8 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "remove-mount" => lifecycle::remove_mount,
         "retire-backups" => lifecycle::retire_backups,
         "retire-node" => lifecycle::retire_node,
+        "query-traces" => traces::query_traces,
+        "remove-traces" => traces::remove_traces,
         "base64" => files::base64,
         "write-config" => files::write_config,
         "set-key" => files::set_key,

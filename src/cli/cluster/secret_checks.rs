@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::desired;
+use crate::desired::{self, ClusterState};
 use crate::model::{Findings, SecretError, Severity};
 use crate::spec::LoadedSpec;
 use crate::transport::{check_secret, read_secret};
@@ -15,7 +15,8 @@ const LONGEST_VALUE: usize = 254;
 ///
 /// The paths of secret files are relative to the folder of `file`, which contains the spec.
 pub(crate) fn check(loaded: &mut LoadedSpec, file: &Path, missing: Severity) {
-    let Some(spec) = &loaded.spec else { return };
+    // A removal needs no secret.
+    let Some(spec) = loaded.spec.as_ref().filter(|spec| spec.state == ClusterState::Present) else { return };
     let folder = file.parent().unwrap_or(Path::new(""));
     let mut findings = Findings::default();
     for secret in desired::secrets(spec) {

@@ -10,5 +10,6 @@ pub(crate) mod hosts;
 pub(crate) mod mounts;
 pub(crate) mod nodes;
 pub(crate) mod services;
+pub(crate) mod state;
 pub(crate) mod transport;
 pub(crate) mod volumes;

@@ -1,6 +1,7 @@
 //! Starts Corosync and Pacemaker on each node, now and at boot, until all nodes are in one cluster.
 
 use super::conditions::{conf_written, has_first_cib, has_key, join_files_written, reloaded};
+use super::links;
 use crate::desired::{Start, conditions, corosync_conf, subjects};
 use crate::model::{
     Cause, Condition, Difference, NodeName, Observed, Place, Sentence, Step, Subject, UnknownReason, Verb,
@@ -115,7 +116,7 @@ fn start(state: &CorosyncState<'_>, node: &NodeName, membership: &NodeMembership
     for (other, there) in state.answering().filter(|(other, _)| first || *other == node) {
         step = step.requires(has_key(other)).requires(has_first_cib(state.spec(), other));
         // If `corosync.conf` must not change before this node is back, the node does not wait for the change.
-        if !(state.must_wait() && there.is_ours()) {
+        if !((state.must_wait() || links::are_changing(state)) && there.is_ours()) {
             step = step.requires(conf_written(other)).requires(reloaded(state.spec()));
         }
     }

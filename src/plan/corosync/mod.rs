@@ -7,6 +7,7 @@ mod adopted;
 mod conditions;
 mod files;
 mod join;
+mod links;
 mod members;
 mod quorum_device;
 mod reload;
@@ -19,6 +20,7 @@ use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
 
 pub(super) use conditions::reloaded;
+pub(super) use links::link_obstacle;
 
 pub(super) struct ClusterMembership;
 
@@ -30,6 +32,7 @@ impl Planner for ClusterMembership {
             }
             files::assess(&state, found);
             reload::assess(&state, found);
+            links::assess(&state, found);
             members::assess(&state, found);
             quorum_device::assess(&state, found);
             join::assess(&state, found);

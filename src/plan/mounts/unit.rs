@@ -233,7 +233,8 @@ impl MountPlanner<'_> {
                 Step::run(&self.subject(), Verb::Unmount, summary, place(), systemd::disable_now(&self.unit_name()))
                     .because(Difference::ended(self.mount.path.as_str(), "mounted"))
                     .at_risk(Risk::Disruptive, format!("programs that use {} lose access to it", self.mount.path));
-            found.add_step(step.provides(gone.clone()));
+            let unmounted = conditions::unmounted(self.mount.path.as_str(), self.node);
+            found.add_step(step.provides(gone.clone()).provides(unmounted));
         } else {
             found.met(gone.clone());
         }

@@ -51,7 +51,7 @@ pub(super) fn add(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, conf
             config.levels.insert(node.clone(), levels);
         }
     }
-    if spec.has_fencing() || spec.fencing.is_some() {
+    if spec.has_fencing() || spec.fencing.is_some() || has_nothing_left_to_protect(spec, pacemaker) {
         config.properties.insert("stonith-enabled", spec.has_fencing().to_string());
     }
     add_watchdog(cx, config);
@@ -60,6 +60,17 @@ pub(super) fn add(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, conf
     config.properties.insert("priority-fencing-delay", format!("{}s", delay.as_secs_f64().ceil()));
     // Removes the value of the first CIB.
     config.properties.insert("dc-deadtime", String::new());
+}
+
+/// Whether the spec removes fencing together with the last resource. Pacemaker rejects a configuration in which fencing
+/// is on and has no device.
+fn has_nothing_left_to_protect(spec: &Spec, pacemaker: Option<&PacemakerState>) -> bool {
+    let keeps_resources = |it: &PacemakerState| {
+        !it.cib.foreign().is_empty() || it.cib.services().any(|service| it.cib.is_frozen(service))
+    };
+    (spec.absent.watchdog || !spec.absent.fence_devices.is_empty())
+        && spec.present_services().next().is_none()
+        && !pacemaker.is_some_and(keeps_resources)
 }
 
 fn add_watchdog(cx: &PlanContext<'_>, config: &mut PacemakerConfig) {

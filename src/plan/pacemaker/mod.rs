@@ -15,6 +15,7 @@ pub(crate) mod gate_rules;
 mod impact;
 mod link_monitors;
 mod readiness;
+mod removed;
 pub(crate) mod stages;
 pub(crate) mod starts;
 #[cfg(test)]
@@ -183,6 +184,8 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
         fence_options::check_options(cx, &pacemaker.node, &stage.changes, found);
     }
     cluster.apply(&stages, found);
+    removed::await_stop(cluster, found);
+    removed::await_unmounts(cluster, found);
     if stages.iter().all(|stage| stage.is_second) {
         readiness::check_fence_devices(cluster, found);
         starts::retry_failed_devices(cluster, &config.fencers, found);

@@ -5,11 +5,14 @@
 //! The second stage waits for the volume and the database, not for the first stage. If the first stage was not applied
 //! by then, its changes are applied together with the service.
 //!
+//! A new service also waits until removed ones have stopped, because it may have their address or their data.
+//!
 //! While a node waits to be fenced, the first stage has only the fence devices, because nothing else may change.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::removed;
 use crate::desired::conditions;
 use crate::features;
 use crate::model::{Condition, PacemakerConfig, ServiceName, Verb};
@@ -35,8 +38,8 @@ pub(crate) struct Stage {
     pub(super) is_last: bool,
     /// Whether this is the second CIB transaction, which adds the services whose volume or database was not ready.
     pub(super) is_second: bool,
-    /// One "volume is usable" condition for each volume that the added services still wait for.
-    pub(super) awaited_volumes: Vec<Condition>,
+    /// What the added services still wait for: that their volumes are usable, and that removed services have stopped.
+    pub(super) awaited: Vec<Condition>,
 }
 
 /// Everything that the CIB transactions depend on. It rarely changes from one plan to the next.
@@ -46,7 +49,7 @@ struct SplitInput {
     config: Arc<PacemakerConfig>,
     /// The services for the second transaction.
     later: BTreeSet<ServiceName>,
-    awaited_volumes: Vec<Condition>,
+    awaited: Vec<Condition>,
     awaits_fencing: bool,
 }
 
@@ -66,15 +69,18 @@ impl Stage {
         found: &Assessment,
     ) -> Arc<Vec<Self>> {
         let later = later_services(cx, pacemaker, found);
-        let awaited_volumes = later.iter().flat_map(|service| awaited_volumes(cx, service, found)).collect();
+        let mut awaited: Vec<_> = later.iter().flat_map(|service| awaited_volumes(cx, service, found)).collect();
+        if !later.is_empty() && pacemaker.is_some_and(|pacemaker| pacemaker.runs_removed_service(cx.spec)) {
+            awaited.push(removed::stopped(cx.spec));
+        }
         let awaits_fencing = pacemaker.is_some_and(|it| it.state.members.iter().any(|member| member.unclean));
         let (current, config) = (Arc::clone(current), Arc::clone(config));
-        let input = SplitInput { current, config, later, awaited_volumes, awaits_fencing };
+        let input = SplitInput { current, config, later, awaited, awaits_fencing };
         cx.memo().call(Self::split_uncached, input)
     }
 
     fn split_uncached(input: &SplitInput) -> Vec<Self> {
-        let SplitInput { current, config, later, awaited_volumes, awaits_fencing } = input;
+        let SplitInput { current, config, later, awaited, awaits_fencing } = input;
         let whole = pacemaker::candidate(current, config);
         if later.is_empty() && !awaits_fencing {
             return Self::single(current, whole);
@@ -86,8 +92,8 @@ impl Stage {
             config.properties.clear();
         }
         let first = pacemaker::candidate(current, &config);
-        let (awaited_volumes, is_second) = (awaited_volumes.clone(), !later.is_empty());
-        let second = Self::between(&first, whole).map(|stage| Self { is_second, awaited_volumes, ..stage });
+        let (awaited, is_second) = (awaited.clone(), !later.is_empty());
+        let second = Self::between(&first, whole).map(|stage| Self { is_second, awaited, ..stage });
         let is_last = later.is_empty() && second.is_none();
         let first = Self::between(current, first).map(|stage| Self { postponed: later.clone(), is_last, ..stage });
         first.into_iter().chain(second).collect()
@@ -108,7 +114,7 @@ impl Stage {
             postponed: BTreeSet::new(),
             is_last: true,
             is_second: false,
-            awaited_volumes: Vec::new(),
+            awaited: Vec::new(),
         })
     }
 }
@@ -122,8 +128,10 @@ fn later_services(
 ) -> BTreeSet<ServiceName> {
     let is_there =
         |name: &ServiceName| pacemaker.is_some_and(|pacemaker| pacemaker.cib.resource(name.as_str()).is_some());
-    let is_ready =
-        |name| awaited_volumes(cx, name, found).is_empty() && features::all().all(|it| it.has_data(cx, name));
+    let must_wait = pacemaker.is_some_and(|pacemaker| pacemaker.runs_removed_service(cx.spec));
+    let is_ready = |name| {
+        awaited_volumes(cx, name, found).is_empty() && features::all().all(|it| it.has_data(cx, name)) && !must_wait
+    };
     let names = cx.spec.present_services().map(|(name, _)| name);
     names.filter(|name| !is_there(name) && !is_ready(*name)).cloned().collect()
 }

@@ -39,7 +39,7 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
         .replacing(Some(stage.before.clone()))
         .in_lane(Lane::Cib)
         .endangers(if configures_only_fencing(stage) { Hazard::Fencing } else { Hazard::Cluster });
-    let step = stage.awaited_volumes.iter().cloned().fold(step, Step::requires);
+    let step = stage.awaited.iter().cloned().fold(step, Step::requires);
     let step = if stage.is_last { step.provides(conditions::pacemaker_configured(cx.spec)) } else { step };
     Step { why: stage.changes.iter().flat_map(|change| differences(cx.spec, change)).collect(), adopts, ..step }
 }
@@ -162,7 +162,8 @@ impl RunningCluster<'_> {
     fn rejection_hint(&self) -> &'static str {
         let (spec, cib) = (self.cx.spec, &self.pacemaker.cib);
         let expects_fencing = cib.property("stonith-enabled").and_then(pacemaker::boolean) != Some(false);
-        if expects_fencing && !spec.has_fencing() && spec.fencing.is_none() && fencing::devices(cib).is_empty() {
+        let has_no_device = fencing::devices(cib).is_empty() || !spec.absent.fence_devices.is_empty();
+        if expects_fencing && !spec.has_fencing() && spec.fencing.is_none() && has_no_device {
             return "add `fenceDevices:`, or `fencing: {none: \"the reason\"}` if its data may be lost";
         }
         "the cause is probably an object that bricklayer does not manage: see `cibadmin -Q`"

@@ -1,11 +1,10 @@
 //! Checks the addresses of Corosync's links and of the storage network.
 
 use super::obstacle::obstacle;
-use crate::desired::{packages, subjects};
-use crate::model::{Cause, Difference, NodeName, Step, Verb};
+use crate::desired::packages;
+use crate::model::{NodeName, Step};
 use crate::observed::PlanContext;
-use crate::observed::corosync::CorosyncState;
-use crate::observed::next_boot::{loopback_names, unloaded_setting};
+use crate::observed::next_boot::loopback_names;
 use crate::tools::gluster::names::is_valid_host;
 use crate::tools::{gluster, node};
 
@@ -40,23 +39,4 @@ pub(super) fn invalid_peer_name(cx: &PlanContext<'_>, node: &NodeName) -> Option
         let hint = format!("write the IP address of {node} in the spec: `addresses: {{storage: 192.168.9.11}}`");
         obstacle(node, "storage name", format!("`gluster peer probe` refuses the name `{name}`"), hint)
     })
-}
-
-/// A running Corosync rejects a new address for an existing link. Once the file has it, no node can rejoin after a boot.
-pub(super) fn changed_link(state: &CorosyncState<'_>) -> Option<Step> {
-    let is_intact = |node: &NodeName| state.nodes[node].is_ours() && unloaded_setting(state, node).is_none();
-    let (viewer, cmap) = state.running().find(|(node, _)| is_intact(node))?;
-    let mut links = cmap.keys.iter().filter(|(key, _)| key.starts_with("nodelist.") && key.ends_with("_addr"));
-    let (key, old, new) = links.find_map(|(key, old)| {
-        let new = state.desired.get(key).filter(|new| *new != old)?;
-        let resolved = state.cx.query(viewer, &node::names([old.as_str(), new.as_str()]));
-        let is_same = resolved.known().is_some_and(|all| all.get(old) == all.get(new));
-        (!is_same).then_some((key, old, new))
-    })?;
-    let because = format!("Corosync cannot change the address of a link from {old} to {new} while it runs");
-    let hint = "write the old address again; or run `systemctl stop corosync` on all nodes, which stops all services, \
-                and apply the new one";
-    let subject = subjects::cluster(state.spec());
-    let step = Step::blocked(&subject, Verb::Check, "change an address of Corosync", Cause::Refused, because, hint);
-    Some(step.part("addresses").because(Difference::changed(key, old, new)))
 }

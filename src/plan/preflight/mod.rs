@@ -10,6 +10,7 @@ pub(crate) mod obstacle;
 mod ports;
 mod tls;
 
+use super::corosync::link_obstacle;
 use super::planner::Assessment;
 use crate::desired::packages;
 use crate::features;
@@ -35,7 +36,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         }
         obstacles.extend(features::all().flat_map(|feature| feature.obstacles(cx)));
         if cx.intent.request.is_none() {
-            obstacles.extend(corosync.as_ref().and_then(addresses::changed_link));
+            obstacles.extend(corosync.as_ref().and_then(link_obstacle));
             obstacles.extend(fencing::obstacles(cx));
             obstacles.extend(tls::obstacles(cx));
         }

@@ -97,6 +97,7 @@ pub(super) fn keep_needed_steps(cx: &PlanContext<'_>, request: &Request, found: 
     let own: Vec<&Step> = found.steps.iter().filter(|step| found.requested.contains(&step.id)).collect();
     let needs = request.needs(cx, &own);
     found.steps.retain(|step| found.requested.contains(&step.id) || needs.iter().any(|need| need.covers(step)));
+    needs::explain_missing_quorum(cx, found);
     let goal = request.goal(cx.spec);
     if !found.steps.is_empty() || found.met.contains(&goal) {
         return;

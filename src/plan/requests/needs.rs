@@ -1,7 +1,10 @@
 //! The steps of the planners that a request needs in addition to its own.
 
-use crate::desired::{Spec, subjects};
-use crate::model::{NodeName, Step, Subject, SubjectKind, Verb, VolumeName};
+use crate::desired::{Spec, conditions, subjects};
+use crate::model::{Blocked, Cause, Next, NodeName, Step, Subject, SubjectKind, Verb, VolumeName, Work};
+use crate::observed::PlanContext;
+use crate::observed::corosync::{CorosyncState, waiting_for_all};
+use crate::plan::planner::Assessment;
 
 pub(super) enum Need {
     /// The steps that do this to the subject.
@@ -48,4 +51,26 @@ pub(super) fn heal(volume: &VolumeName) -> [Need; 2] {
 pub(super) fn whole_node(spec: &Spec, node: &NodeName) -> Vec<Need> {
     let volumes = spec.volumes.keys().flat_map(|volume| heal(volume).into_iter().chain([bricks(volume)]));
     pacemaker(spec).into_iter().chain([Need::Node(node.clone()), Need::Mounts(node.clone())]).chain(volumes).collect()
+}
+
+/// Blocks the wait for a DC while the cluster has no quorum, unless the request brings the missing node back.
+pub(super) fn explain_missing_quorum(cx: &PlanContext<'_>, found: &mut Assessment) {
+    let Some(index) = found.steps.iter().position(|step| step.verb == Verb::ElectDc) else { return };
+    let Some(corosync) = CorosyncState::observed(cx) else { return };
+    let is_awaited_in_vain = |node: &&NodeName| {
+        let joined = conditions::member_joined(cx.spec, node);
+        found.steps[index].requires.contains(&joined) && !found.met.contains(&joined) && !found.is_planned(&joined)
+    };
+    let Some(node) = cx.spec.nodes.keys().find(is_awaited_in_vain) else { return };
+    let missing = corosync.missing_for_quorum(node);
+    let Some(first) = missing.first() else { return };
+    let names = missing.iter().map(|node| node.as_str()).collect::<Vec<_>>().join(" and ");
+    let hint = format!("bring {first} back, and run {}", cx.suggest(Next::Apply));
+    let hint = if waiting_for_all(cx).any(|waiting| waiting == node) {
+        format!("{hint}; if it is off for good, run {}", cx.suggest(Next::ConfirmOff(first)))
+    } else {
+        hint
+    };
+    let because = format!("the cluster has no quorum without {names}");
+    found.steps[index].work = Work::Blocked(Blocked::new(Cause::Unknown, because, hint));
 }

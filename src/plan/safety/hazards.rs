@@ -3,13 +3,14 @@
 //! Planners only declare the hazards of a step. Here each hazard becomes a required condition, or the reason why the
 //! step is blocked.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Rule;
 use crate::desired::conditions;
 use crate::model::{
-    Blocked, Cause, Hazard, NodeName, Observed, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
-    VolumeName, Work,
+    Blocked, Cause, Condition, Hazard, NodeName, Observed, Step, Subject, SubjectKind, SubjectState, UnknownReason,
+    Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::corosync::missing_member;
@@ -176,13 +177,20 @@ fn fencing(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
 }
 
-/// Blocks steps that stop or delete a volume while a node has it mounted.
+/// Makes steps that stop or delete a volume wait until it is unmounted, or blocks them if no step unmounts it.
 fn not_mounted(cx: &PlanContext<'_>, found: &mut Assessment) {
+    let planned: BTreeSet<Condition> = found.steps.iter().flat_map(|step| &step.provides).cloned().collect();
     for (volume, step) in dangerous_steps(found, access) {
-        let user = mounts_of(cx, &volume).find_map(|(node, mount)| Some((node, mount.ok()??)));
-        if let Some((node, path)) = user {
-            let because = format!("volume {volume} is mounted at {path} on {node}");
-            block(step, because, "if its mount has `state: absent` in the spec, `apply` unmounts it first");
+        for (node, paths) in mounts_of(cx, &volume) {
+            for path in paths.unwrap_or_default() {
+                let unmounted = conditions::unmounted(&path, node);
+                if planned.contains(&unmounted) {
+                    step.requires.push(unmounted);
+                } else if matches!(step.work, Work::Run(_)) {
+                    let because = format!("volume {volume} is mounted at {path} on {node}");
+                    block(step, because, "set `state: absent` for its mount in the spec, or unmount it there");
+                }
+            }
         }
     }
 }
@@ -198,17 +206,19 @@ fn known_not_mounted(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
 }
 
-/// The path at which each node has the volume mounted, or the reason why that is unknown.
+/// The paths at which each node has the volume mounted, or the reason why that is unknown.
 fn mounts_of<'a>(
     cx: &'a PlanContext<'_>,
     volume: &'a VolumeName,
-) -> impl Iterator<Item = (&'a NodeName, Result<Option<String>, UnknownReason>)> {
+) -> impl Iterator<Item = (&'a NodeName, Result<Vec<String>, UnknownReason>)> {
     let source = |source: &String| source.rsplit_once([':', '/']).is_some_and(|(_, name)| name == volume.as_str());
     cx.spec.nodes.keys().map(move |node| {
         let mounted = match cx.query(node, &mount::gluster_mounts()) {
-            Observed::Known(mounted) => Ok(mounted.iter().find(|(_, from)| source(from)).map(|(path, _)| path.clone())),
+            Observed::Known(mounted) => {
+                Ok(mounted.iter().filter(|(_, from)| source(from)).map(|(path, _)| path.clone()).collect())
+            }
             // A node without the packages for mounting it cannot have it mounted.
-            Observed::Pending(_) => Ok(None),
+            Observed::Pending(_) => Ok(Vec::new()),
             Observed::Unknown(why) => Err(why),
         };
         (node, mounted)

@@ -92,6 +92,9 @@ rules! {
     /// No retirement of the only node that can run a service.
     RetireOnlyHost,
 
+    /// No removal of a cluster with a resource that bricklayer does not manage.
+    RemoveForeignResource,
+
     /// No replacement of the node that had the only current replica of a lockstep volume.
     ReplaceOnlyReplica,
     /// No replacement of a brick that has changes which the others lack.

@@ -1,6 +1,6 @@
 //! Finds the heals that followed the absence of a node.
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 
 use super::cluster_logs::ClusterLogs;
 use crate::model::{Absence, Heal, VolumeName};
@@ -10,14 +10,22 @@ use crate::tools::logs::HealedEntries;
 /// The gap in the self-heal log that separates one heal from the next.
 const PAUSE: SignedDuration = SignedDuration::from_secs(20);
 
-/// Adds each heal to the last outage before it of a node that has a brick of the volume.
+/// How long after the return of a node, or after its previous heal, a heal still belongs to its outage.
+const STARTS_WITHIN: SignedDuration = SignedDuration::from_secs(60);
+
+/// Adds each heal to the outage that it follows, of a node that has a brick of the volume.
 pub(super) fn assign_heals(cx: &PlanContext<'_>, logs: &ClusterLogs, absences: &mut [Absence]) {
     for heal in heals(logs) {
         let has_brick = |absence: &&mut Absence| {
             let volume = cx.spec.volumes.get(&heal.volume);
             volume.is_some_and(|volume| volume.bricks.iter().any(|brick| brick.node == absence.node))
         };
-        if let Some(absence) = absences.iter_mut().rev().filter(|a| a.began_at <= heal.from).find(has_brick) {
+        let is_recent = |absence: &&mut Absence| {
+            let ends = absence.heals.iter().map(|earlier| earlier.to);
+            absence.member_at.is_none_or(|back_at| heal.from <= ends.fold(back_at, Timestamp::max) + STARTS_WITHIN)
+        };
+        let earlier = absences.iter_mut().rev().filter(|absence| absence.began_at <= heal.from);
+        if let Some(absence) = earlier.filter(is_recent).find(has_brick) {
             absence.heals.push(heal);
         }
     }

@@ -11,6 +11,9 @@ use crate::tools::logs::PacemakerEvent;
 /// A service stop at most this long before its node leaves cleanly is attributed to that drain or shutdown.
 const STOPS_BEFORE: SignedDuration = SignedDuration::from_mins(10);
 
+/// A move to a node at most this long after its return is the end of its outage.
+const RETURNS_WITHIN: SignedDuration = SignedDuration::from_mins(10);
+
 /// When a service was down. It is up from the start of its last resource until that resource stops, any resource fails,
 /// or its node is lost.
 pub(super) fn interruptions_of(
@@ -96,7 +99,8 @@ pub(super) fn cause<'a>(absences: &'a mut [Absence], interruption: &Interruption
             let (until, to) = (interruption.until?, interruption.to.as_ref()?);
             let last = absences.iter_mut().rfind(|absence| absence.node == *to && noticed_at(absence) <= until)?;
             let returns = last.services.iter().any(is_service) && !last.failbacks.iter().any(is_service);
-            (returns && interruption.from != *to).then_some(&mut last.failbacks)
+            let is_recent = last.member_at.is_none_or(|back_at| interruption.since <= back_at + RETURNS_WITHIN);
+            (returns && is_recent && interruption.from != *to).then_some(&mut last.failbacks)
         }
         Reason::Failed { .. } => None,
     }

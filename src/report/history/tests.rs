@@ -297,3 +297,23 @@ fn an_outage_of_a_service_that_started_months_ago_is_found_and_older_outages_are
     let [absence] = &past.absences[..] else { panic!("{past:#?}") };
     assert_eq!(absence.services[0].down_ms, Some(620_000));
 }
+
+#[test]
+fn a_heal_long_after_the_return_of_a_node_does_not_belong_to_its_outage() {
+    let heals = |at: i64| {
+        let past = history_of(&[
+            ("node01", lines(&["boot 1 100", "boot 103 900"])),
+            (
+                "node02",
+                lines(&[
+                    "boot 1 900",
+                    "event 102 pacemaker-controld Node_node01_state_is_now_lost",
+                    "event 105 pacemaker-controld Node_node01_state_is_now_member",
+                    &format!("healed data00 {0} {0} 38", Timestamp::from_second(at).unwrap()),
+                ]),
+            ),
+        ]);
+        past.absences[0].heals.len()
+    };
+    assert_eq!((heals(110), heals(225)), (1, 0));
+}

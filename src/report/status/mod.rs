@@ -8,7 +8,8 @@ mod pacemaker;
 
 use std::collections::BTreeMap;
 
-use crate::desired::{Brick, MountState, Volume, VolumeState, volume_shape};
+use crate::desired::{Brick, ClusterState, MountState, Volume, VolumeState, volume_shape};
+use crate::features::removal;
 use crate::model::{
     BrickStatus, Health, Installed, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView, Status,
     VolumeName, VolumePhase, VolumeStatus,
@@ -23,6 +24,11 @@ use crate::tools::mount;
 /// Builds the report for `bricklayer status` from the query results that planning has collected.
 #[must_use]
 pub fn status(cx: &PlanContext<'_>) -> Status {
+    if cx.spec.state == ClusterState::Absent {
+        let mut status = of_nodes(cx);
+        removal::add_status(cx, &mut status);
+        return status;
+    }
     let OmittedObjects { mut findings, spec, without_lockstep } = OmittedObjects::observed(cx);
     let mut status = match spec {
         Ok(spec) => {
@@ -39,9 +45,8 @@ pub fn status(cx: &PlanContext<'_>) -> Status {
     status
 }
 
-fn of_complete_spec(cx: &PlanContext<'_>) -> Status {
-    let gluster = GlusterState::observed(cx);
-    let mut status = Status {
+fn of_nodes(cx: &PlanContext<'_>) -> Status {
+    Status {
         cluster: cx.spec.cluster.clone(),
         health: Health::Healthy,
         because: Vec::new(),
@@ -50,11 +55,16 @@ fn of_complete_spec(cx: &PlanContext<'_>) -> Status {
         pool: Vec::new(),
         volumes: Vec::new(),
         bricks: Vec::new(),
-        mounts: mounts(cx),
+        mounts: Vec::new(),
         manager: None,
         backups: Vec::new(),
         omitted: Vec::new(),
-    };
+    }
+}
+
+fn of_complete_spec(cx: &PlanContext<'_>) -> Status {
+    let gluster = GlusterState::observed(cx);
+    let mut status = Status { mounts: mounts(cx), ..of_nodes(cx) };
     if !cx.spec.volumes.is_empty() {
         let by_uuid = gluster.pool.by_uuid();
         status.pool = cx.spec.nodes.keys().map(|name| pool(cx, &by_uuid, name)).collect();

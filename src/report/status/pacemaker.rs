@@ -3,7 +3,7 @@
 use crate::desired::{ServiceState, Spec, fence_ids};
 use crate::model::{
     FencedStatus, FencingStatus, ManagerStatus, MemberPhase, MemberStatus, Next, NodeName, Observed,
-    QuorumDeviceStatus, Role, ServiceName, ServicePhase, ServiceStatus,
+    QuorumDeviceStatus, Risk, Role, ServiceName, ServicePhase, ServiceStatus,
 };
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::pacemaker::PacemakerState;
@@ -87,6 +87,8 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
     status.owner = owner.map(str::to_owned).or_else(|| members.iter().find_map(|member| member.on.first().cloned()));
     let target_role = pacemaker.cib.meta(id, "target-role").unwrap_or(Role::Started.word());
     let should_run = spec.services[name].should_run(Some(target_role));
+    let runs_until_removed =
+        spec.services[name].state == Some(ServiceState::Absent) && target_role == Role::Started.word();
     let is_stopped = pacemaker.state.is_group_stopped(id);
     if should_run && is_stopped {
         status.waits_for = gates::why_closed(cx, pacemaker, name).map(gates::ClosedGate::message);
@@ -94,7 +96,7 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
     let state = match owner {
         _ if pacemaker.cib.resource(id).is_none() => ServicePhase::NotConfigured,
         _ if pacemaker.cib.is_frozen(id) => ServicePhase::Frozen,
-        Some(_) if should_run => ServicePhase::Started,
+        Some(_) if should_run || runs_until_removed => ServicePhase::Started,
         None if should_run && failures::final_failure(pacemaker, spec, name).is_some() => ServicePhase::Failed,
         None if status.waits_for.is_some() => ServicePhase::Waiting,
         None if should_run => ServicePhase::Starting,
@@ -187,9 +189,13 @@ fn add_reasons(
     for ServiceStatus { name, state, waits_for, failure, .. } in &status.services {
         let desired = cx.spec.services[name].state;
         match (state, failure) {
-            (Some(ServicePhase::Started), _) => {}
+            (Some(ServicePhase::Started), _) if desired != Some(ServiceState::Absent) => {}
             (Some(ServicePhase::Stopped), _) if desired != Some(ServiceState::Started) => {}
             (Some(ServicePhase::NotConfigured), _) if desired == Some(ServiceState::Absent) => {}
+            (Some(ServicePhase::Started), _) => {
+                let apply = cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]));
+                degraded.push(format!("service {name} still runs, although the spec removes it: run {apply}"));
+            }
             (Some(ServicePhase::Failed), Some(failure)) => {
                 degraded.push(format!("service {name} has failed: {failure}"));
             }

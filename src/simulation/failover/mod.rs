@@ -2,15 +2,19 @@
 
 pub(crate) mod cluster;
 mod damage;
+mod device_names;
 mod distributions;
 mod fence_devices;
 mod gaps;
+mod links;
 mod lost_files;
 mod new_servers;
 mod next_boot;
 mod power;
 mod promise;
+mod removal;
 mod retire;
 mod secrets;
+mod service_changes;
 pub(super) mod shapes;
 mod time_limit;

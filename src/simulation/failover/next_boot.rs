@@ -44,23 +44,6 @@ fn with_addresses() -> Cluster {
 }
 
 #[test]
-fn a_new_address_of_a_node_is_refused_before_the_first_change() {
-    let mut cluster = with_addresses();
-    cluster.edit("192.168.8.12", "192.168.8.22");
-    let second = crate::transport::simulated::Alias { name: None, ip: "192.168.8.22".to_owned() };
-    cluster.change_node("node02", |node| node.aliases.push(second));
-    cluster.assert_refused(&["from 192.168.8.12 to 192.168.8.22", "`systemctl stop corosync` on all nodes"]);
-
-    // The way that the hint describes works.
-    for name in ["node01", "node02"] {
-        cluster.run(name, "systemctl stop corosync");
-    }
-    cluster.pass(30);
-    cluster.converge();
-    assert!(cluster.file("node01", corosync::CONF).unwrap().contains("192.168.8.22"));
-}
-
-#[test]
 fn an_address_that_is_only_in_the_file_of_corosync_is_reported_and_corrected() {
     let cluster = with_addresses();
     let text = cluster.file("node02", corosync::CONF).unwrap().replace("192.168.8.12", "192.168.8.22");

@@ -57,6 +57,7 @@ pub fn of(rule: Rule) -> Situation {
         Rule::RetireBricks => apply(with_retired_brick(), Harm::State(|it| is_unmounted(it, "node03"))),
         Rule::RetireLastVote => apply(with_retired_last_vote(), Harm::State(|it| !is_member(it, "node03"))),
         Rule::RetireOnlyHost => apply(with_retired_host(), Harm::State(|it| !is_member(it, "node03"))),
+        Rule::RemoveForeignResource => apply(removed(with_foreign_group()), Harm::State(|it| !runs(it, "foreign"))),
         Rule::ReplaceOnlyReplica => replace(with_reinstalled_current_replica(), "node01", Harm::HalfDone),
         Rule::ReplaceNewerBrick => replace(moved(stale(replicas(), "node01", BRICK)), "node02", Harm::LostFiles),
         Rule::ReplaceBesideOfflineBrick => replace(moved(with_lost_disk()), "node02", Harm::LostFiles),
@@ -111,6 +112,11 @@ fn without_saved_spec(cluster: Cluster) -> Cluster {
         configuration.child_mut("crm_config").children.retain(|set| set.id() != pacemaker::MEASURED);
         cib.configuration = configuration.into();
     });
+    cluster
+}
+
+fn removed(mut cluster: Cluster) -> Cluster {
+    cluster.edit("cluster: test\n", "cluster: test\nstate: absent\n");
     cluster
 }
 

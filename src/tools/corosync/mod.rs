@@ -6,6 +6,7 @@
 
 mod conf;
 pub mod join_unit;
+pub mod links;
 mod quorum_device;
 
 use std::collections::{BTreeMap, BTreeSet};

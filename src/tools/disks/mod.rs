@@ -7,6 +7,7 @@ use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, 
 
 const QUERY_BRICKS: Script = script!("query-bricks", "query-bricks.sh");
 const QUERY_DEVICES: Script = script!("query-devices", "device-signature.sh", "query-devices.sh");
+const QUERY_UUIDS: Script = script!("query-uuids", "query-uuids.sh");
 const MAKE_BRICK: Script = script!("make-brick", "make-brick.sh");
 /// Removes Gluster's volume ID attribute from an empty brick directory, so that another volume can use it.
 const RELEASE_BRICK: Script = script!("release-brick", "release-brick.sh");
@@ -138,6 +139,18 @@ fn read_devices(output: &Output) -> Result<BTreeMap<String, BlockDevice>, ReadEr
         Ok((device.to_owned(), BlockDevice { content, mount: field(mount)? }))
     };
     rows(&output.stdout)?.into_iter().map(parse_row).collect()
+}
+
+/// The folder in which udev names each file system by its UUID.
+pub const BY_UUID: &str = "/dev/disk/by-uuid/";
+
+/// The names in [`BY_UUID`], each with that of the `devices` which it stands for.
+pub fn uuids<'a>(devices: impl IntoIterator<Item = &'a AbsPath>) -> Query<BTreeMap<String, Option<String>>> {
+    fn read(output: &Output) -> Result<BTreeMap<String, Option<String>>, ReadError> {
+        succeeded(output, "coreutils")?;
+        rows(&output.stdout)?.into_iter().map(|[name, device]| Ok((name.to_owned(), field(device)?))).collect()
+    }
+    Query { command: Command::reads(Program::Script(QUERY_UUIDS), devices.into_iter().map(AbsPath::as_str)), read }
 }
 
 /// Creates a file system. The script refuses to do this on a device that is not blank.

@@ -66,6 +66,8 @@ pub struct ResourceState {
     pub failed: bool,
     /// Whether Pacemaker does nothing with the resource until a user has fixed a failure.
     pub blocked: bool,
+    /// Whether the resource is no longer in the configuration.
+    pub removed: bool,
     /// The nodes on which the resource is running.
     pub on: Vec<String>,
 }
@@ -221,6 +223,8 @@ fn resource(node: Node<'_, '_>, group: Option<&str>) -> ResourceState {
         managed: is(node, "managed"),
         failed: is(node, "failed"),
         blocked: is(node, "blocked"),
+        // Pacemaker 3 has renamed this.
+        removed: is(node, "orphaned") || is(node, "removed"),
         on: on.filter_map(|child| child.attribute("name")).map(str::to_owned).collect(),
     }
 }

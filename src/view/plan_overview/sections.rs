@@ -66,6 +66,7 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
         | SubjectKind::Guard
         | SubjectKind::Drain
         | SubjectKind::Retirement
+        | SubjectKind::Removal
         | SubjectKind::Resume
         | SubjectKind::Update
         | SubjectKind::Replace => OverviewSection::Nodes,

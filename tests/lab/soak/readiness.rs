@@ -206,7 +206,7 @@ fn a_changed_address_is_refused(cluster: &Cluster) {
     // The address in the storage network serves as the new one.
     let before = cluster.lab.sh("node01", "cat /etc/corosync/corosync.conf");
     let applied = cluster.try_edit("192.168.8.12", "192.168.9.12", "apply --allow disruptive");
-    applied.exits(3).prints("cannot change the address of a link from 192.168.8.12 to 192.168.9.12");
+    applied.exits(3).prints("GlusterFS knows node02 as 192.168.8.12");
     assert_eq!(cluster.lab.sh("node01", "cat /etc/corosync/corosync.conf"), before);
 
     cluster.lab.sh("node02", "sed -i s/192.168.8.12/192.168.9.12/ /etc/corosync/corosync.conf");

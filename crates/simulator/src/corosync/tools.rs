@@ -244,7 +244,11 @@ fn link_status(world: &World, at: &NodeName, corosync: &CorosyncDaemon) -> Outpu
                 world.nodes.keys().find(|name| daemon::entry_of(world, at, name, conf).as_ref() == Some(&entry));
             let connected = other.is_some_and(|other| {
                 let network = entry.addresses.get(link).and_then(|address| world.network_of(at, address));
-                daemon::running_daemon(world, other).is_some() && world.reaches_over(at, other, network)
+                let has_link = |it: &CorosyncDaemon| it.conf.nodes().iter().any(|it| it.addresses.contains_key(link));
+                let is_open = |node| !world.nodes[node].closed_ports.contains(&format!("{}/udp", 5405 + link));
+                daemon::running_daemon(world, other).is_some_and(has_link)
+                    && [at, other].into_iter().all(is_open)
+                    && world.reaches_over(at, other, network)
             });
             let state = match (entry == own, connected) {
                 (true, _) => "localhost",

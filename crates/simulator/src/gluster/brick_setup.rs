@@ -2,6 +2,7 @@
 
 use crate::host::disk::{LocalFilesystem, is_below};
 use crate::program::{Call, failed, silent};
+use crate::world::hash::digest;
 use crate::{NodeName, Output, World};
 
 /// Simulates `make-brick PATH MOUNT`.
@@ -55,6 +56,9 @@ pub fn format_device(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     if let Some(filesystem) = state {
         return failed(3, format!("{device} is not blank, it holds: {}; it was not changed\n", filesystem.kind));
     }
-    *state = Some(LocalFilesystem::new(kind));
+    // Two clusters with the same spec must have the same files.
+    let hex = digest(at.as_str()) + &digest(device);
+    let uuid = [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-");
+    *state = Some(LocalFilesystem { uuid: Some(uuid), ..LocalFilesystem::new(kind) });
     silent()
 }

@@ -28,6 +28,9 @@ pub struct ActiveMount {
 pub struct LocalFilesystem {
     /// `xfs` or `ext4`.
     pub kind: String,
+    /// Without one, udev gives the file system no name in `/dev/disk/by-uuid`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uuid: Option<String>,
     pub size_kb: u64,
     pub free_kb: u64,
     /// Directories by their absolute path while the file system is mounted.
@@ -39,7 +42,12 @@ impl LocalFilesystem {
     #[must_use]
     pub fn new(kind: &str) -> Self {
         let (size_kb, free_kb) = (2_086_912, 2_037_624);
-        Self { kind: kind.to_owned(), size_kb, free_kb, directories: Shared::default() }
+        Self { kind: kind.to_owned(), uuid: None, size_kb, free_kb, directories: Shared::default() }
+    }
+
+    /// The name that udev gives to the file system.
+    pub(crate) fn by_uuid(&self) -> Option<String> {
+        Some(format!("/dev/disk/by-uuid/{}", self.uuid.as_ref()?))
     }
 
     /// Whether bricks refuse writes because less than 1 % of the space is free (`storage.reserve`).

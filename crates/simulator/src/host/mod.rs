@@ -14,3 +14,4 @@ mod repositories;
 pub(crate) mod secrets;
 pub(crate) mod setup;
 pub(crate) mod state;
+pub(crate) mod traces;

@@ -2,6 +2,7 @@
 //!
 //! The `README.md` beside each script describes its output.
 
+use super::disk::LocalFilesystem;
 use super::packages::is_held;
 use crate::gluster::address_family::resolves_in;
 use crate::program::{Call, printed};
@@ -53,6 +54,17 @@ pub fn query_devices(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
         format!("{device}\t{state}\t{}\n", node.mount_point(device).unwrap_or("-"))
     };
     printed(call.args.iter().map(line).collect::<String>())
+}
+
+/// Simulates the script `query-uuids DEVICE...`, which prints the names in `/dev/disk/by-uuid` with their devices.
+pub fn query_uuids(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let mut text = String::new();
+    for (device, filesystem) in &world.nodes[at].devices {
+        let Some(name) = filesystem.as_ref().and_then(LocalFilesystem::by_uuid) else { continue };
+        let same = call.args.iter().rfind(|arg| **arg == device || **arg == name);
+        text.extend([&name, "\t", same.copied().unwrap_or("-"), "\n"]);
+    }
+    printed(text)
 }
 
 /// Simulates the script `query-names NAME...`, which resolves host names on a node.

@@ -18,6 +18,12 @@ pub struct LockstepState {
     pub(super) volatile: Volatile,
 }
 
+impl LockstepState {
+    pub(crate) fn holder(&self) -> &Holder {
+        &self.record.holder
+    }
+}
+
 /// The arguments with which the daemon was last started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -6,7 +6,7 @@ use super::units::{UnitError, active, is_held, load_state, setting, unit_text};
 use crate::corosync::{self, qdevice};
 use crate::fencing::sbd;
 use crate::gluster::{self, glusterd, guard};
-use crate::host::disk::ActiveMount;
+use crate::host::disk::{ActiveMount, LocalFilesystem};
 use crate::{NodeName, World, lockstep, pacemaker};
 
 pub(crate) fn start_unit(world: &mut World, at: &NodeName, unit: &str) -> Result<(), UnitError> {
@@ -56,6 +56,10 @@ fn mount_by_unit(world: &mut World, at: &NodeName, text: Option<&str>) -> bool {
     let (Some(what), Some(path)) = (setting(text, "What"), setting(text, "Where")) else { return false };
     let fstype = setting(text, "Type").unwrap_or("auto");
     let options = setting(text, "Options").unwrap_or_default();
+    let has_name =
+        |disk: &Option<LocalFilesystem>| disk.as_ref().and_then(LocalFilesystem::by_uuid).as_deref() == Some(what);
+    let named = world.nodes[at].devices.iter().find(|(_, disk)| has_name(disk)).map(|(device, _)| device.clone());
+    let what = named.as_deref().unwrap_or(what);
     let device = world.nodes[at].devices.get(what).and_then(Option::as_ref);
     let fstype = match fstype {
         "glusterfs" if gluster::client::can_mount(world, at, what, options) => "fuse.glusterfs",

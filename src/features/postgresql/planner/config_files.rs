@@ -8,8 +8,9 @@ use crate::features::postgresql::lookups::{self, access_file, settings_file};
 use crate::features::postgresql::server::{self, PortOwner, ServerPrograms, ServerSettings};
 use crate::features::postgresql::spec::Postgresql;
 use crate::features::postgresql::state::Database;
-use crate::model::{Cause, NodeName, ServiceName, Step, Verb};
+use crate::model::{Cause, NodeName, Observed, ServiceName, Step, Verb};
 use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
 use crate::plan::files;
 use crate::plan::planner::Assessment;
 use crate::tools::node;
@@ -39,11 +40,17 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
             }
             found.add_step(step.requires(conditions::package_installed(name, programs.package)));
         }
-        if let Some(server) = server.filter(|server| server.runs == PortOwner::Ours) {
+        if let Some(server) = server.filter(|it| it.runs == PortOwner::Ours && !is_of_removed_service(database)) {
             let is_current = !differ && server.has_read != Some(false);
             RunningServer { database, node: name, programs: &programs, is_current }.assess(&settings, found);
         }
     }
+}
+
+/// Whether a server on this data directory belongs to the service that this one replaces, as after a rename.
+fn is_of_removed_service(database: &Database<'_>) -> bool {
+    let Observed::Known(pacemaker) = PacemakerState::observed(database.cx) else { return false };
+    pacemaker.cib.resource(database.name.as_str()).is_none() && pacemaker.runs_removed_service(database.cx.spec)
 }
 
 /// Installs bricklayer's script that starts and stops `PostgreSQL`, on all nodes that may run a database.

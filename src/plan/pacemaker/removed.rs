@@ -1,0 +1,63 @@
+//! The waits for services with `state: absent`. Pacemaker stops them only after they have left its configuration.
+
+use super::context::{POLL, RunningCluster};
+use crate::desired::{Spec, VolumeState, conditions, subjects};
+use crate::model::{Condition, NodeName, Step, Subject, SubjectKind, SubjectState, Verb, VolumeName};
+use crate::plan::planner::Assessment;
+use crate::tools::mount;
+
+/// The condition that no service with `state: absent` runs. Only a new service requires it.
+pub(super) fn stopped(spec: &Spec) -> Condition {
+    subjects::cib(spec).is(SubjectState::FreeOfResources)
+}
+
+/// A new service with the address of a removed one would be found running, and would then lose that address.
+pub(super) fn await_stop(cluster: &RunningCluster<'_>, found: &mut Assessment) {
+    let stopped = stopped(cluster.cx.spec);
+    if !found.steps.iter().any(|step| step.requires.contains(&stopped)) {
+        return;
+    }
+    let subject = subjects::cib(cluster.cx.spec);
+    let mut wait = cluster.wait(&subject, Verb::Stop, "Pacemaker to stop the removed services".to_owned());
+    let removed = subject.is(SubjectState::Gone);
+    if let Some(first) = found.steps.iter_mut().find(|step| step.id == subject.step_id(Verb::FirstConfigure)) {
+        first.provides.push(removed.clone());
+        wait = wait.requires(removed);
+    }
+    found.add_step(wait.provides(stopped));
+}
+
+/// Lets a volume be stopped in the run that removes its service.
+pub(super) fn await_unmounts(cluster: &RunningCluster<'_>, found: &mut Assessment) {
+    let cx = cluster.cx;
+    for (name, _) in cx.spec.volumes.iter().filter(|(_, volume)| volume.state != VolumeState::Started) {
+        for node in cx.spec.nodes.keys() {
+            let mounts = cx.query(node, &mount::gluster_mounts());
+            let is_volume = |source: &str| source.rsplit([':', '/']).next() == Some(name.as_str());
+            for (path, _) in mounts.known().into_iter().flatten().filter(|(_, source)| is_volume(source)) {
+                if !found.is_planned(&conditions::unmounted(path, node)) {
+                    found.steps.extend(await_unmount(cluster, name, path, node));
+                }
+            }
+        }
+    }
+}
+
+fn await_unmount(cluster: &RunningCluster<'_>, volume: &VolumeName, path: &str, node: &NodeName) -> Option<Step> {
+    let RunningCluster { cx, pacemaker } = *cluster;
+    let subject = Subject::on(SubjectKind::MountPoint, path, node);
+    let wait = Step::wait(&subject, Verb::Release, format!("Pacemaker to unmount {path} on {node}"), POLL)
+        .provides(conditions::unmounted(path, node));
+    let mounts = pacemaker.cib.mounts_of(volume.as_str());
+    if let Some(resource) = mounts.iter().find(|it| pacemaker.cib.parameter(it.id(), "directory") == Some(path)) {
+        let mut members = pacemaker.removed_services(cx.spec).flat_map(|name| pacemaker.state.group(name.as_str()));
+        let is_removed = members.any(|member| member.id == resource.id());
+        return is_removed.then(|| wait.requires(conditions::pacemaker_configured(cx.spec)));
+    }
+    if pacemaker.stopping_resources().any(|resource| resource.on.iter().any(|on| on == node.as_str())) {
+        return Some(wait);
+    }
+    // The mounts may have been listed just before the resource stopped.
+    let has_changed = cx.intent.ran.contains(&subjects::cib(cx.spec).step_id(Verb::Configure));
+    (has_changed && !cx.intent.stalled.contains(&wait.id)).then(|| wait.remaining(1, "mounts"))
+}
