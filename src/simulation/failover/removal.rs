@@ -31,23 +31,26 @@ fn paths(cluster: &Cluster) -> BTreeSet<String> {
 
 #[track_caller]
 fn assert_clean(cluster: &Cluster, text: &str) {
-    let before = paths(&Cluster::blank(text));
+    let blank = Cluster::blank(text);
+    let (before, own_units) = (paths(&blank), blank.change_node("node01", |node| node.units.clone()));
     let mut left = paths(cluster);
     left.retain(|path| !before.contains(path) && !OF_PACKAGES.iter().any(|it| path.contains(it)));
     assert_eq!(left, BTreeSet::new());
     for (name, node) in &cluster.sim.world().nodes {
         let in_use = node.units.iter().filter(|(_, unit)| unit.wanted_by.is_some() || unit.active == Active::Active);
-        let in_use: Vec<&String> = in_use.map(|(name, _)| name).filter(|name| *name != "ssh.service").collect();
+        let in_use: Vec<&String> = in_use.map(|(name, _)| name).filter(|name| !own_units.contains_key(*name)).collect();
         assert!(in_use.is_empty() && node.sealed.is_empty(), "{name}: {in_use:?} {:?}", node.sealed);
         assert!(node.resources.is_empty() && node.pacemaker.cib.is_none() && node.is_on(), "{name}");
     }
     assert!(cluster.plan().is_empty(), "{}", cluster.plan_text());
 }
 
-fn identifiers(cluster: &Cluster) -> Vec<String> {
+/// The number of files in each directory, and the databases of each brick.
+fn data(cluster: &Cluster) -> String {
     let world = cluster.sim.world();
-    let disks = world.nodes.values().flat_map(|node| node.devices.values().flatten().chain([&node.root]));
-    disks.filter_map(|disk| Some(format!("{:?}", disk.directories.get(BRICK)?.databases.keys()))).collect()
+    let bricks = world.nodes.values().filter_map(|node| node.directory(BRICK));
+    let databases: Vec<Vec<&String>> = bricks.map(|brick| brick.databases.keys().collect()).collect();
+    format!("{:?} {databases:?}", command_safety::file_counts(&world))
 }
 
 #[track_caller]
@@ -103,13 +106,13 @@ fn a_cluster_is_removed_and_deployed_again_on_its_data() {
     for shape in [without_lockstep, Shape(Layout::PairWithQuorumDevice { lockstep: true }, Fencing::Watchdog)] {
         let mut cluster = shape.deployed();
         cluster.sim.world().write_files("data", 10).unwrap();
-        let (files, databases) = (command_safety::file_counts(&cluster.sim.world()), identifiers(&cluster));
+        let before = data(&cluster);
         cluster.set_spec(&removed(&shape.text()));
         assert_shows(&cluster.status_text(), &["the spec removes the cluster, which is still on its nodes"]);
         cluster.converge();
         assert_clean(&cluster, &shape.text());
         assert_shows(&cluster.status_text(), &["the cluster is removed"]);
-        assert_eq!((command_safety::file_counts(&cluster.sim.world()), identifiers(&cluster)), (files, databases));
+        assert_eq!(data(&cluster), before);
         assert_deploys_again(&mut cluster, &shape.text());
     }
 }
@@ -187,13 +190,13 @@ fn mounts_devices_backups_and_host_names_go_and_other_volumes_keep_running() {
     cluster.converge();
     assert_clean(&cluster, &text);
     assert!(cluster.file("node01", "/etc/hosts").unwrap().contains("m2"), "the pool needs the names");
-    cluster.edit("{replica: 2,", "{state: absent, replica: 2,");
     cluster.edit("path: /data}", "path: /data, state: absent}");
+    cluster.edit("{replica: 2,", "{state: absent, replica: 2,");
     cluster.converge();
     assert!(!cluster.file("node01", "/etc/hosts").unwrap().contains("bricklayer"));
 
     let mut cluster = start;
-    cluster.run("node01", "gluster --mode=script volume create other m1:/srv/other force");
+    cluster.run("node01", "gluster --mode=script volume create other m1:/mnt/other force");
     cluster.run("node01", "gluster --mode=script volume start other");
     cluster.set_spec(&removed(&text));
     cluster.converge();

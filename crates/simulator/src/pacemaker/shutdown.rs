@@ -13,7 +13,8 @@ pub(crate) fn stop_pacemaker(world: &mut World, at: &NodeName) {
     let Some(daemon) = &world.nodes[at].pacemaker.daemon else { return };
     let dc = daemon.dc.clone();
     logs::log(world, at, logs::CONTROLLER, "Initiating controller shutdown sequence".to_owned());
-    if let Some(cib) = world.nodes[at].pacemaker.cib.clone().filter(|_| dc.is_some()) {
+    // A node whose DC has just left elects a new one first.
+    if let Some(cib) = world.nodes[at].pacemaker.cib.clone() {
         let config = cib.configuration.config();
         stop_resources(world, at, &config);
     }

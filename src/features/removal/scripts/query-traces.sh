@@ -1,4 +1,5 @@
 # query-traces DEVICES PATH...: prints what bricklayer has left on the node, and what glusterd has stored.
+# shellcheck disable=SC2154 # see traces.sh
 set -eu
 devices=$1
 shift

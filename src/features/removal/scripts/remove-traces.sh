@@ -1,4 +1,5 @@
 # remove-traces DEVICES PATH...: deletes what bricklayer has left on the node, and makes its mount points writable.
+# shellcheck disable=SC2154 # see traces.sh
 set -eu
 files=$(own_files "$1")
 shift

@@ -1,4 +1,5 @@
 # What bricklayer leaves on a node. /etc/bricklayer and /var/lib/bricklayer can also have files of the administrator.
+# shellcheck disable=SC2034 # the scripts use the variables
 units=/etc/systemd/system
 folders="/etc/bricklayer/secrets /etc/bricklayer /var/lib/bricklayer/backups /var/lib/bricklayer /run/bricklayer-backup
 $units/glusterd.service.d"

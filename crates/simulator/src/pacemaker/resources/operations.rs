@@ -69,9 +69,12 @@ fn log_result(world: &mut World, name: &NodeName, task: OperationKind, id: &str,
 fn orphan_on(world: &World, name: &NodeName, id: &str) -> CibPrimitive {
     let started = world.nodes[name].resources.get(id);
     let kind = started.map_or("", |started| started.agent.as_str());
+    let is_unit =
+        world.nodes[name].units.keys().any(|unit| unit == kind || unit.strip_suffix(".service") == Some(kind));
+    let class = if is_unit { "systemd" } else { "ocf" };
     CibPrimitive {
         id: id.to_owned(),
-        class: if kind.starts_with("fence_") { "stonith" } else { "ocf" }.to_owned(),
+        class: if kind.starts_with("fence_") { "stonith" } else { class }.to_owned(),
         provider: Some("heartbeat".to_owned()),
         kind: kind.to_owned(),
         parameters: started.map(|started| started.parameters.clone()).unwrap_or_default(),
