@@ -22,7 +22,9 @@ impl Planner for BrickUnits {
                     MountGap::Foreign => warn(mount, found),
                 }
             }
-            mounts.values().for_each(|mount| name_by_uuid(cx, mount, found));
+            for mount in mounts.values() {
+                name_by_uuid(cx, mount, found);
+            }
         }
     }
 }

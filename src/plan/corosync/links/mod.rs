@@ -60,7 +60,7 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
         }
         required.extend(unwritten.first().map(|_| is(hop, SubjectState::Written)));
         let mut reload = Step { requires: required, ..reload(state, hop) };
-        if std::ptr::eq(hop, &hops[hops.len() - 1]) {
+        if hops.last().is_some_and(|last| last.name == hop.name) {
             reload.provides.extend(replaced.iter().cloned());
         }
         found.add_step(reload);

@@ -1,5 +1,7 @@
 //! The configurations through which a running Corosync gets from its links to those of the spec.
 
+use std::collections::btree_map::Entry;
+
 use crate::model::NodeName;
 use crate::observed::corosync::CorosyncState;
 use crate::tools::corosync::Cmap;
@@ -58,8 +60,8 @@ fn route(mut now: Links, desired: &Links, differs: impl Fn(&Link, &Link) -> bool
             now.remove(&SPARE);
             hop("abandon", "remove the temporary link of an earlier run", &now, now.keys().next().copied());
         }
-        if !now.contains_key(&SPARE) {
-            now.insert(SPARE, first.clone());
+        if let Entry::Vacant(spare) = now.entry(SPARE) {
+            spare.insert(first.clone());
             hop("bridge", "add a temporary link with the new addresses", &now, None);
         }
         now.retain(|number, link| *number == SPARE || (desired.contains_key(number) && !is_changed((number, link))));
