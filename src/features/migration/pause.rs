@@ -251,6 +251,10 @@ impl ServicePause<'_> {
         } else if may_end {
             // The other steps need a pause of their own, which a later plan begins.
             self.require(&resumed, found);
+            // Stopping the daemons of a node is slow, and the next batch of steps would wait for it.
+            for step in found.steps.iter_mut().filter(|step| step.subject.kind == SubjectKind::Retirement) {
+                step.requires.push(resumed.clone());
+            }
             found.add_step(self.end(mark));
         } else {
             let blocked = Blocked::new(
