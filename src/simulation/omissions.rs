@@ -301,7 +301,7 @@ fn omitted_volumes_and_mounts_stay_until_they_are_set_to_absent() {
         assert_eq!((mounted(&sim), sim.world().volume("data").is_some()), (2, true));
     }
     let absent = parse(&[&pool, "mounts: {gl: {state: absent}}\nvolumes: {data: {state: absent}}\n"]);
-    assert_eq!(risk(&plan(&sim, &absent)).0, Risk::Disruptive);
+    assert_eq!(risk(&plan(&sim, &absent)).0, Risk::Destructive);
     assert_eq!(apply(&sim, &absent), Some(Verdict::UpToDate));
     assert_eq!((mounted(&sim), sim.world().volume("data").is_some()), (0, false));
     assert!(plan(&sim, &absent).is_empty());
