@@ -7,7 +7,7 @@ use crate::lab::harness::{Client, Lab};
 use crate::lab::timing::failover::{STEADY_TIME, VIP};
 
 /// The lab's nodes have no udev. This unit names the file systems in its place, now and at boot.
-const UDEV: &str = r#"cat >/root/name-disks <<'END'
+const UDEV: &str = r"cat >/root/name-disks <<'END'
 mkdir -p /dev/disk/by-uuid
 for disk in /dev/vdb /dev/vdc; do ln -sf $disk /dev/disk/by-uuid/$(blkid -p -o value -s UUID $disk); done
 END
@@ -22,7 +22,7 @@ ExecStart=/bin/sh /root/name-disks
 [Install]
 WantedBy=local-fs.target
 END
-systemctl disable --now glvol00.mount && systemctl enable --now name-disks"#;
+systemctl disable --now glvol00.mount && systemctl enable --now name-disks";
 
 const MOUNT_AND_BRICK: &str = "grep ' /bricks/data ' /proc/self/mountinfo && pgrep -x glusterfsd";
 
