@@ -76,6 +76,9 @@ impl Installation<'_> {
         self.archive();
         let limit = target.parse::<Timestamp>().map_or(u64::MAX, |time| time.as_second().cast_unsigned());
         let repository = self.repository_mut()?.clone();
+        if repository.backups.is_empty() {
+            return Err("the repository has no backup yet".to_owned());
+        }
         let backup = repository.backups.iter().rfind(|(at, _)| *at < limit);
         let label = self.label(*backup.ok_or("the repository has no backup from before that time")?);
         if repository.is_damaged {

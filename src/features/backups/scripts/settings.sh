@@ -81,6 +81,7 @@ need_space() {
 # ended before TIME.
 choose_backup() {
   refresh_catalog
+  grep -q '^backup' "$state/catalog" || fail 'the repository has no backup yet'
   limit=9999999999
   if [ "$1" != latest ]; then limit=$(date -d "$1" +%s); fi
   chosen=$(awk -F "$tab" -v limit="$limit" '$1 == "backup" && $5 < limit { it = $0 } END { print it }' "$state/catalog")
