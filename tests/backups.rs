@@ -3,6 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
+use bricklayer::model::{BackupName, BackupRequest, BackupTask, Facts, Intent, Request};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -78,7 +79,10 @@ fn a_running_database_is_restarted_for_its_first_backup_only_if_that_is_allowed(
     cluster.write(BACKUP).run("apply --yes", 3, &["restart the database", "--allow disruptive"]);
     cluster.run("status", 2, &["archive_mode"]);
     cluster.run("apply --yes --allow disruptive", 0, &[]);
+    cluster.run(RESTORE, 1, &["no backup yet", "backup run nightly"]);
+    cluster.run("backup verify nightly", 1, &["no backup yet"]);
     cluster.run("simulate pass 2m", 0, &[]);
+    cluster.run("backup verify nightly", 0, &[]);
     cluster.run("status", 0, &["nightly yes"]);
     cluster.run("status -o prometheus", 0, &["bricklayer_backup_ok{cluster=\"quickstart\",backup=\"nightly\"} 1"]);
 }
@@ -134,6 +138,22 @@ fn a_restore_that_is_interrupted_at_any_time_can_be_continued_or_cancelled() {
         assert_eq!(cluster.world()["backups"]["restores"], json!({}));
     }
     assert!(held > 0);
+}
+
+#[test]
+fn a_job_does_not_observe_the_whole_cluster_but_respects_its_stop() {
+    let cluster = Quickstart::deploy(BACKUP);
+    let text = fs::read(cluster.0.path().join("c.yaml")).unwrap();
+    let spec = bricklayer::spec::from_bytes("c.yaml", text).spec.unwrap();
+    let backup = BackupName::new("nightly").unwrap();
+    let request = Request::Backup(BackupRequest { backup, task: BackupTask::Run, id: "1".to_owned() });
+    let intent = Intent { request: Some(request), ..Intent::default() };
+    let (_, queries) = bricklayer::plan::draft(&spec, &Facts::default(), &intent);
+    // The state of the backup, and whether the node is drained or stopped.
+    assert_eq!(queries["node01"].len(), 3, "{queries:?}");
+    cluster.run("backup run nightly", 0, &["is complete"]);
+    cluster.run("cluster stop --yes", 0, &[]);
+    cluster.run("backup verify nightly", 3, &["stopped on purpose"]);
 }
 
 #[test]

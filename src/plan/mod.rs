@@ -86,6 +86,11 @@ pub fn draft(spec: &Spec, facts: &Facts, intent: &Intent) -> (Plan, PendingQueri
         found.steps.iter_mut().for_each(|step| block_if_not_allowed(step, intent));
         return (build_plan(spec, found, intent), cx.into_queries());
     }
+    if let Some(mut found) = requests::assess_alone(&cx) {
+        safety::guard(&cx, &mut found);
+        found.steps.iter_mut().for_each(|step| block_if_not_allowed(step, intent));
+        return (build_plan(spec, found, intent), cx.into_queries());
+    }
     let OmittedObjects { findings, spec: complete, .. } = OmittedObjects::observed(&cx);
     found.findings = findings;
     let complete = match complete {

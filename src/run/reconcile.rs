@@ -462,6 +462,8 @@ impl Session<'_> {
         let pauses = plan.ready().filter_map(|step| Some(self.tries.get(&step.id)?.not_before));
         let slower = poll_interval(now - idle_since, took);
         let polls = plan.waiting().filter_map(|step| match &step.work {
+            // Its query waits on the node, and returns as soon as the wait is over.
+            Work::Wait(wait) if wait.poll.is_zero() => Some(now),
             Work::Wait(wait) => Some(now + wait.poll.max(slower)),
             Work::Run(_) | Work::Blocked(_) => None,
         });

@@ -184,6 +184,11 @@ impl OpenCluster {
         answered(self.transport.as_ref(), &SystemClock, &mut Facts::default(), draft).await
     }
 
+    /// Reads the answers that the last run has ended with. Contacts no node.
+    pub(crate) fn last_observed<T>(&self, read: impl FnOnce(&PlanContext<'_>) -> T) -> T {
+        read(&PlanContext::new(&self.spec, &self.observed, &self.intent()))
+    }
+
     async fn observe(&self, intent: &Intent) -> (Plan, Facts) {
         let mut facts = Facts::default();
         let plan = observe(&self.spec, intent, self.transport.as_ref(), &SystemClock, &mut facts).await;

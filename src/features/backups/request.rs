@@ -9,12 +9,13 @@ use super::restore;
 use super::state::BackupState;
 use crate::model::{
     BackupRequest, BackupTask, Blocked, Cause, Condition, Next, NodeName, NodeQuery, Observed, Place, Sentence, Step,
-    Subject, SubjectKind, SubjectState, UnknownReason, Verb,
+    Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 
-const POLL: Duration = Duration::from_millis(500);
+/// The query itself waits for a running job.
+const POLL: Duration = Duration::ZERO;
 
 pub(crate) fn goal(request: &BackupRequest) -> Condition {
     Subject::new(SubjectKind::Backup, &request.backup).is(SubjectState::Finished)
@@ -28,10 +29,21 @@ pub(super) struct Requested<'a> {
     pub(super) state: BackupState<'a>,
 }
 
+/// Whether the request only has to start its job or wait for it. A restore also mounts, stops and starts the service.
+pub(crate) fn is_only_a_job(cx: &PlanContext<'_>, request: &BackupRequest) -> bool {
+    let Some(job) = Job::named(cx.spec, &request.backup) else { return false };
+    let state = BackupState::observed(cx, &job, Some(&request.id));
+    match request.task {
+        BackupTask::Run | BackupTask::Verify | BackupTask::Beside { .. } | BackupTask::Clean => true,
+        BackupTask::Stage(_) => state.is_incomplete() || state.mounted().is_some(),
+        BackupTask::Swap | BackupTask::Cancel => state.mounted().is_some_and(|(_, report)| report.job.is_some()),
+    }
+}
+
 pub(crate) fn assess(cx: &PlanContext<'_>, request: &BackupRequest, found: &mut Assessment) {
     let Some(job) = Job::named(cx.spec, &request.backup) else { return };
     let state = BackupState::observed(cx, &job, Some(&request.id));
-    if state.by_node.iter().any(|(_, report)| *report == Observed::Unknown(UnknownReason::NotAsked)) {
+    if state.is_incomplete() {
         return;
     }
     let requested = Requested { cx, request, job, state };
@@ -47,6 +59,9 @@ pub(crate) fn assess(cx: &PlanContext<'_>, request: &BackupRequest, found: &mut 
         }
         BackupTask::Clean => requested.clean(found),
         BackupTask::Stage(to) => restore::stage(&requested, *to, found),
+        BackupTask::Swap | BackupTask::Cancel if is_only_a_job(cx, request) => {
+            restore::await_removal(&requested, found);
+        }
         BackupTask::Swap => restore::swap(&requested, found),
         BackupTask::Cancel => restore::cancel(&requested, found),
     }
@@ -58,7 +73,7 @@ impl Requested<'_> {
             let (because, hint) = super::planner::other_data(self.cx, &self.job);
             return found.add_step(self.blocked(Blocked::new(Cause::Refused, because, hint)));
         }
-        let Some(on) = self.done().or_else(|| self.state.active()) else {
+        let Some(on) = self.running_or_done().or_else(|| self.state.active()) else {
             let because = format!("{} is not available on any node", self.job.source());
             let hint = format!("run {} to see why", self.cx.suggest(Next::Status));
             return found.add_step(self.blocked(Blocked::new(Cause::Refused, because, hint)));
@@ -80,8 +95,8 @@ impl Requested<'_> {
         found.met(goal(self.request));
     }
 
-    fn done(&self) -> Option<(&NodeName, &NodeReport)> {
-        self.state.reports().find(|(_, report)| matches!(report.job, Some(JobState::Done(_))))
+    fn running_or_done(&self) -> Option<(&NodeName, &NodeReport)> {
+        self.state.reports().find(|(_, report)| matches!(report.job, Some(JobState::Running | JobState::Done(_))))
     }
 
     pub(super) fn run_to_end(&self, on: (&NodeName, &NodeReport), words: &[&str], what: &str, found: &mut Assessment) {

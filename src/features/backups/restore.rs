@@ -61,6 +61,13 @@ pub(super) fn cancel(requested: &Requested<'_>, found: &mut Assessment) {
     }
 }
 
+/// Waits for the job that [`resume`] has started.
+pub(super) fn await_removal(requested: &Requested<'_>, found: &mut Assessment) {
+    if let Some(on) = requested.state.mounted() {
+        requested.run_to_end(on, &["finish"], "remove the unused data", found);
+    }
+}
+
 fn hold<'a>(Requested { cx, job, .. }: &'a Requested<'a>) -> Option<ServiceHold<'a>> {
     job.service.map(|(service, _)| ServiceHold { cx, service, mount: job.mount_name, backup: job.name })
 }
@@ -109,7 +116,7 @@ fn resume(requested: &Requested<'_>, on: (&NodeName, &NodeReport), summary: &str
     }) {
         return;
     }
-    if report.has_leftovers || report.job.is_some() {
+    if report.has_leftovers {
         requested.run_to_end(on, &["finish"], summary, found);
     } else {
         found.met(goal(requested.request));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::lookups::Job;
 use super::program;
 use super::report::NodeReport;
-use crate::model::{BackupName, NodeName, Observed};
+use crate::model::{BackupName, NodeName, Observed, UnknownReason};
 use crate::observed::PlanContext;
 
 pub(crate) struct BackupState<'a> {
@@ -17,6 +17,11 @@ impl<'a> BackupState<'a> {
     pub(crate) fn observed(cx: &PlanContext<'_>, job: &Job<'a>, id: Option<&str>) -> Self {
         let query = program::query(job.name, id);
         Self { by_node: job.nodes.iter().map(|node| (*node, cx.query(node, &query))).collect() }
+    }
+
+    /// Whether a node has not been queried yet.
+    pub(super) fn is_incomplete(&self) -> bool {
+        self.by_node.iter().any(|(_, report)| *report == Observed::Unknown(UnknownReason::NotAsked))
     }
 
     pub(crate) fn reports(&self) -> impl Iterator<Item = (&'a NodeName, &NodeReport)> {

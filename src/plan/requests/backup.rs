@@ -12,6 +12,10 @@ use super::needs::{self, Need};
 pub(super) struct UseBackup<'a>(pub(super) &'a BackupRequest);
 
 impl RequestPlanner for UseBackup<'_> {
+    fn is_self_contained(&self, cx: &PlanContext<'_>) -> bool {
+        backups::request::is_only_a_job(cx, self.0)
+    }
+
     fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         backups::request::assess(cx, self.0, found);
     }

@@ -27,7 +27,7 @@ use std::collections::BTreeSet;
 use super::pacemaker::context::RunningCluster;
 use super::planner::{Assessment, Planner};
 use crate::desired::Spec;
-use crate::model::{Cause, Next, Request, Step, StepId, Verb};
+use crate::model::{Cause, Next, Request, Step, StepId, Verb, Work};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use request::RequestPlanner;
@@ -60,6 +60,19 @@ fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
 
 pub(super) fn refusal(spec: &Spec, request: &Request) -> Option<Step> {
     planner(request).refusal(spec)
+}
+
+/// The steps of a request that needs no planner. `None` if one is blocked, because a planner may have the cause.
+pub(super) fn assess_alone(cx: &PlanContext<'_>) -> Option<Assessment> {
+    let request = cx.intent.request.as_ref().filter(|request| planner(request).is_self_contained(cx))?;
+    let mut found = Assessment::default();
+    OnNodes.assess(cx, &mut found);
+    if found.steps.iter().any(|step| matches!(step.work, Work::Blocked(_))) {
+        return None;
+    }
+    keep_needed_steps(cx, request, &mut found);
+    power::leave_stopped(cx, &mut found);
+    Some(found)
 }
 
 pub(super) struct InPacemaker;

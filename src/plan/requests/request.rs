@@ -14,6 +14,11 @@ pub(super) trait RequestPlanner {
         None
     }
 
+    /// Whether `on_nodes` is all that it needs now. No planner runs then, which saves nearly all queries.
+    fn is_self_contained(&self, cx: &PlanContext<'_>) -> bool {
+        false
+    }
+
     /// Adds its changes of Pacemaker. It is called only while Pacemaker runs.
     fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {}
 

@@ -130,7 +130,8 @@ impl Installation<'_> {
             lines.push("mounted".to_owned());
             let failed_at = self.recorded("failed-repository").map(|_| "60");
             let lag = if self.archives() == Some(true) { failed_at.unwrap_or("0") } else { "-" };
-            lines.extend(self.source().map(|source| format!("active\t{source}\t-\t{lag}\tno")));
+            let source = self.source().filter(|_| !result.is_some_and(|result| result.starts_with("done")));
+            lines.extend(source.map(|source| format!("active\t{source}\t-\t{lag}\tno")));
             if let Some(restore) = self.world.backups.restores.get(&volume.id) {
                 lines.push(format!("restore\t{}\t{}\t{}", restore.phase, restore.target, restore.job));
                 lines.extend(id.map(|_| "leftovers".to_owned()));

@@ -6,7 +6,7 @@ use crate::cli::cluster::request::run_request;
 use crate::cli::cluster::session::{OpenCluster, random};
 use crate::cli::commands::apply::exit_for;
 use crate::cli::{CliError, Exit, Interrupt, OutputFormat};
-use crate::features::backups::report::{JobState, NodeReport};
+use crate::features::backups::report::{JobState, NodeReport, RestoreState};
 use crate::features::backups::state::BackupState;
 use crate::features::backups::{Job, program};
 use crate::model::{
@@ -64,11 +64,11 @@ impl BackupCommand<'_> {
         Job::named(self.cluster.spec(), &self.name).expect("a valid spec has the source of each backup")
     }
 
-    /// The reports of the nodes that answer, with the state of the job `id` and of a restore.
-    pub(super) async fn reports(&self, id: &str) -> Vec<(NodeName, NodeReport)> {
+    /// Only a query with the id of a job reads the restore from the volume. No job has the id 0.
+    pub(super) async fn unfinished_restore(&self) -> Option<RestoreState> {
         let job = self.job();
-        let owned = |(node, report): (&NodeName, &NodeReport)| (node.clone(), report.clone());
-        self.cluster.query(|cx| BackupState::observed(cx, &job, Some(id)).reports().map(owned).collect()).await
+        let restore = |(_, report): (&NodeName, &NodeReport)| report.restore.clone();
+        self.cluster.query(|cx| BackupState::observed(cx, &job, Some("0")).reports().find_map(restore)).await
     }
 
     /// Runs a request. After a success, the message is that of its job.
@@ -79,9 +79,12 @@ impl BackupCommand<'_> {
         if report.verdict != Verdict::UpToDate {
             return Ok(Ending::of_incomplete(&report));
         }
-        let done = self.reports(&id).await.into_iter().find_map(|(node, report)| match report.job {
-            Some(JobState::Done(message)) => Some((node, message)),
-            _ => None,
+        let job = self.job();
+        let done = self.cluster.last_observed(|cx| {
+            BackupState::observed(cx, &job, Some(&id)).reports().find_map(|(node, report)| match &report.job {
+                Some(JobState::Done(message)) => Some((node.clone(), message.clone())),
+                _ => None,
+            })
         });
         let (node, message) = done.unzip();
         Ok(Ending { message: message.unwrap_or_else(|| "done".to_owned()), node, ..Ending::default() })

@@ -43,7 +43,7 @@ pub(super) struct RestoreArgs {
 
 pub(super) async fn run(args: &RestoreArgs, command: &mut BackupCommand<'_>) -> Result<Ending, CliError> {
     let is_allowed = args.allow.contains(&AllowedRisk::Destructive);
-    let begun = command.reports("0").await.into_iter().find_map(|(_, report)| report.restore);
+    let begun = command.unfinished_restore().await;
     let Some(typed) = args.to else { return cancel(command, begun.as_ref(), is_allowed).await };
     if args.only.is_some() && command.job().database.is_some() {
         return Err(CliError::new("`--only` is for files, and this backup has a database")
@@ -103,7 +103,8 @@ async fn choose(command: &BackupCommand<'_>, typed: TypedTime) -> Result<(Restor
     let found = catalog(command.cluster, &command.job()).await;
     let NodeReport { now, backups, .. } = found.map_err(|reason| Ending::new(Exit::Error, reason, &status))?;
     let Some(oldest) = backups.first().map(|backup| backup.ended) else {
-        return Err(Ending::new(Exit::Error, "the repository has no backup yet", status));
+        let run = arguments.command(format_args!("backup run {}", command.name));
+        return Err(Ending::new(Exit::Error, "the repository has no backup yet", format!("`{run}` makes one now")));
     };
     let to = typed.at(now);
     let limit = match to {

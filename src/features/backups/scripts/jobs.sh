@@ -132,9 +132,21 @@ ACTIVE
   fi
 }
 
+# job_state ID: waits up to 2 s for the end of a job, and prints its state. Prints nothing if it has not started.
+job_state() {
+  # In this order, a job that ends meanwhile never looks as if it had not started.
+  if [ ! -e "$run/result.$1" ] && systemctl is-active --quiet "bricklayer-job-$name:$1"; then
+    flock -s -w 2 "$run/lock" true || :
+    [ -e "$run/result.$1" ] || { printf 'running\t-\n' && return; }
+  fi
+  if [ -e "$run/result.$1" ]; then cat "$run/result.$1"; fi
+}
+
 # query [ID]: prints the state of the backup on this node. It does not access the repository. With the ID of a job, it
 # also prints the state of that job, and reads the phase of a restore from the volume.
 query() {
+  job_line=''
+  if [ $# -gt 0 ]; then job_line=$(job_state "$1"); fi
   printf 'now\t%s\n' "$(now)"
   if is_configured; then echo configured; fi
   if [ -e "$state/catalog" ]; then
@@ -145,7 +157,8 @@ query() {
   done
   if is_mounted; then
     echo mounted
-    "${kind}_source" || :
+    # A connection to the database costs more than all the rest, and only a job that is still to start needs it.
+    case $job_line in running* | done*) ;; *) "${kind}_source" || : ;; esac
   fi
   if [ -e "$scratch/beside" ]; then printf 'beside\t%s\n' "$scratch/beside"; fi
   if is_busy && [ -e "$run/step" ]; then
@@ -156,9 +169,7 @@ query() {
     if [ -e "$state/restore" ]; then printf 'restore\t%s\n' "$(cat "$state/restore")"; fi
     return
   fi
-  # In this order, a job that ends meanwhile never looks as if it had not started.
-  if systemctl is-active --quiet "bricklayer-job-$name:$1"; then printf 'job\trunning\t-\n'; fi
-  if [ -e "$run/result.$1" ]; then printf 'job\t%s\n' "$(cat "$run/result.$1")"; fi
+  if [ -n "$job_line" ]; then printf 'job\t%s\n' "$job_line"; fi
   if ! is_mounted; then return; fi
   # This fails if the volume cannot be read, which would otherwise look like a restore that has ended.
   entries=$(ls -A -- "$root")

@@ -80,6 +80,10 @@ recover() {
   install -d -o postgres -g postgres -m 0700 -- "$2"
   # pgBackRest continues an interrupted restore if it recognizes the directory.
   if [ ! -e "$2/data/PG_VERSION" ] && [ ! -e "$2/data/backup.manifest" ]; then rm -rf -- "$2/data"; fi
+  # The server would sync each file again, which takes a third as long as the restore. pgBackRest syncs all that it
+  # writes, but not the files that it keeps from an interrupted restore.
+  sync_method=recovery_init_sync_method=syncfs
+  if [ -e "$2/data" ]; then sync_method=''; fi
   rm -f -- "$2/data/postmaster.pid"
   restored=$(du -sb -- "$2" | cut -f 1)
   need_space "$2" $((size > restored ? size - restored : 0))
@@ -90,7 +94,9 @@ recover() {
   target=''
   if [ "$3" != latest ]; then target=$(date -u -d "$3" '+%F %T.%6N+00'); fi
   backrest repo-ls --recurse "archive/$name/$archive" >"$run/archive"
-  start_server "$1" "$2" "recovery_target_time=$target" "recovery_target_timeline=$line" recovery_target_action=promote
+  if [ "$(cat "$2/data/PG_VERSION")" -lt 14 ]; then sync_method=''; fi
+  start_server "$1" "$2" "recovery_target_time=$target" "recovery_target_timeline=$line" \
+    recovery_target_action=promote ${sync_method:+"$sync_method"}
   if [ "$3" = latest ]; then check_end; fi
 }
 

@@ -32,20 +32,20 @@ fn compared_with_pgbackrest_by_hand() {
     pgbench("-i -q -s 20");
     let by_hand = commands_by_hand(&cluster);
     let tool = by_hand[0].strip_suffix(" info").expect("the first command lists the backups");
+    // Both sides start on the admin host, and log in once.
+    let over_ssh = |command: &str| _ = lab.run(&["ssh", node, command]).exits(0);
     lab.sh(node, &format!("{tool} check"));
     compare(
         "backup",
         || seconds(|| _ = cluster.run("backup run nightly").exits(0)),
-        || seconds(|| _ = lab.sh(node, &format!("{tool} backup --type=full"))),
+        || seconds(|| over_ssh(&format!("{tool} backup --type=full"))),
     );
 
     // After each restore, the node makes a backup, which must not run during the next measurement.
     let rest = || _ = lab.sh(node, "sleep 2; systemctl start bricklayer-backup-nightly");
     let restore_by_hand = || {
-        for command in &by_hand[1..] {
-            lab.sh(node, command.split(" --type=time").next().expect("a command"));
-        }
-        lab.sh(node, "rm -r /gldata00/pgsql.old");
+        let commands: Vec<&str> = by_hand[1..].iter().filter_map(|it| it.split(" --type=time").next()).collect();
+        over_ssh(&format!("{} && rm -r /gldata00/pgsql.old", commands.join(" && ")));
     };
     let rested = |work: &dyn Fn()| {
         rest();
