@@ -2,6 +2,7 @@
 //! stand-ins. Tests that need the real program, or root, are ignored, and `tests/gate` runs them.
 
 mod address_family;
+mod backups;
 pub mod catalog;
 mod disks;
 mod fence_check;

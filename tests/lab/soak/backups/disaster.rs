@@ -23,8 +23,8 @@ fn assert_survives_the_loss_of_all_nodes(release: Release, server: &str) {
     lab.run(&["destroy", NODES[0], NODES[1]]).exits(0);
     let log = client.stop();
 
-    lab.run(&["up", NODES[0], NODES[1]]).exits(0);
-    lab.run(&["source", NODES[0], NODES[1]]).exits(0);
+    lab.run(&["up", "--bare", NODES[0], NODES[1]]).exits(0);
+    lab.add_host_names();
     let password = std::fs::read_to_string(lab.path("password")).unwrap();
     cluster.set_password("wrong");
     cluster.run("apply --yes").exits(1).prints("the password does not open");
@@ -45,14 +45,14 @@ fn assert_survives_the_loss_of_all_nodes(release: Release, server: &str) {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn new_machines_get_every_archived_row_from_s3() {
-    assert_survives_the_loss_of_all_nodes(Release::Bookworm, "s3");
+fn bare_machines_get_every_archived_row_over_ssh() {
+    assert_survives_the_loss_of_all_nodes(Release::Bookworm, "ssh");
 }
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn new_machines_with_debian_13_get_every_archived_row_over_ssh() {
-    assert_survives_the_loss_of_all_nodes(Release::Trixie, "ssh");
+fn bare_machines_with_debian_13_get_every_archived_row_from_s3() {
+    assert_survives_the_loss_of_all_nodes(Release::Trixie, "s3");
 }
 
 #[test]

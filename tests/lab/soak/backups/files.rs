@@ -69,3 +69,30 @@ fn files_come_back_from_s3_beside_the_volume_in_place_and_on_new_machines() {
 fn files_come_back_over_ssh_on_debian_13() {
     assert_restores(Release::Trixie, "ssh");
 }
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_files_of_a_service_come_back_after_a_failover_while_its_program_is_stopped() {
+    let cluster = BackedUp::boot(Release::Bookworm, "s3");
+    let lab = &cluster.lab;
+    let text = std::fs::read_to_string(&cluster.spec).unwrap();
+    let (without_database, _) = text.split_once("- postgresql:").expect("the last resource is the database");
+    std::fs::write(&cluster.spec, format!("{without_database}- systemd: reader\n")).unwrap();
+    // The program records which file it finds when it starts and when it stops.
+    let record = "-/bin/sh -c \"cat /gldata00/page >>/run/seen\"";
+    let unit = format!("[Service]\nExecStartPre={record}\nExecStart=/bin/sleep infinity\nExecStopPost={record}");
+    for node in NODES {
+        lab.sh(node, &format!("echo '{unit}' >/etc/systemd/system/reader.service && systemctl daemon-reload"));
+    }
+    lab.sync_configuration(&NODES);
+    cluster.run("apply --yes").exits(0);
+    let (active, standby) = cluster.nodes();
+    lab.sh(active, "echo good >/gldata00/page && sync /gldata00/page /gldata00");
+    cluster.run("backup run nightly").exits(0);
+    cluster.fail_over();
+    lab.wait_until(standby, "grep good /run/seen");
+    lab.sh(standby, "echo bad >/gldata00/page");
+    cluster.restore("latest").exits(0);
+    assert_eq!(lab.sh(standby, "cat /run/seen"), "good\nbad\ngood\n");
+    cluster.settle();
+}
