@@ -33,12 +33,14 @@ tests:
       - {series: 'bricklayer_service_failover_ready{cluster="c1", service="db", node="n2", failure="crash"}', values: "0x180"}
       - {series: 'bricklayer_backup_ok{cluster="c1", backup="nightly"}', values: "0x180"}
       - {series: 'bricklayer_backup_archive_lag_seconds{cluster="c1", backup="nightly"}', values: "0+60x180"}
+      - {series: 'bricklayer_certificate_expiry_timestamp_seconds{cluster="c1", certificate="glusterfs", node="n1"}', values: "5000000x180"}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 2h
         exp_samples:
           - {labels: '{alertname="BricklayerBackupFailing"}', value: 1}
           - {labels: '{alertname="BricklayerArchiveLagging"}', value: 1}
+          - {labels: '{alertname="BricklayerCertificateExpiring"}', value: 1}
           - {labels: '{alertname="BricklayerServiceDown"}', value: 1}
           - {labels: '{alertname="BricklayerServiceUnknown"}', value: 1}
           - {labels: '{alertname="BricklayerQuorumLost"}', value: 1}
@@ -96,6 +98,7 @@ tests:
       - {series: 'bricklayer_service_failover_ready{cluster="c1", service="db", node="n3", failure="crash"}', values: "0x180"}
       - {series: 'bricklayer_backup_ok{cluster="c1", backup="nightly"}', values: "1x60 0x12 1x107"}
       - {series: 'bricklayer_backup_archive_lag_seconds{cluster="c1", backup="nightly"}', values: "0x60 0+60x6 0x113"}
+      - {series: 'bricklayer_certificate_expiry_timestamp_seconds{cluster="c1", certificate="glusterfs", node="n1"}', values: "6000000x180"}
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertstate="firing"}[3h])
         eval_time: 3h

@@ -162,3 +162,11 @@ groups:
         annotations:
           summary: "Backup {{ $labels.backup }} of {{ $labels.cluster }} lacks the recent changes of its database"
           runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-backup-fails
+
+      - alert: BricklayerCertificateExpiring
+        expr: floor((bricklayer_certificate_expiry_timestamp_seconds - time()) / 86400) < 60
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Certificate {{ $labels.certificate }} of {{ $labels.cluster }} has {{ $value }} days left"
+          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-certificate-expires

@@ -29,8 +29,8 @@ use options::{GlobalOptions, LogFormat, OutputFormat};
 #[cfg(feature = "simulator")]
 use crate::cli::commands::simulate;
 use crate::cli::commands::{
-    apply, backup, bench, completions, explain, fence, import, init, man, node, plan, power, render, runbook, schema,
-    service, status, validate, volume, watch,
+    apply, backup, bench, completions, explain, fence, import, init, key, man, node, plan, power, render, runbook,
+    schema, service, status, validate, volume, watch,
 };
 use crate::view::{Colour, Ui};
 
@@ -79,6 +79,7 @@ enum CliCommand {
     Cluster(power::ClusterArgs),
     Fence(fence::FenceArgs),
     Backup(backup::BackupArgs),
+    Key(key::KeyArgs),
     Bench(bench::BenchArgs),
     Runbook(runbook::RunbookArgs),
     #[cfg(feature = "simulator")]
@@ -136,6 +137,7 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
         CliCommand::Cluster(args) => block_on(power::run(&args, &mut ui, global)),
         CliCommand::Fence(args) => block_on(fence::run(&args, &mut ui, global)),
         CliCommand::Backup(args) => block_on(backup::run(&args, &mut ui, global)),
+        CliCommand::Key(args) => block_on(key::run(&args, &mut ui, global)),
         CliCommand::Bench(args) => block_on(bench::run(&args, &mut ui, global)),
         CliCommand::Runbook(args) => runbook::run(&args, &mut ui),
         #[cfg(feature = "simulator")]

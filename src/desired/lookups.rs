@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::sections::services::StorageSections;
 use super::{Brick, FailoverDomain, Mount, Resource, Service, ServiceState, Spec, Volume, VolumeState};
-use crate::model::{MountName, NodeName, ServiceName, VolumeName, canonical_host};
+use crate::model::{MountName, NodeName, SecretRef, ServiceName, VolumeName, canonical_host};
 use crate::tools::gluster_options;
 
 impl Spec {
@@ -19,6 +19,16 @@ impl Spec {
             || !self.failover_domains.is_empty()
             || !self.services.is_empty()
             || self.absent.has_manager()
+    }
+
+    /// Whether the spec turns TLS on.
+    pub(crate) fn has_tls(&self) -> bool {
+        self.tls.as_ref().is_some_and(|tls| tls.settings().is_some())
+    }
+
+    /// The user's own certificate authority.
+    pub(crate) fn own_authority(&self) -> Option<&SecretRef> {
+        self.tls.as_ref()?.settings()?.authority.as_ref()
     }
 
     /// All names and addresses of `node` in the spec.

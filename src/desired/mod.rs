@@ -31,6 +31,7 @@ use sections::absent::OrAbsent;
 use serde::{Deserialize, Serialize};
 
 pub use crate::features::backups::spec::Backup;
+pub use crate::features::tls::spec::TlsSpec;
 pub use crate::features::watchdog::spec::Watchdog;
 pub use rules::check_all;
 pub(crate) use rules::{check_fence_options, check_measured, is_mitigated, secrets};
@@ -81,6 +82,11 @@ pub struct Spec {
     /// Who adds the node names to `/etc/hosts`. The default is `unmanaged`.
     #[serde(default)]
     pub hosts: Hosts,
+    /// `tls: true` encrypts all traffic of GlusterFS, and lets PostgreSQL accept TLS. bricklayer creates and renews the
+    /// certificates. Turning it on or off pauses a running cluster, and needs `--allow disruptive`. If you leave the key
+    /// out, TLS stays as it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<TlsSpec>,
     /// The nodes of the cluster, by name.
     #[schemars(with = "BTreeMap<NodeName, OrAbsent<Node>>")]
     pub nodes: BTreeMap<NodeName, Node>,
@@ -151,6 +157,7 @@ impl Spec {
             state: ClusterState::default(),
             transport,
             hosts: Hosts::default(),
+            tls: None,
             nodes: BTreeMap::new(),
             pool_options: BTreeMap::new(),
             volumes: BTreeMap::new(),
@@ -178,6 +185,7 @@ impl Spec {
             state: reader.optional("state").unwrap_or_default(),
             transport: reader.required("transport", TransportSpec::HINT).unwrap_or(TransportSpec::Simulated),
             hosts: reader.optional("hosts").unwrap_or_default(),
+            tls: reader.optional("tls"),
             nodes: reader.objects("nodes", Some(Node::default)),
             pool_options: reader.optional("poolOptions").unwrap_or_default(),
             volumes: reader.objects("volumes", Some(Volume::default)),

@@ -4,6 +4,7 @@
 //! of its own, that line also names its `Feature`. A section is a field of `Spec`, and its `Feature` is in `SECTIONS`.
 //! Other code reaches both through this file.
 
+pub mod access;
 pub mod backups;
 mod feature;
 mod ip;
@@ -17,6 +18,7 @@ pub(crate) mod removal;
 mod resource_type;
 pub mod rgmanager;
 mod systemd;
+pub mod tls;
 pub mod watchdog;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -113,7 +115,14 @@ resource_types! {
     "ocf" => Ocf(Ocf) read as Ocf => ocf::OcfAgents,
 }
 
-static SECTIONS: &[&dyn Feature] = &[&ipv6::Ipv6, &watchdog::Watchdogs, &backups::Backups, &migration::Migrations];
+static SECTIONS: &[&dyn Feature] = &[
+    &ipv6::Ipv6,
+    &access::VolumeAccess,
+    &tls::Encryption,
+    &watchdog::Watchdogs,
+    &backups::Backups,
+    &migration::Migrations,
+];
 
 /// All features, in the order in which a plan lists their steps.
 pub(crate) fn all() -> impl Iterator<Item = &'static dyn Feature> {

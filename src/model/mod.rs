@@ -44,7 +44,7 @@ pub use names::{
 pub use pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
 };
-pub use plan::{Allow, Intent, NodeTurn, Plan, PlannedStep, Request, StepState};
+pub use plan::{Allow, Intent, NodeTurn, Plan, PlannedStep, Request, Rotation, StepState};
 pub use reports::backups::{BackupList, BackupOutcome, BackupStatus, RepositoryContents, StoredBackup};
 pub use reports::benchmark::{
     Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency,
@@ -57,9 +57,9 @@ pub use reports::phases::{MemberPhase, ServicePhase, VolumePhase};
 pub use reports::run::{Done, Failed, Report, RunEvent, Verdict};
 pub use reports::runbook::{Chapter, Instruction, Runbook};
 pub use reports::status::{
-    BrickStatus, FencedStatus, FencingStatus, Health, Installed, LockstepStatus, ManagerStatus, MemberStatus,
-    MountStatus, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus, ServiceList, ServiceStatus,
-    Status, VolumeStatus, fencing_time,
+    BrickStatus, CertificateStatus, FencedStatus, FencingStatus, Health, Installed, LockstepStatus, ManagerStatus,
+    MemberStatus, MountStatus, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus, ServiceList,
+    ServiceStatus, Status, VolumeStatus, fencing_time,
 };
 pub use secret_ref::{SecretError, SecretRef};
 pub use sentence::{Phrase, Sentence};

@@ -97,8 +97,21 @@ pub enum Request {
     Replace(NodeName),
     /// Start the service from the replicas on this node. The replicas on nodes that are off are discarded.
     Recover(ServiceName, NodeName),
+    /// Replace keys of the cluster.
+    Rotate(Rotation),
     /// Save in the CIB how long it took to fence the node, in milliseconds.
     Measured(NodeName, u64),
+}
+
+/// The keys that `key rotate` replaces.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Rotation {
+    Certificates,
+    /// The nodes trust a new authority, but keep their certificates.
+    PrepareAuthority,
+    Authority,
+    Corosync,
 }
 
 /// The turn of one node in `node update` or `node reboot`.

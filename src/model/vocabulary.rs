@@ -59,6 +59,10 @@ pub enum SubjectKind {
     Backup,
     /// An option of a volume or of the trusted pool.
     Option,
+    /// A certificate of a node, or a certificate authority.
+    Certificate,
+    /// The use of TLS by GlusterFS.
+    Tls,
     /// The removal of a node from the cluster.
     Retirement,
     /// The removal of the whole cluster.

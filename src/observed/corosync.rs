@@ -70,7 +70,7 @@ impl NodeMembership {
         self.device.as_ref().is_none_or(|device| device.known().is_some_and(|device| device.votes))
     }
 
-    fn text(&self) -> Option<&str> {
+    pub(crate) fn text(&self) -> Option<&str> {
         self.conf.known()?.as_deref()
     }
 }

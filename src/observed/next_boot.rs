@@ -57,6 +57,12 @@ pub(crate) fn different_keys(state: &CorosyncState<'_>) -> Option<String> {
     Some(format!("the Corosync key on {first} differs from that on {}", others.join(" and on ")))
 }
 
+/// The nodes may have one key in their files, and another one in use.
+fn unfinished_rotation(state: &CorosyncState<'_>) -> Option<String> {
+    state.nodes.values().find_map(|node| node.key.known()?.as_ref()?.next.as_ref())?;
+    Some(format!("the Corosync key is being replaced; {} finishes that", state.cx.suggest(Next::Apply)))
+}
+
 /// The members of Pacemaker that the spec does not have. A cold start waits until they are fenced.
 pub(crate) fn stale_members<'a>(cx: &PlanContext<'_>, pacemaker: &'a PacemakerState) -> Vec<&'a str> {
     let is_in_spec = |name: &str| cx.spec.nodes.keys().any(|node| node.as_str() == name);
@@ -76,6 +82,7 @@ pub(crate) fn problems(cx: &PlanContext<'_>, pacemaker: &PacemakerState) -> Vec<
     }
     let Some(state) = CorosyncState::observed(cx) else { return problems };
     problems.extend(different_keys(&state).map(|keys| format!("{keys}, so a node that boots may not join")));
+    problems.extend(unfinished_rotation(&state));
     let has_key = state.nodes.values().any(|membership| matches!(membership.key.known(), Some(Some(_))));
     for (node, membership) in state.nodes.iter().filter(|(_, membership)| membership.cmap.known().is_some()) {
         if let Some(key) = unloaded_setting(&state, node) {

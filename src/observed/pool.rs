@@ -57,7 +57,7 @@ impl TrustedPool {
     }
 
     /// The peers that are not known to be a node of the spec, each after the node that lists it and its UUID.
-    fn unrecognised_peers(&self) -> impl Iterator<Item = (&NodeName, &String, &Peer)> {
+    pub(crate) fn unrecognised_peers(&self) -> impl Iterator<Item = (&NodeName, &String, &Peer)> {
         let recognised: BTreeSet<&String> = self.uuids.values().collect();
         let pools = self.answers.iter().filter_map(|(viewer, seen)| Some((viewer, seen.known()?)));
         let peers = pools.flat_map(|(viewer, pool)| pool.peers.iter().map(move |(uuid, peer)| (viewer, uuid, peer)));

@@ -22,6 +22,7 @@ mod rejoin;
 pub(crate) mod requests;
 mod retire;
 pub(crate) mod safety;
+pub(crate) mod sequence;
 mod split_brain;
 pub(crate) mod volumes;
 
@@ -29,8 +30,8 @@ use std::borrow::Cow;
 
 use crate::desired::{ClusterState, Spec};
 use crate::features;
-use crate::features::migration;
 use crate::features::rgmanager::{self, state::Rgmanager};
+use crate::features::{migration, tls};
 use crate::model::{Blocked, Cause, Facts, Intent, Next, PendingQueries, Plan, Risk, SpecArguments, Step, Verb, Work};
 use crate::observed::omitted::{OmissionConflict, OmittedObjects};
 use crate::observed::{PlanContext, resource_ids};
@@ -41,6 +42,7 @@ use volumes::FollowsShapes;
 /// All planners, in the order in which a plan lists their steps.
 static PLANNERS: &[&dyn Planner] = &[
     &nodes::NodeBasics,
+    &tls::certificates::Certificates,
     &pool::Peers,
     &bricks::Bricks,
     &brick_units::BrickUnits,
@@ -133,6 +135,7 @@ fn run_planners(cx: PlanContext<'_>, mut found: Assessment) -> (Plan, PendingQue
         } else {
             migration::planner::assess(&cx, &mut found);
             retire::assess(&cx, &mut found);
+            tls::switch::assess(&cx, &mut found);
         }
         preflight::assess(&cx, &mut found);
         requests::power::leave_stopped(&cx, &mut found);

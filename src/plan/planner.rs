@@ -52,6 +52,26 @@ impl Assessment {
         self.steps.iter().any(|step| matches!(step.work, Work::Blocked(_)) && step.provides.contains(condition))
     }
 
+    /// Makes the chosen steps wait for `condition`.
+    pub(crate) fn delay(&mut self, condition: &Condition, is_chosen: impl Fn(&Step) -> bool) {
+        self.steps.iter_mut().filter(|step| is_chosen(step)).for_each(|step| step.requires.push(condition.clone()));
+    }
+
+    /// The steps that must run until all `conditions` are met, and those that speed them up.
+    pub(crate) fn providers(&self, mut conditions: Vec<Condition>) -> BTreeSet<StepId> {
+        let mut ids = BTreeSet::new();
+        while let Some(condition) = conditions.pop() {
+            for step in self.steps.iter().filter(|step| step.provides.contains(&condition)) {
+                if !self.met.contains(&condition) && ids.insert(step.id.clone()) {
+                    conditions.extend(step.requires.iter().cloned());
+                }
+            }
+        }
+        let helps = |step: &&Step| step.speeds_up.as_ref().is_some_and(|wait| ids.contains(wait));
+        let helpers: Vec<StepId> = self.steps.iter().filter(helps).map(|step| step.id.clone()).collect();
+        ids.into_iter().chain(helpers).collect()
+    }
+
     pub(crate) fn add_step(&mut self, step: Step) {
         self.steps.push(step);
     }

@@ -25,8 +25,8 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
             | [_, _, "volume", "reset", _],
         ) => Risk::Destructive,
         ("replace-mount", _) if replaces_active_mount(world, node, command) => Risk::Disruptive,
-        // It restarts a glusterd on IPv4, which ends the bricks.
-        ("listen-on-ipv6", _) if world.nodes[node].processes().next().is_some() => Risk::Disruptive,
+        // These restart glusterd, which ends the bricks.
+        ("listen-on-ipv6" | "switch-tls", _) if world.nodes[node].processes().next().is_some() => Risk::Disruptive,
         // If the new configuration requires more votes than there are, the partition loses quorum and stops all
         // services.
         ("corosync-cfgtool", ["-R"]) if simulator::would_lose_quorum(world, node) => Risk::Disruptive,
@@ -77,6 +77,13 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 "write-cib-secret",
                 "set-key",
                 "make-authkey",
+                "rotate-authkey",
+                "make-authority",
+                "add-authority",
+                "keep-authorities",
+                "make-certificate",
+                "switch-tls",
+                "remove-tls",
                 "seed-cib",
                 "make-mount-point",
                 "make-database",

@@ -217,6 +217,9 @@ impl Transport for RecordingTransport<'_> {
 /// Fills the standard input of a command that reads a secret. The text is made up, but always the same for a secret.
 fn with_secret(command: &Command) -> Command {
     match &command.stdin {
+        Stdin::Secret(secret) if secret.to_string().contains(".pem") => {
+            command.clone().with_input(format!("-BEGIN PRIVATE KEY- -BEGIN CERTIFICATE- of {secret}"))
+        }
         Stdin::Secret(secret) => command.clone().with_input(format!("contents of {secret}")),
         Stdin::Verifier { password, salt } => {
             let salt = salt.as_deref().unwrap_or("4096:c2FsdA==");

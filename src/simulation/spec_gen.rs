@@ -98,6 +98,8 @@ fn volume(rng: &mut Rng, spec: &Spec, name: &VolumeName) -> Volume {
         quota: BTreeMap::new(),
         lockstep: None,
         lockstep_by_default: false,
+        clients: None,
+        open_by_default: false,
         allow_root_partition: storage == BrickStorage::Root,
         state,
     }

@@ -13,6 +13,9 @@ transport: simulated
 # transport:
 #   ssh: {user: root}           # also: port, identityFile, knownHosts, sudo. Default: your SSH configuration.
 
+# Encrypts the traffic between the nodes, and keeps other machines out. bricklayer creates the certificates.
+tls: true
+
 # The nodes, by name. Without `addresses`, a node is reached by its name.
 nodes:
   node01: {}
@@ -36,6 +39,7 @@ volumes:
       # With a device, bricklayer formats it if it is blank, and mounts it on /bricks/data:
       # - {node: node03, path: /bricks/data/brick, device: /dev/vdb, filesystem: xfs}
     # profile: postgresql       # or `db-workload` for other databases, or `virt` for virtual machines
+    # clients: [app01]          # admits only these certificates of `bricklayer key issue`, and the nodes
     options:
       network.ping-timeout: 20  # any option of `gluster volume set`
     # state: started            # or stopped, or absent to delete the volume

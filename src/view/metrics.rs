@@ -114,6 +114,7 @@ pub fn text(metrics: &Metrics<'_>) -> String {
     families.add_failover();
     families.add_storage();
     families.add_backups();
+    families.add_certificates();
     let mut text = String::new();
     let written = prometheus_text::encode(&mut text, &families.registry);
     debug_assert!(written.is_ok(), "a string accepts all text");
@@ -262,6 +263,15 @@ impl<'a> Families<'a> {
         self.of_backups("backup_verified_timestamp_seconds", help, |backup| seconds(backup.verified?));
         let help = "How long the oldest complete WAL file has been waiting for the archive";
         self.of_backups("backup_archive_lag_seconds", help, |backup| backup.archive_lag_seconds);
+    }
+
+    fn add_certificates(&mut self) {
+        self.of_status("certificate_expiry_timestamp_seconds", "When the certificate expires", |status| {
+            status.certificates.iter().filter_map(|it| {
+                let node = it.node.as_ref().map_or("", |node| node.as_str());
+                Some(sample([("certificate", &it.name), ("node", &node)], seconds(it.expires)?))
+            })
+        });
     }
 
     fn of_backups(&mut self, name: &str, help: &str, value: impl Fn(&BackupStatus) -> Option<u64>) {

@@ -5,9 +5,10 @@ use jiff::Timestamp;
 use super::plan_text::heading;
 use super::text::{Paint, Piece, TextStyle, WrappedText, clean, format_age};
 use crate::model::{
-    BackupStatus, BrickStatus, FailoverStatus, FencedStatus, FencingStatus, Finding, Health, Installed, LockstepStatus,
-    ManagerStatus, MemberPhase, MemberStatus, MountStatus, NodeFailure, NodeName, NodeStatus, PeerStatus, PoolView,
-    QuorumDeviceStatus, ReplicaStatus, ServicePhase, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size,
+    BackupStatus, BrickStatus, CertificateStatus, FailoverStatus, FencedStatus, FencingStatus, Finding, Health,
+    Installed, LockstepStatus, ManagerStatus, MemberPhase, MemberStatus, MountStatus, NodeFailure, NodeName,
+    NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus, ServicePhase, ServiceStatus, Status,
+    VolumePhase, VolumeStatus, human_size,
 };
 
 type Cell = (Paint, String);
@@ -15,8 +16,21 @@ type Cell = (Paint, String);
 /// Formats the status for users. `?` stands for an unknown value.
 #[must_use]
 pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String {
-    let Status { cluster, health, because, notices, nodes, pool, volumes, bricks, mounts, manager, backups, omitted } =
-        status;
+    let Status {
+        cluster,
+        health,
+        because,
+        notices,
+        nodes,
+        pool,
+        volumes,
+        bricks,
+        mounts,
+        manager,
+        backups,
+        certificates,
+        omitted,
+    } = status;
     let mut page = WrappedText::new(style);
     let (paint, word) = match health {
         Health::Healthy => (Paint::Good, "healthy"),
@@ -48,7 +62,13 @@ pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String 
     write_table(&mut page, ["REPLICA", "VOLUME", "CURRENT", "ALONE SINCE"], volumes.iter().flat_map(replica_rows));
     write_table(&mut page, ["BRICK", "VOLUME", "ONLINE", "PID", "PENDING", "FREE"], bricks.iter().map(brick_row));
     write_table(&mut page, ["MOUNT", "VOLUME", "PATH", "NODE", "MOUNTED"], mounts.iter().map(mount_row));
+    write_table(&mut page, ["CERTIFICATE", "NODE", "EXPIRES", "DAYS LEFT"], certificates.iter().map(certificate_row));
     page.finish()
+}
+
+fn certificate_row(CertificateStatus { name, node, expires, days_left }: &CertificateStatus) -> [Cell; 4] {
+    let left = if *days_left < 0 { (Paint::Bad, "expired".to_owned()) } else { plain(days_left) };
+    [plain(name), node.as_ref().map_or_else(|| plain("all"), plain), plain(expires.strftime("%F")), left]
 }
 
 /// Writes the tables about Pacemaker and Corosync. They come first, because an engineer on call looks for members and
@@ -369,6 +389,12 @@ pub(crate) mod tests {
             bricks: vec![brick("node01", Some(true)), brick("node02", None)],
             mounts: vec![mount("node01", Some(true)), mount("node02", None)],
             manager: None,
+            certificates: vec![CertificateStatus {
+                name: "authority 1".to_owned(),
+                node: None,
+                expires: "2035-12-30T00:00:00Z".parse().unwrap(),
+                days_left: 3649,
+            }],
             backups: vec![BackupStatus {
                 name: crate::model::BackupName::new("nightly").unwrap(),
                 source: "volume data00".to_owned(),
@@ -411,6 +437,9 @@ pub(crate) mod tests {
         MOUNT     VOLUME  PATH       NODE    MOUNTED
         gldata00  data00  /gldata00  node01  yes
         gldata00  data00  /gldata00  node02  ?
+
+        CERTIFICATE  NODE  EXPIRES     DAYS LEFT
+        authority 1  all   2035-12-30  3649
         ");
     }
 

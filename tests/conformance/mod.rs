@@ -141,6 +141,17 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // Only for IPv6. `tests/scripts` tests them, and the lab's tests of IPv6 run them.
     "query-family",
     "listen-on-ipv6",
+    // Their keys and times differ in every run. `tests/soak/security` runs them on real nodes.
+    "query-tls",
+    "check-authority",
+    "make-authority",
+    "add-authority",
+    "keep-authorities",
+    "make-certificate",
+    "sign-client",
+    "switch-tls",
+    "remove-tls",
+    "rotate-authkey",
     // Its output differs in every run. `tests/samples` has a recording, and the lab's power cut test compares its
     // report with the outage that a client measured.
     "query-history",

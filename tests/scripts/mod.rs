@@ -10,6 +10,7 @@ mod healgate;
 mod pg_ctl;
 mod postgresql;
 mod sandbox;
+mod tls;
 
 use std::fs;
 use std::net::TcpListener;

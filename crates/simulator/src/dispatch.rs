@@ -10,6 +10,7 @@ use crate::pacemaker::tools::{cibadmin, crm_attribute, crm_mon, crm_node, crm_re
 use crate::postgresql::{catalog, data_directory};
 use crate::program::{self, Call};
 use crate::systemd::systemctl;
+use crate::tls::scripts as tls;
 use crate::{NodeName, Output, World, backups, rgmanager};
 
 /// A fake program. It changes the simulated cluster and prints the same as the real program.
@@ -147,6 +148,16 @@ fn cluster_fake(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "query-agent" => (devices::query_agent, None),
         "query-authkey" => (authkey::query_authkey, None),
         "make-authkey" => (authkey::make_authkey, None),
+        "rotate-authkey" => (authkey::rotate_authkey, None),
+        "query-tls" => (tls::query_tls, None),
+        "check-authority" => (tls::check_authority, Some("openssl")),
+        "make-authority" => (tls::make_authority, Some("openssl")),
+        "add-authority" => (tls::add_authority, Some("openssl")),
+        "keep-authorities" => (tls::keep_authorities, None),
+        "make-certificate" => (tls::make_certificate, Some("openssl")),
+        "sign-client" => (tls::sign_client, Some("openssl")),
+        "switch-tls" => (tls::switch_tls, None),
+        "remove-tls" => (tls::remove_tls, None),
         "query-cib-folder" => (first_cib::query_cib_folder, None),
         "seed-cib" => (first_cib::seed_cib, None),
         "write-secret" | "write-cib-secret" => (secrets::write_secret, None),

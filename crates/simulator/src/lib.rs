@@ -28,6 +28,7 @@ mod rgmanager;
 mod store;
 mod systemd;
 mod time;
+mod tls;
 mod world;
 
 #[cfg(test)]

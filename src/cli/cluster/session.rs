@@ -241,8 +241,10 @@ impl Cluster for OpenCluster {
         self.request = Some(request);
     }
 
-    fn ignore_lockstep_default(&mut self) {
-        self.spec.volumes.values_mut().for_each(|volume| volume.lockstep_by_default = false);
+    fn ignore_new_defaults(&mut self) {
+        for volume in self.spec.volumes.values_mut() {
+            (volume.lockstep_by_default, volume.open_by_default) = (false, true);
+        }
     }
 
     fn plan<'a>(&'a mut self, allow: &'a Allow) -> LocalBoxFuture<'a, Plan> {

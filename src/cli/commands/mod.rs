@@ -8,6 +8,7 @@ pub(crate) mod explain;
 pub(crate) mod fence;
 pub(crate) mod import;
 pub(crate) mod init;
+pub(crate) mod key;
 pub(crate) mod man;
 pub(crate) mod node;
 pub(crate) mod plan;

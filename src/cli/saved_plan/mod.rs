@@ -31,9 +31,9 @@ pub async fn approve(file: &Path, cluster: &mut dyn Cluster, ui: &mut Ui) -> Res
             SavedPlanError::Newer { .. } => refusal.hint(format!("upgrade bricklayer, or {save_again}")),
         }
     })?;
-    // The releases that recorded no version had no lockstep. The next `apply` turns it on.
+    // The releases that recorded no version left volumes open, and had no lockstep. The next `apply` turns that on.
     if saved.saved_by.is_none() {
-        cluster.ignore_lockstep_default();
+        cluster.ignore_new_defaults();
     }
     let current = &cluster.plan(&Allow::all()).await;
     let now = SavedPlan::read(&Document::of_plan(current, None).text()).map_err(CliError::new)?;

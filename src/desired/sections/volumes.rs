@@ -9,6 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::desired::format::options_schema;
 use crate::desired::format::short_form::{MapReader, word_or_map};
+use crate::features::access::client::VolumeClient;
 use crate::features::migration::state::Migration;
 use crate::model::{AbsPath, InvalidValue, NodeName};
 use crate::tools::gluster_options::{self, special};
@@ -59,6 +60,16 @@ pub struct Volume {
     /// What is left to do for `absent_bricks`. While it is set, the shape and the bricks are not those of the spec.
     #[serde(skip)]
     pub migration: Option<Box<Migration>>,
+    /// The machines that may mount the volume, in addition to the nodes: `[app01, 192.168.7.0/24]`. With `tls`, these are
+    /// the names in their certificates. `[]` admits only the nodes, and `["*"]` admits all machines.
+    ///
+    /// The default is `[]` for a new volume that a service uses. Any other volume keeps the access that it has. Taking
+    /// access away needs `--allow disruptive`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clients: Option<Vec<VolumeClient>>,
+    /// Whether that default is off, for a saved plan of a release without it.
+    #[serde(skip)]
+    pub open_by_default: bool,
     /// A group of options for a workload. An option in `options` takes precedence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<Profile>,

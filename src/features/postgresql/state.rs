@@ -6,6 +6,7 @@ use crate::desired::{Brick, Mount, Resource, Service, Spec, Volume, pacemaker_id
 use crate::features::postgresql::lookups::{self, access_file, settings_file};
 use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
 use crate::features::postgresql::spec::Postgresql;
+use crate::features::tls;
 use crate::model::{Difference, Next, NodeName, Observed, Query, Risk, ServiceName, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -55,7 +56,8 @@ impl<'a> Database<'a> {
     /// The state of the `PostgreSQL` server on `node`, if known.
     pub(crate) fn server(&self, node: &NodeName) -> Option<ServerState> {
         let programs = self.programs(node)?;
-        let files = [settings_file(self.name), access_file(self.name)];
+        let mut files = vec![settings_file(self.name), access_file(self.name)];
+        files.extend(tls::database::file(self.cx));
         let query = server::server(&programs, self.desired.port, &self.desired.data_dir, &files);
         self.cx.query(node, &query).known().cloned()
     }

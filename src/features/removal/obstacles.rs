@@ -1,6 +1,7 @@
 //! Why a cluster cannot be removed now. All of this is checked before the first service stops.
 
 use super::state::{Remains, volume_of};
+use crate::features::tls;
 use crate::model::{Blocked, Cause, Next, NodeName, Risk, ServiceName, UnknownReason};
 use crate::observed::{PlanContext, drained};
 use crate::plan::safety::Rule;
@@ -16,7 +17,14 @@ pub(super) fn of(remains: &Remains<'_>) -> Option<Blocked> {
         .or_else(|| foreign_resource(remains))
         .or_else(|| frozen(remains))
         .or_else(|| foreign_mount(remains))
+        .or_else(|| shared_certificates(remains))
         .or_else(|| outdated_replica(remains))
+}
+
+fn shared_certificates(remains: &Remains<'_>) -> Option<Blocked> {
+    remains.nodes.values().find(|node| node.traces.files.contains(tls::program::FOLDER))?;
+    let because = format!("{} is not in the spec, and needs the certificates", remains.other_use_of_pool()?);
+    Some(refused(because, format!("add it to the spec; or {KEEP}, and apply `tls: false` first")))
 }
 
 /// A node that is left out would keep the keys, and could start the services alone.

@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
 use crate::tools::{rows, succeeded};
 
-const QUERY_TRACES: Script = script!("query-traces", "scripts/traces.sh", "scripts/query-traces.sh");
-const REMOVE_TRACES: Script = script!("remove-traces", "scripts/traces.sh", "scripts/remove-traces.sh");
+const QUERY_TRACES: Script =
+    script!("query-traces", "../tls/scripts/files.sh", "scripts/traces.sh", "scripts/query-traces.sh");
+const REMOVE_TRACES: Script =
+    script!("remove-traces", "../tls/scripts/files.sh", "scripts/traces.sh", "scripts/remove-traces.sh");
 
 /// What is on the disk of a node. The daemons cannot report it, because a removal stops them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

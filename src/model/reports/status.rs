@@ -39,9 +39,28 @@ pub struct Status {
     /// The backups of the spec. Omitted if it has none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub backups: Vec<BackupStatus>,
+    /// The certificate authorities and the certificates of the nodes. Omitted without TLS.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub certificates: Vec<CertificateStatus>,
     /// Objects that the spec no longer contains. They stay as they were last applied.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub omitted: Vec<Finding>,
+}
+
+/// A certificate for TLS.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CertificateStatus {
+    /// `glusterfs`, `postgresql`, or an authority with its number: `authority 1`.
+    pub name: String,
+    /// The node that uses it. Omitted for an authority, which all nodes share.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node: Option<NodeName>,
+    /// When it expires.
+    #[schemars(with = "String")]
+    pub expires: Timestamp,
+    /// The whole days until then, by the clock of the node. Negative once it has expired.
+    pub days_left: i64,
 }
 
 /// The observed state of the cluster manager, from the partition with quorum if there is one.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::conditions::{self as own, conf_written, has_certificate, has_first_cib, has_key};
 use super::members::report_unknown;
+use super::rotation;
 use crate::desired::{Tls, conditions, subjects};
 use crate::model::{
     Blocked, Cause, Difference, Hazard, NodeName, Observed, Phrase, Place, Risk, Sentence, Step, Subject, Verb,
@@ -119,6 +120,9 @@ fn keys(state: &CorosyncState<'_>, found: &mut Assessment) {
             }
         }
     }
+    if rotation::assess(state, found) {
+        return;
+    }
     let has_none = |membership: &NodeMembership| matches!(&membership.key, Observed::Known(key) if key.is_none());
     let lacking = state.nodes.iter().filter(|(_, membership)| has_none(membership));
     let lacking: Vec<&NodeName> = lacking.map(|(name, _)| *name).collect();
@@ -164,7 +168,8 @@ fn copy_key(from: &NodeName, to: &NodeName) -> Step {
     } else {
         Sentence::new("copy the Corosync key from").node(from).with(Phrase::Place("to", to.clone()))
     };
-    let step = Step::run(&own::key(to), Verb::Copy, summary, Place::On(to.clone()), corosync::copy_key(from));
+    let step =
+        Step::run(&own::key(to), Verb::Copy, summary, Place::On(to.clone()), corosync::copy_key(from, corosync::KEY));
     let step = step.requires(conditions::package_installed(to, corosync::DAEMON)).provides(has_key(to));
     if from == to {
         step

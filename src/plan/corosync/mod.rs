@@ -11,6 +11,7 @@ mod links;
 mod members;
 mod quorum_device;
 mod reload;
+pub(super) mod rotation;
 #[cfg(test)]
 mod tests;
 

@@ -19,6 +19,7 @@ mod replace;
 mod request;
 mod restart;
 mod resume;
+mod rotate;
 mod service;
 mod update;
 
@@ -43,6 +44,7 @@ fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
         Request::Restart(service) => Box::new(restart::Restart(service)),
         Request::Recover(service, from) => Box::new(recover::Recover(service, from)),
         Request::Backup(request) => Box::new(backup::UseBackup(request)),
+        Request::Rotate(keys) => Box::new(rotate::RotateKeys(*keys)),
         Request::Heal(volume) => Box::new(heal::HealVolume(volume)),
         Request::Rebalance(name) => Box::new(rebalance::RebalanceVolume { name, has_begun: false }),
         Request::AwaitRebalance(name) => Box::new(rebalance::RebalanceVolume { name, has_begun: true }),

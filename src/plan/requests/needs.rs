@@ -11,6 +11,8 @@ pub(super) enum Need {
     Step(Subject, Verb),
     /// All steps about the subject.
     Subject(Subject),
+    /// All steps about objects of this type.
+    Kind(SubjectKind),
     /// The steps that set up a node and start its daemons.
     Node(NodeName),
     /// The steps that mount volumes on a node.
@@ -23,6 +25,7 @@ impl Need {
         match self {
             Self::Step(subject, verb) => step.subject == *subject && step.verb == *verb,
             Self::Subject(subject) => step.subject == *subject,
+            Self::Kind(needed) => kind == needed,
             Self::Node(node) => {
                 [subjects::node(node), subjects::peer(node), subjects::guard(node)].contains(&step.subject)
                     || (on.as_ref() == Some(node) && *kind != SubjectKind::Mount)

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use super::planner::{Assessment, POLL};
 use crate::desired::conditions;
+use crate::features::tls::program as tls;
 use crate::model::{
     AbsPath, Command, Condition, Difference, FenceDeviceName, Hazard, Lane, NodeName, Phrase, Place, Risk, Sentence,
     SpecPath, Step, Subject, SubjectKind, SubjectState, Verb,
@@ -48,6 +49,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         node.unmount(found);
         node.detach(force, found);
         node.remove_keys(found);
+        node.remove_certificates(found);
     }
 }
 
@@ -196,6 +198,16 @@ impl RetiredNode<'_> {
         let earlier = [SubjectState::OutOfTheCluster, SubjectState::Off, SubjectState::Unmounted, SubjectState::Gone];
         let step = step.requires(self.is(SubjectState::Stopped));
         found.add_step(earlier.into_iter().map(|state| self.is(state)).fold(step, Step::requires));
+    }
+
+    fn remove_certificates(&self, found: &mut Assessment) {
+        if self.machine.as_ref().is_some_and(|machine| machine.has_authority) {
+            let summary = Sentence::new("delete the keys for TLS").on(self.name);
+            let step =
+                self.run(Verb::Cleanup, summary, tls::remove()).because(Difference::ended(tls::FOLDER, "installed"));
+            let earlier = [SubjectState::OutOfTheCluster, SubjectState::Unmounted, SubjectState::Gone];
+            found.add_step(earlier.into_iter().map(|state| self.is(state)).fold(step, Step::requires));
+        }
     }
 
     fn warn_of_keys(&self, found: &mut Assessment) {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::desired::mount_unit;
+use crate::features::tls::state::ClusterTls;
 use crate::model::{AbsPath, MountName, NodeName, Observed, ServiceName, UnknownReason, canonical_host};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
@@ -42,6 +43,8 @@ pub(super) struct RetiredPeer {
 pub(super) struct RetiredMachine {
     /// Whether it has the Corosync key of this cluster.
     pub(super) has_key: bool,
+    /// Whether it has the cluster's certificate authority.
+    pub(super) has_authority: bool,
     /// False if its glusterd has become part of another pool.
     pub(super) may_stop_glusterd: bool,
     pub(super) has_backups: bool,
@@ -135,7 +138,9 @@ impl RetiredMachine {
         let has_key = key.is_some_and(|key| keys.any(|other| other.digest == key.digest));
         let uuid = pool.as_ref().map(|pool| pool.own.clone());
         let is_peer = other_peers(cx).iter().any(|(_, other, _)| Some(other) == uuid.as_ref());
-        if !has_key && !is_peer {
+        let authority = ClusterTls::observed(cx).map(|tls| available(tls.is_shared_with(cx, name)));
+        let has_authority = authority.transpose()?.flatten().unwrap_or_default();
+        if !has_key && !is_peer && !has_authority {
             return Ok(None);
         }
         available(units.clone())?;
@@ -145,7 +150,7 @@ impl RetiredMachine {
         let mounts = available(mounts)?.unwrap_or_default();
         let mounts = mounts.iter().filter(|mount| is_of_cluster(cx, &mount.owner));
         let mounts = mounts.filter_map(|mount| AbsPath::new(&mount.path).ok()).collect();
-        Ok(Some((Self { has_key, may_stop_glusterd, has_backups, mounts, units }, uuid)))
+        Ok(Some((Self { has_key, has_authority, may_stop_glusterd, has_backups, mounts, units }, uuid)))
     }
 }
 

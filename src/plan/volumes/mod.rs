@@ -38,6 +38,7 @@ impl Planner for Volumes {
                 Observed::Pending(_) => planner.plan_new_volume(true, found),
                 Observed::Unknown(why) => planner.unknown(why, found),
             }
+            planner.set_access_first(found);
         }
     }
 }

@@ -7,6 +7,7 @@ use super::reshape::{self, BrickSetChange};
 use super::steps::{VolumePlanner, exists, heal_now, started};
 use super::{fix_layout, options, quota, separate};
 use crate::desired::{Brick, VolumeState, conditions, volume_shape};
+use crate::features::access::options as access;
 use crate::model::{
     Cause, Difference, Hazard, Next, NodeName, Observed, Request, Risk, Sentence, Step, SubjectState, UnknownReason,
     Verb,
@@ -62,7 +63,7 @@ impl VolumePlanner<'_> {
             return;
         }
         found.add_step(self.create().provisional_if(provisional));
-        let initial = options::changes(self.volume, &self.desired_options(&BTreeMap::new()), &BTreeMap::new());
+        let initial = options::changes(self.volume, &self.desired_options(None), &BTreeMap::new());
         if !initial.set.is_empty() {
             found.add_step(self.set(&initial).requires(exists(self.name)).provisional_if(provisional));
         }
@@ -175,16 +176,19 @@ impl VolumePlanner<'_> {
         true
     }
 
-    /// The options that the spec asks for, for a volume that has the options `set`.
-    fn desired_options(&self, set: &BTreeMap<String, String>) -> BTreeMap<String, String> {
+    /// The options that the spec asks for, for the volume as it is `there`.
+    fn desired_options(&self, there: Option<&gluster::VolumeInfo>) -> BTreeMap<String, String> {
         let spec = self.cx.spec;
         let pacemaker = spec.has_manager().then(|| PacemakerState::observed(self.cx));
         let times = pacemaker.as_ref().and_then(Observed::known).map(PacemakerState::fence_times);
-        options::desired(spec, self.volume, times.as_ref(), set)
+        let mut all =
+            options::desired(spec, self.volume, times.as_ref(), there.map_or(&BTreeMap::new(), |it| &it.options));
+        all.extend(access::desired(self.cx, self.name, there));
+        all
     }
 
     fn options(&self, there: &gluster::VolumeInfo, found: &mut Assessment) {
-        let mut changes = options::changes(self.volume, &self.desired_options(&there.options), &there.options);
+        let mut changes = options::changes(self.volume, &self.desired_options(Some(there)), &there.options);
         let has_two_replicas = self.volume.replica == Some(2);
         if has_two_replicas && !changes.set.is_empty() && is_new_to_bricklayer(self.gluster, self.name, self.volume) {
             changes.set.insert(gluster::ADOPTED.to_owned(), "yes".to_owned());
@@ -220,9 +224,21 @@ impl VolumePlanner<'_> {
             if there.started && options::switches_tls(&changes.set, &there.options) {
                 step = step.at_risk(Risk::Disruptive, options::TLS_IMPACT);
             }
+            if let Some(impact) = access::lockout(&changes.set, &there.options).filter(|_| there.started) {
+                step = step.at_risk(Risk::Disruptive, impact);
+            }
             // Pacemaker has to know first that clients wait less time for a lost node.
             let lowers = self.cx.spec.has_manager() && options::lowers_ping_timeout(&changes.set, &there.options);
             found.add_step(if lowers { step.requires(conditions::pacemaker_configured(self.cx.spec)) } else { step });
+        }
+    }
+
+    /// A volume is closed before it starts. Quota and bitrot detection must be admitted before they connect.
+    pub(super) fn set_access_first(&self, found: &mut Assessment) {
+        let configured = self.subject().is(SubjectState::Configured);
+        if found.is_planned(&configured) {
+            let later = [started(self.name), self.has_feature(special::QUOTA), self.has_feature(special::BITROT)];
+            found.delay(&configured, |step| later.iter().any(|condition| step.provides.contains(condition)));
         }
     }
 

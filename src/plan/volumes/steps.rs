@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::options::OptionChanges;
 use crate::desired::{Brick, Volume, conditions, subjects, volume_shape};
+use crate::features::access::options::{ANY_PORT, CLIENTS, NAMES};
 use crate::model::{
     Cause, Command, Condition, Difference, Hazard, Lane, Next, NodeName, Place, Risk, Sentence, Step, Subject,
     SubjectKind, SubjectState, Verb, VolumeName,
@@ -95,6 +96,9 @@ impl VolumePlanner<'_> {
         let summary = Sentence::new(format!("set {number} option{plural}")).of_volume(self.name);
         let mut step = self.step(Verb::Set, summary, gluster::set(self.name.as_str(), &changes.set));
         step.why.clone_from(&changes.why);
+        if [CLIENTS, NAMES, ANY_PORT].iter().any(|name| changes.set.contains_key(*name)) {
+            step = step.provides(self.subject().is(SubjectState::Configured));
+        }
         if changes.set.contains_key(TRASH) { step.provides(self.has_feature(TRASH)) } else { step }
     }
 

@@ -58,6 +58,7 @@ fn of_nodes(cx: &PlanContext<'_>) -> Status {
         mounts: Vec::new(),
         manager: None,
         backups: Vec::new(),
+        certificates: Vec::new(),
         omitted: Vec::new(),
     }
 }

@@ -16,5 +16,6 @@ mod removal;
 mod retire;
 mod secrets;
 mod service_changes;
-pub(super) mod shapes;
+pub(crate) mod shapes;
 mod time_limit;
+mod tls;

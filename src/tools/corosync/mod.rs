@@ -18,6 +18,7 @@ pub use conf::{Conf, Keys, NodeListEntry, QuorumDeviceSection, is_example, is_pa
 pub use quorum_device::{QDEVICE, QuorumDeviceState, certificate, certify, device};
 
 const QUERY_AUTHKEY: Script = script!("query-authkey", "query-authkey.sh");
+const ROTATE_AUTHKEY: Script = script!("rotate-authkey", "../node/put.sh", "rotate-authkey.sh");
 const MAKE_AUTHKEY: Script = script!("make-authkey", "../node/put.sh", "make-authkey.sh");
 
 /// The name of the daemon, its package and its unit (without `.service`).
@@ -52,6 +53,9 @@ pub fn class(key: &str) -> Activation {
     if needs_restart { Activation::Restart } else { Activation::Reload }
 }
 
+/// The new key during a rotation.
+pub const NEXT_KEY: &str = "/etc/corosync/authkey.next";
+
 /// Identifies the authentication key of a node without containing it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuthKey {
@@ -59,6 +63,8 @@ pub struct AuthKey {
     pub digest: String,
     /// Whether only root can read the file.
     pub is_private: bool,
+    /// The digest of [`NEXT_KEY`], if the node has one.
+    pub next: Option<String>,
 }
 
 /// Reads the hash and the permissions of the node's Corosync authkey. `None` if the node has no key.
@@ -69,12 +75,14 @@ pub fn key() -> Query<Option<AuthKey>> {
 
 fn read_key(output: &Output) -> Result<Option<AuthKey>, ReadError> {
     succeeded(output, "coreutils")?;
-    let rows = rows(&output.stdout)?;
-    let [[digest, mode, owner]] = rows[..] else {
-        return Err(ReadError::Garbled(format!("expected 1 line, found {}", rows.len())));
+    let rows = rows::<3>(&output.stdout)?;
+    let ([digest, mode, owner], next) = match rows[..] {
+        [key] => (key, None),
+        [key, [next, ..]] => (key, Some(next.to_owned())),
+        _ => return Err(ReadError::Garbled(format!("expected 1 or 2 lines, found {}", rows.len()))),
     };
     let is_private = mode == "400" && owner == "root:root";
-    Ok(field::<String>(digest)?.map(|digest| AuthKey { digest, is_private }))
+    Ok(field::<String>(digest)?.map(|digest| AuthKey { digest, is_private, next }))
 }
 
 /// Creates a Corosync authkey, unless the node already has one.
@@ -83,14 +91,30 @@ pub fn make_key() -> Command {
     Command::changes(Program::Script(MAKE_AUTHKEY), [""; 0])
 }
 
-/// Copies the Corosync authkey from the node `from` to the node that runs the command.
+#[must_use]
+pub fn make_next_key() -> Command {
+    Command::changes(Program::Script(ROTATE_AUTHKEY), ["make"])
+}
+
+#[must_use]
+pub fn install_next_key() -> Command {
+    Command::changes(Program::Script(ROTATE_AUTHKEY), ["install"])
+}
+
+/// Makes all members read their key again, and deletes [`NEXT_KEY`].
+#[must_use]
+pub fn load_key() -> Command {
+    Command::changes(Program::Script(ROTATE_AUTHKEY), ["load"])
+}
+
+/// Copies [`KEY`] or [`NEXT_KEY`] from the node `from` to the node that runs the command.
 ///
 /// # Panics
-/// Never, because the path of the key is absolute.
+/// If the path of the key is not absolute.
 #[must_use]
-pub fn copy_key(from: &NodeName) -> Command {
-    let path = AbsPath::new(KEY).expect("the key's path is absolute");
-    let args = [KEY, KEY_MODE, "base64"];
+pub fn copy_key(from: &NodeName, key: &str) -> Command {
+    let path = AbsPath::new(key).expect("the key's path is absolute");
+    let args = [key, KEY_MODE, "base64"];
     Command::changes(Program::Script(crate::tools::secrets::WRITE_SECRET), args).with_file_of(from.clone(), path)
 }
 
@@ -249,7 +273,7 @@ mod tests {
     #[test]
     fn a_key_is_private_only_if_no_other_user_can_read_it() {
         let read = |stdout: &str| read_key(&Output { stdout: stdout.to_owned(), ..Output::default() });
-        let key = |is_private| Ok(Some(AuthKey { digest: "0123456789abcdef".to_owned(), is_private }));
+        let key = |is_private| Ok(Some(AuthKey { digest: "0123456789abcdef".to_owned(), is_private, next: None }));
         assert_eq!(read("0123456789abcdef\t400\troot:root\n"), key(true));
         assert_eq!(read("0123456789abcdef\t644\troot:root\n"), key(false));
         assert_eq!(read("-\t-\t-\n"), Ok(None));

@@ -5,6 +5,10 @@ if [ ! -e "$key" ] && [ ! -L "$key" ]; then
   printf '%s\t%s\t%s\n' - - -
   exit 0
 fi
-digest=$(sha256sum <"$key")
-rest=${digest#????????????????}
-printf '%s\t%s\n' "${digest%"$rest"}" "$(stat -Lc '%a	%U:%G' -- "$key")"
+describe() {
+  digest=$(sha256sum <"$1")
+  rest=${digest#????????????????}
+  printf '%s\t%s\n' "${digest%"$rest"}" "$(stat -Lc '%a	%U:%G' -- "$1")"
+}
+describe "$key"
+if [ -e "$key.next" ]; then describe "$key.next"; fi

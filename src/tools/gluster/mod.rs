@@ -148,6 +148,8 @@ pub struct VolumeInfo {
     /// The UUID of the volume.
     pub id: String,
     pub started: bool,
+    /// Whether it has ever been started.
+    pub was_started: bool,
     /// How many bricks store each file. 1 if the volume is not replicated.
     pub replica: u32,
     /// How many bricks of each replica set are arbiters, which store file names but no content.
@@ -198,6 +200,7 @@ fn read_volume(volume: Node<'_, '_>) -> Result<VolumeInfo, ReadError> {
     Ok(VolumeInfo {
         id: text(volume, "id")?,
         started: number(volume, "status")? == STARTED,
+        was_started: number(volume, "status")? >= STARTED,
         replica,
         arbiter,
         disperse,

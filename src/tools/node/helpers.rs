@@ -33,6 +33,7 @@ pub const AZURE: Helper = Helper { debian: &["python3-azure"], red_hat: &[] };
 pub const NOVA: Helper = Helper { debian: &["python3-novaclient"], red_hat: &[] };
 pub const KEYSTONE: Helper = Helper { debian: &["python3-keystoneclient"], red_hat: &[] };
 pub const OPENSHIFT: Helper = Helper { debian: &["python3-openshift"], red_hat: &[] };
+pub const OPENSSL: Helper = Helper { debian: &["openssl"], red_hat: &["openssl"] };
 pub const JQ: Helper = Helper { debian: &["jq"], red_hat: &["jq"] };
 /// The Red Hat family has this and the next two in EPEL.
 pub const PGBACKREST: Helper = Helper { debian: &["pgbackrest"], red_hat: &["pgbackrest"] };

@@ -17,7 +17,7 @@ shift
 # The folder can also have files of the administrator.
 for device; do rm -f -- /etc/bricklayer/secrets/"$device".*; done
 rm -rf -- /var/lib/pacemaker/lrm/secrets
-rm -f -- /var/lib/pacemaker/cib/cib* /var/lib/bricklayer/drained
+rm -f -- /var/lib/pacemaker/cib/cib* /var/lib/bricklayer/drained /etc/corosync/authkey.next
 if grep -qs '^# bricklayer:' /etc/corosync/corosync.conf; then rm -f -- /etc/corosync/corosync.conf; fi
 sync --file-system /etc/ /var/lib/
 # The key goes last, because it shows that something is left.

@@ -9,6 +9,7 @@ use crate::model::{Plan, Step, Subject, SubjectKind};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum OverviewSection {
     Nodes,
+    Tls,
     Pool,
     Volume(String),
     Mounts,
@@ -21,6 +22,7 @@ impl fmt::Display for OverviewSection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Nodes => f.write_str("nodes"),
+            Self::Tls => f.write_str("TLS"),
             Self::Pool => f.write_str("trusted pool"),
             Self::Volume(name) => write!(f, "volume {name}"),
             Self::Mounts => f.write_str("mounts"),
@@ -70,6 +72,7 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
         | SubjectKind::Resume
         | SubjectKind::Update
         | SubjectKind::Replace => OverviewSection::Nodes,
+        SubjectKind::Certificate | SubjectKind::Tls => OverviewSection::Tls,
         SubjectKind::Peer | SubjectKind::Option => OverviewSection::Pool,
         SubjectKind::Volume | SubjectKind::Gate | SubjectKind::Recovery => OverviewSection::Volume(name.clone()),
         SubjectKind::Brick => {

@@ -18,6 +18,7 @@ mod power_cuts;
 mod readiness;
 mod removal;
 mod replace_node;
+mod security;
 mod shapes;
 mod update;
 mod upgrade;

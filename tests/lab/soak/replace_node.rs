@@ -9,7 +9,7 @@ use crate::lab::timing::failover::{MAX_RESYNC_PAUSE, SERVICE, STEADY_TIME, VIP, 
 
 /// Turns a cluster node into a new machine with the same name: no cluster configuration, and an empty file system for
 /// bricks.
-const REINSTALL: &str = "systemctl disable --now pacemaker corosync glusterd glvol00.mount
+pub const REINSTALL: &str = "systemctl disable --now pacemaker corosync glusterd glvol00.mount
     rm -rf /etc/corosync/corosync.conf /etc/corosync/authkey /var/lib/corosync/* /var/lib/pacemaker/cib/*
     rm -rf /etc/bricklayer /usr/local/lib/bricklayer /usr/lib/ocf/resource.d/bricklayer
     systemctl disable --now bricklayer-lockstep-data00

@@ -222,7 +222,9 @@ fn reload(world: &mut World, at: &NodeName, members: &[NodeName]) -> Output {
     for member in members {
         // A member whose own file is invalid keeps its configuration.
         let Some(conf) = daemon::corosync_conf(world, member) else { continue };
+        let key = world.nodes[member].files.get(daemon::KEY).filter(|_| conf.needs_key()).map(|it| it.text.clone());
         if let Some(corosync) = &mut world.node_mut(member).corosync {
+            corosync.key = key.unwrap_or_else(|| corosync.key.clone());
             corosync.reloaded = Some(corosync.conf.token_ms());
             corosync.conf.reload(&conf);
         }

@@ -1,6 +1,7 @@
 //! Simulates which address families glusterd and its bricks use, and the script that reads that.
 
 use crate::program::{Call, printed};
+use crate::tls::handshake::reaches_glusterd;
 use crate::world::node::Node;
 use crate::{NodeName, Output, World};
 
@@ -33,7 +34,9 @@ pub(crate) fn resolves_in(world: &World, at: &NodeName, host: &str, is_ipv6: boo
 /// Whether the glusterd of `at` can connect to the one of `other` as `host`. It uses only its own family.
 pub(crate) fn can_connect(world: &World, at: &NodeName, other: &NodeName, host: &str) -> bool {
     let is_ipv6 = world.nodes[at].glusterd.uses_ipv6;
-    resolves_in(world, at, host, is_ipv6) && (!is_ipv6 || world.nodes[other].glusterd.uses_ipv6)
+    resolves_in(world, at, host, is_ipv6)
+        && (!is_ipv6 || world.nodes[other].glusterd.uses_ipv6)
+        && reaches_glusterd(world, at, other)
 }
 
 /// Simulates `query-family`.

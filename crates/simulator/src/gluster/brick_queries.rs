@@ -92,7 +92,7 @@ pub fn getfattr(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 pub fn ss(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let ["-Htlnp"] = call.args else { return failed(255, "ss: the simulation supports only -Htlnp\n") };
     let line = |(_, process): (&String, &Process)| {
-        let Process { pid, port, hangs } = process;
+        let Process { pid, port, hangs, .. } = process;
         let queued = u8::from(*hangs);
         format!("LISTEN {queued}      1024   0.0.0.0:{port} 0.0.0.0:* users:((\"glusterfsd\",pid={pid},fd=7))\n")
     };

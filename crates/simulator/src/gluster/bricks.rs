@@ -1,6 +1,6 @@
 //! Starts brick processes, and reads and changes the bricks' directories.
 
-use super::state::{BrickRef, STARTED};
+use super::state::{BrickRef, STARTED, is_true};
 use crate::host::disk::{Directory, Process};
 use crate::{NodeName, World};
 
@@ -26,12 +26,14 @@ fn start_brick(world: &mut World, name: &NodeName, volume_id: &str, path: &str) 
     let now = world.clock_ms;
     let Some(node) = world.nodes.get_mut(name) else { return };
     let pid = node.new_pid();
+    let volume = node.glusterd.volumes.iter().find(|volume| volume.id == volume_id);
+    let uses_tls = volume.and_then(|volume| volume.option("server.ssl")).is_some_and(is_true);
     let has_id = |directory: &&mut Directory| directory.volume_id.as_deref() == Some(volume_id);
     if let Some(directory) = node.directory_mut(path).filter(has_id) {
         if !directory.indexed {
             (directory.indexed, directory.indexed_ms) = (true, now);
         }
-        directory.process.get_or_insert(Process { pid, port, hangs: false });
+        directory.process.get_or_insert(Process { pid, port, hangs: false, uses_tls });
     }
 }
 

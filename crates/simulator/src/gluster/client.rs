@@ -1,9 +1,10 @@
 //! Decides whether a client can mount and use a Gluster volume.
 
 use super::address_family::resolves_in;
-use super::state::Volume;
+use super::state::{BrickRef, Volume};
 use crate::host::disk::ActiveMount;
 use crate::program::{Call, printed};
+use crate::tls::handshake::is_admitted;
 use crate::{NodeName, Output, World};
 
 /// Simulates `query-clients [VOLUME PATH]...`.
@@ -62,7 +63,9 @@ pub fn can_mount(world: &World, at: &NodeName, source: &str, options: &str) -> b
     servers
         .filter(|server| world.reaches(at, server) && world.nodes[*server].serves())
         .filter_map(|server| world.nodes[server].volume(volume))
-        .any(|volume| volume.started() && has_quorum(world, at, volume))
+        .any(|volume| {
+            volume.started() && has_quorum_of(world, at, volume, |brick| is_admitted(world, at, volume, brick))
+        })
 }
 
 /// Splits a list of servers at each colon outside of brackets, as `mount.glusterfs` does.
@@ -78,8 +81,12 @@ fn backup_servers(list: &str) -> impl Iterator<Item = &str> {
 /// Whether `at` can reach a quorum of bricks in every set of a volume.
 #[must_use]
 pub(crate) fn has_quorum(world: &World, at: &NodeName, volume: &Volume) -> bool {
+    has_quorum_of(world, at, volume, |_| true)
+}
+
+fn has_quorum_of(world: &World, at: &NodeName, volume: &Volume, admits: impl Fn(&BrickRef) -> bool) -> bool {
     volume.bricks.chunks(volume.set_size()).all(|set| {
-        let up = set.iter().filter(|brick| brick_answers(world, at, &brick.uuid, &brick.path)).count();
+        let up = set.iter().filter(|brick| brick_answers(world, at, &brick.uuid, &brick.path) && admits(brick)).count();
         let needed = match (volume.disperse, set.len()) {
             (0, 0..=2) => 1,
             (0, len) => len / 2 + 1,

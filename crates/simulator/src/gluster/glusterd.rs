@@ -3,6 +3,7 @@
 use super::address_family;
 use super::bricks::{self, start_bricks};
 use super::state::Volume;
+use crate::tls::files::SECURE_ACCESS;
 use crate::world::state::PeerConnection;
 use crate::{NodeName, World};
 
@@ -14,6 +15,7 @@ pub(crate) fn start_glusterd(world: &mut World, at: &NodeName) {
     }
     node.glusterd.started_ms = now;
     node.glusterd.uses_ipv6 = address_family::is_configured_for_ipv6(node);
+    node.glusterd.uses_tls = node.files.contains_key(SECURE_ACCESS);
     node.glusterd.bricks_from_peers.clear();
     node.glusterd.shd_pid = node.new_pid();
     bricks::start_bricks(world, at);

@@ -25,6 +25,9 @@ pub struct Glusterd {
     /// Whether it was last started with the address family `inet6`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub uses_ipv6: bool,
+    /// Whether it was last started with TLS for management traffic.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub uses_tls: bool,
     /// This node's copy of the options of the whole pool.
     #[serde(default, skip_serializing_if = "PoolOptions::is_new")]
     pub pool_options: PoolOptions,

@@ -110,6 +110,9 @@ pub struct Process {
     /// Whether the brick process still runs but does not respond.
     #[serde(default)]
     pub hangs: bool,
+    /// Whether it was started with `server.ssl`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub uses_tls: bool,
 }
 
 /// Whether `path` is `ancestor` or inside it.

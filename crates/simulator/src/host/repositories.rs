@@ -26,6 +26,7 @@ const DEBIAN: &[Package] = &[
     ("telnet", "0.17+2.4-2+deb12u1", &["inetutils-telnet"]),
     ("snmp", "5.9.3+dfsg-2", &[]),
     ("ca-certificates", "20230311+deb12u1", &[]),
+    ("openssl", "3.0.17-1~deb12u2", &[]),
     ("jq", "1.6-2.1+deb12u1", &[]),
     ("pgbackrest", "2.45-1", &["postgresql-common"]),
     ("restic", "0.14.0-1+b5", &[]),

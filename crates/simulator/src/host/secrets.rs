@@ -38,7 +38,7 @@ pub fn check_secret(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
 }
 
 /// Decodes base64. Simulated files contain only text, so other data becomes one character for each byte.
-fn decoded(text: &str) -> Option<String> {
+pub(crate) fn decoded(text: &str) -> Option<String> {
     let digit = |b: u8| match b {
         b'A'..=b'Z' => Some(b - b'A'),
         b'a'..=b'z' => Some(b - b'a' + 26),

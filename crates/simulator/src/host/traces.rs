@@ -6,7 +6,7 @@ use super::disk::is_below;
 use crate::lockstep::state::Holder;
 use crate::program::{Call, failed, printed, silent};
 use crate::world::node::Node;
-use crate::{NodeName, Output, World};
+use crate::{NodeName, Output, World, tls};
 
 const SECRETS: &str = "/etc/bricklayer/secrets/";
 /// The folders that the scripts list and delete as a whole.
@@ -32,7 +32,12 @@ fn own_files(node: &Node, devices: &str) -> BTreeSet<String> {
         folder.or_else(|| (is_secret || is_listed).then(|| path.clone()))
     };
     let records = (!node.lockstep.is_empty()).then(|| "/var/lib/bricklayer/lockstep".to_owned());
-    node.files.keys().filter_map(own).chain(records).collect()
+    node.files
+        .keys()
+        .filter_map(own)
+        .chain(records)
+        .chain(tls::files::own_paths(node).into_iter().map(str::to_owned))
+        .collect()
 }
 
 /// The simulator has no earlier configurations of Pacemaker, so it takes all immutable directories for theirs.

@@ -327,8 +327,10 @@ impl World {
             (Power::On, Some(cut)) => node_b.serves().then_some(cut.since_ms),
             (Power::On, None) => {
                 let connected_ms = node_a.glusterd.started_ms.max(node_b.glusterd.started_ms) + HANDSHAKE_MS;
-                let is_connected =
-                    node_b.serves() && connected_ms <= self.clock_ms && node_a.glusterd.has_family_of(&node_b.glusterd);
+                let is_connected = node_b.serves()
+                    && connected_ms <= self.clock_ms
+                    && node_a.glusterd.has_family_of(&node_b.glusterd)
+                    && node_a.glusterd.uses_tls == node_b.glusterd.uses_tls;
                 return if is_connected { PeerConnection::Connected } else { PeerConnection::Disconnected };
             }
         };

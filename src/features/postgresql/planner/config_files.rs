@@ -2,13 +2,14 @@
 //! directory, so that they can be read and fixed while nothing is mounted.
 
 use super::reload::RunningServer;
-use crate::desired::{Spec, conditions};
+use crate::desired::conditions;
 use crate::features::backups::archiving;
 use crate::features::postgresql::lookups::{self, access_file, settings_file};
 use crate::features::postgresql::server::{self, PortOwner, ServerPrograms, ServerSettings};
 use crate::features::postgresql::spec::Postgresql;
 use crate::features::postgresql::state::Database;
-use crate::model::{Cause, NodeName, Observed, ServiceName, Step, Verb};
+use crate::features::tls::database as tls;
+use crate::model::{Cause, NodeName, Observed, Risk, ServiceName, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::files;
@@ -20,12 +21,12 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
     for name in &database.nodes {
         let seen = paths.each_ref().map(|path| database.cx.query(name, &node::text_of(path)));
         let Some(programs) = database.programs(name) else { continue };
-        let texts =
-            texts(database.cx.spec, database.name, database.desired, seen[0].known().and_then(Option::as_deref));
+        let texts = texts(database.cx, database.name, database.desired, seen[0].known().and_then(Option::as_deref));
         let server = database.server(name);
         let old = seen[0].known().and_then(Option::as_deref).filter(|old| *old != texts[0].1);
         let settings = old.map(|old| server::setting_changes(old, &texts[0].1)).unwrap_or_default();
-        let mut differ = false;
+        let certificate = tls::awaited_certificate(name, found);
+        let mut differ = certificate.is_some();
         for ((path, text), seen) in texts.iter().zip(&seen) {
             let Some(mut step) = files::compare((path, name), seen, text, server::write, found) else {
                 continue;
@@ -36,7 +37,14 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
                 if !settings.is_empty() {
                     step.why.clone_from(&settings);
                 }
-                step = block_if_rejected(database, name, &programs, text, step);
+                if old.is_some_and(tls::is_used_by) && !tls::is_used_by(text) {
+                    step = step.at_risk(Risk::Disruptive, "clients that insist on its certificate cannot connect");
+                }
+                // The settings can be checked only together with the certificate.
+                step = match certificate.clone() {
+                    Some(issued) => step.requires(issued),
+                    None => block_if_rejected(database, name, &programs, text, step),
+                };
             }
             found.add_step(step.requires(conditions::package_installed(name, programs.package)));
         }
@@ -63,10 +71,16 @@ pub(super) fn control_program(cx: &PlanContext<'_>, found: &mut Assessment) {
 
 /// The path and desired text of `postgresql.conf` and `pg_hba.conf`, in that order. `current` is the first of them as
 /// it is on the node.
-fn texts(spec: &Spec, service: &ServiceName, desired: &Postgresql, current: Option<&str>) -> [(String, String); 2] {
-    let access_file = access_file(service);
+fn texts(
+    cx: &PlanContext<'_>,
+    service: &ServiceName,
+    desired: &Postgresql,
+    current: Option<&str>,
+) -> [(String, String); 2] {
+    let (spec, access_file) = (cx.spec, access_file(service));
     let owner = format!("service {service} of cluster {}", spec.cluster);
     let mut others = archiving::settings(spec, (service, desired), current);
+    others.extend(tls::settings(cx, desired, current));
     others.extend(desired.settings.clone());
     let settings = ServerSettings {
         owner: &owner,

@@ -5,6 +5,7 @@ use crate::desired::{conditions, pacemaker_ids, timing};
 use crate::features::postgresql::lookups::{access_file, settings_file};
 use crate::features::postgresql::server::{self, ServerPrograms};
 use crate::features::postgresql::state::{Database, settings_awaiting_restart};
+use crate::features::tls::database::awaited_certificate;
 use crate::model::{
     Cause, Condition, Difference, Hazard, Lane, Next, NodeName, Observed, Place, Risk, Sentence, Step, Subject,
     SubjectKind, SubjectState, UnknownReason, Verb,
@@ -42,7 +43,8 @@ impl RunningServer<'_> {
         if self.is_current {
             found.met(self.reloaded());
         } else {
-            found.add_step(self.reload());
+            let certificate = awaited_certificate(self.node, found);
+            found.add_step(certificate.into_iter().fold(self.reload(), Step::requires));
         }
         let settings = settings_awaiting_restart(&catalog, changes);
         if !settings.is_empty() {

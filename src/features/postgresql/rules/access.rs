@@ -9,7 +9,9 @@ use crate::features::postgresql::spec::Postgresql;
 use crate::model::secret_masking::is_secret;
 use crate::model::{Findings, SpecPath};
 
-pub(super) fn check_access(server: &Postgresql, path: &SpecPath, findings: &mut Findings) {
+pub(super) fn check_access(server: &Postgresql, has_tls: bool, path: &SpecPath, findings: &mut Findings) {
+    let ssl = server.settings.iter().find(|(name, _)| name.eq_ignore_ascii_case("ssl"));
+    let has_tls = ssl.map_or(has_tls, |(_, value)| parse_bool(value) == Some(true));
     let first = hba::parse(FIRST_ACCESS_RULE, None).ok().flatten();
     // Only lines for all databases or users hide others in practice, and real files have few of them.
     let mut broad: Vec<(&str, HbaRule)> = first.map(|rule| (FIRST_ACCESS_RULE, rule)).into_iter().collect();
@@ -22,7 +24,7 @@ pub(super) fn check_access(server: &Postgresql, path: &SpecPath, findings: &mut 
             }
             Ok(None) => {}
             Ok(Some(rule)) => {
-                check_match(server, &rule, &broad, &path, findings);
+                check_match(has_tls, &rule, &broad, &path, findings);
                 check_entry(&rule, path, findings);
                 if broad.len() < MAX_COMPARED && (rule.databases == "all" || rule.users == "all") {
                     broad.push((line, rule));
@@ -36,15 +38,7 @@ pub(super) fn check_access(server: &Postgresql, path: &SpecPath, findings: &mut 
 const MAX_COMPARED: usize = 100;
 
 /// Warns about a line that no connection matches, unless an earlier one has the same effect.
-fn check_match(
-    server: &Postgresql,
-    rule: &HbaRule,
-    earlier: &[(&str, HbaRule)],
-    path: &SpecPath,
-    findings: &mut Findings,
-) {
-    let is_ssl =
-        |(name, value): (&String, &String)| name.eq_ignore_ascii_case("ssl") && parse_bool(value) == Some(true);
+fn check_match(has_tls: bool, rule: &HbaRule, earlier: &[(&str, HbaRule)], path: &SpecPath, findings: &mut Findings) {
     let (message, hint) = match earlier.iter().find(|(_, earlier)| earlier.covers(rule)) {
         Some((_, other)) if (&other.method, &other.options) == (&rule.method, &rule.options) => return,
         Some(_) if rule.kind == "local" => (
@@ -52,9 +46,9 @@ fn check_match(
             "connect to 127.0.0.1 instead, and write `host DATABASE USER 127.0.0.1/32 METHOD`",
         ),
         Some((line, _)) => (format!("this line never matches, because `{line}` comes first"), "move it up"),
-        None if rule.kind == "hostssl" && !server.settings.iter().any(is_ssl) => (
+        None if rule.kind == "hostssl" && !has_tls => (
             "this line matches only if `ssl` is on".to_owned(),
-            "add `ssl: on` and the files of the certificate to `settings`, or write `host`",
+            "add `tls: true` at the top of the spec, or write `host`",
         ),
         None => return,
     };

@@ -70,7 +70,7 @@ pub(crate) fn check(spec: &Spec, findings: &mut Findings) {
         dirs.push((dir, entry.service_name));
         check_listen(&by_address, &entry, server, findings);
         check_settings(server, &entry.path.at("settings"), findings);
-        check_access(server, &entry.path.at("access"), findings);
+        check_access(server, spec.has_tls(), &entry.path.at("access"), findings);
         check_roles(server, &entry.path, findings);
     }
 }

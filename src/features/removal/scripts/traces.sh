@@ -6,6 +6,7 @@ $units/glusterd.service.d"
 
 # own_files DEVICES: prints bricklayer's files and folders. DEVICES has the names of the fence devices.
 own_files() {
+  tls_files
   for device in $1; do set -- "$@" /etc/bricklayer/secrets/"$device".*; done
   shift
   for unit in join.service 'lockstep-*' 'backup-*' 'repository-*'; do

@@ -5,7 +5,6 @@
 //! daemons from starting at boot, so that no replica changes and no node is fenced while the power returns.
 
 mod obstacles;
-mod sequence;
 mod start;
 mod stop;
 

@@ -3,11 +3,10 @@
 //! It starts what was stopped, and applies no change of the spec. Pacemaker starts only once Corosync has all nodes as
 //! members, because it fences those that it has not seen.
 
-use super::sequence::Sequence;
 use super::{PoweredNode, started_volumes};
 use crate::desired::{Brick, Spec, conditions, subjects};
 use crate::model::{Blocked, Cause, Condition, Difference, Lane, Next, NodeName, Observed, Sentence, Step};
-use crate::model::{SubjectState, Verb, Work};
+use crate::model::{SubjectKind, SubjectState, Verb, Work};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
 use crate::observed::gluster::GlusterState;
@@ -18,6 +17,7 @@ use crate::plan::pacemaker::wait_for_services;
 use crate::plan::planner::{Assessment, POLL};
 use crate::plan::requests::needs::{self, Need};
 use crate::plan::requests::request::RequestPlanner;
+use crate::plan::sequence::Sequence;
 use crate::tools::corosync::join_unit;
 use crate::tools::{pacemaker, power, systemd};
 
@@ -61,6 +61,8 @@ impl RequestPlanner for StartCluster {
         needs.extend(existing_bricks(cx).iter().map(|brick| Need::Subject(subjects::brick(brick))));
         if StoppedCluster::observed(cx).is_some() {
             needs.extend(nodes.map(|node| Need::Step(subjects::node(node), Verb::Glusterd)));
+            // `apply` cannot renew them while the cluster is stopped.
+            needs.push(Need::Kind(SubjectKind::Certificate));
             return needs;
         }
         needs.extend(needs::pacemaker(cx.spec));

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::sequence::Sequence;
 use super::{PoweredNode, obstacles, started_volumes};
 use crate::desired::{Spec, conditions, subjects};
 use crate::model::{Blocked, Cause, Condition, Difference, Lane, Next, Observed, Risk, Sentence, Step};
@@ -15,6 +14,7 @@ use crate::observed::systemd_units::{COROSYNC, PACEMAKER, QDEVICE};
 use crate::plan::planner::Assessment;
 use crate::plan::requests::needs::{self, Need};
 use crate::plan::requests::request::{RequestPlanner, unknown};
+use crate::plan::sequence::Sequence;
 use crate::tools::corosync::join_unit;
 use crate::tools::{gluster, pacemaker, power, systemd};
 

@@ -4,7 +4,7 @@ use crate::desired::{Spec, subjects};
 use crate::model::{Command, Condition, NodeName, Place, Sentence, Step, Subject, SubjectState, Verb};
 use crate::plan::planner::{Assessment, POLL};
 
-pub(super) struct Sequence {
+pub(crate) struct Sequence {
     cluster: Subject,
     /// The conditions of the earlier phases that are not complete.
     required: Vec<Condition>,
@@ -12,21 +12,25 @@ pub(super) struct Sequence {
 }
 
 impl Sequence {
-    pub(super) fn new(spec: &Spec) -> Self {
-        Self { cluster: subjects::cluster(spec), required: Vec::new(), steps: Vec::new() }
+    pub(crate) fn new(spec: &Spec) -> Self {
+        Self::about(subjects::cluster(spec))
     }
 
-    pub(super) fn run(&self, node: &NodeName, verb: Verb, summary: impl Into<String>, command: Command) -> Step {
+    pub(crate) fn about(cluster: Subject) -> Self {
+        Self { cluster, required: Vec::new(), steps: Vec::new() }
+    }
+
+    pub(crate) fn run(&self, node: &NodeName, verb: Verb, summary: impl Into<String>, command: Command) -> Step {
         let subject = Subject { node: Some(node.clone()), ..self.cluster.clone() };
         Step::run(&subject, verb, Sentence::new(summary).on(node), Place::On(node.clone()), command)
     }
 
-    pub(super) fn wait(&self, verb: Verb, summary: &str) -> Step {
+    pub(crate) fn wait(&self, verb: Verb, summary: &str) -> Step {
         Step::wait(&self.cluster, verb, summary, POLL)
     }
 
     /// Adds the phase that leads to `state`. Without steps, it was observed to be complete.
-    pub(super) fn then(&mut self, state: SubjectState, steps: Vec<Step>) {
+    pub(crate) fn then(&mut self, state: SubjectState, steps: Vec<Step>) {
         if steps.is_empty() {
             return;
         }
@@ -39,17 +43,17 @@ impl Sequence {
     }
 
     /// Makes the later phases wait for a condition that another planner provides.
-    pub(super) fn then_require(&mut self, condition: Condition) {
+    pub(crate) fn then_require(&mut self, condition: Condition) {
         self.required.push(condition);
     }
 
     /// Makes a step wait for all phases so far.
-    pub(super) fn delay(&self, step: &mut Step) {
+    pub(crate) fn delay(&self, step: &mut Step) {
         step.requires.extend(self.required.iter().cloned());
     }
 
     /// Adds the steps to the plan. Returns whether all phases are complete.
-    pub(super) fn finish(self, found: &mut Assessment) -> bool {
+    pub(crate) fn finish(self, found: &mut Assessment) -> bool {
         let is_complete = self.steps.is_empty();
         found.steps.extend(self.steps);
         is_complete

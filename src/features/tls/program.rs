@@ -1,0 +1,161 @@
+//! The commands that read and change the files for TLS on a node. `scripts/README.md` describes them.
+
+use std::net::IpAddr;
+
+use super::report::{Generation, NodeTls, Purpose};
+use crate::model::{
+    AbsPath, ClusterName, Command, NodeName, Output, Program, Query, ReadError, Script, SecretRef, script,
+};
+use crate::tools::{node, rows, succeeded};
+
+const QUERY_TLS: Script = script!("query-tls", "scripts/files.sh", "scripts/pem.sh", "scripts/query-tls.sh");
+const CHECK_AUTHORITY: Script =
+    script!("check-authority", "scripts/files.sh", "scripts/pem.sh", "scripts/check-authority.sh");
+const MAKE_AUTHORITY: Script = script!(
+    "make-authority",
+    "scripts/files.sh",
+    "../../tools/node/put.sh",
+    "scripts/pem.sh",
+    "scripts/sign.sh",
+    "scripts/trust.sh",
+    "scripts/make-authority.sh"
+);
+const ADD_AUTHORITY: Script = script!(
+    "add-authority",
+    "scripts/files.sh",
+    "../../tools/node/put.sh",
+    "scripts/pem.sh",
+    "scripts/trust.sh",
+    "scripts/add-authority.sh"
+);
+const KEEP_AUTHORITIES: Script = script!(
+    "keep-authorities",
+    "scripts/files.sh",
+    "../../tools/node/put.sh",
+    "scripts/pem.sh",
+    "scripts/trust.sh",
+    "scripts/keep-authorities.sh"
+);
+const MAKE_CERTIFICATE: Script = script!(
+    "make-certificate",
+    "scripts/files.sh",
+    "../../tools/node/put.sh",
+    "scripts/pem.sh",
+    "scripts/sign.sh",
+    "scripts/make-certificate.sh"
+);
+const SIGN_CLIENT: Script =
+    script!("sign-client", "scripts/files.sh", "scripts/pem.sh", "scripts/sign.sh", "scripts/sign-client.sh");
+const SWITCH_TLS: Script = script!(
+    "switch-tls",
+    "../../tools/gluster/end-bricks.sh",
+    "scripts/files.sh",
+    "../../tools/node/put.sh",
+    "scripts/switch-tls.sh"
+);
+const REMOVE_TLS: Script = script!("remove-tls", "scripts/files.sh", "scripts/remove-tls.sh");
+
+pub(crate) const FOLDER: &str = "/etc/bricklayer/tls";
+pub(crate) const DATABASE_FILE: &str = "/etc/bricklayer/tls/postgresql.pem";
+pub(super) const SWITCH_FILE: &str = "/run/bricklayer/tls-switch";
+
+pub(super) const AUTHORITY_DAYS: i64 = 10 * 365;
+/// A cluster has to fail over also if nobody has run bricklayer for a long time.
+pub(crate) const CERTIFICATE_DAYS: i64 = 3 * 365;
+/// A certificate or an authority is replaced once it has fewer days left.
+pub(super) const RENEWAL_DAYS: i64 = 2 * 365;
+
+pub(super) fn on_or_off(is_on: bool) -> &'static str {
+    if is_on { "on" } else { "off" }
+}
+
+/// Whether bricklayer has ever set up TLS on the node. This costs less than [`state`].
+pub(super) fn has_files() -> Query<bool> {
+    node::exists("/etc/bricklayer/tls/ca.pem")
+}
+
+pub(super) fn state() -> Query<NodeTls> {
+    Query { command: Command::reads(Program::Script(QUERY_TLS), [""; 0]), read: NodeTls::read }
+}
+
+/// The fingerprint of the user's authority, or why it cannot be used.
+pub(super) fn check_authority(secret: &SecretRef) -> Query<Result<String, String>> {
+    let read = |output: &Output| {
+        succeeded(output, "openssl")?;
+        match rows(&output.stdout)?[..] {
+            [["fingerprint", fingerprint]] => Ok(Ok(fingerprint.to_owned())),
+            [["problem", problem]] => Ok(Err(problem.to_owned())),
+            _ => Err(ReadError::Garbled("expected a fingerprint or a problem".to_owned())),
+        }
+    };
+    Query { command: Command::reads(Program::Script(CHECK_AUTHORITY), [""; 0]).with_secret(secret.clone()), read }
+}
+
+pub(super) fn make_authority(cluster: &ClusterName, generation: Generation) -> Command {
+    // The name in a certificate has at most 64 characters.
+    let name = format!("{cluster:.48} authority {generation}");
+    Command::changes(Program::Script(MAKE_AUTHORITY), [generation.to_string(), AUTHORITY_DAYS.to_string(), name])
+}
+
+pub(super) fn import_authority(secret: &SecretRef, generation: Generation) -> Command {
+    Command::changes(Program::Script(ADD_AUTHORITY), [generation.to_string()]).with_secret(secret.clone())
+}
+
+pub(super) fn copy_authority(from: &NodeName, generation: Generation) -> Command {
+    let path = AbsPath::new(format!("{FOLDER}/authority-{generation}.pem")).expect("the folder is absolute");
+    Command::changes(Program::Script(ADD_AUTHORITY), [&generation.to_string(), "base64"])
+        .with_file_of(from.clone(), path)
+}
+
+pub(super) fn keep_authorities(oldest: Generation) -> Command {
+    Command::changes(Program::Script(KEEP_AUTHORITIES), [oldest.to_string()])
+}
+
+fn signing_arguments<'a>(signer: Generation, name: &str, hosts: impl IntoIterator<Item = &'a str>) -> [String; 4] {
+    let typed = |host: &str| format!("{}:{host}", if host.parse::<IpAddr>().is_ok() { "IP" } else { "DNS" });
+    let hosts: Vec<String> = hosts.into_iter().map(typed).collect();
+    [signer.to_string(), CERTIFICATE_DAYS.to_string(), name.to_owned(), hosts.join(",")]
+}
+
+pub(super) fn make_certificate<'a>(
+    (purpose, node): (Purpose, &NodeName),
+    signer: Generation,
+    hosts: impl IntoIterator<Item = &'a str>,
+) -> Command {
+    // No node or client has a space in its name, so no list of a volume admits a database.
+    let name = if purpose == Purpose::Gluster { node.as_str() } else { "PostgreSQL server" };
+    let arguments = std::iter::once(purpose.word().to_owned()).chain(signing_arguments(signer, name, hosts));
+    Command::changes(Program::Script(MAKE_CERTIFICATE), arguments)
+}
+
+/// The files of a client, in PEM format.
+#[derive(Clone)]
+pub(crate) struct ClientFiles {
+    pub(crate) key: String,
+    pub(crate) certificate: String,
+    pub(crate) authorities: String,
+}
+
+pub(super) fn sign_client(signer: Generation, name: &str) -> Query<ClientFiles> {
+    let read = |output: &Output| {
+        succeeded(output, "openssl")?;
+        let parts: Vec<String> = output.stdout.trim_end().split("\n\n").map(|part| format!("{part}\n")).collect();
+        // The error must not contain the output, which has a key.
+        let garbled = |_| ReadError::Garbled("expected a key, a certificate and the authorities".to_owned());
+        let [key, certificate, authorities] = parts.try_into().map_err(garbled)?;
+        Ok(ClientFiles { key, certificate, authorities })
+    };
+    Query { command: Command::reads(Program::Script(SIGN_CLIENT), signing_arguments(signer, name, [name])), read }
+}
+
+pub(super) fn mark_switch(with_tls: bool) -> Command {
+    node::write(SWITCH_FILE, &format!("{}\n", on_or_off(with_tls)))
+}
+
+pub(super) fn switch<'a>(with_tls: bool, volumes: impl IntoIterator<Item = &'a str>) -> Command {
+    Command::changes(Program::Script(SWITCH_TLS), std::iter::once(on_or_off(with_tls)).chain(volumes))
+}
+
+pub(crate) fn remove() -> Command {
+    Command::changes(Program::Script(REMOVE_TLS), [""; 0])
+}

@@ -1,0 +1,38 @@
+# The files for TLS on a node. Several scripts share this part.
+# shellcheck disable=SC2034 # the scripts use the variables
+tls_folder=/etc/bricklayer/tls
+secure_access=/var/lib/glusterd/secure-access
+tls_cache=/run/bricklayer-tls-records
+switch_file=/run/bricklayer/tls-switch
+
+# links: prints each path at which GlusterFS may look for a file, and bricklayer's file for it. The folder is chosen when
+# GlusterFS is built.
+links() {
+  for place in /etc/ssl /usr/lib/ssl; do
+    [ -d "$place" ] || continue
+    echo "$place/glusterfs.pem $tls_folder/glusterfs.pem"
+    echo "$place/glusterfs.key $tls_folder/glusterfs.pem"
+    echo "$place/glusterfs.ca $tls_folder/ca.pem"
+  done
+}
+
+# tls_files: prints all that bricklayer has created. The folder comes last, because it shows that something is left.
+tls_files() {
+  [ -d "$tls_folder" ] || return 0
+  links | while read -r link target; do
+    if [ "$(readlink -- "$link")" = "$target" ]; then echo "$link"; fi
+  done
+  if grep -qs '^# bricklayer:' "$secure_access"; then echo "$secure_access"; fi
+  if [ -e "$tls_cache" ]; then echo "$tls_cache"; fi
+  echo "$tls_folder"
+}
+
+# volume_mode VOLUME: prints on, off or mixed, by the options that glusterd has stored on this node.
+volume_mode() {
+  case $(grep -Eci '^(client|server)\.ssl=(on|yes|true|enable|1)$' "/var/lib/glusterd/vols/$1/info") in
+    0) echo off ;;
+    2) echo on ;;
+    *) echo mixed ;;
+  esac
+}
+

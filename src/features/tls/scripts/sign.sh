@@ -1,0 +1,47 @@
+# Creates keys and certificates.
+# shellcheck disable=SC2154 # see files.sh
+
+# sign GENERATION DAYS NAME EXTENSION...: prints a new key and its certificate. With the generation `self`, the key signs
+# its own certificate.
+#
+# The certificate is valid from the year 2000, because a node whose clock is behind would reject one that is valid from
+# now. Before OpenSSL 3.4, only `openssl ca` can set that date.
+sign() (
+  authority=$tls_folder/authority-$1.pem is_root=false days=$2 name=$3
+  if [ "$1" = self ]; then is_root=true; fi
+  shift 3
+  umask 077
+  scratch=$(mktemp -d /run/bricklayer-tls.XXXXXXXXXX) || exit
+  trap 'rm -rf -- "$scratch"' EXIT
+  trap 'exit 143' HUP INT TERM
+  cd "$scratch" || exit
+  : >index
+  printf '%s\n' '[req]' 'distinguished_name = policy' '[policy]' 'commonName = supplied' \
+    '[signer]' 'database = index' 'new_certs_dir = .' 'rand_serial = yes' 'default_md = sha256' 'policy = policy' \
+    '[extensions]' 'subjectKeyIdentifier = hash' 'authorityKeyIdentifier = keyid' "$@" >config
+  if $is_root; then
+    set -- -selfsign -keyfile key
+    authority=certificate
+  else
+    set -- -cert "$authority" -keyfile "$authority"
+  fi
+  {
+    openssl req -config config -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -subj "/CN=$name" \
+      -out request &&
+      openssl ca -config config -name signer -batch -notext -extensions extensions -startdate 20000101000000Z \
+        -days "$days" "$@" -in request -out certificate &&
+      openssl verify -trusted "$authority" certificate
+  } >log 2>&1 || {
+    echo "the certificate for $name was not created: $(tail -n 2 log | tr '\n' ' ')" >&2
+    exit 1
+  }
+  cat key certificate
+)
+
+# sign_leaf GENERATION DAYS NAME ALTERNATIVE_NAMES: the authority follows, for clients that have only the root above it.
+sign_leaf() {
+  sign "$1" "$2" "$3" 'basicConstraints = critical, CA:FALSE' 'keyUsage = critical, digitalSignature' \
+    'extendedKeyUsage = serverAuth, clientAuth' "subjectAltName = $4" &&
+    openssl x509 -in "$tls_folder/authority-$1.pem"
+}
+

@@ -1,0 +1,6 @@
+//! Tests access lists, TLS and the rotation of keys on real nodes.
+
+mod access;
+mod clients;
+mod faults;
+mod speed;
