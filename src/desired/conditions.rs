@@ -117,3 +117,8 @@ pub(crate) fn sbd_enabled(node: &NodeName) -> Condition {
 pub(crate) fn sbd_ready(node: &NodeName) -> Condition {
     Subject::on(SubjectKind::Unit, "sbd.service", node).is(SubjectState::Running)
 }
+
+/// Pacemaker starts no service on `node` whose data does not fit the programs there.
+pub(crate) fn bans_placed(node: &NodeName) -> Condition {
+    subjects::node(node).is(SubjectState::Placed)
+}

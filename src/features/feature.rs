@@ -53,6 +53,11 @@ pub(crate) trait Feature: Sync {
     /// Plans its steps, as `Planner::assess` does. They follow those for storage, and precede those for Corosync.
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {}
 
+    /// Whether `package` is installed only after the node has got the next release of its distribution.
+    fn postpones(&self, cx: &PlanContext<'_>, facts: &NodeFacts, package: &str) -> bool {
+        false
+    }
+
     /// What must hold before packages are installed on `node`.
     fn before_install(&self, spec: &Spec, node: &NodeName, facts: &NodeFacts) -> Option<Condition> {
         None
@@ -81,6 +86,11 @@ pub(crate) trait Feature: Sync {
     /// The files without which a node cannot take over `service`.
     fn files(&self, spec: &Spec, service: &ServiceName) -> Vec<String> {
         Vec::new()
+    }
+
+    /// Why the programs of `node` do not fit the data of `service`, as during an upgrade of the nodes.
+    fn misfit(&self, cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<String> {
+        None
     }
 
     /// Adds what else would prevent a takeover.

@@ -13,6 +13,7 @@ mod lsb;
 pub mod migration;
 mod mount;
 mod ocf;
+mod pool_upgrade;
 pub mod postgresql;
 pub(crate) mod removal;
 mod resource_type;
@@ -122,6 +123,7 @@ static SECTIONS: &[&dyn Feature] = &[
     &watchdog::Watchdogs,
     &backups::Backups,
     &migration::Migrations,
+    &pool_upgrade::PoolUpgrade,
 ];
 
 /// All features, in the order in which a plan lists their steps.

@@ -38,7 +38,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         ("gluster", [_, _, "volume", "stop", ..])
         | (
             "run-update" | "reboot-node" | "stonith_admin" | "stop-gluster" | "retire-node" | "retire-backups"
-            | "remove-mount" | "remove-traces",
+            | "remove-mount" | "remove-traces" | "raise-op-version",
             _,
         )
         | ("sbd", ["restart"])
@@ -49,7 +49,9 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         {
             Risk::Safe
         }
-        ("systemctl", ["disable", "sbd.service"]) | ("sbd", ["configure", ..]) => Risk::Safe,
+        ("systemctl", ["disable", "sbd.service"])
+        | ("/usr/local/lib/bricklayer/backup", [_, "configure" | "create"])
+        | ("sbd", ["configure", ..]) => Risk::Safe,
         ("systemctl", [verb, ..]) if ["stop", "restart", "disable", "kill"].contains(verb) => Risk::Disruptive,
         (
             "gluster" | "replace-mount" | "systemctl" | "crm_resource" | "crm_attribute" | "corosync-cfgtool"
@@ -87,6 +89,9 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 "seed-cib",
                 "make-mount-point",
                 "make-database",
+                "record-libc",
+                "convert-database",
+                "drop-nfs-option",
                 "set-role-password",
                 "set-database-owner",
             ];

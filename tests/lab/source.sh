@@ -8,13 +8,14 @@ readonly HELPER_PACKAGES=(ca-certificates e2fsprogs ipmitool jq pgbackrest resti
 source_dir() { printf '%s/%s-packages' "$SYSTEMS" "$(release)"; }
 source_url() { printf 'http://%s.1:%d/%s-packages' "${SUBNET[management]}" "$SOURCE_PORT" "$(release)"; }
 
-# Downloads packages with all that they need on a system. apt runs in a temporary overlay, so the system stays bare.
+# apt runs in a temporary overlay, so the system stays bare.
 # shellcheck disable=SC2016 # expanded by the inner shell
-readonly DOWNLOAD='system=$1 archives=$2 && shift 2
+readonly IN_OVERLAY='system=$1 archives=$2 && shift 2
   mount -t tmpfs scratch /mnt && mkdir /mnt/upper /mnt/work /mnt/root
   mount -t overlay -o "lowerdir=$system,upperdir=/mnt/upper,workdir=/mnt/work" system /mnt/root
-  mount --bind "$archives" /mnt/root/var/cache/apt/archives
-  chroot /mnt/root apt-get -qq update
+  mount --bind "$archives" /mnt/root/var/cache/apt/archives'
+# Downloads packages with all that they need on a system.
+readonly DOWNLOAD='chroot /mnt/root apt-get -qq update
   chroot /mnt/root apt-get -qq -y install --download-only --no-install-recommends "$@"'
 
 source_fill() {
@@ -27,7 +28,7 @@ source_fill() {
   say "downloading the packages for bare nodes to $dir"
   rm -rf --one-file-system "$dir"
   mkdir -p "$dir"
-  unshare --mount sh -ec "$DOWNLOAD" sh "$(bare_system)" "$dir" "${names[@]}" >&2
+  unshare --mount sh -ec "$IN_OVERLAY; $DOWNLOAD" sh "$(bare_system)" "$dir" "${names[@]}" >&2
   (cd "$dir" && dpkg-scanpackages . >Packages 2>/dev/null)
   printf '%s\n' "${names[*]}" >"$dir/names"
 }
@@ -49,4 +50,25 @@ lab_source() {
     (node_in "$node" sh -ec 'rm -f /etc/apt/sources.list.d/*; echo "deb [trusted=yes] $0 ./" >/etc/apt/sources.list' \
       "$(source_url)")
   done
+}
+
+# Downloads what a bare node of Debian 12 needs for its upgrade, whichever packages of its source it has installed.
+# shellcheck disable=SC2016 # expanded by the inner shell
+readonly DOWNLOAD_UPGRADE='sed -i "s/bookworm/trixie/" /mnt/root/etc/apt/sources.list
+  sed "/^Package:/a Status: install ok installed" "$1/Packages" >>/mnt/root/var/lib/dpkg/status
+  chroot /mnt/root apt-get -qq update
+  chroot /mnt/root apt-get -qq -y full-upgrade --download-only --no-install-recommends postgresql-17 fence-agents-virsh'
+
+# Prints the line for /etc/apt/sources.list with which bare nodes of Debian 12 upgrade to Debian 13.
+lab_upgrades() {
+  local dir=$SYSTEMS/trixie-upgrades
+  if [[ ! -d $dir ]]; then
+    say "downloading the upgrade to Debian 13 to $dir"
+    mkdir -p "$dir.new"
+    unshare --mount sh -ec "$IN_OVERLAY; $DOWNLOAD_UPGRADE" sh "$SYSTEMS/bookworm-bare" "$dir.new" \
+      "$SYSTEMS/bookworm-packages" >&2
+    (cd "$dir.new" && dpkg-scanpackages . >Packages 2>/dev/null)
+    mv "$dir.new" "$dir"
+  fi
+  printf 'deb [trusted=yes] http://%s.1:%d/%s ./\n' "${SUBNET[management]}" "$SOURCE_PORT" "${dir##*/}"
 }

@@ -145,6 +145,7 @@ fn is_upgrade(step: &Value) -> bool {
             "file//usr/lib/ocf/resource.d/bricklayer/",
             "file//etc/systemd/system/glusterd.service.d/",
             "file//etc/systemd/system/bricklayer-lockstep-",
+            "file//data/pgsql/bricklayer-libc/",
             "unit/bricklayer-lockstep-",
             "guard/",
         ]

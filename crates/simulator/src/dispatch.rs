@@ -7,7 +7,7 @@ use crate::gluster::{self, brick_queries, brick_setup};
 use crate::host::{self, files, findmnt, ip, lease, lifecycle, logs, packages, queries, secrets, traces};
 use crate::lockstep::{self, hand_over};
 use crate::pacemaker::tools::{cibadmin, crm_attribute, crm_mon, crm_node, crm_resource, first_cib};
-use crate::postgresql::{catalog, data_directory};
+use crate::postgresql::{catalog, data_directory, upgrade};
 use crate::program::{self, Call};
 use crate::systemd::systemctl;
 use crate::tls::scripts as tls;
@@ -68,6 +68,9 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "reboot-node" => host::maintenance::reboot_node,
         "query-update" => host::maintenance::query_update,
         "stop-gluster" => gluster::service::stop_gluster,
+        "raise-op-version" => cli::pool_options::raise_op_version,
+        "query-store" => gluster::versions::query_store,
+        "drop-nfs-option" => gluster::versions::drop_nfs_option,
         "query-family" => gluster::address_family::query,
         "listen-on-ipv6" => gluster::service::listen_on_ipv6,
         "make-brick" => brick_setup::make_brick,
@@ -171,6 +174,11 @@ fn cluster_fake(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "check-password" => (catalog::check_password, None),
         "set-role-password" => (catalog::set_role_password, None),
         "set-database-owner" => (catalog::set_database_owner, None),
+        "query-upgrade" => (upgrade::query, None),
+        "record-libc" => (upgrade::record_libc, None),
+        "check-contents" => (upgrade::check_contents, None),
+        "check-space" => (upgrade::check_space, None),
+        "convert-database" => (upgrade::start, None),
         "runuser" => (data_directory::runuser, None),
         "ip" => (ip::ip, None),
         _ => return None,

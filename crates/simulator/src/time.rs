@@ -9,7 +9,7 @@ use crate::pacemaker::{election, join_script, partition};
 use crate::systemd::activation;
 use crate::systemd::state::Active;
 use crate::world::node::{Node, Power};
-use crate::{NodeName, World, backups, lockstep};
+use crate::{NodeName, World, backups, lockstep, postgresql};
 
 /// The longest step in which time advances. The order of events within a step is not simulated.
 const STEP_MS: u64 = 500;
@@ -43,6 +43,7 @@ fn step(world: &mut World, ms: u64) {
     sync_glusterds(world);
     run_cluster(world);
     self_heal::run_self_heal(world, before, now);
+    postgresql::upgrade::run_units(world);
     backups::run_timers(world, before);
 }
 

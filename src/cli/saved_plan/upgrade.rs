@@ -40,6 +40,7 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
     };
     match (program(command), command.args.first()) {
         ("write-file", Some(path)) => !OWN_FILES.iter().any(|own| path.starts_with(own)),
+        ("record-libc", _) => false,
         ("systemctl", Some(verb)) => !(verb == "daemon-reload" && step.id.starts_with("guard/")),
         ("install-packages", _) => {
             let packages = || resources(spec).flat_map(|resource| resource.settings().packages());

@@ -26,6 +26,8 @@ pub(crate) struct NodeReport {
     pub(crate) verified: Option<Timestamp>,
     pub(crate) is_mounted: bool,
     pub(crate) active: Option<ActiveSource>,
+    /// The identifiers that the running database had before its upgrades.
+    pub(crate) predecessors: Vec<String>,
     /// The folder of a copy that was restored beside the service.
     pub(crate) beside: Option<String>,
     /// What the running job does, and how many percent of that are done.
@@ -122,6 +124,7 @@ fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
             let identifier = identifier.to_owned();
             report.active = Some(ActiveSource { identifier, lag: field(lag)?, has_gap: gap == "yes" });
         }
+        ["predecessor", identifier] => report.predecessors.push(identifier.to_owned()),
         ["beside", folder] => report.beside = Some(folder.to_owned()),
         ["busy", step, percent] => report.busy = Some((step.to_owned(), field(percent)?)),
         ["job", "running", _] => report.job = Some(JobState::Running),

@@ -47,7 +47,8 @@ impl<'a> BackupState<'a> {
     pub(super) fn is_of_other_data(&self) -> bool {
         let own = self.active().and_then(|(_, report)| report.active.as_ref());
         let saved = self.repository().and_then(|report| report.source.as_ref());
-        own.zip(saved).is_some_and(|(own, saved)| own.identifier != *saved)
+        let is_upgraded = |saved| self.active().is_some_and(|(_, report)| report.predecessors.contains(saved));
+        own.zip(saved).is_some_and(|(own, saved)| own.identifier != *saved && !is_upgraded(saved))
     }
 }
 

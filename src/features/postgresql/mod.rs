@@ -9,10 +9,12 @@ pub mod server;
 pub(crate) mod spec;
 pub(crate) mod state;
 mod takeover;
+mod upgrade;
 
 use std::collections::BTreeSet;
 
 use super::feature::Feature;
+use super::resource_type::ResourceType;
 use crate::desired::{Brick, Resource, Spec, Volume};
 use crate::model::{Condition, Findings, NodeName, ServiceName, Step, VolumeName};
 use crate::observed::PlanContext;
@@ -35,7 +37,7 @@ impl Feature for Databases {
     }
 
     fn package_candidates(&self, spec: &Spec) -> Vec<&'static str> {
-        let mut all: BTreeSet<&str> = lookups::all(spec).flat_map(|(.., it)| server::packages(it.version)).collect();
+        let mut all: BTreeSet<&str> = lookups::all(spec).flat_map(|_| server::packages()).collect();
         if !all.is_empty() {
             all.extend(server::ORDERING_PACKAGES);
         }
@@ -52,6 +54,11 @@ impl Feature for Databases {
 
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         planner::assess(cx, found);
+    }
+
+    fn postpones(&self, cx: &PlanContext<'_>, facts: &NodeFacts, package: &str) -> bool {
+        let mut users = Database::all(cx).filter(|it| it.desired.server_package(facts) == Some(package)).peekable();
+        users.peek().is_some() && users.all(|it| upgrade::platform::awaits_release(cx, (it.name, it.desired), facts))
     }
 
     fn before_install(&self, spec: &Spec, node: &NodeName, facts: &NodeFacts) -> Option<Condition> {
@@ -79,16 +86,22 @@ impl Feature for Databases {
         if lookups::of_service(&spec.services[service]).is_some() { files.into() } else { Vec::new() }
     }
 
+    fn misfit(&self, cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<String> {
+        upgrade::status::misfit(&Database::of_service(cx, service)?, node)
+    }
+
     fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps) {
         takeover::check_settings(takeover, gaps);
     }
 
     fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
-        state::settings_not_in_force(cx)
+        let of_upgrades = Database::all(cx).flat_map(|database| upgrade::status::problems(&database));
+        of_upgrades.chain(state::settings_not_in_force(cx)).collect()
     }
 
     fn notices(&self, cx: &PlanContext<'_>) -> Vec<String> {
-        Database::all(cx).filter_map(|database| database.suggested_settings()).collect()
+        let of_upgrades = Database::all(cx).flat_map(|database| upgrade::status::notices(&database));
+        Database::all(cx).filter_map(|database| database.suggested_settings()).chain(of_upgrades).collect()
     }
 
     fn own_message(

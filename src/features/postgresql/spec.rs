@@ -34,7 +34,9 @@ pub struct Postgresql {
     /// The data directory: a directory below the path of the mount. bricklayer creates the database there once. If the
     /// database is lost later, bricklayer reports it and does not create an empty one in its place.
     pub data_dir: AbsPath,
-    /// The major version of PostgreSQL: `15`. By default, the version that the distribution of the nodes provides.
+    /// The major version of PostgreSQL: `15`. By default, a new database gets the version that the distribution of
+    /// the nodes provides, and keeps it. A higher version upgrades the database, which is disruptive. The previous
+    /// version brings back the database from before the upgrade, which is destructive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 10))]
     pub version: Option<u32>,

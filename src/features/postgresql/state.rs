@@ -7,6 +7,7 @@ use crate::features::postgresql::lookups::{self, access_file, settings_file};
 use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
 use crate::features::postgresql::spec::Postgresql;
 use crate::features::tls;
+use crate::features::postgresql::upgrade::platform::{self, StoredDatabase};
 use crate::model::{Difference, Next, NodeName, Observed, Query, Risk, ServiceName, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -42,10 +43,22 @@ impl<'a> Database<'a> {
         Self::all(cx).find(|database| database.name == service)
     }
 
-    /// The package and paths of the `PostgreSQL` binaries on `node`, if known.
+    /// The package and paths of the `PostgreSQL` binaries on `node`, if known. Until a database is converted, it
+    /// keeps those of its own version.
     pub(crate) fn programs(&self, node: &NodeName) -> Option<ServerPrograms> {
-        let seen = self.cx.node_facts(node);
-        ServerPrograms::of(seen.known()?, self.desired.version)
+        let (seen, stored) = (self.cx.node_facts(node), StoredDatabase::observed(self.cx, self.name));
+        let facts = seen.known()?;
+        let awaits_release = || platform::awaits_release(self.cx, (self.name, self.desired), facts);
+        stored
+            .and_then(|stored| ServerPrograms::installed(facts, stored.version))
+            .or_else(|| ServerPrograms::newest(facts).filter(|_| awaits_release()))
+            .or_else(|| ServerPrograms::of(facts, self.desired.version))
+    }
+
+    /// The programs with which Pacemaker runs the database: those of its own version, if a node has them.
+    pub(crate) fn own_programs(&self) -> Option<ServerPrograms> {
+        let version = StoredDatabase::observed(self.cx, self.name).map(|stored| stored.version);
+        self.nodes.iter().filter_map(|node| self.programs(node)).min_by_key(|programs| programs.version != version)
     }
 
     /// The mount that holds the data directory, and the rest of the path below it.

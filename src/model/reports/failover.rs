@@ -19,6 +19,9 @@ pub struct FailoverStatus {
     pub covers: Vec<NodeFailure>,
     /// What the takeover lacks, or what could not be checked, one sentence each.
     pub missing: Vec<String>,
+    /// Whether the reason is that only one of the node and the data of the service is upgraded.
+    #[serde(skip)]
+    pub awaits_upgrade: bool,
 }
 
 /// A way in which a node fails.
@@ -44,6 +47,11 @@ impl NodeFailure {
 }
 
 impl FailoverStatus {
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        format!("service {} {}", self.service, self.verdict())
+    }
+
     /// A sentence without its subject: `can fail over to node02 after a crash or a pulled plug`.
     #[must_use]
     pub fn verdict(&self) -> String {

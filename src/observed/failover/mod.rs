@@ -9,6 +9,7 @@ pub(crate) mod takeover;
 use super::corosync::quorate_without;
 use super::pacemaker::PacemakerState;
 use super::{PlanContext, systemd_units};
+use crate::features;
 use crate::model::{NodeFailure, NodeName, ServiceName};
 use crate::tools::systemd::Unit;
 use takeover::Takeover;
@@ -23,6 +24,7 @@ pub(crate) struct Readiness<'a> {
     /// The failures that end in a takeover, if there are no gaps.
     pub(crate) covers: Vec<NodeFailure>,
     pub(crate) gaps: Gaps,
+    pub(crate) awaits_upgrade: bool,
 }
 
 /// Checks each running service on each other node that may run it.
@@ -43,8 +45,12 @@ impl<'a> Takeover<'a> {
     fn check(&self) -> Readiness<'a> {
         let mut gaps = Gaps::default();
         let mut covers = Vec::new();
+        let mut awaits_upgrade = false;
         if let Some(reason) = self.why_unavailable() {
             gaps.in_cluster.push(reason);
+        } else if let Some(reason) = features::all().find_map(|feature| feature.misfit(self.cx, self.name, self.to)) {
+            gaps.on_node.push(reason);
+            awaits_upgrade = true;
         } else {
             self.check_members(&mut gaps);
             self.check_quorum(&mut gaps);
@@ -54,7 +60,7 @@ impl<'a> Takeover<'a> {
             placement::check(self, &mut gaps);
         }
         gaps.unknown.dedup();
-        Readiness { service: self.name, node: self.to, covers, gaps }
+        Readiness { service: self.name, node: self.to, covers, gaps, awaits_upgrade }
     }
 
     fn why_unavailable(&self) -> Option<String> {

@@ -96,13 +96,14 @@ fn release_hold(name: &NodeName, facts: &NodeFacts, found: &mut Assessment) {
 
 fn install(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut Assessment) {
     let desired = packages::needed(cx.spec, name, facts);
-    let (there, missing): (Vec<&str>, Vec<&str>) = desired.iter().partition(|p| facts.packages.contains_key(**p));
+    let (there, mut missing): (Vec<&str>, Vec<&str>) = desired.iter().partition(|p| facts.packages.contains_key(**p));
     for package in there {
         found.met(conditions::package_installed(name, package));
     }
     if facts.family == Family::Other {
         return other_family(cx, name, facts, found);
     }
+    missing.retain(|package| !features::all().any(|feature| feature.postpones(cx, facts, package)));
     if missing.is_empty() {
         return;
     }

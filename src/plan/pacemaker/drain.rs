@@ -2,6 +2,7 @@
 
 use super::context::RunningCluster;
 use super::{desired_services, starts};
+use crate::features;
 use crate::model::{NodeName, ServiceName};
 use crate::observed::failures::describe_failure;
 use crate::observed::pacemaker::PacemakerState;
@@ -24,6 +25,8 @@ pub(in crate::plan) fn why_only_on(
     for other in cx.spec.eligible_nodes(service).into_iter().filter(|other| *other != node) {
         if !pacemaker.state.member(other.as_str()).is_some_and(MemberState::takes_services) {
             reasons.push(format!("{other} is offline or in standby"));
+        } else if let Some(why) = features::all().find_map(|feature| feature.misfit(cx, name, other)) {
+            reasons.push(why);
         } else if let Some(volume) = gates::volume_with_closed_gate(pacemaker, cx.spec, service, other.as_str()) {
             reasons.push(format!("the replica of volume {volume} on {other} may be stale"));
         } else if let Some(failure) = pacemaker.state.failures_of(name.as_str()).find(|f| f.node == other.as_str()) {

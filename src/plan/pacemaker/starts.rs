@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::context::{POLL, RunningCluster};
 use super::{desired_services, gate_rules};
 use crate::desired::{Resource, Service, conditions, pacemaker_ids, subjects};
+use crate::features;
 use crate::model::{
     BackupName, Cause, DesiredGroup, Fencer, Hazard, Lane, Next, NodeName, Role, Score, Sentence, ServiceName, Step,
     Subject, SubjectKind, Verb, fencing_time,
@@ -130,6 +131,9 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
         let summary = format!("start service {name}");
         return Step::blocked(&subjects::service(name), Verb::Start, summary, Cause::Refused, because, hint);
     }
+    if let Some(step) = awaits_upgrade(cluster, name) {
+        return step;
+    }
     if let Some(failure) = final_failure(cluster.pacemaker, cluster.cx.spec, name) {
         return failed(cluster, name, failure);
     }
@@ -145,6 +149,27 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     // Without a DC, nothing starts.
     let wait = wait.requires(conditions::has_dc(cluster.cx.spec));
     wait.remaining(u64::try_from(missing).unwrap_or(0), "resources")
+}
+
+/// The step for a service whose database is being converted, or fits none of the nodes that are there.
+fn awaits_upgrade(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
+    let RunningCluster { cx, pacemaker } = *cluster;
+    let subject = subjects::service(name);
+    let blocked = |because: String, hint: String| {
+        Step::blocked(&subject, Verb::Start, format!("start service {name}"), Cause::Refused, because, hint)
+    };
+    if pacemaker.state.group(name.as_str()).any(|it| pacemaker.cib.meta(&it.id, pacemaker::UPGRADING).is_some()) {
+        return Some(if cx.intent.request.is_some() {
+            blocked("the conversion of its database is not finished".into(), format!("run {}", cx.suggest(Next::Apply)))
+        } else {
+            let wait = cluster.wait(&subject, Verb::Start, format!("service {name} to start"));
+            wait.requires(conditions::database_made(name))
+        });
+    }
+    let nodes = cx.spec.eligible_nodes(&cx.spec.services[name]).into_iter().filter(|node| cx.answers(node));
+    let reasons: Option<Vec<String>> =
+        nodes.map(|node| features::all().find_map(|feature| feature.misfit(cx, name, node))).collect();
+    Some(blocked(reasons?.into_iter().next()?, String::new()))
 }
 
 /// Whether this run has made changes, such as correcting a fence device, and a node was fenced a moment ago. A heal

@@ -53,7 +53,14 @@ pub(super) fn heal(volume: &VolumeName) -> [Need; 2] {
 /// Everything that returns a node to service.
 pub(super) fn whole_node(spec: &Spec, node: &NodeName) -> Vec<Need> {
     let volumes = spec.volumes.keys().flat_map(|volume| heal(volume).into_iter().chain([bricks(volume)]));
-    pacemaker(spec).into_iter().chain([Need::Node(node.clone()), Need::Mounts(node.clone())]).chain(volumes).collect()
+    // After an upgrade of GlusterFS, the other nodes would reject it.
+    let peers = spec.nodes.keys().map(|peer| Need::Step(subjects::peer(peer), Verb::Reset));
+    pacemaker(spec)
+        .into_iter()
+        .chain([Need::Node(node.clone()), Need::Mounts(node.clone())])
+        .chain(volumes)
+        .chain(peers)
+        .collect()
 }
 
 /// Blocks the wait for a DC while the cluster has no quorum, unless the request brings the missing node back.

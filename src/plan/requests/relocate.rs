@@ -4,6 +4,7 @@ use super::needs::Need;
 use super::request::RequestPlanner;
 use super::{needs, service};
 use crate::desired::subjects;
+use crate::features;
 use crate::model::{Cause, DesiredGroup, Next, NodeName, Score, ServiceName, Step, Verb, VolumeName};
 use crate::observed::failures::start_failure_of_this_run;
 use crate::observed::{PlanContext, gates};
@@ -85,6 +86,9 @@ fn why_not_relocated(cluster: &RunningCluster<'_>, name: &ServiceName, to: &Node
             format!("{to} is offline or in standby"),
             format!("{} shows the state of its members", cluster.cx.suggest(Next::Status)),
         ));
+    }
+    if let Some(because) = features::all().find_map(|feature| feature.misfit(cluster.cx, name, to)) {
+        return Some((because, String::new()));
     }
     if !spec.can_mount(spec.services.get(name)?, to) {
         let because = format!("service {name} uses a lockstep volume, and {to} has no brick of it");

@@ -77,6 +77,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, node: &NodeName, found: &mut Assessme
     if cx.spec.has_manager() {
         ready.push(conditions::member_joined(cx.spec, node));
     }
+    ready.extend(Some(conditions::bans_placed(node)).filter(|placed| found.is_planned(placed)));
     end_standby(cx, node, &ready, found);
     let unmarked = subject(node).is(SubjectState::Unmarked);
     match cx.is_drained(node) {

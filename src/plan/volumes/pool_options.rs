@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::desired::conditions;
 use crate::model::{
-    Cause, Condition, Difference, Lane, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState, UnknownReason,
-    Verb,
+    Cause, Condition, Difference, Hazard, Lane, Observed, Place, Risk, Step, Subject, SubjectKind, SubjectState,
+    UnknownReason, Verb,
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
@@ -44,6 +44,9 @@ pub(super) fn plan(cx: &PlanContext<'_>, gluster: &GlusterState, place: &Place, 
             Step::blocked(&subject(name), Verb::Set, summary, Cause::Refused, because, hint)
         } else {
             let step = Step::run(&subject(name), Verb::Set, summary, place.clone(), options::set_in_pool(name, value));
+            // A new op-version switches the graphs of clients.
+            let switched = cx.spec.volumes.keys().filter(|_| name == OP_VERSION);
+            let step = switched.cloned().map(Hazard::OpenFiles).fold(step, Step::endangers);
             // A node that joins later would bring its own options.
             cx.spec.nodes.keys().map(conditions::in_pool).fold(with_effects(step, name), Step::requires)
         };

@@ -35,12 +35,11 @@ pub(super) fn status(cx: &PlanContext<'_>, reasons: Reasons<'_>) -> Vec<Failover
     for readiness in failover::of_all_services(cx, pacemaker) {
         let specific = readiness.gaps.on_node.clone();
         let status = summarize(readiness);
-        let describe = |status: &FailoverStatus| format!("service {} {}", status.service, status.verdict());
-        let sentence = describe(&status);
+        let sentence = status.sentence();
         match status.ready {
             Some(false) if !is_degraded => degraded.push(sentence),
             Some(false) if !specific.is_empty() => {
-                degraded.push(describe(&FailoverStatus { missing: specific, ..status.clone() }));
+                degraded.push(FailoverStatus { missing: specific, ..status.clone() }.sentence());
             }
             None if !is_unknown => unknown.push(sentence),
             Some(true) if !status.covers.contains(&NodeFailure::PulledPlug) => notices.push(sentence),
@@ -51,14 +50,14 @@ pub(super) fn status(cx: &PlanContext<'_>, reasons: Reasons<'_>) -> Vec<Failover
     all
 }
 
-fn summarize(Readiness { service, node, covers, gaps }: Readiness<'_>) -> FailoverStatus {
+fn summarize(Readiness { service, node, covers, gaps, awaits_upgrade }: Readiness<'_>) -> FailoverStatus {
     let Gaps { in_cluster, on_node, unknown } = gaps;
     let (ready, covers, missing) = match ([in_cluster, on_node].concat(), unknown) {
         (missing, _) if !missing.is_empty() => (Some(false), Vec::new(), missing),
         (_, unknown) if !unknown.is_empty() => (None, Vec::new(), unknown),
         _ => (Some(true), covers, Vec::new()),
     };
-    FailoverStatus { service: service.clone(), node: node.clone(), ready, covers, missing }
+    FailoverStatus { service: service.clone(), node: node.clone(), ready, covers, missing, awaits_upgrade }
 }
 
 fn units_at_boot(cx: &PlanContext<'_>) -> Vec<String> {

@@ -19,3 +19,4 @@ mod service_changes;
 pub(crate) mod shapes;
 mod time_limit;
 mod tls;
+mod upgrade;

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::{changes, changes_without_xml, each, optional_text, reads, reply, text};
-use crate::model::{Command, Output, Query, ReadError};
+use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
 use crate::tools::gluster_options::special::{
-    BITROT, GRANULAR_HEAL, INODE_QUOTA, QUOTA, SCRUB, SCRUB_FREQUENCY, SCRUB_THROTTLE,
+    BITROT, GRANULAR_HEAL, INODE_QUOTA, OP_VERSION, QUOTA, SCRUB, SCRUB_FREQUENCY, SCRUB_THROTTLE,
 };
 use crate::tools::gluster_options::{parse_boolean, spelling};
+
+const RAISE_OP_VERSION: Script = script!("raise-op-version", "raise-op-version.sh");
 
 /// Sets options of a volume in a single transaction.
 #[must_use]
@@ -45,6 +47,9 @@ pub fn reset(volume: &str, name: &str) -> Command {
 
 #[must_use]
 pub fn set_in_pool(name: &str, value: &str) -> Command {
+    if name == OP_VERSION {
+        return Command::changes(Program::Script(RAISE_OP_VERSION), [value]);
+    }
     set_alone("all", name, value)
 }
 

@@ -20,6 +20,8 @@ pub const DATABASE: &str = "bricklayer-database";
 pub const HELD: &str = "bricklayer-restore";
 /// The meta attribute of a resource that is stopped while the bricks of a volume change. Its value is that volume.
 pub const PAUSED: &str = "bricklayer-pause";
+/// The meta attribute of a server that is stopped while its database is converted. Its value describes the conversion.
+pub const UPGRADING: &str = "bricklayer-upgrade";
 /// The property set for bricklayer's own data: measured fencing times and saved service definitions.
 pub const MEASURED: &str = "bricklayer-properties";
 /// The cluster property that keeps all resources stopped.

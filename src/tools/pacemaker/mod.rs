@@ -6,6 +6,7 @@
 
 mod adopted;
 mod agent_metadata;
+pub mod bans;
 mod cib;
 mod compare;
 mod crm_mon;
@@ -22,8 +23,8 @@ pub use adopted::{
 };
 pub use agent_metadata::{Metadata, metadata, ocf_metadata};
 pub use cib::{
-    ADOPTED, Cib, DATABASE, HELD, MEASURED, OWNED, PAUSED, STOP_ALL, boolean, cib, excluded, has_created_resources,
-    is_fence_device, meta, owned_resources,
+    ADOPTED, Cib, DATABASE, HELD, MEASURED, OWNED, PAUSED, STOP_ALL, UPGRADING, boolean, cib, excluded,
+    has_created_resources, is_fence_device, meta, owned_resources,
 };
 pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::cib::{self, ADOPTED, MEASURED, OWNED};
-use super::{adopted, fence_levels};
+use super::{adopted, bans, fence_levels};
 use crate::model::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score,
 };
@@ -44,6 +44,7 @@ pub fn candidate(live: &Element, config: &PacemakerConfig) -> Element {
     set_own_properties(new.child_mut("crm_config"), saved_services);
     replace_owned(new.child_mut("resources"), desired_resources(live, config), &owned_before, &mut owned);
     replace_constraints(new.child_mut("constraints"), live, config, &owned_before, &mut owned);
+    bans::remove_orphans(&mut new);
     replace_fence_levels(&mut new, config, &owned_before, &mut owned);
     set_tag(&mut new, OWNED, &owned);
     let devices = config.fencers.iter().filter(|device| device.adopted).map(|device| device.id.clone());
@@ -379,10 +380,10 @@ fn group(group: &DesiredGroup, existing: Option<&Element>) -> Element {
         .with_children(members.iter().map(|member| with_hold(primitive(member), existing)))
 }
 
-/// A member stays stopped while a restore replaces its data, or while the bricks of its volume change.
+/// A member stays stopped while a restore or an upgrade replaces its data, or while the bricks of its volume change.
 fn with_hold(mut member: Element, group: Option<&Element>) -> Element {
     let current = group.and_then(|group| group.children.iter().find(|child| child.id() == member.id()));
-    for mark in [cib::HELD, cib::PAUSED] {
+    for mark in [cib::HELD, cib::PAUSED, cib::UPGRADING] {
         if let Some(reason) = current.and_then(|current| cib::meta(current, mark)) {
             let set = format!("{}-meta", member.id());
             set_meta(&mut member, &set, &[("target-role", Role::Stopped.word()), (mark, reason)]);

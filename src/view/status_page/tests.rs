@@ -78,7 +78,8 @@ fn the_page_of_a_cluster_shows_where_each_service_can_fail_over_to() {
     let page = |ready, covers: &[NodeFailure], missing: &[&str]| {
         let (service, node) = (ServiceName::new("db").unwrap(), NodeName::new("node02").unwrap());
         let missing = missing.iter().map(|gap| (*gap).to_owned()).collect();
-        let failover = vec![FailoverStatus { service, node, ready, covers: covers.to_vec(), missing }];
+        let failover =
+            vec![FailoverStatus { service, node, ready, covers: covers.to_vec(), missing, awaits_upgrade: false }];
         details(Status { manager: Some(ManagerStatus { failover, ..ManagerStatus::default() }), ..degraded() })
     };
     for (html, sentence, badge) in [

@@ -3,6 +3,7 @@
 mod backups;
 mod bench;
 mod database_benchmarks;
+mod debian_upgrade;
 mod disk_names;
 mod drain;
 mod failover;

@@ -149,7 +149,12 @@ impl Installation<'_> {
         let failure = self.open().err().map(|message| format!("{}\t{message}", self.now()));
         self.record("failed-repository", failure.as_deref());
         let (Ok(Some(repository)), Some(source)) = (self.open(), self.source()) else { return };
-        if repository.source.as_ref().is_some_and(|saved| *saved != source) || self.archives() == Some(false) {
+        let other = repository.source.as_ref().filter(|saved| **saved != source);
+        if other.zip(self.database()).is_some_and(|(saved, database)| database.predecessors.contains(saved)) {
+            let _ = self.attempt("", &["backup", "full"]);
+            return;
+        }
+        if other.is_some() || self.archives() == Some(false) {
             return;
         }
         let is_due = |last: u64, [period, offset]: [&str; 2]| {

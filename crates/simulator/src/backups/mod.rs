@@ -132,6 +132,8 @@ impl Installation<'_> {
             let lag = if self.archives() == Some(true) { failed_at.unwrap_or("0") } else { "-" };
             let source = self.source().filter(|_| !result.is_some_and(|result| result.starts_with("done")));
             lines.extend(source.map(|source| format!("active\t{source}\t-\t{lag}\tno")));
+            let predecessors = self.source().and(self.database()).into_iter().flat_map(|it| &it.predecessors);
+            lines.extend(predecessors.map(|identifier| format!("predecessor\t{identifier}")));
             if let Some(restore) = self.world.backups.restores.get(&volume.id) {
                 lines.push(format!("restore\t{}\t{}\t{}", restore.phase, restore.target, restore.job));
                 lines.extend(id.map(|_| "leftovers".to_owned()));

@@ -1,9 +1,9 @@
 //! Simulates the start of glusterd, and how it adopts the volume configurations of its peers.
 
-use super::address_family;
 use super::bricks::{self, start_bricks};
 use super::state::Volume;
 use crate::tls::files::SECURE_ACCESS;
+use super::{address_family, versions};
 use crate::world::state::PeerConnection;
 use crate::{NodeName, World};
 
@@ -18,6 +18,8 @@ pub(crate) fn start_glusterd(world: &mut World, at: &NodeName) {
     node.glusterd.uses_tls = node.files.contains_key(SECURE_ACCESS);
     node.glusterd.bricks_from_peers.clear();
     node.glusterd.shd_pid = node.new_pid();
+    versions::compare_checksums(world, at);
+    versions::forget_unknown_option(world.node_mut(at));
     bricks::start_bricks(world, at);
 }
 

@@ -11,3 +11,4 @@ pub(crate) mod guard;
 pub(crate) mod self_heal;
 pub(crate) mod service;
 pub(crate) mod state;
+pub(crate) mod versions;

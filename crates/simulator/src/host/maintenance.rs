@@ -23,10 +23,14 @@ pub fn hold_daemons(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
 const UPDATE_MS: u64 = 30_000;
 const REBOOT_MS: u64 = 20_000;
 
-/// Simulates `run-update FOLDER ID`. The command `false` fails, and `systemctl ...` runs. Others have no effect.
+/// Simulates `run-update FOLDER ID`. The command `false` fails, and `systemctl ...` runs. One that names `trixie`
+/// upgrades to Debian 13. Others have no effect.
 pub fn run_update(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [folder, id] = call.args else { return failed(2, "run-update: FOLDER ID\n") };
     let words: Vec<&str> = call.stdin.split_whitespace().collect();
+    if call.stdin.contains("trixie") {
+        world.node_mut(at).upgrade_to_trixie();
+    }
     let status = match &words[..] {
         ["false"] => 1,
         ["systemctl", args @ ..] => systemctl(world, at, &Call { args, stdin: "" }).status,

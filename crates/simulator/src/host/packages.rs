@@ -1,6 +1,6 @@
 //! Simulates the scripts that install packages.
 
-use super::repositories::{PREINSTALLED, Package, apt_repository, dnf_repository};
+use super::repositories::{PREINSTALLED, Package, TRIXIE, apt_repository, dnf_repository};
 use crate::corosync::conf::DEBIAN_COROSYNC_CONF;
 use crate::gluster::address_family;
 use crate::gluster::cli::options::GROUPS;
@@ -81,6 +81,26 @@ impl Node {
     pub(crate) fn version_of(&self, package: &str) -> Option<&str> {
         let preinstalled = || PREINSTALLED.iter().find(|(family, name, _)| *family == self.family && *name == package);
         self.packages.get(package).map(String::as_str).or_else(|| Some(preinstalled()?.2))
+    }
+
+    /// The upstream version of glibc.
+    pub(crate) fn libc(&self) -> Option<String> {
+        self.version_of("libc6").or(self.version_of("glibc"))?.split('-').next().map(str::to_owned)
+    }
+
+    pub(crate) fn has_postgresql(&self, major: &str) -> bool {
+        self.packages.contains_key(&format!("postgresql-{major}"))
+            || self.version_of("postgresql-server").is_some_and(|version| version.split('.').next() == Some(major))
+    }
+
+    /// Simulates `apt-get full-upgrade` from Debian 12 to 13. Packages that Debian 13 lacks stay installed.
+    pub fn upgrade_to_trixie(&mut self) {
+        "debian 13".clone_into(&mut self.os);
+        for (name, ..) in TRIXIE {
+            if self.version_of(name).is_some() {
+                self.install(name, TRIXIE);
+            }
+        }
     }
 
     fn install(&mut self, package: &str, repository: &[Package]) {

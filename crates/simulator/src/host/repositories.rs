@@ -1,4 +1,4 @@
-//! The package repositories of three distributions.
+//! The package repositories of the distributions.
 
 use crate::world::node::Node;
 
@@ -34,6 +34,15 @@ const DEBIAN: &[Package] = &[
     ("postgresql-15", "15.18-0+deb12u1", &["postgresql-client-15", "postgresql-common"]),
     ("postgresql-client-15", "15.18-0+deb12u1", &[]),
     ("postgresql-common", "248+deb12u1", &[]),
+];
+/// The packages in which Debian 13 differs from Debian 12 for an upgrade. The fake programs stay those of Debian 12.
+pub(super) const TRIXIE: &[Package] = &[
+    ("libc6", "2.41-12", &[]),
+    ("glusterfs-server", "11.1-6", &["glusterfs-cli", "glusterfs-common", "glusterfs-client"]),
+    ("fence-agents", "4.16.0-3", &["fence-agents-ipmilan", "fence-agents-virsh"]),
+    ("fence-agents-ipmilan", "4.16.0-3", &[]),
+    ("fence-agents-virsh", "4.16.0-3", &[]),
+    ("postgresql-17", "17.12-0+deb13u1", &["postgresql-common"]),
 ];
 /// The packages in which Ubuntu 24.04 differs from Debian 12.
 const UBUNTU: &[Package] = &[
@@ -72,6 +81,7 @@ const REDHAT: &[Package] = &[
 pub(super) const PREINSTALLED: &[(&str, &str, &str)] = &[
     ("debian", "iproute2", "6.1.0-3"),
     ("debian", "kmod", "30+20221128-1"),
+    ("debian", "libc6", "2.36-9+deb12u13"),
     ("debian", "nftables", "1.0.6-2+deb12u2"),
     ("debian", "openssh-client", "1:9.2p1-2+deb12u7"),
     ("redhat", "iproute", "6.2.0-6.el9"),
@@ -84,6 +94,9 @@ pub(super) const PREINSTALLED: &[(&str, &str, &str)] = &[
 pub(super) type Package = (&'static str, &'static str, &'static [&'static str]);
 
 pub(super) fn apt_repository(node: &Node) -> Vec<Package> {
+    if node.os == "debian 13" {
+        return TRIXIE.iter().chain(DEBIAN).filter(|(name, ..)| !name.ends_with("-15")).copied().collect();
+    }
     if node.os != "ubuntu 24.04" {
         return DEBIAN.to_vec();
     }

@@ -85,6 +85,17 @@ pub struct HostSetup {
     pub package_lock: Option<(u32, String)>,
     /// Whether the node uses only the default repositories of Rocky or Alma, which have no cluster packages.
     pub lacks_repositories: bool,
+    /// The running conversions of databases, by service.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub conversions: BTreeMap<String, ConversionUnit>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ConversionUnit {
+    pub data: String,
+    pub version: String,
+    pub ends_ms: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,7 +10,8 @@ use crate::{NodeName, Output, World, tls};
 
 const SECRETS: &str = "/etc/bricklayer/secrets/";
 /// The folders that the scripts list and delete as a whole.
-const FOLDERS: [&str; 4] = [
+const FOLDERS: [&str; 5] = [
+    "/var/lib/bricklayer/upgrade",
     "/etc/bricklayer/postgresql",
     "/etc/bricklayer/backups",
     "/usr/lib/ocf/resource.d/bricklayer",

@@ -1,7 +1,5 @@
 //! Simulates the data directory of `PostgreSQL` on a volume, as seen through a mount and on the bricks.
 
-use std::collections::BTreeMap;
-
 use super::state::DataDirectory;
 use crate::gluster::state::{BrickRef, Volume};
 use crate::gluster::{self, bricks};
@@ -88,7 +86,7 @@ pub fn query_database(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outp
 }
 
 /// The brick that contains `path`, and the rest of the path.
-fn brick_above<'a>(world: &'a World, at: &NodeName, path: &'a str) -> Option<(&'a Directory, &'a str)> {
+pub(super) fn brick_above<'a>(world: &'a World, at: &NodeName, path: &'a str) -> Option<(&'a Directory, &'a str)> {
     let directories = &world.nodes[at].filesystem(path)?.directories;
     let bricks = directories.iter().filter(|(above, _)| is_below(above, path) && above.as_str() != path);
     let (above, directory) = bricks.max_by_key(|(above, _)| above.len())?;
@@ -124,7 +122,8 @@ pub fn query_control(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
 /// Simulates `make-database VOLUME PATH BIN USER`.
 pub fn make_database(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [volume, path, bin, user] = call.args else { return failed(2, "make-database: VOLUME PATH BIN USER\n") };
-    let Some(version) = postgresql(world, at) else {
+    let named = bin.split('/').find(|part| world.nodes[at].has_postgresql(part)).map(str::to_owned);
+    let Some(version) = named.or_else(|| postgresql(world, at)) else {
         return failed(127, format!("{bin}/initdb: No such file or directory\n"));
     };
     if !gluster::client::can_mount(world, at, &format!("localhost:/{volume}"), "") {
@@ -142,8 +141,8 @@ pub fn make_database(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
         version,
         identifier,
         config: call.stdin.to_owned(),
-        roles: BTreeMap::new(),
-        databases: BTreeMap::new(),
+        libc: world.nodes[at].libc(),
+        ..DataDirectory::default()
     };
     store_database(world, at, &found, path, &database);
     world.hang_ms += MAKE_MS;

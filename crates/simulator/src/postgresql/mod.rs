@@ -6,4 +6,5 @@ pub(crate) mod data_directory;
 mod hba;
 pub(crate) mod package;
 pub(crate) mod state;
+pub(crate) mod upgrade;
 mod values;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 /// A `PostgreSQL` data directory on a volume.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DataDirectory {
     /// Major version, such as `15`.
@@ -21,4 +21,16 @@ pub struct DataDirectory {
     /// Databases with their owners.
     #[serde(default)]
     pub databases: BTreeMap<String, String>,
+    /// The version of glibc in the file `bricklayer-libc`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub libc: Option<String>,
+    /// The identifiers in the file `bricklayer-predecessors`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub predecessors: Vec<String>,
+    /// The libraries of its extensions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub libraries: Vec<String>,
+    /// Whether a unique index cannot be rebuilt.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_duplicate_keys: bool,
 }

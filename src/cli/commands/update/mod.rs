@@ -107,7 +107,9 @@ impl Rollout<'_> {
         }
         let done = if self.command.is_some() { "updated and rebooted" } else { "rebooted" };
         self.ui.message("\n");
-        self.print(&format!("{done} {}; the cluster is healthy", list(turns[0].nodes.iter())))?;
+        let state =
+            if self.status.because.is_empty() { "the cluster is healthy" } else { &self.status.because.join("; ") };
+        self.print(&format!("{done} {}; {state}", list(turns[0].nodes.iter())))?;
         Ok(Exit::Success)
     }
 
@@ -153,8 +155,9 @@ impl Rollout<'_> {
 
     /// Prints why not all nodes can take their turn, and returns the exit code for that.
     async fn refuse(&mut self, turns: &[NodeTurn]) -> Result<Option<Exit>, CliError> {
-        if !self.status.because.is_empty() {
-            self.print_surprises("nothing was run, because the cluster is not healthy:", &self.status.because.clone())?;
+        let problems = health::problems(&self.status);
+        if !problems.is_empty() {
+            self.print_surprises("nothing was run, because the cluster is not healthy:", &problems)?;
             return Ok(Some(Exit::Blocked));
         }
         for turn in turns {

@@ -96,6 +96,16 @@ database_source() {
     from pg_control_system() where current_setting('data_directory') = '$data'" 2>/dev/null | grep .
 }
 
+# The server reads the file, because its query has a time limit.
+database_predecessors() {
+  ask "select 'predecessor', (regexp_matches(pg_read_file('bricklayer-predecessors', 0, 65536, true), '[0-9]+', 'g'))[1]"
+}
+
+# Whether the repository still expects the database as it was before an upgrade.
+is_upgraded() {
+  grep -qsxF "$(saved_source)" "$data/bricklayer-predecessors" && [ "$(database_source | cut -f 2)" != "$(saved_source)" ]
+}
+
 # After a crash recovery, the checkpointer sleeps until its next checkpoint, by default five minutes, and ignores
 # `archive_timeout` meanwhile. A checkpoint wakes it.
 wake_checkpointer() {
@@ -109,6 +119,7 @@ wake_checkpointer() {
 # database_backup [full]: without `full`, the backup is differential if the last full one is less than a week old.
 database_backup() {
   step 'backing up the database'
+  if is_upgraded; then logged_backrest 'the repository cannot be upgraded' stanza-upgrade; fi
   full=$(awk '$1 == "backup" && $3 == "full" { at = $4 } END { print at + 0 }' "$state/catalog")
   backup_type='diff'
   if [ "${1:-}" = full ] || [ $(($(now) - full)) -gt $((7 * 86400 - 3600)) ]; then backup_type=full; fi

@@ -112,6 +112,10 @@ tick() {
   IFS=$tab read -r _ source line lag has_gap <<ACTIVE
 $active
 ACTIVE
+  if [ "$kind" = database ] && [ "$lag" != - ] && is_upgraded; then
+    scheduled backup full
+    return
+  fi
   # New, empty machines must not bury the backups of the lost ones.
   if grep '^source' "$state/catalog" | grep -qvx "source$tab$source"; then exit 0; fi
   if [ "$kind" = database ] && [ "$lag" = - ]; then exit 0; fi
@@ -119,7 +123,7 @@ ACTIVE
   if [ -z "$last" ]; then
     # The node that has created the repository makes the first backup.
     if [ "$kind" = database ] || ! is_locked; then scheduled backup full; fi
-  elif [ "$kind" = database ] && [ $((0x${last#* })) -gt $((0x$line)) ] && ! grep -qsx cancelled "$gap"; then
+  elif [ "$kind" = database ] && [ $((0x${last#* })) -gt $((0x$line)) ] && ! grep -qsxE 'cancelled|upgraded' "$gap"; then
     said='a restored copy of the database writes to the repository; end its backup, then make one here'
     record "$state/failed-backup" "$(now)$tab$said"
   elif [ "${last#* }" != "$line" ] || [ "$has_gap" = yes ]; then
@@ -158,7 +162,10 @@ query() {
   if is_mounted; then
     echo mounted
     # A connection to the database costs more than all the rest, and only a job that is still to start needs it.
-    case $job_line in running* | done*) ;; *) "${kind}_source" || : ;; esac
+    case $job_line in
+      running* | done*) ;;
+      *) if "${kind}_source" && [ "$kind" = database ]; then database_predecessors || :; fi ;;
+    esac
   fi
   if [ -e "$scratch/beside" ]; then printf 'beside\t%s\n' "$scratch/beside"; fi
   if is_busy && [ -e "$run/step" ]; then

@@ -126,6 +126,9 @@ database_stage() {
   if [ -n "$(ls -A -- "$1/data/pg_tblspc")" ]; then
     fail 'the database has tablespaces, so it can only be restored with --beside, or by hand'
   fi
+  if [ -s "$data/bricklayer-predecessors" ] && [ -s "$data/PG_VERSION" ] && ! cmp -s "$data/PG_VERSION" "$1/data/PG_VERSION"; then
+    fail 'the backup is from another version of PostgreSQL, so it can only be restored with --beside, or by hand'
+  fi
   stop_server "$recovery_unit"
   "$bin/pg_controldata" "$1/data" | grep -q 'state: *shut down$' || fail 'the restored database has not stopped cleanly'
 }

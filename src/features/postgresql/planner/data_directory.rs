@@ -76,11 +76,11 @@ fn obstacle_to_serve(
         ));
     }
     let version = there.iter().find_map(|dir| dir.version.clone())?;
-    let programs = database.nodes.iter().find_map(|node| database.programs(node))?.version?;
+    let programs = database.own_programs()?.version?;
     (version != programs.to_string()).then(|| {
         let because =
             format!("the database of service {name} is from PostgreSQL {version}, but its nodes have {programs}");
-        (because, "set `version` to that of the database, or convert it with pg_upgrade while the service is stopped")
+        (because, "set `version` to that of the database first; an upgrade needs the programs of both versions")
     })
 }
 

@@ -16,8 +16,8 @@ mod versions;
 
 use crate::desired::conditions;
 use crate::features::postgresql::lookups::{access_file, settings_file};
-use crate::features::postgresql::server;
 use crate::features::postgresql::state::Database;
+use crate::features::postgresql::{server, upgrade};
 use crate::model::{Condition, NodeName, ServiceName};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
@@ -30,8 +30,11 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     config_files::control_program(cx, found);
     for database in Database::all(cx) {
         config_files::assess(&database, found);
-        data_directory::assess(&database, found);
-        roles::assess(&database, found);
+        if !upgrade::planner::is_converting(&database) {
+            data_directory::assess(&database, found);
+            roles::assess(&database, found);
+        }
+        upgrade::planner::assess(&database, found);
     }
 }
 
@@ -61,10 +64,7 @@ pub(super) fn requirements(cx: &PlanContext<'_>, service: &ServiceName) -> Vec<C
 
 /// The parameters of the resource agent `pgsql` that depend on the installed version.
 pub(super) fn program_parameters(cx: &PlanContext<'_>, service: &ServiceName) -> Vec<(String, String)> {
-    let programs = Database::of_service(cx, service).and_then(|database| {
-        // They are the same on all nodes, or the service is blocked.
-        database.nodes.iter().find_map(|node| database.programs(node))
-    });
+    let programs = Database::of_service(cx, service).and_then(|database| database.own_programs());
     let Some(programs) = programs else { return Vec::new() };
     vec![
         ("psql".to_owned(), format!("{}/psql", programs.bin)),

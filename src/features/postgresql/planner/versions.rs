@@ -7,16 +7,20 @@ use std::collections::BTreeMap;
 
 use crate::features::postgresql::server;
 use crate::features::postgresql::state::Database;
+use crate::features::postgresql::upgrade;
 use crate::model::NodeName;
 use crate::tools::gluster;
 
 /// A message about the first package version or postgres user ID that differs between the database's nodes, if any.
 pub(super) fn difference(database: &Database<'_>) -> Option<String> {
+    // The database does not move to the other nodes.
+    let fits = |node: &&NodeName| upgrade::status::misfit(database, node).is_none();
+    let nodes: Vec<&NodeName> = database.nodes.iter().copied().filter(fits).collect();
     let package = |package: &'static str| {
-        let versions = database.nodes.iter().map(|node| (*node, version(database, node, package)));
+        let versions = nodes.iter().map(|node| (*node, version(database, node, package)));
         different(package, versions)
     };
-    let server = database.nodes.iter().find_map(|node| database.programs(node)).map(|programs| programs.package);
+    let server = database.own_programs().map(|programs| programs.package);
     let packages = server.into_iter().chain(server::ORDERING_PACKAGES.iter().copied()).chain([gluster::PACKAGE]);
     let users = || {
         let user = |node| database.server(node).and_then(|server| server.user);

@@ -69,6 +69,7 @@ runuser -u "$user" -- "$bin/initdb" -D "$place/new/data" --no-sync --data-checks
   --encoding=UTF8 --locale=C.UTF-8 --auth-local=peer --auth-host=scram-sha-256 >&2
 cd -- "$place/new/data"
 printf '%s\n' "$settings" | runuser -u "$user" -- tee -a postgresql.conf >/dev/null
+getconf GNU_LIBC_VERSION | runuser -u "$user" -- tee bricklayer-libc >/dev/null
 
 mkdir -p -- "${new%/*}"
 mkdir -m 0700 -- "$new"

@@ -110,6 +110,13 @@ makes_durable() {
   all_is_in_one_place && ! was_shut_down && { sync_copies || sync_each; } 2>/dev/null
 }
 
+# With another sort order, indexes silently miss rows. This also covers a node that was upgraded without bricklayer.
+if [ "$action" = start ] && { read -r sorted <"$data/bricklayer-libc"; } 2>/dev/null &&
+  libc=$(getconf GNU_LIBC_VERSION) && [ "$libc" != "$sorted" ]; then
+  echo "this node sorts text with $libc, and the database with $sorted" | tee -- ${log:+"$log.error"} >&2
+  exit 1
+fi
+
 case $version in
   '' | *[!0-9]*) ;;
   *)

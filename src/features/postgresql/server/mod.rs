@@ -107,6 +107,18 @@ impl ServerPrograms {
         }
     }
 
+    /// The programs of this major version, if `node` has them.
+    #[must_use]
+    pub fn installed(node: &NodeFacts, version: u32) -> Option<Self> {
+        Self::of(node, Some(version)).filter(|it| it.version == Some(version) && node.packages.contains_key(it.package))
+    }
+
+    /// The programs of the newest version that `node` has.
+    #[must_use]
+    pub fn newest(node: &NodeFacts) -> Option<Self> {
+        PACKAGES.iter().rev().find_map(|(version, _)| Self::installed(node, *version))
+    }
+
     /// Whether the server package contains `pg_prewarm` with its automatic mode. The Red Hat family has it in another
     /// package, and a server does not start on a node that lacks one of its libraries.
     #[must_use]
@@ -120,11 +132,9 @@ fn package(version: u32) -> Option<&'static str> {
     PACKAGES.iter().find(|(number, _)| *number == version).map(|(_, package)| *package)
 }
 
-/// All packages that a node may need, whatever its distribution is. `configured` is the major version in the spec, if
-/// there is one.
-pub fn packages(configured: Option<u32>) -> impl Iterator<Item = &'static str> {
-    let defaults = DISTRIBUTIONS.iter().map(|(_, version)| *version).filter(move |_| configured.is_none());
-    configured.into_iter().chain(defaults).filter_map(package).chain([SERVER_PACKAGE])
+/// The server packages of all versions and distributions. A database can have another version than its spec.
+pub fn packages() -> impl Iterator<Item = &'static str> {
+    PACKAGES.iter().map(|(_, package)| *package).chain([SERVER_PACKAGE])
 }
 
 /// The major version in a package version such as `13.14-1.el9`, without the epoch.
@@ -414,12 +424,6 @@ mod tests {
         let packages = [(SERVER_PACKAGE, "13.14-1.el9_3")];
         assert_eq!(ServerPrograms::of(&node("rocky 9.4", Family::RedHat, &packages), None).unwrap().version, Some(13));
         assert_eq!(major_version("1:16.2-1"), Some(16));
-    }
-
-    #[test]
-    fn a_version_in_the_spec_limits_the_packages() {
-        assert_eq!(packages(Some(16)).collect::<Vec<_>>(), ["postgresql-16", SERVER_PACKAGE]);
-        assert!(packages(None).any(|package| package == "postgresql-15"));
     }
 
     #[test]

@@ -16,7 +16,7 @@ own_files() {
   if grep -qsx '# bricklayer: hold' /usr/sbin/policy-rc.d; then set -- "$@" /usr/sbin/policy-rc.d; fi
   for path in "$@" "$units/glusterd.service.d/bricklayer.conf" /etc/needrestart/conf.d/bricklayer.conf \
     /etc/bricklayer/postgresql /etc/bricklayer/backups /usr/lib/ocf/resource.d/bricklayer /usr/local/lib/bricklayer \
-    /var/lib/bricklayer/lockstep /var/lib/bricklayer/update /run/bricklayer/* \
+    /var/lib/bricklayer/lockstep /var/lib/bricklayer/update /var/lib/bricklayer/upgrade /run/bricklayer/* \
     /run/bricklayer-lockstep-*.version /run/bricklayer-fence-checks; do
     case $path in /run/bricklayer/lease* | /run/bricklayer/lock | /run/bricklayer/step) continue ;; esac
     if [ -e "$path" ] || [ -L "$path" ]; then printf '%s\n' "$path"; fi

@@ -55,6 +55,7 @@ pub fn create(world: &mut World, at: &NodeName, words: &[&str]) -> Output {
     let volume = new_volume(name, id, &arguments, bricks, address_family::name(world.nodes[at].glusterd.uses_ipv6));
     for member in &members {
         world.node_mut(member).glusterd.store_volume(volume.clone());
+        crate::gluster::versions::forget_unknown_option(world.node_mut(member));
     }
     answer(0, 0, &warning, |xml| {
         xml.element("volCreate", |xml| {

@@ -10,7 +10,7 @@ mod info;
 mod lifecycle;
 pub(crate) mod options;
 pub(crate) mod peers;
-mod pool_options;
+pub(crate) mod pool_options;
 mod quota;
 mod rebalance;
 mod remove_brick;

@@ -3,6 +3,8 @@
 use super::transaction::{self, begin_failed};
 use super::xml::{accepted, accepted_operation, refused_operation};
 use crate::gluster::state::{PoolOptions, is_true};
+use crate::gluster::versions::{self, OP_VERSION};
+use crate::program::{Call, failed, printed};
 use crate::{NodeName, Output, World};
 
 const UNSUCCESSFUL: &str = "Set volume unsuccessful";
@@ -25,7 +27,8 @@ pub fn exists(option: &str) -> bool {
 }
 
 pub fn get(world: &World, at: &NodeName) -> Output {
-    let set = &world.nodes[at].glusterd.pool_options.values;
+    let mut set = world.nodes[at].glusterd.pool_options.values.clone();
+    set.insert("cluster.max-op-version".to_owned(), versions::max_op_version(world).to_string());
     accepted(|xml| {
         xml.element("volGetopts", |xml| {
             xml.leaf("count", DEFAULTS.len());
@@ -45,7 +48,9 @@ pub fn set(world: &mut World, at: &NodeName, option: &str, value: &str) -> Outpu
         Err(reason) => return begin_failed(reason, None, Some(("volSet", UNSUCCESSFUL))),
     };
     let mut options = world.nodes[at].glusterd.pool_options.clone();
-    if let Some(error) = refusal(&options, option, value) {
+    if let Some(error) =
+        refusal(&options, (versions::op_version(&world.nodes[at]), versions::max_op_version(world)), option, value)
+    {
         return refused_operation(30800, &error, "volSet", UNSUCCESSFUL);
     }
     options.values.insert(option.to_owned(), value.to_owned());
@@ -56,15 +61,26 @@ pub fn set(world: &mut World, at: &NodeName, option: &str, value: &str) -> Outpu
     accepted_operation("volSet", "Set volume successful")
 }
 
-fn refusal(options: &PoolOptions, option: &str, value: &str) -> Option<String> {
+/// Simulates `raise-op-version VERSION`.
+pub fn raise_op_version(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let before = versions::op_version(&world.nodes[at]);
+    set(world, at, OP_VERSION, &call.args.concat());
+    if versions::op_version(&world.nodes[at]) == before {
+        failed(1, "volume set: failed\n")
+    } else {
+        printed("volume set: success\n")
+    }
+}
+
+fn refusal(options: &PoolOptions, (now, max): (u32, u32), option: &str, value: &str) -> Option<String> {
     let multiplexes = options.values.get("cluster.brick-multiplex").is_some_and(|value| is_true(value));
     Some(match option {
-        "cluster.op-version" if value.parse::<u32>().is_ok_and(|version| version > 100_000) => {
-            format!("Required op_version ({value}) is not supported. Max supported op version is 100000")
+        OP_VERSION if value.parse::<u32>().is_ok_and(|version| version > max) => {
+            format!("Required op_version ({value}) is not supported. Max supported op version is {max}")
         }
-        "cluster.op-version" => {
+        OP_VERSION if !value.parse::<u32>().is_ok_and(|version| version > now) => {
             format!(
-                "Required op-version ({value}) should not be equal or lower than current cluster op-version (100000)."
+                "Required op-version ({value}) should not be equal or lower than current cluster op-version ({now})."
             )
         }
         "cluster.max-op-version" => "Not a valid option to set".to_owned(),
