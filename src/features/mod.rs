@@ -5,6 +5,7 @@
 //! Other code reaches both through this file.
 
 pub mod access;
+pub(crate) mod addresses;
 pub mod backups;
 mod feature;
 mod ip;
@@ -124,6 +125,7 @@ static SECTIONS: &[&dyn Feature] = &[
     &backups::Backups,
     &migration::Migrations,
     &pool_upgrade::PoolUpgrade,
+    &addresses::StorageAddresses,
 ];
 
 /// All features, in the order in which a plan lists their steps.

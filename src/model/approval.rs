@@ -44,11 +44,12 @@ impl Approval {
     /// Returns why a step needs a new approval, or `None` if the user has approved it.
     ///
     /// A provisional step was shown before its details were known. They may change, but the risk may not increase.
-    /// A step that speeds up a wait is part of that wait. A service that a run has stopped never waits for a user.
+    /// A step can be part of another step or of a wait. A service that a run has stopped never waits for a user.
     #[must_use]
     pub fn objection(&self, step: &Step, run: &Run) -> Option<&'static str> {
         let ends_pause = step.subject.kind == SubjectKind::Service && step.verb == Verb::Resume;
-        if ends_pause || step.speeds_up.as_ref().is_some_and(|wait| self.waits.contains(wait)) {
+        if ends_pause || step.part_of.as_ref().is_some_and(|id| self.waits.contains(id) || self.steps.contains_key(id))
+        {
             return None;
         }
         let Some(approved) = self.steps.get(&step.id) else {
@@ -111,7 +112,7 @@ mod tests {
     fn a_step_that_speeds_up_an_approved_wait_needs_no_approval() {
         let heal =
             || Step::wait(&Subject::new(SubjectKind::Volume, "data"), Verb::Heal, "heal", std::time::Duration::ZERO);
-        let now = Step { speeds_up: Some(heal().id), ..step(Verb::HealNow, "data") };
+        let now = Step { part_of: Some(heal().id), ..step(Verb::HealNow, "data") };
         assert_eq!(objection(heal(), &now), None);
         assert!(objection(heal(), &step(Verb::Set, "a")).is_some());
     }

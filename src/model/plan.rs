@@ -93,6 +93,8 @@ pub enum Request {
     StartCluster {
         degraded: bool,
     },
+    /// Stop the cluster, and put the addresses of the spec into the files of its nodes.
+    Readdress,
     /// The node is a new machine that replaces a lost one of the same name.
     Replace(NodeName),
     /// Start the service from the replicas on this node. The replicas on nodes that are off are discarded.
@@ -134,7 +136,11 @@ impl Request {
         match self {
             Self::Drain(subject) | Self::Resume(subject) | Self::Replace(subject) => subject == node,
             Self::Update(turn) => turn.node == *node,
-            Self::ConfirmOff(_) | Self::Recover(..) | Self::StopCluster { .. } | Self::StartCluster { .. } => true,
+            Self::ConfirmOff(_)
+            | Self::Recover(..)
+            | Self::StopCluster { .. }
+            | Self::StartCluster { .. }
+            | Self::Readdress => true,
             _ => false,
         }
     }

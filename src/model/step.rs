@@ -224,9 +224,9 @@ pub struct Step {
     /// The service that the step belongs to, if its subject does not show that.
     #[serde(skip)]
     pub service: Option<ServiceName>,
-    /// The wait that this step speeds up.
+    /// The wait or step that this one speeds up or completes. An approval of that covers both.
     #[serde(skip)]
-    pub speeds_up: Option<StepId>,
+    pub part_of: Option<StepId>,
     /// The current text on the node that the command's standard input replaces. It is used to show a diff.
     #[serde(skip)]
     pub replaces: Option<String>,
@@ -274,7 +274,7 @@ impl Step {
             hazards: Vec::new(),
             adopts: Vec::new(),
             service: None,
-            speeds_up: None,
+            part_of: None,
             replaces: None,
             work,
         }

@@ -31,6 +31,7 @@ pub enum Next<'a> {
     ConfirmOff(&'a NodeName),
     /// The node, or a placeholder.
     Resume(&'a str),
+    Readdress,
     StartCluster,
     StartDegraded,
     StopDegraded,
@@ -60,6 +61,7 @@ impl fmt::Display for Next<'_> {
             Self::FenceTest(node) => write!(f, "fence test {node}"),
             Self::ConfirmOff(node) => write!(f, "node confirm-off {node}"),
             Self::Resume(node) => write!(f, "node resume {node}"),
+            Self::Readdress => f.write_str("cluster readdress"),
             Self::StartCluster => f.write_str("cluster start"),
             Self::StartDegraded => f.write_str("cluster start --degraded"),
             Self::StopDegraded => f.write_str("cluster stop --degraded"),

@@ -2,6 +2,7 @@
 //!
 //! Plans and `status` share it. Nothing here creates steps or runs commands.
 
+pub(crate) mod addresses;
 pub(crate) mod agent_secrets;
 pub(crate) mod boot_files;
 pub(crate) mod boot_mounts;

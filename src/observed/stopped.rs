@@ -2,11 +2,17 @@
 
 use super::PlanContext;
 use crate::model::{Next, NodeName};
-use crate::tools::power;
+use crate::tools::{node, power};
 
 /// Whether `node` has the marker of `cluster stop`. `None` if that is unknown.
 pub(crate) fn is_marked(cx: &PlanContext<'_>, node: &NodeName) -> Option<bool> {
     cx.query_even_if_drained(node, &power::stopped()).known().copied()
+}
+
+/// The UUIDs and names in the marker on `name`, if `cluster readdress` has begun to change its files.
+pub(crate) fn moving_nodes(cx: &PlanContext<'_>, name: &NodeName) -> Option<Vec<(String, String)>> {
+    is_marked(cx, name).filter(|is_marked| *is_marked)?;
+    power::moving_nodes(cx.query_even_if_drained(name, &node::text_of(power::STOPPED)).known()?.as_deref()?)
 }
 
 /// A cluster in which `cluster stop` has marked at least one node.
@@ -28,6 +34,10 @@ impl StoppedCluster {
             [node] => format!("{node} was"),
             _ => format!("{} were", marked.join(", ")),
         };
+        if markers.iter().any(|(node, _)| moving_nodes(cx, node).is_some()) {
+            let hint = format!("unless a run is in progress, run {} to continue", cx.suggest(Next::Readdress));
+            return Some(Self { is_whole, because: format!("{stopped} stopped for a change of addresses"), hint });
+        }
         let because = format!("{stopped} stopped on purpose");
         Some(Self { is_whole, because, hint: format!("to start the cluster, run {}", cx.suggest(Next::StartCluster)) })
     }

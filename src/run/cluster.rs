@@ -1,5 +1,6 @@
 //! What commands and `watch` can do with a cluster.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
@@ -7,7 +8,9 @@ use futures::future::LocalBoxFuture;
 use tokio::sync::watch;
 
 use crate::desired::Spec;
-use crate::model::{Allow, Approval, ClusterName, History, Plan, Report, Request, RunEvent, SpecArguments, Status};
+use crate::model::{
+    Allow, Approval, ClusterName, History, Plan, Report, Request, RunEvent, SpecArguments, Status, StepId,
+};
 
 /// A spec and the connections to its nodes. It is a trait, so that tests can run commands and `watch` with fakes.
 pub trait Cluster {
@@ -69,6 +72,8 @@ pub struct ApplyRun<'a> {
     pub allow: &'a Allow,
     /// The steps that the user has approved. `None` permits every step that `allow` permits.
     pub approval: Option<Approval>,
+    /// The steps that must not run again, with the reason.
+    pub exhausted: BTreeMap<StepId, String>,
     /// After this time, no more steps start.
     pub timeout: Duration,
     /// How long the run may wait in total while it has no step to run.

@@ -63,6 +63,8 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 "install-packages",
                 // It refuses to run on a node that is already in a pool.
                 "adopt-peer",
+                // It refuses to run beside glusterd.
+                "rewrite-store",
                 "release-hold",
                 "hold-daemons",
                 "heal-now",

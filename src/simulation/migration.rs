@@ -1,17 +1,18 @@
 //! Checks that bricks are removed and moved without losing a file, and never under a running database.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::failover::cluster::{Cluster, assert_shows, report_text, validate};
-use super::seeds::{Rng, check_seeds};
-use super::{comparison, harness, node};
-use crate::model::{Allow, Health, NodeFailure, Request, Risk, Verdict};
-use crate::transport::simulated::{BrickRef, FenceMode, Schedule};
+use super::failover::power::fulfil;
+use super::{harness, node};
+use crate::model::{Allow, Approval, Health, Intent, NodeFailure, Report, Request, Risk, RunEvent, Verb, Verdict};
+use crate::transport::simulated::{BrickRef, FenceMode, Schedule, Simulated};
+use crate::watch::service_pauses::PastPauses;
 
 /// The files of a volume, including those of its database.
 const FILES: u64 = 1200;
-const DATABASE: &str = "{ip: {address: 192.168.7.99/24}}, {mount: data}, {postgresql: {dataDir: /data/pg}}";
+pub const DATABASE: &str = "{ip: {address: 192.168.7.99/24}}, {mount: data}, {postgresql: {dataDir: /data/pg}}";
 
 /// `1a` is the directory `/a/data/b` on `n1`.
 fn brick(short: &str) -> String {
@@ -24,7 +25,7 @@ fn bricks(shorts: &str) -> String {
 
 /// `volume` is like `replica: 2 | 1a 2a | 3a`: the shape, the bricks, and the absent bricks. Without `resources`, it is a
 /// file server.
-fn spec(volume: &str, resources: &str) -> String {
+pub fn spec(volume: &str, resources: &str) -> String {
     let mut parts = volume.split('|');
     let [shape, present, absent] = [(); 3].map(|()| parts.next().unwrap_or_default().trim());
     let shape = if shape.is_empty() { String::new() } else { format!("{shape}, ") };
@@ -48,14 +49,24 @@ fn spec(volume: &str, resources: &str) -> String {
 /// A cluster with files that was deployed with `from`, and whose spec is now `to`.
 #[track_caller]
 fn changing(from: &str, to: &str, resources: &str) -> Cluster {
+    let mut cluster = with_files(&spec(from, resources));
+    cluster.set_spec(&spec(to, resources));
+    cluster
+}
+
+/// Deploys a spec on nodes that have six disks, and the further addresses `n1s`, `n1h` and so on.
+#[track_caller]
+pub fn with_files(text: &str) -> Cluster {
     let disks: Vec<String> = ('a'..='f').flat_map(|disk| (1..=4).map(move |node| format!("{node}{disk}"))).collect();
-    let mut cluster = Cluster::blank(&spec(&format!("| {}", disks.join(" ")), resources));
-    cluster.set_spec(&spec(from, resources));
+    let machines = (1..=4).fold(spec(&format!("| {}", disks.join(" ")), ""), |text, n| {
+        text.replace(&format!("id: {n}"), &format!("id: {n}, addresses: {{storage: n{n}s, cluster: n{n}h}}"))
+    });
+    let mut cluster = Cluster::blank(&machines);
+    cluster.set_spec(text);
     cluster.converge();
     cluster.pass(30);
     let missing = FILES - files(&cluster).iter().sum::<u64>();
     cluster.sim.world().write_files("data", missing).unwrap();
-    cluster.set_spec(&spec(to, resources));
     cluster
 }
 
@@ -78,7 +89,7 @@ fn existing_bricks(cluster: &Cluster) -> BTreeSet<String> {
 }
 
 #[track_caller]
-fn assert_changed(cluster: &Cluster) {
+pub fn assert_changed(cluster: &Cluster) {
     let desired = &cluster.spec.volumes["data"];
     assert_eq!(existing_bricks(cluster), desired.bricks.iter().map(|it| it.gluster_name(&cluster.spec)).collect());
     assert_eq!(files(cluster).iter().sum::<u64>(), FILES);
@@ -86,7 +97,7 @@ fn assert_changed(cluster: &Cluster) {
 }
 
 #[track_caller]
-fn assert_survives_a_cold_start(cluster: &Cluster) {
+pub fn assert_survives_a_cold_start(cluster: &Cluster) {
     for name in cluster.spec.nodes.keys() {
         cluster.sim.world().cut_power(&name.into(), Some(5000));
     }
@@ -324,88 +335,58 @@ fn a_brick_cannot_be_both_kept_and_absent() {
     assert_shows(&validate(&spec("replica: 2 | 1a 2a | 5a", "")), &["there is no node `n5`"]);
 }
 
-/// The sets of a volume, and whether their last bricks are arbiters.
-struct RandomVolume {
-    sets: Vec<Vec<String>>,
-    has_arbiter: bool,
-    /// Every directory that was ever a brick.
-    used: BTreeSet<String>,
-}
-
-impl RandomVolume {
-    /// A new brick on a node that has none of `set`.
-    fn new_brick(&mut self, set: &[String], rng: &mut Rng) -> String {
-        let nodes: Vec<char> =
-            "1234".chars().filter(|node| !set.iter().any(|brick| brick.starts_with(*node))).collect();
-        let node = *rng.pick(&nodes);
-        let brick = ('a'..='f').map(|path| format!("{node}{path}")).find(|brick| !self.used.contains(brick)).unwrap();
-        self.used.insert(brick.clone());
-        brick
-    }
-
-    fn change(&mut self, rng: &mut Rng) {
-        let mut sets = std::mem::take(&mut self.sets);
-        let (set, size) = (rng.below(sets.len()), sets[0].len());
-        match rng.below(4) {
-            0 if sets.len() > 1 => _ = sets.remove(set),
-            0 => {
-                sets.push((0..size).fold(Vec::new(), |set, _| [set.clone(), vec![self.new_brick(&set, rng)]].concat()));
-            }
-            1 | 2 => {
-                let place = rng.below(size);
-                sets[set].remove(place);
-                let new = self.new_brick(&sets[set], rng);
-                sets[set].insert(place, new);
-            }
-            _ => {
-                let (had_arbiter, gets_third) = (self.has_arbiter, size == 2 || rng.chance(50));
-                self.has_arbiter = gets_third && if size == 2 { rng.chance(50) } else { !had_arbiter };
-                for set in &mut sets {
-                    set.truncate(2);
-                    let third = gets_third.then(|| self.new_brick(set, rng));
-                    set.extend(third);
-                }
-            }
-        }
-        self.sets = sets;
-    }
-
-    fn text(&self, with_absent: bool) -> String {
-        let (size, present) = (self.sets[0].len(), self.sets.concat());
-        let absent: Vec<&str> =
-            self.used.iter().filter(|it| with_absent && !present.contains(it)).map(String::as_str).collect();
-        let arbiter = if self.has_arbiter { ", arbiter: 1" } else { "" };
-        format!("replica: {size}{arbiter} | {} | {}", present.join(" "), absent.join(" "))
-    }
-}
-
-/// The state of a cluster without the order of its bricks, and without which set has which files.
-fn configuration(cluster: &Cluster) -> comparison::NormalizedState {
-    let sorted = |word: &str| word.split(',').collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>().join(",");
-    let lines = comparison::normalize_configured(&cluster.sim.world(), &cluster.spec).into_iter();
-    let lines = lines.filter(|line| line.split(' ').nth(1) != Some("directory"));
-    lines.map(|line| line.split(' ').map(sorted).collect::<Vec<_>>().join(" ")).collect()
+/// Runs `apply` on a copy of the cluster, with all risks allowed.
+fn apply_with(cluster: &Cluster, approval: Option<Approval>, on_event: impl FnMut(RunEvent)) -> Report {
+    let (spec, allow, limit) = (&cluster.spec, &Allow::all(), Duration::from_secs(600));
+    let options = harness::ApplyOptions { spec, allow, owner: "first", limit, request: None, approval };
+    harness::with_paused_clock(async {
+        let sim = Simulated::new(cluster.sim.world().clone()).follow_time().taking_time();
+        harness::apply(&harness::RecordingTransport::new(&sim, spec), &options, on_event).await.unwrap()
+    })
 }
 
 #[test]
-fn random_changes_with_interruptions_end_like_a_new_cluster() {
-    check_seeds(2, &[], "random_changes_with_interruptions_end_like_a_new_cluster", |seed| {
-        let (rng, first) = (&mut Rng::new(seed), ["1a", "2a", "3a"].map(str::to_owned));
-        let resources = if seed.is_multiple_of(10) { DATABASE } else { "" };
-        let mut volume = RandomVolume { sets: vec![first.to_vec()], has_arbiter: false, used: first.into() };
-        let mut cluster = changing(&volume.text(true), &volume.text(true), resources);
-        for _ in 0..3 {
-            volume.change(rng);
-            cluster.set_spec(&spec(&volume.text(true), resources));
-            for _ in 0..rng.below(3) {
-                let _ = cluster.reconcile(None, Duration::from_millis(rng.below(8000) as u64), Schedule::none());
-                cluster.pass(rng.below(20) as u64);
-            }
-            cluster.converge();
-            assert_changed(&cluster);
-        }
-        let new = changing(&volume.text(false), &volume.text(false), resources);
-        let [changed, new] = [&cluster, &new].map(configuration);
-        if changed == new { Ok(()) } else { Err(comparison::diff(&changed, &new)) }
+fn one_approval_covers_the_new_options_of_the_mount() {
+    for (from, to) in [
+        ("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 4a | 3a"),
+        ("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 3a 2b 3b 4b"),
+        ("replica: 3 | 1a 2a 3a 2b 3b 4b", "replica: 3 | 1a 2a 3a | 2b 3b 4b"),
+    ] {
+        let cluster = changing(from, to, DATABASE);
+        let (plan, _) = cluster.observe_with(&Intent { allow: Allow::all(), ..Intent::default() });
+        let report = apply_with(&cluster, Some(Approval::of(&plan)), |_| ());
+        assert_eq!(report.verdict, Verdict::UpToDate, "{to}: {}", report_text(&report));
+    }
+}
+
+#[test]
+fn watch_stops_a_service_only_once_for_a_change() {
+    let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 4a | 3a", DATABASE);
+    let (mut pauses, mut exhausted) = (PastPauses::default(), BTreeMap::new());
+    let _ = apply_with(&cluster, None, |event| {
+        pauses.note(&event);
+        exhausted.extend(pauses.exhausted());
     });
+    assert!(pauses.exhausted().is_empty(), "a change that was made is forgotten");
+    // That run has changed a copy, so this cluster is as after a failure.
+    let (plan, _) =
+        cluster.observe_with(&Intent { allow: Allow::all(), retries_exhausted: exhausted, ..Intent::default() });
+    let stuck: Vec<Verb> = plan.steps.iter().filter(|step| step.is_stuck()).map(|step| step.verb).collect();
+    assert!(stuck.contains(&Verb::Pause) && stuck.contains(&Verb::Move), "{:#?}", plan.steps);
+}
+
+#[test]
+fn a_database_stops_while_a_replaced_node_gets_another_path() {
+    for (from, to) in [
+        ("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2b 3a"),
+        ("replica: 2, lockstep: true | 1a 2a", "replica: 2, lockstep: true | 1a 2b"),
+    ] {
+        let cluster = changing(from, to, DATABASE);
+        cluster.sim.world().reinstall(&node("n2"));
+        cluster.sim.world().give_storage(&node("n2"), "/dev/new", "/b/data");
+        cluster.pass(60);
+        fulfil(&cluster, Request::Replace(node("n2")));
+        assert!(cluster.active_node().is_some());
+        assert_changed(&cluster);
+    }
 }

@@ -30,6 +30,7 @@ mod fuzz;
 pub(crate) mod harness;
 mod heal_gate;
 mod helper_programs;
+mod lifecycle;
 pub(crate) mod lockstep;
 mod maintenance;
 mod migration;

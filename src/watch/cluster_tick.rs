@@ -9,6 +9,7 @@ use super::log_dedup::ChangeLog;
 use super::log_event::LogEvent;
 use super::memory::Tick;
 use super::recovery_detector::RecoveryDetector;
+use super::service_pauses::PastPauses;
 use super::tick_pauses::{Pace, TickResult};
 use super::{WatchSettings, stopped};
 use crate::desired::Spec;
@@ -35,6 +36,7 @@ pub struct WatchedCluster {
     new_spec: Option<Spec>,
     log: ChangeLog,
     pace: Pace,
+    pauses: PastPauses,
     recoveries: RecoveryDetector,
 }
 
@@ -48,6 +50,7 @@ impl WatchedCluster {
             new_spec: None,
             log: ChangeLog::default(),
             pace,
+            pauses: PastPauses::default(),
             recoveries: RecoveryDetector::default(),
         }
     }
@@ -55,6 +58,7 @@ impl WatchedCluster {
     pub fn set_spec(&mut self, spec: Spec) {
         self.new_spec = Some(spec);
         self.pace.reset();
+        self.pauses = PastPauses::default();
     }
 
     /// The pause before the next tick, after a tick that ended with `result` after the time `took`.
@@ -79,7 +83,7 @@ impl WatchedCluster {
         let mut tick = if settings.dry_run {
             dry_run(cluster.as_mut(), &mut self.log, settings, stop.subscribe()).await
         } else {
-            match apply(cluster.as_mut(), &mut self.log, settings, change_permits, &stop).await {
+            match apply(cluster.as_mut(), &mut self.log, &mut self.pauses, settings, change_permits, &stop).await {
                 Ok(tick) => tick,
                 Err(why) => return self.fail(why),
             }
@@ -152,6 +156,7 @@ async fn dry_run(
 async fn apply(
     cluster: &mut dyn Cluster,
     log: &mut ChangeLog,
+    pauses: &mut PastPauses,
     settings: &WatchSettings,
     change_permits: &Semaphore,
     stop: &watch::Sender<bool>,
@@ -159,7 +164,9 @@ async fn apply(
     let name = heading(cluster);
     let (mut permit, mut is_postponed) = (None, false);
     let mut changes = Changes::default();
+    let exhausted = pauses.exhausted();
     let mut events = |event: RunEvent| {
+        pauses.note(&event);
         match event {
             RunEvent::Ran { .. } => changes.succeeded += 1,
             RunEvent::Retrying { .. } | RunEvent::Failed { .. } => changes.failed += 1,
@@ -180,6 +187,7 @@ async fn apply(
     let run = ApplyRun {
         allow: &settings.allow,
         approval: None,
+        exhausted,
         timeout: TIMEOUT,
         max_wait: MAX_WAIT,
         events: &mut events,

@@ -20,6 +20,7 @@ mod log_event;
 mod recovery_detector;
 mod scheduler;
 mod server;
+pub(crate) mod service_pauses;
 mod spec_files;
 mod state_changes;
 mod tick_pauses;

@@ -6,6 +6,7 @@ mod backups;
 pub mod catalog;
 mod disks;
 mod fence_check;
+mod glusterd_store;
 mod healgate;
 mod pg_ctl;
 mod postgresql;

@@ -262,7 +262,13 @@ impl Cluster for OpenCluster {
             let mut observed = std::mem::take(&mut self.observed);
             let reconciler = Reconciler { max_wait: run.max_wait, ..self.reconciler(&journal, run.timeout, run.stop) };
             let (allow, approval) = (run.allow.clone(), run.approval);
-            let intent = Intent { allow, approval, request: self.request.clone(), ..self.intent() };
+            let intent = Intent {
+                allow,
+                approval,
+                request: self.request.clone(),
+                retries_exhausted: run.exhausted,
+                ..self.intent()
+            };
             let report = reconciler.run_after(&mut observed, intent, run.events).await;
             self.observed = observed;
             Ok(report)

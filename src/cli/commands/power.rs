@@ -1,20 +1,21 @@
-//! `cluster`: stops and starts the whole cluster, for a planned power outage.
+//! `cluster`: stops and starts the whole cluster, for a planned power outage or for new addresses.
 
 use clap::{Args, Subcommand};
 
 use super::apply::ask;
 use crate::cli::cluster::request::{RequestArgs, print_result, run_request, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
-use crate::model::{Allow, Next, Request};
+use crate::model::{Allow, Next, Request, Verdict};
 use crate::run::cluster::Cluster;
 use crate::view::{Ui, plan_text};
 
-/// Stop or start the whole cluster
+/// Stop or start the whole cluster, or change its addresses
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
   bricklayer cluster stop clusters/db.yaml
-  bricklayer cluster start clusters/db.yaml")]
+  bricklayer cluster start clusters/db.yaml
+  bricklayer cluster readdress clusters/db.yaml")]
 pub struct ClusterArgs {
     #[command(subcommand)]
     command: ClusterCommand,
@@ -35,6 +36,24 @@ enum ClusterCommand {
     /// Switch all nodes on first. The command starts the bricks, Corosync and Pacemaker, and then the services that ran
     /// before. It waits until they run and all replicas are current. If it was interrupted, run it again to continue.
     Start(StartArgs),
+    /// Restart the whole cluster with the addresses of the spec
+    ///
+    /// GlusterFS cannot change a storage address while it runs. This command checks the new addresses, stops the
+    /// cluster, changes them in GlusterFS, Corosync and Pacemaker, and starts the cluster. No data is copied, and other
+    /// changes of the spec wait for `apply`.
+    ///
+    /// If the nodes cannot have their old and new addresses at once, run `bricklayer cluster stop` before you change
+    /// their network. If the command was interrupted, run it again to continue.
+    Readdress(ReaddressArgs),
+}
+
+#[derive(Debug, Args)]
+struct ReaddressArgs {
+    /// Do not ask for confirmation
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    options: RequestArgs,
 }
 
 #[derive(Debug, Args)]
@@ -59,21 +78,36 @@ struct StartArgs {
 }
 
 pub async fn run(args: &ClusterArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
-    let (ClusterCommand::Stop(StopArgs { options, .. }) | ClusterCommand::Start(StartArgs { options, .. })) =
-        &args.command;
+    let (ClusterCommand::Stop(StopArgs { options, .. })
+    | ClusterCommand::Start(StartArgs { options, .. })
+    | ClusterCommand::Readdress(ReaddressArgs { options, .. })) = &args.command;
     with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
         let name = cluster.name().clone();
         let (request, success) = match &args.command {
             ClusterCommand::Stop(stop) => {
                 let request = Request::StopCluster { degraded: stop.degraded };
+                let command = if stop.degraded { "stop --yes --degraded" } else { "stop --yes" };
                 if !stop.yes
-                    && let Some(exit) = confirm(ui, cluster, stop.degraded).await?
+                    && let Some(exit) = confirm(ui, cluster, request.clone(), ("Stop", command)).await?
                 {
                     return Ok(exit);
                 }
                 let nodes = if stop.degraded { "the nodes that answer" } else { "all nodes" };
                 let start = cluster.arguments().suggest(Next::StartCluster);
                 (request, format!("{name} is stopped, and you can shut down {nodes}; run {start} to start it again"))
+            }
+            ClusterCommand::Readdress(ReaddressArgs { yes, .. }) => {
+                if !yes
+                    && let Some(exit) = confirm(ui, cluster, Request::Readdress, ("Restart", "readdress --yes")).await?
+                {
+                    return Ok(exit);
+                }
+                let success = format!("{name} is running with the addresses of the spec");
+                let report = run_request(Request::Readdress, options.timeout, ui, cluster, interrupt).await?;
+                if report.verdict != Verdict::UpToDate {
+                    return print_result(ui, cluster, &report, &success);
+                }
+                (Request::StartCluster { degraded: false }, success)
             }
             ClusterCommand::Start(StartArgs { degraded: false, .. }) => {
                 (Request::StartCluster { degraded: false }, format!("{name} is running"))
@@ -89,9 +123,14 @@ pub async fn run(args: &ClusterArgs, ui: &mut Ui, global: &GlobalOptions) -> Res
     .await
 }
 
-/// Shows the plan of the stop and asks. Returns the exit code if the command ends here.
-async fn confirm(ui: &mut Ui, cluster: &mut dyn Cluster, degraded: bool) -> Result<Option<Exit>, CliError> {
-    cluster.request(Request::StopCluster { degraded });
+/// Shows the plan and asks. `command` does the same without asking. Returns the exit code if the command ends here.
+async fn confirm(
+    ui: &mut Ui,
+    cluster: &mut dyn Cluster,
+    request: Request,
+    (verb, command): (&str, &str),
+) -> Result<Option<Exit>, CliError> {
+    cluster.request(request);
     let plan = cluster.plan(&Allow::all()).await;
     if plan.is_empty() {
         return Ok(None);
@@ -100,11 +139,10 @@ async fn confirm(ui: &mut Ui, cluster: &mut dyn Cluster, degraded: bool) -> Resu
     if !plan.can_proceed() {
         return Ok(Some(Exit::Blocked));
     }
-    let flag = if degraded { " --degraded" } else { "" };
-    let without_prompt = cluster.arguments().command(format_args!("cluster stop --yes{flag}"));
-    let question = format!("Stop all services and daemons of {}?", cluster.name());
+    let without_prompt = cluster.arguments().command(format_args!("cluster {command}"));
+    let question = format!("{verb} all services and daemons of {}?", cluster.name());
     ui.message("\n");
-    if ask(ui, &question, &format!("run `{without_prompt}` to stop the cluster without a prompt"))? {
+    if ask(ui, &question, &format!("run `{without_prompt}` to {} the cluster without a prompt", verb.to_lowercase()))? {
         return Ok(None);
     }
     ui.message("nothing was run\n");

@@ -2,7 +2,7 @@
 
 pub(crate) mod addresses;
 pub mod glusterd;
-mod obstacles;
+pub(crate) mod obstacles;
 pub(crate) mod planner;
 mod rules;
 pub(crate) mod settings;

@@ -81,7 +81,7 @@ fn address_of_first_brick(cx: &PlanContext<'_>, node: &NodeName) -> Option<Ipv6A
 }
 
 /// Whether the node has GlusterFS 11, or its distribution would install it.
-fn has_version_11(facts: &NodeFacts) -> bool {
+pub(crate) fn has_version_11(facts: &NodeFacts) -> bool {
     match facts.packages.get(gluster::PACKAGE) {
         Some(version) => version.starts_with("11."),
         None => ["debian 13", "ubuntu 24.04"].contains(&facts.os.as_str()),

@@ -6,8 +6,8 @@
 
 use crate::desired::{Service, conditions, pacemaker_ids, subjects};
 use crate::model::{
-    Blocked, Cause, Condition, Difference, Hazard, Lane, Next, Observed, Place, Risk, Role, Sentence, ServiceName,
-    Step, SubjectKind, SubjectState, Verb, VolumeName, Work,
+    Blocked, Cause, Condition, Difference, Hazard, Lane, Next, Observed, Place, Request, Risk, Role, Sentence,
+    ServiceName, Step, SubjectKind, SubjectState, Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
@@ -64,7 +64,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     let mut pauses = Vec::new();
     for (name, service) in cx.spec.present_services() {
         let disturb = |index: &usize| disturbed_volume(cx, service, &found.steps[*index]).is_some();
-        let causes = candidates.iter().copied().filter(|_| cx.intent.request.is_none()).filter(disturb).collect();
+        let causes = candidates.iter().copied().filter(|_| plans_pauses(cx)).filter(disturb).collect();
         let required = match &seen {
             Observed::Known(pacemaker) => {
                 pauses.push(ServicePause { cx, pacemaker, name, service, causes });
@@ -88,6 +88,11 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     for pause in &pauses {
         pause.plan(found);
     }
+}
+
+/// `node replace` can give a brick another path.
+fn plans_pauses(cx: &PlanContext<'_>) -> bool {
+    matches!(cx.intent.request, None | Some(Request::Replace(_)))
 }
 
 /// The volume of `service` that `step` must not change while the service runs.
@@ -243,7 +248,7 @@ impl ServicePause<'_> {
     }
 
     fn continue_or_end(&self, mark: (&str, &str), found: &mut Assessment) {
-        let may_end = self.cx.intent.request.is_none() && !self.may_move_files(mark.1, found);
+        let may_end = plans_pauses(self.cx) && !self.may_move_files(mark.1, found);
         let (started, resumed) = (subjects::service(self.name).step_id(Verb::Start), self.is(SubjectState::Released));
         if self.ready(found).is_some() {
             self.await_stop(found);
@@ -255,6 +260,7 @@ impl ServicePause<'_> {
             for step in found.steps.iter_mut().filter(|step| step.subject.kind == SubjectKind::Retirement) {
                 step.requires.push(resumed.clone());
             }
+            self.include_transaction(found);
             found.add_step(self.end(mark));
         } else {
             let blocked = Blocked::new(
@@ -270,12 +276,22 @@ impl ServicePause<'_> {
         found.steps.iter_mut().filter(|step| step.id == started).for_each(|step| step.requires.push(resumed.clone()));
     }
 
-    /// A refusal of the whole plan hides the steps of a task, but does not stop it.
+    /// The new bricks change the options of the mount. That is safe only during the pause, so it cannot wait for a user.
+    fn include_transaction(&self, found: &mut Assessment) {
+        let configured = conditions::pacemaker_configured(self.cx.spec);
+        for step in found.steps.iter_mut().filter(|step| step.provides.contains(&configured)) {
+            if matches!(&step.work, Work::Run(run) if run.risk == Risk::Safe) {
+                step.part_of = Some(subjects::service(self.name).step_id(Verb::Pause));
+            }
+        }
+    }
+
+    /// A request or a refusal of the whole plan hides the steps of a task, but does not stop it.
     fn may_move_files(&self, volume: &str, found: &Assessment) -> bool {
         let gluster = GlusterState::observed(self.cx);
         let Some(volumes) = gluster.volumes.known() else { return true };
-        let is_hidden =
-            !found.steps.iter().any(|it| it.subject.kind == SubjectKind::Volume && it.subject.name == volume);
+        let is_hidden = self.cx.intent.request.is_some()
+            || !found.steps.iter().any(|it| it.subject.kind == SubjectKind::Volume && it.subject.name == volume);
         let is_unknown = |step: &Step| matches!(&step.work, Work::Blocked(it) if it.cause == Cause::Unknown);
         volumes.get(volume).is_some_and(|there| transfer::removing(there).is_some())
             && (is_hidden || self.causes.iter().any(|index| is_unknown(&found.steps[*index])))

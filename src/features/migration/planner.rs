@@ -55,7 +55,7 @@ fn keep_only(mut kept: BTreeSet<StepId>, found: &mut Assessment) {
         let needed: BTreeSet<&Condition> = steps.flat_map(|step| &step.requires).collect();
         let is_needed = |step: &&Step| {
             step.provides.iter().any(|condition| needed.contains(condition) && !found.met.contains(condition))
-                || step.speeds_up.as_ref().is_some_and(|wait| kept.contains(wait))
+                || step.part_of.as_ref().is_some_and(|wait| kept.contains(wait))
         };
         let more = found.steps.iter().filter(is_needed).filter(|step| step.subject.kind != SubjectKind::Cib);
         let more: Vec<StepId> = more.map(|step| step.id.clone()).filter(|id| !kept.contains(id)).collect();

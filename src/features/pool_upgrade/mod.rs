@@ -16,7 +16,7 @@ use crate::plan::planner::Assessment;
 use crate::tools::gluster_options::special::OP_VERSION;
 use crate::tools::{field, gluster, rows, succeeded};
 
-const QUERY_STORE: Script = script!("query-store", "query-store.sh");
+const QUERY_OP_VERSION: Script = script!("query-op-version", "query-op-version.sh");
 const DROP_NFS_OPTION: Script = script!("drop-nfs-option", "../../tools/node/put.sh", "drop-nfs-option.sh");
 
 pub(super) struct PoolUpgrade;
@@ -63,7 +63,7 @@ fn stores<'a>(cx: &PlanContext<'a>) -> Vec<(&'a NodeName, GlusterdStore)> {
     if cx.spec.volumes.is_empty() || !cx.spec.nodes.keys().any(lacks_nfs) {
         return Vec::new();
     }
-    let query = Query { command: Command::reads(Program::Script(QUERY_STORE), [""; 0]), read: read_store };
+    let query = Query { command: Command::reads(Program::Script(QUERY_OP_VERSION), [""; 0]), read: read_store };
     cx.spec.nodes.keys().filter_map(|node| Some((node, cx.query(node, &query).known()?.clone()))).collect()
 }
 

@@ -6,8 +6,8 @@ use crate::desired::{Brick, Mount, Resource, Service, Spec, Volume, pacemaker_id
 use crate::features::postgresql::lookups::{self, access_file, settings_file};
 use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
 use crate::features::postgresql::spec::Postgresql;
-use crate::features::tls;
 use crate::features::postgresql::upgrade::platform::{self, StoredDatabase};
+use crate::features::tls;
 use crate::model::{Difference, Next, NodeName, Observed, Query, Risk, ServiceName, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;

@@ -56,6 +56,7 @@ fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
         Request::Update(turn) => Box::new(update::UpdateNode(turn)),
         Request::StopCluster { degraded } => Box::new(power::StopCluster { degraded: *degraded }),
         Request::StartCluster { degraded } => Box::new(power::StartCluster { degraded: *degraded }),
+        Request::Readdress => Box::new(power::Readdress),
         Request::Replace(node) => Box::new(replace::ReplaceNode(node)),
     }
 }

@@ -15,16 +15,16 @@ use super::request::unknown;
 use super::{needs, resume};
 use crate::desired::{Brick, Spec, Volume, conditions, lockstep, subjects};
 use crate::model::{
-    Blocked, Cause, Condition, Difference, Lane, Next, NodeName, Observed, Place, Risk, Sentence, Step, Subject,
-    SubjectKind, SubjectState, UnknownReason, Verb, VolumeName,
+    Blocked, Cause, Condition, Difference, Hazard, Lane, Next, NodeName, Observed, Place, Risk, Sentence, Step,
+    Subject, SubjectKind, SubjectState, UnknownReason, Verb, VolumeName,
 };
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{awaits_heal_list, needs_filling};
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::volume_depending_on;
 use crate::plan::pacemaker::context::RunningCluster;
-use crate::plan::pacemaker::gate_rules;
 use crate::plan::pacemaker::stages::Stage;
+use crate::plan::pacemaker::{gate_rules, wait_for_services};
 use crate::plan::planner::Assessment;
 use crate::plan::safety::Rule;
 use crate::plan::{gate_agent, rejoin, volumes};
@@ -41,6 +41,10 @@ impl RequestPlanner for ReplaceNode<'_> {
     fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
         update_heal_gates(cluster, found);
         gate_rules::wait_for_opening(cluster, Some(self.0), found);
+        let RunningCluster { cx, pacemaker } = *cluster;
+        if cx.spec.services.keys().any(|name| cx.intent.ran.contains(&subjects::service(name).step_id(Verb::Resume))) {
+            wait_for_services(cx, pacemaker, found);
+        }
     }
 
     fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -335,8 +339,11 @@ impl Replace<'_> {
             ),
         };
         let others = self.gluster.pool.connected.iter().filter(|other| *other != self.node);
-        Step::run(at, Verb::Fill, summary, Place::AnyOf(others.cloned().collect()), command)
-            .because(why)
+        let mut step = Step::run(at, Verb::Fill, summary, Place::AnyOf(others.cloned().collect()), command);
+        if old.is_some() {
+            step = step.endangers(Hazard::OpenFiles((*name).clone()));
+        }
+        step.because(why)
             .in_lane(Lane::Gluster)
             .at_risk(Risk::Destructive, format!("the old data of this brick on {} is discarded", self.node))
             .requires(conditions::brick_ready(brick))

@@ -10,7 +10,7 @@ use super::needs::{self, Need};
 use super::request::{RequestPlanner, unknown};
 use crate::desired::{Spec, conditions};
 use crate::model::{Blocked, Cause, Command, Condition, Next, NodeTurn, Observed, Place, Sentence, Step, Subject};
-use crate::model::{SubjectKind, SubjectState, UnknownReason, Verb};
+use crate::model::{SubjectKind, SubjectState, UnknownReason, Verb, Work};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 use crate::tools::update::{self, UpdateState};
@@ -44,7 +44,7 @@ impl RequestPlanner for UpdateNode<'_> {
                 let hint = format!("run `journalctl -u bricklayer-reboot` on {node} to see why");
                 self.blocked(Blocked::new(Cause::Refused, format!("{node} has not rebooted"), hint))
             }
-            _ if !self.is_drained(cx, found) => return,
+            _ if !self.is_drained(cx, &state, found) => return,
             (UpdateState::New, Some(command)) => self.run(Verb::Start, "start the update", update::run(id, command)),
             (UpdateState::New | UpdateState::Succeeded, _) => self.run(Verb::Restart, "reboot", update::reboot(id)),
         };
@@ -71,8 +71,17 @@ impl UpdateNode<'_> {
     }
 
     /// Adds the steps of the drain that are left.
-    fn is_drained(&self, cx: &PlanContext<'_>, found: &mut Assessment) -> bool {
+    fn is_drained(&self, cx: &PlanContext<'_>, state: &UpdateState, found: &mut Assessment) -> bool {
+        let earlier = found.steps.len();
         drain::assess(cx, &self.0.node, found);
+        // While the daemons that the update has started join the others, the nodes disagree about the members.
+        let wait = self.wait(Verb::Join, format!("the daemons on {} to settle", self.0.node)).remaining(1, "node");
+        if let [step @ Step { work: Work::Blocked(_), .. }] = &mut found.steps[earlier..]
+            && matches!(state, UpdateState::Succeeded)
+            && !cx.intent.stalled.contains(&wait.id)
+        {
+            *step = wait;
+        }
         found.met.contains(&conditions::node_drained(&self.0.node))
     }
 

@@ -46,13 +46,14 @@ pub(super) fn rebalance(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo,
     }
     let Some(node) = volume.gluster.pool.connected.first() else { return };
     let subject = volume.subject();
+    let part_of = Some(subject.step_id(Verb::MarkLayout));
     match volume.cx.query(node, &transfer::rebalance_status(volume.name.as_str())) {
         Observed::Known(status) => match status.phase {
             TransferPhase::NotBegun | TransferPhase::Aborted => {
                 let summary = Sentence::new("rebalance the layout").of_volume(volume.name).words("(fix-layout)");
                 let step = volume.step(Verb::FixLayout, summary, transfer::fix_layout(volume.name.as_str()));
                 let why = Difference::changed("layout", "without the new bricks", "all bricks");
-                found.add_step(step.because(why));
+                found.add_step(Step { part_of, ..step }.because(why));
             }
             TransferPhase::Underway => {
                 let summary = format!("the layout rebalance of volume {} to end", volume.name);
@@ -61,7 +62,7 @@ pub(super) fn rebalance(volume: &VolumePlanner<'_>, there: &gluster::VolumeInfo,
             TransferPhase::Complete => {
                 let summary = Sentence::new("mark the layout").of_volume(volume.name).words("as up to date");
                 let step = volume.step(Verb::MarkLayout, summary, set_mark(volume, DONE));
-                found.add_step(step.because(Difference::changed(LAYOUT, LAYOUT_IS_DUE, DONE)));
+                found.add_step(Step { part_of, ..step }.because(Difference::changed(LAYOUT, LAYOUT_IS_DUE, DONE)));
             }
         },
         Observed::Pending(_) => {}

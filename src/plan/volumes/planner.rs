@@ -394,7 +394,7 @@ impl VolumePlanner<'_> {
         // minutes (`cluster.heal-timeout`).
         if !is_requested && all_served && self.cx.intent.stalled.contains(&step.id) {
             let now = heal_now(self.cx, self.gluster, self.name.as_str());
-            found.steps.extend(now.map(|now| Step { speeds_up: Some(step.id.clone()), ..now }));
+            found.steps.extend(now.map(|now| Step { part_of: Some(step.id.clone()), ..now }));
         }
         for brick in bricks {
             step = step.requires(conditions::brick_served(brick));

@@ -107,9 +107,12 @@ impl Cluster {
     }
 
     fn observe(&self) -> (Plan, Facts) {
+        self.observe_with(&Intent::default())
+    }
+
+    pub fn observe_with(&self, intent: &Intent) -> (Plan, Facts) {
         let (transport, mut facts) = (RecordingTransport::new(&self.sim, &self.spec), Facts::default());
-        let plan =
-            with_paused_clock(observe(&self.spec, &Intent::default(), &transport, &WorldClock(&self.sim), &mut facts));
+        let plan = with_paused_clock(observe(&self.spec, intent, &transport, &WorldClock(&self.sim), &mut facts));
         (plan, facts)
     }
 

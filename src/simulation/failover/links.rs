@@ -117,5 +117,5 @@ fn a_new_storage_address_and_a_change_of_the_votes_are_refused() {
     cluster.edit("volumes:", "quorumDevice: {host: qd1, tls: off}\nvolumes:");
     cluster.assert_refused(&["the spec also changes the nodes or the quorum device"]);
     cluster.set_spec(&replaced(&without_cluster_network(), "storage: node02m", "storage: node02h"));
-    cluster.assert_refused(&["GlusterFS knows node02 as node02m", "write `storage: node02m`"]);
+    cluster.assert_refused(&["GlusterFS knows node02 as node02m", "bricklayer cluster readdress"]);
 }

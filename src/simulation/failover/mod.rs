@@ -1,5 +1,6 @@
 //! Checks that `status` is right about the next failure, and that `plan` finds the problems of new servers.
 
+mod addresses;
 pub(crate) mod cluster;
 mod damage;
 mod device_names;
@@ -10,7 +11,7 @@ mod links;
 mod lost_files;
 mod new_servers;
 mod next_boot;
-mod power;
+pub(super) mod power;
 mod promise;
 mod removal;
 mod retire;

@@ -8,18 +8,18 @@ use crate::model::{Health, NodeFailure, Request, Verdict};
 use crate::simulation::node;
 use crate::transport::simulated::{FenceMode, Machine, Schedule};
 
-const STOP: Request = Request::StopCluster { degraded: false };
-const START: Request = Request::StartCluster { degraded: false };
-const THREE: Shape = Shape(Layout::ThreeReplicas, Fencing::Hypervisor);
+pub const STOP: Request = Request::StopCluster { degraded: false };
+pub const START: Request = Request::StartCluster { degraded: false };
+pub const THREE: Shape = Shape(Layout::ThreeReplicas, Fencing::Hypervisor);
 
 #[track_caller]
-fn fulfil(cluster: &Cluster, request: Request) {
+pub fn fulfil(cluster: &Cluster, request: Request) {
     let report = cluster.request(request);
     assert_eq!(report.verdict, Verdict::UpToDate, "{}\n{}", report_text(&report), cluster.status_text());
 }
 
 #[track_caller]
-fn assert_refused(cluster: &Cluster, request: Request, parts: &[&str]) {
+pub fn assert_refused(cluster: &Cluster, request: Request, parts: &[&str]) {
     let report = cluster.request(request);
     assert!(report.verdict == Verdict::Blocked && report.done.is_empty(), "{}", report_text(&report));
     assert_shows(&report_text(&report), parts);
@@ -57,7 +57,7 @@ fn assert_nothing_runs(cluster: &Cluster) {
 }
 
 #[track_caller]
-fn assert_has_files(cluster: &Cluster, count: u64) {
+pub fn assert_has_files(cluster: &Cluster, count: u64) {
     let world = cluster.sim.world();
     for brick in world.volume("data").unwrap().bricks.iter().take(2) {
         let directory = world.brick(&brick.uuid, &brick.path).unwrap().1;
@@ -66,7 +66,7 @@ fn assert_has_files(cluster: &Cluster, count: u64) {
 }
 
 #[track_caller]
-fn assert_healthy(cluster: &Cluster) {
+pub fn assert_healthy(cluster: &Cluster) {
     cluster.pass(30);
     assert_eq!(cluster.status().health, Health::Healthy, "{}", cluster.status_text());
     assert!(cluster.plan().is_empty(), "{}", cluster.plan_text());

@@ -53,6 +53,17 @@ pub fn unit(owner: &str, copies: &[GuardedPair<'_>]) -> String {
     text.replace('%', "%%") + "\n"
 }
 
+/// The text of an installed drop-in with other hosts. `host` gets the volume and the path of this node's brick.
+pub fn with_hosts<'a>(unit: &str, host: impl Fn(&str, &str) -> Option<&'a str>) -> Option<String> {
+    let (head, arguments) = unit.rsplit_once(SCRIPT_FILE)?;
+    let mut text = format!("{head}{SCRIPT_FILE}");
+    for pair in arguments.split_whitespace().collect::<Vec<_>>().chunks(4) {
+        let [volume, here, old, there] = pair else { return None };
+        let _ = write!(text, " {volume} {here} {} {there}", host(volume, &here.replace("%%", "%")).unwrap_or(old));
+    }
+    Some(text + "\n")
+}
+
 /// Starts glusterd even if other replicas do not answer. This applies until the node reboots.
 #[must_use]
 pub fn start_without_peers() -> Command {

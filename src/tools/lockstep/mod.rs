@@ -149,3 +149,15 @@ impl DaemonUnit<'_> {
         self.text_with(&self.version())
     }
 }
+
+/// The text of an installed unit with the `host` of each node. The unit of another release keeps its version, so that
+/// its daemon still counts as outdated.
+pub fn with_hosts<'a>(unit: &str, host: impl Fn(&str) -> Option<&'a str>) -> Option<String> {
+    let owner = unit.lines().next()?.strip_prefix(MARK)?.trim();
+    let words: Vec<&str> = unit.lines().find_map(|line| line.strip_prefix("ExecStart="))?.splitn(9, ' ').collect();
+    let [_, "run", volume, node, own_host, peer, peer_host, first, mount_point] = words[..] else { return None };
+    let is_first = first == "true";
+    let old = DaemonUnit { owner, volume, node: (node, own_host), peer: (peer, peer_host), is_first, mount_point };
+    let new = DaemonUnit { node: (node, host(node)?), peer: (peer, host(peer)?), ..old };
+    Some(unit.replace(&old.arguments(), &new.arguments()).replace(&old.version(), &new.version()))
+}

@@ -19,5 +19,7 @@ systemctl daemon-reload
 if [ "$switch" = on ]; then
   echo '# bricklayer: the daemons of the cluster do not start while this file exists' | put "$file" 0644
 else
+  # These daemons have kept running, and their units may have other addresses now.
+  systemctl try-restart 'bricklayer-lockstep-*.service'
   rm -f -- "$file"
 fi

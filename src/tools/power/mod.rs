@@ -31,6 +31,21 @@ pub fn mark_stopped() -> Command {
     node::write(STOPPED, &format!("{MARK} the cluster is stopped; `bricklayer cluster start` starts it\n"))
 }
 
+const MOVING: &str = "the addresses are changing; `bricklayer cluster readdress` continues";
+
+/// Like [`mark_stopped`], while the nodes get other addresses. `nodes` has their UUIDs in GlusterFS and their names.
+pub fn mark_moving<'a>(nodes: impl Iterator<Item = (&'a str, &'a str)>) -> Command {
+    let lines: String = nodes.flat_map(|(uuid, name)| [uuid, " ", name, "\n"]).collect();
+    node::write(STOPPED, &format!("{MARK} {MOVING}\n{lines}"))
+}
+
+/// The nodes in the text of a marker, if [`mark_moving`] has written it.
+#[must_use]
+pub fn moving_nodes(marker: &str) -> Option<Vec<(String, String)>> {
+    let pairs = marker.split_once(MOVING)?.1.lines().filter_map(|line| line.split_once(' '));
+    Some(pairs.map(|(uuid, name)| (uuid.to_owned(), name.to_owned())).collect())
+}
+
 #[must_use]
 pub fn unmark_stopped() -> Command {
     node::remove(STOPPED)

@@ -1,5 +1,6 @@
 //! Tests that take too long to run for every change. The scripts in `tests/soak` run them.
 
+mod addresses;
 mod backups;
 mod bench;
 mod database_benchmarks;

@@ -41,7 +41,7 @@ impl TunedCluster {
         Self::deploy(release, &["node01", "node02", "node03"], &edits)
     }
 
-    fn deploy(release: Release, nodes: &'static [&'static str], edits: &[(&str, &str)]) -> Self {
+    pub fn deploy(release: Release, nodes: &'static [&'static str], edits: &[(&str, &str)]) -> Self {
         let lab = Lab::up_with(release, nodes);
         let cluster = Self { spec: lab.spec_from(TUNED_SPEC, edits), lab, nodes };
         cluster.run("apply --yes").exits(0);

@@ -38,18 +38,19 @@ pub fn replace_node02(lab: &Lab, spec: &str) {
     lab.assert_healed("data00");
 }
 
-/// Asserts that the client kept its session, paused for less than `max_pause` and lost no row, and that the new replica
-/// is complete: the service moves to it.
+/// Asserts that the client had this many `sessions` and lost no row, and that the new replica is complete: the service
+/// moves to it. Returns the longest pause.
 #[track_caller]
-pub fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client, max_pause: Duration) {
+pub fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client, sessions: u64) -> Duration {
     let log = client.stop();
     log.assert_no_rows_lost(lab, VIP);
-    assert_eq!(log.sessions(), 1, "the client has lost its session");
+    assert_eq!(log.sessions(), sessions);
     lab.bricklayer(&["node", "drain", "node01", spec]).exits(0);
     assert_eq!(lab.owner("node02", SERVICE).as_deref(), Some("node02"));
     log.assert_no_rows_lost(lab, VIP);
-    let outage = log.longest_outage();
-    assert!(outage.duration < max_pause, "an outage of {:?}", outage.duration);
+    let pause = log.longest_outage().duration;
+    report(&format!("the longest pause was {pause:.1?}"));
+    pause
 }
 
 #[test]
@@ -68,7 +69,7 @@ fn replacing_a_lost_node_under_load_loses_no_rows() {
     lab.apply(&spec).exits(0);
     assert_eq!(lab.plan(&spec).code, 0);
     assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
-    assert_nothing_lost(&lab, &spec, client, MAX_RESYNC_PAUSE);
+    assert!(assert_nothing_lost(&lab, &spec, client, 1) < MAX_RESYNC_PAUSE);
 }
 
 /// A new brick path for node02.
@@ -85,7 +86,8 @@ fn replacing_a_lost_node_with_new_brick_paths_under_load_loses_no_rows() {
     assert!(lab.gluster("volume info data00").contains("node02m:/glvol00/brick2\n"));
     lab.apply(&spec).exits(0);
     assert_eq!(lab.plan(&spec).code, 0);
-    assert_nothing_lost(&lab, &spec, client, MAX_RESYNC_PAUSE);
+    // The database stops once, for the new path.
+    assert_nothing_lost(&lab, &spec, client, 2);
 }
 
 #[test]

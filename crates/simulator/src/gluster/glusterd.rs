@@ -2,8 +2,8 @@
 
 use super::bricks::{self, start_bricks};
 use super::state::Volume;
-use crate::tls::files::SECURE_ACCESS;
 use super::{address_family, versions};
+use crate::tls::files::SECURE_ACCESS;
 use crate::world::state::PeerConnection;
 use crate::{NodeName, World};
 

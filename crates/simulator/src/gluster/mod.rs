@@ -11,4 +11,5 @@ pub(crate) mod guard;
 pub(crate) mod self_heal;
 pub(crate) mod service;
 pub(crate) mod state;
+pub(crate) mod store;
 pub(crate) mod versions;

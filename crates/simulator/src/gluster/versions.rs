@@ -52,8 +52,8 @@ pub(crate) fn compare_checksums(world: &mut World, at: &NodeName) {
     }
 }
 
-/// Simulates `query-store`.
-pub fn query_store(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
+/// Simulates `query-op-version`.
+pub fn query_op_version(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let volumes = node.glusterd.volumes.iter().filter(|it| has_option(it)).flat_map(|it| ["nfs\t", &it.name, "\n"]);
     printed(format!("op-version\t{}\n{}", op_version(node), volumes.collect::<String>()))

@@ -1,6 +1,7 @@
 //! Simulates bricklayer's scripts for planned maintenance.
 
 use crate::program::{Call, failed, printed, silent};
+use crate::systemd::state::Active;
 use crate::systemd::systemctl::systemctl;
 use crate::systemd::units::{HOLD_CONDITION, hold_file};
 use crate::{NodeName, Output, World};
@@ -15,6 +16,13 @@ pub fn hold_daemons(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
         } else {
             node.files.remove(&path);
         }
+    }
+    let daemons = node.units.iter().filter(|(name, _)| name.starts_with("bricklayer-lockstep-"));
+    let running: Vec<String> =
+        daemons.filter(|(_, it)| it.active == Active::Active).map(|(name, _)| name.clone()).collect();
+    systemctl(world, at, &Call { args: &["daemon-reload"], stdin: "" });
+    for unit in running.iter().filter(|_| *switch == "off") {
+        systemctl(world, at, &Call { args: &["restart", unit], stdin: "" });
     }
     silent()
 }

@@ -102,7 +102,12 @@ fn port_state(world: &World, at: &NodeName, target: &str) -> &'static str {
     let node = &world.nodes[name];
     let is_udp = port.ends_with("/udp");
     let is_closed = node.closed_ports.contains(&if is_udp { port.to_owned() } else { format!("{port}/tcp") });
-    if is_closed || (is_udp && node.corosync.is_some()) {
+    // Each link of Corosync binds to its own address and port.
+    let mut links = node.corosync.iter().flat_map(|it| it.conf.nodes()).flat_map(|entry| &entry.addresses);
+    let is_bound = |(number, address): (&usize, &String)| {
+        port == format!("{}/udp", 5405 + number) && world.resolve(name, address) == world.resolve(at, host)
+    };
+    if is_closed || links.any(is_bound) {
         return "silent";
     }
     let open = match port.parse::<u16>() {

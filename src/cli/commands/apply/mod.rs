@@ -262,7 +262,15 @@ pub(crate) async fn apply_with_progress(
     let _deferred = interrupt.defer();
     let mut events = |event| progress.print(ui, &event);
     let max_wait = Duration::MAX;
-    let run = ApplyRun { allow, approval, timeout, max_wait, events: &mut events, stop: interrupt.stop() };
+    let run = ApplyRun {
+        allow,
+        approval,
+        exhausted: [].into(),
+        timeout,
+        max_wait,
+        events: &mut events,
+        stop: interrupt.stop(),
+    };
     let report = cluster.apply(run).await;
     progress.end();
     report.map_err(CliError::new)

@@ -1,14 +1,11 @@
 //! Why the links of a running Corosync cannot get the addresses of the spec. This is checked before the first change.
 
-use std::net::IpAddr;
-
-use super::route::{self, SPARE, changed_address, is_same_address};
-use crate::desired::{Hosts, corosync_conf, subjects};
-use crate::model::{Blocked, Cause, NodeName, Observed, Step, UnknownReason, Verb};
+use super::route::{self, SPARE, changed_address};
+use crate::desired::{corosync_conf, subjects};
+use crate::model::{Blocked, Cause, NodeName, Step, Verb};
+use crate::observed::addresses;
 use crate::observed::corosync::CorosyncState;
-use crate::observed::gluster::GlusterState;
 use crate::tools::corosync::{self, Keys, links};
-use crate::tools::node::{self, network};
 
 pub(in crate::plan) fn link_obstacle(state: &CorosyncState<'_>) -> Option<Step> {
     let desired = links::of(&state.desired);
@@ -18,8 +15,7 @@ pub(in crate::plan) fn link_obstacle(state: &CorosyncState<'_>) -> Option<Step> 
     let (_, old, new) = pairs.find_map(|(old, new)| changed_address(state, viewer, old, new))?;
     // A change that has begun must be able to start the Corosync of a node.
     let has_begun = running.contains_key(&SPARE) && !route::of_cluster(state).is_empty();
-    let blocked = storage_address(state, viewer)
-        .or_else(|| other_change(state, &cmap.keys))
+    let blocked = other_change(state, &cmap.keys)
         .or_else(|| missing_member(state).filter(|_| !has_begun))
         .or_else(|| state.answering().find_map(|(name, _)| missing_address(state, name)))?;
     let summary = format!("change an address of Corosync from {old} to {new}");
@@ -28,34 +24,6 @@ pub(in crate::plan) fn link_obstacle(state: &CorosyncState<'_>) -> Option<Step> 
 
 fn refused(because: String, hint: impl Into<String>) -> Blocked {
     Blocked::new(Cause::Refused, because, hint)
-}
-
-/// The bricks would stay at the old address, and be lost with it.
-fn storage_address(state: &CorosyncState<'_>, viewer: &NodeName) -> Option<Blocked> {
-    let spec = state.spec();
-    if spec.volumes.is_empty() {
-        return None;
-    }
-    let gluster = GlusterState::observed(state.cx);
-    let volumes = match &gluster.volumes {
-        Observed::Known(volumes) => volumes,
-        Observed::Unknown(UnknownReason::NotAsked) => return None,
-        _ => return Some(refused("the addresses of the bricks are unknown".to_owned(), "start glusterd on all nodes")),
-    };
-    let bricks = volumes.values().flat_map(|volume| &volume.bricks);
-    let mut hosts: Vec<(&NodeName, Vec<&String>)> =
-        bricks.filter_map(|brick| Some((gluster.node_of(brick)?, vec![&brick.host]))).collect();
-    for name in spec.nodes.keys() {
-        let peer = spec.nodes.keys().find_map(|other| gluster.pool.peer(other, name));
-        hosts.extend(peer.map(|peer| (name, peer.hostnames.iter().collect())));
-    }
-    let is_moved = |(name, hosts): &(&NodeName, Vec<&String>)| {
-        !hosts.iter().any(|host| is_same_address(state, viewer, host, spec.storage_of(name)))
-    };
-    let (name, hosts) = hosts.into_iter().find(is_moved)?;
-    let (old, new) = (hosts.first()?, spec.storage_of(name));
-    let because = format!("GlusterFS knows {name} as {old}, and bricklayer cannot change that to {new}");
-    Some(refused(because, format!("keep that address on {name}, and write `storage: {old}` in its `addresses`")))
 }
 
 /// A change of the votes has conditions of its own.
@@ -77,22 +45,6 @@ fn missing_member(state: &CorosyncState<'_>) -> Option<Blocked> {
 }
 
 fn missing_address(state: &CorosyncState<'_>, name: &NodeName) -> Option<Blocked> {
-    let (cx, spec) = (state.cx, state.spec());
-    let addresses = &spec.nodes[name].addresses;
-    corosync_conf::links(spec, name).into_iter().find_map(|host| {
-        let listed = [&addresses.cluster, &addresses.storage].into_iter().flatten().find(|it| it.name.as_str() == host);
-        let ip = if let Some(ip) = listed.and_then(|it| it.ip).filter(|_| spec.hosts == Hosts::Managed) {
-            Some(ip)
-        } else {
-            let resolved = cx.query(name, &node::names([host]));
-            resolved.known()?.get(host)?.first().and_then(|ip| ip.parse::<IpAddr>().ok())
-        };
-        let Some(ip) = ip.filter(|ip| !ip.is_loopback()) else {
-            let because = format!("{name} does not resolve {host} to an address of its network");
-            return Some(refused(because, "add the name to the DNS or to /etc/hosts on all nodes"));
-        };
-        let own = cx.query(name, &network::interfaces(&format!("{ip}/{}", if ip.is_ipv4() { 32 } else { 128 })));
-        let hint = "add it to the node, also for the next boot, and keep the old address until `apply` has ended";
-        own.known()?.is_empty().then(|| refused(format!("{name} does not have the address {ip}"), hint))
-    })
+    let mut hosts = corosync_conf::links(state.spec(), name).into_iter();
+    hosts.find_map(|host| addresses::missing_address(state.cx, name, name, host))
 }

@@ -3,10 +3,10 @@
 use std::collections::btree_map::Entry;
 
 use crate::model::NodeName;
+use crate::observed::addresses::is_same_address;
 use crate::observed::corosync::CorosyncState;
 use crate::tools::corosync::Cmap;
 use crate::tools::corosync::links::{self, Link, Links};
-use crate::tools::node;
 
 /// The number of the link that carries the cluster while the others are replaced. A spec has at most two.
 pub(super) const SPARE: u8 = 2;
@@ -41,12 +41,7 @@ pub(super) fn changed_address<'l>(
     new: &'l Link,
 ) -> Option<(&'l String, &'l String, &'l String)> {
     let mut pairs = old.iter().filter_map(|(node, old)| Some((node, old, new.get(node)?)));
-    pairs.find(|(_, old, new)| !is_same_address(state, viewer, old, new))
-}
-
-pub(super) fn is_same_address(state: &CorosyncState<'_>, viewer: &NodeName, one: &str, other: &str) -> bool {
-    let resolved = || state.cx.query(viewer, &node::names([one, other]));
-    one == other || resolved().known().is_some_and(|all| all.get(one) == all.get(other))
+    pairs.find(|(_, old, new)| !is_same_address(state.cx, viewer, old, new))
 }
 
 fn route(mut now: Links, desired: &Links, differs: impl Fn(&Link, &Link) -> bool) -> Vec<Hop> {

@@ -1,30 +1,34 @@
-//! Plans `cluster stop` and `cluster start`, for a planned power outage.
+//! Plans `cluster stop` and `cluster start`, for a planned power outage, and `cluster readdress`, which uses both.
 //!
 //! A stopped cluster has three records. A marker file on each node keeps `apply` and `watch` away. Pacemaker's property
 //! `stop-all-resources` stops the services without moving them, and leaves their roles as they are. A hold keeps the
 //! daemons from starting at boot, so that no replica changes and no node is fenced while the power returns.
 
 mod obstacles;
+mod readdress;
 mod start;
 mod stop;
 
 use crate::desired::{MountState, VolumeState, subjects};
 use crate::model::{AbsPath, Blocked, Cause, Next, NodeName, Observed, Request, Verb, VolumeName};
 use crate::observed::gluster::GlusterState;
-use crate::observed::stopped::{StoppedCluster, is_marked};
+use crate::observed::stopped::StoppedCluster;
 use crate::observed::{PlanContext, systemd_units};
 use crate::plan::planner::Assessment;
 use crate::plan::requests::request::unknown;
 use crate::tools::systemd::Unit;
-use crate::tools::{mount, power};
+use crate::tools::{mount, node, power};
 
+pub(super) use readdress::Readdress;
 pub(super) use start::StartCluster;
 pub(super) use stop::StopCluster;
 
 /// Replaces all steps with one that is blocked, if the cluster was stopped on purpose.
 pub(in crate::plan) fn leave_stopped(cx: &PlanContext<'_>, found: &mut Assessment) {
     // A stop cannot continue while Pacemaker waits for a fencing.
-    if let Some(Request::StopCluster { .. } | Request::StartCluster { .. } | Request::ConfirmOff(_)) = cx.intent.request
+    if let Some(
+        Request::StopCluster { .. } | Request::StartCluster { .. } | Request::Readdress | Request::ConfirmOff(_),
+    ) = cx.intent.request
     {
         return;
     }
@@ -38,6 +42,8 @@ pub(in crate::plan) fn leave_stopped(cx: &PlanContext<'_>, found: &mut Assessmen
 struct PoweredNode<'a> {
     name: &'a NodeName,
     is_marked: bool,
+    /// Whether the marker is that of `cluster readdress`.
+    is_moving: bool,
     is_held: bool,
     units: systemd_units::Units,
     /// The paths at which a volume is mounted.
@@ -65,9 +71,18 @@ impl<'a> PoweredNode<'a> {
 
     fn observed(cx: &PlanContext<'a>, name: &'a NodeName) -> Result<Self, Blocked> {
         let units = systemd_units::of_node(cx, name);
-        match (is_marked(cx, name), cx.query(name, &power::held()), cx.query(name, &mount::gluster_mounts())) {
-            (Some(is_marked), Observed::Known(is_held), Observed::Known(mounts)) if units.known().is_some() => {
-                Ok(Self { name, is_marked, is_held: *is_held, units, mounted: mounts.keys().cloned().collect() })
+        let marker = cx.query(name, &node::text_of(power::STOPPED));
+        match (marker.known(), cx.query(name, &power::held()), cx.query(name, &mount::gluster_mounts())) {
+            (Some(marker), Observed::Known(is_held), Observed::Known(mounts)) if units.known().is_some() => {
+                let is_moving = marker.as_deref().and_then(power::moving_nodes).is_some();
+                Ok(Self {
+                    name,
+                    is_marked: marker.is_some(),
+                    is_moving,
+                    is_held: *is_held,
+                    units,
+                    mounted: mounts.keys().cloned().collect(),
+                })
             }
             _ => Err(unknown(cx, format!("the state of {name} is unknown"))),
         }

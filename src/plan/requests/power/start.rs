@@ -5,6 +5,7 @@
 
 use super::{PoweredNode, started_volumes};
 use crate::desired::{Brick, Spec, conditions, subjects};
+use crate::features::addresses::state::StoredAddresses;
 use crate::model::{Blocked, Cause, Condition, Difference, Lane, Next, NodeName, Observed, Sentence, Step};
 use crate::model::{SubjectKind, SubjectState, Verb, Work};
 use crate::observed::PlanContext;
@@ -36,6 +37,10 @@ impl RequestPlanner for StartCluster {
             found.met(self.goal(cx.spec));
             return await_services(cx, found);
         }
+        let moved = match nodes.iter().any(|node| node.is_moving).then(|| new_addresses(cx)).transpose() {
+            Ok(moved) => moved,
+            Err(blocked) => return found.add_step(refusal(cx, blocked)),
+        };
         let mut start = Startup { cx, nodes: &nodes, phases: Sequence::new(cx.spec) };
         start.release(found);
         if !self.degraded {
@@ -46,6 +51,9 @@ impl RequestPlanner for StartCluster {
             let pacemaker = PacemakerState::observed(cx);
             start.start_corosync();
             start.start_pacemaker(&pacemaker);
+            if let (Some(moved), Some(pacemaker)) = (&moved, pacemaker.known()) {
+                start.change_addresses(moved, pacemaker);
+            }
             start.start_services(&pacemaker);
         }
         start.unmark();
@@ -81,6 +89,14 @@ impl RequestPlanner for StartCluster {
 
 fn refusal(cx: &PlanContext<'_>, blocked: Blocked) -> Step {
     blocked.step(&subjects::cluster(cx.spec), Verb::Begin, "start the cluster")
+}
+
+/// Nodes with different addresses in their files would reject each other.
+fn new_addresses<'a>(cx: &'a PlanContext<'a>) -> Result<StoredAddresses<'a>, Blocked> {
+    let stored = StoredAddresses::observed(cx)?;
+    let Some(edit) = stored.edits()?.into_iter().next() else { return Ok(stored) };
+    let because = format!("{} on {} does not have the addresses of the spec yet", edit.path, edit.node);
+    Err(Blocked::new(Cause::Refused, because, format!("run {} to continue", cx.suggest(Next::Readdress))))
 }
 
 /// The bricks of the spec that a started volume has. Empty while no glusterd runs.
@@ -204,6 +220,15 @@ impl Startup<'_, '_> {
         if !seen.known().is_some_and(have_joined) {
             let wait = self.phases.wait(Verb::Join, "Pacemaker to accept all nodes");
             self.phases.then(SubjectState::Ready, vec![wait]);
+        }
+    }
+
+    fn change_addresses(&mut self, moved: &StoredAddresses<'_>, PacemakerState { node, cib, .. }: &PacemakerState) {
+        let (configuration, why) = moved.in_cib(cib);
+        if !why.is_empty() {
+            let command = pacemaker::push(&configuration.to_string(), (cib.admin_epoch, cib.epoch));
+            let step = self.phases.run(node, Verb::Configure, "change the addresses in Pacemaker", command);
+            self.phases.then(SubjectState::Placed, vec![Step { why, ..step }.in_lane(Lane::Cib)]);
         }
     }
 

@@ -50,12 +50,25 @@ impl RequestPlanner for StopCluster {
 impl StopCluster {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) -> Result<(), Blocked> {
         let nodes = PoweredNode::all(cx, self.degraded, Next::StopDegraded)?;
-        let mut stop = Shutdown { cx, nodes: &nodes, phases: Sequence::new(cx.spec) };
+        if self.phases(cx, &nodes, found)?.finish(found) {
+            found.met(self.goal(cx.spec));
+        }
+        Ok(())
+    }
+
+    /// The phases that are left until nothing runs on the `nodes`.
+    pub(super) fn phases<'c>(
+        &self,
+        cx: &PlanContext<'c>,
+        nodes: &[PoweredNode<'c>],
+        found: &Assessment,
+    ) -> Result<Sequence, Blocked> {
+        let mut stop = Shutdown { cx, nodes, phases: Sequence::new(cx.spec) };
         stop.mark();
         // Stopped daemons no longer show that the replicas are in sync. The hold records it.
         if nodes.iter().any(|node| !node.is_held) {
             let of_replicas = || obstacles::of_replicas(cx, found).filter(|_| !self.degraded);
-            obstacles::of_services(cx, &nodes, self.degraded).or_else(of_replicas).map_or(Ok(()), Err)?;
+            obstacles::of_services(cx, nodes, self.degraded).or_else(of_replicas).map_or(Ok(()), Err)?;
             stop.stop_services()?;
             stop.unmount();
             for name in started_volumes(cx).into_iter().filter(|_| !self.degraded) {
@@ -67,10 +80,7 @@ impl StopCluster {
         stop.stop_units(SubjectState::OutOfTheCluster, Verb::Leave, "stop Pacemaker", [join_unit::UNIT, PACEMAKER]);
         stop.stop_units(SubjectState::Off, Verb::End, "stop Corosync", [QDEVICE, COROSYNC]);
         stop.stop_bricks()?;
-        if stop.phases.finish(found) {
-            found.met(self.goal(cx.spec));
-        }
-        Ok(())
+        Ok(stop.phases)
     }
 }
 

@@ -1,7 +1,5 @@
 //! Tests `service recover` and `node replace` without lockstep, where they change the bricks that the heal gate knows.
 
-use std::time::Duration;
-
 use crate::lab::functional::recovery::{COUNT, recover_without_node02};
 use crate::lab::harness::TUNED_SPEC;
 use crate::lab::soak::replace_node::{
@@ -10,9 +8,6 @@ use crate::lab::soak::replace_node::{
 use crate::lab::timing::failover::{SERVICE, VIP};
 use crate::lab::timing::heal_gate::deploy_without_lockstep;
 use crate::lab::timing::lockstep::cluster::WITHOUT_LOCKSTEP;
-
-/// The longest allowed interruption. Replacing the other node must not affect the service.
-const MAX_PAUSE: Duration = Duration::from_secs(3);
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
@@ -47,5 +42,6 @@ fn the_heal_gate_and_the_guard_follow_a_replaced_node_to_its_new_brick_path() {
     lab.sh("node01", "grep -q 'node02m /glvol00/brick2$' /etc/systemd/system/glusterd.service.d/bricklayer.conf");
     lab.apply(&spec).exits(0);
     assert_eq!(lab.plan(&spec).code, 0);
-    assert_nothing_lost(&lab, &spec, client, MAX_PAUSE);
+    // The database stops once, for the new path.
+    assert_nothing_lost(&lab, &spec, client, 2);
 }

@@ -1,4 +1,4 @@
-# query-store: prints the op-version of this node's glusterd, and the volumes that have the option `nfs.disable`.
+# query-op-version: prints the op-version of this node's glusterd, and the volumes that have the option `nfs.disable`.
 set -eu
 [ -e /var/lib/glusterd/glusterd.info ] || exit 0
 cd /var/lib/glusterd

@@ -1,0 +1,250 @@
+//! Takes a cluster through random changes of its life, with random interruptions. It must keep all files, and end like
+//! a new cluster with the last spec.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::failover::cluster::Cluster;
+use super::failover::power::{START, STOP, fulfil};
+use super::failover::shapes::PAIR;
+use super::migration::{DATABASE, assert_changed, assert_survives_a_cold_start, spec, with_files};
+use super::seeds::{Rng, check_seeds};
+use super::{comparison, node};
+use crate::model::{Intent, NodeName, NodeTurn, Request, Verb};
+use crate::transport::simulated::Schedule;
+
+/// The sets of a volume, and whether their last bricks are arbiters.
+struct RandomVolume {
+    sets: Vec<Vec<String>>,
+    has_arbiter: bool,
+    /// The numbers of the nodes that are not retired.
+    nodes: Vec<char>,
+    /// Every directory that was ever a brick.
+    used: BTreeSet<String>,
+}
+
+impl RandomVolume {
+    /// A new brick on a node that has none of `set`.
+    fn new_brick(&mut self, set: &[String], rng: &mut Rng) -> String {
+        let nodes: Vec<char> =
+            self.nodes.iter().copied().filter(|node| !set.iter().any(|brick| brick.starts_with(*node))).collect();
+        let node = *rng.pick(&nodes);
+        let brick = ('a'..='f').map(|path| format!("{node}{path}")).find(|brick| !self.used.contains(brick)).unwrap();
+        self.used.insert(brick.clone());
+        brick
+    }
+
+    fn change(&mut self, rng: &mut Rng) {
+        let mut sets = std::mem::take(&mut self.sets);
+        let (set, size) = (rng.below(sets.len()), sets[0].len());
+        match rng.below(4) {
+            0 if sets.len() > 1 => _ = sets.remove(set),
+            0 => {
+                sets.push((0..size).fold(Vec::new(), |set, _| [set.clone(), vec![self.new_brick(&set, rng)]].concat()));
+            }
+            1 | 2 => {
+                let place = rng.below(size);
+                sets[set].remove(place);
+                let new = self.new_brick(&sets[set], rng);
+                sets[set].insert(place, new);
+            }
+            _ => {
+                let (had_arbiter, gets_third) = (self.has_arbiter, size == 2 || rng.chance(50));
+                self.has_arbiter = gets_third && if size == 2 { rng.chance(50) } else { !had_arbiter };
+                for set in &mut sets {
+                    set.truncate(2);
+                    let third = gets_third.then(|| self.new_brick(set, rng));
+                    set.extend(third);
+                }
+            }
+        }
+        self.sets = sets;
+    }
+
+    /// Moves the bricks of a node to the others.
+    fn retire(&mut self, node: char, rng: &mut Rng) {
+        self.nodes.retain(|other| *other != node);
+        let mut sets = std::mem::take(&mut self.sets);
+        for set in &mut sets {
+            if let Some(place) = set.iter().position(|brick| brick.starts_with(node)) {
+                set[place] = self.new_brick(set, rng);
+            }
+        }
+        self.sets = sets;
+    }
+
+    fn text(&self, with_absent: bool) -> String {
+        let (size, present) = (self.sets[0].len(), self.sets.concat());
+        let absent: Vec<&str> =
+            self.used.iter().filter(|it| with_absent && !present.contains(it)).map(String::as_str).collect();
+        let arbiter = if self.has_arbiter { ", arbiter: 1" } else { "" };
+        format!("replica: {size}{arbiter} | {} | {}", present.join(" "), absent.join(" "))
+    }
+}
+
+/// The state of a cluster without the order of its bricks, its retired nodes, and which set has which files.
+fn configuration(cluster: &Cluster) -> comparison::NormalizedState {
+    let sorted = |word: &str| word.split(',').collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>().join(",");
+    let lines = comparison::normalize_configured(&cluster.sim.world(), &cluster.spec).into_iter();
+    let is_retired = |line: &str| cluster.spec.absent.nodes.iter().any(|node| line.starts_with(node.as_str()));
+    let lines = lines.filter(|line| line.split(' ').nth(1) != Some("directory") && !is_retired(line));
+    // Pacemaker keeps an empty set of attributes for a node that was in standby.
+    let is_empty_set = |line: &str| line.contains("<instance_attributes id=\"nodes-") && line.ends_with("/>");
+    let lines = lines.filter(|line| !is_empty_set(line) && !line.ends_with("</node>"));
+    let lines = lines.map(|line| if line.contains("<node ") { line.replace("/>", ">") } else { line });
+    lines.map(|line| line.split(' ').map(sorted).collect::<Vec<_>>().join(" ")).collect()
+}
+
+struct RandomLife {
+    rng: Rng,
+    cluster: Cluster,
+    volume: RandomVolume,
+    resources: &'static str,
+    /// The addresses of the spec by node number and key.
+    addresses: BTreeMap<(char, &'static str), String>,
+}
+
+impl RandomLife {
+    fn new(seed: u64) -> Self {
+        // Pacemaker makes a run several times slower.
+        let resources = if seed.is_multiple_of(10) { DATABASE } else { "" };
+        let (first, nodes) = (["1a", "2a", "3a"].map(str::to_owned), "1234".chars().collect());
+        let volume = RandomVolume { sets: vec![first.to_vec()], has_arbiter: false, nodes, used: first.into() };
+        let cluster = with_files(&spec(&volume.text(true), resources));
+        Self { rng: Rng::new(seed), cluster, volume, resources, addresses: BTreeMap::new() }
+    }
+
+    fn text(&self, with_absent: bool) -> String {
+        "1234".chars().fold(spec(&self.volume.text(with_absent), self.resources), |text, n| {
+            let own = self.addresses.iter().filter(|((node, _), _)| *node == n);
+            let own = own.map(|((_, key), host)| format!("{key}: {host}")).collect::<Vec<_>>().join(", ");
+            let state = if self.volume.nodes.contains(&n) { "" } else { ", state: absent" };
+            text.replace(&format!("id: {n}"), &format!("id: {n}, addresses: {{{own}}}{state}"))
+        })
+    }
+
+    /// Runs `apply` or a request to its end, after up to two interruptions.
+    #[track_caller]
+    fn complete(&mut self, request: Option<Request>) {
+        for _ in 0..self.rng.below(3) {
+            let longest = *self.rng.pick(&[2000, 8000]);
+            let limit = Duration::from_millis(self.rng.below(longest) as u64);
+            let _ = self.cluster.reconcile(request.clone(), limit, Schedule::none());
+            self.cluster.pass(self.rng.below(20) as u64);
+        }
+        match request {
+            Some(request) => fulfil(&self.cluster, request),
+            None => self.cluster.converge(),
+        }
+    }
+
+    fn apply(&mut self) {
+        self.cluster.set_spec(&self.text(true));
+        self.complete(None);
+    }
+
+    fn change_bricks(&mut self) {
+        self.volume.change(&mut self.rng);
+        self.apply();
+    }
+
+    fn retire(&mut self) {
+        if self.volume.nodes.len() < 4 {
+            return self.change_bricks();
+        }
+        let retired = *self.rng.pick(&self.volume.nodes);
+        self.volume.retire(retired, &mut self.rng);
+        self.apply();
+    }
+
+    /// Adds the address `key` to these nodes, or removes it from those that have it.
+    fn toggle(&mut self, nodes: &[char], key: &'static str, suffix: char) {
+        for n in nodes {
+            if self.addresses.remove(&(*n, key)).is_none() {
+                self.addresses.insert((*n, key), format!("n{n}{suffix}"));
+            }
+        }
+        self.cluster.set_spec(&self.text(true));
+    }
+
+    fn move_corosync(&mut self) {
+        self.toggle(&self.volume.nodes.clone(), "cluster", 'h');
+        self.apply();
+    }
+
+    fn move_storage(&mut self) {
+        let all = self.volume.nodes.clone();
+        let nodes = if self.rng.chance(50) { vec![*self.rng.pick(&all)] } else { all };
+        self.toggle(&nodes, "storage", 's');
+        self.stop_and_start(Request::Readdress);
+    }
+
+    fn stop_and_start(&mut self, stop: Request) {
+        self.complete(Some(stop));
+        for n in self.rng.subset(50, &self.volume.nodes) {
+            self.cluster.sim.world().cut_power(&node(&format!("n{n}")), Some(5000));
+        }
+        self.cluster.pass(30);
+        self.complete(Some(START));
+    }
+
+    /// One turn of `node reboot`.
+    fn reboot(&mut self) {
+        let name: NodeName = node(&format!("n{}", self.rng.pick(&self.volume.nodes)));
+        let id = self.rng.next().to_string();
+        self.complete(Some(Request::Update(NodeTurn {
+            node: name.clone(),
+            nodes: vec![name.clone()],
+            id,
+            command: None,
+        })));
+        self.complete(Some(Request::Resume(name)));
+    }
+
+    fn remove_and_deploy(&mut self) {
+        self.cluster.set_spec(&format!("{}state: absent\n", self.text(true)));
+        self.complete(None);
+        self.apply();
+    }
+
+    fn change(&mut self) {
+        match self.rng.below(10) {
+            0 => self.retire(),
+            1 | 2 => self.move_storage(),
+            3 if self.cluster.spec.has_manager() => self.move_corosync(),
+            4 => self.reboot(),
+            5 => self.stop_and_start(STOP),
+            6 => self.remove_and_deploy(),
+            _ => self.change_bricks(),
+        }
+    }
+}
+
+#[test]
+fn random_changes_with_interruptions_end_like_a_new_cluster() {
+    check_seeds(2, &[], "random_changes_with_interruptions_end_like_a_new_cluster", |seed| {
+        let mut life = RandomLife::new(seed);
+        for _ in 0..4 {
+            life.change();
+            assert_changed(&life.cluster);
+        }
+        let [changed, new] = [&life.cluster, &with_files(&life.text(false))].map(configuration);
+        if life.cluster.spec.has_manager() {
+            assert_survives_a_cold_start(&life.cluster);
+        }
+        if changed == new { Ok(()) } else { Err(comparison::diff(&changed, &new)) }
+    });
+}
+
+#[test]
+fn an_update_continues_once_the_corosync_that_it_has_started_is_a_member() {
+    let (cluster, command) = (PAIR.deployed(), Some("true".to_owned()));
+    let turn = NodeTurn { node: node("node02"), nodes: vec![node("node02")], id: "1".to_owned(), command };
+    fulfil(&cluster, Request::Drain(node("node02")));
+    let _ = cluster.reconcile(Some(Request::Update(turn.clone())), Duration::from_secs(10), Schedule::none());
+    cluster.pass(60);
+    cluster.run("node02", "systemctl start corosync");
+    let (plan, _) = cluster.observe_with(&Intent { request: Some(Request::Update(turn.clone())), ..Intent::default() });
+    assert!(plan.waiting().any(|step| step.verb == Verb::Join), "{:#?}", plan.steps);
+    fulfil(&cluster, Request::Update(turn));
+}
