@@ -6,6 +6,7 @@
 mod bench;
 pub mod cli;
 pub mod desired;
+mod drill;
 pub(crate) mod features;
 mod import;
 mod input;

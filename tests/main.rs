@@ -6,6 +6,7 @@ mod backups;
 mod binary;
 mod conformance;
 mod docs;
+mod drill;
 mod failure_messages;
 mod import;
 mod input;

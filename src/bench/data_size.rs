@@ -5,15 +5,17 @@ use crate::bench::testbed::Capacity;
 
 /// The size of pgbench's smallest database. All sizes in this file are in MiB.
 const SMALLEST: u64 = 15;
-const LARGE_FILE: u64 = 1024;
+const LARGE_FILE: u64 = 256;
+/// A replicated volume loads this in about 20 s.
+const DATABASE: u64 = 150;
 /// A fixed allowance in MiB, added to a benchmark's estimated need for disk space and for memory.
 const OVERHEAD: u64 = 64;
 /// The MiB of WAL that pgbench is assumed to write per second (20,000 transactions).
 const WAL_PER_SECOND: u64 = 10;
 
-/// The default benchmark size in MiB: four times `shared_buffers`, to exceed the cache, or 1 GiB without a database.
+/// The default benchmark size in MiB.
 pub(super) fn default(capacity: &Capacity) -> u64 {
-    if capacity.shared_buffers == 0 { LARGE_FILE } else { 4 * capacity.shared_buffers }
+    if capacity.shared_buffers == 0 { LARGE_FILE } else { DATABASE }
 }
 
 /// Chooses the benchmark size in MiB. The default is halved until it fits; a requested size that does not fit is an
@@ -27,6 +29,14 @@ pub(super) fn choose(requested: Option<u64>, capacity: &Capacity, seconds: u64) 
         Some(size) if requested.is_none() => Ok(size),
         fits => Err(BenchError::TooLarge { size: first, resource, needed, available, fits }),
     }
+}
+
+/// Halves the size of a database until it loads in about 30 s. Measured: one MiB takes as long as 70 synced writes.
+pub(super) fn for_latency(mut size: u64, write_ms: f64) -> u64 {
+    while size / 2 >= SMALLEST && f64::from(u32::try_from(size).unwrap_or(u32::MAX)) * 70.0 * write_ms > 30_000.0 {
+        size /= 2;
+    }
+    size
 }
 
 /// The first of volume space, local space and memory that is too small for a benchmark, with MiB needed and available.
@@ -57,10 +67,15 @@ mod tests {
 
     #[test]
     fn the_default_size_shrinks_until_it_fits() {
-        assert_eq!(choose(None, &database(7000), 30), Ok(4096));
-        assert_eq!(choose(None, &Capacity { is_brick_disk: true, ..database(7000) }, 30), Ok(1024));
-        assert_eq!(choose(None, &Capacity { memory: 1400, ..database(7000) }, 30), Ok(512));
+        assert_eq!(choose(None, &database(7000), 30), Ok(150));
+        assert_eq!(choose(None, &Capacity { is_brick_disk: true, ..database(1300) }, 30), Ok(75));
+        assert_eq!(choose(None, &Capacity { memory: 200, ..database(7000) }, 30), Ok(37));
         assert!(matches!(choose(None, &database(100), 30), Err(BenchError::TooLarge { fits: None, .. })));
+    }
+
+    #[test]
+    fn a_slow_volume_gets_a_smaller_database() {
+        assert_eq!([1.9, 5.0, 37.0].map(|ms| for_latency(DATABASE, ms)), [150, 75, 18]);
     }
 
     #[test]

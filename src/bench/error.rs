@@ -1,7 +1,7 @@
 //! The reasons why a benchmark does not start or has no result.
 
 use crate::model::{NodeName, ReadError, ServiceName, UnknownReason};
-use crate::run::lease::LeaseError;
+use crate::run::direct::DirectError;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum BenchError {
@@ -19,11 +19,7 @@ pub(crate) enum BenchError {
     #[error("a benchmark of {size} MiB needs {needed} MiB of {resource}, but only {available} MiB are available")]
     TooLarge { size: u64, resource: &'static str, needed: u64, available: u64, fits: Option<u64> },
     #[error(transparent)]
-    Lease(#[from] LeaseError),
-    #[error("the journal cannot be written: {0}")]
-    Journal(String),
-    #[error("a command of the benchmark failed on {node}: {reason}")]
-    Command { node: NodeName, reason: String },
+    Command(#[from] DirectError),
     #[error(transparent)]
     Output(#[from] ReadError),
     #[error("the restart of service {0} did not finish: {1}")]

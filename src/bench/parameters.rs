@@ -1,5 +1,7 @@
 //! Decides from the observed state where a benchmark runs, with which workloads and how much data.
 
+use std::time::Duration;
+
 use super::data_size;
 use super::error::BenchError;
 use crate::bench::testbed::{self, BenchServer, Testbed};
@@ -15,6 +17,8 @@ pub(crate) struct BenchOptions {
     pub(crate) size_mib: Option<u64>,
     pub(crate) effort: Effort,
     pub(crate) may_restart: bool,
+    /// No further run begins if it would end after this time.
+    pub(crate) budget: Option<Duration>,
 }
 
 /// The resolved parameters of a benchmark: its service, node, data size and workloads.
@@ -26,6 +30,7 @@ pub(crate) struct BenchSetup {
     pub(crate) testbed: Testbed,
     pub(crate) size_mib: u64,
     pub(crate) effort: Effort,
+    pub(super) budget: Option<Duration>,
     pub(crate) workloads: Vec<Workload>,
     pub(crate) notes: Vec<String>,
     /// Advice on tuning the database settings, if any. `status` prints this message too.
@@ -56,6 +61,7 @@ impl BenchSetup {
             node: node.clone(),
             size_mib,
             effort: options.effort,
+            budget: options.budget,
             workloads: workloads(&testbed, options),
             notes: notes(&testbed, options, size_mib),
             suggested_settings,

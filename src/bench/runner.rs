@@ -1,19 +1,19 @@
 //! Runs the commands of a benchmark on one node, and removes its data afterwards.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use super::bottlenecks;
+use tokio::time::Instant;
+
 use super::error::BenchError;
 use super::parameters::BenchSetup;
+use super::{bottlenecks, data_size};
 use crate::bench::testbed::{self, Sample, Testbed};
 use crate::model::{
-    Allow, Benchmark, Command, Facts, Failure, Intent, NodeName, Outcome, Report, Request, Risk, Side, StepId, Verdict,
-    Work, Workload,
+    Allow, Benchmark, Command, Effort, Facts, Intent, NodeName, Request, Risk, Side, Verdict, Workload,
 };
-use crate::run::journal::JournalEntry;
-use crate::run::lease::Leases;
+use crate::run::direct::DirectCommands;
 use crate::run::reconcile::Reconciler;
-use crate::tools::error_message;
 
 /// A progress event of a benchmark: the result of one measurement that has just finished.
 pub(crate) struct BenchEvent {
@@ -30,7 +30,8 @@ pub(crate) struct BenchRunner<'a> {
     reconciler: &'a Reconciler<'a>,
     node: &'a NodeName,
     testbed: &'a Testbed,
-    leases: Leases,
+    commands: DirectCommands<'a>,
+    began: Instant,
 }
 
 impl<'a> BenchRunner<'a> {
@@ -39,10 +40,9 @@ impl<'a> BenchRunner<'a> {
         node: &'a NodeName,
         testbed: &'a Testbed,
     ) -> Result<Self, BenchError> {
-        let leases = Leases::new(reconciler.owner.clone(), reconciler.is_gone);
-        let mut runner = Self { reconciler, node, testbed, leases };
-        runner.take_lease().await?;
-        Ok(runner)
+        let mut commands = DirectCommands::new(reconciler, "bench");
+        commands.lease([node]).await?;
+        Ok(Self { reconciler, node, testbed, commands, began: reconciler.transport.now() })
     }
 
     pub(crate) async fn run(
@@ -56,8 +56,16 @@ impl<'a> BenchRunner<'a> {
         self.execute(self.testbed.create_folders()).await?;
         let hosts: Vec<&str> = volume.bricks.iter().map(|brick| spec.storage_of(&brick.node)).collect();
         let write_latency = testbed::read_latency(&self.execute(self.testbed.latency(&hosts)).await?)?;
+        let setup = &match (setup.budget, &self.testbed.server) {
+            (Some(_), Some(_)) => {
+                BenchSetup { size_mib: data_size::for_latency(setup.size_mib, write_latency.total_ms), ..setup.clone() }
+            }
+            _ => setup.clone(),
+        };
         let connection_note = self.create_databases().await?;
-        let samples = self.measure_all(setup, events).await?;
+        let (samples, runs) = self.measure_all(setup, events).await?;
+        let time_note = (runs < setup.effort.runs)
+            .then(|| "more runs would exceed five minutes; `--runs` sets their number".to_owned());
         let compare = |&workload: &Workload| {
             let [on_volume, on_disk] = [Side::Replicated, Side::Local].map(|side| &samples[&(workload, side)]);
             bottlenecks::compare(workload, on_volume, on_disk, write_latency)
@@ -70,9 +78,9 @@ impl<'a> BenchRunner<'a> {
             at: self.reconciler.clock.now(),
             tool: self.testbed.tool(),
             size_mib: setup.size_mib,
-            effort: setup.effort,
+            effort: Effort { runs, ..setup.effort },
             write_latency,
-            notes: setup.notes.iter().cloned().chain(connection_note).collect(),
+            notes: setup.notes.iter().cloned().chain(connection_note).chain(time_note).collect(),
             advice: bottlenecks::advice(setup, volume, &results),
             results,
         })
@@ -81,7 +89,7 @@ impl<'a> BenchRunner<'a> {
     /// Removes the data of this and of earlier benchmarks from the node, and releases its lease.
     pub(crate) async fn finish(mut self) -> Result<(), BenchError> {
         let result = self.clean().await;
-        self.leases.release(self.reconciler.transport).await;
+        self.commands.release().await;
         result
     }
 
@@ -109,9 +117,10 @@ impl<'a> BenchRunner<'a> {
         &mut self,
         setup: &BenchSetup,
         events: &mut dyn FnMut(BenchEvent),
-    ) -> Result<Samples, BenchError> {
+    ) -> Result<(Samples, u16), BenchError> {
         let mut samples = Samples::new();
         for run in 1..=setup.effort.runs {
+            let run_began = self.reconciler.transport.now();
             for side in [Side::Replicated, Side::Local] {
                 for &workload in &setup.workloads {
                     let sample = self.measure(setup, side, workload).await?;
@@ -119,8 +128,12 @@ impl<'a> BenchRunner<'a> {
                     samples.entry((workload, side)).or_default().push(sample);
                 }
             }
+            let now = self.reconciler.transport.now();
+            if !has_time(setup.budget, now - self.began, now - run_began) {
+                return Ok((samples, run));
+            }
         }
-        Ok(samples)
+        Ok((samples, setup.effort.runs))
     }
 
     /// Measures one workload once. Ctrl-C cancels the measurement at once; the cleanup later stops it on the node.
@@ -153,56 +166,32 @@ impl<'a> BenchRunner<'a> {
         let report =
             Reconciler { stop, ..self.reconciler.clone() }.run_after(&mut Facts::default(), intent, &mut |_| {}).await;
         // That run has released the lease.
-        self.leases.lose(self.node);
+        self.commands.forget(self.node);
         if report.verdict == Verdict::UpToDate {
             Ok(())
         } else {
-            Err(BenchError::Restart(setup.service.clone(), obstacle(&report)))
+            Err(BenchError::Restart(setup.service.clone(), report.obstacle().to_owned()))
         }
     }
 
-    async fn take_lease(&mut self) -> Result<(), BenchError> {
-        let transport = self.reconciler.transport;
-        if !self.leases.is_fresh(self.node, transport.now()) {
-            self.leases.take(transport, &[self.node.clone()].into()).await?;
-        }
-        Ok(())
-    }
-
-    /// Runs a benchmark command under the node's lease, logs it in the journal, and returns its standard output.
     async fn execute(&mut self, command: Command) -> Result<String, BenchError> {
-        self.take_lease().await?;
-        self.log(&command, None)?;
-        let result = match self.run_with_lease(&command).await {
-            Ok(output) if output.success() => Ok(output.stdout),
-            Ok(output) => Err(error_message(&output)),
-            Err(failure) => Err(failure.to_string()),
-        };
-        self.log(&command, Some(result.as_ref().map_or_else(Clone::clone, |_| "Done".to_owned())))?;
-        result.map_err(|reason| BenchError::Command { node: self.node.clone(), reason })
-    }
-
-    async fn run_with_lease(&mut self, command: &Command) -> Outcome {
-        let (transport, lease) = (self.reconciler.transport, self.leases.lease().clone());
-        let running = transport.run(self.node, std::slice::from_ref(command), Some(&lease));
-        let outcome = self.leases.renew_during(transport, running).await.pop();
-        outcome.unwrap_or_else(|| Err(Failure::Lost("no result".into())))
-    }
-
-    fn log(&self, command: &Command, outcome: Option<String>) -> Result<(), BenchError> {
-        let Reconciler { clock, owner, journal, .. } = self.reconciler;
-        let id = StepId("bench".to_owned());
-        let entry = JournalEntry { outcome, ..JournalEntry::new(clock.now(), owner, &id, self.node, command) };
-        journal.write(&entry).map_err(|error| BenchError::Journal(error.to_string()))
+        Ok(self.commands.run(self.node, &command).await?)
     }
 }
 
-/// Why a reconcile run did not finish: its first failed or blocked step, or else the time limit.
-fn obstacle(report: &Report) -> String {
-    let blocked = report.left.blocked().filter_map(|planned| match &planned.step.work {
-        Work::Blocked(blocked) => Some(blocked.because.as_str()),
-        _ => None,
-    });
-    let mut reasons = report.failed.iter().map(|failed| failed.why.as_str()).chain(blocked);
-    reasons.next().unwrap_or("the time limit was reached").to_owned()
+/// Whether another run would end within `budget`, if the last one took `last`.
+fn has_time(budget: Option<Duration>, elapsed: Duration, last: Duration) -> bool {
+    budget.is_none_or(|budget| elapsed + last <= budget)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_that_would_exceed_the_budget_does_not_begin() {
+        let [budget, elapsed, fast, slow] = [240, 170, 70, 80].map(Duration::from_secs);
+        assert!(has_time(Some(budget), elapsed, fast) && has_time(None, elapsed, slow));
+        assert!(!has_time(Some(budget), elapsed, slow));
+    }
 }

@@ -29,8 +29,8 @@ use options::{GlobalOptions, LogFormat, OutputFormat};
 #[cfg(feature = "simulator")]
 use crate::cli::commands::simulate;
 use crate::cli::commands::{
-    apply, backup, bench, completions, explain, fence, import, init, key, man, node, plan, power, render, runbook,
-    schema, service, status, validate, volume, watch,
+    apply, backup, bench, completions, drill, explain, fence, import, init, key, man, node, plan, power, render,
+    runbook, schema, service, status, validate, volume, watch,
 };
 use crate::view::{Colour, Ui};
 
@@ -78,6 +78,7 @@ enum CliCommand {
     Node(node::NodeArgs),
     Cluster(power::ClusterArgs),
     Fence(fence::FenceArgs),
+    Drill(drill::DrillArgs),
     Backup(backup::BackupArgs),
     Key(key::KeyArgs),
     Bench(bench::BenchArgs),
@@ -136,6 +137,7 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
         CliCommand::Node(args) => block_on(node::run(&args, &mut ui, global)),
         CliCommand::Cluster(args) => block_on(power::run(&args, &mut ui, global)),
         CliCommand::Fence(args) => block_on(fence::run(&args, &mut ui, global)),
+        CliCommand::Drill(args) => block_on(drill::run(&args, &mut ui, global)),
         CliCommand::Backup(args) => block_on(backup::run(&args, &mut ui, global)),
         CliCommand::Key(args) => block_on(key::run(&args, &mut ui, global)),
         CliCommand::Bench(args) => block_on(bench::run(&args, &mut ui, global)),

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::resource_type::LocatedSecret;
-use crate::desired::{Brick, Resource, Spec, Volume};
-use crate::model::{Chapter, Condition, Findings, NodeName, ServiceName, Status, Step, VolumeName};
+use crate::desired::{Brick, Mount, Resource, Spec, Volume};
+use crate::model::{Chapter, Condition, Findings, NodeName, Script, ServiceName, Status, Step, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::pacemaker::PacemakerState;
@@ -12,6 +12,19 @@ use crate::plan::planner::Assessment;
 use crate::tools::node::NodeFacts;
 use crate::tools::node::host::HostSetup;
 use crate::tools::pacemaker::FailedOperation;
+
+/// A script that writes to a service during a drill. `src/drill/scripts/README.md` lists its actions.
+pub(crate) struct DrillClient {
+    pub(crate) script: Script,
+    /// The mount that stores the writes.
+    pub(crate) mount: Mount,
+    /// The arguments after those that all clients have.
+    pub(crate) args: Vec<String>,
+    /// What it writes, and where: `rows to the table t`.
+    pub(crate) target: String,
+    /// Whether it can kill the processes of the service.
+    pub(crate) can_crash: bool,
+}
 
 /// A type of resource, or an optional section of the spec. Every method is called for every spec, so it first looks up
 /// whether the spec uses the feature. By default, a method adds nothing.
@@ -95,6 +108,11 @@ pub(crate) trait Feature: Sync {
 
     /// Adds what else would prevent a takeover.
     fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps) {}
+
+    /// The client with which a drill writes to `service` on `node`. Without one, it writes to a file.
+    fn drill_client(&self, cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<DrillClient> {
+        None
+    }
 
     /// Why the cluster is degraded, for `status`.
     fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {

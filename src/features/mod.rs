@@ -30,6 +30,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::model::{InvalidValue, ResourceId};
 
+pub(crate) use feature::DrillClient;
 use feature::Feature;
 pub use ip::{Cidr, Ip};
 pub use lsb::Lsb;

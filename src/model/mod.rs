@@ -49,6 +49,10 @@ pub use reports::backups::{BackupList, BackupOutcome, BackupStatus, RepositoryCo
 pub use reports::benchmark::{
     Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency,
 };
+pub use reports::drill::{
+    DrillOutcome, DrillRecord, DrillReport, DrillScenario, DrillStatus, PausePhase, PhaseTime, ScenarioResult,
+    ScenarioTimes, SkippedScenario,
+};
 pub use reports::explanation::Explanation;
 pub use reports::failover::{FailoverStatus, NodeFailure};
 pub use reports::history::{Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, Reason};

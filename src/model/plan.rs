@@ -103,6 +103,8 @@ pub enum Request {
     Rotate(Rotation),
     /// Save in the CIB how long it took to fence the node, in milliseconds.
     Measured(NodeName, u64),
+    /// Save this record of a drill in the CIB.
+    Drilled(ServiceName, String),
 }
 
 /// The keys that `key rotate` replaces.
@@ -206,6 +208,15 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// The reason of the first blocked step.
+    #[must_use]
+    pub fn first_obstacle(&self) -> Option<&str> {
+        self.blocked().find_map(|planned| match &planned.step.work {
+            Work::Blocked(blocked) => Some(blocked.because.as_str()),
+            _ => None,
+        })
+    }
+
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.steps.is_empty()

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::PlanContext;
 use crate::desired::{ServiceState, Spec};
-use crate::model::{NodeName, NodeQuery, Observed, ServiceName, UnknownReason};
+use crate::model::{DrillRecord, NodeName, NodeQuery, Observed, ServiceName, UnknownReason};
 use crate::tools::pacemaker::{self, Cib, MEASURED, PartitionState, ResourceState};
 use crate::tools::xml::Element;
 
@@ -107,6 +107,10 @@ impl PacemakerState {
     /// The query for [`Self::cib`], for a wait that ends when a heal gate has opened.
     pub(crate) fn cib_query(&self) -> NodeQuery {
         NodeQuery { node: self.node.clone(), command: pacemaker::cib().command }
+    }
+
+    pub(crate) fn last_drill(&self, service: &ServiceName) -> Option<DrillRecord> {
+        DrillRecord::parse(self.cib.own_property(&DrillRecord::property(service))?)
     }
 
     /// How long it took to fence each node, as measured by `fence test`.

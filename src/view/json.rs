@@ -79,7 +79,7 @@ mod tests {
     use schemars::JsonSchema;
     use schemars::generate::SchemaSettings;
 
-    use super::super::{apply_report, benchmark, import_report, outage_history, plan_text, status};
+    use super::super::{apply_report, benchmark, drill, import_report, outage_history, plan_text, status};
     use super::*;
     use crate::model::{
         BackupList, BackupName, BackupOutcome, RepositoryContents, ServiceList, ServicePhase, StoredBackup,
@@ -132,6 +132,12 @@ mod tests {
             "Output of `bricklayer bench -o json`",
             &Document::new(benchmark::tests::sample_benchmark(), None),
         );
+    }
+
+    #[test]
+    fn the_drill_schema_is_up_to_date() {
+        let document = Document::new(drill::tests::sample_drill(), None);
+        assert_schema("drill", "Output of `bricklayer drill -o json`", &document);
     }
 
     #[test]

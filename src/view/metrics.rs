@@ -5,6 +5,7 @@
 use std::fmt::Display;
 use std::path::Path;
 use std::sync::atomic::AtomicU64;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use prometheus_client::encoding::prometheus_text;
@@ -24,6 +25,7 @@ pub use prometheus_text::CONTENT_TYPE;
 const MAX_LISTED_STEPS: usize = 8;
 
 type Gauge = prometheus_client::metrics::gauge::Gauge<u64, AtomicU64>;
+type FractionGauge = prometheus_client::metrics::gauge::Gauge<f64, AtomicU64>;
 type Labels = Vec<(&'static str, String)>;
 /// The labels and value of a Prometheus sample. The label `cluster` is added later.
 type MetricSample = (Labels, u64);
@@ -112,6 +114,7 @@ pub fn text(metrics: &Metrics<'_>) -> String {
     families.add_nodes();
     families.add_services();
     families.add_failover();
+    families.add_drills();
     families.add_storage();
     families.add_backups();
     families.add_certificates();
@@ -228,6 +231,27 @@ impl<'a> Families<'a> {
                 })
             })
         });
+    }
+
+    fn add_drills(&mut self) {
+        let help = "When the last drill of the service began. The result is passed, failed or interrupted";
+        self.of_manager("drill_last_timestamp_seconds", help, |manager| {
+            manager.drills.iter().filter_map(|it| {
+                Some(sample([("service", &it.service), ("result", &it.outcome.word())], seconds(it.at)?))
+            })
+        });
+        self.of_manager("drill_lost_writes", "The acknowledged writes that the last drill has lost", |manager| {
+            manager.drills.iter().filter_map(|it| Some(sample([("service", &it.service)], it.lost_writes?)))
+        });
+        let pauses = Family::<Labels, FractionGauge>::default();
+        for ClusterMetrics { cluster, observed, .. } in self.clusters {
+            for drill in observed.iter().flat_map(|it| &it.status.manager).flat_map(|manager| &manager.drills) {
+                let Some(ms) = drill.longest_pause_ms else { continue };
+                let (labels, ms) = of_cluster(cluster, sample([("service", &drill.service)], ms));
+                pauses.get_or_create(&labels).set(Duration::from_millis(ms).as_secs_f64());
+            }
+        }
+        self.registry.register("drill_pause_seconds", "The longest pause of the client in the last drill", pauses);
     }
 
     fn add_storage(&mut self) {

@@ -9,6 +9,7 @@ pub mod benchmark;
 mod buffer;
 pub mod diagnostics;
 pub mod dot;
+pub mod drill;
 pub mod explain;
 pub mod import_report;
 pub mod json;

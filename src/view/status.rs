@@ -2,11 +2,12 @@
 
 use jiff::Timestamp;
 
+use super::drill;
 use super::plan_text::heading;
 use super::text::{Paint, Piece, TextStyle, WrappedText, clean, format_age};
 use crate::model::{
-    BackupStatus, BrickStatus, CertificateStatus, FailoverStatus, FencedStatus, FencingStatus, Finding, Health,
-    Installed, LockstepStatus, ManagerStatus, MemberPhase, MemberStatus, MountStatus, NodeFailure, NodeName,
+    BackupStatus, BrickStatus, CertificateStatus, DrillStatus, FailoverStatus, FencedStatus, FencingStatus, Finding,
+    Health, Installed, LockstepStatus, ManagerStatus, MemberPhase, MemberStatus, MountStatus, NodeFailure, NodeName,
     NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus, ServicePhase, ServiceStatus, Status,
     VolumePhase, VolumeStatus, human_size,
 };
@@ -83,6 +84,7 @@ fn write_manager(page: &mut WrappedText, manager: &ManagerStatus) {
         quorum_device,
         services,
         failover,
+        drills,
         fencing,
         fenced,
         foreign,
@@ -128,6 +130,7 @@ fn write_manager(page: &mut WrappedText, manager: &ManagerStatus) {
         [plain(&failover.service), (paint, clean(&failover.verdict()))]
     };
     write_table(page, ["SERVICE", "FAILOVER"], failover.iter().map(takeover));
+    write_table(page, ["SERVICE", "LAST DRILL", "RESULT"], drills.iter().map(drill_row));
     let event = |FencedStatus { node, action, outcome, at }: &FencedStatus| {
         [plain(node), plain(action), plain(outcome), plain(at.as_deref().unwrap_or("-"))]
     };
@@ -137,6 +140,11 @@ fn write_manager(page: &mut WrappedText, manager: &ManagerStatus) {
 
 /// How many past fencing actions are shown.
 const FENCED_MAX: usize = 3;
+
+fn drill_row(last: &DrillStatus) -> [Cell; 3] {
+    let result = format!("{}: {}", last.outcome.word(), drill::summary(last));
+    [plain(&last.service), plain(last.at.strftime("%F")), (drill::paint(last.outcome), result)]
+}
 
 fn backup_row(backup: &BackupStatus) -> [Cell; 5] {
     let BackupStatus { name, source: _, ok, checked, last_backup, verified, archive_lag_seconds } = backup;

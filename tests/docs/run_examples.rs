@@ -22,7 +22,7 @@ cargo() { [ "$*" = build ] || { [ "$1 $2" = "run --" ] && shift 2 && command bri
 bricklayer() {
     case "$* " in
         *" --yes "*) command bricklayer "$@" ;;
-        "apply "* | "fence test "*) command bricklayer "$@" --yes ;;
+        "apply "* | "fence test "* | "drill "*) command bricklayer "$@" --yes ;;
         *) command bricklayer "$@" ;;
     esac
 }

@@ -119,11 +119,13 @@ impl Lab {
 
     /// Runs `tests/lab/lab`.
     pub fn run(&self, args: &[&str]) -> FinishedCommand {
+        self.run_within(COMMAND_TIMEOUT, args)
+    }
+
+    /// Like [`Lab::run`], with another time limit.
+    pub fn run_within(&self, seconds: &str, args: &[&str]) -> FinishedCommand {
         let mut command = self.command("timeout");
-        run_command(
-            command.args(["--kill-after=5", COMMAND_TIMEOUT, SCRIPT]).args(args),
-            &format!("lab {}", args.join(" ")),
-        )
+        run_command(command.args(["--kill-after=5", seconds, SCRIPT]).args(args), &format!("lab {}", args.join(" ")))
     }
 
     /// Runs a shell command on a node without SSH, asserts that it succeeds, and returns its standard output.

@@ -11,7 +11,7 @@ use crate::postgresql::{catalog, data_directory, upgrade};
 use crate::program::{self, Call};
 use crate::systemd::systemctl;
 use crate::tls::scripts as tls;
-use crate::{NodeName, Output, World, backups, rgmanager};
+use crate::{NodeName, Output, World, backups, drill, rgmanager};
 
 /// A fake program. It changes the simulated cluster and prints the same as the real program.
 type Fake = fn(&mut World, &NodeName, &Call<'_>) -> Output;
@@ -96,6 +96,10 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         lockstep::unit::PROGRAM if world.nodes[node].files.contains_key(name) => lockstep::commands::run_command,
         backups::PROGRAM if world.nodes[node].files.contains_key(name) => backups::script,
         "lease" => lease::lease,
+        "drill" => drill::scripts::drill,
+        "query-drill" => drill::scripts::query,
+        "drill-rows" | "drill-files" => drill::scripts::client,
+        "switch-off" => drill::scripts::switch_off,
         _ => {
             let (fake, package) = cluster_fake(name)?;
             return package.is_none_or(has).then_some(fake);

@@ -15,6 +15,7 @@
 mod backups;
 mod corosync;
 mod dispatch;
+mod drill;
 mod events;
 mod fencing;
 mod gluster;

@@ -9,7 +9,7 @@ use crate::pacemaker::{election, join_script, partition};
 use crate::systemd::activation;
 use crate::systemd::state::Active;
 use crate::world::node::{Node, Power};
-use crate::{NodeName, World, backups, lockstep, postgresql};
+use crate::{NodeName, World, backups, drill, lockstep, postgresql};
 
 /// The longest step in which time advances. The order of events within a step is not simulated.
 const STEP_MS: u64 = 500;
@@ -35,6 +35,7 @@ fn step(world: &mut World, ms: u64) {
     let now = world.clock_ms;
     world.locks.retain(|_, until| *until > now);
     world.cuts.retain(|cut| cut.until_ms.is_none_or(|until| until > now));
+    drill::client::run(world, before);
     boot_and_restart(world);
     let mut asked = std::mem::take(&mut world.asked);
     asked.retain(|(from, to)| !world.reaches(from, to));

@@ -16,11 +16,14 @@ use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::desired::TransportSpec;
 use crate::model::{Effort, Health, Next, NodeName, ServiceName, Status, Workload};
 use crate::run::cluster::Cluster;
+use crate::run::direct::DirectError;
 use crate::view::json::Document;
 use crate::view::{Paint, Ui, WrappedText, benchmark, count};
 
 /// How long a restart of the service may take.
 const RESTART_LIMIT: Duration = Duration::from_secs(600);
+/// The time for the runs of a benchmark without options. The rest of five minutes is for observing and cleaning up.
+const BUDGET: Duration = Duration::from_secs(240);
 
 /// Measure the speed of a service, and compare it with a local disk
 ///
@@ -33,7 +36,7 @@ const RESTART_LIMIT: Duration = Duration::from_secs(600);
 #[command(after_long_help = "\
 Examples:
   bricklayer bench db
-  bricklayer bench db --size 150MB --time 10s --allow disruptive
+  bricklayer bench db --size 4GB --time 30s --allow disruptive
   bricklayer bench db --yes -o json > before.json
 
 Exit codes:
@@ -47,15 +50,15 @@ pub struct BenchArgs {
     /// Do not ask for confirmation. Required without a terminal
     #[arg(short, long)]
     yes: bool,
-    /// The size of the data, such as `500MB`. By default four times `shared_buffers`, or 1GB without a database
+    /// The size of the data, such as `500MB`. By default up to 150MB, or 256MB without a database
     #[arg(long, value_name = "SIZE", value_parser = parse_size)]
     size: Option<u64>,
-    /// How often to run each workload
-    #[arg(long, value_name = "N", default_value = "3", value_parser = value_parser!(u16).range(1..))]
-    runs: u16,
-    /// How long pgbench runs each time. After a restart, it runs twice as long
-    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_seconds)]
-    time: u64,
+    /// How often to run each workload. By default three times, or less often to end within five minutes
+    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..))]
+    runs: Option<u16>,
+    /// How long pgbench runs each time. After a restart, it runs twice as long. By default 5s
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
+    time: Option<u64>,
     /// The number of pgbench's clients
     #[arg(long, value_name = "N", default_value = "8", value_parser = value_parser!(u16).range(1..))]
     clients: u16,
@@ -150,8 +153,10 @@ impl BenchCommand<'_> {
 
     async fn setup(&self) -> Result<BenchSetup, BenchError> {
         let BenchArgs { size, runs, time, clients, ref allow, .. } = *self.args;
-        let effort = Effort { runs, clients, seconds: time };
-        let options = BenchOptions { size_mib: size, effort, may_restart: allow.contains(&AllowedRisk::Disruptive) };
+        let effort = Effort { runs: runs.unwrap_or(3), clients, seconds: time.unwrap_or(5) };
+        let budget = (runs.is_none() && size.is_none() && time.is_none()).then_some(BUDGET);
+        let options =
+            BenchOptions { size_mib: size, effort, budget, may_restart: allow.contains(&AllowedRisk::Disruptive) };
         let node = self.owner()?;
         if self.status.health != Health::Healthy {
             return Err(BenchError::NotHealthy);
@@ -188,7 +193,7 @@ impl BenchCommand<'_> {
         let hint = match error {
             BenchError::TooLarge { fits: Some(size), .. } => format!("use `--size {size}MB`"),
             BenchError::TooLarge { resource, .. } => format!("free some {resource}"),
-            BenchError::Lease(_) => "try again when that run has ended".to_owned(),
+            BenchError::Command(DirectError::Lease(_)) => "try again when that run has ended".to_owned(),
             BenchError::TooManyClients(free @ 2..) => format!("use `--clients {}`", free / 2),
             BenchError::Restart(..) => {
                 format!(
@@ -215,8 +220,8 @@ fn announce(ui: &mut Ui, setup: &BenchSetup) {
     let BenchSetup { service, node, volume, size_mib, effort, testbed, .. } = setup;
     let (runs, parent) = (count(effort.runs.into(), "run"), &testbed.capacity.parent);
     let load = format!(
-        "{runs} of {} will slow down service {service} on {node}. Each writes {size_mib} MiB to volume {volume} and to \
-         {parent}/bricklayer-bench.",
+        "{runs} of {} will slow down service {service} on {node}. Each writes up to {size_mib} MiB to volume {volume} \
+         and to {parent}/bricklayer-bench.",
         testbed.tool()
     );
     let restarts = setup.workloads.contains(&Workload::ReadAfterRestart);

@@ -35,6 +35,8 @@ enum SchemaFormat {
     Import,
     /// The output of `bench -o json`
     Bench,
+    /// The output of `drill -o json`
+    Drill,
     /// The output of `backup list -o json`
     Backups,
     /// The output of the other commands below `backup`, with `-o json`
@@ -51,6 +53,7 @@ pub fn run(args: &SchemaArgs, ui: &mut Ui) -> Result<Exit, CliError> {
         SchemaFormat::Services => include_str!("../../../schemas/services.json"),
         SchemaFormat::Import => include_str!("../../../schemas/import.json"),
         SchemaFormat::Bench => include_str!("../../../schemas/bench.json"),
+        SchemaFormat::Drill => include_str!("../../../schemas/drill.json"),
         SchemaFormat::Backups => include_str!("../../../schemas/backups.json"),
         SchemaFormat::BackupOutcome => include_str!("../../../schemas/backup-outcome.json"),
     })?;

@@ -1,6 +1,7 @@
 //! The resource `postgresql`: a PostgreSQL server whose data is on a volume.
 
 mod diagnosis;
+mod drill;
 pub(crate) mod lookups;
 mod planner;
 mod replicas;
@@ -13,7 +14,7 @@ mod upgrade;
 
 use std::collections::BTreeSet;
 
-use super::feature::Feature;
+use super::feature::{DrillClient, Feature};
 use super::resource_type::ResourceType;
 use crate::desired::{Brick, Resource, Spec, Volume};
 use crate::model::{Condition, Findings, NodeName, ServiceName, Step, VolumeName};
@@ -92,6 +93,10 @@ impl Feature for Databases {
 
     fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps) {
         takeover::check_settings(takeover, gaps);
+    }
+
+    fn drill_client(&self, cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<DrillClient> {
+        drill::client(&Database::of_service(cx, service)?, node)
     }
 
     fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {

@@ -2,6 +2,7 @@
 
 pub(crate) mod backups;
 pub(crate) mod benchmark;
+pub(crate) mod drill;
 pub(crate) mod explanation;
 pub(crate) mod failover;
 pub(crate) mod history;

@@ -104,3 +104,12 @@ pub struct Report {
     /// How long the whole run took.
     pub took: Duration,
 }
+
+impl Report {
+    /// Why the run did not finish: its first failed or blocked step, or else the time limit.
+    #[must_use]
+    pub fn obstacle(&self) -> &str {
+        let failed = self.failed.first().map(|failed| failed.why.as_str());
+        failed.or_else(|| self.left.first_obstacle()).unwrap_or("the time limit was reached")
+    }
+}

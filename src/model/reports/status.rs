@@ -7,8 +7,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::model::{
-    AbsPath, BackupStatus, ClusterName, FailoverStatus, Finding, MemberPhase, MountName, NodeName, ServiceName,
-    ServicePhase, VolumeName, VolumePhase,
+    AbsPath, BackupStatus, ClusterName, DrillStatus, FailoverStatus, Finding, MemberPhase, MountName, NodeName,
+    ServiceName, ServicePhase, VolumeName, VolumePhase,
 };
 
 /// The observed state of a cluster.
@@ -84,6 +84,9 @@ pub struct ManagerStatus {
     pub services: Vec<ServiceStatus>,
     /// Whether each running service can fail over to each other node that may run it.
     pub failover: Vec<FailoverStatus>,
+    /// The last drill of each service that had one. Omitted if there was none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub drills: Vec<DrillStatus>,
     /// Whether fencing works for each node.
     pub fencing: Vec<FencingStatus>,
     /// Past fencing actions, newest first.

@@ -4,6 +4,7 @@ mod backup;
 mod confirm_off;
 mod disable;
 mod drain;
+mod drill;
 mod enable;
 mod fence;
 mod forget;
@@ -50,6 +51,7 @@ fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
         Request::AwaitRebalance(name) => Box::new(rebalance::RebalanceVolume { name, has_begun: true }),
         Request::Fence(node, since) => Box::new(fence::FenceTest(node, since.as_deref())),
         Request::Measured(node, ms) => Box::new(fence::SaveTime(node, *ms)),
+        Request::Drilled(service, record) => Box::new(drill::SaveDrill(service, record)),
         Request::ConfirmOff(node) => Box::new(confirm_off::ConfirmOff(node)),
         Request::Drain(node) => Box::new(drain::DrainNode(node)),
         Request::Resume(node) => Box::new(resume::Resume(node)),

@@ -23,6 +23,7 @@ pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: 
         quorum_device: quorum_device(cx),
         services: spec.services.keys().map(|name| service(cx, pacemaker, name)).collect(),
         failover: Vec::new(),
+        drills: spec.present_services().filter_map(|(name, _)| Some(pacemaker?.last_drill(name)?.last)).collect(),
         fencing: if spec.has_fencing() { fencing(spec, pacemaker) } else { Vec::new() },
         fenced: pacemaker.map(fenced).unwrap_or_default(),
         foreign: pacemaker.map(|s| s.cib.foreign().into_iter().map(str::to_owned).collect()).unwrap_or_default(),

@@ -1,4 +1,4 @@
-//! Checks that a node can use a fence device, with a status request that switches nothing.
+//! Runs a fence agent without Pacemaker: a status request to check its device, or a power-off for a drill.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -9,7 +9,8 @@ use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
 use crate::tools::{rows, succeeded};
 
 /// Requests the power state of nodes from a fence device.
-const CHECK_FENCE_DEVICE: Script = script!("check-fence-device", "check.sh");
+const CHECK_FENCE_DEVICE: Script = script!("check-fence-device", "agent.sh", "check.sh");
+const SWITCH_OFF: Script = script!("switch-off", "agent.sh", "switch-off.sh");
 
 /// Options that would change the request, or make the agent log its secrets.
 const OMITTED_OPTIONS: [&str; 8] =
@@ -27,6 +28,25 @@ pub enum DeviceCheck {
 /// Requests the power state of each of the `targets`. The node repeats a recent answer instead of asking again.
 #[must_use]
 pub fn check(device: &ConfiguredDevice<'_>, targets: &[&str]) -> Query<BTreeMap<String, DeviceCheck>> {
+    let limit = device.kind().timing().status_timeout;
+    let (args, options) = call(device, targets, limit);
+    // A quick failure is tried again, and another check may run first.
+    let each = limit + Duration::from_secs(10);
+    let deadline = each.saturating_mul(u32::try_from(targets.len() + 1).unwrap_or(u32::MAX));
+    let command = Command::reads(Program::Script(CHECK_FENCE_DEVICE), args);
+    Query { command: command.with_input(options).within(deadline), read }
+}
+
+/// Cuts the power of `target`. The cluster has to detect that by itself.
+#[must_use]
+pub fn switch_off(device: &ConfiguredDevice<'_>, target: &str) -> Command {
+    let limit = device.kind().timing().reboot_timeout;
+    let (args, options) = call(device, &[target], limit);
+    Command::changes(Program::Script(SWITCH_OFF), args).with_input(options).within(limit + Duration::from_secs(10))
+}
+
+/// The arguments and the standard input of both scripts.
+fn call(device: &ConfiguredDevice<'_>, targets: &[&str], limit: Duration) -> (Vec<String>, String) {
     let is_passed = |(name, value): &(&String, &String)| {
         let is_one_line = !name.contains(['\n', '\r', '=']) && !value.contains(['\n', '\r']);
         is_one_line && !name.starts_with("pcmk_") && !OMITTED_OPTIONS.contains(&name.as_str())
@@ -41,14 +61,9 @@ pub fn check(device: &ConfiguredDevice<'_>, targets: &[&str]) -> Query<BTreeMap<
         Some(plug) => format!("{plug_option}={plug}"),
         None => String::new(),
     };
-    let limit = device.kind().timing().status_timeout;
     let args = [device.id.to_owned(), device.agent.to_owned(), limit.as_secs().to_string()];
     let args = args.into_iter().chain(targets.iter().flat_map(|node| [(*node).to_owned(), plug(node)]));
-    // A quick failure is tried again, and another check may run first.
-    let each = limit + Duration::from_secs(10);
-    let deadline = each.saturating_mul(u32::try_from(targets.len() + 1).unwrap_or(u32::MAX));
-    let command = Command::reads(Program::Script(CHECK_FENCE_DEVICE), args);
-    Query { command: command.with_input(options).within(deadline), read }
+    (args.collect(), options)
 }
 
 fn read(output: &Output) -> Result<BTreeMap<String, DeviceCheck>, ReadError> {

@@ -3,38 +3,14 @@
 #
 # Devices lock an account or hang after too many logins. So a success is reused for five minutes, unless an option, a
 # secret or the agent has changed. A failure is reused only briefly, so that it does not slow down every query.
-set -eu
-umask 077
-device=$1 agent=$2 limit=$3
-shift 3
-case $agent in
-  fence_*[!A-Za-z0-9_]* | fence_) exit 2 ;;
-  fence_*) ;;
-  *) exit 2 ;;
-esac
+# shellcheck disable=SC2154 # see agent.sh
 cache=${BRICKLAYER_FENCE_CHECKS:-/run/bricklayer-fence-checks}
-cib_secrets=/var/lib/pacemaker/lrm/secrets/$device
-
-# Pacemaker replaces the value `lrm://` with the content of a file.
-options=$(while IFS= read -r line; do
-  case $line in
-    *=lrm://) printf '%s=%s\n' "${line%%=*}" "$(cat -- "$cib_secrets/${line%%=*}" 2>/dev/null)" ;;
-    *) printf '%s\n' "$line" ;;
-  esac
-done)
 key_file=$(printf '%s\n' "$options" | sed -n 's/^identity_file=//p')
 files=$(stat -c '%n %i %z' -- /etc/bricklayer/secrets/* "$key_file" "$(command -v "$agent")" 2>/dev/null || :)
 
 read_clock() {
   read -r now _ </proc/uptime
   now=${now%.*}
-}
-
-# run_agent NODE PLUG-OPTION ACTION: sets status and output. Agents have no timeouts of their own under Pacemaker.
-run_agent() {
-  status=0
-  output=$(printf '%s\n' disable_timeout=true "$options" "nodename=$1" "$2" "action=$3" |
-    timeout -k 2 "$limit" "$agent" 2>&1 9>&-) || status=$?
 }
 
 # request NODE PLUG-OPTION: sets result and message.

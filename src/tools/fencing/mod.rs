@@ -6,6 +6,6 @@ mod kind;
 pub mod self_fencing;
 mod topology;
 
-pub use check::{DeviceCheck, check};
+pub use check::{DeviceCheck, check, switch_off};
 pub use kind::{DeviceKind, DeviceTiming, unsafe_character};
 pub use topology::{ConfiguredDevice, devices, levels};

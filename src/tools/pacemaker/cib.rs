@@ -163,8 +163,14 @@ impl Cib {
     /// The service definitions that the last apply saved.
     #[must_use]
     pub fn saved_services(&self) -> Option<&str> {
+        self.own_property(PacemakerConfig::SAVED_SERVICES)
+    }
+
+    /// A value in bricklayer's own property set.
+    #[must_use]
+    pub fn own_property(&self, name: &str) -> Option<&str> {
         let sets = self.configuration.child("crm_config")?.children.iter();
-        sets.filter(|set| set.id() == MEASURED).find_map(|set| nvpair(set, PacemakerConfig::SAVED_SERVICES))
+        sets.filter(|set| set.id() == MEASURED).find_map(|set| nvpair(set, name))
     }
 
     /// The IDs of the services that bricklayer manages. Each service is a resource group.

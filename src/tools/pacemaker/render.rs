@@ -258,7 +258,7 @@ fn used_only_by(live: &Element, service: &str) -> BTreeSet<String> {
     forgotten
 }
 
-/// A copy of the CIB configuration `live` with the measured fencing times stored as cluster properties.
+/// A copy of the CIB configuration `live` with the times of fence tests or drills stored as cluster properties.
 #[must_use]
 pub fn with_measured_times(live: &Element, measured: &BTreeMap<String, String>) -> Element {
     let mut new = live.clone();

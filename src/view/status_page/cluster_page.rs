@@ -5,9 +5,11 @@ use maud::{Markup, html};
 
 use super::widgets::{self, OverallState, Tone, badge, sentence};
 use super::{ClusterView, StatusPage, recent_outages, topology};
-use crate::model::{BackupStatus, FailoverStatus, NodeFailure, PlannedStep, Status, StepState, Work};
-use crate::view::count;
+use crate::model::{
+    BackupStatus, DrillOutcome, DrillStatus, FailoverStatus, NodeFailure, PlannedStep, Status, StepState, Work,
+};
 use crate::view::metrics::Snapshot;
+use crate::view::{count, drill};
 
 #[must_use]
 pub fn cluster(cluster: &ClusterView<'_>, now: Timestamp) -> StatusPage {
@@ -28,6 +30,9 @@ pub fn cluster(cluster: &ClusterView<'_>, now: Timestamp) -> StatusPage {
     page.add("nodes", "plain", &topology::nodes(status));
     if let Some(manager) = status.manager.as_ref().filter(|manager| !manager.failover.is_empty()) {
         page.add("failover", "card", &failover(&manager.failover));
+    }
+    if let Some(manager) = status.manager.as_ref().filter(|manager| !manager.drills.is_empty()) {
+        page.add("drills", "card", &drills(&manager.drills));
     }
     for volume in &status.volumes {
         let chart = cluster.heal_counts.chart(volume, now);
@@ -97,6 +102,28 @@ fn failover(verdicts: &[FailoverStatus]) -> Markup {
                         span { b { (verdict.service) } " " (sentence(&verdict.verdict())) }
                         (badge(label(verdict)))
                     }
+                }
+            }
+        }
+    }
+}
+
+fn drills(drills: &[DrillStatus]) -> Markup {
+    let tone = |outcome| match outcome {
+        DrillOutcome::Passed => Tone::Good,
+        DrillOutcome::Failed => Tone::Bad,
+        DrillOutcome::Interrupted => Tone::Warn,
+    };
+    html! {
+        h2 { "Last drill" }
+        ul .list {
+            @for last in drills {
+                li {
+                    div .spread {
+                        span { b { (last.service) } " " (widgets::moment(last.at)) }
+                        (badge((tone(last.outcome), last.outcome.word())))
+                    }
+                    p .muted { (drill::summary(last)) }
                 }
             }
         }

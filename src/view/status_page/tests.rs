@@ -3,7 +3,10 @@
 use serde_json::Value;
 
 use super::*;
-use crate::model::{FailoverStatus, Health, ManagerStatus, NodeFailure, NodeName, ServiceName, ServicePhase, Status};
+use crate::model::{
+    DrillStatus, FailoverStatus, Health, ManagerStatus, NodeFailure, NodeName, ServiceName, ServicePhase, Status,
+};
+use crate::view::drill::tests::sample_drill;
 use crate::view::plan_text::tests::plan_with_every_step_type;
 use crate::view::status::tests::{degraded, service};
 
@@ -54,6 +57,13 @@ fn the_worst_cluster_is_listed_first() {
     let names: Vec<&str> = page.ids().iter().filter_map(|id| id.strip_prefix("cluster-")).collect();
     assert_eq!(names, ["e", "d", "c", "b", "a"]);
     assert_eq!(page.title, "4 of 5 clusters need attention · bricklayer");
+}
+
+#[test]
+fn the_last_drill_is_shown_with_its_lost_writes() {
+    let manager = Some(ManagerStatus { drills: vec![DrillStatus::of(&sample_drill())], ..ManagerStatus::default() });
+    let html = details(Status { manager, ..degraded() });
+    assert!(html.contains("Last drill") && html.contains("longest pause 11.0 s, 3 writes lost"), "{html}");
 }
 
 #[test]

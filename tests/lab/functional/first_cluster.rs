@@ -14,7 +14,8 @@ fn the_guide_works_from_bare_nodes_to_a_pulled_plug() {
     let connect = commands.iter().find(|command| command.starts_with("psql ")).expect("the page connects");
     let sql = |query: &str| lab.shell(&format!("PGPASSWORD=$(cat app.password) {connect} -XqAt -c '{query}'"));
 
-    for command in &commands {
+    // A drill takes too long for this test. `lab::soak::drill` runs it.
+    for command in commands.iter().filter(|command| !command.starts_with("bricklayer drill ")) {
         match command.split(' ').take(2).collect::<Vec<_>>()[..] {
             ["psql", _] => sql("CREATE TABLE kept AS SELECT 42").exits(0),
             [_, "validate"] => lab.shell(command).exits(0).prints("no problems found"),

@@ -7,6 +7,7 @@ mod database_benchmarks;
 mod debian_upgrade;
 mod disk_names;
 mod drain;
+mod drill;
 mod failover;
 mod heal_gate;
 mod ipv6;

@@ -113,11 +113,14 @@ pub fn kill_corosync(world: &mut World, at: &NodeName) {
 /// Simulates the failure of a resource, as if its process had been killed.
 pub fn kill_resource(world: &mut World, at: &NodeName, id: &str) {
     let node = world.node_mut(at);
-    if let Some(resource) = node.resources.remove(id)
-        && let Some(directory) = resource
-            .parameters
-            .get("directory")
-            .filter(|_| ["Filesystem", lockstep::agent::AGENT].contains(&&*resource.agent))
+    let Some(resource) = node.resources.remove(id) else { return };
+    if let Some(unit) = node.units.get_mut(&format!("{}.service", resource.agent)) {
+        unit.active = Active::Failed;
+    }
+    if let Some(directory) = resource
+        .parameters
+        .get("directory")
+        .filter(|_| ["Filesystem", lockstep::agent::AGENT].contains(&&*resource.agent))
     {
         node.mounts.remove(directory);
     }

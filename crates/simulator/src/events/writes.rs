@@ -47,7 +47,7 @@ impl World {
         Ok(())
     }
 
-    fn write_to_bricks(&mut self, volume: &Volume, up: &[BrickRef], count: u64) {
+    pub(crate) fn write_to_bricks(&mut self, volume: &Volume, up: &[BrickRef], count: u64) {
         let sets = (volume.bricks.len() / volume.set_size()) as u64;
         for (index, set) in (0..).zip(volume.bricks.chunks(volume.set_size())) {
             self.write_to_set(set, up, count / sets + u64::from(index < count % sets));

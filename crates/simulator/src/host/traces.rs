@@ -10,8 +10,9 @@ use crate::{NodeName, Output, World, tls};
 
 const SECRETS: &str = "/etc/bricklayer/secrets/";
 /// The folders that the scripts list and delete as a whole.
-const FOLDERS: [&str; 5] = [
+const FOLDERS: [&str; 6] = [
     "/var/lib/bricklayer/upgrade",
+    "/var/lib/bricklayer/drill",
     "/etc/bricklayer/postgresql",
     "/etc/bricklayer/backups",
     "/usr/lib/ocf/resource.d/bricklayer",

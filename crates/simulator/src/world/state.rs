@@ -13,6 +13,7 @@ use super::hash::mix;
 use super::name::NodeName;
 use super::node::{Alias, Node, Power};
 use crate::backups::state::BackupWorld;
+use crate::drill::state::DrillData;
 use crate::fencing::state::FenceMode;
 use crate::gluster::state::{BrickRef, Peer, Volume};
 use crate::heal_gate::rules::GateRule;
@@ -31,6 +32,8 @@ const KEEPALIVE_TIMEOUT_MS: u64 = 26_000;
 const REQUEST_TIMEOUT_MS: u64 = 600_000;
 /// How long two glusterds need to connect after a start.
 const HANDSHAKE_MS: u64 = 300;
+/// The [`Cut::network`] of a firewall that drops only the packets of GlusterFS, on all networks.
+pub(crate) const GLUSTER_PORTS: usize = 24007;
 
 /// A simulated cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,6 +79,8 @@ pub struct World {
     pub crawled: BTreeMap<String, u64>,
     #[serde(default, skip_serializing_if = "BackupWorld::is_empty")]
     pub backups: BackupWorld,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drill: Option<DrillData>,
     /// State of the random number generator for simulated UUIDs and ports.
     pub draws: u64,
     /// A safety rule to disable in the heal gate, which keeps services off stale replicas. Tests use it to show that
@@ -279,7 +284,7 @@ impl World {
             // Most simulations have no cut, and finding the network is slow.
             return None;
         }
-        self.cut_on(a, b, self.glusterd_network(a, b))
+        self.cut_on(a, b, self.glusterd_network(a, b)).or_else(|| self.cut_on(a, b, Some(GLUSTER_PORTS)))
     }
 
     /// A cut between two nodes, in either direction, that affects `network`. If `network` is `None`, only a cut of all

@@ -10,6 +10,9 @@ for path in $files; do
     exit 3
   fi
 done
+# A drill that was killed leaves these.
+systemctl stop bricklayer-drill.service 2>/dev/null || :
+nft delete table inet bricklayer-drill 2>/dev/null || :
 immutable_directories "$@" | while read -r path; do chattr -i -- "$path"; done
 for path in $files; do rm -rf --one-file-system -- "$path"; done
 for folder in $folders; do if is_empty "$folder"; then rmdir -- "$folder"; fi; done

@@ -9,15 +9,15 @@ own_files() {
   tls_files
   for device in $1; do set -- "$@" /etc/bricklayer/secrets/"$device".*; done
   shift
-  for unit in join.service 'lockstep-*' 'backup-*' 'repository-*'; do
+  for unit in drill.service join.service 'lockstep-*' 'backup-*' 'repository-*'; do
     # shellcheck disable=SC2086 # a pattern
     set -- "$@" "$units"/*.wants/bricklayer-$unit "$units"/bricklayer-$unit
   done
   if grep -qsx '# bricklayer: hold' /usr/sbin/policy-rc.d; then set -- "$@" /usr/sbin/policy-rc.d; fi
   for path in "$@" "$units/glusterd.service.d/bricklayer.conf" /etc/needrestart/conf.d/bricklayer.conf \
     /etc/bricklayer/postgresql /etc/bricklayer/backups /usr/lib/ocf/resource.d/bricklayer /usr/local/lib/bricklayer \
-    /var/lib/bricklayer/lockstep /var/lib/bricklayer/update /var/lib/bricklayer/upgrade /run/bricklayer/* \
-    /run/bricklayer-lockstep-*.version /run/bricklayer-fence-checks; do
+    /var/lib/bricklayer/drill /var/lib/bricklayer/lockstep /var/lib/bricklayer/update /var/lib/bricklayer/upgrade \
+    /run/bricklayer/* /run/bricklayer-lockstep-*.version /run/bricklayer-fence-checks; do
     case $path in /run/bricklayer/lease* | /run/bricklayer/lock | /run/bricklayer/step) continue ;; esac
     if [ -e "$path" ] || [ -L "$path" ]; then printf '%s\n' "$path"; fi
   done
