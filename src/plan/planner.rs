@@ -67,7 +67,7 @@ impl Assessment {
                 }
             }
         }
-        let helps = |step: &&Step| step.speeds_up.as_ref().is_some_and(|wait| ids.contains(wait));
+        let helps = |step: &&Step| step.part_of.as_ref().is_some_and(|wait| ids.contains(wait));
         let helpers: Vec<StepId> = self.steps.iter().filter(helps).map(|step| step.id.clone()).collect();
         ids.into_iter().chain(helpers).collect()
     }

@@ -161,6 +161,24 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "bench-database",
     // A simulated volume has no contents. The lab's tests of backups run it.
     "backup",
+    // They need a stopped pool. `tests/scripts` tests them, and the lab's test of new storage addresses runs them.
+    "query-store",
+    "rewrite-store",
+    // They need two releases of Debian. The lab's test of the upgrade runs them.
+    "query-op-version",
+    "drop-nfs-option",
+    "raise-op-version",
+    "query-upgrade",
+    "record-libc",
+    "check-contents",
+    "check-space",
+    "convert-database",
+    // They cause faults and measure times. `tests/soak/drill` runs them.
+    "drill",
+    "query-drill",
+    "drill-files",
+    "drill-rows",
+    "switch-off",
 ];
 
 #[test]

@@ -4,7 +4,7 @@
 //! once written to the root file system because a mount had failed.
 
 use super::unit::{MountPlanner, ObservedMount};
-use crate::desired::{Mount, MountState};
+use crate::desired::{Mount, MountState, conditions};
 use crate::model::{
     AbsPath, Cause, Condition, Difference, MountName, NodeName, Observed, Place, Sentence, Step, Subject, SubjectKind,
     SubjectState, UnknownReason, Verb,
@@ -12,6 +12,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::adopted_mounts;
 use crate::plan::planner::Assessment;
+use crate::tools::gluster;
 use crate::tools::mount::{self, MountPointState};
 
 /// The condition that the mount point `path` on `node` is immutable (`chattr +i`) while nothing is mounted.
@@ -70,7 +71,9 @@ pub(super) fn assess(planner: &MountPlanner<'_>, now: &ObservedMount, found: &mu
     let command = mount::make_mount_point(path);
     let step = Step::run(&planner.subject(), Verb::Seal, summary, Place::On(node.clone()), command).because(why);
     let step = if by_unit { step.requires(planner.subject().is(SubjectState::Unmounted)) } else { step };
-    found.add_step(step.provides(sealed));
+    // A minimal Debian 13 gets `chattr` only with the packages.
+    let packages = Some(conditions::package_installed(node, gluster::PACKAGE)).filter(|it| found.is_planned(it));
+    found.add_step(packages.into_iter().fold(step, Step::requires).provides(sealed));
 }
 
 /// The mount points on `node` that Pacemaker mounts on.

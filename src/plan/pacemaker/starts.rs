@@ -131,7 +131,7 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
         let summary = format!("start service {name}");
         return Step::blocked(&subjects::service(name), Verb::Start, summary, Cause::Refused, because, hint);
     }
-    if let Some(step) = awaits_upgrade(cluster, name) {
+    if let Some(step) = converting(cluster, name).or_else(|| fits_nowhere(cluster, name)) {
         return step;
     }
     if let Some(failure) = final_failure(cluster.pacemaker, cluster.cx.spec, name) {
@@ -151,25 +151,28 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     wait.remaining(u64::try_from(missing).unwrap_or(0), "resources")
 }
 
-/// The step for a service whose database is being converted, or fits none of the nodes that are there.
-fn awaits_upgrade(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
+/// The step for a service whose database is being converted.
+pub(crate) fn converting(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
     let RunningCluster { cx, pacemaker } = *cluster;
-    let subject = subjects::service(name);
-    let blocked = |because: String, hint: String| {
-        Step::blocked(&subject, Verb::Start, format!("start service {name}"), Cause::Refused, because, hint)
-    };
-    if pacemaker.state.group(name.as_str()).any(|it| pacemaker.cib.meta(&it.id, pacemaker::UPGRADING).is_some()) {
-        return Some(if cx.intent.request.is_some() {
-            blocked("the conversion of its database is not finished".into(), format!("run {}", cx.suggest(Next::Apply)))
-        } else {
-            let wait = cluster.wait(&subject, Verb::Start, format!("service {name} to start"));
-            wait.requires(conditions::database_made(name))
-        });
-    }
+    pacemaker.state.group(name.as_str()).find_map(|it| pacemaker.cib.meta(&it.id, pacemaker::UPGRADING))?;
+    Some(if cx.intent.request.is_some() {
+        refused(name, "the conversion of its database is not finished", &format!("run {}", cx.suggest(Next::Apply)))
+    } else {
+        let wait = cluster.wait(&subjects::service(name), Verb::Start, format!("service {name} to start"));
+        wait.requires(conditions::database_made(name))
+    })
+}
+
+/// The step for a service whose data fits none of the nodes that answer.
+fn fits_nowhere(RunningCluster { cx, .. }: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
     let nodes = cx.spec.eligible_nodes(&cx.spec.services[name]).into_iter().filter(|node| cx.answers(node));
     let reasons: Option<Vec<String>> =
-        nodes.map(|node| features::all().find_map(|feature| feature.misfit(cx, name, node))).collect();
-    Some(blocked(reasons?.into_iter().next()?, String::new()))
+        nodes.map(|node| features::all().find_map(|it| it.misfit(cx, name, node))).collect();
+    Some(refused(name, reasons?.first()?, ""))
+}
+
+fn refused(name: &ServiceName, because: &str, hint: &str) -> Step {
+    Step::blocked(&subjects::service(name), Verb::Start, format!("start service {name}"), Cause::Refused, because, hint)
 }
 
 /// Whether this run has made changes, such as correcting a fence device, and a node was fenced a moment ago. A heal

@@ -93,7 +93,8 @@ impl ServiceHold<'_> {
     }
 
     fn can_change(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) -> bool {
-        if let Some(step) = service::frozen(cluster, self.service) {
+        if let Some(step) = service::frozen(cluster, self.service).or_else(|| starts::converting(cluster, self.service))
+        {
             found.add_step(step);
             return false;
         }

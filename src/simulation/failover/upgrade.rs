@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::cluster::{Cluster, assert_shows, report_text};
 use super::shapes::{BRICK, Fencing, Layout, PAIR, Shape};
-use crate::model::{Health, NodeFailure, NodeTurn, Report, Request, Risk, ServiceName, Verdict, Work};
+use crate::model::{Health, NodeFailure, NodeTurn, Report, Request, ServiceName, Verdict};
 use crate::simulation::node;
 use crate::transport::simulated::{FenceMode, Node, Schedule};
 
@@ -64,6 +64,15 @@ fn assert_complete(cluster: &Cluster) {
     cluster.pass(240);
     assert_eq!(cluster.status().health, Health::Healthy, "{}", cluster.status_text());
     assert!(cluster.node_after(NodeFailure::Crash).is_some());
+}
+
+/// The run may only save the spec.
+#[track_caller]
+fn assert_refused(cluster: &Cluster, parts: &[&str]) {
+    let started_ms = || cluster.change_node("node01", |node| node.resources["db-postgresql"].since_ms);
+    let (before, report) = (started_ms(), cluster.apply());
+    assert_ends(&report, Verdict::Blocked, parts);
+    assert_eq!((report.done.len(), started_ms()), (1, before));
 }
 
 fn run_for(cluster: &Cluster, seconds: u64) -> Verdict {
@@ -156,6 +165,7 @@ fn the_old_database_starts_again_if_the_converting_node_stays_off() {
     cluster.sim.world().fence_modes.insert("hv".to_owned(), FenceMode::OnlyOff);
     cluster.sim.world().cut_power(&node("node02"), None);
     assert_ends(&cluster.apply(), Verdict::Blocked, &["node02"]);
+    cluster.pass(30);
     assert_runs(&cluster, "node01", "15", "2.36");
 }
 
@@ -167,6 +177,7 @@ fn the_conversion_brings_the_database_back_after_the_loss_of_the_last_old_node()
     cluster.pass(90);
     assert_shows(&cluster.status_text(), &["service db cannot start on node02", "to convert it"]);
     assert_ends(&cluster.apply(), Verdict::Blocked, &["node01"]);
+    cluster.pass(30);
     assert_runs(&cluster, "node02", "17", "2.41");
 }
 
@@ -189,13 +200,13 @@ fn what_would_fail_is_refused_while_the_database_still_runs() {
     let start = mixed(PAIR.deployed());
     let cluster = start.clone();
     set!(cluster, libraries = vec!["$libdir/postgis-3".to_owned()]);
-    cluster.assert_refused(&["/usr/lib/postgresql/17/lib/postgis-3.so, which node02 lacks"]);
+    assert_refused(&cluster, &["/usr/lib/postgresql/17/lib/postgis-3.so, which node02 lacks"]);
     let cluster = start.clone();
     cluster.change_node("node01", |node| node.filesystem_mut(BRICK).unwrap().free_kb = 150 * 1024);
-    cluster.assert_refused(&["needs 176 MiB on node01, but 150 MiB are free"]);
+    assert_refused(&cluster, &["needs 176 MiB on node01, but 150 MiB are free"]);
     let mut cluster = start;
     cluster.change_node("node02", |node| node.packages.remove("postgresql-15"));
-    cluster.assert_refused(&["node02 lacks PostgreSQL 15"]);
+    assert_refused(&cluster, &["node02 lacks PostgreSQL 15"]);
     cluster.edit("version: 17", "version: 14");
     assert_shows(&cluster.plan_text(), &["has no copy from 14"]);
 }
@@ -215,7 +226,7 @@ fn the_previous_version_brings_back_the_old_database_and_backups_follow_both_way
     cluster.converge();
     assert_ne!(backed_up(&cluster), old);
     cluster.edit("version: 17", "version: 15");
-    assert!(cluster.plan().steps.iter().any(|it| matches!(&it.work, Work::Run(run) if run.risk == Risk::Destructive)));
+    assert_shows(&cluster.plan_text(), &["loses all changes since its upgrade", "--allow destructive"]);
     cluster.converge();
     assert_runs(&cluster, "node02", "15", "2.41");
     assert_eq!(backed_up(&cluster), old);
@@ -224,6 +235,7 @@ fn the_previous_version_brings_back_the_old_database_and_backups_follow_both_way
 #[test]
 fn a_service_with_a_ban_can_be_removed() {
     let mut cluster = mixed(PAIR.deployed());
+    cluster.edit(" lockstep: true,", "");
     cluster.edit("  db:\n", "  db:\n    state: absent\n");
     cluster.converge();
     assert!(!cluster.run("node01", "cibadmin -Q").contains("unfit"));
@@ -251,7 +263,7 @@ fn peers_that_reject_each_other_are_repaired_and_the_op_version_is_raised_at_the
     upgrade(&cluster, "node01");
     assert_shows(&cluster.status_text(), &["`poolOptions: {cluster.op-version: 110000}`"]);
     cluster.edit("\nservices:", "\npoolOptions: {cluster.op-version: 110000}\nservices:");
-    assert_shows(&cluster.plan_text(), &["stop service db for the change of volume data"]);
+    assert_shows(&cluster.plan_text(), &["service db must stop for it"]);
     cluster.converge();
     assert!(!reboot_twice(&cluster) && !cluster.status_text().contains("op-version"));
 }

@@ -198,10 +198,7 @@ impl<'a> Conversion<'a> {
         let (name, place) = (self.database.name, Place::On(self.pacemaker.node.clone()));
         let summary = Sentence::new("clear the failures").of_service(name);
         let step = Step::run(&self.subject(), Verb::Cleanup, summary, place, pacemaker::cleanup(name.as_str()));
-        Step {
-            speeds_up: Some(self.await_mount().id),
-            ..step.in_lane(Lane::Cib).provides(self.is(SubjectState::Paused))
-        }
+        Step { part_of: Some(self.await_mount().id), ..step.in_lane(Lane::Cib).provides(self.is(SubjectState::Paused)) }
     }
 
     fn wait(&self, verb: Verb, summary: String) -> Step {
