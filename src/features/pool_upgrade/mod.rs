@@ -52,13 +52,13 @@ impl Feature for PoolUpgrade {
 
 /// What a node has in `/var/lib/glusterd`.
 #[derive(Clone)]
-struct GlusterdStore {
+struct StoredVersion {
     op_version: Option<u32>,
     has_nfs_option: bool,
 }
 
 /// Empty unless a node has Debian 13.
-fn stores<'a>(cx: &PlanContext<'a>) -> Vec<(&'a NodeName, GlusterdStore)> {
+fn stores<'a>(cx: &PlanContext<'a>) -> Vec<(&'a NodeName, StoredVersion)> {
     let lacks_nfs = |node| cx.node_facts(node).known().is_some_and(|facts| facts.os == "debian 13");
     if cx.spec.volumes.is_empty() || !cx.spec.nodes.keys().any(lacks_nfs) {
         return Vec::new();
@@ -67,11 +67,11 @@ fn stores<'a>(cx: &PlanContext<'a>) -> Vec<(&'a NodeName, GlusterdStore)> {
     cx.spec.nodes.keys().filter_map(|node| Some((node, cx.query(node, &query).known()?.clone()))).collect()
 }
 
-fn read_store(output: &Output) -> Result<GlusterdStore, ReadError> {
+fn read_store(output: &Output) -> Result<StoredVersion, ReadError> {
     succeeded(output, "sh")?;
     let rows = rows::<2>(&output.stdout)?;
     let value = |key: &str| rows.iter().find(|row| row[0] == key).map(|row| row[1]);
-    Ok(GlusterdStore { op_version: field(value("op-version").unwrap_or("-"))?, has_nfs_option: value("nfs").is_some() })
+    Ok(StoredVersion { op_version: field(value("op-version").unwrap_or("-"))?, has_nfs_option: value("nfs").is_some() })
 }
 
 fn major_version(cx: &PlanContext<'_>, node: &NodeName) -> Option<u32> {
