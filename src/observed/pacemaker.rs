@@ -99,6 +99,11 @@ impl PacemakerState {
             || self.stopping_resources().next().is_some()
     }
 
+    /// Whether the database of `service` is being converted. Its volume must stay mounted meanwhile.
+    pub(crate) fn is_converting(&self, service: &str) -> bool {
+        self.state.group(service).any(|member| self.cib.meta(&member.id, pacemaker::UPGRADING).is_some())
+    }
+
     /// The query for [`Self::state`], for a wait that ends when members or resources have changed.
     pub(crate) fn state_query(&self) -> NodeQuery {
         NodeQuery { node: self.node.clone(), command: pacemaker::state().command }

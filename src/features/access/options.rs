@@ -37,17 +37,13 @@ pub(crate) fn desired(cx: &PlanContext<'_>, name: &VolumeName, there: Option<&Vo
     let clients = listed.or_else(|| stored_clients(set)).or_else(|| by_default().then(BTreeSet::new));
     let Some(clients) = clients else { return none };
     let is_open = clients.contains(ANYONE);
-    let with_clients = |mut all: BTreeSet<String>| {
-        all.extend(clients.iter().map(ToString::to_string));
-        if is_open { ANYONE.to_owned() } else { Vec::from_iter(all).join(",") }
-    };
     let mut options = Vec::new();
     if !volume.options.contains_key(ADDRESSES) {
         let list = clients.iter().copied().collect::<Vec<_>>().join(";");
         options.push((CLIENTS, if list.is_empty() { NO_CLIENTS.to_owned() } else { list }));
-        options.push((ADDRESSES, with_clients(node_addresses(cx.spec))));
+        options.push((ADDRESSES, list_of(node_addresses(cx.spec), &clients)));
         if ClusterTls::has_certificates(cx) || is_managed(set, NAMES) {
-            options.push((NAMES, with_clients(node_names(cx, set))));
+            options.push((NAMES, list_of(node_names(cx, set), &clients)));
         }
     }
     // Only root can use a port below 1024. A client that has mounted the volume earlier would lose its connections.
@@ -58,6 +54,17 @@ pub(crate) fn desired(cx: &PlanContext<'_>, name: &VolumeName, there: Option<&Vo
     }
     options.retain(|(name, _)| !volume.options.contains_key(*name));
     options.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+/// The list of addresses for the nodes of the spec and the clients that the volume has, unless it is `set` already.
+pub(crate) fn new_addresses(spec: &Spec, set: &VolumeOptions) -> Option<String> {
+    let clients = stored_clients(set).filter(|_| is_managed(set, CLIENTS))?;
+    Some(list_of(node_addresses(spec), &clients)).filter(|list| set.get(ADDRESSES) != Some(list))
+}
+
+fn list_of(mut nodes: BTreeSet<String>, clients: &BTreeSet<&str>) -> String {
+    nodes.extend(clients.iter().map(ToString::to_string));
+    if clients.contains(ANYONE) { ANYONE.to_owned() } else { Vec::from_iter(nodes).join(",") }
 }
 
 /// Which clients lose access if the `new` options are added to those that are `set`.

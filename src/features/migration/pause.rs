@@ -239,6 +239,10 @@ impl ServicePause<'_> {
             let hint = format!("run {} first", cx.suggest(Next::Unfreeze(name)));
             return Some(Blocked::new(Cause::Refused, because("but is frozen"), hint));
         }
+        if pacemaker.is_converting(name.as_str()) {
+            let hint = format!("{} finishes that first", cx.suggest(Next::Apply));
+            return Some(Blocked::new(Cause::Refused, because("but its database is being converted"), hint));
+        }
         if pacemaker.state.maintenance {
             let hint = "run `crm_attribute --name maintenance-mode --delete` on a node to end it";
             return Some(Blocked::new(Cause::Refused, because("but Pacemaker is in maintenance mode"), hint));

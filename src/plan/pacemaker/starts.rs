@@ -154,7 +154,9 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
 /// The step for a service whose database is being converted.
 pub(crate) fn converting(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
     let RunningCluster { cx, pacemaker } = *cluster;
-    pacemaker.state.group(name.as_str()).find_map(|it| pacemaker.cib.meta(&it.id, pacemaker::UPGRADING))?;
+    if !pacemaker.is_converting(name.as_str()) {
+        return None;
+    }
     Some(if cx.intent.request.is_some() {
         refused(name, "the conversion of its database is not finished", &format!("run {}", cx.suggest(Next::Apply)))
     } else {

@@ -7,7 +7,7 @@ use super::{placement, program};
 use crate::desired::conditions;
 use crate::features::postgresql::server::ServerPrograms;
 use crate::features::postgresql::state::Database;
-use crate::model::{Difference, NodeName, Place, Sentence, Step, Subject, SubjectKind, Verb};
+use crate::model::{Difference, NodeName, Place, Request, Sentence, Step, Subject, SubjectKind, Verb};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
 
@@ -28,11 +28,20 @@ pub(crate) fn assess(database: &Database<'_>, found: &mut Assessment) {
     }
     let Some(stored @ StoredDatabase { platform: Some(current), .. }) = &stored else { return };
     placement::assess(database, pacemaker, current, found);
+    if let Some(owner) = platform::owner(cx, name).filter(|_| !stored.has_record) {
+        let step = record_libc(database, owner, current);
+        match cx.intent.request {
+            None => found.add_step(step),
+            // After an update, the nodes may no longer show which glibc the database was written with.
+            Some(Request::Update(_)) => {
+                found.requested.insert(step.id.clone());
+                found.add_step(step);
+            }
+            Some(_) => {}
+        }
+    }
     if cx.intent.request.is_some() {
         return;
-    }
-    if let Some(owner) = platform::owner(cx, name).filter(|_| !stored.has_record) {
-        found.add_step(record_libc(database, owner, current));
     }
     let to = target(database, current);
     if to != *current {

@@ -16,11 +16,19 @@ pub(super) fn of_services(cx: &PlanContext<'_>, nodes: &[PoweredNode<'_>], degra
         return None;
     }
     match PacemakerState::observed(cx) {
-        Observed::Known(pacemaker) => unmanaged(cx, &pacemaker).or_else(|| absent_member(cx, nodes, &pacemaker)),
+        Observed::Known(pacemaker) => unmanaged(cx, &pacemaker)
+            .or_else(|| absent_member(cx, nodes, &pacemaker))
+            .or_else(|| conversion(cx, &pacemaker).filter(|_| !degraded)),
         Observed::Pending(_) if degraded => None,
         Observed::Pending(_) => Some(Blocked::new(Cause::Refused, "Pacemaker is not running", repair_hint(cx))),
         Observed::Unknown(why) => Some(unknown(cx, format!("the state of Pacemaker is unknown: {why}"))),
     }
+}
+
+fn conversion(cx: &PlanContext<'_>, pacemaker: &PacemakerState) -> Option<Blocked> {
+    let name = cx.spec.services.keys().find(|name| pacemaker.is_converting(name.as_str()))?;
+    let because = format!("the database of service {name} is being converted");
+    Some(Blocked::new(Cause::Refused, because, format!("run {} to finish that", cx.suggest(Next::Apply))))
 }
 
 fn unmanaged(cx: &PlanContext<'_>, PacemakerState { state, cib, .. }: &PacemakerState) -> Option<Blocked> {

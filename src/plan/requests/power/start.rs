@@ -5,6 +5,7 @@
 
 use super::{PoweredNode, started_volumes};
 use crate::desired::{Brick, Spec, conditions, subjects};
+use crate::features::access::options::{self as access, ADDRESSES};
 use crate::features::addresses::state::StoredAddresses;
 use crate::model::{Blocked, Cause, Condition, Difference, Lane, Next, NodeName, Observed, Sentence, Step};
 use crate::model::{SubjectKind, SubjectState, Verb, Work};
@@ -20,7 +21,7 @@ use crate::plan::requests::needs::{self, Need};
 use crate::plan::requests::request::RequestPlanner;
 use crate::plan::sequence::Sequence;
 use crate::tools::corosync::join_unit;
-use crate::tools::{pacemaker, power, systemd};
+use crate::tools::{gluster, pacemaker, power, systemd};
 
 pub(in crate::plan::requests) struct StartCluster {
     /// Whether to go on without nodes that do not answer, and without bricks that do not start.
@@ -55,6 +56,9 @@ impl RequestPlanner for StartCluster {
                 start.change_addresses(moved, pacemaker);
             }
             start.start_services(&pacemaker);
+        }
+        if moved.is_some() {
+            start.admit_addresses();
         }
         start.unmark();
         start.phases.finish(found);
@@ -242,6 +246,20 @@ impl Startup<'_, '_> {
         let step = Step { summary: Sentence::new("start the services"), ..step };
         let step = step.because(Difference::state(pacemaker::STOP_ALL, "true", "false")).in_lane(Lane::Cib);
         self.phases.then(SubjectState::OutOfStandby, vec![step.provisional_if(seen.known().is_none())]);
+    }
+
+    /// The nodes need no entry to mount a volume, but other machines can get their old addresses.
+    fn admit_addresses(&mut self) {
+        let (spec, state) = (self.cx.spec, GlusterState::observed(self.cx));
+        let steps = state.volumes.known().into_iter().flatten().filter_map(|(name, there)| {
+            let list = access::new_addresses(spec, &there.options)?;
+            let command = gluster::set(name, &[(ADDRESSES.to_owned(), list.clone())].into());
+            let summary = format!("admit the new addresses to volume {name}");
+            let mut step = self.phases.run(state.pool.connected.first()?, Verb::Admit, summary, command).part(name);
+            step.requires.extend(state.pool.disconnected().map(conditions::in_pool));
+            Some(step.because(Difference::new(ADDRESSES, list)).in_lane(Lane::Gluster))
+        });
+        self.phases.then(SubjectState::InForce, steps.collect());
     }
 
     fn unmark(&mut self) {
