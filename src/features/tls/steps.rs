@@ -38,7 +38,7 @@ pub(super) fn issued(purpose: Purpose, node: &NodeName) -> Condition {
 pub(super) fn run(subject: &Subject, verb: Verb, summary: &str, command: Command, found: &Assessment) -> Step {
     let node = subject.node.as_ref().expect("the subject is on a node");
     let installation = subjects::node(node).step_id(Verb::Install);
-    let packages = found.steps.iter().filter(|step| step.id == installation).flat_map(|step| step.provides.first());
+    let packages = found.steps.iter().filter(|step| step.id == installation).filter_map(|step| step.provides.first());
     let step = Step::run(subject, verb, Sentence::new(summary).on(node), Place::On(node.clone()), command);
     packages.cloned().fold(step, Step::requires)
 }

@@ -15,7 +15,7 @@ impl RequestPlanner for RotateKeys {
     fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         match self.obstacle(cx) {
             Some(blocked) => {
-                found.add_step(blocked.step(&subjects::cluster(cx.spec), Verb::Replace, "replace the keys"))
+                found.add_step(blocked.step(&subjects::cluster(cx.spec), Verb::Replace, "replace the keys"));
             }
             None => found.met(self.goal(cx.spec)),
         }

@@ -40,6 +40,7 @@ pub(super) struct RetiredPeer {
     pub(super) is_connected: bool,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about one machine")]
 pub(super) struct RetiredMachine {
     /// Whether it has the Corosync key of this cluster.
     pub(super) has_key: bool,

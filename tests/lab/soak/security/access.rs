@@ -54,7 +54,7 @@ fn rotate_all_keys(cluster: &BackedUp, first: &str) {
     let mut rotate = |keys: &str, file: &str| {
         let checksum = || lab.sh("node02", &format!("sha256sum {file}"));
         let (old, run) = (checksum(), cluster.run(&format!("key rotate {keys} -vv")));
-        output += &format!("{}{}", run.exits(0).stdout, run.stderr);
+        output.extend([run.exits(0).stdout.as_str(), &run.stderr]);
         assert_ne!(checksum(), old);
     };
     rotate("certificates", "/etc/ssl/glusterfs.key");
