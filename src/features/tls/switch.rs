@@ -31,7 +31,9 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
     let mut switch = ModeSwitch { cx, tls: &tls, outdated: tls.outdated().collect(), phases: Sequence::about(subject) };
     let mut prerequisites = switch.prerequisites(found);
-    for condition in &prerequisites { switch.phases.then_require(condition.clone()); }
+    for condition in &prerequisites {
+        switch.phases.then_require(condition.clone());
+    }
     switch.mark();
     switch.unmount();
     switch.set_options();
