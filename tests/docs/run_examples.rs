@@ -232,11 +232,8 @@ fn check(page: &Path) -> Vec<String> {
 fn all_commands_in_the_documentation_work_and_print_what_it_shows() {
     // The other pages in the root folder are for developers.
     let is_for_users = |page: &PathBuf| page.starts_with(root().join("docs")) || page.ends_with("README.md");
-    let problems: Vec<String> = std::thread::scope(|scope| {
-        let checks: Vec<_> =
-            pages().into_iter().filter(is_for_users).map(|page| scope.spawn(move || check(&page))).collect();
-        checks.into_iter().flat_map(|check| check.join().unwrap()).collect()
-    });
+    // A simulated cluster follows real time, so pages that competed for the processors would see a fenced node return.
+    let problems: Vec<String> = pages().into_iter().filter(is_for_users).flat_map(|page| check(&page)).collect();
     assert!(problems.is_empty(), "{}\n\n{}", problems.join("\n\n"), super::RENEW);
 }
 
