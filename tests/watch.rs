@@ -112,14 +112,14 @@ fn metrics_after_node_loss() -> String {
     response.split_once("\r\n\r\n").unwrap().1.to_owned()
 }
 
-/// The metrics of a cluster with a backup and a drill, whose lockstep volume has one current replica. Only then, some
-/// have samples.
+/// The metrics of a cluster with a backup, a drill and TLS, whose lockstep volume has one current replica. Only then,
+/// some have samples.
 pub fn lockstep_metrics() -> String {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let spec = folder.path().join("lockstep.yaml");
     let text = std::fs::read_to_string(QUICKSTART).unwrap().replace("replica: 2", "replica: 2\n    lockstep: true");
     let backup = "backups: {b: {service: db, repository: {directory: /nas}, password: {file: ./password}}}\n";
-    std::fs::write(&spec, text + backup).unwrap();
+    std::fs::write(&spec, text + backup + "tls: true\n").unwrap();
     let password = folder.path().join("password");
     std::fs::write(&password, "secret").unwrap();
     std::fs::set_permissions(password, std::os::unix::fs::PermissionsExt::from_mode(0o600)).unwrap();
@@ -139,9 +139,9 @@ pub fn lockstep_metrics() -> String {
 #[test]
 fn watch_serves_the_documented_metrics_and_they_show_a_lost_node() {
     let (metrics, with_lockstep) = (metrics_after_node_loss(), lockstep_metrics());
-    let of_lockstep = with_lockstep
-        .lines()
-        .filter(|line| ["_replica_", "_alone_", "_backup_", "_drill_"].iter().any(|it| line.contains(it)));
+    let of_lockstep = with_lockstep.lines().filter(|line| {
+        ["_replica_", "_alone_", "_backup_", "_drill_", "_certificate_"].iter().any(|it| line.contains(it))
+    });
     let types = metrics.lines().chain(of_lockstep).filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/metrics.md")).unwrap();
     let rows = page.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
