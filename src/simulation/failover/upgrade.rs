@@ -58,6 +58,7 @@ fn assert_runs(cluster: &Cluster, name: &str, version: &str, libc: &str) {
 fn assert_complete(cluster: &Cluster) {
     assert!(cluster.plan().is_empty(), "{}", cluster.plan_text());
     assert!(!cluster.run("node01", "cibadmin -Q").contains("unfit"));
+    assert_eq!(cluster.status().health, Health::Healthy, "{}", cluster.status_text());
     for name in cluster.spec.nodes.keys() {
         cluster.sim.world().cut_power(&node(name.as_str()), Some(5000));
     }
@@ -92,6 +93,20 @@ fn the_database_stays_on_the_old_release_until_it_is_converted_and_then_on_the_n
     assert_shows(&cluster.status_text(), &["cannot fail over to node01", "rm -r /data/pgsql.upgrade/15"]);
     assert_eq!(cluster.node_after(NodeFailure::Crash), None);
     upgrade(&cluster, "node01");
+    assert_complete(&cluster);
+}
+
+#[test]
+fn a_node_that_joined_without_the_new_server_is_probed_again() {
+    let cluster = mixed(PAIR.deployed());
+    cluster.converge();
+    assert_ends(&cluster.request(Request::Drain(node("node01"))), Verdict::UpToDate, &[]);
+    cluster.change_node("node01", Node::upgrade_to_trixie);
+    cluster.sim.world().cut_power(&node("node01"), Some(20_000));
+    cluster.pass(180);
+    assert_shows(&cluster.run("node02", "cibadmin -Q"), &["find command: /usr/lib/postgresql/17/bin/psql"]);
+    assert_ends(&cluster.request(Request::Resume(node("node01"))), Verdict::UpToDate, &[]);
+    cluster.pass(30);
     assert_complete(&cluster);
 }
 

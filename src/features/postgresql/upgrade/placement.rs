@@ -36,14 +36,31 @@ pub(super) fn assess(database: &Database<'_>, pacemaker: &PacemakerState, curren
                 let step = change(node, Verb::Place, format!("keep service {name} away from {node}"));
                 found.add_step(step.because(Difference::new("ban", why)).provides(conditions::bans_placed(node)));
             }
-            (None, true) => {
+            (None, is_banned) => {
                 let programs = ServerPrograms::of(facts, Some(current.version));
                 let installed = programs.map(|it| conditions::package_installed(node, it.package));
-                found.add_step(installed.into_iter().fold(lift(node), Step::requires));
+                for step in probe_again(database, pacemaker, node).into_iter().chain(is_banned.then(|| lift(node))) {
+                    found.add_step(installed.iter().cloned().fold(step, Step::requires));
+                }
             }
-            (Some(_), true) | (None, false) => {}
+            (Some(_), true) => {}
         }
     }
+}
+
+/// An upgraded node joins before it has the new server. Pacemaker keeps the "not installed" of that probe, also after
+/// the installation.
+fn probe_again(database: &Database<'_>, pacemaker: &PacemakerState, node: &NodeName) -> Option<Step> {
+    let (cx, name, id) = (database.cx, database.name, database.resource_id());
+    pacemaker.cib.not_installed.iter().find(|probe| probe.resource == id && probe.node == node.as_str())?;
+    pacemaker.state.member(node.as_str()).filter(|member| member.online && !pacemaker.state.maintenance)?;
+    let subject = Subject::on(SubjectKind::Database, name, node);
+    let summary = format!("probe the database of service {name} on {node} again");
+    let step = Step::run(&subject, Verb::Cleanup, summary, Place::On(pacemaker.node.clone()), pacemaker::cleanup(&id))
+        .because(Difference::changed(format!("{id} on {node}"), "not installed", "installed"))
+        .in_lane(Lane::Cib)
+        .requires(conditions::has_dc(cx.spec));
+    (!cx.intent.ran.contains(&step.id)).then_some(step)
 }
 
 pub(super) fn push(

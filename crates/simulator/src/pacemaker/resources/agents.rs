@@ -38,6 +38,12 @@ pub fn missing_program(node: &Node, primitive: &CibPrimitive) -> Option<String> 
     {
         return Some(format!("Execution of the agent failed{NO_SUCH_FILE}"));
     }
+    if let Some(psql) = primitive.parameters.get("psql")
+        && let Some((version, _)) = psql.strip_prefix("/usr/lib/postgresql/").and_then(|rest| rest.split_once('/'))
+        && !node.has_postgresql(version)
+    {
+        return Some(format!("Setup problem: couldn't find command: {psql}"));
+    }
     let has_arping = || ["iputils-arping", "iputils"].iter().any(|package| node.version_of(package).is_some());
     (primitive.kind == "ethmonitor" && !has_arping()).then(|| "Setup problem: couldn't find command: arping".to_owned())
 }
