@@ -8,6 +8,7 @@ readonly BARE_PACKAGES=(systemd-sysv openssh-server)
 
 release() { printf '%s' "${LAB_RELEASE:-bookworm}"; }
 bare_system() { printf '%s/%s-bare' "$SYSTEMS" "$(release)"; }
+patroni_system() { printf '%s/%s-patroni' "$SYSTEMS" "$(release)"; }
 
 # By default, prepared nodes run this machine's own system.
 prepared_system() {
@@ -23,6 +24,11 @@ systems_install() {
   system_install "$(prepared_system)" udev "${names[@]}"
   system_install "$(bare_system)" "${BARE_PACKAGES[@]}"
   source_fill
+}
+
+# Only a benchmark needs this system, so it is installed when it is first used.
+patroni_install() {
+  system_install "$(patroni_system)" "${BARE_PACKAGES[@]}" postgresql patroni etcd-server python3-etcd
 }
 
 # Prints the packages of a prepared node. Later releases have a package for each fence agent; all of them together would
