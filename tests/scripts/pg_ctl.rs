@@ -239,3 +239,27 @@ fn a_failed_start_saves_the_error_of_this_start() {
     assert_eq!(start(), 0);
     assert!(!fs::exists(sandbox.path("log.error")).unwrap());
 }
+
+#[test]
+fn only_a_stop_in_lockstep_with_time_to_spare_begins_with_a_checkpoint() {
+    let programs = |source: &str, timeout: &str, mode: &str| {
+        let MountingNode { mut sandbox } = MountingNode::new();
+        sandbox.environment.push(("OCF_RESKEY_CRM_meta_timeout", timeout.to_owned()));
+        sandbox.fake_program("findmnt", &format!("echo {source}"));
+        // A server that refuses connections must stop all the same.
+        sandbox.fake_program("psql", "exit 2");
+        sandbox.stdout(catalog::script("pg-ctl"), &["-W", "-D", &sandbox.path("mount/data"), "stop", "-m", mode]);
+        let calls = sandbox.read("calls");
+        calls
+            .lines()
+            .filter_map(|line| line.split(' ').next())
+            .filter(|it| *it != "findmnt")
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
+    let lockstep = "/var/run/glusterd.socket:/vol.unix";
+    assert_eq!(programs(lockstep, "680000", "fast"), "psql pg_ctl");
+    assert_eq!(programs(lockstep, "120000", "fast"), "pg_ctl");
+    assert_eq!(programs(lockstep, "680000", "immediate"), "pg_ctl");
+    assert_eq!(programs("localhost:/vol", "680000", "fast"), "pg_ctl");
+}

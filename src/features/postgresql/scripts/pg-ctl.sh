@@ -110,6 +110,26 @@ makes_durable() {
   all_is_in_one_place && ! was_shut_down && { sync_copies || sync_each; } 2>/dev/null
 }
 
+# checkpoint: writes the changed pages while clients can still work, which leaves little for the shutdown. Only a volume
+# in lockstep can afford the delay: it has the socket of glusterd as its source. Other volumes rely on a prompt stop.
+checkpoint() {
+  case $(findmnt -n -c -o SOURCE -T "$data") in *.unix) ;; *) return ;; esac
+  # The agent needs two minutes of the stop's timeout for itself.
+  if [ "${OCF_RESKEY_CRM_meta_timeout:-0}" -lt 180000 ]; then return; fi
+  PGCONNECT_TIMEOUT=2 timeout 60 "${real%pg_ctl}psql" -Xqw -c CHECKPOINT -c CHECKPOINT template1
+}
+
+# The agent checks only once a second whether the server has exited.
+case $* in
+  *' stop -m fast')
+    checkpoint 2>/dev/null
+    { read -r server <"$data/postmaster.pid"; } 2>/dev/null
+    "$real" "$@" || exit
+    timeout 2 tail --pid="${server-}" --sleep-interval=0.01 --follow /dev/null
+    exit 0
+    ;;
+esac
+
 # With another sort order, indexes silently miss rows. This also covers a node that was upgraded without bricklayer.
 if [ "$action" = start ] && { read -r sorted <"$data/bricklayer-libc"; } 2>/dev/null &&
   libc=$(getconf GNU_LIBC_VERSION) && [ "$libc" != "$sorted" ]; then
