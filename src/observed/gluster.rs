@@ -54,7 +54,7 @@ impl GlusterState {
             if desired.path.as_str() == there.path { Some((*desired).clone()) } else { at_other_path() }
         };
         let of_volume = |(name, volume): (&VolumeName, &Volume)| {
-            let there = self.volumes.known()?.get(name.as_str())?;
+            let there = self.volume(name)?;
             let bricks: Vec<Brick> = pair_bricks(volume, there, self)?.iter().map(existing).collect::<Option<_>>()?;
             (bricks != volume.bricks).then(|| (name.clone(), bricks))
         };
@@ -78,6 +78,11 @@ impl GlusterState {
                 self.brick_dirs.insert(node, all);
             }
         }
+    }
+
+    /// The volume, if it is known to exist. `None` does not mean that it is absent.
+    pub(crate) fn volume(&self, name: &VolumeName) -> Option<&gluster::VolumeInfo> {
+        self.volumes.known()?.get(name.as_str())
     }
 
     /// The bricks of `volume` at their existing paths, in the order of the spec. The other bricks of their sets know
@@ -111,7 +116,7 @@ impl GlusterState {
 
     /// The host name of `brick` in `volume`: the existing one, or the one that it will be created with.
     pub(crate) fn host(&self, spec: &Spec, volume: &VolumeName, brick: &Brick) -> String {
-        let volume = self.volumes.known().and_then(|volumes| volumes.get(volume.as_str()));
+        let volume = self.volume(volume);
         let is_brick =
             |there: &&gluster::BrickInfo| there.path == brick.path.as_str() && self.node_of(there) == Some(&brick.node);
         let existing = volume.and_then(|volume| volume.bricks.iter().find(is_brick));

@@ -64,7 +64,7 @@ pub(crate) fn has_unit(cx: &PlanContext<'_>, volume: &VolumeName) -> bool {
 
 /// Whether a brick of the volume has ever run, so that it may have data and clients.
 pub(crate) fn was_served(gluster: &GlusterState, name: &VolumeName, volume: &Volume) -> bool {
-    let Some(there) = gluster.volumes.known().and_then(|volumes| volumes.get(name.as_str())) else { return false };
+    let Some(there) = gluster.volume(name) else { return false };
     let dirs = gluster.bricks(name, volume).iter().map(|brick| gluster.brick_dir(&brick.node, brick.path.as_str()));
     there.started || dirs.into_iter().any(|dir| dir.is_none_or(|dir| dir.pending.is_some()))
 }

@@ -109,7 +109,7 @@ fn client_problems<'a>(
 /// Such a volume can have clients that the spec does not know.
 fn is_adopted(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume: &Volume) -> bool {
     let gluster = GlusterState::observed(cx);
-    let there = gluster.volumes.known().and_then(|volumes| volumes.get(name.as_str()));
+    let there = gluster.volume(name);
     let service = desired::service(cx.spec, name);
     Rgmanager::observed(cx).is_some()
         || cib.zip(service).is_some_and(|(cib, service)| cib.is_adopted(service.as_str()))
@@ -119,8 +119,8 @@ fn is_adopted(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume
 
 /// Whether the volume is in use, and bricklayer has never set an option of it.
 pub(crate) fn is_new_to_bricklayer(gluster: &GlusterState, name: &VolumeName, volume: &Volume) -> bool {
-    let there = gluster.volumes.known().and_then(|volumes| volumes.get(name.as_str()));
-    there.is_some_and(|there| !there.options.contains_key(gluster::OWNED_OPTIONS)) && was_served(gluster, name, volume)
+    gluster.volume(name).is_some_and(|there| !there.options.contains_key(gluster::OWNED_OPTIONS))
+        && was_served(gluster, name, volume)
 }
 
 /// What a node of the volume lacks for the daemon, or why it could not be checked. A node that is away holds up the

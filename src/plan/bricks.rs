@@ -184,7 +184,7 @@ impl BrickPlanner<'_> {
 
     /// The id of the volume, if this brick is part of it.
     fn existing_id(&self) -> Option<String> {
-        let volume = self.gluster.volumes.known()?.get(self.name.as_str())?;
+        let volume = self.gluster.volume(self.name)?;
         self.gluster.has_brick(self.name, self.brick).then(|| volume.id.clone())
     }
 
@@ -201,7 +201,7 @@ impl BrickPlanner<'_> {
 
     /// Whether `id` is the ID of this volume. On a directory outside the volume, that indicates a removed brick.
     fn was_removed(&self, id: &str) -> bool {
-        let volume = self.gluster.volumes.known().and_then(|volumes| volumes.get(self.name.as_str()));
+        let volume = self.gluster.volume(self.name);
         volume.is_some_and(|volume| volume.id == id)
     }
 

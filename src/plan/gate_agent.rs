@@ -146,7 +146,7 @@ fn fencing_deadline(
 
 /// How long a client that mounts the volume now will wait for an unresponsive brick.
 fn current_timeout(gluster: &GlusterState, name: &VolumeName) -> Option<Duration> {
-    let options = &gluster.volumes.known()?.get(name.as_str())?.options;
+    let options = &gluster.volume(name)?.options;
     let set = [timing::PING_TIMEOUT, timing::TCP_TIMEOUT].into_iter().filter_map(|option| options.get(option));
     set.filter_map(|value| timing::duration(value)).filter(|time| !time.is_zero()).min()
 }

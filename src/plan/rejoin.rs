@@ -43,12 +43,12 @@ fn lockstep_ready(spec: &Spec, node: &NodeName) -> Vec<Condition> {
 /// The volumes whose bricks match the spec except that the replicas on `node` are missing, as after `service recover`.
 pub(super) fn volumes_without<'a>(cx: &PlanContext<'a>, node: &NodeName) -> Vec<&'a VolumeName> {
     let gluster = GlusterState::observed(cx);
-    let lacks_replicas = |(name, volume): &(&VolumeName, &Volume)| {
-        let there = gluster.volumes.known().and_then(|volumes| volumes.get(name.as_str()));
-        match there.map(|there| volumes::change(volume, there, &gluster)) {
-            Some(BrickSetChange::Add { bricks, raise: true }) => bricks.iter().all(|brick| brick.node == *node),
-            _ => false,
-        }
+    let lacks_replicas = |(name, volume): &(&VolumeName, &Volume)| match gluster
+        .volume(name)
+        .map(|there| volumes::change(volume, there, &gluster))
+    {
+        Some(BrickSetChange::Add { bricks, raise: true }) => bricks.iter().all(|brick| brick.node == *node),
+        _ => false,
     };
     volumes_on(cx.spec, node).filter(lacks_replicas).map(|(name, _)| name).collect()
 }

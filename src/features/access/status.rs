@@ -17,7 +17,7 @@ pub(super) fn open_volumes(cx: &PlanContext<'_>) -> Vec<String> {
     let gluster = GlusterState::observed(cx);
     let notice = |(name, volume): (&VolumeName, &Volume)| {
         services(cx.spec, name).next()?;
-        let set = &gluster.volumes.known()?.get(name.as_str())?.options;
+        let set = &gluster.volume(name)?.options;
         if volume.clients.iter().flatten().any(VolumeClient::is_anyone) {
             return None;
         }
@@ -43,7 +43,7 @@ pub(super) fn refusals(&Takeover { cx, service, to, .. }: &Takeover<'_>) -> Vec<
     // Only bricklayer's certificates are known to have the names of the nodes.
     let volumes = service.volumes(cx.spec).filter(|_| ClusterTls::has_certificates(cx));
     let refusal = |(name, _): (&VolumeName, &Volume)| {
-        let set = &gluster.volumes.known()?.get(name.as_str())?.options;
+        let set = &gluster.volume(name)?.options;
         (is_on(set, SERVER_TLS) && refuses(set, to.as_str())).then(|| format!("volume {name} does not admit {to}"))
     };
     volumes.filter_map(refusal).collect()

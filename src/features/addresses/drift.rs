@@ -63,7 +63,7 @@ fn of_bricks<'a>(cx: &PlanContext<'a>) -> BTreeMap<&'a NodeName, String> {
         return BTreeMap::new();
     }
     let gluster = GlusterState::observed(cx);
-    let volumes = cx.spec.present_volumes().filter_map(|(name, _)| gluster.volumes.known()?.get(name.as_str()));
+    let volumes = cx.spec.present_volumes().filter_map(|(name, _)| gluster.volume(name));
     let moved = volumes.flat_map(|volume| &volume.bricks).filter_map(|brick| {
         let (node, _) = cx.spec.nodes.get_key_value(gluster.node_of(brick)?)?;
         is_other_address(cx, node, &brick.host).then(|| (node, brick.host.clone()))

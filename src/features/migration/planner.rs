@@ -25,7 +25,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     let gluster = GlusterState::observed(cx);
     let mut own = BTreeSet::new();
     for (name, volume) in cx.spec.present_volumes() {
-        let Some(there) = gluster.volumes.known().and_then(|all| all.get(name.as_str())) else { continue };
+        let Some(there) = gluster.volume(name) else { continue };
         let (changing, earlier) = (ChangingVolume { cx, gluster: &gluster, name, volume, there }, found.steps.len());
         evacuation::end_obsolete(&changing, found);
         if let Some(migration) = &volume.migration {

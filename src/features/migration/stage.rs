@@ -43,7 +43,7 @@ fn staged(cx: &PlanContext<'_>, name: &VolumeName, desired: &Volume) -> Option<V
         cx.prefetch(&brick.node, &disks::coded_version(&brick.path));
     }
     let gluster = GlusterState::observed(cx);
-    let there = gluster.volumes.known()?.get(name.as_str())?;
+    let there = gluster.volume(name)?;
     let bricks = there.bricks.iter().map(|brick| in_spec(cx.spec, &gluster, desired, brick)).collect::<Option<_>>()?;
     let now = BrickSetLayout { shape: volume_shape::of_existing(there), bricks };
     let old: Vec<&Brick> = now.bricks.iter().filter(|brick| !desired.bricks.contains(brick)).collect();

@@ -36,9 +36,6 @@ pub(crate) fn issue(cx: &PlanContext<'_>, name: &str) -> Result<ClientFiles, (St
 /// The volumes that do not admit a client with this name.
 pub(crate) fn refusing_volumes(cx: &PlanContext<'_>, client: &str) -> Vec<VolumeName> {
     let gluster = GlusterState::observed(cx);
-    let refuses = |name: &&VolumeName| {
-        let there = gluster.volumes.known().and_then(|all| all.get(name.as_str()));
-        there.is_some_and(|it| access::refuses(&it.options, client))
-    };
+    let refuses = |name: &&VolumeName| gluster.volume(name).is_some_and(|it| access::refuses(&it.options, client));
     cx.spec.volumes.keys().filter(refuses).cloned().collect()
 }

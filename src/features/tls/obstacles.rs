@@ -108,7 +108,7 @@ fn other_mount(cx: &PlanContext<'_>, tls: &ClusterTls) -> Option<Blocked> {
 fn lockout(cx: &PlanContext<'_>, is_checked: impl Fn(&Volume) -> bool) -> Option<Blocked> {
     let gluster = GlusterState::observed(cx);
     cx.spec.present_volumes().filter(|(_, volume)| is_checked(volume)).find_map(|(name, volume)| {
-        let there = gluster.volumes.known().and_then(|all| all.get(name.as_str()));
+        let there = gluster.volume(name);
         let mut options = there.map(|it| it.options.clone()).unwrap_or_default();
         options.extend(access::desired(cx, name, there).into_iter().chain(volume.options.clone()));
         let option = if options.contains_key(NAMES) {

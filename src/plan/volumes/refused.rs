@@ -12,7 +12,7 @@ use crate::tools::{guard, lockstep};
 /// Whether an existing volume cannot be changed to the shape of the spec.
 pub(in crate::plan) fn has_wrong_shape(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> bool {
     let gluster = GlusterState::observed(cx);
-    let there = gluster.volumes.known().and_then(|volumes| volumes.get(name.as_str()));
+    let there = gluster.volume(name);
     volume.state != VolumeState::Absent
         && there.is_some_and(|there| matches!(reshape::change(volume, there, &gluster), BrickSetChange::Impossible(_)))
 }

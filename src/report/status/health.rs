@@ -153,7 +153,7 @@ fn unwritable(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeName) -
 
 /// The message that a volume survives fewer failures than the spec says, as after `service recover`.
 fn missing_replicas(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeName) -> Option<String> {
-    let existing = gluster.volumes.known()?.get(name.as_str())?;
+    let existing = gluster.volume(name)?;
     let size = volume_shape::set_size(volume_shape::of_existing(existing));
     let desired = cx.spec.volumes[name].set_size();
     (size < desired).then(|| {

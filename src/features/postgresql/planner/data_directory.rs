@@ -124,7 +124,7 @@ fn obstacle_to_make(
 /// A reason and hint not to create a database if the volume has a brick outside the spec, which may already hold one.
 fn unknown_brick(database: &Database<'_>, mount: &Mount, volume: &Volume) -> Option<(String, &'static str)> {
     let gluster = GlusterState::observed(database.cx);
-    let there = gluster.volumes.known()?.get(mount.volume.as_str())?;
+    let there = gluster.volume(&mount.volume)?;
     let is_in_spec = |brick: &gluster::BrickInfo| {
         let is_brick =
             |desired: &Brick| desired.path.as_str() == brick.path && gluster.node_of(brick) == Some(&desired.node);
@@ -162,7 +162,7 @@ fn make(
         Err(why) => return found.unknown(conditions::database_made(database.name), &why),
     };
     let gluster = GlusterState::observed(database.cx);
-    let there = gluster.volumes.known().and_then(|volumes| volumes.get(mount.volume.as_str()));
+    let there = gluster.volume(&mount.volume);
     let started = there.is_some_and(|there| there.started);
     let command = server::make(&mount.volume, below, &programs, &settings);
     let version = programs.version.map_or_else(|| programs.package.to_owned(), |version| version.to_string());
