@@ -123,17 +123,27 @@ fn a_restore_that_is_interrupted_at_any_time_can_be_continued_or_cancelled() {
             break;
         }
         let interrupted = cluster.world();
+        let is_swapped = interrupted["backups"]["restores"].to_string().contains("swapped");
         if interrupted["nodes"]["node01"]["pacemaker"].to_string().contains("bricklayer-restore") {
             held += 1;
             cluster.run("simulate pass 30s", 0, &[]);
             cluster.run("apply --yes", 3, &["a restore from backup nightly has stopped it"]);
-            cluster.run("simulate cut node01", 0, &[]);
+            cluster.write("backups: {nightly: {state: absent}}\n").run(
+                "plan",
+                3,
+                &["a restore from it is not finished"],
+            );
+            cluster.write(&format!("{BACKUP}state: absent\n")).run("plan", 3, &["the restore of service db is not"]);
+            cluster.write(BACKUP).run("simulate cut node01", 0, &[]);
         }
         cluster.run("simulate pass 3m", 0, &[]);
         cluster.run(RESTORE, 0, &[]);
         cluster.run("plan", 0, &["no changes"]);
         cluster.change(|world| *world = interrupted);
         cluster.run("backup restore nightly --cancel --allow destructive", 0, &[]);
+        if is_swapped {
+            cluster.run("status", 0, &[]);
+        }
         cluster.run("apply --yes", 0, &[]);
         assert_eq!(cluster.world()["backups"]["restores"], json!({}));
     }

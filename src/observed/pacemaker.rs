@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::PlanContext;
 use crate::desired::{ServiceState, Spec};
-use crate::model::{DrillRecord, NodeName, NodeQuery, Observed, ServiceName, UnknownReason};
+use crate::model::{BackupName, DrillRecord, NodeName, NodeQuery, Observed, ServiceName, UnknownReason};
 use crate::tools::pacemaker::{self, Cib, MEASURED, PartitionState, ResourceState};
 use crate::tools::xml::Element;
 
@@ -102,6 +102,11 @@ impl PacemakerState {
     /// Whether the database of `service` is being converted. Its volume must stay mounted meanwhile.
     pub(crate) fn is_converting(&self, service: &str) -> bool {
         self.state.group(service).any(|member| self.cib.meta(&member.id, pacemaker::UPGRADING).is_some())
+    }
+
+    /// The backup whose restore has stopped the programs of `service`.
+    pub(crate) fn restoring(&self, service: &str) -> Option<BackupName> {
+        BackupName::new(self.state.group(service).find_map(|member| self.cib.meta(&member.id, pacemaker::HELD))?).ok()
     }
 
     /// The query for [`Self::state`], for a wait that ends when members or resources have changed.

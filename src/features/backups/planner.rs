@@ -137,6 +137,18 @@ pub(super) fn other_data(cx: &PlanContext<'_>, job: &Job<'_>) -> (String, String
 fn remove(cx: &PlanContext<'_>, name: &BackupName, node: &NodeName) -> Step {
     let subject = Subject::on(SubjectKind::Backup, name, node);
     let summary = Sentence::new(format!("end backup {name}, and keep its repository")).on(node);
+    let is_restoring = |it: &PacemakerState| it.cib.services().any(|id| it.restoring(id).as_ref() == Some(name));
+    if cx.spec.has_manager() && PacemakerState::observed(cx).known().is_some_and(is_restoring) {
+        let hint = "put the backup back into the spec, and continue or cancel the restore first";
+        return Step::blocked(
+            &subject,
+            Verb::Remove,
+            summary,
+            Cause::Refused,
+            "a restore from it is not finished",
+            hint,
+        );
+    }
     let step = Step::run(&subject, Verb::Remove, summary, Place::On(node.clone()), program::run(name, &["remove"]))
         .because(Difference::ended("backup", "scheduled"));
     // A database must stop archiving first.

@@ -79,6 +79,8 @@ pub(crate) enum RestorePhase {
     Swapping,
     Swapped,
     SwappingBack,
+    /// The old data is back in place. The restored data stays until the service runs.
+    Returned,
 }
 
 pub(super) fn read(output: &Output) -> Result<NodeReport, ReadError> {
@@ -137,6 +139,7 @@ fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
                 "clearing" | "filling" => RestorePhase::Swapping,
                 "swapped" => RestorePhase::Swapped,
                 "unfilling" | "unclearing" => RestorePhase::SwappingBack,
+                "returned" => RestorePhase::Returned,
                 _ => return Err(garbled()),
             };
             let target = match target {

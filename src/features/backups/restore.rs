@@ -19,7 +19,8 @@ pub(super) fn stage(requested: &Requested<'_>, to: RestoreTarget, found: &mut As
         Some(RestoreState { phase: RestorePhase::Swapping | RestorePhase::Swapped, target, .. }) if *target == to => {
             found.met(goal(request));
         }
-        None | Some(RestoreState { phase: RestorePhase::Staging | RestorePhase::Staged, .. }) => {
+        None
+        | Some(RestoreState { phase: RestorePhase::Staging | RestorePhase::Staged | RestorePhase::Returned, .. }) => {
             requested.run_to_end(on, &["stage", &to.to_string()], "restore next to the current data", found);
         }
         Some(RestoreState { phase, target, .. }) => {
@@ -41,7 +42,7 @@ pub(super) fn swap(requested: &Requested<'_>, found: &mut Assessment) {
             exchange(requested, node, ("swap", "put the restored data in place"), impact, found);
         }
         Some(RestorePhase::Swapped) | None => resume(requested, on, "remove the old data", found),
-        Some(RestorePhase::Staging | RestorePhase::SwappingBack) => {
+        Some(RestorePhase::Staging | RestorePhase::SwappingBack | RestorePhase::Returned) => {
             let because = "another command has changed the restore";
             found.add_step(requested.blocked(Blocked::new(Cause::Refused, because, "")));
         }
@@ -55,7 +56,7 @@ pub(super) fn cancel(requested: &Requested<'_>, found: &mut Assessment) {
             let impact = "changes to the restored data are lost".to_owned();
             exchange(requested, node, ("swap-back", "put the old data back"), impact, found);
         }
-        Some(RestorePhase::Staging | RestorePhase::Staged) | None => {
+        Some(RestorePhase::Staging | RestorePhase::Staged | RestorePhase::Returned) | None => {
             resume(requested, on, "remove the restored data", found);
         }
     }
@@ -109,10 +110,13 @@ fn exchange(
 /// Starts the programs of the service. Only when they run, it removes the data that they do not use.
 fn resume(requested: &Requested<'_>, on: (&NodeName, &NodeReport), summary: &str, found: &mut Assessment) {
     let (_, report) = on;
-    let is_swapped = report.restore.as_ref().is_some_and(|restore| restore.phase == RestorePhase::Swapped);
+    let was_exchanged = report
+        .restore
+        .as_ref()
+        .is_some_and(|restore| matches!(restore.phase, RestorePhase::Swapped | RestorePhase::Returned));
     if hold(requested).is_some_and(|hold| {
         // A restore that has not touched the service leaves it alone.
-        (is_swapped || hold.is_held()) && !hold.start_programs(report.identifier.as_deref(), found)
+        (was_exchanged || hold.is_held()) && !hold.start_programs(report.identifier.as_deref(), found)
     }) {
         return;
     }

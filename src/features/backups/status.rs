@@ -153,7 +153,9 @@ fn notices(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> Vec<
     if let Some(restore) = state.mounted().and_then(|(_, report)| report.restore.as_ref()) {
         let cancel = cx.suggest(Next::CancelRestore(job.name));
         notices.push(match restore.phase {
-            RestorePhase::SwappingBack => format!("a restore is partly cancelled: run {cancel}"),
+            RestorePhase::SwappingBack | RestorePhase::Returned => {
+                format!("a restore is partly cancelled: run {cancel}")
+            }
             _ => format!(
                 "a restore is not finished: run {}, or {cancel}",
                 cx.suggest(Next::Restore(job.name, restore.target))

@@ -16,6 +16,7 @@ pub(super) fn of(remains: &Remains<'_>) -> Option<Blocked> {
         .or_else(|| omitted_volume(remains))
         .or_else(|| foreign_resource(remains))
         .or_else(|| frozen(remains))
+        .or_else(|| unfinished_change(remains))
         .or_else(|| foreign_mount(remains))
         .or_else(|| shared_certificates(remains))
         .or_else(|| outdated_replica(remains))
@@ -117,6 +118,22 @@ fn frozen(remains: &Remains<'_>) -> Option<Blocked> {
     let name = ServiceName::new(pacemaker.cib.services().find(|id| pacemaker.cib.is_frozen(id))?).ok()?;
     let hint = format!("run {} first", remains.cx.suggest(Next::Unfreeze(&name)));
     Some(refused(format!("service {name} is frozen"), hint))
+}
+
+/// Only the CIB keeps a service from starting on data that is partly exchanged.
+fn unfinished_change(remains: &Remains<'_>) -> Option<Blocked> {
+    let (cx, pacemaker) = (remains.cx, remains.pacemaker.as_ref()?);
+    pacemaker.cib.services().find_map(|name| {
+        let (change, next) = match pacemaker.restoring(name) {
+            Some(backup) => ("restore", cx.suggest(Next::CancelRestore(&backup))),
+            None if pacemaker.is_converting(name) => ("conversion", cx.suggest(Next::Apply)),
+            None => return None,
+        };
+        Some(refused(
+            format!("the {change} of service {name} is not finished"),
+            format!("{KEEP}, and run {next} first"),
+        ))
+    })
 }
 
 fn foreign_mount(remains: &Remains<'_>) -> Option<Blocked> {

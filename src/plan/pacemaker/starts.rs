@@ -7,8 +7,8 @@ use super::{desired_services, gate_rules};
 use crate::desired::{Resource, Service, conditions, pacemaker_ids, subjects};
 use crate::features;
 use crate::model::{
-    BackupName, Cause, DesiredGroup, Fencer, Hazard, Lane, Next, NodeName, Role, Score, Sentence, ServiceName, Step,
-    Subject, SubjectKind, Verb, fencing_time,
+    Cause, DesiredGroup, Fencer, Hazard, Lane, Next, NodeName, Role, Score, Sentence, ServiceName, Step, Subject,
+    SubjectKind, Verb, fencing_time,
 };
 use crate::observed::failures::{describe_failure, final_failure, start_failure_of_this_run};
 use crate::observed::gates::{self, ClosedGate};
@@ -124,8 +124,7 @@ fn next_step(cluster: &RunningCluster<'_>, group: &DesiredGroup) -> Option<Step>
 fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Option<&str>) -> Step {
     let name = &group.id;
     let state = &cluster.pacemaker.state;
-    let held = state.group(name.as_str()).find_map(|member| cluster.pacemaker.cib.meta(&member.id, pacemaker::HELD));
-    if let Some(backup) = held.and_then(|backup| BackupName::new(backup).ok()) {
+    if let Some(backup) = cluster.pacemaker.restoring(name.as_str()) {
         let because = format!("a restore from backup {backup} has stopped it, and is not finished");
         let hint = format!("repeat that restore, or run {}", cluster.cx.suggest(Next::CancelRestore(&backup)));
         let summary = format!("start service {name}");

@@ -111,6 +111,14 @@ impl Installation<'_> {
 
     fn stage(&mut self, target: &str, id: &str) -> JobResult {
         let (volume, (_, aside)) = (self.volume_id()?, self.restored(target)?);
+        let upgraded = self.database().filter(|database| !database.predecessors.is_empty());
+        if upgraded.zip(aside.as_ref()).is_some_and(|(current, restored)| current.version != restored.version) {
+            return Err(
+                "the backup is from another version of PostgreSQL, so it can only be restored with --beside, or \
+                        by hand"
+                    .to_owned(),
+            );
+        }
         let staged = StagedRestore { phase: "staged".to_owned(), target: target.to_owned(), job: id.to_owned(), aside };
         self.world.backups.restores.insert(volume, staged);
         Ok("-".to_owned())

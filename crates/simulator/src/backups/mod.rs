@@ -30,7 +30,7 @@ pub(crate) fn script(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
         ["create"] => backup.create(),
         ["remove"] => Ok(backup.remove()),
         ["swap"] => backup.swap("staged", "swapped"),
-        ["swap-back"] => backup.swap("swapped", "staging"),
+        ["swap-back"] => backup.swap("swapped", "returned"),
         ["start", id, ref task @ ..] => {
             let result =
                 backup.attempt(id, task).map_or_else(|why| format!("failed\t{why}"), |it| format!("done\t{it}"));

@@ -71,12 +71,23 @@ impl BackupCommand<'_> {
         self.cluster.query(|cx| BackupState::observed(cx, &job, Some("0")).reports().find_map(restore)).await
     }
 
+    async fn has_working_job(&self, id: &str) -> bool {
+        let job = self.job();
+        let works = |(_, it): (&NodeName, &NodeReport)| matches!(it.job, Some(JobState::Running | JobState::Done(_)));
+        self.cluster.query(|cx| BackupState::observed(cx, &job, Some(id)).reports().any(works)).await
+    }
+
     /// Runs a request. After a success, the message is that of its job.
     pub(super) async fn request(&mut self, task: BackupTask) -> Result<Ending, CliError> {
         let id = format!("{:016x}", random());
+        let is_swap = task == BackupTask::Swap;
         let request = Request::Backup(BackupRequest { backup: self.name.clone(), task, id: id.clone() });
         let report = run_request(request, self.timeout, self.ui, self.cluster, &self.interrupt).await?;
         if report.verdict != Verdict::UpToDate {
+            // The only job of a swap removes the old data. To continue then would restore again, and lose new writes.
+            if is_swap && self.has_working_job(&id).await {
+                return Ok(Ending::new(Exit::Success, "", "the old data is being removed in the background"));
+            }
             return Ok(Ending::of_incomplete(&report));
         }
         let job = self.job();

@@ -71,6 +71,7 @@ task() {
   case $1 in
     backup)
       need_mount
+      is_whole || fail 'a restore has exchanged only a part of the data; continue or cancel it first'
       refresh_catalog
       "${kind}_backup" "${2:-}"
       refresh_catalog
@@ -107,7 +108,7 @@ tick() {
   refresh_catalog
   is_mounted || exit 0
   if [ "$(phase)" != none ]; then record "$state/restore" "$(cat "$staging/phase")"; fi
-  case $(phase) in none | staging | staged | swapped) ;; *) exit 0 ;; esac
+  is_whole || exit 0
   grep -qx "repository${tab}ready" "$state/catalog" && active=$("${kind}_source") || exit 0
   IFS=$tab read -r _ source line lag has_gap <<ACTIVE
 $active

@@ -2,10 +2,13 @@
 
 # A restore keeps its state on the volume, so that any node can continue it. Each phase can be repeated:
 #
-#   staging → staged → clearing → filling → swapped      and back:      unfilling → unclearing → staging
+#   staging → staged → clearing → filling → swapped      and back:      unfilling → unclearing → returned
 phase() {
   if [ -e "$staging/phase" ]; then cut -f 1 "$staging/phase"; else echo none; fi
 }
+
+# Whether the data in use is complete: either the old or the restored one.
+is_whole() { case $(phase) in none | staging | staged | swapped | returned) ;; *) return 1 ;; esac; }
 
 # enter PHASE [TIME JOB]
 enter() {
@@ -25,7 +28,7 @@ remove_staging() {
 # stage TIME JOB: restores next to the current data, which stays in use.
 stage() {
   need_mount
-  case $(phase) in none | staging | staged) ;; *) fail 'another restore is not finished' ;; esac
+  case $(phase) in none | staging | staged | returned) ;; *) fail 'another restore is not finished' ;; esac
   if [ "$1" = latest ] || [ "$(phase)" != staged ] || [ "$(cut -f 2 "$staging/phase")" != "$1" ]; then
     install -d -m 0711 -- "$staging"
     enter staging "$1" "$2"
@@ -100,21 +103,22 @@ swap_back() {
     put_in "$staging/old"
     # The archive may have the abandoned timeline, which a restore follows until there is a later backup.
     if [ "$kind" = database ] && [ -d "$data" ]; then echo cancelled | as_postgres tee "$gap" >/dev/null; fi
-    enter staging
+    enter returned
   fi
 }
 
 finish() {
   need_mount
   step 'removing the data that is no longer needed'
-  case $(phase) in none | staging | staged | swapped) ;; *) fail 'the restore is not finished' ;; esac
+  is_whole || fail 'the restore is not finished'
+  # `status` must no longer suggest continuing, which would restore again.
+  rm -f -- "$state/restore"
   # From now on, the backups are those of this volume.
   if [ "$kind" = files ] && [ "$(phase)" = swapped ] && ! grep -qx "source$tab$(volume_id)" "$state/catalog"; then
     files_backup
     refresh_catalog
   fi
   remove_staging
-  rm -f -- "$state/restore"
 }
 
 clean_scratch() {
