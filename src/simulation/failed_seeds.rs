@@ -90,3 +90,10 @@ pub const FAILOVER: &[&[u64]] = &[
     // The first fence level hangs, and the second comes after the deadline of the heal gate.
     &[667, 984],
 ];
+
+pub const RANDOM_LIFE: &[&[u64]] = &[
+    // A volume leaves lockstep.
+    &[10, 30, 50],
+    // A database is converted.
+    &[80, 90],
+];

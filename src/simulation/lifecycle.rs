@@ -7,16 +7,19 @@ use std::time::Duration;
 use super::failover::cluster::Cluster;
 use super::failover::power::{START, STOP, fulfil};
 use super::failover::shapes::PAIR;
-use super::migration::{DATABASE, assert_changed, assert_survives_a_cold_start, spec, with_files};
+use super::migration::{
+    DATABASE, assert_changed_with, assert_survives_a_cold_start, spec, with_files, with_files_after,
+};
 use super::seeds::{Rng, check_seeds};
-use super::{comparison, node};
+use super::{comparison, failed_seeds, node};
 use crate::model::{Intent, NodeName, NodeTurn, Request, Verb};
-use crate::transport::simulated::Schedule;
+use crate::transport::simulated::{Node, Schedule};
 
 /// The sets of a volume, and whether their last bricks are arbiters.
 struct RandomVolume {
     sets: Vec<Vec<String>>,
     has_arbiter: bool,
+    has_database: bool,
     /// The numbers of the nodes that are not retired.
     nodes: Vec<char>,
     /// Every directory that was ever a brick.
@@ -78,7 +81,9 @@ impl RandomVolume {
         let absent: Vec<&str> =
             self.used.iter().filter(|it| with_absent && !present.contains(it)).map(String::as_str).collect();
         let arbiter = if self.has_arbiter { ", arbiter: 1" } else { "" };
-        format!("replica: {size}{arbiter} | {} | {}", present.join(" "), absent.join(" "))
+        let is_pair = present.iter().map(|brick| &brick[..1]).collect::<BTreeSet<_>>().len() == 2;
+        let lockstep = if is_pair && self.has_database { ", lockstep: true" } else { "" };
+        format!("replica: {size}{arbiter}{lockstep} | {} | {}", present.join(" "), absent.join(" "))
     }
 }
 
@@ -91,6 +96,8 @@ fn configuration(cluster: &Cluster) -> comparison::NormalizedState {
     // Pacemaker keeps an empty set of attributes for a node that was in standby.
     let is_empty_set = |line: &str| line.contains("<instance_attributes id=\"nodes-") && line.ends_with("/>");
     let lines = lines.filter(|line| !is_empty_set(line) && !line.ends_with("</node>"));
+    // It also notes the time of its last cleanup.
+    let lines = lines.filter(|line| !line.contains("last-lrm-refresh"));
     let lines = lines.map(|line| if line.contains("<node ") { line.replace("/>", ">") } else { line });
     lines.map(|line| line.split(' ').map(sorted).collect::<Vec<_>>().join(" ")).collect()
 }
@@ -100,6 +107,8 @@ struct RandomLife {
     cluster: Cluster,
     volume: RandomVolume,
     resources: &'static str,
+    /// Whether the nodes have Debian 13.
+    is_upgraded: bool,
     /// The addresses of the spec by node number and key.
     addresses: BTreeMap<(char, &'static str), String>,
 }
@@ -108,14 +117,19 @@ impl RandomLife {
     fn new(seed: u64) -> Self {
         // Pacemaker makes a run several times slower.
         let resources = if seed.is_multiple_of(10) { DATABASE } else { "" };
-        let (first, nodes) = (["1a", "2a", "3a"].map(str::to_owned), "1234".chars().collect());
-        let volume = RandomVolume { sets: vec![first.to_vec()], has_arbiter: false, nodes, used: first.into() };
+        let size = if seed % 20 < 10 { 3 } else { 2 };
+        let (first, nodes): (Vec<String>, _) =
+            ((1..=size).map(|n| format!("{n}a")).collect(), "1234".chars().collect());
+        let (used, has_database) = (first.iter().cloned().collect(), !resources.is_empty());
+        let volume = RandomVolume { sets: vec![first], has_arbiter: false, has_database, nodes, used };
         let cluster = with_files(&spec(&volume.text(true), resources));
-        Self { rng: Rng::new(seed), cluster, volume, resources, addresses: BTreeMap::new() }
+        Self { rng: Rng::new(seed), cluster, volume, resources, is_upgraded: false, addresses: BTreeMap::new() }
     }
 
     fn text(&self, with_absent: bool) -> String {
-        "1234".chars().fold(spec(&self.volume.text(with_absent), self.resources), |text, n| {
+        let resources =
+            self.resources.replace("dataDir", if self.is_upgraded { "version: 17, dataDir" } else { "dataDir" });
+        "1234".chars().fold(spec(&self.volume.text(with_absent), &resources), |text, n| {
             let own = self.addresses.iter().filter(|((node, _), _)| *node == n);
             let own = own.map(|((_, key), host)| format!("{key}: {host}")).collect::<Vec<_>>().join(", ");
             let state = if self.volume.nodes.contains(&n) { "" } else { ", state: absent" };
@@ -188,17 +202,40 @@ impl RandomLife {
         self.complete(Some(START));
     }
 
-    /// One turn of `node reboot`.
-    fn reboot(&mut self) {
-        let name: NodeName = node(&format!("n{}", self.rng.pick(&self.volume.nodes)));
+    /// One turn of `node update`, or of `node reboot` without a command.
+    fn update(&mut self, name: NodeName, command: Option<String>) {
         let id = self.rng.next().to_string();
-        self.complete(Some(Request::Update(NodeTurn {
-            node: name.clone(),
-            nodes: vec![name.clone()],
-            id,
-            command: None,
-        })));
+        self.complete(Some(Request::Update(NodeTurn { node: name.clone(), nodes: vec![name.clone()], id, command })));
         self.complete(Some(Request::Resume(name)));
+    }
+
+    fn reboot(&mut self) {
+        let name = node(&format!("n{}", self.rng.pick(&self.volume.nodes)));
+        self.update(name, None);
+    }
+
+    /// The database is converted before the turn of its node.
+    fn upgrade(&mut self) {
+        let active = self.volume.has_database.then(|| self.cluster.active_node()).flatten();
+        let (last, first): (Vec<NodeName>, _) =
+            self.cluster.spec.nodes.keys().cloned().partition(|name| active == Some(name.into()));
+        self.is_upgraded = true;
+        for names in [first, last] {
+            for name in names {
+                self.update(name, Some("trixie".to_owned()));
+            }
+            self.apply();
+        }
+    }
+
+    fn rebalance(&mut self) {
+        let database = self.cluster.spec.services.keys().next().cloned();
+        let rebalance = [Request::Rebalance(node("data")), Request::AwaitRebalance(node("data"))];
+        for request in
+            database.clone().map(Request::Disable).into_iter().chain(rebalance).chain(database.map(Request::Enable))
+        {
+            self.complete(Some(request));
+        }
     }
 
     fn remove_and_deploy(&mut self) {
@@ -208,13 +245,15 @@ impl RandomLife {
     }
 
     fn change(&mut self) {
-        match self.rng.below(10) {
+        match self.rng.below(12) {
             0 => self.retire(),
             1 | 2 => self.move_storage(),
             3 if self.cluster.spec.has_manager() => self.move_corosync(),
             4 => self.reboot(),
             5 => self.stop_and_start(STOP),
             6 => self.remove_and_deploy(),
+            7 if self.volume.sets.len() > 1 => self.rebalance(),
+            8 if !self.is_upgraded => self.upgrade(),
             _ => self.change_bricks(),
         }
     }
@@ -222,13 +261,17 @@ impl RandomLife {
 
 #[test]
 fn random_changes_with_interruptions_end_like_a_new_cluster() {
-    check_seeds(2, &[], "random_changes_with_interruptions_end_like_a_new_cluster", |seed| {
+    check_seeds(2, failed_seeds::RANDOM_LIFE, "random_changes_with_interruptions_end_like_a_new_cluster", |seed| {
         let mut life = RandomLife::new(seed);
         for _ in 0..4 {
             life.change();
-            assert_changed(&life.cluster);
+            // A simulated conversion writes one file for each of the two versions.
+            assert_changed_with(if life.is_upgraded && life.volume.has_database { 2 } else { 0 }, &life.cluster);
         }
-        let [changed, new] = [&life.cluster, &with_files(&life.text(false))].map(configuration);
+        let prepare: fn(&mut Node) = if life.is_upgraded { Node::upgrade_to_trixie } else { |_| {} };
+        let [mut changed, new] = [&life.cluster, &with_files_after(prepare, &life.text(false))].map(configuration);
+        // bricklayer never removes a package that an earlier spec or release has needed.
+        changed.retain(|line| line.split(' ').nth(1) != Some("package") || new.contains(line));
         if life.cluster.spec.has_manager() {
             assert_survives_a_cold_start(&life.cluster);
         }

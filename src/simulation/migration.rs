@@ -7,7 +7,7 @@ use super::failover::cluster::{Cluster, assert_shows, report_text, validate};
 use super::failover::power::fulfil;
 use super::{harness, node};
 use crate::model::{Allow, Approval, Health, Intent, NodeFailure, Report, Request, Risk, RunEvent, Verb, Verdict};
-use crate::transport::simulated::{BrickRef, FenceMode, Schedule, Simulated};
+use crate::transport::simulated::{BrickRef, FenceMode, Node, Schedule, Simulated};
 use crate::watch::service_pauses::PastPauses;
 
 /// The files of a volume, including those of its database.
@@ -57,11 +57,18 @@ fn changing(from: &str, to: &str, resources: &str) -> Cluster {
 /// Deploys a spec on nodes that have six disks, and the further addresses `n1s`, `n1h` and so on.
 #[track_caller]
 pub fn with_files(text: &str) -> Cluster {
+    with_files_after(|_| {}, text)
+}
+
+/// Like [`with_files`], on nodes that `prepare` has changed.
+#[track_caller]
+pub fn with_files_after(prepare: fn(&mut Node), text: &str) -> Cluster {
     let disks: Vec<String> = ('a'..='f').flat_map(|disk| (1..=4).map(move |node| format!("{node}{disk}"))).collect();
     let machines = (1..=4).fold(spec(&format!("| {}", disks.join(" ")), ""), |text, n| {
         text.replace(&format!("id: {n}"), &format!("id: {n}, addresses: {{storage: n{n}s, cluster: n{n}h}}"))
     });
     let mut cluster = Cluster::blank(&machines);
+    cluster.change_nodes(prepare);
     cluster.set_spec(text);
     cluster.converge();
     cluster.pass(30);
@@ -89,10 +96,15 @@ fn existing_bricks(cluster: &Cluster) -> BTreeSet<String> {
 }
 
 #[track_caller]
-pub fn assert_changed(cluster: &Cluster) {
+fn assert_changed(cluster: &Cluster) {
+    assert_changed_with(0, cluster);
+}
+
+#[track_caller]
+pub fn assert_changed_with(new_files: u64, cluster: &Cluster) {
     let desired = &cluster.spec.volumes["data"];
     assert_eq!(existing_bricks(cluster), desired.bricks.iter().map(|it| it.gluster_name(&cluster.spec)).collect());
-    assert_eq!(files(cluster).iter().sum::<u64>(), FILES);
+    assert_eq!(files(cluster).iter().sum::<u64>(), FILES + new_files);
     assert!(cluster.sim.world().changed_under_database.is_empty());
 }
 
@@ -115,6 +127,7 @@ fn each_change_under_a_database_keeps_all_files_and_the_next_failover() {
         ("replica: 3 | 1a 2a 3a 2b 3b 4b", "replica: 3 | 1a 2a 3a | 2b 3b 4b"),
         ("replica: 2, lockstep: true | 1a 2a", "replica: 2, lockstep: true | 4a 2a | 1a"),
         ("replica: 2, lockstep: true | 1a 2a", "replica: 2, lockstep: true | 1a 2b | 2a"),
+        ("replica: 2, lockstep: true | 1a 2a 1b 2b", "replica: 2, lockstep: true | 1a 2a | 1b 2b"),
     ] {
         let cluster = changing(from, to, DATABASE);
         cluster.converge();
@@ -321,10 +334,14 @@ fn a_rebalance_spreads_the_files_but_not_under_a_running_database() {
     assert_shows(&run(Request::Rebalance(node("data"))), &["its bricks are not those of the spec yet"]);
     cluster.converge();
     assert_shows(&run(Request::Rebalance(node("data"))), &["must not move while it runs"]);
-    for request in
-        [Request::Disable(node("db")), Request::Rebalance(node("data")), Request::AwaitRebalance(node("data"))]
-    {
-        assert_shows(&run(request), &["up to date"]);
+    for (request, expected) in [
+        (Request::Disable(node("db")), "up to date"),
+        (Request::Rebalance(node("data")), "up to date"),
+        (Request::Enable(node("db")), "must not start while a rebalance moves its files"),
+        (Request::AwaitRebalance(node("data")), "up to date"),
+        (Request::Enable(node("db")), "up to date"),
+    ] {
+        assert_shows(&run(request), &[expected]);
     }
     assert_eq!(files(&cluster), [FILES / 2; 2]);
 }

@@ -8,6 +8,7 @@ mod evacuation;
 mod obstacles;
 pub(crate) mod pause;
 pub(crate) mod planner;
+mod rebalance;
 mod route;
 mod rules;
 mod space;

@@ -4,6 +4,7 @@
 //! CIB, so it survives a failover and an interrupted run. It begins only when such a step needs nothing else, and it
 //! ends as soon as no such step can run: a step that fails or is blocked never keeps a service stopped.
 
+use super::rebalance;
 use crate::desired::{Service, conditions, pacemaker_ids, subjects};
 use crate::model::{
     Blocked, Cause, Condition, Difference, Hazard, Lane, Next, Observed, Place, Request, Risk, Role, Sentence,
@@ -143,6 +144,9 @@ impl ServicePause<'_> {
     fn plan(&self, found: &mut Assessment) {
         match mark(self.pacemaker, self.name) {
             Some(mark) => self.continue_or_end(mark, found),
+            None if self.causes.is_empty() && self.is_disabled() => {
+                rebalance::block_start(self.cx, (self.name, self.service), found);
+            }
             None if self.causes.is_empty() => {}
             None if self.is_configured() => self.begin(found),
             // A new service is added only afterwards.
@@ -207,14 +211,14 @@ impl ServicePause<'_> {
     /// Makes a transaction with at least this risk wait, unless the change itself waits for it.
     fn delay_transaction(&self, until: &Condition, risk: Risk, found: &mut Assessment) {
         let configured = conditions::pacemaker_configured(self.cx.spec);
+        let required: Vec<Condition> = self.causes.iter().flat_map(|it| &found.steps[*it].requires).cloned().collect();
         // Leaving lockstep begins with the transaction.
-        let follows_it =
-            |it: &Condition| *it == configured || matches!(it.state, SubjectState::Gone | SubjectState::Released);
-        if self.causes.iter().flat_map(|index| &found.steps[*index].requires).any(follows_it) {
+        if required.iter().any(|it| matches!(it.state, SubjectState::Gone | SubjectState::Released)) {
             return;
         }
+        let earlier = found.providers(required);
         for step in found.steps.iter_mut().filter(|step| step.provides.contains(&configured)) {
-            if matches!(&step.work, Work::Run(run) if run.risk >= risk) {
+            if matches!(&step.work, Work::Run(run) if run.risk >= risk) && !earlier.contains(&step.id) {
                 step.requires.push(until.clone());
             }
         }

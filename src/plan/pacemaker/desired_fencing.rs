@@ -7,6 +7,7 @@ use crate::desired::{FenceDevice, Spec, agent_secrets, fence_coverage, lockstep,
 use crate::features::watchdog::state::WatchdogState;
 use crate::model::{FenceDeviceName, Fencer, NodeName, Operation, PacemakerConfig};
 use crate::observed::PlanContext;
+use crate::observed::lockstep::MountAgent;
 use crate::observed::pacemaker::PacemakerState;
 use crate::tools::fencing::{DeviceKind, self_fencing};
 use crate::tools::pacemaker::host_map;
@@ -33,12 +34,16 @@ pub(super) fn add(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, conf
     let spec = cx.spec;
     let times = pacemaker.map(PacemakerState::fence_times).unwrap_or_default();
     let has_lockstep = lockstep::volumes(spec).next().is_some();
+    let cib_has_lockstep = pacemaker
+        .is_some_and(|it| spec.volumes.keys().any(|name| MountAgent::in_cib(&it.cib, name) == MountAgent::Lockstep));
     for (name, device) in &spec.fence_devices {
         config.fencers.extend(resources(spec, name, device));
     }
     // By default, Pacemaker waits 15 minutes after ten failed attempts, and all writes would wait with it.
     if has_lockstep {
         config.properties.insert("stonith-max-attempts", "INFINITY".to_owned());
+    } else if cib_has_lockstep {
+        config.properties.insert("stonith-max-attempts", String::new());
     }
     for node in spec.nodes.keys().filter(|node| spec.watchdog.is_some() || spec.fence_levels.contains_key(*node)) {
         let level = |devices: Vec<&FenceDeviceName>| {

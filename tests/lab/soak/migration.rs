@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::thread::sleep;
 use std::time::Duration;
 
+use super::power::TunedCluster;
 use crate::lab::functional::add_bricks::{FILL, SUMS};
-use crate::lab::harness::{Client, FinishedCommand, Lab, now, report};
+use crate::lab::harness::{Client, FinishedCommand, Lab, Release, TUNED_SPEC, now, report};
 use crate::lab::timing::failover::{STEADY_TIME, VIP};
 
 fn apply(lab: &Lab, spec: &str, timeout: &str) -> FinishedCommand {
@@ -87,6 +88,24 @@ fn the_bricks_of_a_database_move_and_shrink_without_losing_a_row() {
     for (name, began, ended) in periods {
         report(&format!("PAUSE {name}: {:.1?}", log.longest_outage_between(began, ended).duration));
     }
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_database_in_lockstep_loses_no_row_when_a_set_is_removed() {
+    let second_set = "node02:/glvol00/brick, node01:/glvol00/b, node02:/glvol00/b]";
+    let cluster =
+        TunedCluster::deploy(Release::Bookworm, &["node01", "node02"], &[("node02:/glvol00/brick]", second_set)]);
+    let (lab, began) = (&cluster.lab, now());
+    let client = Client::start(lab, VIP);
+    let absent = "absentBricks: [node01:/glvol00/b, node02:/glvol00/b]\n    profile:";
+    converge(lab, &lab.spec_from(TUNED_SPEC, &[("profile:", absent)]));
+    assert!(lab.gluster("volume info data00").contains("Number of Bricks: 1 x 2 = 2"));
+    let ended = now();
+    cluster.cold_start_and_failover();
+    let log = client.stop();
+    log.assert_no_rows_lost(lab, VIP);
+    report(&format!("PAUSE remove a set: {:.1?}", log.longest_outage_between(began, ended).duration));
 }
 
 /// Creates a numbered file every 100 ms, and records each number for which `fsync` has returned.

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::desired::{lockstep, volume_shape};
-use crate::model::{Blocked, Cause, Next, NodeName, Observed, ServiceName, Step, UnknownReason, VolumeName, Work};
+use crate::model::{
+    Blocked, Cause, Next, NodeName, Observed, Request, ServiceName, Step, UnknownReason, VolumeName, Work,
+};
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{ReplicaRecord, is_daemon_running, needs_record, volume_depending_on};
 use crate::observed::pacemaker::PacemakerState;
@@ -164,6 +166,8 @@ impl<'a> DrainCandidate<'a> {
         let stuck = |name| Some((name, why_only_on(self.cx, pacemaker, name, self.node)?));
         let (name, because) = self.services_here().find_map(stuck)?;
         let hint = match corosync::quorate_without(self.cx, self.node) {
+            // An update needs running services.
+            Some(true) if matches!(self.cx.intent.request, Some(Request::Update(_))) => "fix that first".to_owned(),
             Some(true) => format!("fix that first, or stop the service with {}", self.cx.suggest(Next::Disable(name))),
             // Stopping the service would not help: the others have no quorum without this node.
             _ => self.members_first(),
