@@ -92,7 +92,9 @@ async fn rotate(keys: &RotatedKeys, ui: &mut Ui, global: &GlobalOptions) -> Resu
         RotatedKeys::Authority { prepare: true, options } => {
             (Rotation::PrepareAuthority, options, "all nodes trust the new authority; now give the clients new files")
         }
-        RotatedKeys::Authority { options, .. } => (Rotation::Authority, options, "only the new authority is valid"),
+        RotatedKeys::Authority { options, .. } => {
+            (Rotation::Authority, options, "only the new authority is valid; clients need files from it")
+        }
         RotatedKeys::Corosync(options) => (Rotation::Corosync, options, "Corosync uses the new key"),
     };
     with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {

@@ -101,7 +101,7 @@ pub(super) fn has_database(spec: &Spec, volume: &VolumeName) -> bool {
     services(spec, volume).flat_map(|service| &service.resources).any(|resource| resource.settings().is_database())
 }
 
-fn stored_clients(options: &VolumeOptions) -> Option<BTreeSet<&str>> {
+pub(super) fn stored_clients(options: &VolumeOptions) -> Option<BTreeSet<&str>> {
     Some(options.get(CLIENTS)?.split(';').filter(|client| *client != NO_CLIENTS).collect())
 }
 

@@ -1,10 +1,10 @@
 //! What `status` reports about the access to the volumes of services.
 
-use super::client::VolumeClient;
-use super::options::{ADDRESSES, ANY_PORT, NAMES, has_database, refuses, restricts, services};
+use super::client::{ANYONE, VolumeClient};
+use super::options::{ADDRESSES, ANY_PORT, NAMES, has_database, refuses, restricts, services, stored_clients};
 use crate::desired::Volume;
 use crate::features::tls::state::ClusterTls;
-use crate::model::VolumeName;
+use crate::model::{Next, Risk, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::Takeover;
 use crate::observed::gluster::GlusterState;
@@ -16,18 +16,24 @@ const SERVER_TLS: &str = "server.ssl";
 pub(super) fn open_volumes(cx: &PlanContext<'_>) -> Vec<String> {
     let gluster = GlusterState::observed(cx);
     let notice = |(name, volume): (&VolumeName, &Volume)| {
-        services(cx.spec, name).next()?;
         let set = &gluster.volume(name)?.options;
+        let remedy = match volume.clients {
+            Some(_) => format!("to close it, run {}", cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]))),
+            None => "to admit only the nodes, add `clients: []` to the volume".to_owned(),
+        };
+        let omitted =
+            stored_clients(set).filter(|it| volume.clients.is_none() && !it.is_empty() && !it.contains(ANYONE));
+        if let Some(clients) = omitted {
+            return Some(format!("volume {name} still admits {}; {remedy}", Vec::from_iter(clients).join(", ")));
+        }
+        services(cx.spec, name).next()?;
         if volume.clients.iter().flatten().any(VolumeClient::is_anyone) {
             return None;
         }
         let has_tls = is_on(set, SERVER_TLS);
         if !restricts(set, if has_tls && set.contains_key(NAMES) { NAMES } else { ADDRESSES }) {
             let which = if has_tls { "with a certificate" } else { "that reaches the nodes" };
-            return Some(format!(
-                "any machine {which} can read and write volume {name}; to admit only the nodes, add `clients: []` to \
-                 the volume"
-            ));
+            return Some(format!("any machine {which} can read and write volume {name}; {remedy}"));
         }
         let accepts_any_port = !has_tls && (!set.contains_key(ANY_PORT) || is_on(set, ANY_PORT));
         (accepts_any_port && has_database(cx.spec, name)).then(|| {

@@ -76,9 +76,10 @@ impl Issuer<'_> {
     fn assess(&self, purpose: Purpose, mut names: BTreeSet<String>, found: &mut Assessment) {
         let Self { cx, tls, signer, node } = *self;
         let (subject, current) = (steps::certificate(purpose, node), tls.nodes[node].certificates.get(&purpose));
-        if cx.spec.tls.is_none() {
-            names.extend(current.iter().flat_map(|it| it.names.iter().cloned()));
-        }
+        let others = current.iter().flat_map(|it| it.names.difference(&names));
+        let kept: Vec<String> =
+            others.filter(|name| cx.spec.tls.is_none() || database::is_live_address(cx, name)).cloned().collect();
+        names.extend(kept);
         let (verb, why) = match current.map(|current| self.reason_to_renew(&subject, current, &names)) {
             None => ("create", Difference::new("certificate", "with a new key")),
             Some(Some(why)) => ("renew", why),
@@ -104,9 +105,11 @@ impl Issuer<'_> {
     ) -> Option<Difference> {
         let intent = self.cx.intent;
         let listed = |names: &BTreeSet<String>| names.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
+        // A former address stays until the next renewal, so that a new address needs only one.
+        let lost_a_name = current.names.difference(names).any(|name| !database::is_address(name));
         if current.signer != self.signer {
             Some(Difference::changed("authority", current.signer.to_string(), self.signer.to_string()))
-        } else if current.names != *names {
+        } else if lost_a_name || !names.is_subset(&current.names) {
             Some(Difference::changed("names", listed(&current.names), listed(names)))
         } else if days_until(self.cx, self.node, current.expires).is_some_and(|days| days < RENEWAL_DAYS) {
             Some(Difference::changed("expires", current.expires.strftime("%F").to_string(), "in three years"))

@@ -1,6 +1,7 @@
 //! What PostgreSQL needs for TLS.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use super::program::DATABASE_FILE;
 use super::report::Purpose;
@@ -12,6 +13,7 @@ use crate::features::postgresql::lookups;
 use crate::features::postgresql::spec::Postgresql;
 use crate::model::{Condition, NodeName, canonical_host};
 use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
 
 /// PostgreSQL needs no pause for TLS, so it does not wait for GlusterFS.
@@ -29,6 +31,18 @@ pub(super) fn names(spec: &Spec, node: &NodeName) -> Option<BTreeSet<String>> {
     });
     let listed = spec.tls.iter().filter_map(|tls| tls.settings()).flat_map(|it| &it.names).map(ToString::to_string);
     Some(floating.chain(listed).chain([node.to_string()]).map(|name| canonical_host(&name)).collect())
+}
+
+/// Whether clients may still reach a service at `name`, because a change of its address is not applied yet.
+pub(super) fn is_live_address(cx: &PlanContext<'_>, name: &str) -> bool {
+    let has_it = |PacemakerState { cib, state, .. }: &PacemakerState| {
+        state.resources.iter().filter_map(|it| cib.parameter(&it.id, "ip")).any(|ip| canonical_host(ip) == name)
+    };
+    is_address(name) && PacemakerState::observed(cx).known().is_none_or(has_it)
+}
+
+pub(super) fn is_address(name: &str) -> bool {
+    name.parse::<IpAddr>().is_ok()
 }
 
 /// Whether a `postgresql.conf` uses the certificate from bricklayer.

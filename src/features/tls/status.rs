@@ -28,6 +28,11 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
             status.notices.push(format!("{what} expires on {}; {remedy}", first.expires.strftime("%F")));
         }
     }
+    if let Some(next) = tls.authorities().into_keys().max().filter(|next| tls.signer().is_some_and(|it| it < *next)) {
+        status.notices.push(format!(
+            "authority {next} is prepared, and the next {disruptive} changes to it; give the clients new files first"
+        ));
+    }
     let missing = tls.nodes.iter().filter_map(|(name, node)| missing_file(&tls, name, node));
     degraded.extend(missing.map(|problem| format!("{problem}; run {apply}")));
     let unchecked = tls.unknown.iter().filter(|(node, _)| cx.answers(node));

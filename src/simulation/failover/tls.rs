@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::cluster::{Cluster, assert_shows, replaced, report_text, validate};
 use super::shapes::{Fencing, Layout, PAIR, Shape};
 use crate::features::tls::program::{DATABASE_FILE, FOLDER};
-use crate::model::{Health, NodeFailure, Request, Rotation, Verdict};
-use crate::simulation::node;
+use crate::model::{Allow, Health, NodeFailure, Request, Rotation, Verdict};
+use crate::simulation::{harness, node};
 use crate::transport::simulated::Schedule;
 
 const SHAPES: [Shape; 3] = [
@@ -217,6 +217,35 @@ fn a_prepared_authority_signs_nothing_until_that_is_allowed() {
     }
     assert_eq!((cluster.file("node01", OWN), cluster.file("node02", TRUSTED).unwrap().lines().count()), (own, 2));
     assert_shows(&cluster.plan_text(), &["change to certificate authority 2", "--allow disruptive"]);
+    assert_shows(&cluster.status_text(), &["authority 2 is prepared"]);
+}
+
+#[test]
+fn the_certificate_of_a_database_keeps_its_address_until_that_may_change() {
+    let mut cluster = encrypted();
+    cluster.edit("192.168.7.99", "192.168.7.98");
+    let report = harness::run_allowed(&cluster.sim, &cluster.spec, None, &Allow::default()).unwrap();
+    assert_eq!(report.verdict, Verdict::Blocked);
+    assert_shows(&cluster.file("node01", DATABASE_FILE).unwrap(), &["192.168.7.98,192.168.7.99"]);
+    cluster.converge();
+    assert_works(&cluster, true);
+}
+
+#[test]
+fn a_switch_and_a_restart_of_the_service_work_in_one_run() {
+    let mut cluster = PAIR.deployed();
+    cluster.set_spec(&replaced(&with_tls(PAIR, "true"), "192.168.7.99", "192.168.7.98"));
+    cluster.converge();
+    assert_works(&cluster, true);
+}
+
+#[test]
+fn status_names_a_client_whose_line_was_deleted() {
+    let mut cluster = encrypted();
+    cluster.edit("replica: 2", "clients: [app01], replica: 2");
+    cluster.converge();
+    cluster.edit("clients: [app01], ", "");
+    assert_shows(&cluster.status_text(), &["volume data still admits app01"]);
 }
 
 #[test]
