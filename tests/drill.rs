@@ -158,7 +158,7 @@ fn a_node_that_stays_off_ends_the_drill_and_its_writes_count_as_unknown() {
     assert_eq!(report["scenarios"].as_array().unwrap().len(), 1);
     assert!(report["restored"] == false && report["scenarios"][0]["lostWrites"].is_null(), "{report:#}");
     cluster.run("simulate boot node01", 0);
-    cluster.run("drill --clean db", 0);
+    cluster.run("drill --clean db --yes", 0);
     cluster.assert_restored();
     cluster.prints("status", 0, "failed: 1 scenario");
 }
@@ -166,12 +166,15 @@ fn a_node_that_stays_off_ends_the_drill_and_its_writes_count_as_unknown() {
 #[test]
 fn the_node_that_a_drill_has_drained_returns_after_an_interruption_and_after_a_kill() {
     let cluster = Drilled::deploy(&with_failback());
-    assert_eq!(cluster.signal_drill("INT"), Some(2));
-    cluster.assert_restored();
+    for signal in ["INT", "HUP"] {
+        assert_eq!(cluster.signal_drill(signal), Some(2));
+        cluster.assert_restored();
+    }
     cluster.prints("status", 0, "interrupted:");
     assert_eq!(cluster.signal_drill("KILL"), None);
     cluster.prints("drill db --yes", 3, "bricklayer drill --clean db");
-    cluster.run("drill --clean db", 0);
+    cluster.prints("drill --clean db", 1, "resumes node01");
+    cluster.run("drill --clean db --yes", 0);
     cluster.assert_restored();
 }
 

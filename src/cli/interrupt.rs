@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 
 use super::{CliError, Exit};
@@ -25,7 +25,6 @@ impl Interrupt {
     /// Installs the handlers for Ctrl-C and SIGTERM. Needs a multi-threaded runtime, because a prompt blocks the main
     /// thread.
     pub fn listen() -> Result<Self, CliError> {
-        let listen = |kind| signal(kind).map_err(|error| CliError::new(format!("cannot listen for signals: {error}")));
         let (mut ctrl_c, mut terminate) = (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
         let interrupt = Self::without_signals();
         let handler = interrupt.clone();
@@ -44,6 +43,16 @@ impl Interrupt {
         Ok(interrupt)
     }
 
+    /// From now on, the loss of the terminal only requests a stop.
+    pub fn stop_on_hangup(&self) -> Result<(), CliError> {
+        let (mut hangup, stop) = (listen(SignalKind::hangup())?, Arc::clone(&self.stop));
+        tokio::spawn(async move {
+            hangup.recv().await;
+            stop.send_replace(true);
+        });
+        Ok(())
+    }
+
     /// Until the returned value is dropped, a signal does not end the process. It only requests a stop.
     #[must_use]
     pub fn defer(&self) -> DeferredInterrupts {
@@ -59,6 +68,10 @@ impl Interrupt {
     pub fn is_requested(&self) -> bool {
         *self.stop.borrow()
     }
+}
+
+fn listen(kind: SignalKind) -> Result<Signal, CliError> {
+    signal(kind).map_err(|error| CliError::new(format!("cannot listen for signals: {error}")))
 }
 
 /// A guard during whose lifetime Ctrl-C and SIGTERM only request a stop instead of ending the process.

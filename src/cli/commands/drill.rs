@@ -15,7 +15,7 @@ use crate::cli::cluster::specs::single_spec;
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::drill::{self, Agenda, DrillEvent, DrillNodes, DrillRefusal};
-use crate::model::{DrillOutcome, DrillScenario, Next};
+use crate::model::{DrillOutcome, DrillScenario, Next, Request};
 use crate::run::cluster::Cluster;
 use crate::run::procedure::Procedure;
 use crate::view::json::Document;
@@ -101,6 +101,10 @@ impl DrillCommand<'_> {
         let nodes = DrillNodes { reconciler, service, arguments: cluster.arguments(), events: &|it| self.show(&it) };
         let mut repairs = Procedure::open(cluster.state_folder(), "drill", REPAIRS_WITHIN).map_err(CliError::new)?;
         if args.clean {
+            if !self.confirm_repairs(&repairs)? {
+                self.print(0, "nothing was run");
+                return Ok(Exit::Differs);
+            }
             drill::clean(&nodes, &mut repairs).await.map_err(|why| CliError::new(why).hint(self.repair_hint()))?;
             let mut ui = self.ui.borrow_mut();
             let text = apply_report::result("the cluster is healthy, and the test data is removed", ui.data_style());
@@ -116,6 +120,7 @@ impl DrillCommand<'_> {
             self.print(0, "nothing was run");
             return Ok(Exit::Differs);
         }
+        self.interrupt.stop_on_hangup()?;
         let report =
             self.despite_interrupt(Box::pin(agenda.run(&nodes, &mut repairs, || self.interrupt.is_requested())));
         let report = report.await.map_err(|why| CliError::new(format!("the drill could not begin: {why}")))?;
@@ -165,6 +170,18 @@ impl DrillCommand<'_> {
         let text = view::drill::agenda(&title, &agenda.scenarios, &agenda.skipped, &effects, ui.message_style());
         ui.message(&text);
         Ok(self.args.yes || ask(&mut ui, "Begin the drill?", "add `--yes` to begin without a prompt")?)
+    }
+
+    /// Since the drill, a user may have drained that node, disabled the service or edited the spec.
+    fn confirm_repairs(&self, repairs: &Procedure) -> Result<bool, CliError> {
+        let Some(effect) = repairs.left().next().map(|request| match request {
+            Request::Resume(node) => format!("resumes {node}, and applies the current spec to it"),
+            _ => format!("enables service {}", self.args.service),
+        }) else {
+            return Ok(true);
+        };
+        self.print(0, &format!("To restore the cluster, this {effect}."));
+        Ok(self.args.yes || ask(&mut self.ui.borrow_mut(), "Continue?", "add `--yes` to continue without a prompt")?)
     }
 
     fn refuse(&self, refusal: DrillRefusal) -> Exit {

@@ -50,7 +50,7 @@ fn a_drill_runs_all_scenarios_survives_a_kill_and_finds_lost_rows() {
     let is_connected = "timeout 2 bash -c 'exec 3<>/dev/tcp/node02m/24007'";
     lab.try_sh("node01", is_connected).exits(124);
     lab.wait_until("node01", is_connected);
-    cluster.run("drill --clean service01").exits(0);
+    cluster.run("drill --clean service01 --yes").exits(0);
     assert_restored(&cluster);
 
     for statement in [
