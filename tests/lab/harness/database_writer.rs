@@ -110,6 +110,11 @@ impl Log {
         self.sessions
     }
 
+    /// How often the client lost a session in which it had written.
+    pub fn interruptions(&self) -> usize {
+        self.acknowledged.windows(2).filter(|pair| pair[1].0 != pair[0].0 + 1).count()
+    }
+
     #[track_caller]
     pub fn longest_outage(&self) -> Outage {
         self.outages().max_by_key(|outage| outage.duration).expect("rows were acknowledged")

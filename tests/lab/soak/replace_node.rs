@@ -2,10 +2,12 @@
 //! be lost.
 
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use crate::lab::harness::{Client, Lab, report};
-use crate::lab::timing::failover::{MAX_RESYNC_PAUSE, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy};
+use crate::lab::timing::failover::{
+    MAX_OUTAGE, MAX_RESYNC_PAUSE, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy,
+};
 
 /// Turns a cluster node into a new machine with the same name: no cluster configuration, and an empty file system for
 /// bricks.
@@ -38,19 +40,18 @@ pub fn replace_node02(lab: &Lab, spec: &str) {
     lab.assert_healed("data00");
 }
 
-/// Asserts that the client had this many `sessions` and lost no row, and that the new replica is complete: the service
-/// moves to it. Returns the longest pause.
+/// Asserts that the client lost no row, that the database stopped as often as expected and not for long, and that the new
+/// replica is complete: the service moves to it.
 #[track_caller]
-pub fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client, sessions: u64) -> Duration {
+pub fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client, stops: usize) {
     let log = client.stop();
     log.assert_no_rows_lost(lab, VIP);
-    assert_eq!(log.sessions(), sessions);
+    assert_eq!(log.interruptions(), stops);
     lab.bricklayer(&["node", "drain", "node01", spec]).exits(0);
     assert_eq!(lab.owner("node02", SERVICE).as_deref(), Some("node02"));
     log.assert_no_rows_lost(lab, VIP);
     let pause = log.longest_outage().duration;
-    report(&format!("the longest pause was {pause:.1?}"));
-    pause
+    assert!(pause < if stops == 0 { MAX_RESYNC_PAUSE } else { MAX_OUTAGE }, "a pause of {pause:?}");
 }
 
 #[test]
@@ -69,7 +70,7 @@ fn replacing_a_lost_node_under_load_loses_no_rows() {
     lab.apply(&spec).exits(0);
     assert_eq!(lab.plan(&spec).code, 0);
     assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
-    assert!(assert_nothing_lost(&lab, &spec, client, 1) < MAX_RESYNC_PAUSE);
+    assert_nothing_lost(&lab, &spec, client, 0);
 }
 
 /// A new brick path for node02.
@@ -87,7 +88,7 @@ fn replacing_a_lost_node_with_new_brick_paths_under_load_loses_no_rows() {
     lab.apply(&spec).exits(0);
     assert_eq!(lab.plan(&spec).code, 0);
     // The database stops once, for the new path.
-    assert_nothing_lost(&lab, &spec, client, 2);
+    assert_nothing_lost(&lab, &spec, client, 1);
 }
 
 #[test]

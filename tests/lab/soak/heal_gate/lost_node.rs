@@ -43,5 +43,5 @@ fn the_heal_gate_and_the_guard_follow_a_replaced_node_to_its_new_brick_path() {
     lab.apply(&spec).exits(0);
     assert_eq!(lab.plan(&spec).code, 0);
     // The database stops once, for the new path.
-    assert_nothing_lost(&lab, &spec, client, 2);
+    assert_nothing_lost(&lab, &spec, client, 1);
 }
