@@ -116,6 +116,7 @@ checkpoint() {
   case $(findmnt -n -c -o SOURCE -T "$data") in *.unix) ;; *) return ;; esac
   # The agent needs two minutes of the stop's timeout for itself.
   if [ "${OCF_RESKEY_CRM_meta_timeout:-0}" -lt 180000 ]; then return; fi
+  # The second checkpoint writes what has changed during the first.
   PGCONNECT_TIMEOUT=2 timeout 60 "${real%pg_ctl}psql" -Xqw -c CHECKPOINT -c CHECKPOINT template1
 }
 

@@ -29,7 +29,7 @@ fn compared_with_pgbackrest_by_hand() {
     let cluster = BackedUp::deploy(Release::Bookworm, "ssh");
     let (lab, node) = (&cluster.lab, cluster.nodes().0);
     let pgbench = |options: &str| lab.sh(node, &format!("pgbench -h {VIP} -U postgres {options} postgres 2>&1"));
-    pgbench("-i -q -s 20");
+    pgbench(&format!("-i -q -s {}", std::env::var("BRICKLAYER_LAB_SCALE").as_deref().unwrap_or("20")));
     let by_hand = commands_by_hand(&cluster);
     let tool = by_hand[0].strip_suffix(" info").expect("the first command lists the backups");
     // Both sides start on the admin host, and log in once.
