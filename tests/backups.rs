@@ -130,7 +130,7 @@ fn a_restore_that_is_interrupted_at_any_time_can_be_continued_or_cancelled() {
             cluster.run("apply --yes", 3, &["a restore from backup nightly has stopped it"]);
             cluster.write("backups: {nightly: {state: absent}}\n").run(
                 "plan",
-                3,
+                2,
                 &["a restore from it is not finished"],
             );
             cluster.write(&format!("{BACKUP}state: absent\n")).run("plan", 3, &["the restore of service db is not"]);

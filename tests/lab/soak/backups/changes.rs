@@ -35,14 +35,21 @@ fn a_running_database_gets_a_backup_that_survives_a_cancelled_restore_and_a_brea
     lab.wait_until_within(SCHEDULED_WITHIN, node, &format!("test -e {STATE}/verified"));
 
     insert(2);
-    let restore = lab.start(&cluster.words("backup restore nightly --to latest --allow destructive"));
-    lab.wait_until_within(SCHEDULED_WITHIN, node, "test -e /gldata00/.bricklayer-restore/new/data");
-    restore.signal("INT");
-    restore.end();
+    let restore_until = |condition: &str| {
+        let restore = lab.start(&cluster.words("backup restore nightly --to latest --allow destructive"));
+        lab.sh(node, &format!("until {condition}; do sleep 0.1; done"));
+        restore.signal("INT");
+        restore.end()
+    };
+    restore_until("test -e /gldata00/.bricklayer-restore/new/data");
     let relative = ["backup", "restore", "nightly", "--to", "1s ago", "--allow", "destructive", &cluster.spec];
     lab.bricklayer(&relative).exits(3).prints("has begun");
     cluster.run("backup restore nightly --cancel --allow destructive").exits(0);
     lab.sh(node, "test ! -e /gldata00/.bricklayer-restore");
+    restore_until("test -e /gldata00/.bricklayer-restore/old/data").exits(2);
+    cluster.run("backup restore nightly --cancel --allow destructive").exits(0).prints("put the old data back");
+    lab.sh(node, "pg_isready");
+    cluster.wait_for_backups(2);
 
     write_spec("nightly: {state: absent}");
     cluster.run("apply --yes").exits(0);
@@ -51,9 +58,10 @@ fn a_running_database_gets_a_backup_that_survives_a_cancelled_restore_and_a_brea
     lab.wait_until(node, "test -e /gldata00/pgsql/bricklayer-archive-gap");
     write_spec(&nightly);
     cluster.run("apply --yes").exits(0);
-    cluster.wait_for_backups(2);
+    cluster.wait_for_backups(3);
     insert(4);
-    cluster.restore("latest").exits(0);
+    // Only the removal of the old data is left, so there is nothing to continue.
+    restore_until("test -e /gldata00/.bricklayer-restore.old").exits(0);
     assert_eq!(numbers(), [1, 2, 3, 4]);
     assert!(NODES.iter().all(|node| lab.succeeds(node, &format!("test -e {STATE}/catalog"))));
 }
