@@ -270,9 +270,9 @@ fn random_changes_with_interruptions_end_like_a_new_cluster() {
         }
         let prepare: fn(&mut Node) = if life.is_upgraded { Node::upgrade_to_trixie } else { |_| {} };
         let [mut changed, new] = [&life.cluster, &with_files_after(prepare, &life.text(false))].map(configuration);
-        // bricklayer never removes a package that an earlier spec or release has needed.
-        changed.retain(|line| line.split(' ').nth(1) != Some("package") || new.contains(line));
         if life.cluster.spec.has_manager() {
+            // bricklayer never removes a package that an earlier spec or release has needed.
+            changed.retain(|line| line.split(' ').nth(1) != Some("package") || new.contains(line));
             assert_survives_a_cold_start(&life.cluster);
         }
         if changed == new { Ok(()) } else { Err(comparison::diff(&changed, &new)) }

@@ -2,6 +2,7 @@
 //! address and records each acknowledged row, so a test can check that none was lost.
 
 use std::io::{BufRead, BufReader, Write};
+use std::iter::once;
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::{Arc, Weak};
 use std::thread::{JoinHandle, sleep, spawn};
@@ -110,9 +111,10 @@ impl Log {
         self.sessions
     }
 
-    /// How often the client lost a session in which it had written.
+    /// The number of periods in which rows failed, including those at the start and at the end.
     pub fn interruptions(&self) -> usize {
-        self.acknowledged.windows(2).filter(|pair| pair[1].0 != pair[0].0 + 1).count()
+        let rows = || self.acknowledged.iter().map(|(n, _)| *n);
+        once(0).chain(rows()).zip(rows().chain(once(self.sent + 1))).filter(|(row, next)| row + 1 != *next).count()
     }
 
     #[track_caller]

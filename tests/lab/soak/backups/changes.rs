@@ -37,7 +37,8 @@ fn a_running_database_gets_a_backup_that_survives_a_cancelled_restore_and_a_brea
     insert(2);
     let restore_until = |condition: &str| {
         let restore = lab.start(&cluster.words("backup restore nightly --to latest --allow destructive"));
-        lab.sh(node, &format!("until {condition}; do sleep 0.1; done"));
+        let wait = format!("until {condition}; do sleep 0.1; done");
+        lab.run_within(&SCHEDULED_WITHIN.as_secs().to_string(), &["in", node, "sh", "-c", &wait]).exits(0);
         restore.signal("INT");
         restore.end()
     };
