@@ -122,7 +122,7 @@ fn heal_volume(spec: &Spec, name: &VolumeName, volume: &Volume) -> Chapter {
     let lists: BTreeSet<String> = lists.collect();
     let says = "The same without glusterd: a brick has one file here for each entry that is stale on another replica.";
     steps.push(step(says, "each node with a brick", lists));
-    if spec.services.values().any(|service| service.resources.iter().any(|r| r.settings().is_database())) {
+    if spec.services.values().any(Service::has_database) {
         steps.push(step(
             "Never resolve the split-brain of a database file by file: keep one whole replica. Compare how recent the \
              replicas are, then remove the other one as described below.",

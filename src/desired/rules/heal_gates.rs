@@ -16,7 +16,7 @@ fn check_service(spec: &Spec, name: &ServiceName, service: &Service, findings: &
     let path = SpecPath::of(["services"]).at(name);
     let reason = service.accept_data_loss.as_deref().map(str::trim);
     let is_open = service.heal_gate != HealGate::Strict;
-    let has_database = service.resources.iter().any(|resource| resource.settings().is_database());
+    let has_database = service.has_database();
     let diverging = service.redundant_volumes(spec).find(|(_, volume)| volume.may_diverge());
     match (is_open, reason) {
         (_, Some("")) => {

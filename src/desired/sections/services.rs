@@ -65,6 +65,10 @@ pub struct Service {
 }
 
 impl Service {
+    pub(crate) fn has_database(&self) -> bool {
+        self.resources.iter().any(|resource| resource.settings().is_database())
+    }
+
     /// The mounts in `all` that the service uses.
     pub fn mounts<'a>(
         &'a self,

@@ -98,7 +98,7 @@ pub(super) fn services<'a>(spec: &'a Spec, volume: &'a VolumeName) -> impl Itera
 }
 
 pub(super) fn has_database(spec: &Spec, volume: &VolumeName) -> bool {
-    services(spec, volume).flat_map(|service| &service.resources).any(|resource| resource.settings().is_database())
+    services(spec, volume).any(Service::has_database)
 }
 
 pub(super) fn stored_clients(options: &VolumeOptions) -> Option<BTreeSet<&str>> {

@@ -73,7 +73,7 @@ impl Requested<'_> {
             let (because, hint) = super::planner::other_data(self.cx, &self.job);
             return found.add_step(self.blocked(Blocked::new(Cause::Refused, because, hint)));
         }
-        let Some(on) = self.running_or_done().or_else(|| self.state.active()) else {
+        let Some(on) = self.state.running_or_done().or_else(|| self.state.active()) else {
             let because = format!("{} is not available on any node", self.job.source());
             let hint = format!("run {} to see why", self.cx.suggest(Next::Status));
             return found.add_step(self.blocked(Blocked::new(Cause::Refused, because, hint)));
@@ -93,10 +93,6 @@ impl Requested<'_> {
         let with_copy = self.state.reports().filter(|(_, report)| report.beside.is_some());
         found.steps.extend(with_copy.filter_map(|on| self.job_step(on, &["clean"], "remove the restored copy")));
         found.met(goal(self.request));
-    }
-
-    fn running_or_done(&self) -> Option<(&NodeName, &NodeReport)> {
-        self.state.reports().find(|(_, report)| matches!(report.job, Some(JobState::Running | JobState::Done(_))))
     }
 
     pub(super) fn run_to_end(&self, on: (&NodeName, &NodeReport), words: &[&str], what: &str, found: &mut Assessment) {

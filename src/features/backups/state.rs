@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::lookups::Job;
 use super::program;
-use super::report::NodeReport;
+use super::report::{JobState, NodeReport};
 use crate::model::{BackupName, NodeName, Observed, UnknownReason};
 use crate::observed::PlanContext;
 
@@ -35,6 +35,11 @@ impl<'a> BackupState<'a> {
 
     pub(crate) fn mounted(&self) -> Option<(&'a NodeName, &NodeReport)> {
         self.reports().find(|(_, report)| report.is_mounted)
+    }
+
+    /// The node on which the job has begun, and has not failed.
+    pub(crate) fn running_or_done(&self) -> Option<(&NodeName, &NodeReport)> {
+        self.reports().find(|(_, report)| matches!(report.job, Some(JobState::Running | JobState::Done(_))))
     }
 
     /// The most recent view of the repository. Each node lists it once a minute, and after its own jobs.

@@ -98,10 +98,9 @@ fn plans_pauses(cx: &PlanContext<'_>) -> bool {
 
 /// The volume of `service` that `step` must not change while the service runs.
 fn disturbed_volume<'a>(cx: &PlanContext<'_>, service: &Service, step: &'a Step) -> Option<&'a VolumeName> {
-    let is_database = || service.resources.iter().any(|resource| resource.settings().is_database());
     let mut volumes = step.hazards.iter().filter_map(|hazard| match hazard {
         Hazard::Clients(volume) => Some(volume),
-        Hazard::OpenFiles(volume) if is_database() => Some(volume),
+        Hazard::OpenFiles(volume) if service.has_database() => Some(volume),
         _ => None,
     });
     volumes.find(|volume| service.volumes(cx.spec).any(|(used, _)| used == *volume))

@@ -10,8 +10,7 @@ use crate::tools::gluster::transfer::{self, TransferPhase};
 /// Blocks the transaction that would enable the service.
 pub(super) fn block_start(cx: &PlanContext<'_>, (name, service): (&ServiceName, &Service), found: &mut Assessment) {
     let start = subjects::service(name).step_id(Verb::Start);
-    let is_database = service.resources.iter().any(|resource| resource.settings().is_database());
-    if !is_database || found.steps.iter().all(|step| step.id != start) {
+    if !service.has_database() || found.steps.iter().all(|step| step.id != start) {
         return;
     }
     let Some(blocked) = service.volumes(cx.spec).find_map(|volume| obstacle(cx, name, volume)) else { return };

@@ -34,15 +34,17 @@ pub(super) fn add(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, conf
     let spec = cx.spec;
     let times = pacemaker.map(PacemakerState::fence_times).unwrap_or_default();
     let has_lockstep = lockstep::volumes(spec).next().is_some();
-    let cib_has_lockstep = pacemaker
-        .is_some_and(|it| spec.volumes.keys().any(|name| MountAgent::in_cib(&it.cib, name) == MountAgent::Lockstep));
+    let cib_has_lockstep = || {
+        pacemaker
+            .is_some_and(|it| spec.volumes.keys().any(|name| MountAgent::in_cib(&it.cib, name) == MountAgent::Lockstep))
+    };
     for (name, device) in &spec.fence_devices {
         config.fencers.extend(resources(spec, name, device));
     }
     // By default, Pacemaker waits 15 minutes after ten failed attempts, and all writes would wait with it.
     if has_lockstep {
         config.properties.insert("stonith-max-attempts", "INFINITY".to_owned());
-    } else if cib_has_lockstep {
+    } else if cib_has_lockstep() {
         config.properties.insert("stonith-max-attempts", String::new());
     }
     for node in spec.nodes.keys().filter(|node| spec.watchdog.is_some() || spec.fence_levels.contains_key(*node)) {

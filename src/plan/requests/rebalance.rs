@@ -113,7 +113,7 @@ impl RebalanceVolume<'_> {
             })
         };
         let (name, _) = cx.spec.present_services().find(|(name, service)| {
-            service.resources.iter().any(|resource| resource.settings().is_database())
+            service.has_database()
                 && service.volumes(cx.spec).any(|(used, _)| used == self.name)
                 && !is_stopped(name.as_str())
         })?;

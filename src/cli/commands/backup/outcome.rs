@@ -73,8 +73,7 @@ impl BackupCommand<'_> {
 
     async fn has_working_job(&self, id: &str) -> bool {
         let job = self.job();
-        let works = |(_, it): (&NodeName, &NodeReport)| matches!(it.job, Some(JobState::Running | JobState::Done(_)));
-        self.cluster.query(|cx| BackupState::observed(cx, &job, Some(id)).reports().any(works)).await
+        self.cluster.query(|cx| BackupState::observed(cx, &job, Some(id)).running_or_done().is_some()).await
     }
 
     /// Runs a request. After a success, the message is that of its job.
