@@ -29,14 +29,18 @@ pub(super) struct Requested<'a> {
     pub(super) state: BackupState<'a>,
 }
 
-/// Whether the request only has to start its job or wait for it. A restore also mounts, stops and starts the service.
-pub(crate) fn is_only_a_job(cx: &PlanContext<'_>, request: &BackupRequest) -> bool {
+/// Whether the request needs no planner. It does if it has to wait for a mount or for Pacemaker's election.
+pub(crate) fn is_self_contained(cx: &PlanContext<'_>, request: &BackupRequest) -> bool {
     let Some(job) = Job::named(cx.spec, &request.backup) else { return false };
     let state = BackupState::observed(cx, &job, Some(&request.id));
+    let may_be_mounted = state.is_incomplete() || state.mounted().is_some();
     match request.task {
         BackupTask::Run | BackupTask::Verify | BackupTask::Beside { .. } | BackupTask::Clean => true,
-        BackupTask::Stage(_) => state.is_incomplete() || state.mounted().is_some(),
-        BackupTask::Swap | BackupTask::Cancel => state.mounted().is_some_and(|(_, report)| report.job.is_some()),
+        BackupTask::Stage(_) => may_be_mounted,
+        BackupTask::Swap | BackupTask::Cancel => {
+            let only_holds = || restore::hold(cx, &job).is_some_and(|hold| hold.is_self_contained());
+            state.is_removing() || (only_holds() && may_be_mounted)
+        }
     }
 }
 
@@ -59,7 +63,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, request: &BackupRequest, found: &mut 
         }
         BackupTask::Clean => requested.clean(found),
         BackupTask::Stage(to) => restore::stage(&requested, *to, found),
-        BackupTask::Swap | BackupTask::Cancel if is_only_a_job(cx, request) => {
+        BackupTask::Swap | BackupTask::Cancel if requested.state.is_removing() => {
             restore::await_removal(&requested, found);
         }
         BackupTask::Swap => restore::swap(&requested, found),

@@ -4,10 +4,12 @@
 //! The second request never restores. So it cannot mistake its own end, when nothing is left on the volume, for a
 //! restore that has not begun.
 
+use super::lookups::Job;
 use super::program;
 use super::report::{NodeReport, RestorePhase, RestoreState};
 use super::request::{Requested, goal};
 use crate::model::{Blocked, Cause, Next, NodeName, Place, RestoreTarget, Risk, Sentence, Step, Verb};
+use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 use crate::plan::requests::hold::ServiceHold;
 
@@ -69,14 +71,14 @@ pub(super) fn await_removal(requested: &Requested<'_>, found: &mut Assessment) {
     }
 }
 
-fn hold<'a>(Requested { cx, job, .. }: &'a Requested<'a>) -> Option<ServiceHold<'a>> {
+pub(super) fn hold<'a>(cx: &'a PlanContext<'a>, job: &Job<'a>) -> Option<ServiceHold<'a>> {
     job.service.map(|(service, _)| ServiceHold { cx, service, mount: job.mount_name, backup: job.name })
 }
 
 /// The node that has mounted the volume. If there is none, adds the steps that get it mounted.
 fn mounted<'r>(requested: &'r Requested<'_>, found: &mut Assessment) -> Option<(&'r NodeName, &'r NodeReport)> {
     let on = requested.state.mounted();
-    match (on, hold(requested)) {
+    match (on, hold(requested.cx, &requested.job)) {
         (Some(_), _) => {}
         (None, Some(hold)) if hold.await_mount(found) => {}
         (None, _) if requested.state.reports().count() < requested.job.nodes.len() => {
@@ -99,7 +101,7 @@ fn exchange(
     impact: String,
     found: &mut Assessment,
 ) {
-    if hold(requested).is_none_or(|hold| hold.stop_programs(found)) {
+    if hold(requested.cx, &requested.job).is_none_or(|hold| hold.stop_programs(found)) {
         let (job, summary) = (&requested.job, Sentence::new(summary).on(node));
         let command = program::run(job.name, &[command]);
         let step = Step::run(&job.subject(), Verb::Replace, summary, Place::On(node.clone()), command);
@@ -114,7 +116,7 @@ fn resume(requested: &Requested<'_>, on: (&NodeName, &NodeReport), summary: &str
         .restore
         .as_ref()
         .is_some_and(|restore| matches!(restore.phase, RestorePhase::Swapped | RestorePhase::Returned));
-    if hold(requested).is_some_and(|hold| {
+    if hold(requested.cx, &requested.job).is_some_and(|hold| {
         // A restore that has not touched the service leaves it alone.
         (was_exchanged || hold.is_held()) && !hold.start_programs(report.identifier.as_deref(), found)
     }) {

@@ -37,6 +37,11 @@ impl<'a> BackupState<'a> {
         self.reports().find(|(_, report)| report.is_mounted)
     }
 
+    /// Whether a swap or a cancellation has begun its only job, which removes the unused data.
+    pub(super) fn is_removing(&self) -> bool {
+        self.mounted().is_some_and(|(_, report)| report.job.is_some())
+    }
+
     /// The node on which the job has begun, and has not failed.
     pub(crate) fn running_or_done(&self) -> Option<(&NodeName, &NodeReport)> {
         self.reports().find(|(_, report)| matches!(report.job, Some(JobState::Running | JobState::Done(_))))

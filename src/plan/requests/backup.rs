@@ -13,7 +13,7 @@ pub(super) struct UseBackup<'a>(pub(super) &'a BackupRequest);
 
 impl RequestPlanner for UseBackup<'_> {
     fn is_self_contained(&self, cx: &PlanContext<'_>) -> bool {
-        backups::request::is_only_a_job(cx, self.0)
+        backups::request::is_self_contained(cx, self.0)
     }
 
     fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {

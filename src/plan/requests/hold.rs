@@ -2,12 +2,14 @@
 //!
 //! The hold is in the CIB, so it survives a failover, and `apply` leaves it in place.
 
+use std::borrow::Cow;
+
 use super::service;
-use crate::desired::{pacemaker_ids, subjects};
-use crate::model::{BackupName, DesiredGroup, MountName, Role, ServiceName, Verb};
-use crate::observed::PlanContext;
+use crate::desired::{conditions, pacemaker_ids, subjects};
+use crate::model::{BackupName, DesiredGroup, MountName, Observed, Role, ServiceName, UnknownReason, Verb};
 use crate::observed::failures::final_failure;
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::{PlanContext, resource_ids};
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::stages::Stage;
 use crate::plan::pacemaker::starts;
@@ -23,6 +25,18 @@ pub(crate) struct ServiceHold<'a> {
 }
 
 impl ServiceHold<'_> {
+    /// Whether the hold needs no planner: Pacemaker can act, and has the resources under the ids that the spec implies.
+    /// To observe the whole cluster between its steps would double the time for which the programs are stopped.
+    pub(crate) fn is_self_contained(&self) -> bool {
+        match PacemakerState::observed(self.cx) {
+            Observed::Known(pacemaker) => {
+                pacemaker.has_dc_with_quorum() && matches!(resource_ids::deployed(self.cx), Cow::Borrowed(_))
+            }
+            Observed::Unknown(why) => why == UnknownReason::NotAsked,
+            Observed::Pending(_) => false,
+        }
+    }
+
     /// Adds the steps until the service has mounted the volume. Returns false if Pacemaker does not run.
     ///
     /// A service that only moves is waited for. One that is disabled or has failed gets its mount without its programs.
@@ -122,6 +136,9 @@ impl ServiceHold<'_> {
 
 /// Adds the change of the configuration. Returns whether Pacemaker already has it.
 fn configure(cluster: &RunningCluster<'_>, desired: Element, found: &mut Assessment) -> bool {
+    if cluster.pacemaker.has_dc_with_quorum() {
+        found.met(conditions::has_dc(cluster.cx.spec));
+    }
     let stages = Stage::single(&cluster.pacemaker.cib.configuration, desired);
     cluster.apply(&stages, found);
     stages.is_empty()

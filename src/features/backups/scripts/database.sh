@@ -15,7 +15,13 @@ logged_backrest() {
   fail "$what: ${said:-pgBackRest was ended}"
 }
 
-ask() { as_postgres timeout -k 1 6 psql -XAtq -F "$tab" -h "$sockets" -p "$port" -d template1 -c "$1"; }
+# Any version will do. Debian's wrapper, which chooses one, takes twice as long as a query.
+psql=psql
+for program in /usr/lib/postgresql/*/bin/psql; do
+  if [ -x "$program" ]; then psql=$program; fi
+done
+
+ask() { as_postgres timeout -k 1 6 "$psql" -XAtq -F "$tab" -h "$sockets" -p "$port" -d template1 -c "$1"; }
 
 database_config() {
   echo '[global]'
