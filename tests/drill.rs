@@ -189,3 +189,12 @@ fn removing_a_cluster_deletes_the_client_of_a_killed_drill() {
     cluster.run("apply --yes --allow disruptive,destructive", 0);
     assert!(!has_client());
 }
+
+#[test]
+fn the_hint_after_a_killed_drill_names_the_service_of_that_drill() {
+    let web = "\nservices:\n  web: {resources: [{ip: {address: 192.168.7.98/24}}]}\n";
+    let cluster = Drilled::deploy(&quickstart().replace("\nservices:\n", web));
+    cluster.signal_drill("KILL");
+    cluster.prints("drill web --yes", 3, "bricklayer drill --clean db");
+    cluster.prints("drill --clean web --yes", 3, "bricklayer drill --clean db");
+}

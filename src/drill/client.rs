@@ -61,8 +61,8 @@ fn for_files(cx: &PlanContext<'_>, service: &Service) -> Option<DrillClient> {
 }
 
 /// Lets the client run for `time`. It then ends by itself, in case bricklayer was killed.
-pub(super) fn extend(time: Duration) -> Command {
-    Command::changes(Program::Script(DRILL), ["extend", &time.as_secs().to_string()])
+pub(super) fn extend(service: &ServiceName, time: Duration) -> Command {
+    Command::changes(Program::Script(DRILL), ["extend", &time.as_secs().to_string(), service.as_str()])
 }
 
 pub(super) fn kill_corosync() -> Command {
@@ -81,7 +81,8 @@ pub(super) fn end() -> Command {
 pub(super) struct ClientLog {
     pub(super) clock: i64,
     pub(super) has_nft: bool,
-    pub(super) has_begun: bool,
+    /// The service of a drill that has not ended.
+    pub(super) service: Option<String>,
     pub(super) error: Option<String>,
     pub(super) bursts: Vec<Burst>,
 }
@@ -97,7 +98,7 @@ fn read_log(output: &Output) -> Result<ClientLog, ReadError> {
         match line.split('\t').collect::<Vec<_>>()[..] {
             ["clock", now] => log.clock = number(now)?,
             ["nft"] => log.has_nft = true,
-            ["begun"] => log.has_begun = true,
+            ["begun", service] => log.service = Some(service.to_owned()),
             ["error", text] => log.error = Some(text.to_owned()),
             ["writes", series, first, last, from, to] => {
                 log.bursts.push(Burst { numbers: range([series, first, last])?, from: number(from)?, to: number(to)? });

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::client::NodeClient;
+use super::client::{self, NodeClient};
 use crate::model::{
     Allow, DrillScenario, Facts, Intent, NodeName, Observed, Plan, Query, Request, Risk, ScenarioResult, ServiceName,
     SpecArguments, Status, Verdict,
@@ -78,6 +78,11 @@ impl<'a> DrillNodes<'a> {
             NodeClient::of(cx, self.service, node).ok_or_else(|| format!("service {} mounts no volume", self.service))
         };
         self.read(read).await
+    }
+
+    /// The service of a drill that is running or was killed.
+    pub(crate) async fn drilled_service(&self) -> Option<String> {
+        self.read(|cx| self.all().find_map(|node| cx.query(node, &client::log()).known()?.service.clone())).await
     }
 
     pub(super) async fn observe(&self) -> (Plan, Status) {

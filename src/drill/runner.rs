@@ -9,7 +9,6 @@ use super::{client, recovery};
 use crate::model::{
     DrillOutcome, DrillRecord, DrillReport, DrillScenario, NodeName, Request, ScenarioResult, SkippedScenario,
 };
-use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::run::direct::DirectCommands;
 use crate::run::procedure::Procedure;
@@ -18,7 +17,8 @@ pub(crate) enum DrillRefusal {
     CannotFailOver(Vec<String>),
     /// The repairs after a failure would also make these changes, which nobody has approved.
     PendingChanges,
-    AnotherDrill,
+    /// A drill of this service has not ended.
+    AnotherDrill(String),
     Impossible(Vec<String>),
 }
 
@@ -35,8 +35,8 @@ pub(crate) struct Agenda {
 impl Agenda {
     /// Changes nothing.
     pub(crate) async fn new(nodes: &DrillNodes<'_>, wanted: &BTreeSet<DrillScenario>) -> Result<Self, DrillRefusal> {
-        if has_begun(nodes).await {
-            return Err(DrillRefusal::AnotherDrill);
+        if let Some(service) = nodes.drilled_service().await {
+            return Err(DrillRefusal::AnotherDrill(service));
         }
         let (plan, status) = nodes.observe().await;
         let roles = NodeRoles::of(&status, nodes.service).map_err(DrillRefusal::CannotFailOver)?;
@@ -97,14 +97,14 @@ impl Agenda {
     async fn start_clients(&self, nodes: &DrillNodes<'_>, commands: &mut DirectCommands<'_>) -> Result<(), String> {
         commands.lease(nodes.all()).await?;
         // Two drills could switch off both nodes.
-        if has_begun(nodes).await {
+        if nodes.drilled_service().await.is_some() {
             return Err("another drill has begun meanwhile".to_owned());
         }
         let start = async {
             commands.run(&self.active, &nodes.client(&self.active).await?.command("prepare")).await?;
             let spec = nodes.reconciler.spec;
             for node in nodes.all() {
-                commands.run(node, &client::extend(trial::longest_time(nodes))).await?;
+                commands.run(node, &client::extend(nodes.service, trial::longest_time(nodes))).await?;
             }
             for node in spec.eligible_nodes(&spec.services[nodes.service]) {
                 commands.run(node, &nodes.client(node).await?.command("start")).await?;
@@ -150,9 +150,4 @@ impl Agenda {
         }
         (DrillOutcome::Passed, results)
     }
-}
-
-async fn has_begun(nodes: &DrillNodes<'_>) -> bool {
-    let on = |cx: &PlanContext<'_>, node| cx.query(node, &client::log()).known().is_some_and(|log| log.has_begun);
-    nodes.read(|cx| nodes.all().any(|node| on(cx, node))).await
 }

@@ -53,7 +53,7 @@ impl<'a> Trial<'a> {
         commands: &mut DirectCommands<'_>,
     ) -> Result<Self, String> {
         for node in nodes.all() {
-            commands.run(node, &client::extend(longest_time(nodes))).await?;
+            commands.run(node, &client::extend(nodes.service, longest_time(nodes))).await?;
         }
         let roles = NodeRoles::of(&nodes.observe().await.1, nodes.service).map_err(|reasons| reasons.join("; "))?;
         let fault = safe_fault(nodes, scenario, &roles).await?;
@@ -178,7 +178,7 @@ impl<'a> Trial<'a> {
         let (mut bursts, mut errors) = (Vec::new(), Vec::new());
         for (node, offset) in self.offsets.iter().filter(|(node, _)| Some(**node) != without) {
             let log = self.nodes.query(node, &client::log()).await?;
-            if !log.has_begun {
+            if log.service.is_none() {
                 return Err(format!("the log of the client on {node} was deleted"));
             }
             bursts.extend(log.bursts.into_iter().map(|it| Burst { from: it.from - offset, to: it.to - offset, ..it }));

@@ -101,6 +101,10 @@ impl DrillCommand<'_> {
         let nodes = DrillNodes { reconciler, service, arguments: cluster.arguments(), events: &|it| self.show(&it) };
         let mut repairs = Procedure::open(cluster.state_folder(), "drill", REPAIRS_WITHIN).map_err(CliError::new)?;
         if args.clean {
+            let is_other = |it: &String| *it != args.service && cluster.spec().services.contains_key(it.as_str());
+            if let Some(other) = nodes.drilled_service().await.filter(is_other) {
+                return Ok(self.refuse(DrillRefusal::AnotherDrill(other)));
+            }
             if !self.confirm_repairs(&repairs)? {
                 self.print(0, "nothing was run");
                 return Ok(Exit::Differs);
@@ -148,7 +152,7 @@ impl DrillCommand<'_> {
             result = &mut work => return result,
             _ = stop.wait_for(|stop| *stop) => drop(deferred),
         }
-        let clean = self.clean_command();
+        let clean = self.clean_command(&self.args.service);
         self.print(
             0,
             &format!(
@@ -194,8 +198,10 @@ impl DrillCommand<'_> {
             DrillRefusal::PendingChanges => {
                 ("the cluster differs from its spec", Vec::new(), Some(format!("run {} first", suggest(Next::Apply))))
             }
-            DrillRefusal::AnotherDrill => {
-                let hint = format!("if that drill was killed, run {}", self.clean_command());
+            DrillRefusal::AnotherDrill(service) => {
+                let is_in_spec = self.cluster.spec().services.contains_key(service.as_str());
+                let clean = self.clean_command(if is_in_spec { &service } else { &self.args.service });
+                let hint = format!("if that drill was killed, run {clean}");
                 ("another drill has not ended", Vec::new(), Some(hint))
             }
             DrillRefusal::Impossible(reasons) => ("no scenario is possible:", reasons, None),
@@ -226,11 +232,15 @@ impl DrillCommand<'_> {
         ui.message(&page.finish());
     }
 
-    fn clean_command(&self) -> String {
-        format!("`{}`", self.cluster.arguments().command(format_args!("drill --clean {}", self.args.service)))
+    fn clean_command(&self, service: &str) -> String {
+        format!("`{}`", self.cluster.arguments().command(format_args!("drill --clean {service}")))
     }
 
     fn repair_hint(&self) -> String {
-        format!("fix what {} shows, then run {}", self.cluster.arguments().suggest(Next::Status), self.clean_command())
+        format!(
+            "fix what {} shows, then run {}",
+            self.cluster.arguments().suggest(Next::Status),
+            self.clean_command(&self.args.service)
+        )
     }
 }

@@ -1,4 +1,4 @@
-# drill ACTION [SECONDS]: the parts of a drill that do not depend on the service.
+# drill ACTION [SECONDS [SERVICE]]: the parts of a drill that do not depend on the service.
 set -eu
 folder=/var/lib/bricklayer/drill unit=bricklayer-drill.service table='inet bricklayer-drill'
 
@@ -31,6 +31,7 @@ case $1 in
   extend)
     mkdir -p -- "$folder"
     chmod 700 -- "$folder"
+    echo "$3" | put "$folder/service" 0600
     echo "$(($(date +%s) + $2))" | put "$folder/until" 0600
     ;;
   kill-corosync) systemctl kill --signal=KILL corosync.service ;;

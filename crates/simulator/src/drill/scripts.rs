@@ -12,10 +12,13 @@ use crate::program::{Call, failed, printed, silent};
 use crate::world::state::GLUSTER_PORTS;
 use crate::{NodeName, Output, World};
 
+const SERVICE_FILE: &str = "/var/lib/bricklayer/drill/service";
+
 pub(crate) fn drill(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let ms = call.args.get(1).and_then(|seconds| seconds.parse::<u64>().ok()).unwrap_or(0).saturating_mul(1000);
     match call.args {
-        ["extend", _] => {
+        ["extend", _, service] => {
+            world.node_mut(at).put(SERVICE_FILE, service, "600");
             let until = world.clock_ms.saturating_add(ms);
             world.node_mut(at).put(UNTIL_FILE, &until.to_string(), "600");
         }
@@ -30,9 +33,9 @@ pub(crate) fn drill(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
         }
         ["end"] => {
             world.cuts.retain(|cut| cut.network != Some(GLUSTER_PORTS) || cut.from != *at);
-            world.node_mut(at).files.retain(|path, _| path != UNTIL_FILE && path != UNIT_FILE);
+            world.node_mut(at).files.retain(|path, _| ![SERVICE_FILE, UNTIL_FILE, UNIT_FILE].contains(&path.as_str()));
         }
-        _ => return failed(2, "drill: ACTION [SECONDS]\n"),
+        _ => return failed(2, "drill: ACTION [SECONDS [SERVICE]]\n"),
     }
     silent()
 }
@@ -41,8 +44,8 @@ pub(crate) fn query(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let mut text = format!("clock\t{}\n", world.clock_of(node));
     text.extend(node.version_of("nftables").map(|_| "nft\n"));
-    if node.files.contains_key(UNTIL_FILE) {
-        text += "begun\n";
+    if let Some(service) = node.files.get(SERVICE_FILE) {
+        let _ = writeln!(text, "begun\t{}", service.text);
         let time = |number: u64| World::since_1970(number * INTERVAL_MS).saturating_add_signed(node.clock_offset_ms);
         for WriteRange { first, last, .. } in world.drill.iter().flat_map(|data| &data.writes).filter(|it| it.by == *at)
         {
