@@ -7,7 +7,7 @@ use crate::lab::functional::backups::BackedUp;
 use crate::lab::harness::{Release, report};
 use crate::lab::timing::failover::VIP;
 
-const RUNS: usize = 3;
+const RUNS: usize = 5;
 
 fn seconds(work: impl FnOnce()) -> f64 {
     let start = Instant::now();
