@@ -171,6 +171,7 @@ fn a_disabled_service_is_restored_and_started() {
     let cluster = Quickstart::deploy(BACKUP);
     cluster.run("service disable db", 0, &[]);
     cluster.run("backup run nightly", 3, &["is not available on any node"]);
+    cluster.run("backup restore nightly --cancel --allow destructive", 3, &["is disabled", "service enable db"]);
     cluster.run(RESTORE, 0, &[]);
     cluster.run("service list", 0, &["started"]);
     cluster.run("service freeze db", 0, &[]);
@@ -229,4 +230,36 @@ fn neither_missing_lines_nor_state_absent_delete_a_backup_or_restart_the_databas
     assert_eq!(cluster.repository(), repository);
     cluster.write(BACKUP).run("apply --yes", 0, &[]);
     cluster.run("backup verify nightly", 0, &[]);
+}
+
+#[test]
+fn a_first_backup_or_verification_that_never_ends_becomes_overdue() {
+    let cluster = Quickstart::deploy(&BACKUP.replace("db,", "db, verify: daily,"));
+    cluster.change(|world| world["backups"]["repositories"][REPOSITORY]["backups"] = json!([]));
+    cluster.run("status", 0, &["the first backup is not complete yet"]);
+    let since = "/var/lib/bricklayer/backups/nightly/since";
+    cluster.change(|world| world["nodes"]["node01"]["files"][since]["text"] = "1".into());
+    cluster.run("status", 2, &["it is overdue; none was completed since 1970", "its verification is overdue"]);
+}
+
+#[test]
+fn a_restore_of_files_spares_a_repository_and_is_a_problem_while_files_are_missing() {
+    let cluster = Quickstart::deploy("");
+    let spec = include_str!("../specs/quickstart.yaml")
+        .replace(
+            "\nvolumes:\n",
+            "\nvolumes:\n  nas: {replica: 2, bricks: [node01:/bricks/data/nas, node02:/bricks/data/nas]}\n",
+        )
+        .replace("\nmounts:\n", "\nmounts:\n  nas: {volume: nas, path: /mnt/nas}\n");
+    fs::write(cluster.0.path().join("c.yaml"), spec + &BACKUP.replace("service: db", "volume: nas")).unwrap();
+    cluster.run("apply --yes", 0, &[]);
+    cluster.run("backup run nightly", 0, &[]);
+    cluster.run(RESTORE, 3, &["would delete the repository of backup nightly", "--beside"]);
+    cluster.run("backup restore nightly --to latest --beside", 0, &[]);
+    let volume = cluster.repository()["source"].as_str().unwrap().to_owned();
+    for (phase, code) in [("staged", 0), ("filling", 2), ("swapped", 0), ("unclearing", 2)] {
+        let restore = json!({"phase": phase, "target": "latest", "job": "1"});
+        cluster.change(|world| world["backups"]["restores"][&volume] = restore);
+        cluster.run("status", code, &["--cancel"]);
+    }
 }

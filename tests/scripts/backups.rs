@@ -127,3 +127,105 @@ fn a_job_that_ends_during_a_query_is_reported_as_done() {
     node.fake_program("systemctl", &format!("{}; exit 3", end(2)));
     assert_eq!([printed(&node, "job_state 2"), printed(&node, "job_state 3")], ["done\n", ""]);
 }
+
+/// A node with a staged restore of `files` or of a `database`.
+fn staged(kind: &str) -> Sandbox {
+    let node = node(&format!("kind={kind}"), "");
+    node.fake_program("pg_isready", "exit 2");
+    node.fake_program("setpriv", "");
+    node.fake_program("sync", "");
+    let lines = r#"mkdir -p "$staging/new/data" && chmod 750 "$staging/new/data" && chmod 755 "$root"
+                   touch "$data/old" "$root/.other" "$staging/new/data/new" "$staging/new/data/.new"
+                   enter staged latest 1"#;
+    printed(&node, lines);
+    node
+}
+
+/// The mode of the volume, and its files without those of a restore.
+fn in_use(node: &Sandbox) -> String {
+    printed(
+        node,
+        r#"echo $(stat -c %a "$root") $(find "$root" -path "$staging" -prune -o -type f -printf '%P\n' | sort)"#,
+    )
+}
+
+/// Runs `command`, of which only the first `renames` succeed. Returns whether that has completed it.
+fn interrupt(node: &Sandbox, command: &str, renames: usize) -> bool {
+    node.write("calls", "");
+    let count = format!("echo rename >>{0}; [ $(grep -c ^rename {0}) -le {renames} ] || exit 1", node.path("calls"));
+    let one_by_one = format!(r#"to=$2; shift 3; for file; do {count}; command -p mv -t "$to" "$file"; done"#);
+    node.fake_program("mv", &format!(r#"if [ "$1" = -t ]; then {one_by_one}; else {count}; command -p mv "$@"; fi"#));
+    let is_complete = call(node, command).status.success();
+    std::fs::remove_file(node.path("bin/mv")).unwrap();
+    is_complete
+}
+
+#[test]
+fn an_exchange_that_stops_at_any_rename_can_be_continued_or_cancelled() {
+    let old = "755 .other data/old\n";
+    for (kind, new) in [("files", "750 .new new\n"), ("database", "755 .other data/.new data/new\n")] {
+        for (before, interrupted, after, expected) in
+            [(":", "swap", "swap", new), (":", "swap", "swap_back", old), ("swap", "swap_back", "swap_back", old)]
+        {
+            let needed = (0..20).position(|renames| {
+                let node = staged(kind);
+                printed(&node, before);
+                let is_complete = interrupt(&node, interrupted, renames);
+                if ![old, new].contains(&in_use(&node).as_str()) {
+                    for refused in ["finish", "remove", "task backup"] {
+                        assert!(stderr(&call(&node, refused)).contains("only a part"), "{refused} after {renames}");
+                    }
+                }
+                printed(&node, after);
+                assert_eq!(in_use(&node), expected, "{kind}: {after} after {renames} renames of {interrupted}");
+                is_complete
+            });
+            assert!(needed > Some(4), "{needed:?}");
+        }
+    }
+}
+
+#[test]
+fn a_cancellation_spares_old_data_that_was_moved_back_by_hand() {
+    let node = staged("files");
+    printed(&node, r#"swap; mv "$staging/old/data/data" "$root""#);
+    assert!(stderr(&call(&node, "swap_back")).contains("end the restore by hand"));
+    assert!(in_use(&node).contains("data/old"));
+}
+
+#[test]
+fn the_old_database_stays_until_its_last_changes_are_archived() {
+    for (identifier, is_kept) in [(7, true), (6, false)] {
+        let node = staged("database");
+        printed(
+            &node,
+            r#"cd "$data"; mkdir -p global pg_wal/archive_status; touch pg_wal/01 pg_wal/archive_status/01.ready"#,
+        );
+        std::fs::write(node.path("volume/data/global/pg_control"), u64::to_ne_bytes(identifier)).unwrap();
+        node.fake_program("setpriv", "exit 1");
+        assert_eq!(stderr(&call(&node, "swap; finish")).contains("cannot be archived"), is_kept);
+        assert_eq!(printed(&node, "self=false; attempt finish || query").contains("restore\tswapped"), is_kept);
+        node.fake_program("setpriv", "");
+        assert_eq!(printed(&node, "finish; phase"), "none\n");
+    }
+}
+
+#[test]
+fn a_node_reports_an_unfinished_restore_without_its_repository() {
+    let node = staged("database");
+    call(&node, "rm \"$state/restore\"; refresh_catalog() { fail unreachable; }; tick");
+    assert!(printed(&node, "query").contains("restore\tstaged\tlatest"));
+}
+
+#[test]
+fn a_snapshot_does_not_count_if_another_node_has_exchanged_the_files_meanwhile() {
+    let node = staged("files");
+    let output = call(&node, "run_restic() { if [ \"$1\" = backup ]; then swap; fi; }; files_backup");
+    assert!(stderr(&output).contains("a restore has changed the volume"), "{}", stderr(&output));
+}
+
+#[test]
+fn ending_a_backup_spares_a_repository_below_its_scratch_folder() {
+    let lines = r#"mkdir -p "$scratch/cache" "$scratch/nightly"; remove; ls "$scratch""#;
+    assert_eq!(printed(&node("kind=files", ""), lines), "nightly\n");
+}

@@ -1,5 +1,7 @@
 //! What a backup of the spec protects, and which nodes run it.
 
+use std::path::Path;
+
 use super::spec::{Backup, BackupRepository};
 use crate::desired::{Mount, MountState, Service, Spec};
 use crate::features::postgresql::{self, Postgresql};
@@ -59,6 +61,13 @@ impl<'a> Job<'a> {
             BackupRepository::S3(_) => all.push(helpers::CERTIFICATES),
         }
         all
+    }
+
+    /// A backup whose repository is among the files of this backup.
+    pub(super) fn enclosed_backup(&self) -> Option<Self> {
+        let mounts = || self.spec.mounts.values().filter(|mount| mount.volume == self.mount.volume);
+        let is_enclosed = |other: &Self| mounts().any(|it| Path::new(&other.location()).starts_with(it.path.as_str()));
+        Self::all(self.spec).find(|other| self.database.is_none() && is_enclosed(other))
     }
 
     pub(crate) fn subject(&self) -> Subject {

@@ -13,6 +13,7 @@ pub(crate) struct NodeReport {
     pub(crate) now: Timestamp,
     /// Whether the units and the programs' configuration match the installed settings and secrets.
     pub(crate) is_configured: bool,
+    pub(crate) configured_at: Option<Timestamp>,
     pub(crate) has_repository: bool,
     /// Whether the repository is on a disk of the node.
     pub(crate) is_local: bool,
@@ -106,6 +107,7 @@ fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
     match line.split('\t').collect::<Vec<_>>()[..] {
         ["now", now] => report.now = time(now)?,
         ["configured"] => report.is_configured = true,
+        ["since", at] => report.configured_at = Some(time(at)?),
         ["repository", state] => report.has_repository = state == "ready",
         ["local"] => report.is_local = true,
         ["source", source] => report.source = Some(source.to_owned()),

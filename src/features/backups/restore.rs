@@ -15,6 +15,12 @@ use crate::plan::requests::hold::ServiceHold;
 
 pub(super) fn stage(requested: &Requested<'_>, to: RestoreTarget, found: &mut Assessment) {
     let Requested { cx, request, job, .. } = requested;
+    if let Some(other) = job.enclosed_backup() {
+        let because =
+            format!("the restore would delete the repository of backup {}, which is on {}", other.name, job.source());
+        let hint = "restore with `--beside`, and copy the files that you need";
+        return found.add_step(requested.blocked(Blocked::new(Cause::Refused, because, hint)));
+    }
     let Some(on @ (_, report)) = mounted(requested, found) else { return };
     match &report.restore {
         Some(RestoreState { phase: RestorePhase::Staged, job, .. }) if *job == request.id => found.met(goal(request)),
@@ -52,6 +58,14 @@ pub(super) fn swap(requested: &Requested<'_>, found: &mut Assessment) {
 }
 
 pub(super) fn cancel(requested: &Requested<'_>, found: &mut Assessment) {
+    let Requested { cx, job, .. } = requested;
+    // To look for a restore on its volume would start the service.
+    if let Some(ServiceHold { service, .. }) = hold(cx, job).filter(|hold| hold.is_disabled() && !hold.is_held()) {
+        let because = format!("service {service} is disabled, and no restore has stopped it");
+        let enable = cx.intent.arguments.command(format_args!("service enable {service}"));
+        let hint = format!("if a restore has left files on its volume, run `{enable}` first");
+        return found.add_step(requested.blocked(Blocked::new(Cause::Refused, because, hint)));
+    }
     let Some(on @ (node, report)) = mounted(requested, found) else { return };
     match report.restore.as_ref().map(|restore| restore.phase) {
         Some(RestorePhase::Swapping | RestorePhase::Swapped | RestorePhase::SwappingBack) => {

@@ -19,14 +19,16 @@ pub(super) fn restore_by_hand(job: &Job<'_>) -> Chapter {
         Some((database, (name, service))) => of_database(job, list, (name, database), &resource_id(name, service)),
         None => of_files(job, list),
     };
+    let folder = format!("{}/.bricklayer-restore", job.mount.path);
+    let says = "Only if `bricklayer backup restore` was interrupted: rename its folder, so that nobody can continue or \
+                cancel it. Then move `old/data` or `new/data` from there into place. Delete the rest later.";
+    steps.push((says.to_owned(), vec![format!("mv -T {folder} {folder}.kept")]));
     if let Some(id) = job.service.and_then(|(name, it)| pacemaker_ids::after_mount(name, it, job.mount_name)) {
-        let says = format!(
-            "Only if `bricklayer backup restore` was interrupted: {}/.bricklayer-restore has the old and the new data. \
-             Move one of them into place, and let the service start.",
-            job.mount.path
-        );
         let delete = |name| meta(&id, &format!("--delete-parameter {name}"));
-        steps.push((says, vec![delete(HELD), delete("target-role")]));
+        steps.push((
+            "After such an interruption, let the service start.".to_owned(),
+            vec![delete(HELD), delete("target-role")],
+        ));
     }
     let on = format!("the node that has mounted {}", job.mount.path);
     let steps = steps.into_iter().map(|(says, commands)| Instruction { says, on: on.clone(), commands }).collect();

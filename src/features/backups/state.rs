@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
+
 use super::lookups::Job;
 use super::program;
 use super::report::{JobState, NodeReport};
@@ -45,6 +47,11 @@ impl<'a> BackupState<'a> {
     /// The node on which the job has begun, and has not failed.
     pub(crate) fn running_or_done(&self) -> Option<(&NodeName, &NodeReport)> {
         self.reports().find(|(_, report)| matches!(report.job, Some(JobState::Running | JobState::Done(_))))
+    }
+
+    /// The last successful verification on any node.
+    pub(super) fn verified(&self) -> Option<Timestamp> {
+        self.reports().filter_map(|(_, report)| report.verified).max()
     }
 
     /// The most recent view of the repository. Each node lists it once a minute, and after its own jobs.

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use super::lookups::Job;
-use super::report::{JobFailure, NodeReport, RestorePhase};
+use super::report::{JobFailure, NodeReport, RestorePhase, RestoreState};
 use super::state::{self, BackupState};
 use super::{archiving, planner};
 use crate::desired::Exception;
@@ -22,12 +22,17 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         let state = BackupState::observed(cx, &job, None);
         let repository = state.repository();
         let last_backup = repository.and_then(|report| report.backups.last()).map(|backup| backup.began);
-        let verified = state.reports().filter_map(|(_, report)| report.verified).max();
+        let verified = state.verified();
         let mut problems = of_nodes(cx, &state);
         problems.extend(of_data(cx, &job, &state, last_backup));
         problems.extend(failure(&state, |it| it.backup_failure.as_ref(), last_backup, "the last backup"));
         problems.extend(failure(&state, |it| it.verify_failure.as_ref(), verified, "the last verification"));
         let mut notices = notices(cx, &job, &state);
+        if let Some(restore) = state.mounted().and_then(|(_, report)| report.restore.as_ref()) {
+            let lacks_files = matches!(restore.phase, RestorePhase::Swapping | RestorePhase::SwappingBack);
+            let list = if lacks_files { &mut problems } else { &mut notices };
+            list.push(unfinished(cx, &job, restore));
+        }
         if last_backup.is_none() && problems.is_empty() {
             notices.push("the first backup is not complete yet".to_owned());
         }
@@ -105,16 +110,15 @@ fn of_data(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>, last: O
     if active.has_gap {
         problems.push("the archive has a gap, so later changes cannot be restored until the next backup".to_owned());
     }
-    let longest = 2 * i64::from(job.desired.schedule.period);
-    if let Some(last) = last.filter(|last| now.as_second() - last.as_second() > longest) {
-        problems.push(format!("it is overdue; the last one is from {last}"));
-    }
-    let verified = state.reports().filter_map(|(_, report)| report.verified).max();
-    if let Some((schedule, last)) = job.desired.verify.as_ref().zip(verified)
-        && now.as_second() - last.as_second() > 2 * i64::from(schedule.period)
-    {
-        problems.push(format!("its verification is overdue; the last one is from {last}"));
-    }
+    let configured = state.reports().filter_map(|(_, report)| report.configured_at).min();
+    let overdue = |what: &str, period: u32, last: Option<Timestamp>| {
+        let since = last.or(configured).filter(|since| now.as_second() - since.as_second() > 2 * i64::from(period))?;
+        let latest = if last.is_some() { "the last one is from" } else { "none was completed since" };
+        Some(format!("{what} is overdue; {latest} {since}"))
+    };
+    problems.extend(overdue("it", job.desired.schedule.period, last));
+    problems
+        .extend(job.desired.verify.as_ref().and_then(|it| overdue("its verification", it.period, state.verified())));
     problems
 }
 
@@ -150,17 +154,16 @@ fn notices(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> Vec<
             notices.push(format!("{node} has a restored copy in {folder}; `{clean}` removes it"));
         }
     }
-    if let Some(restore) = state.mounted().and_then(|(_, report)| report.restore.as_ref()) {
-        let cancel = cx.suggest(Next::CancelRestore(job.name));
-        notices.push(match restore.phase {
-            RestorePhase::SwappingBack | RestorePhase::Returned => {
-                format!("a restore is partly cancelled: run {cancel}")
-            }
-            _ => format!(
-                "a restore is not finished: run {}, or {cancel}",
-                cx.suggest(Next::Restore(job.name, restore.target))
-            ),
-        });
-    }
     notices
+}
+
+fn unfinished(cx: &PlanContext<'_>, job: &Job<'_>, restore: &RestoreState) -> String {
+    let cancel = cx.suggest(Next::CancelRestore(job.name));
+    match restore.phase {
+        RestorePhase::SwappingBack | RestorePhase::Returned => format!("a restore is partly cancelled: run {cancel}"),
+        _ => format!(
+            "a restore is not finished: run {}, or {cancel}",
+            cx.suggest(Next::Restore(job.name, restore.target))
+        ),
+    }
 }

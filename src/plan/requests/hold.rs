@@ -44,8 +44,7 @@ impl ServiceHold<'_> {
         let seen = PacemakerState::observed(self.cx);
         let Some(pacemaker) = seen.known() else { return false };
         let (cluster, name) = (RunningCluster { cx: self.cx, pacemaker }, self.service);
-        let is_down = pacemaker.cib.meta(name.as_str(), "target-role") == Some(Role::Stopped.word())
-            || final_failure(pacemaker, self.cx.spec, name).is_some();
+        let is_down = self.is_disabled() || final_failure(pacemaker, self.cx.spec, name).is_some();
         if self.can_change(&cluster, found) && (!is_down || self.hold(&cluster, found)) {
             if is_down {
                 starts::clear_failures(&cluster, name, found);
@@ -102,6 +101,11 @@ impl ServiceHold<'_> {
         seen.known().zip(self.first_program()).is_some_and(|(pacemaker, id)| pacemaker.cib.meta(&id, HELD).is_some())
     }
 
+    pub(crate) fn is_disabled(&self) -> bool {
+        let seen = PacemakerState::observed(self.cx);
+        seen.known().and_then(|it| it.cib.meta(self.service.as_str(), "target-role")) == Some(Role::Stopped.word())
+    }
+
     fn first_program(&self) -> Option<String> {
         pacemaker_ids::after_mount(self.service, &self.cx.spec.services[self.service], self.mount)
     }
@@ -119,7 +123,7 @@ impl ServiceHold<'_> {
     fn hold(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) -> bool {
         let cib = &cluster.pacemaker.cib;
         let mut held = self.with_hold(&cib.configuration, (Role::Stopped.word(), self.backup.as_str()));
-        if cib.meta(self.service.as_str(), "target-role") == Some(Role::Stopped.word()) {
+        if self.is_disabled() {
             held = pacemaker::with_meta(&held, self.service.as_str(), &[("target-role", Role::Started.word())]);
         }
         configure(cluster, held, found)

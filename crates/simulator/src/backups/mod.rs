@@ -73,6 +73,7 @@ impl Installation<'_> {
         self.record("password", Some(&password));
         self.world.node_mut(self.at).put(&timer, "[Timer]\nOnUnitInactiveSec=1min\n", "644");
         self.record("failed-repository", None);
+        self.record("since", Some(&self.now().to_string()));
         self.record("checksums", Some(&self.checksums()));
         Ok(String::new())
     }
@@ -115,7 +116,10 @@ impl Installation<'_> {
 
     fn query(&self, id: Option<&str>) -> String {
         let mut lines = vec![format!("now\t{}", self.now())];
-        lines.extend((self.recorded("checksums") == Some(&self.checksums())).then(|| "configured".to_owned()));
+        if self.recorded("checksums") == Some(&self.checksums()) {
+            lines.push("configured".to_owned());
+            lines.extend(self.recorded("since").map(|at| format!("since\t{at}")));
+        }
         if self.recorded("password").is_some() {
             let repository = self.world.backups.repositories.get(&self.location());
             let earlier = repository.map_or(0, |it| it.backups.len().saturating_sub(1));

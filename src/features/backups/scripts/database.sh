@@ -167,6 +167,21 @@ push() {
   exit "$status"
 }
 
+# archive_rest FOLDER: archives the WAL files that the stopped database in FOLDER has left, unless it is another database.
+archive_rest() {
+  marks=$1/pg_wal/archive_status
+  refusal="the last changes of the old database cannot be archived (to give them up, delete $marks/*.ready)"
+  for ready in "$marks"/*.ready; do
+    file=$1/pg_wal/$(basename -- "$ready" .ready)
+    if [ ! -e "$file" ] || [ "$(identifier_in "$1")" != "$(saved_source)" ]; then continue; fi
+    # The restored database takes the first timeline that the archive lacks.
+    case $file in *.history) fail "$refusal: the restored database may have the same timeline" ;; esac
+    logged_backrest "$refusal" archive-push --pg1-path="$1" "$file"
+  done
+}
+
+identifier_in() { od -An -t u8 -N 8 -- "$1/global/pg_control" | tr -d ' '; }
+
 # fetch FILE PATH: the `restore_command`. PostgreSQL takes every exit status up to 125 for the end of the archive, and
 # would silently stop at a damaged file.
 fetch() {

@@ -62,7 +62,7 @@ is_locked() { run_restic unlock >/dev/null && [ -n "$(run_restic list locks --no
 files_backup() {
   step 'backing up the files'
   logged_restic 'the repository cannot be unlocked' unlock
-  status=0
+  status=0 first_phase=$(phase)
   # With its working directory on the volume, restic is ended before the volume is unmounted.
   (cd "$root" && TZ=UTC run_restic backup --json --host "$name" --tag "volume=$(volume_id)" --ignore-inode \
     --exclude "$staging*" --exclude "$root/.trashcan" "$root") >"$run/log" 2>"$run/errors" || status=$?
@@ -72,6 +72,9 @@ files_backup() {
   if [ "$status" -ne 0 ]; then
     fail "restic has failed: $(head -n 1 "$run/errors" | sed 's/^Fatal: //; s/^{.*"item":"\(.*\)"}$/cannot read \1/')"
   fi
+  # Another node may be restoring the volume.
+  need_whole
+  [ "$(phase)" = "$first_phase" ] || fail 'a restore has changed the volume during the backup'
   # restic also saves an incomplete snapshot, so only one with this tag counts. It records only when a backup began.
   logged_restic 'the snapshot cannot be tagged' tag --add "complete,ended=$(now)" \
     "$(jq -r 'select(.message_type == "summary").snapshot_id' "$run/log")"

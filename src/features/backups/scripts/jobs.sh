@@ -49,6 +49,7 @@ attempt() {
     backup | verify) record "$state/failed-$1" "$(now)$tab$said" ;;
     stage) if is_mounted && [ "$(phase)" = staging ]; then remove_staging; fi ;;
     beside) clean_scratch ;;
+    finish) copy_phase ;;
   esac
   return 1
 }
@@ -71,7 +72,7 @@ task() {
   case $1 in
     backup)
       need_mount
-      is_whole || fail 'a restore has exchanged only a part of the data; continue or cancel it first'
+      need_whole
       refresh_catalog
       "${kind}_backup" "${2:-}"
       refresh_catalog
@@ -104,11 +105,9 @@ tick() {
   if [ "$kind" = database ]; then wake_checkpointer; fi
   lock -n || exit 0
   step 'reading the repository'
-  rm -f -- "$state/restore"
+  copy_phase
   refresh_catalog
-  is_mounted || exit 0
-  if [ "$(phase)" != none ]; then record "$state/restore" "$(cat "$staging/phase")"; fi
-  is_whole || exit 0
+  is_mounted && is_whole || exit 0
   grep -qx "repository${tab}ready" "$state/catalog" && active=$("${kind}_source") || exit 0
   IFS=$tab read -r _ source line lag has_gap <<ACTIVE
 $active
@@ -153,7 +152,7 @@ query() {
   job_line=''
   if [ $# -gt 0 ]; then job_line=$(job_state "$1"); fi
   printf 'now\t%s\n' "$(now)"
-  if is_configured; then echo configured; fi
+  if is_configured; then printf 'configured\nsince\t%s\n' "$(stat -c %Y -- "$state/checksums")"; fi
   if [ -e "$state/catalog" ]; then
     awk '$1 == "backup" { last = $0; next } $1 != "now" { print } END { if (last) print last }' "$state/catalog"
   fi
@@ -184,7 +183,7 @@ query() {
   case $entries in *"${staging##*/}"*) echo leftovers ;; esac
   if [ -e "$staging/phase" ]; then printf 'restore\t%s\n' "$(cat "$staging/phase")"; fi
   if [ "$kind" = database ] && [ -e "$data/global/pg_control" ]; then
-    printf 'identifier\t%s\n' "$(od -An -t u8 -N 8 -- "$data/global/pg_control" | tr -d ' ')"
+    printf 'identifier\t%s\n' "$(identifier_in "$data")"
   fi
 }
 

@@ -151,6 +151,7 @@ is_configured() {
 
 # Removes everything of this backup from the node. It never touches the repository.
 remove() {
+  if is_mounted; then need_whole; fi
   stop_jobs
   if [ -e "$units/$timer.timer" ]; then systemctl disable --quiet --now "$timer.timer"; fi
   clean_scratch
@@ -158,8 +159,11 @@ remove() {
   rm -f -- "$units/$timer.service" "$units/$timer.timer"
   systemctl daemon-reload
   if [ -d "$mount_point" ]; then rmdir -- "$mount_point"; fi
+  # A repository can be below this folder.
+  rm -rf -- "$scratch/cache" "$scratch/verify"
+  if [ -d "$scratch" ]; then rmdir --ignore-fail-on-non-empty -- "$scratch"; fi
   # The settings go last, because they show that something is left.
-  rm -rf -- "$state" "$run" "$scratch" "$live" "$folder/secrets"
+  rm -rf -- "$state" "$run" "$live" "$folder/secrets"
   rm -rf -- "$folder"
 }
 

@@ -9,12 +9,23 @@ phase() {
 
 # Whether the data in use is complete: either the old or the restored one.
 is_whole() { case $(phase) in none | staging | staged | swapped | returned) ;; *) return 1 ;; esac; }
+need_whole() { is_whole || fail 'a restore has exchanged only a part of the data; continue or cancel it first'; }
 
 # enter PHASE [TIME JOB]
 enter() {
   details=${2:+$2$tab$3}
   sync -- "$staging" "$root"
   printf '%s\t%s\n' "$1" "${details:-$(cut -f 2- "$staging/phase")}" | (put "$staging/phase" 0600)
+  copy_phase
+}
+
+# `status` reads this copy, because the volume could hang.
+copy_phase() {
+  if is_mounted && [ -e "$staging/phase" ]; then
+    record "$state/restore" "$(cat "$staging/phase")"
+  else
+    rm -f -- "$state/restore"
+  fi
 }
 
 # Renames first, because a part of the directory would look like an unfinished restore.
@@ -22,6 +33,7 @@ remove_staging() {
   rm -rf -- "$staging.old"
   if [ -e "$staging" ]; then mv -T -- "$staging" "$staging.old"; fi
   sync -- "$root"
+  copy_phase
   rm -rf -- "$staging.old"
 }
 
@@ -37,11 +49,15 @@ stage() {
   enter staged "$1" "$2"
 }
 
+# copy_access FROM TO
+copy_access() { chown --reference="$1" -- "$2" && chmod --reference="$1" -- "$2"; }
+
+list_old() { if [ -e "$staging/old/data" ]; then ls -A -- "$staging/old/data"; fi; }
+
 # take_out FOLDER: moves the data that is in use to FOLDER/data.
 take_out() {
   mkdir -p -- "$1"
   if [ "$kind" = files ]; then
-    mkdir -p -- "$1/data"
     find "$root" -mindepth 1 -maxdepth 1 ! -name "${staging##*/}*" ! -name .trashcan -exec mv -t "$1/data" -- {} +
     sync -- "$1/data"
   elif [ -e "$data" ]; then
@@ -54,6 +70,7 @@ take_out() {
 put_in() {
   if [ "$kind" = files ]; then
     find "$1/data" -mindepth 1 -maxdepth 1 -exec mv -t "$root" -- {} +
+    copy_access "$1/data" "$root"
   elif [ -e "$1/data" ]; then
     mkdir -p -- "${data%/*}"
     mv -T -- "$1/data" "$data"
@@ -72,13 +89,15 @@ swap() {
   prepare_move
   if [ "$(phase)" = staged ]; then
     if [ "$kind" = files ]; then
-      chown --reference="$staging/new/data" -- "$root"
-      chmod --reference="$staging/new/data" -- "$root"
+      mkdir -p -- "$staging/old/data"
+      copy_access "$root" "$staging/old/data"
     fi
     enter clearing
   fi
   if [ "$(phase)" = clearing ]; then
     take_out "$staging/old"
+    list=$(list_old)
+    printf '%s\n' "$list" | (put "$staging/old/list" 0600)
     enter filling
   fi
   if [ "$(phase)" = filling ]; then
@@ -90,7 +109,13 @@ swap() {
 swap_back() {
   prepare_move
   case $(phase) in
-    filling | swapped) enter unfilling ;;
+    filling | swapped | unfilling)
+      # If a user has moved the old data back, it would now be taken for the restored data, and removed.
+      if [ -e "$staging/old/list" ] && [ "$(list_old)" != "$(cat "$staging/old/list")" ]; then
+        fail "the old data in $staging/old/data was changed; end the restore by hand, as the runbook describes"
+      fi
+      enter unfilling
+      ;;
     clearing) enter unclearing ;;
   esac
   if [ "$(phase)" = unfilling ]; then
@@ -98,8 +123,6 @@ swap_back() {
     enter unclearing
   fi
   if [ "$(phase)" = unclearing ]; then
-    mkdir -p -- "$staging/old"
-    if [ "$kind" = files ]; then mkdir -p -- "$staging/old/data"; fi
     put_in "$staging/old"
     # The archive may have the abandoned timeline, which a restore follows until there is a later backup.
     if [ "$kind" = database ] && [ -d "$data" ]; then echo cancelled | as_postgres tee "$gap" >/dev/null; fi
@@ -110,9 +133,10 @@ swap_back() {
 finish() {
   need_mount
   step 'removing the data that is no longer needed'
-  is_whole || fail 'the restore is not finished'
+  need_whole
   # `status` must no longer suggest continuing, which would restore again.
   rm -f -- "$state/restore"
+  if [ "$kind" = database ] && [ "$(phase)" = swapped ]; then archive_rest "$staging/old/data"; fi
   # From now on, the backups are those of this volume.
   if [ "$kind" = files ] && [ "$(phase)" = swapped ] && ! grep -qx "source$tab$(volume_id)" "$state/catalog"; then
     files_backup

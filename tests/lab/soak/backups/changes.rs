@@ -1,7 +1,7 @@
 //! Tests a backup that is added to a running database, ended and added again, with a directory as its repository.
 
-use crate::lab::functional::backups::{BackedUp, NODES, SCHEDULED_WITHIN};
-use crate::lab::harness::Release;
+use crate::lab::functional::backups::{BackedUp, NODES, SCHEDULED_WITHIN, text_of};
+use crate::lab::harness::{Release, now};
 use crate::lab::timing::failover::{SERVICE, VIP};
 
 const STATE: &str = "/var/lib/bricklayer/backups/nightly";
@@ -64,5 +64,21 @@ fn a_running_database_gets_a_backup_that_survives_a_cancelled_restore_and_a_brea
     // Only the removal of the old data is left, so there is nothing to continue.
     restore_until("test -e /gldata00/.bricklayer-restore.old").exits(0);
     assert_eq!(numbers(), [1, 2, 3, 4]);
+
+    // The old database cannot archive a row that it gets during a restore. A second restore still brings it back.
+    cluster.wait_for_backups(4);
+    lab.psql(VIP, "SELECT pg_sleep(1)");
+    let target = text_of(now());
+    let script = "/usr/local/lib/bricklayer/backup nightly";
+    lab.sh(node, &format!("{script} job 1 stage {target} && grep ^staged /gldata00/.bricklayer-restore/phase"));
+    lab.psql(VIP, "ALTER SYSTEM SET archive_command = 'false'");
+    lab.psql(VIP, "SELECT pg_reload_conf()");
+    insert(5);
+    let later = text_of(now());
+    insert(6);
+    cluster.restore(&target).exits(0);
+    assert_eq!(numbers(), [1, 2, 3, 4]);
+    cluster.restore(&later).exits(0);
+    assert_eq!(numbers(), [1, 2, 3, 4, 5]);
     assert!(NODES.iter().all(|node| lab.succeeds(node, &format!("test -e {STATE}/catalog"))));
 }

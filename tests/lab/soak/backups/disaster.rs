@@ -4,7 +4,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::commands_by_hand;
-use crate::lab::functional::backups::{BackedUp, NODES, text_of};
+use crate::lab::functional::backups::{BackedUp, NODES, assert_restores_a_dropped_table, text_of};
 use crate::lab::harness::{Client, Release, now, report};
 use crate::lab::timing::failover::{STEADY_TIME, VIP};
 
@@ -80,4 +80,10 @@ fn the_runbook_restores_with_pgbackrest_alone_and_a_later_restore_undoes_that() 
     cluster.restore(&text_of(second)).exits(0);
     assert_eq!(numbers(), [1, 2]);
     cluster.run("apply --yes").exits(0);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_dropped_table_is_restored_from_s3() {
+    assert_restores_a_dropped_table("s3");
 }
