@@ -80,9 +80,11 @@ impl<'a> DrillNodes<'a> {
         self.read(read).await
     }
 
-    /// The service of a drill that is running or was killed.
-    pub(crate) async fn drilled_service(&self) -> Option<String> {
-        self.read(|cx| self.all().find_map(|node| cx.query(node, &client::log()).known()?.service.clone())).await
+    /// The service of a drill that is running or was killed. If the spec no longer has it, this drill's service.
+    pub(crate) async fn drilled_service(&self) -> Option<ServiceName> {
+        let on = |cx: &PlanContext<'_>, node| cx.query(node, &client::log()).known()?.service.clone();
+        let stored = self.read(|cx| self.all().find_map(|node| on(cx, node))).await?;
+        Some(self.reconciler.spec.services.keys().find(|name| name.as_str() == stored).unwrap_or(self.service).clone())
     }
 
     pub(super) async fn observe(&self) -> (Plan, Status) {

@@ -7,7 +7,8 @@ use super::nodes::{BRIEFLY, DrillEvent, DrillNodes};
 use super::trial::{self, Trial};
 use super::{client, recovery};
 use crate::model::{
-    DrillOutcome, DrillRecord, DrillReport, DrillScenario, NodeName, Request, ScenarioResult, SkippedScenario,
+    DrillOutcome, DrillRecord, DrillReport, DrillScenario, NodeName, Request, ScenarioResult, ServiceName,
+    SkippedScenario,
 };
 use crate::observed::pacemaker::PacemakerState;
 use crate::run::direct::DirectCommands;
@@ -18,7 +19,7 @@ pub(crate) enum DrillRefusal {
     /// The repairs after a failure would also make these changes, which nobody has approved.
     PendingChanges,
     /// A drill of this service has not ended.
-    AnotherDrill(String),
+    AnotherDrill(ServiceName),
     Impossible(Vec<String>),
 }
 

@@ -101,8 +101,7 @@ impl DrillCommand<'_> {
         let nodes = DrillNodes { reconciler, service, arguments: cluster.arguments(), events: &|it| self.show(&it) };
         let mut repairs = Procedure::open(cluster.state_folder(), "drill", REPAIRS_WITHIN).map_err(CliError::new)?;
         if args.clean {
-            let is_other = |it: &String| *it != args.service && cluster.spec().services.contains_key(it.as_str());
-            if let Some(other) = nodes.drilled_service().await.filter(is_other) {
+            if let Some(other) = nodes.drilled_service().await.filter(|it| it != service) {
                 return Ok(self.refuse(DrillRefusal::AnotherDrill(other)));
             }
             if !self.confirm_repairs(&repairs)? {
@@ -199,9 +198,7 @@ impl DrillCommand<'_> {
                 ("the cluster differs from its spec", Vec::new(), Some(format!("run {} first", suggest(Next::Apply))))
             }
             DrillRefusal::AnotherDrill(service) => {
-                let is_in_spec = self.cluster.spec().services.contains_key(service.as_str());
-                let clean = self.clean_command(if is_in_spec { &service } else { &self.args.service });
-                let hint = format!("if that drill was killed, run {clean}");
+                let hint = format!("if that drill was killed, run {}", self.clean_command(service.as_str()));
                 ("another drill has not ended", Vec::new(), Some(hint))
             }
             DrillRefusal::Impossible(reasons) => ("no scenario is possible:", reasons, None),

@@ -29,7 +29,7 @@ pub(super) struct Requested<'a> {
     pub(super) state: BackupState<'a>,
 }
 
-/// Whether the request needs no planner. It does if it has to wait for a mount or for Pacemaker's election.
+/// Whether the request needs no planner. A restore needs them while it waits for a mount or for a DC.
 pub(crate) fn is_self_contained(cx: &PlanContext<'_>, request: &BackupRequest) -> bool {
     let Some(job) = Job::named(cx.spec, &request.backup) else { return false };
     let state = BackupState::observed(cx, &job, Some(&request.id));

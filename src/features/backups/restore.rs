@@ -62,8 +62,8 @@ pub(super) fn cancel(requested: &Requested<'_>, found: &mut Assessment) {
     // To look for a restore on its volume would start the service.
     if let Some(ServiceHold { service, .. }) = hold(cx, job).filter(|hold| hold.is_disabled() && !hold.is_held()) {
         let because = format!("service {service} is disabled, and no restore has stopped it");
-        let enable = cx.intent.arguments.command(format_args!("service enable {service}"));
-        let hint = format!("if a restore has left files on its volume, run `{enable}` first");
+        let hint =
+            format!("if a restore has left files on its volume, run {} first", cx.suggest(Next::Enable(service)));
         return found.add_step(requested.blocked(Blocked::new(Cause::Refused, because, hint)));
     }
     let Some(on @ (node, report)) = mounted(requested, found) else { return };

@@ -127,7 +127,7 @@ impl ServicePause<'_> {
     /// Such a service gets the mark too, so that it cannot be enabled while the step runs.
     fn is_disabled(&self) -> bool {
         let (name, PacemakerState { cib, state, .. }) = (self.name.as_str(), self.pacemaker);
-        cib.meta(name, "target-role") == Some(Role::Stopped.word()) && state.is_group_stopped(name)
+        cib.is_disabled(name) && state.is_group_stopped(name)
     }
 
     fn block_if_impossible(&self, found: &mut Assessment) {

@@ -26,7 +26,7 @@ pub(crate) struct ServiceHold<'a> {
 
 impl ServiceHold<'_> {
     /// Whether the hold needs no planner: Pacemaker can act, and has the resources under the ids that the spec implies.
-    /// To observe the whole cluster between its steps would double the time for which the programs are stopped.
+    /// To observe the whole cluster between its steps would lengthen the time for which the programs are stopped.
     pub(crate) fn is_self_contained(&self) -> bool {
         match PacemakerState::observed(self.cx) {
             Observed::Known(pacemaker) => {
@@ -103,7 +103,7 @@ impl ServiceHold<'_> {
 
     pub(crate) fn is_disabled(&self) -> bool {
         let seen = PacemakerState::observed(self.cx);
-        seen.known().and_then(|it| it.cib.meta(self.service.as_str(), "target-role")) == Some(Role::Stopped.word())
+        seen.known().is_some_and(|it| it.cib.is_disabled(self.service.as_str()))
     }
 
     fn first_program(&self) -> Option<String> {

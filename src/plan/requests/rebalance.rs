@@ -8,8 +8,8 @@ use super::needs::{self, Need};
 use super::request::{RequestPlanner, unknown};
 use crate::desired::{Spec, VolumeState, subjects};
 use crate::model::{
-    Blocked, Cause, Condition, Difference, Lane, Next, NodeName, Observed, Place, Role, Step, SubjectState,
-    UnknownReason, Verb, VolumeName, Work,
+    Blocked, Cause, Condition, Difference, Lane, Next, NodeName, Observed, Place, Step, SubjectState, UnknownReason,
+    Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
@@ -108,9 +108,7 @@ impl RebalanceVolume<'_> {
     fn running_database(&self, cx: &PlanContext<'_>) -> Option<Blocked> {
         let is_stopped = |name: &str| {
             let seen = PacemakerState::observed(cx);
-            seen.known().is_some_and(|it| {
-                it.cib.meta(name, "target-role") == Some(Role::Stopped.word()) && it.state.is_group_stopped(name)
-            })
+            seen.known().is_some_and(|it| it.cib.is_disabled(name) && it.state.is_group_stopped(name))
         };
         let (name, _) = cx.spec.present_services().find(|(name, service)| {
             service.has_database()

@@ -259,6 +259,12 @@ impl Cib {
         flag("maintenance") == Some(true) || flag("is-managed") == Some(false)
     }
 
+    /// Whether Pacemaker is to keep the resource stopped. It may still be stopping.
+    #[must_use]
+    pub fn is_disabled(&self, id: &str) -> bool {
+        self.meta(id, "target-role") == Some("Stopped")
+    }
+
     /// The ID of a resource that mounts something on `directory`, but is not managed by bricklayer.
     #[must_use]
     pub fn foreign_mount(&self, directory: &str) -> Option<&str> {

@@ -15,13 +15,14 @@ logged_backrest() {
   fail "$what: ${said:-pgBackRest was ended}"
 }
 
-# Any version will do. Debian's wrapper, which chooses one, takes twice as long as a query.
-psql=psql
-for program in /usr/lib/postgresql/*/bin/psql; do
-  if [ -x "$program" ]; then psql=$program; fi
-done
-
-ask() { as_postgres timeout -k 1 6 "$psql" -XAtq -F "$tab" -h "$sockets" -p "$port" -d template1 -c "$1"; }
+ask() {
+  # Any version will do. Debian's wrapper, which chooses one, takes twice as long as a query.
+  psql=psql
+  for program in /usr/lib/postgresql/*/bin/psql; do
+    if [ -x "$program" ]; then psql=$program; fi
+  done
+  as_postgres timeout -k 1 6 "$psql" -XAtq -F "$tab" -h "$sockets" -p "$port" -d template1 -c "$1"
+}
 
 database_config() {
   echo '[global]'

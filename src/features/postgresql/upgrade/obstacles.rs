@@ -5,7 +5,7 @@ use super::program;
 use crate::features::postgresql::server::ServerPrograms;
 use crate::features::postgresql::spec::settings_file;
 use crate::features::postgresql::state::Database;
-use crate::model::{Blocked, Cause, Next, NodeName, Observed, Role};
+use crate::model::{Blocked, Cause, Next, NodeName, Observed};
 use crate::observed::pacemaker::PacemakerState;
 use crate::tools::node::{self, Family};
 use crate::tools::pacemaker::{HELD, MemberState, PAUSED};
@@ -56,7 +56,7 @@ impl<'a> UpgradeCheck<'a> {
         if cib.is_frozen(name.as_str()) {
             return refuse(format!("service {name} is frozen"), first(Next::Unfreeze(name)));
         }
-        if cib.meta(name.as_str(), "target-role") == Some(Role::Stopped.word()) {
+        if cib.is_disabled(name.as_str()) {
             return refuse(format!("service {name} is disabled, and mounts no volume"), first(Next::Enable(name)));
         }
         if state.group(name.as_str()).any(|it| [HELD, PAUSED].iter().any(|mark| cib.meta(&it.id, mark).is_some())) {
