@@ -23,6 +23,9 @@ fn node(settings: &str, listing: &str) -> Sandbox {
     node.write(&format!("{STATE}/catalog"), &format!("repository\tready\nsource\t7\n{listing}"));
     node.fake_program("findmnt", "");
     node.fake_program("systemctl", "");
+    let attribute = node.write("attribute", "");
+    node.fake_program("setfattr", &format!("echo \"$@\" >{attribute}"));
+    node.fake_program("getfattr", &format!("cat {attribute}"));
     node.fake_program("date", &format!("echo {NOW}"));
     node
 }
@@ -187,21 +190,37 @@ fn an_exchange_that_stops_at_any_rename_can_be_continued_or_cancelled() {
 
 #[test]
 fn a_cancellation_spares_old_data_that_was_moved_back_by_hand() {
-    let node = staged("files");
-    printed(&node, r#"swap; mv "$staging/old/data/data" "$root""#);
-    assert!(stderr(&call(&node, "swap_back")).contains("end the restore by hand"));
-    assert!(in_use(&node).contains("data/old"));
+    for before in ["swap", "swap; enter unfilling"] {
+        let node = staged("files");
+        printed(&node, &format!(r#"{before}; mv "$staging/old/data/data" "$root""#));
+        assert!(stderr(&call(&node, "swap_back")).contains("end the restore by hand"));
+        assert!(in_use(&node).contains("data/old"));
+    }
+}
+
+/// A staged restore of a database that has not archived `file`. Without an `identifier`, it has lost its control file.
+fn with_waiting(file: &str, identifier: Option<u64>) -> Sandbox {
+    let node = staged("database");
+    printed(&node, r#"mkdir -p "$data/global" "$data/pg_wal/archive_status""#);
+    node.write(&format!("volume/data/pg_wal/{file}"), "");
+    node.write(&format!("volume/data/pg_wal/archive_status/{file}.ready"), "");
+    if let Some(identifier) = identifier {
+        std::fs::write(node.path("volume/data/global/pg_control"), identifier.to_ne_bytes()).unwrap();
+    }
+    node
+}
+
+#[test]
+fn a_timeline_of_the_old_database_is_not_archived_after_a_restore() {
+    let node = with_waiting("00000002.history", Some(7));
+    assert!(stderr(&call(&node, "swap; finish")).contains("may have the same timeline"));
+    assert!(!node.read("calls").contains("archive-push"));
 }
 
 #[test]
 fn the_old_database_stays_until_its_last_changes_are_archived() {
-    for (identifier, is_kept) in [(7, true), (6, false)] {
-        let node = staged("database");
-        printed(
-            &node,
-            r#"cd "$data"; mkdir -p global pg_wal/archive_status; touch pg_wal/01 pg_wal/archive_status/01.ready"#,
-        );
-        std::fs::write(node.path("volume/data/global/pg_control"), u64::to_ne_bytes(identifier)).unwrap();
+    for (identifier, is_kept) in [(Some(7), true), (Some(6), false), (None, true)] {
+        let node = with_waiting("01", identifier);
         node.fake_program("setpriv", "exit 1");
         assert_eq!(stderr(&call(&node, "swap; finish")).contains("cannot be archived"), is_kept);
         assert_eq!(printed(&node, "self=false; attempt finish || query").contains("restore\tswapped"), is_kept);
@@ -219,9 +238,33 @@ fn a_node_reports_an_unfinished_restore_without_its_repository() {
 
 #[test]
 fn a_snapshot_does_not_count_if_another_node_has_exchanged_the_files_meanwhile() {
-    let node = staged("files");
-    let output = call(&node, "run_restic() { if [ \"$1\" = backup ]; then swap; fi; }; files_backup");
-    assert!(stderr(&output).contains("a restore has changed the volume"), "{}", stderr(&output));
+    for (before, meanwhile, error) in [
+        (":", "swap", "a restore has changed the volume"),
+        (":", "swap; swap_back; enter staged", "a restore has changed the volume"),
+        (":", "enter clearing", "only a part"),
+        ("swap", "remove_staging", ""),
+    ] {
+        let node = staged("files");
+        node.fake_program("jq", "echo id");
+        let restic =
+            format!("run_restic() {{ case $1 in backup) {meanwhile} ;; tag) touch \"$root/tagged\" ;; esac; }}");
+        let output = call(&node, &format!("{before}; {restic}; files_backup"));
+        assert!(stderr(&output).contains(error), "{}", stderr(&output));
+        assert_eq!(in_use(&node).contains("tagged"), error.is_empty(), "{meanwhile}");
+    }
+}
+
+#[test]
+fn a_restore_spares_the_repository_of_a_backup_that_the_spec_omits() {
+    for (kind, base, is_refused) in [("directory", "", true), ("directory", "2", false), ("ssh", "", false)] {
+        let lines = format!(
+            r#"mkdir "$folder/../other"
+               printf '%s\n' type={kind} "base=${{root}}{base}" below=/c/other >"$folder/../other/backup.settings"
+               files_stage "$staging/new" latest"#
+        );
+        let error = stderr(&call(&node("kind=files", ""), &lines));
+        assert!(error.contains(if is_refused { "would delete the repository" } else { "no backup yet" }), "{error}");
+    }
 }
 
 #[test]

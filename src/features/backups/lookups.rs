@@ -54,7 +54,10 @@ impl<'a> Job<'a> {
     }
 
     pub(super) fn helpers(&self) -> Vec<Helper> {
-        let mut all = vec![helpers::JQ, if self.database.is_some() { helpers::PGBACKREST } else { helpers::RESTIC }];
+        let mut all = match self.database {
+            Some(_) => vec![helpers::JQ, helpers::PGBACKREST],
+            None => vec![helpers::JQ, helpers::RESTIC, helpers::ATTR],
+        };
         match self.desired.repository {
             BackupRepository::Directory(_) => {}
             BackupRepository::Ssh(_) => all.push(helpers::SSHFS),

@@ -14,6 +14,7 @@ pub(super) const SCRIPT: Script = script!(
     "../../tools/node/put.sh",
     "scripts/repository.sh",
     "scripts/database.sh",
+    "scripts/archive.sh",
     "scripts/recovery.sh",
     "scripts/files.sh",
     "scripts/restore.sh",

@@ -62,7 +62,9 @@ is_locked() { run_restic unlock >/dev/null && [ -n "$(run_restic list locks --no
 files_backup() {
   step 'backing up the files'
   logged_restic 'the repository cannot be unlocked' unlock
-  status=0 first_phase=$(phase)
+  # Another node may be restoring the volume.
+  status=0 exchange=$(last_exchange)
+  need_whole
   # With its working directory on the volume, restic is ended before the volume is unmounted.
   (cd "$root" && TZ=UTC run_restic backup --json --host "$name" --tag "volume=$(volume_id)" --ignore-inode \
     --exclude "$staging*" --exclude "$root/.trashcan" "$root") >"$run/log" 2>"$run/errors" || status=$?
@@ -72,9 +74,8 @@ files_backup() {
   if [ "$status" -ne 0 ]; then
     fail "restic has failed: $(head -n 1 "$run/errors" | sed 's/^Fatal: //; s/^{.*"item":"\(.*\)"}$/cannot read \1/')"
   fi
-  # Another node may be restoring the volume.
   need_whole
-  [ "$(phase)" = "$first_phase" ] || fail 'a restore has changed the volume during the backup'
+  [ "$(last_exchange)" = "$exchange" ] || fail 'a restore has changed the volume during the backup'
   # restic also saves an incomplete snapshot, so only one with this tag counts. It records only when a backup began.
   logged_restic 'the snapshot cannot be tagged' tag --add "complete,ended=$(now)" \
     "$(jq -r 'select(.message_type == "summary").snapshot_id' "$run/log")"
@@ -106,7 +107,17 @@ extract() {
   mv -T -- "$1/tree$saved" "$1/data"
 }
 
+# A backup keeps running if its lines are deleted, so the planner does not know all repositories.
+need_no_repository() {
+  for other in "${folder%/*}"/*/backup.settings; do
+    grep -qx type=directory "$other" || continue
+    place=$(sed -n 's/^base=//p' "$other")$(sed -n 's/^below=//p' "$other")
+    case $place in "$root"/*) fail "the restore would delete the repository $place; restore with \`--beside\`" ;; esac
+  done
+}
+
 files_stage() {
+  need_no_repository
   extract "$1" "$2"
   step 'syncing the files'
   # A GlusterFS mount does not forward `syncfs` to the bricks.

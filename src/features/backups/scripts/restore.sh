@@ -54,10 +54,15 @@ copy_access() { chown --reference="$1" -- "$2" && chmod --reference="$1" -- "$2"
 
 list_old() { if [ -e "$staging/old/data" ]; then ls -A -- "$staging/old/data"; fi; }
 
+# A restore leaves no file behind, so this attribute tells a backup on another node that the files were exchanged.
+mark_exchange() { setfattr -n user.bricklayer.exchange -v "$(cat /proc/sys/kernel/random/uuid)" -- "$root"; }
+last_exchange() { getfattr --absolute-names -d -m '^user\.bricklayer\.exchange$' -- "$root"; }
+
 # take_out FOLDER: moves the data that is in use to FOLDER/data.
 take_out() {
   mkdir -p -- "$1"
   if [ "$kind" = files ]; then
+    mark_exchange
     find "$root" -mindepth 1 -maxdepth 1 ! -name "${staging##*/}*" ! -name .trashcan -exec mv -t "$1/data" -- {} +
     sync -- "$1/data"
   elif [ -e "$data" ]; then
@@ -71,6 +76,7 @@ put_in() {
   if [ "$kind" = files ]; then
     find "$1/data" -mindepth 1 -maxdepth 1 -exec mv -t "$root" -- {} +
     copy_access "$1/data" "$root"
+    mark_exchange
   elif [ -e "$1/data" ]; then
     mkdir -p -- "${data%/*}"
     mv -T -- "$1/data" "$data"

@@ -20,6 +20,21 @@ fn deploy(release: Release, server: &str) -> BackedUp {
     cluster
 }
 
+/// Runs `work` when restic has just read the files, and returns the result of that backup.
+fn during_a_backup_on_node02(cluster: &BackedUp, work: impl FnOnce()) -> String {
+    let (lab, wrapper) = (&cluster.lab, "/usr/local/bin/restic");
+    let text = "#!/bin/sh -e\n/usr/bin/restic \"$@\"\n\
+                if [ $1 = backup ]; then touch /run/read; while [ -e $0 ]; do sleep 0.1; done; fi";
+    lab.sh("node02", &format!("echo '{text}' >{wrapper} && chmod +x {wrapper}"));
+    lab.sh("node02", "/usr/local/lib/bricklayer/backup nightly start 1 backup");
+    lab.wait_until("node02", "test -e /run/read");
+    work();
+    lab.sh("node02", &format!("rm {wrapper}"));
+    let result = "cat /run/bricklayer-backup/nightly/result.1";
+    lab.wait_until("node02", result);
+    lab.sh("node02", result)
+}
+
 fn assert_restores(release: Release, server: &str) {
     let cluster = deploy(release, server);
     let lab = &cluster.lab;
@@ -36,7 +51,8 @@ fn assert_restores(release: Release, server: &str) {
     cluster.run("backup clean nightly").exits(0);
     lab.sh("node02", &commands_by_hand(&cluster).join(" && ").replace("ID", "latest"));
     lab.sh("node02", "grep 2 /var/cache/restored/shared/.hidden");
-    cluster.restore("latest").exits(0);
+    let late = during_a_backup_on_node02(&cluster, || _ = cluster.restore("latest").exits(0));
+    assert_eq!(late, "failed\ta restore has changed the volume during the backup\n");
     assert_eq!(lab.sh("node02", LISTING), before);
 
     lab.run(&["destroy", NODES[0], NODES[1]]).exits(0);
