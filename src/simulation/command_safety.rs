@@ -50,7 +50,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
             Risk::Safe
         }
         ("systemctl", ["disable", "sbd.service"])
-        | ("/usr/local/lib/bricklayer/backup", [_, "configure" | "create"])
+        | ("/usr/local/lib/bricklayer/backup", [_, "configure" | "create"] | [_, "start", _, "stage", _])
         | ("sbd", ["configure", ..]) => Risk::Safe,
         ("systemctl", [verb, ..]) if ["stop", "restart", "disable", "kill"].contains(verb) => Risk::Disruptive,
         (

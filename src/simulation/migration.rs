@@ -6,7 +6,10 @@ use std::time::Duration;
 use super::failover::cluster::{Cluster, assert_shows, report_text, validate};
 use super::failover::power::fulfil;
 use super::{harness, node};
-use crate::model::{Allow, Approval, Health, Intent, NodeFailure, Report, Request, Risk, RunEvent, Verb, Verdict};
+use crate::model::{
+    Allow, Approval, BackupRequest, BackupTask, Health, Intent, NodeFailure, Report, Request, RestoreTarget, Risk,
+    RunEvent, Verb, Verdict,
+};
 use crate::transport::simulated::{BrickRef, FenceMode, Node, Schedule, Simulated};
 use crate::watch::service_pauses::PastPauses;
 
@@ -344,6 +347,33 @@ fn a_rebalance_spreads_the_files_but_not_under_a_running_database() {
         assert_shows(&run(request), &[expected]);
     }
     assert_eq!(files(&cluster), [FILES / 2; 2]);
+}
+
+#[test]
+fn a_restore_does_not_start_a_database_that_is_stopped_for_its_volume() {
+    let backup = "backups: {nightly: {service: db, password: {file: ./password}, repository: {directory: /backups}}}";
+    let with_backup = |volume| spec(volume, DATABASE) + backup;
+    let mut cluster = with_files(&with_backup("replica: 3 | 1a 2a 3a"));
+    cluster.pass(120);
+    let restore = |cluster: &Cluster| {
+        let task = BackupTask::Stage(RestoreTarget::Latest);
+        report_text(&cluster.request(Request::Backup(BackupRequest { backup: node("nightly"), task, id: "1".into() })))
+    };
+    cluster.set_spec(&with_backup("replica: 3 | 1a 2a 3a 2b 3b 4b"));
+    let paused = (1..60).find_map(|seconds| {
+        let copy = cluster.clone();
+        let _ = copy.reconcile(None, Duration::from_secs(seconds), Schedule::default());
+        copy.pass(30);
+        copy.active_node().is_none().then_some(copy)
+    });
+    assert_shows(&restore(&paused.unwrap()), &["is stopped for a change of volume data"]);
+
+    cluster.converge();
+    fulfil(&cluster, Request::Disable(node("db")));
+    fulfil(&cluster, Request::Rebalance(node("data")));
+    assert_shows(&restore(&cluster), &["must not start while a rebalance moves its files"]);
+    fulfil(&cluster, Request::AwaitRebalance(node("data")));
+    assert_shows(&restore(&cluster), &["up to date"]);
 }
 
 #[test]

@@ -45,6 +45,19 @@ fn paused_message(service: &ServiceName, volume: &str) -> String {
     format!("service {service} is stopped for a change of volume {volume}")
 }
 
+fn still_paused(cx: &PlanContext<'_>, service: &ServiceName, volume: &str) -> Blocked {
+    Blocked::new(Cause::Unknown, paused_message(service, volume), format!("run {}", cx.suggest(Next::Apply)))
+}
+
+/// Why a change of its volumes keeps the service from even mounting them.
+pub(crate) fn keeps_stopped(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &ServiceName) -> Option<Blocked> {
+    match mark(pacemaker, name) {
+        Some((_, volume)) => Some(still_paused(cx, name, volume)),
+        None if pacemaker.cib.is_disabled(name.as_str()) => rebalance::obstacle(cx, (name, &cx.spec.services[name])),
+        None => None,
+    }
+}
+
 pub(super) fn problems(cx: &PlanContext<'_>) -> Vec<String> {
     let Some(pacemaker) = running_pacemaker(cx) else { return Vec::new() };
     let problem = |(name, _): (&ServiceName, &Service)| {
@@ -270,11 +283,7 @@ impl ServicePause<'_> {
             self.include_transaction(found);
             found.add_step(self.end(mark));
         } else {
-            let blocked = Blocked::new(
-                Cause::Unknown,
-                paused_message(self.name, mark.1),
-                format!("run {}", self.cx.suggest(Next::Apply)),
-            );
+            let blocked = still_paused(self.cx, self.name, mark.1);
             for step in found.steps.iter_mut().filter(|step| step.id == started) {
                 step.work = Work::Blocked(blocked.clone());
             }

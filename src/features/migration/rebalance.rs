@@ -10,17 +10,22 @@ use crate::tools::gluster::transfer::{self, TransferPhase};
 /// Blocks the transaction that would enable the service.
 pub(super) fn block_start(cx: &PlanContext<'_>, (name, service): (&ServiceName, &Service), found: &mut Assessment) {
     let start = subjects::service(name).step_id(Verb::Start);
-    if !service.has_database() || found.steps.iter().all(|step| step.id != start) {
+    if found.steps.iter().all(|step| step.id != start) {
         return;
     }
-    let Some(blocked) = service.volumes(cx.spec).find_map(|volume| obstacle(cx, name, volume)) else { return };
+    let Some(blocked) = obstacle(cx, (name, service)) else { return };
     let configured = conditions::pacemaker_configured(cx.spec);
     for step in found.steps.iter_mut().filter(|step| step.provides.contains(&configured)) {
         step.work = Work::Blocked(blocked.clone());
     }
 }
 
-fn obstacle(cx: &PlanContext<'_>, service: &ServiceName, (name, volume): (&VolumeName, &Volume)) -> Option<Blocked> {
+/// Why the disabled service must not be enabled now.
+pub(super) fn obstacle(cx: &PlanContext<'_>, (name, service): (&ServiceName, &Service)) -> Option<Blocked> {
+    service.volumes(cx.spec).filter(|_| service.has_database()).find_map(|volume| on_volume(cx, name, volume))
+}
+
+fn on_volume(cx: &PlanContext<'_>, service: &ServiceName, (name, volume): (&VolumeName, &Volume)) -> Option<Blocked> {
     let gluster = GlusterState::observed(cx);
     gluster.volume(name).filter(|there| there.started && there.bricks.len() > volume.set_size())?;
     let because = format!("database {service} must not start while a rebalance moves its files");

@@ -6,6 +6,7 @@ use std::borrow::Cow;
 
 use super::service;
 use crate::desired::{conditions, pacemaker_ids, subjects};
+use crate::features::migration::pause;
 use crate::model::{BackupName, DesiredGroup, MountName, Observed, Role, ServiceName, UnknownReason, Verb};
 use crate::observed::failures::final_failure;
 use crate::observed::pacemaker::PacemakerState;
@@ -111,12 +112,18 @@ impl ServiceHold<'_> {
     }
 
     fn can_change(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) -> bool {
-        if let Some(step) = service::frozen(cluster, self.service).or_else(|| starts::converting(cluster, self.service))
+        let name = self.service;
+        let migrating = || {
+            let blocked = pause::keeps_stopped(self.cx, cluster.pacemaker, name)?;
+            Some(blocked.step(&subjects::service(name), Verb::Mount, format!("mount the volume of service {name}")))
+        };
+        if let Some(step) =
+            service::frozen(cluster, name).or_else(|| starts::converting(cluster, name)).or_else(migrating)
         {
             found.add_step(step);
             return false;
         }
-        service::group(cluster, self.service, found).is_some()
+        service::group(cluster, name, found).is_some()
     }
 
     /// Returns whether the CIB has the hold.
