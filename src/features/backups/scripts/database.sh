@@ -72,7 +72,10 @@ database_catalog() {
   info=$(backrest info --output=json --log-level-console=off) || fail 'pgBackRest cannot read its configuration'
   # With a wrong password, the message quotes random bytes, and the output may be invalid JSON.
   case $info in *CryptoError* | *FormatError*) fail 'the password does not open the repository' ;; esac
-  case $(printf %s "$info" | jq '.[0].status.code // 1') in
+  # The first line is the status. To start jq 1.6 takes as long as to list the repository.
+  lines=$(printf %s "$info" | jq -r '.[0] | [.status.code // 1], ["archive", .archive[-1].id // "-"],
+    (.backup[]? | ["backup", .label, .type, .timestamp.start, .timestamp.stop, .info.size, .archive.stop[0:8]]) | @tsv')
+  case ${lines%%[!0-9]*} in
     1 | 3)
       printf 'repository\tempty\n'
       return
@@ -85,8 +88,7 @@ database_catalog() {
   esac
   # jq 1.6 would round the identifier.
   printf 'repository\tready\nsource\t%s\n' "$(printf %s "$info" | sed 's/.*"system-id":\([0-9]*\).*/\1/')"
-  printf %s "$info" | jq -r '.[0] | (["archive", .archive[-1].id // "-"],
-    (.backup[] | ["backup", .label, .type, .timestamp.start, .timestamp.stop, .info.size, .archive.stop[0:8]])) | @tsv'
+  printf '%s\n' "$lines" | sed 1d
 }
 
 database_create() { logged_backrest 'the repository cannot be created' stanza-create; }

@@ -25,7 +25,7 @@ fn during_a_backup_on_node02(cluster: &BackedUp, work: impl FnOnce()) -> String 
     let (lab, wrapper) = (&cluster.lab, "/usr/local/bin/restic");
     let text = "#!/bin/sh -e\n/usr/bin/restic \"$@\"\n\
                 if [ $1 = backup ]; then touch /run/read; while [ -e $0 ]; do sleep 0.1; done; fi";
-    lab.sh("node02", &format!("echo '{text}' >{wrapper} && chmod +x {wrapper}"));
+    lab.sh("node02", &format!("mkdir -p /usr/local/bin && echo '{text}' >{wrapper} && chmod +x {wrapper}"));
     lab.sh("node02", "/usr/local/lib/bricklayer/backup nightly start 1 backup");
     lab.wait_until("node02", "test -e /run/read");
     work();

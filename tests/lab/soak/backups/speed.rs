@@ -1,13 +1,12 @@
 //! Prints the figures about backups in `docs/performance.md`. They depend on the machine, so nothing is asserted.
 
-use std::time::Instant;
+use std::thread::sleep;
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::commands_by_hand;
 use crate::lab::functional::backups::BackedUp;
 use crate::lab::harness::{Release, report};
 use crate::lab::timing::failover::VIP;
-
-const RUNS: usize = 5;
 
 fn seconds(work: impl FnOnce()) -> f64 {
     let start = Instant::now();
@@ -16,11 +15,21 @@ fn seconds(work: impl FnOnce()) -> f64 {
 }
 
 /// Alternates between the two, so that other load affects both, and prints their medians.
-fn compare(what: &str, ours: impl Fn() -> f64, other: impl Fn() -> f64) {
-    let (mut first, mut second): (Vec<f64>, Vec<f64>) = (0..RUNS).map(|_| (ours(), other())).unzip();
+///
+/// pgBackRest waits for the next full second before it copies. So both start at the same fraction of a second, and the
+/// runs cover the second evenly. Otherwise, the end of each run would decide how long the next one waits.
+fn compare(what: &str, runs: u32, ours: impl Fn() -> f64, other: impl Fn() -> f64) {
+    let measure = |run: u32, work: &dyn Fn() -> f64| {
+        let fraction = UNIX_EPOCH.elapsed().unwrap().subsec_millis();
+        sleep(Duration::from_millis((1000 - fraction + 1000 * run / runs).into()));
+        work()
+    };
+    let (mut first, mut second): (Vec<f64>, Vec<f64>) =
+        (0..runs).map(|run| (measure(run, &ours), measure(run, &other))).unzip();
     first.sort_by(f64::total_cmp);
     second.sort_by(f64::total_cmp);
-    report(&format!("RATIO {what}: {:.2} = {first:.1?} / {second:.1?}", first[RUNS / 2] / second[RUNS / 2]));
+    let middle = first.len() / 2;
+    report(&format!("RATIO {what}: {:.2} = {first:.1?} / {second:.1?}", first[middle] / second[middle]));
 }
 
 #[test]
@@ -34,9 +43,11 @@ fn compared_with_pgbackrest_by_hand() {
     let tool = by_hand[0].strip_suffix(" info").expect("the first command lists the backups");
     // Both sides start on the admin host, and log in once.
     let over_ssh = |command: &str| _ = lab.run(&["ssh", node, command]).exits(0);
-    lab.sh(node, &format!("{tool} check"));
+    // The first backup also has to write the pages of the load.
+    lab.sh(node, &format!("{tool} check && {tool} backup --type=full"));
     compare(
         "backup",
+        21,
         || seconds(|| _ = cluster.run("backup run nightly").exits(0)),
         || seconds(|| over_ssh(&format!("{tool} backup --type=full"))),
     );
@@ -51,7 +62,7 @@ fn compared_with_pgbackrest_by_hand() {
         rest();
         seconds(work)
     };
-    compare("restore", || rested(&|| _ = cluster.restore("latest").exits(0)), || rested(&restore_by_hand));
+    compare("restore", 5, || rested(&|| _ = cluster.restore("latest").exits(0)), || rested(&restore_by_hand));
 
     rest();
     let throughput = |command: &str| {
@@ -62,5 +73,5 @@ fn compared_with_pgbackrest_by_hand() {
         let tps = output.lines().find_map(|line| line.strip_prefix("tps = ")?.split(' ').next()?.parse::<f64>().ok());
         tps.expect("pgbench prints its throughput")
     };
-    compare("pgbench", || throughput("RESET archive_command"), || throughput("SET archive_command = '/bin/true'"));
+    compare("pgbench", 5, || throughput("RESET archive_command"), || throughput("SET archive_command = '/bin/true'"));
 }
