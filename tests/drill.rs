@@ -179,6 +179,21 @@ fn the_node_that_a_drill_has_drained_returns_after_an_interruption_and_after_a_k
 }
 
 #[test]
+fn status_shows_a_killed_drill_until_its_data_is_removed() {
+    let cluster = Drilled::deploy(&quickstart());
+    cluster.signal_drill("KILL");
+    cluster.run("service disable db", 0);
+    // The command runs on another machine, which does not know the repair.
+    let _ = fs::remove_file(cluster.folder.path().join("quickstart/procedure-drill.json"));
+    cluster.prints("drill --clean db", 1, "If the drill is still running");
+    cluster.prints("drill --clean db --yes --timeout 10s", 1, "db is not running");
+    cluster.run("service enable db", 0);
+    cluster.prints("status", 0, "bricklayer drill --clean db");
+    cluster.run("drill --clean db --yes", 0);
+    assert!(!cluster.run("status", 0).0.contains("drill"));
+}
+
+#[test]
 fn removing_a_cluster_deletes_the_client_of_a_killed_drill() {
     let cluster = Drilled::deploy(&quickstart());
     cluster.signal_drill("KILL");

@@ -73,6 +73,10 @@ pub(super) fn cut_storage(time: Duration) -> Command {
     Command::changes(Program::Script(DRILL), ["cut-storage", &time.as_secs().to_string()])
 }
 
+pub(super) fn stop() -> Command {
+    Command::changes(Program::Script(DRILL), ["stop"])
+}
+
 pub(super) fn end() -> Command {
     Command::changes(Program::Script(DRILL), ["end"])
 }

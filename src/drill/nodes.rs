@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use super::client::{self, NodeClient};
+use super::client::NodeClient;
 use crate::model::{
     Allow, DrillScenario, Facts, Intent, NodeName, Observed, Plan, Query, Request, Risk, ScenarioResult, ServiceName,
     SpecArguments, Status, Verdict,
 };
-use crate::observed::PlanContext;
+use crate::observed::{PlanContext, drill};
 use crate::report;
 use crate::run::direct::DirectCommands;
 use crate::run::observe::{answered, observe};
@@ -82,8 +82,7 @@ impl<'a> DrillNodes<'a> {
 
     /// The service of a drill that is running or was killed. If the spec no longer has it, this drill's service.
     pub(crate) async fn drilled_service(&self) -> Option<ServiceName> {
-        let on = |cx: &PlanContext<'_>, node| cx.query(node, &client::log()).known()?.service.clone();
-        let stored = self.read(|cx| self.all().find_map(|node| on(cx, node))).await?;
+        let stored = self.read(drill::drilled_service).await?;
         Some(self.reconciler.spec.services.keys().find(|name| name.as_str() == stored).unwrap_or(self.service).clone())
     }
 

@@ -13,8 +13,8 @@ pub(super) struct Reaction<'a> {
     pub(super) victim: &'a str,
     /// The resources of the service in their order, each with whether it is a mount.
     pub(super) resources: Vec<(String, bool)>,
-    /// The events since the failure, oldest first.
-    pub(super) events: Vec<(i64, PacemakerEvent)>,
+    /// The events since the failure, oldest first, each with the node that has logged it.
+    pub(super) events: Vec<(i64, &'a str, PacemakerEvent)>,
 }
 
 impl Reaction<'_> {
@@ -46,7 +46,7 @@ impl Reaction<'_> {
             }
             _ => false,
         };
-        let noticed = self.events.iter().find(|(_, event)| is_noticed(event)).map(|(at, _)| *at);
+        let noticed = self.events.iter().find(|(.., event)| is_noticed(event)).map(|(at, ..)| *at);
         let fenced = self.fencings().find(|(_, node)| *node == self.victim).map(|(at, _)| at);
         let first_start = self.completed("start").next().map(|(at, _)| at);
         let stopped = self.completed("stop").map(|(at, _)| at).filter(|at| Some(*at) <= first_start).last();
@@ -71,15 +71,27 @@ impl Reaction<'_> {
         if let Some((_, resource)) = self.completed("start").next().filter(|_| self.scenario.hits_standby()) {
             found.push(format!("{resource} was restarted, although its node did not fail"));
         }
-        for (_, event) in &self.events {
-            if let PacemakerEvent::Ended { operation, resource, outcome } = event
-                && operation != "monitor"
-                && self.has(resource)
-                && !is_ok(outcome)
-            {
+        found.extend(self.unexpected_operations());
+        found
+    }
+
+    /// A failback starts a resource again, but on another node. Its monitor may fail only before the recovery.
+    fn unexpected_operations(&self) -> Vec<String> {
+        let (mut started, mut restart, mut found) = (BTreeSet::new(), None, Vec::new());
+        for (_, node, event) in &self.events {
+            let PacemakerEvent::Ended { operation, resource, outcome } = event else { continue };
+            if !self.has(resource) {
+                continue;
+            }
+            if is_ok(outcome) {
+                if operation == "start" && !started.insert((node, resource)) {
+                    restart.get_or_insert_with(|| format!("{resource} was started twice on {node}"));
+                }
+            } else if operation != "monitor" || (started.contains(&(node, resource)) && outcome != "Cancelled") {
                 found.push(format!("the {operation} of {resource} failed: {outcome}"));
             }
         }
+        found.extend(restart);
         found
     }
 
@@ -88,14 +100,14 @@ impl Reaction<'_> {
     }
 
     fn fencings(&self) -> impl Iterator<Item = (i64, &str)> {
-        self.events.iter().filter_map(|(at, event)| match event {
+        self.events.iter().filter_map(|(at, _, event)| match event {
             PacemakerEvent::Fenced { node, outcome, .. } if is_ok(outcome) => Some((*at, node.as_str())),
             _ => None,
         })
     }
 
     fn completed(&self, wanted: &'static str) -> impl Iterator<Item = (i64, &str)> {
-        self.events.iter().filter_map(move |(at, event)| match event {
+        self.events.iter().filter_map(move |(at, _, event)| match event {
             PacemakerEvent::Ended { operation, resource, outcome } if operation == wanted && is_ok(outcome) => {
                 self.has(resource).then_some((*at, resource.as_str()))
             }
@@ -126,13 +138,13 @@ mod tests {
             outcome: outcome.into(),
         };
         let events = vec![
-            (30, PacemakerEvent::Lost("n1".into())),
-            (40, fenced("Error occurred")),
-            (70, fenced("OK (complete)")),
-            (80, ended("start", "files")),
-            (100, ended("start", "server")),
-            (500, ended("stop", "server")),
-            (520, ended("start", "server")),
+            (30, "n2", PacemakerEvent::Lost("n1".into())),
+            (40, "n2", fenced("Error occurred")),
+            (70, "n2", fenced("OK (complete)")),
+            (80, "n2", ended("start", "files")),
+            (100, "n2", ended("start", "server")),
+            (500, "n2", ended("stop", "server")),
+            (520, "n1", ended("start", "server")),
         ];
         Reaction { scenario, victim: "n1", resources: vec![("files".into(), true), ("server".into(), false)], events }
     }
@@ -150,5 +162,18 @@ mod tests {
         assert!(failover_and_failback(DrillScenario::PowerOffActive).surprises().is_empty());
         let surprises = failover_and_failback(DrillScenario::CutStorage).surprises();
         assert_eq!(surprises, ["n1 was fenced", "files was restarted, although its node did not fail"]);
+    }
+
+    #[test]
+    fn a_second_crash_is_a_surprise() {
+        let mut reaction = failover_and_failback(DrillScenario::PowerOffActive);
+        for (operation, outcome) in [("monitor", "not running"), ("monitor", "Cancelled"), ("start", "ok")] {
+            let (operation, outcome) = (operation.into(), outcome.into());
+            reaction.events.push((600, "n1", PacemakerEvent::Ended { operation, resource: "server".into(), outcome }));
+        }
+        assert_eq!(
+            reaction.surprises(),
+            ["the monitor of server failed: not running", "server was started twice on n1"]
+        );
     }
 }

@@ -7,7 +7,9 @@ use tokio::time::Instant;
 use super::client;
 use super::faults::{self, NodeRoles};
 use super::nodes::{BRIEFLY, DrillNodes};
-use crate::model::NodeName;
+use crate::model::{NodeName, Request};
+use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
 use crate::run::procedure::Procedure;
 
 /// A failback begins a moment after the cluster has become healthy.
@@ -16,25 +18,50 @@ const SETTLES_WITHIN: Duration = Duration::from_secs(3);
 const REQUEST_WAIT: Duration = Duration::from_secs(20);
 
 /// Runs the stored repairs until the service can fail over again. Returns since when it can.
-pub(super) async fn restore(nodes: &DrillNodes<'_>, repairs: &mut Procedure) -> Result<Instant, String> {
+///
+/// With `may_undo_stop`, they enable a disabled service or resume a drained node, but only once.
+pub(super) async fn restore(
+    nodes: &DrillNodes<'_>,
+    repairs: &mut Procedure,
+    mut may_undo_stop: bool,
+) -> Result<Instant, String> {
     nodes.announce("restore full redundancy");
-    let roles = async || NodeRoles::of(&nodes.observe().await.1, nodes.service).map_err(|reasons| reasons.join("; "));
     let attempt = async || {
         let mut repaired = Ok(());
         for request in repairs.left() {
+            if !may_undo_stop && let Some(stop) = nodes.read(|cx| undone_stop(cx, request)).await {
+                return Ok(Err(stop));
+            }
             repaired = repaired.and(nodes.request(request.clone(), REQUEST_WAIT).await);
         }
-        let (first, since) = (roles().await?, nodes.reconciler.transport.now());
+        may_undo_stop &= repaired.is_err();
+        let (first, since) = (roles(nodes).await?, nodes.reconciler.transport.now());
         repaired?;
         nodes.pause(SETTLES_WITHIN).await;
-        if roles().await? == first { Ok(since) } else { Err("the service is moving".to_owned()) }
+        if roles(nodes).await? == first { Ok(Ok(since)) } else { Err("the service is moving".to_owned()) }
     };
     let since = nodes.retry(nodes.reconciler.limit, attempt).await;
-    let since = since.map_err(|why| format!("full redundancy did not return: {why}"))?;
+    let since = since.map_err(|why| format!("full redundancy did not return: {why}"))??;
     if repairs.left().next().is_some() {
         repairs.set([]).map_err(|error| error.to_string())?;
     }
     Ok(since)
+}
+
+/// The decision of a user that `repair` would undo.
+fn undone_stop(cx: &PlanContext<'_>, repair: &Request) -> Option<String> {
+    match repair {
+        Request::Enable(service) if PacemakerState::observed(cx).known()?.cib.is_disabled(service.as_str()) => {
+            Some(format!("service {service} was disabled during the drill"))
+        }
+        Request::Resume(node) if cx.is_drained(node)? => Some(format!("{node} was drained during the drill")),
+        _ => None,
+    }
+}
+
+/// Fails with the reasons unless the service can fail over.
+pub(super) async fn roles(nodes: &DrillNodes<'_>) -> Result<NodeRoles, String> {
+    NodeRoles::of(&nodes.observe().await.1, nodes.service).map_err(|reasons| reasons.join("; "))
 }
 
 pub(super) async fn owner(nodes: &DrillNodes<'_>) -> Result<NodeName, String> {
@@ -45,18 +72,23 @@ pub(super) async fn owner(nodes: &DrillNodes<'_>) -> Result<NodeName, String> {
 /// Stops the clients, and deletes their data. Returns the node of the service.
 pub(super) async fn remove_clients(nodes: &DrillNodes<'_>) -> Result<NodeName, String> {
     let attempt = async || {
-        let (mut commands, mut ended) = (nodes.commands(), Ok(()));
+        let (mut commands, mut stopped) = (nodes.commands(), Ok(()));
         for node in nodes.all() {
-            ended = ended.and(commands.run(node, &client::end()).await.map(drop));
+            stopped = stopped.and(commands.run(node, &client::stop()).await.map(drop));
         }
         let removed = async {
             let owner = owner(nodes).await?;
             commands.run(&owner, &nodes.client(&owner).await?.command("remove")).await?;
+            stopped?;
+            // The folders go last, because they show that something is left.
+            for node in nodes.all() {
+                commands.run(node, &client::end()).await?;
+            }
             Ok(owner)
         };
         let removed = removed.await;
         commands.release().await;
-        ended.map_err(String::from).and(removed)
+        removed
     };
     nodes.retry(BRIEFLY, attempt).await.map_err(|why| format!("data of the drill may be left: {why}"))
 }
@@ -65,7 +97,7 @@ pub(super) async fn remove_clients(nodes: &DrillNodes<'_>) -> Result<NodeName, S
 pub(crate) async fn clean(nodes: &DrillNodes<'_>, repairs: &mut Procedure) -> Result<(), String> {
     // This comes first, because it also ends a cut of the storage link that `status` does not show yet.
     let removed = remove_clients(nodes).await;
-    restore(nodes, repairs).await?;
+    restore(nodes, repairs, true).await?;
     if removed.is_err() {
         remove_clients(nodes).await?;
     }

@@ -87,7 +87,13 @@ impl Agenda {
             owner: removed.clone().ok(),
             notes: removed.err().into_iter().collect(),
         };
-        if !report.scenarios.is_empty() {
+        if report.restored
+            && outcome != DrillOutcome::Passed
+            && let Err(why) = recovery::roles(nodes).await
+        {
+            report.notes.push(format!("the cluster is not ready for a failover: {why}"));
+        }
+        if report.scenarios.iter().any(|result| result.fault.is_some()) {
             let save = Request::Drilled(nodes.service.clone(), DrillRecord::after(self.previous, &report).text());
             let error = nodes.request(save, BRIEFLY).await.err();
             report.notes.extend(error.map(|why| format!("`status` will not show this drill: {why}")));

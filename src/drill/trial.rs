@@ -55,7 +55,7 @@ impl<'a> Trial<'a> {
         for node in nodes.all() {
             commands.run(node, &client::extend(nodes.service, longest_time(nodes))).await?;
         }
-        let roles = NodeRoles::of(&nodes.observe().await.1, nodes.service).map_err(|reasons| reasons.join("; "))?;
+        let roles = recovery::roles(nodes).await?;
         let fault = safe_fault(nodes, scenario, &roles).await?;
         let (victim, witness) = roles.victim_and_witness(scenario);
         let (victim, witness, began) = (victim.clone(), witness.clone(), (0, nodes.reconciler.transport.now()));
@@ -83,11 +83,17 @@ impl<'a> Trial<'a> {
         commands.release().await;
         result.surprises.extend(resumed.clone().err());
         self.nodes.pause(self.fault.lasts.saturating_sub(self.nodes.reconciler.transport.now() - self.began.1)).await;
-        match recovery::restore(self.nodes, repairs).await {
+        let has_drained = matches!(self.fault.cause, FaultCause::Request(Request::Drain(_)));
+        match recovery::restore(self.nodes, repairs, has_drained).await {
             Ok(since) => result.redundancy_ms = u64::try_from((since - self.began.1).as_millis()).ok(),
             Err(why) => result.surprises.push(why),
         }
-        let resumed = resumed.ok();
+        let fresh_write = async || self.first_write_since(self.now().await? - IN_FLIGHT, None).await;
+        let writing = self.nodes.retry(BRIEFLY, fresh_write).await;
+        let resumed = writing.is_ok().then(|| resumed.unwrap_or(i64::MAX));
+        if result.surprises.is_empty() {
+            result.surprises.extend(writing.err());
+        }
         if let Err(why) = self.nodes.retry(BRIEFLY, async || self.measure(resumed, result).await).await {
             result.surprises.push(format!("the writes could not be checked: {why}"));
         }
@@ -111,8 +117,8 @@ impl<'a> Trial<'a> {
         self.nodes.retry(limit, async || self.first_write_since(failed + IN_FLIGHT, lost).await).await
     }
 
+    /// Without `resumed`, the client cannot write now. The pause then has no end, but the losses are still counted.
     async fn measure(&self, resumed: Option<i64>, result: &mut ScenarioResult) -> Result<(), String> {
-        self.first_write_since(self.now().await? - IN_FLIGHT, None).await?;
         // The clients go on writing, so their logs must be read before the data.
         let (bursts, _) = self.logs(None).await?;
         let owner = recovery::owner(self.nodes).await?;
@@ -123,7 +129,7 @@ impl<'a> Trial<'a> {
         result.lost_writes = Some(lost);
         result.surprises.extend((lost > 0).then(|| format!("the service has lost {lost} of its acknowledged writes")));
         result.surprises.extend(reaction.surprises());
-        let resumed = resumed.unwrap_or(i64::MAX);
+        let Some(resumed) = resumed else { return Ok(()) };
         let [pause, later] = [self.began.0..resumed, resumed..i64::MAX].map(|it| writes::longest_pause(&bursts, it));
         result.pause_ms = Some(pause.as_ref().map_or(0, writes::length));
         result.later_pause_ms = Some(later.as_ref().map_or(0, writes::length));
@@ -148,10 +154,10 @@ impl<'a> Trial<'a> {
         for (node, offset) in self.offsets.iter().filter(|(node, _)| !self.scenario.fences() || ***node != self.victim)
         {
             let logged = self.nodes.query(node, &logs::node_history()).await?.events.into_iter();
-            events.extend(logged.map(|(at, event)| (at.as_millisecond() - offset, event)));
+            events.extend(logged.map(|(at, event)| (at.as_millisecond() - offset, node.as_str(), event)));
         }
-        events.retain(|(at, _)| *at >= self.began.0);
-        events.sort_by_key(|(at, _)| *at);
+        events.retain(|(at, ..)| *at >= self.began.0);
+        events.sort_by_key(|(at, ..)| *at);
         let resources = |cx: &PlanContext<'_>| {
             let service = &resource_ids::deployed(cx).services[self.nodes.service];
             let mounts = service.resources.iter().map(|resource| matches!(resource, Resource::Mount(_)));

@@ -27,6 +27,7 @@ pub enum Next<'a> {
     Rebalance(&'a str),
     Restore(&'a BackupName, RestoreTarget),
     CancelRestore(&'a BackupName),
+    CleanDrill(&'a str),
     FenceTest(&'a NodeName),
     ConfirmOff(&'a NodeName),
     /// The node, or a placeholder.
@@ -58,6 +59,7 @@ impl fmt::Display for Next<'_> {
             Self::Rebalance(volume) => write!(f, "volume rebalance {volume}"),
             Self::Restore(backup, to) => write!(f, "backup restore {backup} --to {to} --allow destructive"),
             Self::CancelRestore(backup) => write!(f, "backup restore {backup} --cancel --allow destructive"),
+            Self::CleanDrill(service) => write!(f, "drill --clean {service}"),
             Self::FenceTest(node) => write!(f, "fence test {node}"),
             Self::ConfirmOff(node) => write!(f, "node confirm-off {node}"),
             Self::Resume(node) => write!(f, "node resume {node}"),

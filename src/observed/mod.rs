@@ -12,6 +12,7 @@ pub(crate) mod brick_sources;
 pub(crate) mod context;
 pub(crate) mod corosync;
 pub(crate) mod drained;
+pub(crate) mod drill;
 pub(crate) mod failover;
 pub(crate) mod failures;
 pub(crate) mod fence_checks;

@@ -101,10 +101,11 @@ impl DrillCommand<'_> {
         let nodes = DrillNodes { reconciler, service, arguments: cluster.arguments(), events: &|it| self.show(&it) };
         let mut repairs = Procedure::open(cluster.state_folder(), "drill", REPAIRS_WITHIN).map_err(CliError::new)?;
         if args.clean {
-            if let Some(other) = nodes.drilled_service().await.filter(|it| it != service) {
+            let drilled = nodes.drilled_service().await;
+            if let Some(other) = drilled.clone().filter(|it| it != service) {
                 return Ok(self.refuse(DrillRefusal::AnotherDrill(other)));
             }
-            if !self.confirm_repairs(&repairs)? {
+            if !self.confirm_clean(drilled.is_some(), &repairs)? {
                 self.print(0, "nothing was run");
                 return Ok(Exit::Differs);
             }
@@ -176,14 +177,18 @@ impl DrillCommand<'_> {
     }
 
     /// Since the drill, a user may have drained that node, disabled the service or edited the spec.
-    fn confirm_repairs(&self, repairs: &Procedure) -> Result<bool, CliError> {
-        let Some(effect) = repairs.left().next().map(|request| match request {
-            Request::Resume(node) => format!("resumes {node}, and applies the current spec to it"),
-            _ => format!("enables service {}", self.args.service),
-        }) else {
+    fn confirm_clean(&self, has_clients: bool, repairs: &Procedure) -> Result<bool, CliError> {
+        if !has_clients && repairs.left().next().is_none() {
             return Ok(true);
-        };
-        self.print(0, &format!("To restore the cluster, this {effect}."));
+        }
+        self.print(0, "This removes the test data. If the drill is still running, it then fails.");
+        for request in repairs.left() {
+            let effect = match request {
+                Request::Resume(node) => format!("resumes {node}, and applies the current spec to it"),
+                _ => format!("enables service {}", self.args.service),
+            };
+            self.print(0, &format!("To restore the cluster, this {effect}."));
+        }
         Ok(self.args.yes || ask(&mut self.ui.borrow_mut(), "Continue?", "add `--yes` to continue without a prompt")?)
     }
 
@@ -198,7 +203,7 @@ impl DrillCommand<'_> {
                 ("the cluster differs from its spec", Vec::new(), Some(format!("run {} first", suggest(Next::Apply))))
             }
             DrillRefusal::AnotherDrill(service) => {
-                let hint = format!("if that drill was killed, run {}", self.clean_command(service.as_str()));
+                let hint = format!("unless that drill is still running, run {}", self.clean_command(service.as_str()));
                 ("another drill has not ended", Vec::new(), Some(hint))
             }
             DrillRefusal::Impossible(reasons) => ("no scenario is possible:", reasons, None),
@@ -230,7 +235,7 @@ impl DrillCommand<'_> {
     }
 
     fn clean_command(&self, service: &str) -> String {
-        format!("`{}`", self.cluster.arguments().command(format_args!("drill --clean {service}")))
+        self.cluster.arguments().suggest(Next::CleanDrill(service))
     }
 
     fn repair_hint(&self) -> String {

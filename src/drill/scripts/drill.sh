@@ -36,7 +36,7 @@ case $1 in
     ;;
   kill-corosync) systemctl kill --signal=KILL corosync.service ;;
   cut-storage) cut_storage "$2" ;;
-  end)
+  stop)
     if nft "list table $table" >/dev/null 2>&1; then nft "delete table $table"; fi
     if [ -e "/etc/systemd/system/$unit" ]; then
       systemctl disable --quiet --now "$unit"
@@ -44,6 +44,6 @@ case $1 in
       rm -f -- "/etc/systemd/system/$unit"
       systemctl daemon-reload
     fi
-    rm -rf --one-file-system -- "$folder"
     ;;
+  end) rm -rf --one-file-system -- "$folder" ;;
 esac

@@ -17,7 +17,12 @@ write() {
   done
 }
 
-list() { dd if="$file" bs=128k iflag=nofollow status=none; }
+# `test` would take a volume that cannot be read for one without the file.
+list() {
+  found=$(find "$mount" -maxdepth 1 -name "${file##*/}") || return
+  [ -z "$found" ] || dd if="$file" bs=128k iflag=nofollow status=none
+}
+
 crash() { systemctl kill --signal=KILL -- "$unit"; }
 remove() { rm -f -- "$file"; }
 

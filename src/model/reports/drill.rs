@@ -233,12 +233,12 @@ pub struct DrillStatus {
 impl DrillStatus {
     #[must_use]
     pub fn of(report: &DrillReport) -> Self {
-        let results = || report.scenarios.iter();
+        let results = || report.scenarios.iter().filter(|result| result.fault.is_some());
         Self {
             service: report.service.clone(),
             at: report.at,
             outcome: report.outcome,
-            scenarios: report.scenarios.len(),
+            scenarios: results().count(),
             longest_pause_ms: results().try_fold(0, |max: u64, it| Some(max.max(it.pause_ms.max(it.later_pause_ms)?))),
             lost_writes: results().map(|result| result.lost_writes).sum(),
         }

@@ -83,6 +83,7 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
     } else if cx.spec.has_manager() {
         let manager = pacemaker::status(cx, &mut degraded, &mut unknown);
         status.notices.extend(pacemaker::untested(cx, &manager));
+        status.notices.extend(pacemaker::unended_drill(cx));
         status.notices.extend(features::all().flat_map(|feature| feature.notices(cx)));
         degraded.extend(features::all().flat_map(|feature| feature.problems(cx)));
         let reasons = Reasons { degraded: &mut degraded, unknown: &mut unknown, notices: &mut status.notices };

@@ -7,7 +7,7 @@ use crate::model::{
 };
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, agent_secrets, corosync, failures, gates};
+use crate::observed::{PlanContext, agent_secrets, corosync, drill, failures, gates};
 use crate::tools::pacemaker::{FencingRecord, MemberState};
 
 pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: &mut Vec<String>) -> ManagerStatus {
@@ -232,4 +232,10 @@ fn quorum_device(cx: &PlanContext<'_>) -> Vec<QuorumDeviceStatus> {
         QuorumDeviceStatus { host: device.host.to_string(), node: (*name).clone(), votes, connection }
     };
     state.nodes.iter().map(status).collect()
+}
+
+pub(super) fn unended_drill(cx: &PlanContext<'_>) -> Option<String> {
+    let service = drill::drilled_service(cx).filter(|name| cx.spec.services.contains_key(name.as_str()))?;
+    let clean = cx.suggest(Next::CleanDrill(&service));
+    Some(format!("a drill of service {service} has not ended; unless it is still running, run {clean}"))
 }

@@ -168,9 +168,14 @@ impl Running {
 
     /// Waits for the command to complete.
     #[track_caller]
-    pub fn end(mut self) -> FinishedCommand {
+    pub fn end(self) -> FinishedCommand {
+        self.end_within(ENDS_WITHIN)
+    }
+
+    #[track_caller]
+    pub fn end_within(mut self, limit: Duration) -> FinishedCommand {
         while !self.has_ended() {
-            assert!(self.start.elapsed() < ENDS_WITHIN, "{} did not end in time", self.label);
+            assert!(self.start.elapsed() < limit, "{} did not end in time", self.label);
             sleep(Duration::from_millis(20));
         }
         let Self { label, child, start } = self;

@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::power::TunedCluster;
 use crate::drill::assert_complete;
-use crate::lab::harness::{Client, now, report};
-use crate::lab::timing::failover::{SERVICE, VIP};
+use crate::lab::harness::{Client, FinishedCommand, Lab, Release, now, report};
+use crate::lab::timing::failover::{NODES, SERVICE, VIP};
 
 const IS_CUT: &str = "nft list table inet bricklayer-drill | grep -q expires";
 const LEFTOVERS: &str = "\
@@ -50,6 +50,9 @@ fn a_drill_runs_all_scenarios_survives_a_kill_and_finds_lost_rows() {
     let is_connected = "timeout 2 bash -c 'exec 3<>/dev/tcp/node02m/24007'";
     lab.try_sh("node01", is_connected).exits(124);
     lab.wait_until("node01", is_connected);
+    cluster.run("status").prints("has not ended");
+    lab.sh("node01", "systemctl is-active bricklayer-drill && date +%s >/var/lib/bricklayer/drill/until");
+    lab.wait_until("node01", "! pgrep -f 'dril[l]'");
     cluster.run("drill --clean service01 --yes").exits(0);
     assert_restored(&cluster);
 
@@ -63,4 +66,54 @@ fn a_drill_runs_all_scenarios_survives_a_kill_and_finds_lost_rows() {
     let result = drill(&cluster, &["--only=kill-process,power-off-active"], 1);
     assert!(result["scenarios"].as_array().unwrap().last().unwrap()["lostWrites"].as_u64() > Some(0));
     assert_restored(&cluster);
+}
+
+/// Suspends a drill during its move, and runs `script` on node02 once the client writes there.
+fn disturbed(cluster: &TunedCluster, script: &str) -> FinishedCommand {
+    let TunedCluster { lab, spec, .. } = cluster;
+    cluster.run("service relocate service01 --to node01").exits(0);
+    let drill = lab.start(&["drill", SERVICE, spec, "--yes", "--only=move,power-off-active", "--timeout=1m"]);
+    lab.sh("node01", "while pg_isready -q; do sleep 0.1; done");
+    drill.signal("STOP");
+    lab.wait_until("node02", "grep -q ^s /var/lib/bricklayer/drill/log");
+    lab.sh("node02", script);
+    drill.signal("CONT");
+    drill.end_within(Duration::from_secs(600))
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_drill_stops_at_a_second_fault_and_at_the_decision_of_a_user() {
+    let cluster = TunedCluster::deploy(Release::Bookworm, &NODES, &[("failback: true", "failback: false")]);
+    disturbed(&cluster, "crm_resource --restart -r service01").exits(1).prints("was started twice on node02");
+    let lose_all = "runuser -u postgres -- psql -c 'drop table bricklayer_drill.writes'";
+    disturbed(&cluster, lose_all).exits(1).prints("of its acknowledged writes");
+    let disable = "crm_resource -r service01 --meta -p target-role -v Stopped && crm_resource --wait";
+    disturbed(&cluster, disable).exits(1).prints("was disabled during the drill");
+    cluster.run("service list").prints("stopped");
+    cluster.run("drill --clean service01 --yes").exits(0);
+    assert_restored(&cluster);
+    cluster.assert_nobody_was_fenced();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_systemd_service_on_three_nodes_is_drilled_with_a_file() {
+    let nodes = ["node01", "node02", "node03"];
+    let lab = Lab::up_with(Release::Bookworm, &nodes);
+    let unit = "[Service]\nWorkingDirectory=/var/www/html/files\nExecStart=/bin/sleep infinity";
+    for node in nodes {
+        lab.sh(node, &format!("echo '{unit}' >/etc/systemd/system/server.service && systemctl daemon-reload"));
+    }
+    lab.sync_configuration(&nodes);
+    let key =
+        (", identity_file: /etc/cluster/fence_virsh_key", "}\n    secrets: {identity_file: {file: ./fence_virsh_key}");
+    let spec = lab.spec_from("web-server.yaml", &[key, ("{unit: nginx, packages: [nginx]}", "server")]);
+    lab.bricklayer(&["apply", "--yes", &spec]).exits(0);
+    let drill = lab.start(&["drill", "web", &spec, "--yes", "--timeout=10m"]).end_within(Duration::from_secs(3600));
+    drill.exits(0).prints("passed: 6 scenarios").prints("no write lost");
+    lab.bricklayer(&["plan", &spec]).exits(0);
+    for node in nodes {
+        assert_eq!(lab.sh(node, &format!("test ! -e /glvol00/files/.bricklayer-drill || exit; {LEFTOVERS}")), "");
+    }
 }

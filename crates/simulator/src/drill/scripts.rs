@@ -31,10 +31,11 @@ pub(crate) fn drill(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
                 world.cut_network(at, &other, GLUSTER_PORTS, Some(ms));
             }
         }
-        ["end"] => {
+        ["stop"] => {
             world.cuts.retain(|cut| cut.network != Some(GLUSTER_PORTS) || cut.from != *at);
-            world.node_mut(at).files.retain(|path, _| ![SERVICE_FILE, UNTIL_FILE, UNIT_FILE].contains(&path.as_str()));
+            world.node_mut(at).files.remove(UNIT_FILE);
         }
+        ["end"] => world.node_mut(at).files.retain(|path, _| ![SERVICE_FILE, UNTIL_FILE].contains(&path.as_str())),
         _ => return failed(2, "drill: ACTION [SECONDS [SERVICE]]\n"),
     }
     silent()
@@ -71,8 +72,8 @@ pub(crate) fn client(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
         ("prepare", ..) => world.drill = Some(new),
         ("remove", ..) => world.drill = None,
         ("crash", Some(id), _) => kill_resource(world, at, id),
-        ("list", _, Some(data)) => {
-            let kept = data.writes.iter().filter(|range| !range.on.is_empty());
+        ("list", _, data) => {
+            let kept = data.iter().flat_map(|data| &data.writes).filter(|range| !range.on.is_empty());
             return printed(kept.map(|it| format!("s1\t{}\t{}\n", it.first, it.last)).collect::<Vec<_>>().concat());
         }
         _ => return failed(1, "No such file or directory\n"),

@@ -17,7 +17,10 @@ write() {
   seq inf | sed "s/.*/insert into $table values ('$1', &);\n\\\\echo $1 &\nselect pg_sleep($interval) \\\\gset/" | session
 }
 
-list() { echo "select series || ' ' || number from $table" | session; }
+list() {
+  printf '%s\n' "select to_regclass('$table') is not null as is_there \\gset" '\if :is_there' \
+    "select series || ' ' || number from $table;" '\endif' | session
+}
 
 # The user of the database can write any number into the file, so the signal has only the rights of that user.
 crash() {
