@@ -268,6 +268,17 @@ fn a_restore_spares_the_repository_of_a_backup_that_the_spec_omits() {
 }
 
 #[test]
+fn a_link_to_the_mount_point_is_followed() {
+    let node = staged("files");
+    node.write(&format!("{FOLDER}/live/restic.env"), "");
+    node.fake_program("restic", "");
+    node.fake_program("jq", "echo id");
+    printed(&node, r#"ln -s "$root" "$root.link"; root=$root.link; files_backup; swap"#);
+    assert!(node.read("calls").contains(&format!(".trashcan {}\n", node.path("volume"))));
+    assert_eq!(in_use(&node), "750 .new new\n");
+}
+
+#[test]
 fn ending_a_backup_spares_a_repository_below_its_scratch_folder() {
     let lines = r#"mkdir -p "$scratch/cache" "$scratch/nightly"; remove; ls "$scratch""#;
     assert_eq!(printed(&node("kind=files", ""), lines), "nightly\n");

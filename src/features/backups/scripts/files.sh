@@ -65,9 +65,11 @@ files_backup() {
   # Another node may be restoring the volume.
   status=0 exchange=$(last_exchange)
   need_whole
+  # If the path of the mount is a symbolic link, restic would save only that link.
+  real=$(readlink -f -- "$root")
   # With its working directory on the volume, restic is ended before the volume is unmounted.
   (cd "$root" && TZ=UTC run_restic backup --json --host "$name" --tag "volume=$(volume_id)" --ignore-inode \
-    --exclude "$staging*" --exclude "$root/.trashcan" "$root") >"$run/log" 2>"$run/errors" || status=$?
+    --exclude "$real/${staging##*/}*" --exclude "$real/.trashcan" "$real") >"$run/log" 2>"$run/errors" || status=$?
   # Exit status 3 means that the snapshot lacks files. That is fine for files that were deleted meanwhile.
   if [ "$status" -eq 3 ] && is_mounted && ! grep '"message_type":"error"' "$run/errors" |
     grep -qv '"Err":2}\|no such file or directory'; then status=0; fi
@@ -95,7 +97,7 @@ extract() {
   install -d -m 0700 -- "$1"
   saved=$(run_restic snapshots --no-lock --json "$label" | jq -r '.[0].paths[0]')
   only=$saved
-  if [ -n "${3:-}" ]; then only=$saved/${3#"$saved"/}; fi
+  if [ -n "${3:-}" ]; then only=$saved/${3#"$root"/}; fi
   only=$(printf '%s\n' "$only" | sed 's|//*|/|g; s|/$||')
   size=$(run_restic ls --no-lock --json --recursive "$label" "$only" 2>"$run/log" |
     jq -n 'reduce (inputs | select(.struct_type == "node")) as $file (null; . + ($file.size // 0))')

@@ -63,7 +63,7 @@ take_out() {
   mkdir -p -- "$1"
   if [ "$kind" = files ]; then
     mark_exchange
-    find "$root" -mindepth 1 -maxdepth 1 ! -name "${staging##*/}*" ! -name .trashcan -exec mv -t "$1/data" -- {} +
+    find -H "$root" -mindepth 1 -maxdepth 1 ! -name "${staging##*/}*" ! -name .trashcan -exec mv -t "$1/data" -- {} +
     sync -- "$1/data"
   elif [ -e "$data" ]; then
     mv -T -- "$data" "$1/data"
