@@ -194,6 +194,16 @@ fn status_shows_a_killed_drill_until_its_data_is_removed() {
 }
 
 #[test]
+fn a_killed_drill_can_be_ended_after_its_service_was_removed() {
+    let cluster = Drilled::deploy(&quickstart());
+    cluster.signal_drill("KILL");
+    fs::write(&cluster.spec, quickstart().replace("  db:\n", "  db:\n    state: absent\n")).unwrap();
+    cluster.run("apply --yes --allow disruptive,destructive", 0);
+    cluster.prints("drill --clean db --yes", 0, "the test data stays");
+    assert!(!cluster.run("status", 0).0.contains("drill"));
+}
+
+#[test]
 fn removing_a_cluster_deletes_the_client_of_a_killed_drill() {
     let cluster = Drilled::deploy(&quickstart());
     cluster.signal_drill("KILL");

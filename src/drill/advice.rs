@@ -28,7 +28,7 @@ pub(super) fn advice(
         PausePhase::Detection if scenario == DrillScenario::KillProcess => {
             "Pacemaker finds a dead process at its next check. No key of the spec changes that interval; a systemd unit with `Restart=` does not wait for it.".into()
         }
-        PausePhase::Detection if spec.effective_token() > SHORT_TOKEN => {
+        PausePhase::Detection if spec.token().duration() > SHORT_TOKEN => {
             format!("Lower `corosync.token` from {}, if your nodes never stall for that long.", spec.token())
         }
         PausePhase::Detection => {
@@ -39,6 +39,9 @@ pub(super) fn advice(
             head_start.as_secs()
         ),
         PausePhase::Fencing => "Use a faster fence device, or put the fastest one first in `fenceLevels`.".into(),
+        PausePhase::Stop if !service.has_database() => {
+            "Let the programs end promptly. Pacemaker can take 2 s to notice that a systemd unit has stopped.".into()
+        }
         PausePhase::Stop => {
             "The service saves its changes before it stops. Move it when it is idle, or after a checkpoint.".into()
         }

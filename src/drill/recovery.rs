@@ -7,9 +7,10 @@ use tokio::time::Instant;
 use super::client;
 use super::faults::{self, NodeRoles};
 use super::nodes::{BRIEFLY, DrillNodes};
-use crate::model::{NodeName, Request};
+use crate::model::{Command, NodeName, Request};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
+use crate::run::direct::DirectCommands;
 use crate::run::procedure::Procedure;
 
 /// A failback begins a moment after the cluster has become healthy.
@@ -29,7 +30,7 @@ pub(super) async fn restore(
     let attempt = async || {
         let mut repaired = Ok(());
         for request in repairs.left() {
-            if !may_undo_stop && let Some(stop) = nodes.read(|cx| undone_stop(cx, request)).await {
+            if !may_undo_stop && let Some(stop) = nodes.read(|cx| undone_stop(cx, request)).await? {
                 return Ok(Err(stop));
             }
             repaired = repaired.and(nodes.request(request.clone(), REQUEST_WAIT).await);
@@ -42,21 +43,24 @@ pub(super) async fn restore(
     };
     let since = nodes.retry(nodes.reconciler.limit, attempt).await;
     let since = since.map_err(|why| format!("full redundancy did not return: {why}"))??;
-    if repairs.left().next().is_some() {
-        repairs.set([]).map_err(|error| error.to_string())?;
-    }
+    forget(repairs)?;
     Ok(since)
 }
 
-/// The decision of a user that `repair` would undo.
-fn undone_stop(cx: &PlanContext<'_>, repair: &Request) -> Option<String> {
-    match repair {
-        Request::Enable(service) if PacemakerState::observed(cx).known()?.cib.is_disabled(service.as_str()) => {
-            Some(format!("service {service} was disabled during the drill"))
+/// The decision of a user that `repair` would undo. Fails if that is unknown.
+fn undone_stop(cx: &PlanContext<'_>, repair: &Request) -> Result<Option<String>, String> {
+    Ok(match repair {
+        Request::Enable(service) => {
+            let seen = PacemakerState::observed(cx);
+            let cib = &seen.known().ok_or("the state of Pacemaker is unknown")?.cib;
+            cib.is_disabled(service.as_str()).then(|| format!("service {service} was disabled during the drill"))
         }
-        Request::Resume(node) if cx.is_drained(node)? => Some(format!("{node} was drained during the drill")),
+        Request::Resume(node) => {
+            let is_drained = cx.is_drained(node).ok_or_else(|| format!("{node} does not answer"))?;
+            is_drained.then(|| format!("{node} was drained during the drill"))
+        }
         _ => None,
-    }
+    })
 }
 
 /// Fails with the reasons unless the service can fail over.
@@ -72,18 +76,14 @@ pub(super) async fn owner(nodes: &DrillNodes<'_>) -> Result<NodeName, String> {
 /// Stops the clients, and deletes their data. Returns the node of the service.
 pub(super) async fn remove_clients(nodes: &DrillNodes<'_>) -> Result<NodeName, String> {
     let attempt = async || {
-        let (mut commands, mut stopped) = (nodes.commands(), Ok(()));
-        for node in nodes.all() {
-            stopped = stopped.and(commands.run(node, &client::stop()).await.map(drop));
-        }
+        let mut commands = nodes.commands();
+        let stopped = on_all(nodes, &mut commands, &client::stop()).await;
         let removed = async {
             let owner = owner(nodes).await?;
             commands.run(&owner, &nodes.client(&owner).await?.command("remove")).await?;
             stopped?;
             // The folders go last, because they show that something is left.
-            for node in nodes.all() {
-                commands.run(node, &client::end()).await?;
-            }
+            on_all(nodes, &mut commands, &client::end()).await?;
             Ok(owner)
         };
         let removed = removed.await;
@@ -93,13 +93,47 @@ pub(super) async fn remove_clients(nodes: &DrillNodes<'_>) -> Result<NodeName, S
     nodes.retry(BRIEFLY, attempt).await.map_err(|why| format!("data of the drill may be left: {why}"))
 }
 
-/// Ends a drill that was killed, or that could not restore the cluster.
-pub(crate) async fn clean(nodes: &DrillNodes<'_>, repairs: &mut Procedure) -> Result<(), String> {
+/// Ends a drill that was killed, or that could not restore the cluster. Returns the result as a sentence.
+pub(crate) async fn clean(nodes: &DrillNodes<'_>, repairs: &mut Procedure) -> Result<&'static str, String> {
+    let spec = nodes.reconciler.spec;
+    if !spec.present_services().any(|(name, it)| name == nodes.service && it.volumes(spec).next().is_some()) {
+        abandon(nodes, repairs).await?;
+        return Ok("the clients are removed; the test data stays, because the service no longer uses its volume");
+    }
     // This comes first, because it also ends a cut of the storage link that `status` does not show yet.
     let removed = remove_clients(nodes).await;
     restore(nodes, repairs, true).await?;
     if removed.is_err() {
         remove_clients(nodes).await?;
     }
-    Ok(())
+    Ok("the cluster is healthy, and the test data is removed")
+}
+
+/// Ends the drill of a service through which its data can no longer be reached.
+async fn abandon(nodes: &DrillNodes<'_>, repairs: &mut Procedure) -> Result<(), String> {
+    for request in repairs.left().filter(|request| matches!(request, Request::Resume(_))) {
+        nodes.request(request.clone(), nodes.reconciler.limit).await?;
+    }
+    forget(repairs)?;
+    let mut commands = nodes.commands();
+    let ended = async {
+        on_all(nodes, &mut commands, &client::stop()).await?;
+        on_all(nodes, &mut commands, &client::end()).await
+    };
+    let ended = ended.await;
+    commands.release().await;
+    ended
+}
+
+fn forget(repairs: &mut Procedure) -> Result<(), String> {
+    if repairs.left().next().is_some() { repairs.set([]).map_err(|error| error.to_string()) } else { Ok(()) }
+}
+
+/// Goes on after a node has failed.
+async fn on_all(nodes: &DrillNodes<'_>, commands: &mut DirectCommands<'_>, command: &Command) -> Result<(), String> {
+    let mut result = Ok(());
+    for node in nodes.all() {
+        result = result.and(commands.run(node, command).await.map(drop));
+    }
+    Ok(result?)
 }

@@ -109,9 +109,10 @@ impl DrillCommand<'_> {
                 self.print(0, "nothing was run");
                 return Ok(Exit::Differs);
             }
-            drill::clean(&nodes, &mut repairs).await.map_err(|why| CliError::new(why).hint(self.repair_hint()))?;
+            let result =
+                drill::clean(&nodes, &mut repairs).await.map_err(|why| CliError::new(why).hint(self.repair_hint()))?;
             let mut ui = self.ui.borrow_mut();
-            let text = apply_report::result("the cluster is healthy, and the test data is removed", ui.data_style());
+            let text = apply_report::result(result, ui.data_style());
             ui.data(&text)?;
             return Ok(Exit::Success);
         }

@@ -19,7 +19,7 @@ write() {
 
 # `test` would take a volume that cannot be read for one without the file.
 list() {
-  found=$(find "$mount" -maxdepth 1 -name "${file##*/}") || return
+  found=$(find -H "$mount" -maxdepth 1 -name "${file##*/}") || return
   [ -z "$found" ] || dd if="$file" bs=128k iflag=nofollow status=none
 }
 

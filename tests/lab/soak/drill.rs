@@ -114,6 +114,7 @@ fn a_systemd_service_on_three_nodes_is_drilled_with_a_file() {
     drill.exits(0).prints("passed: 6 scenarios").prints("no write lost");
     lab.bricklayer(&["plan", &spec]).exits(0);
     for node in nodes {
-        assert_eq!(lab.sh(node, &format!("test ! -e /glvol00/files/.bricklayer-drill || exit; {LEFTOVERS}")), "");
+        lab.sh(node, "test ! -e /glvol00/files/.bricklayer-drill");
+        assert_eq!(lab.sh(node, LEFTOVERS), "");
     }
 }
