@@ -8,6 +8,7 @@ mod disks;
 mod fence_check;
 mod glusterd_store;
 mod healgate;
+mod history;
 mod pg_ctl;
 mod postgresql;
 mod sandbox;

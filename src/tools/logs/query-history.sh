@@ -28,11 +28,12 @@ read_journal --unit=pacemaker --identifier=pacemaker-controld --identifier=pacem
   }' | tail -n 5000
 
 # Print one line for each ten seconds of a heal, to limit the output. A lockstep volume has a healer of its own.
+# A line that does not begin with its time only reports that an earlier one was repeated.
 for log in /var/log/glusterfs/glustershd.log.1 /var/log/glusterfs/glustershd.log /var/log/glusterfs/lockstep-*.log.1 \
   /var/log/glusterfs/lockstep-*.log; do
   [ ! -r "$log" ] || cat -- "$log"
 done | awk '
-  / Completed (data|metadata|entry) selfheal on / {
+  /^\[[-0-9]+ [:.0-9]+[] ]/ && / Completed (data|metadata|entry) selfheal on / {
     at = substr($1, 2) "T" $2 "Z"
     volume = ""
     for (i = 3; i < NF; i++) {
