@@ -279,6 +279,16 @@ fn a_link_to_the_mount_point_is_followed() {
 }
 
 #[test]
+fn a_file_is_found_by_its_saved_its_current_and_its_relative_path() {
+    let node = node("kind=files", &backup(1, "-"));
+    node.fake_program("jq", "if [ \"$1\" = -r ]; then echo /old; else echo null; fi");
+    for (typed, searched) in [("/old/a", "/old/a"), ("$root/a", "/old/a"), ("a", "/old/a"), ("", "/old")] {
+        let error = stderr(&call(&node, &format!("run_restic() {{ :; }}; extract \"$scratch\" latest \"{typed}\"")));
+        assert!(error.trim_end().ends_with(&format!("does not contain {searched}")), "{error}");
+    }
+}
+
+#[test]
 fn ending_a_backup_spares_a_repository_below_its_scratch_folder() {
     let lines = r#"mkdir -p "$scratch/cache" "$scratch/nightly"; remove; ls "$scratch""#;
     assert_eq!(printed(&node("kind=files", ""), lines), "nightly\n");

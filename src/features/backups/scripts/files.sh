@@ -96,8 +96,9 @@ extract() {
   rm -rf -- "$1"
   install -d -m 0700 -- "$1"
   saved=$(run_restic snapshots --no-lock --json "$label" | jq -r '.[0].paths[0]')
-  only=$saved
-  if [ -n "${3:-}" ]; then only=$saved/${3#"$root"/}; fi
+  only=${3:-}
+  # The volume may have had another path when it was saved.
+  case $only in "$saved"/*) ;; *) only=$saved/${only#"$root"/} ;; esac
   only=$(printf '%s\n' "$only" | sed 's|//*|/|g; s|/$||')
   size=$(run_restic ls --no-lock --json --recursive "$label" "$only" 2>"$run/log" |
     jq -n 'reduce (inputs | select(.struct_type == "node")) as $file (null; . + ($file.size // 0))')
