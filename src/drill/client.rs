@@ -85,8 +85,8 @@ pub(super) fn end() -> Command {
 pub(super) struct ClientLog {
     pub(super) clock: i64,
     pub(super) has_nft: bool,
-    /// The service of a drill that has not ended.
-    pub(super) service: Option<String>,
+    /// Whether a drill has begun, and not ended.
+    pub(super) has_begun: bool,
     pub(super) error: Option<String>,
     pub(super) bursts: Vec<Burst>,
 }
@@ -102,7 +102,7 @@ fn read_log(output: &Output) -> Result<ClientLog, ReadError> {
         match line.split('\t').collect::<Vec<_>>()[..] {
             ["clock", now] => log.clock = number(now)?,
             ["nft"] => log.has_nft = true,
-            ["begun", service] => log.service = Some(service.to_owned()),
+            ["begun"] => log.has_begun = true,
             ["error", text] => log.error = Some(text.to_owned()),
             ["writes", series, first, last, from, to] => {
                 log.bursts.push(Burst { numbers: range([series, first, last])?, from: number(from)?, to: number(to)? });

@@ -5,6 +5,7 @@
 //! it is a single command. Ordinary requests restore the cluster.
 
 mod advice;
+mod cleanup;
 mod client;
 mod faults;
 mod nodes;
@@ -14,6 +15,6 @@ mod runner;
 mod trial;
 mod writes;
 
+pub(crate) use cleanup::clean;
 pub(crate) use nodes::{DrillEvent, DrillNodes};
-pub(crate) use recovery::clean;
 pub(crate) use runner::{Agenda, DrillRefusal};

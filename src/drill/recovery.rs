@@ -1,16 +1,14 @@
-//! Restores full redundancy after a failure, and removes what a drill has put on the nodes.
+//! Restores full redundancy after a failure.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::client;
 use super::faults::{self, NodeRoles};
-use super::nodes::{BRIEFLY, DrillNodes};
-use crate::model::{Command, NodeName, Request};
+use super::nodes::DrillNodes;
+use crate::model::{NodeName, Request};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::run::direct::DirectCommands;
 use crate::run::procedure::Procedure;
 
 /// A failback begins a moment after the cluster has become healthy.
@@ -43,7 +41,7 @@ pub(super) async fn restore(
     };
     let since = nodes.retry(nodes.reconciler.limit, attempt).await;
     let since = since.map_err(|why| format!("full redundancy did not return: {why}"))??;
-    forget(repairs)?;
+    repairs.set([]).map_err(|error| error.to_string())?;
     Ok(since)
 }
 
@@ -71,69 +69,4 @@ pub(super) async fn roles(nodes: &DrillNodes<'_>) -> Result<NodeRoles, String> {
 pub(super) async fn owner(nodes: &DrillNodes<'_>) -> Result<NodeName, String> {
     let (_, status) = nodes.observe().await;
     faults::owner(&status, nodes.service).ok_or_else(|| format!("service {} is not running", nodes.service))
-}
-
-/// Stops the clients, and deletes their data. Returns the node of the service.
-pub(super) async fn remove_clients(nodes: &DrillNodes<'_>) -> Result<NodeName, String> {
-    let attempt = async || {
-        let mut commands = nodes.commands();
-        let stopped = on_all(nodes, &mut commands, &client::stop()).await;
-        let removed = async {
-            let owner = owner(nodes).await?;
-            commands.run(&owner, &nodes.client(&owner).await?.command("remove")).await?;
-            stopped?;
-            // The folders go last, because they show that something is left.
-            on_all(nodes, &mut commands, &client::end()).await?;
-            Ok(owner)
-        };
-        let removed = removed.await;
-        commands.release().await;
-        removed
-    };
-    nodes.retry(BRIEFLY, attempt).await.map_err(|why| format!("data of the drill may be left: {why}"))
-}
-
-/// Ends a drill that was killed, or that could not restore the cluster. Returns the result as a sentence.
-pub(crate) async fn clean(nodes: &DrillNodes<'_>, repairs: &mut Procedure) -> Result<&'static str, String> {
-    let spec = nodes.reconciler.spec;
-    if !spec.present_services().any(|(name, it)| name == nodes.service && it.volumes(spec).next().is_some()) {
-        abandon(nodes, repairs).await?;
-        return Ok("the clients are removed; the test data stays, because the service no longer uses its volume");
-    }
-    // This comes first, because it also ends a cut of the storage link that `status` does not show yet.
-    let removed = remove_clients(nodes).await;
-    restore(nodes, repairs, true).await?;
-    if removed.is_err() {
-        remove_clients(nodes).await?;
-    }
-    Ok("the cluster is healthy, and the test data is removed")
-}
-
-/// Ends the drill of a service through which its data can no longer be reached.
-async fn abandon(nodes: &DrillNodes<'_>, repairs: &mut Procedure) -> Result<(), String> {
-    for request in repairs.left().filter(|request| matches!(request, Request::Resume(_))) {
-        nodes.request(request.clone(), nodes.reconciler.limit).await?;
-    }
-    forget(repairs)?;
-    let mut commands = nodes.commands();
-    let ended = async {
-        on_all(nodes, &mut commands, &client::stop()).await?;
-        on_all(nodes, &mut commands, &client::end()).await
-    };
-    let ended = ended.await;
-    commands.release().await;
-    ended
-}
-
-fn forget(repairs: &mut Procedure) -> Result<(), String> {
-    if repairs.left().next().is_some() { repairs.set([]).map_err(|error| error.to_string()) } else { Ok(()) }
-}
-
-/// Goes on after a node has failed.
-async fn on_all(nodes: &DrillNodes<'_>, commands: &mut DirectCommands<'_>, command: &Command) -> Result<(), String> {
-    let mut result = Ok(());
-    for node in nodes.all() {
-        result = result.and(commands.run(node, command).await.map(drop));
-    }
-    Ok(result?)
 }

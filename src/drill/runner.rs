@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::faults::{NodeRoles, PlannedFault};
 use super::nodes::{BRIEFLY, DrillEvent, DrillNodes};
 use super::trial::{self, Trial};
-use super::{client, recovery};
+use super::{cleanup, client, recovery};
 use crate::model::{
     DrillOutcome, DrillRecord, DrillReport, DrillScenario, NodeName, Request, ScenarioResult, ServiceName,
     SkippedScenario,
@@ -75,7 +75,7 @@ impl Agenda {
         commands.release().await;
         started?;
         let (outcome, scenarios) = self.run_scenarios(nodes, repairs, is_interrupted).await;
-        let removed = recovery::remove_clients(nodes).await;
+        let removed = cleanup::remove_clients(nodes).await;
         let mut report = DrillReport {
             cluster: nodes.reconciler.spec.cluster.clone(),
             service: nodes.service.clone(),
@@ -119,7 +119,7 @@ impl Agenda {
             Ok::<_, String>(())
         };
         let Err(why) = start.await else { return Ok(()) };
-        Err([why].into_iter().chain(recovery::remove_clients(nodes).await.err()).collect::<Vec<_>>().join("; "))
+        Err([why].into_iter().chain(cleanup::remove_clients(nodes).await.err()).collect::<Vec<_>>().join("; "))
     }
 
     async fn run_scenarios(

@@ -184,7 +184,7 @@ impl<'a> Trial<'a> {
         let (mut bursts, mut errors) = (Vec::new(), Vec::new());
         for (node, offset) in self.offsets.iter().filter(|(node, _)| Some(**node) != without) {
             let log = self.nodes.query(node, &client::log()).await?;
-            if log.service.is_none() {
+            if !log.has_begun {
                 return Err(format!("the log of the client on {node} was deleted"));
             }
             bursts.extend(log.bursts.into_iter().map(|it| Burst { from: it.from - offset, to: it.to - offset, ..it }));

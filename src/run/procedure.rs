@@ -65,8 +65,8 @@ impl Procedure {
 
     /// Replaces the requests that are left. Without any, the procedure has ended.
     pub fn set(&mut self, requests: impl IntoIterator<Item = Request>) -> Result<(), ProcedureError> {
-        self.left = requests.into_iter().collect();
-        self.save()
+        let before = std::mem::replace(&mut self.left, requests.into_iter().collect());
+        if before.is_empty() && self.left.is_empty() { Ok(()) } else { self.save() }
     }
 
     pub fn append(&mut self, request: Request) -> Result<(), ProcedureError> {
@@ -113,6 +113,7 @@ mod tests {
         assert_eq!(open().left().collect::<Vec<_>>(), [&Request::Resume(node)]);
         open().complete_first().unwrap();
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+        open().set([]).unwrap();
     }
 
     #[test]

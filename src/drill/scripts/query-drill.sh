@@ -3,7 +3,7 @@ set -eu
 folder=/var/lib/bricklayer/drill
 printf 'clock\t%s\n' "$(date +%s%3N)"
 if command -v nft >/dev/null; then echo nft; fi
-if [ -s "$folder/service" ]; then printf 'begun\t%s\n' "$(cat "$folder/service")"; fi
+if [ -s "$folder/service" ]; then echo begun; fi
 if [ -s "$folder/error" ]; then printf 'error\t%s\n' "$(head -n 1 "$folder/error" | tr '\t' ' ')"; fi
 [ -e "$folder/log" ] || exit 0
 awk -v OFS='\t' '

@@ -45,8 +45,8 @@ pub(crate) fn query(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let mut text = format!("clock\t{}\n", world.clock_of(node));
     text.extend(node.version_of("nftables").map(|_| "nft\n"));
-    if let Some(service) = node.files.get(SERVICE_FILE) {
-        let _ = writeln!(text, "begun\t{}", service.text);
+    if node.files.contains_key(SERVICE_FILE) {
+        text.push_str("begun\n");
         let time = |number: u64| World::since_1970(number * INTERVAL_MS).saturating_add_signed(node.clock_offset_ms);
         for WriteRange { first, last, .. } in world.drill.iter().flat_map(|data| &data.writes).filter(|it| it.by == *at)
         {
