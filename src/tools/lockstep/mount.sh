@@ -9,6 +9,7 @@ volume=${OCF_RESKEY_device-}
 volume=${volume##*/}
 directory=$(readlink -m -- "${OCF_RESKEY_directory:-/}")
 volatile=/run/bricklayer/lockstep-$volume
+volfile=/var/lib/glusterd/vols/$volume/trusted-$volume.tcp-fuse.vol
 group=/sys/fs/cgroup
 if [ -d "$group/unified" ]; then group=$group/unified; fi
 group=$group/bricklayer-lockstep-$volume
@@ -124,9 +125,32 @@ end_failed_mount() {
   umount -l -c -- "$directory"
 }
 
+# has_dirty_files: the index can also list files that are clean again.
+has_dirty_files() {
+  awk '$2 == "remote-subvolume" && !seen[$3]++ { print $3 }' "$volfile" | while read -r brick; do
+    for entry in "$brick"/.glusterfs/indices/dirty/????????-????-*; do [ ! -e "$entry" ] || echo "$entry"; done
+  done | sed 's|indices/dirty/\(\(..\)\(..\)[^/]*\)$|\2/\3/\1|' |
+    xargs -r getfattr -h -e hex -n trusted.afr.dirty | grep -q '=0x.*[1-9a-f]'
+}
+
+# The client clears the dirty mark of a file a second after its last change, sometimes even if the file was closed. It
+# does not wait for that when it exits. The daemon would take the mark for that of a crash, and compare all files.
+await_clean_files() {
+  checks=0
+  while has_client && has_dirty_files 2>/dev/null; do
+    if [ "$checks" = 50 ]; then
+      echo "files of volume $volume are still dirty, so a resync may follow" >&2
+      return
+    fi
+    sleep 0.1
+    checks=$((checks + 1))
+  done
+}
+
 stop() {
   rm -f -- "$volatile/request"
   end_failed_mount
+  await_clean_files
   "$filesystem" stop && end_clients || return
   if [ -d "$volatile" ]; then echo "${OCF_RESOURCE_INSTANCE-}" >"$volatile/unmounted"; fi
 }

@@ -289,3 +289,22 @@ fn on_bare_debian_13_a_session_survives_a_lost_brick_and_no_row_is_lost_in_a_fai
 fn after_a_dead_brick_and_a_power_cut_of_the_active_node_the_service_starts_by_itself() {
     cut_active_node_after(Fault::BrickDies, Duration::from_millis(1500));
 }
+
+/// A dirty mark would start a resync of all files half a minute after a planned move. Only some files keep theirs after
+/// they are closed, so this needs many.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn an_unmount_right_after_the_last_write_leaves_no_dirty_mark() {
+    const AGENT: &str = "OCF_ROOT=/usr/lib/ocf OCF_RESKEY_device=localhost:/data00 OCF_RESKEY_directory=/gldata00 \
+                         OCF_RESKEY_fstype=glusterfs /usr/lib/ocf/resource.d/bricklayer/lockstep";
+    let Cluster { lab, spec } = Cluster::deploy();
+    lab.bricklayer(&["service", "disable", SERVICE, &spec]).exits(0);
+    let write = "for n in $(seq 40); do echo $n >/gldata00/file$n; done && sync /gldata00/file*";
+    for _ in 0..30 {
+        lab.sh("node01", &format!("{AGENT} start && {write} && {AGENT} stop"));
+        for node in NODES {
+            let marks = lab.sh(node, "getfattr -e hex -n trusted.afr.dirty /glvol00/brick/file* | grep = | sort -u");
+            assert_eq!(marks.trim(), "trusted.afr.dirty=0x000000000000000000000000");
+        }
+    }
+}

@@ -110,19 +110,24 @@ makes_durable() {
   all_is_in_one_place && ! was_shut_down && { sync_copies || sync_each; } 2>/dev/null
 }
 
-# checkpoint: writes the changed pages while clients can still work, which leaves little for the shutdown. Only a volume
-# in lockstep can afford the delay: it has the socket of glusterd as its source. Other volumes rely on a prompt stop.
+# Only a volume in lockstep has the socket of glusterd as its source.
+is_in_lockstep() {
+  case $(findmnt -n -c -o SOURCE -T "$data" 2>/dev/null) in *.unix) ;; *) return 1 ;; esac
+}
+
+# checkpoint: writes the changed pages while clients can still work, which leaves little for the shutdown.
 checkpoint() {
-  case $(findmnt -n -c -o SOURCE -T "$data") in *.unix) ;; *) return ;; esac
   # The agent needs two minutes of the stop's timeout for itself.
   if [ "${OCF_RESKEY_CRM_meta_timeout:-0}" -lt 180000 ]; then return; fi
   # The second checkpoint writes what has changed during the first.
   PGCONNECT_TIMEOUT=2 timeout 60 "${real%pg_ctl}psql" -Xqw -c CHECKPOINT -c CHECKPOINT template1
 }
 
-# The agent checks only once a second whether the server has exited.
+# The agent checks only once a second whether the server has exited. A volume without lockstep needs that second to
+# clear its dirty marks before it is unmounted, and cannot afford the delay of a checkpoint.
 case $* in
   *' stop -m fast')
+    is_in_lockstep || exec "$real" "$@"
     checkpoint 2>/dev/null
     { read -r server <"$data/postmaster.pid"; } 2>/dev/null
     "$real" "$@" || exit

@@ -58,10 +58,7 @@ impl Cluster {
                     return (node, other);
                 }
             }
-            if start.elapsed() > RECOVERS_WITHIN {
-                self.report_protocol();
-                panic!("the service has not started");
-            }
+            assert!(start.elapsed() < RECOVERS_WITHIN, "the service has not started\n{}", self.report_protocol());
             sleep(Duration::from_secs(1));
         }
     }
@@ -86,19 +83,15 @@ impl Cluster {
     fn wait_until(&self, node: &str, command: &str) {
         let start = Instant::now();
         while !self.lab.succeeds(node, command) {
-            if start.elapsed() > RECOVERS_WITHIN {
-                self.report_protocol();
-                panic!("{node}: still not true: {command}");
-            }
+            assert!(start.elapsed() < RECOVERS_WITHIN, "{node}: still not true: {command}\n{}", self.report_protocol());
             sleep(Duration::from_secs(1));
         }
     }
 
-    fn report_protocol(&self) {
-        for node in NODES {
-            self.lab
-                .try_sh(node, "journalctl -q -n 40 -u bricklayer-lockstep-data00; crm_mon -1 --show-node-attributes");
-        }
+    /// Logs and returns what both daemons did last. A build machine shows only the message of a panic.
+    fn report_protocol(&self) -> String {
+        let command = "journalctl -q -n 40 -u bricklayer-lockstep-data00; crm_mon -1 --show-node-attributes";
+        NODES.map(|node| self.lab.try_sh(node, command).stdout).concat()
     }
 
     /// Asserts that the client lost no row, that `PostgreSQL` finds no damage, and that both bricks have the same
