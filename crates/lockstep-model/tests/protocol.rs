@@ -36,12 +36,6 @@ fn the_protocol_survives_two_faults() {
 }
 
 #[test]
-#[ignore = "needs three minutes and 6 GB of memory"]
-fn the_protocol_survives_three_faults() {
-    holds(Scenario::Faults(3));
-}
-
-#[test]
 #[ignore = "needs half a minute and 1 GB of memory"]
 fn the_protocol_survives_a_fault_while_the_service_moves_at_any_time() {
     holds(Scenario::Restless(1));
@@ -50,4 +44,15 @@ fn the_protocol_survives_a_fault_while_the_service_moves_at_any_time() {
 #[test]
 fn a_running_service_moves_to_lockstep_without_a_pause() {
     holds(Scenario::Takeover);
+}
+
+/// Too slow for the gate. `tests/soak/model` runs it.
+mod soak {
+    use super::{Scenario, holds};
+
+    #[test]
+    #[ignore = "needs five minutes and 6 GB of memory"]
+    fn the_protocol_survives_three_faults() {
+        holds(Scenario::Faults(3));
+    }
 }
