@@ -81,7 +81,7 @@ node_identity() {
 node_brick_mount() {
   local root=$1
   mkdir -p "$root/glvol00"
-  node_mount_at_boot "$root" glvol00.mount What=/dev/vdb Where=/glvol00 Type=xfs
+  node_mount_at_boot "$root" glvol00.mount What=/dev/vdb Where=/glvol00 Type=xfs "Options=$LAB_BRICK_OPTIONS"
 }
 
 # Writes and enables a mount unit. The remaining arguments are the lines of its section [Mount].
