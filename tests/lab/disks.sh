@@ -61,6 +61,12 @@ disks_create() {
   mkfs.xfs -q -f "$dir/vdb.img"
 }
 
+# A frozen file system would keep its writers from ending, and would outlast its last mount.
+# shellcheck disable=SC2016 # expanded by the inner shell
+readonly SHUT_DOWN='mount "$1" "$2"
+  ! fsfreeze --unfreeze "$2" 2>/dev/null || echo "lab: $1 was frozen" >&2
+  xfs_io -x -c shutdown "$2"'
+
 # Shuts down the file systems of a node without writing their cache or their log. Otherwise, the kernel would write
 # both when the killed node's mounts disappear, and no test could detect a missing fsync.
 #
@@ -69,8 +75,7 @@ disks_create() {
 disks_lose_unsynced() {
   local dir=$1 device
   for device in $(disks_mounted "$dir" | tac); do
-    # shellcheck disable=SC2016 # expanded by the inner shell
-    unshare --mount sh -c 'mount "$1" "$2" && xfs_io -x -c shutdown "$2"' sh "$device" "$dir/disk" ||
+    unshare --mount sh -ec "$SHUT_DOWN" sh "$device" "$dir/disk" ||
       say "$device of ${dir##*/} could not be shut down, and may keep unsynced data"
   done
 }

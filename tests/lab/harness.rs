@@ -3,6 +3,7 @@
 //! Every command is printed with its output and exit code, which the test harness shows if the test fails. The nodes
 //! are removed when the [`Lab`] is dropped, also after a panic.
 
+mod bricks;
 mod cluster_tools;
 mod commands;
 mod database_writer;
@@ -13,6 +14,7 @@ mod kept_cluster;
 mod saved_volume;
 mod seed;
 mod single_writer;
+mod witness;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -35,6 +37,14 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 /// The shortest and the longest pause between two checks while a test waits.
 const MIN_PAUSE: Duration = Duration::from_millis(400);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
+
+const SAVE_LOGS: &str = r#"mkdir -p "$1" && cd "$1" && shift || exit
+cp -a "$XDG_RUNTIME_DIR"/*.yaml "$XDG_RUNTIME_DIR"/fence_virsh_key "$XDG_RUNTIME_DIR"/witness . 2>/dev/null
+for node; do
+  mkdir -p "$node"
+  journalctl -q -o short-precise -D "$LAB_DIR/nodes/$node/journal" >"$node/journal"
+  timeout 60 "$0" in "$node" tar -c -C /var/log --exclude=./journal . 2>/dev/null | tar -x -C "$node"
+done"#;
 
 /// Running nodes, removed when this is dropped.
 pub struct Lab {
@@ -92,6 +102,16 @@ impl Lab {
         for node in &self.nodes {
             self.sh(node, &format!("echo '{}' >>/etc/hosts && sync /etc/hosts", lines.join("\n")));
         }
+    }
+
+    /// Runs a command of `tests/lab/lab` for all nodes at once.
+    pub fn run_for_all(&self, command: &str) -> FinishedCommand {
+        self.run(&std::iter::once(command).chain(self.nodes.iter().map(String::as_str)).collect::<Vec<_>>())
+    }
+
+    /// Boots the nodes that are off. Fencing can cut one while it boots, and then boots it again.
+    pub fn boot_all(&self) {
+        self.run_for_all("boot");
     }
 
     fn dir(&self) -> PathBuf {
@@ -184,7 +204,7 @@ impl Lab {
 
     /// Runs bricklayer on the admin host. `args` must include the path of the spec.
     pub fn bricklayer(&self, args: &[&str]) -> FinishedCommand {
-        self.run(&[&["admin", env!("CARGO_BIN_EXE_bricklayer")], args].concat())
+        self.run(&[&["admin", &binary()], args].concat())
     }
 
     /// Applies a spec without confirmation.
@@ -202,7 +222,7 @@ impl Lab {
     pub fn start(&self, args: &[&str]) -> Running {
         // The script replaces itself with `exec`, so signals to this process reach bricklayer.
         let mut command = self.command(SCRIPT);
-        command.args(["admin", env!("CARGO_BIN_EXE_bricklayer")]).args(args);
+        command.args(["admin", &binary()]).args(args);
         Running::start(&mut command, &format!("bricklayer {} &", args.join(" ")))
     }
 
@@ -340,6 +360,14 @@ impl Lab {
         }
     }
 
+    /// Saves the complete logs of the nodes and of the witness, which the end of the lab would remove.
+    fn save_logs(&self) {
+        let folder = format!("{}/lab-{}", env!("CARGO_TARGET_TMPDIR"), self.name);
+        let mut save = self.command("sh");
+        save.args(["-c", SAVE_LOGS, SCRIPT, &folder]).args(&self.nodes);
+        run_command(&mut save, &format!("save all logs in {folder}"));
+    }
+
     /// Prints failed units, logs and pending heals of all nodes after a failure.
     fn print_diagnostics(&self) {
         for node in &self.nodes {
@@ -350,13 +378,27 @@ impl Lab {
             );
             self.try_sh(node, "journalctl -q --no-pager -o short-precise -u 'bricklayer-lockstep-*' -n 80");
             self.try_sh(node, "grep -ahv 'system is \\|Consistent recovery' /var/log/postgresql/*.log | tail -n 20");
-            self.try_sh(node, "grep -ah '] [EW] ' /var/log/glusterfs/*data*.log | tail -n 30");
+            self.try_sh(node, "grep -ah '] [EW] ' /var/log/glusterfs/*data*.log /var/log/gluster.log | tail -n 30");
             self.try_sh(node, "for volume in $(gluster volume list); do timeout 20 gluster volume heal $volume info | head -n 30; done");
             self.try_sh(
                 node,
                 "grep -E 'controld|schedulerd|attrd' /var/log/pacemaker/pacemaker.log | grep -vE '\\sinfo: |healview' | tail -n 80",
             );
         }
+    }
+}
+
+/// The program under test. With an earlier release, a new test can show that it detects the old behaviour.
+fn binary() -> String {
+    std::env::var("BRICKLAYER_LAB_BINARY").unwrap_or_else(|_| env!("CARGO_BIN_EXE_bricklayer").to_owned())
+}
+
+#[track_caller]
+pub fn wait_for(condition: &str, holds: impl Fn() -> bool) {
+    let start = Instant::now();
+    while !holds() {
+        assert!(start.elapsed() < DEFAULT_TIMEOUT, "still not true: {condition}");
+        pause_before_next_check(start);
     }
 }
 
@@ -369,6 +411,10 @@ impl Drop for Lab {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.print_diagnostics();
+            self.save_logs();
+            if std::env::var_os("BRICKLAYER_LAB_KEEP").is_some() {
+                return report(&format!("the nodes still run; remove them with: LAB_NAME={} {SCRIPT} down", self.name));
+            }
         }
         let down = self.run(&["down"]);
         if !std::thread::panicking() {

@@ -82,7 +82,7 @@ def manifest(with_data: bool) -> Iterator[str]:
                 if len(path.parts) > 1:
                     yield f"! {name!a} is left over"
                 continue
-            yield " ".join([ascii(name), *describe(path, with_data)])
+            yield f"{name!a}\t" + " ".join(describe(path, with_data))
             if not os.path.lexists(handle):
                 yield f"! {name!a} has no handle"
             elif not is_handle_of(handle, path):

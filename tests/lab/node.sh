@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Creates, boots, powers off and removes a node with systemd-nspawn. Its directory contains:
 #   vda.img vdb.img vdc.img   the disks
+#   snapshot                  copies of the disks
 #   disk root                 mount points for the root disk and the overlay, which only the node sees
 #   lower prepared            the path of its system, and whether its creation is complete
 #   journal                   its systemd journal, which a power cut leaves complete
@@ -178,6 +179,28 @@ node_cut() {
   watchdog_stop "$node"
 }
 
+# The lock keeps a fence device from booting the node during the copy.
+node_snapshot() {
+  local dir=$LAB_DIR/nodes/$1
+  node_release_disks "$1"
+  mkdir -p "$dir/snapshot"
+  cp --sparse=always "$dir"/vd?.img "$dir/snapshot"
+}
+
+node_restore() {
+  local dir=$LAB_DIR/nodes/$1
+  [[ -e $dir/snapshot/vda.img ]] || die "$1 has no snapshot; run 'lab snapshot $1' first"
+  node_release_disks "$1"
+  disks_detach "$dir"
+  mv "$dir"/snapshot/vd?.img "$dir"
+}
+
+node_release_disks() {
+  node_lock "$1"
+  node_cut "$1"
+  disks_await_unmount "$(node_dir "$1")"
+}
+
 node_kill() {
   local node=$1 leader _
   for _ in {1..100}; do
@@ -202,6 +225,7 @@ node_remove() {
   local node=$1 dir group
   dir=$(node_dir "$node")
   admin_daemon_stop "$(watchdog_dir "$node")" || return 1
+  disks_lose_unsynced "$dir"
   node_kill "$node" || return 1
   for group in $(node_groups "$node"); do
     [[ -d $group ]] || continue

@@ -39,7 +39,7 @@ Operation = dict[str, Any]
 Tree = dict[str, dict[str, Any]]
 
 MAX_NAMES, MAX_DEPTH, MAX_SIZE, MAX_HELD = 40, 3, 150_000, 6
-NAMES = [*"abcdefgh", "two words", "-rf", "new\nline", "ü日本", "\udcff", "'\"$(x)*\\", ".dot", "x (deleted)", "n" * 255]
+NAMES = [*"abcdefgh", "two words", "-rf", "new\nline", "ü日", "\udcff", "'\"$(x)*\\", ".dot", "x (deleted)", "n" * 255]
 NAME_CHANGES = {"create", "mkdir", "symlink", "link", "rename", "unlink", "rmdir"}
 WRITES = {"write", "append", "lock", "held_write", "mapped_write"}
 LAST_CHECK_SECONDS = 120

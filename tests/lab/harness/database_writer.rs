@@ -3,11 +3,13 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::iter::once;
+use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::{Arc, Weak};
 use std::thread::{JoinHandle, sleep, spawn};
 use std::time::{Duration, SystemTime};
 
+use super::witness::Witness;
 use super::{Lab, SCRIPT, now, report};
 
 const INSERT_INTERVAL: Duration = Duration::from_millis(20);
@@ -31,6 +33,7 @@ pub struct Client {
     /// The thread ends when this is dropped, also if a test fails.
     running: Arc<()>,
     thread: JoinHandle<Log>,
+    witness: Option<Witness>,
 }
 
 /// The rows that the test's database client sent, and when each was acknowledged.
@@ -41,6 +44,7 @@ pub struct Log {
     /// The number of rows sent. A row without acknowledgement may or may not have been stored.
     sent: u64,
     sessions: u64,
+    was_witness_disturbed: bool,
 }
 
 /// A period without acknowledged rows.
@@ -66,24 +70,34 @@ impl Client {
             command.envs(environment.clone()).args(["admin", "sh", "-c", SESSION, "sh", &address]);
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("the lab's script exists")
         };
-        Self { running, thread: spawn(move || insert(&watched, open)) }
+        let pause = lab.pause_file();
+        Self { running, thread: spawn(move || insert(&watched, &pause, open)), witness: None }
     }
 
-    /// Stops the client and returns its records.
+    /// Also runs the witness on the database's volume, until the client stops.
+    #[track_caller]
+    pub fn start_with_witness(lab: &Lab, address: &str) -> Self {
+        let client = Self::start(lab, address);
+        Self { witness: Some(Witness::start(lab)), ..client }
+    }
+
+    /// Stops the client and returns its records. Asserts that the witness finds all that it has synced.
+    #[track_caller]
     pub fn stop(self) -> Log {
         drop(self.running);
-        self.thread.join().expect("the client does not panic")
+        let log = self.thread.join().expect("the client does not panic");
+        Log { was_witness_disturbed: !self.witness.is_none_or(Witness::stop), ..log }
     }
 }
 
-fn insert(running: &Weak<()>, open: impl Fn() -> Child) -> Log {
+fn insert(running: &Weak<()>, pause: &Path, open: impl Fn() -> Child) -> Log {
     let mut log = Log::default();
     while running.strong_count() > 0 {
         let mut psql = open();
         log.sessions += 1;
         let (mut ask, answers) = (psql.stdin.take().expect("a pipe"), psql.stdout.take().expect("a pipe"));
         let mut answers = BufReader::new(answers);
-        while running.strong_count() > 0 && insert_one(&mut log, &mut ask, &mut answers) {
+        while running.strong_count() > 0 && (pause.exists() || insert_one(&mut log, &mut ask, &mut answers)) {
             sleep(INSERT_INTERVAL);
         }
         drop((ask, answers));
@@ -109,6 +123,12 @@ impl Log {
     /// How often the client connected, or tried to.
     pub fn sessions(&self) -> u64 {
         self.sessions
+    }
+
+    #[track_caller]
+    pub fn assert_undisturbed(&self) {
+        assert_eq!(self.sessions, 1, "the client has lost its session");
+        assert!(!self.was_witness_disturbed, "the witness got an error, or was ended");
     }
 
     /// The number of periods in which rows failed, including those at the start and at the end.

@@ -48,6 +48,6 @@ impl Lab {
     pub fn shell(&self, command: &str) -> FinishedCommand {
         let prepare = r#"cd "$1"; bricklayer() { case $1 in apply | fence) "$0" "$@" --yes ;; *) "$0" "$@" ;; esac; }"#;
         let script = format!("{prepare}\n{command}");
-        self.run(&["admin", "sh", "-ec", &script, env!("CARGO_BIN_EXE_bricklayer"), &self.path("")])
+        self.run(&["admin", "sh", "-ec", &script, &super::binary(), &self.path("")])
     }
 }

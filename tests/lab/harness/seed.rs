@@ -1,13 +1,16 @@
 //! Reproducible randomness: all random choices of a test follow from one seed, which the test prints.
 
+use std::sync::OnceLock;
+
 use super::report;
 
-/// Takes the seed from `BRICKLAYER_LAB_SEED` to repeat a run, or else chooses a new one.
+/// Takes the seed from `BRICKLAYER_LAB_SEED` to repeat a run, or else chooses one for this run.
 pub fn seed() -> u64 {
     use std::hash::{BuildHasher, RandomState};
+    static CHOSEN: OnceLock<u64> = OnceLock::new();
     let given = std::env::var("BRICKLAYER_LAB_SEED").ok();
-    let seed =
-        given.map_or_else(|| RandomState::new().hash_one(0) >> 16, |seed| seed.parse().expect("a seed is a number"));
+    let random = || *CHOSEN.get_or_init(|| RandomState::new().hash_one(0) >> 16);
+    let seed = given.map_or_else(random, |seed| seed.parse().expect("a seed is a number"));
     report(&format!("BRICKLAYER_LAB_SEED={seed}"));
     seed
 }

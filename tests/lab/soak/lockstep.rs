@@ -1,103 +1,15 @@
-//! Tests a volume in lockstep with random faults, often two within a second, and with very slow fencing.
+//! Tests a volume in lockstep with very slow fencing, and with faults at the worst moment.
 
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::lab::harness::{Lab, Release, random_number, report, seed};
+use crate::lab::harness::{Lab, Release, report};
 use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
 use crate::lab::timing::lockstep::cluster::{Cluster, WITHOUT_LOCKSTEP};
 use crate::lab::timing::lockstep::double_faults::cut_active_node_after;
 use crate::lab::timing::lockstep::faults::Fault;
 use crate::lab::timing::lockstep::sessions::survive;
 use crate::lab::timing::lockstep::takeover;
-
-const FAULTS: [Fault; 11] = [
-    Fault::PowerCut,
-    Fault::PowerCut,
-    Fault::LinkDown("storage"),
-    Fault::LinkDown("cluster"),
-    Fault::BrickDies,
-    Fault::BrickHangs,
-    Fault::BrickIsFull,
-    Fault::BrickIsReset,
-    Fault::UnitDies("glusterd"),
-    Fault::UnitDies("corosync"),
-    Fault::UnitDies("bricklayer-lockstep-data00"),
-];
-
-/// The random choices of one round. They follow from its number alone, so a series can continue at any round.
-struct Dice(u64);
-
-impl Dice {
-    fn below(&mut self, limit: u64) -> u64 {
-        self.0 = random_number(self.0);
-        self.0 % limit
-    }
-
-    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
-        choices[usize::try_from(self.below(choices.len() as u64)).expect("it is an index")]
-    }
-
-    fn wait_up_to(&mut self, milliseconds: u64) {
-        sleep(Duration::from_millis(self.below(milliseconds)));
-    }
-}
-
-/// Causes one or two faults and repairs them. Returns their number.
-fn round(cluster: &Cluster, number: u64) -> u64 {
-    let (lab, mut dice) = (&cluster.lab, Dice(number));
-    let (active, standby) = cluster.active_and_standby();
-    let count = dice.pick(&[1, 2, 2]);
-    let faults: Vec<_> = (0..count).map(|_| (dice.pick(&FAULTS), dice.pick(&[active, standby]))).collect();
-    let fencing = dice.pick(&["works", "works", "slow", "refuses"]);
-    report(&format!("round {number}: {faults:?}; the service is on {active}; fencing {fencing}"));
-
-    lab.set_hypervisor_mode(fencing);
-    for (fault, node) in &faults {
-        fault.cause(lab, node);
-        dice.wait_up_to(1000);
-    }
-    dice.wait_up_to(15_000);
-    lab.set_hypervisor_mode("works");
-    for node in NODES {
-        // If both nodes are off, neither can boot the other.
-        lab.run(&["boot", node]);
-    }
-    for (fault, node) in &faults {
-        fault.repair(lab, node);
-    }
-    // The next faults often meet a resync in progress.
-    if dice.pick(&[true, false]) {
-        cluster.wait_until_resynced();
-    }
-    dice.wait_up_to(10_000);
-    count
-}
-
-fn series(release: Release) {
-    let wanted = std::env::var("BRICKLAYER_LAB_FAULTS").map_or(100, |count| count.parse().expect("a number"));
-    let cluster = Cluster::deploy_on(Lab::up_with(release, &NODES));
-    let client = cluster.start_client();
-    let (mut number, mut faults) = (seed(), 0);
-    while faults < wanted {
-        faults += round(&cluster, number);
-        number += 1;
-    }
-    cluster.assert_intact(client);
-    report(&format!("{faults} faults; continue with BRICKLAYER_LAB_SEED={number}"));
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn random_faults_on_debian_12_lose_no_rows() {
-    series(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn random_faults_on_debian_13_lose_no_rows() {
-    series(Release::Trixie);
-}
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
@@ -110,7 +22,7 @@ fn a_session_outlasts_five_minutes_of_fencing_the_standby() {
     sleep(Duration::from_secs(290));
     cluster.lab.unblock_hypervisor(active);
     cluster.wait_for_record(active, active);
-    assert_eq!(cluster.assert_intact(client), 1, "the client has lost its session");
+    cluster.assert_undisturbed(client);
 }
 
 #[test]
@@ -277,7 +189,7 @@ fn on_bare_debian_13_a_session_survives_a_lost_brick_and_no_row_is_lost_in_a_fai
     let client = cluster.start_client();
     survive(&cluster, Fault::BrickDies, (standby, active));
     let log = client.stop();
-    assert_eq!(log.sessions(), 1, "the client has lost its session");
+    log.assert_undisturbed();
 
     let client = cluster.start_client();
     survive(&cluster, Fault::PowerCut, (active, standby));

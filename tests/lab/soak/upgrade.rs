@@ -1,15 +1,15 @@
 //! Tests that this version takes over a cluster that a release has deployed, under load and without a restart, and
-//! that the release loses rows where lockstep does not. `tests/soak/upgrade` builds the release and runs this.
+//! that two replicas lose rows without lockstep. `tests/soak/upgrade` builds the release and runs this.
 
 use std::path::PathBuf;
 use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::harness::{Client, Lab, Release, TUNED_SPEC, report};
-use crate::lab::timing::failover::{
-    NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load,
-};
+use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered};
+use crate::lab::timing::lockstep::cluster::{Cluster, WITHOUT_LOCKSTEP};
 use crate::lab::timing::lockstep::faults::Fault;
+use crate::lab::timing::lockstep::sessions::survive;
 
 /// Prints the process IDs of the daemons, of the service's mount, and of the database's main process.
 const PROCESSES: &str = "\
@@ -28,7 +28,7 @@ fn a_cluster_of_a_release_is_taken_over_under_load_without_a_restart() {
     let lab = Lab::up_bare(Release::Bookworm, &NODES);
     lab.add_host_names();
     for node in NODES {
-        // The releases rely on these packages, which Debian's installer adds.
+        // The first releases rely on these packages, which Debian's installer adds.
         lab.sh(node, "apt-get -qq update && apt-get -qq -y install --no-install-recommends iproute2 kmod");
     }
     let spec = lab.spec_from(&in_release(&format!("specs/{TUNED_SPEC}")), &[]);
@@ -38,7 +38,7 @@ fn a_cluster_of_a_release_is_taken_over_under_load_without_a_restart() {
     let processes = || NODES.map(|node| lab.sh(node, PROCESSES));
     let before = processes();
     assert!(before[0].lines().all(|line| line.contains(' ')), "a process was not found: {before:?}");
-    let client = Client::start(&lab, VIP);
+    let client = Client::start_with_witness(&lab, VIP);
     sleep(STEADY_TIME);
     assert_eq!(lab.plan(&spec).risky(), [""; 0]);
     lab.apply(&spec).exits(0);
@@ -46,25 +46,36 @@ fn a_cluster_of_a_release_is_taken_over_under_load_without_a_restart() {
     sleep(STEADY_TIME);
     let log = client.stop();
     log.assert_no_rows_lost(&lab, VIP);
-    assert_eq!(log.sessions(), 1, "the client had to connect again");
+    log.assert_undisturbed();
     assert_eq!(processes(), before);
     assert_eq!(lab.plan(&spec).code, 0);
     assert!(lab.sh("node01", "crm_resource --list").contains("ocf:bricklayer:lockstep"));
 
-    cut_power_under_load(&lab, "node01", "12 s", |_| lab.wait_for_service_on("node02", SERVICE));
-    lab.wait_until_booted("node01");
-    apply_and_assert_recovered(&lab, &spec);
+    let cluster = Cluster { lab, spec };
+    let client = cluster.start_client();
+    // The new daemons must be able to pause and resume the mount of the release.
+    survive(&cluster, Fault::BrickDies, ("node02", "node01"));
+    client.stop().assert_undisturbed();
+
+    let client = cluster.start_client();
+    Fault::PowerCut.cause(&cluster.lab, "node01");
+    cluster.lab.wait_for_service_on("node02", SERVICE);
+    cluster.wait_until_resynced();
+    cluster.lab.wait_for_service_on("node01", SERVICE);
+    let log = client.stop();
+    log.assert_no_rows_lost(&cluster.lab, VIP);
+    assert!(log.longest_outage().duration < MAX_OUTAGE);
+    apply_and_assert_recovered(&cluster.lab, &cluster.spec);
 }
 
 /// The fault of `a_reset_connection_and_a_power_cut_of_the_active_node_lose_no_rows`. Without lockstep, it is a race
 /// with a monitor that runs every 5 s, so the test has three tries.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_release_without_lockstep_loses_rows_after_a_reset_connection_and_a_power_cut() {
+fn a_volume_without_lockstep_loses_rows_after_a_reset_connection_and_a_power_cut() {
     let loses_rows = |_| {
         let lab = Lab::up(&NODES);
-        let spec = lab.spec_from(&in_release(&format!("specs/{TUNED_SPEC}")), &[]);
-        lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
+        lab.apply(&lab.spec_from(TUNED_SPEC, &[WITHOUT_LOCKSTEP])).exits(0);
         lab.wait_for_service_on("node01", SERVICE);
         let client = Client::start(&lab, VIP);
         sleep(STEADY_TIME);

@@ -3,7 +3,7 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::lab::harness::{Client, Lab, report};
+use crate::lab::harness::{Client, Lab, Log};
 use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
 
 /// The replacement that turns lockstep off in the spec.
@@ -41,8 +41,9 @@ impl Cluster {
         Self { lab, spec }
     }
 
+    /// Starts the database client, and the witness beside it.
     pub fn start_client(&self) -> Client {
-        let client = Client::start(&self.lab, VIP);
+        let client = Client::start_with_witness(&self.lab, VIP);
         self.lab.psql(VIP, CHURN);
         sleep(STEADY_TIME);
         client
@@ -70,13 +71,47 @@ impl Cluster {
         self.wait_until(node, &has_holder);
     }
 
-    /// Waits until both nodes report that both replicas are current and need no further resync.
+    /// Waits until both nodes report that both replicas are current and need no further resync. Asserts that the bricks
+    /// are then equal.
     #[track_caller]
     pub fn wait_until_resynced(&self) {
-        let reports = "cibadmin -Q | grep -c ',both,[0-9]*,up,start,false,false,false'";
-        for node in NODES {
-            self.wait_until(node, &format!("[ \"$({reports})\" = 2 ]"));
+        const IS_RESYNCED: &str = "[ $(cibadmin -Q | grep -c ',both,[0-9]*,up,start,false,false,false') = 2 ]";
+        let epoch = format!("{IS_RESYNCED} && cut -d ' ' -f 2 /var/lib/bricklayer/lockstep/data00/record");
+        let epochs = || NODES.map(|node| self.lab.sh_unlogged(node, &epoch));
+        for _ in 0..5 {
+            for node in NODES {
+                self.wait_until(node, IS_RESYNCED);
+            }
+            let before = epochs();
+            if !before.contains(&String::new()) && self.lab.compare_bricks(NODES, &[], || epochs() == before) {
+                return;
+            }
         }
+        panic!("one resync follows another\n{}", self.report_protocol());
+    }
+
+    /// Cuts the power of a node and copies its disks. Returns when both replicas are newer than that copy.
+    #[track_caller]
+    pub fn take_snapshot(&self, node: &str) {
+        self.lab.run(&["snapshot", node]).exits(0);
+        self.lab.boot_all();
+        self.active_and_standby();
+        sleep(STEADY_TIME);
+        self.wait_until_resynced();
+    }
+
+    #[track_caller]
+    pub fn restore_snapshot(&self, node: &str) {
+        self.lab.run(&["restore", node]).exits(0);
+        self.lab.boot_all();
+    }
+
+    /// No signal ends a write to a stalled mount, so it runs in the background.
+    #[track_caller]
+    pub fn assert_writes_within(&self, node: &str, limit: Duration) {
+        let write = "echo x >/gldata00/written && sync /gldata00/written && touch /run/written";
+        self.lab.sh(node, &format!("rm -f /run/written && systemd-run --collect sh -c '{write}'"));
+        self.lab.wait_until_within(limit, node, "test -e /run/written");
     }
 
     #[track_caller]
@@ -94,10 +129,21 @@ impl Cluster {
         NODES.map(|node| self.lab.try_sh(node, command).stdout).concat()
     }
 
-    /// Asserts that the client lost no row, that `PostgreSQL` finds no damage, and that both bricks have the same
-    /// files. Returns how many sessions the client needed.
+    /// Asserts that the client and the witness lost nothing, that `PostgreSQL` finds no damage, and that the bricks are
+    /// equal. Returns how many sessions the client needed.
     #[track_caller]
     pub fn assert_intact(&self, client: Client) -> u64 {
+        self.stop_and_check(client).sessions()
+    }
+
+    /// Like [`Cluster::assert_intact`], and neither the client nor the witness has noticed more than a pause.
+    #[track_caller]
+    pub fn assert_undisturbed(&self, client: Client) {
+        self.stop_and_check(client).assert_undisturbed();
+    }
+
+    #[track_caller]
+    fn stop_and_check(&self, client: Client) -> Log {
         self.wait_until_resynced();
         let (active, _) = self.active_and_standby();
         sleep(STEADY_TIME);
@@ -113,15 +159,9 @@ impl Cluster {
         // A busy machine can have started another resync, and the promise is about replicas that count as current.
         self.wait_until_resynced();
         self.report_protocol();
-        let checksums = "cd /glvol00/brick/pgsql && find . -type f -exec md5sum {} + | sort -k 2";
-        let [first, second] = NODES.map(|node| self.lab.sh_unlogged(node, checksums));
-        let differences: Vec<_> =
-            first.lines().zip(second.lines()).filter(|(one, other)| one != other).take(5).collect();
-        assert!(first == second && !first.is_empty(), "the replicas differ: {differences:?}");
-        report(&format!("both replicas have the same {} files", first.lines().count()));
         self.lab.bricklayer(&["service", "enable", SERVICE, &self.spec]).exits(0);
 
         self.lab.apply(&self.spec).exits(0);
-        log.sessions()
+        log
     }
 }

@@ -1,12 +1,26 @@
 //! The faults that the tests cause on one node, and how each one ends.
 
-use crate::lab::harness::Lab;
+use crate::lab::harness::{Lab, wait_for};
+use crate::lab::timing::failover::NODES;
 
 const BRICK: &str = "$(cat /var/run/gluster/vols/data00/*.pid)";
+const SIGNAL_DAEMON: &str = "systemctl kill --kill-whom=main bricklayer-lockstep-data00 --signal";
+const IS_MOUNTED: &str = "grep -q ' /gldata00 fuse' /proc/mounts";
+/// A brick checks its free space only every 5 s.
+const FILL_VOLUME: &str = "\
+fallocate -l $(($(df -k --output=avail /gldata00 | tail -n 1) - 16384))k /gldata00/filler
+head -c 100M /dev/zero >>/gldata00/filler; sleep 8";
+/// A node that has booted with a full disk can have units that gave up.
+const FREE_ROOT: &str = "\
+rm -f /filler* && sync -f /etc && for unit in $(systemctl --failed --plain --no-legend | cut -d ' ' -f 1); do
+  systemctl reset-failed $unit; systemctl start --no-block $unit
+done";
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Fault {
     PowerCut,
+    /// All nodes lose power at once.
+    Blackout,
     /// The storage or the cluster network.
     LinkDown(&'static str),
     BrickDies,
@@ -15,6 +29,13 @@ pub enum Fault {
     /// All connections to the node's brick are reset.
     BrickIsReset,
     UnitDies(&'static str),
+    DaemonHangs,
+    DatabaseHangs,
+    /// The disk of the brick completes no write.
+    DiskStalls,
+    RootIsFull,
+    /// A file that is written through the node's mount fills all bricks.
+    VolumeIsFull,
 }
 
 impl Fault {
@@ -30,6 +51,15 @@ impl Fault {
             }
             Self::BrickIsReset => "ss -HtK state established 'sport >= 49152 and dport != 24007'".into(),
             Self::UnitDies(unit) => format!("systemctl kill --kill-whom=main --signal=KILL {unit}"),
+            Self::Blackout => return drop(lab.run_for_all("cut")),
+            Self::DaemonHangs => format!("{SIGNAL_DAEMON} STOP"),
+            Self::DatabaseHangs => "kill -STOP $(pidof postgres)".into(),
+            Self::DiskStalls => "mountpoint -q /glvol00 && fsfreeze --freeze /glvol00".into(),
+            // ext4 returns some reserved blocks after a sync.
+            Self::RootIsFull => {
+                "fallocate -l 16G /filler; for _ in 1 2; do head -c 1G /dev/zero >>/filler2; sync -f /etc; done".into()
+            }
+            Self::VolumeIsFull => format!("{IS_MOUNTED} || exit\n{FILL_VOLUME}"),
         };
         lab.try_sh(node, &command);
     }
@@ -39,7 +69,15 @@ impl Fault {
         match self {
             // Corosync's unit does not restart it, and neither does Pacemaker 3. systemd restarts the other units.
             Self::UnitDies("corosync") => drop(lab.try_sh(node, "systemctl start corosync")),
-            Self::PowerCut | Self::BrickIsReset | Self::UnitDies(_) => {}
+            Self::PowerCut | Self::Blackout | Self::BrickIsReset | Self::UnitDies(_) => {}
+            Self::DaemonHangs => drop(lab.try_sh(node, &format!("{SIGNAL_DAEMON} CONT"))),
+            Self::DatabaseHangs => drop(lab.try_sh(node, "kill -CONT $(pidof postgres)")),
+            Self::DiskStalls => drop(lab.try_sh(node, "fsfreeze --unfreeze /glvol00")),
+            Self::RootIsFull => lab.wait_until(node, FREE_ROOT),
+            Self::VolumeIsFull => {
+                let delete = format!("{IS_MOUNTED} && rm -f /gldata00/filler");
+                wait_for("the file is deleted", || NODES.iter().any(|node| lab.try_sh(node, &delete).code == 0));
+            }
             Self::LinkDown(network) => drop(lab.run(&["link", node, "up", network])),
             Self::BrickHangs => drop(lab.try_sh(node, &format!("kill -CONT {BRICK}"))),
             Self::BrickIsFull => {

@@ -4,4 +4,5 @@ pub mod cluster;
 pub mod double_faults;
 pub mod faults;
 pub mod sessions;
+mod synced_names;
 pub mod takeover;

@@ -28,5 +28,6 @@ fn a_session_survives_each_loss_of_one_replica() {
     cluster.lab.bricklayer(&["node", "resume", standby, &cluster.spec]).exits(0);
     cluster.wait_until_resynced();
     survive(&cluster, Fault::BrickDies, (active, standby));
-    assert_eq!(cluster.assert_intact(client), 1, "the client has lost its session");
+    cluster.assert_undisturbed(client);
+    cluster.lab.keep_for_next_test();
 }

@@ -39,7 +39,7 @@ pub fn move_to_lockstep_and_back(release: Release) {
     survive(&cluster, Fault::BrickDies, (active, standby));
     let log = client.stop();
     log.assert_no_rows_lost(lab, VIP);
-    assert_eq!(log.sessions(), 1, "the client has lost its session");
+    log.assert_undisturbed();
 
     let client = cluster.start_client();
     Fault::BrickIsReset.cause(lab, standby);
