@@ -9,4 +9,5 @@
 mod functional;
 mod harness;
 mod soak;
+mod suites;
 mod timing;

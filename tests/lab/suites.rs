@@ -1,0 +1,26 @@
+//! The gate skips the tests in `soak`, so each needs a suite that `tests/soak/run` runs.
+
+use std::fs;
+
+use crate::docs::root;
+
+const MODULE: &str = "lab::soak::";
+
+#[test]
+fn every_soak_test_belongs_to_a_suite() {
+    let files = fs::read_dir(root().join("tests/soak")).unwrap();
+    let scripts: String = files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect();
+    let words = scripts.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':');
+    let filters: Vec<_> = words.filter(|word| word.starts_with(MODULE) && *word != MODULE).collect();
+
+    #[expect(clippy::disallowed_methods, reason = "only the test program can list its tests")]
+    let mut program = std::process::Command::new(std::env::current_exe().unwrap());
+    let list =
+        String::from_utf8(program.args(["--list", "--format=terse", "soak::"]).output().unwrap().stdout).unwrap();
+    for test in list.lines() {
+        assert!(filters.iter().any(|filter| test.starts_with(filter)), "no script in tests/soak runs {test}");
+    }
+    for filter in filters {
+        assert!(list.contains(filter), "{filter} in tests/soak selects no test");
+    }
+}
