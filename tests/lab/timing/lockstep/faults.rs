@@ -8,7 +8,7 @@ const SIGNAL_DAEMON: &str = "systemctl kill --kill-whom=main bricklayer-lockstep
 const IS_MOUNTED: &str = "grep -q ' /gldata00 fuse' /proc/mounts";
 /// A brick checks its free space only every 5 s.
 const FILL_VOLUME: &str = "\
-fallocate -l $(($(df -k --output=avail /gldata00 | tail -n 1) - 16384))k /gldata00/filler
+fallocate -l $(($(df -k --output=avail /glvol00 | tail -n 1) - 8192))k /gldata00/filler
 head -c 100M /dev/zero >>/gldata00/filler; sleep 8";
 /// A node that has booted with a full disk can have units that gave up.
 const FREE_ROOT: &str = "\
@@ -55,10 +55,7 @@ impl Fault {
             Self::DaemonHangs => format!("{SIGNAL_DAEMON} STOP"),
             Self::DatabaseHangs => "kill -STOP $(pidof postgres)".into(),
             Self::DiskStalls => "mountpoint -q /glvol00 && fsfreeze --freeze /glvol00".into(),
-            // ext4 returns some reserved blocks after a sync.
-            Self::RootIsFull => {
-                "fallocate -l 16G /filler; for _ in 1 2; do head -c 1G /dev/zero >>/filler2; sync -f /etc; done".into()
-            }
+            Self::RootIsFull => "fallocate -l 16G /filler; head -c 1G /dev/zero >>/filler2; sync -f /etc".into(),
             Self::VolumeIsFull => format!("{IS_MOUNTED} || exit\n{FILL_VOLUME}"),
         };
         lab.try_sh(node, &command);
