@@ -19,6 +19,7 @@ pub enum Next<'a> {
     Enable(&'a ServiceName),
     Disable(&'a ServiceName),
     Restart(&'a ServiceName),
+    Freeze(&'a ServiceName),
     Unfreeze(&'a ServiceName),
     Forget(&'a ServiceName),
     /// The service and the node. Either can be a placeholder, if the user has to choose.
@@ -52,6 +53,7 @@ impl fmt::Display for Next<'_> {
             Self::Enable(service) => write!(f, "service enable {service}"),
             Self::Disable(service) => write!(f, "service disable {service}"),
             Self::Restart(service) => write!(f, "service restart {service}"),
+            Self::Freeze(service) => write!(f, "service freeze {service}"),
             Self::Unfreeze(service) => write!(f, "service unfreeze {service}"),
             Self::Forget(service) => write!(f, "service forget {service}"),
             Self::Recover(service, from) => write!(f, "service recover {service} --from {from}"),

@@ -53,10 +53,34 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &
             status.notices.push(uncovered(name, &format!("run {} to turn that on", cx.suggest(Next::Apply))));
         } else if needs_record(cx, name, volume) {
             degraded.extend(reasons(cx, pacemaker, name, volume));
+            degraded.extend(without_fencing(cx, pacemaker, name));
             let remount = remount_notice(cx, pacemaker, name, volume);
             status.notices.extend(remount.map(|(message, hint)| format!("{message}; {hint}")));
         }
     }
+}
+
+/// Pacemaker fences no node while it manages no resource (`any_managed_resources` in its scheduler). Fence devices
+/// count as resources, but a watchdog does not.
+fn without_fencing(cx: &PlanContext<'_>, pacemaker: &PacemakerState, volume: &VolumeName) -> Option<String> {
+    let state = &pacemaker.state;
+    let service = desired::service(cx.spec, volume).filter(|service| !state.is_group_stopped(service.as_str()))?;
+    let (cause, fix) = if state.maintenance {
+        let freeze = cx.suggest(Next::Freeze(service));
+        (
+            "in maintenance mode",
+            format!("run {freeze} instead, and then `crm_attribute --name maintenance-mode --delete` on a node"),
+        )
+    } else if state.resources.iter().any(|resource| resource.managed) {
+        return None;
+    } else if pacemaker.cib.is_frozen(service.as_str()) {
+        ("while it manages no resource", format!("run {}", cx.suggest(Next::Unfreeze(service))))
+    } else {
+        ("while it manages no resource", "let it manage one again, such as a fence device".to_owned())
+    };
+    Some(format!(
+        "a fault of the other node would hang service {service}, because Pacemaker does not fence {cause}: {fix}"
+    ))
 }
 
 /// A notice for each mounted volume with two replicas that the promise of lockstep does not cover. `observed` has the

@@ -4,6 +4,7 @@ mod faults;
 mod interrupted;
 mod leave;
 mod switch;
+mod unmanaged;
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
