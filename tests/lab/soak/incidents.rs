@@ -36,10 +36,12 @@ fn wait_for_status(cluster: &Cluster, code: i32, words: &str) {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_node_that_is_put_back_to_a_snapshot_does_not_overwrite_the_newer_replica() {
     let cluster = Cluster::deploy();
-    let client = cluster.start_client();
     cluster.take_snapshot("node01");
+    let client = cluster.start_client();
+    cluster.lab.sh(cluster.active_and_standby().0, "cd /gldata00 && echo kept >later && sync later .");
     Fault::Blackout.cause(&cluster.lab, "node01");
     cluster.restore_snapshot("node01");
+    assert_eq!(cluster.lab.sh(cluster.active_and_standby().0, "cat /gldata00/later"), "kept\n");
     cluster.assert_intact(client);
     cluster.lab.keep_for_next_test();
 }

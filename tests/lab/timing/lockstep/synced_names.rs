@@ -30,7 +30,7 @@ fn a_rename_in_each_of_two_outages_leaves_equal_replicas() {
 }
 
 /// No client runs, because the `fsync` of any file would save the rename too. This is the last test of its cluster, so
-/// it does not wait for the resync.
+/// it does not wait for the resync. It fails with `LAB_BRICK_OPTIONS=defaults`, which leaves out `dirsync`.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_synced_rename_survives_a_blackout() {
