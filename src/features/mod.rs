@@ -19,6 +19,7 @@ pub mod postgresql;
 pub(crate) mod removal;
 mod resource_type;
 pub mod rgmanager;
+pub(crate) mod supervisor;
 mod systemd;
 pub mod tls;
 pub mod watchdog;
@@ -123,6 +124,7 @@ static SECTIONS: &[&dyn Feature] = &[
     &access::VolumeAccess,
     &tls::Encryption,
     &watchdog::Watchdogs,
+    &supervisor::Supervisor,
     &backups::Backups,
     &migration::Migrations,
     &pool_upgrade::PoolUpgrade,

@@ -148,6 +148,10 @@ fn is_upgrade(step: &Value) -> bool {
             "file//data/pgsql/bricklayer-libc/",
             "unit/bricklayer-lockstep-",
             "guard/",
+            "file//etc/apt/apt.conf.d/60bricklayer/",
+            "file//etc/systemd/system/bricklayer-supervisor.service/",
+            "file//etc/systemd/system/pacemaker.service.d/bricklayer.conf/",
+            "unit/bricklayer-supervisor.",
         ]
         .iter()
         .any(|start| id.starts_with(start)),

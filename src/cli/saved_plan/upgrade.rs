@@ -10,7 +10,10 @@ use crate::desired::{Resource, Spec};
 use crate::model::Interval;
 
 /// The paths of the files whose text is part of bricklayer, or their beginnings.
-const OWN_FILES: [&str; 4] = [
+const OWN_FILES: [&str; 7] = [
+    "/etc/apt/apt.conf.d/60bricklayer",
+    "/etc/systemd/system/bricklayer-supervisor.service",
+    "/etc/systemd/system/pacemaker.service.d/bricklayer.conf",
     "/etc/needrestart/conf.d/bricklayer.conf",
     "/usr/local/lib/bricklayer/",
     "/usr/lib/ocf/resource.d/bricklayer/",
@@ -41,6 +44,7 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
     match (program(command), command.args.first()) {
         ("write-file", Some(path)) => !OWN_FILES.iter().any(|own| path.starts_with(own)),
         ("record-libc", _) => false,
+        ("systemctl", _) if step.id.starts_with("unit/bricklayer-supervisor.") => false,
         ("systemctl", Some(verb)) => !(verb == "daemon-reload" && step.id.starts_with("guard/")),
         ("install-packages", _) => {
             let packages = || resources(spec).flat_map(|resource| resource.settings().packages());

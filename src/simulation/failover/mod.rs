@@ -18,6 +18,7 @@ mod retire;
 mod secrets;
 mod service_changes;
 pub(crate) mod shapes;
+mod supervisor;
 mod time_limit;
 mod tls;
 mod upgrade;

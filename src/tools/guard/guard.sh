@@ -15,7 +15,8 @@
 #
 # guard stop: ends the bricks. systemd leaves them alone, so that they survive a crash of glusterd; but a node that
 # shuts down must end them before its network, or clients wait for them until the ping-timeout. Where glusterd has
-# exited by itself (systemd sets no MAINPID), its package is being upgraded, and the bricks go on.
+# exited by itself (systemd sets no MAINPID), the bricks go on. An update of Debian's package restarts the unit, and so
+# ends them.
 set -u
 LC_ALL=C
 export LC_ALL

@@ -7,7 +7,11 @@ if systemctl is-active --quiet corosync.service; then
   echo 'Corosync still runs' >&2
   exit 75
 fi
-for unit in bricklayer-join pacemaker corosync-qdevice sbd corosync; do disable "$unit.service"; done
+for unit in bricklayer-join bricklayer-supervisor pacemaker corosync-qdevice sbd corosync; do disable "$unit.service"; done
+if systemctl is-active --quiet bricklayer-supervisor.service; then systemctl stop bricklayer-supervisor.service; fi
+rm -f -- /etc/systemd/system/bricklayer-supervisor.service /etc/systemd/system/pacemaker.service.d/bricklayer.conf \
+  /etc/apt/apt.conf.d/60bricklayer /usr/local/lib/bricklayer/supervisor
+systemctl daemon-reload
 if [ "$1" = stop ]; then
   disable glusterd.service
   if systemctl is-active --quiet glusterd.service; then systemctl stop glusterd.service; fi

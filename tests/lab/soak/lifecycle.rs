@@ -57,7 +57,7 @@ impl Life {
     #[track_caller]
     fn assert_cleaned(&self, node: &str) {
         self.lab.sh(node, "test ! -e /etc/corosync/authkey && test -z \"$(ls /etc/bricklayer/secrets)\"");
-        for unit in ["corosync", "pacemaker", "bricklayer-join", "glusterd"] {
+        for unit in ["corosync", "pacemaker", "bricklayer-join", "bricklayer-supervisor", "glusterd"] {
             self.lab.sh(node, &format!("! systemctl is-enabled {unit} && ! systemctl is-active {unit}"));
         }
     }

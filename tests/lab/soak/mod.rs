@@ -25,6 +25,7 @@ mod removal;
 mod replace_node;
 mod security;
 mod shapes;
+mod supervisor;
 mod update;
 mod upgrade;
 mod volume_features;

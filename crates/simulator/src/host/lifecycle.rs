@@ -26,6 +26,15 @@ pub fn retire_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
     systemctl(world, at, &Call { args: &units, stdin: "" });
     let node = world.node_mut(at);
     node.pacemaker.cib = None;
+    node.units.remove("bricklayer-supervisor.service");
+    for path in [
+        "/etc/systemd/system/bricklayer-supervisor.service",
+        "/etc/systemd/system/pacemaker.service.d/bricklayer.conf",
+        "/etc/apt/apt.conf.d/60bricklayer",
+        "/usr/local/lib/bricklayer/supervisor",
+    ] {
+        node.files.remove(path);
+    }
     node.files.retain(|path, file| {
         let is_secret = devices.iter().any(|device| path.starts_with(&format!("/etc/bricklayer/secrets/{device}.")));
         let is_own_conf = path == "/etc/corosync/corosync.conf" && file.text.starts_with("# bricklayer:");

@@ -18,7 +18,9 @@ const FOLDERS: [&str; 6] = [
     "/usr/lib/ocf/resource.d/bricklayer",
     "/usr/local/lib/bricklayer",
 ];
-const PREFIXES: [&str; 5] = [
+const PREFIXES: [&str; 7] = [
+    "/etc/apt/apt.conf.d/60bricklayer",
+    "/etc/systemd/system/pacemaker.service.d/bricklayer.conf",
     "/etc/systemd/system/bricklayer-",
     "/etc/systemd/system/glusterd.service.d/bricklayer.conf",
     "/etc/needrestart/conf.d/bricklayer.conf",

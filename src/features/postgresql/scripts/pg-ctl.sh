@@ -18,6 +18,8 @@
 set -u
 LC_ALL=C
 export LC_ALL
+# The supervisor protects the postmaster from the OOM killer. With this variable, its children give that up.
+export PG_OOM_ADJUST_FILE=/proc/self/oom_score_adj
 
 data='' log='' action=''
 for word; do

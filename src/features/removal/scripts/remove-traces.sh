@@ -10,6 +10,7 @@ for path in $files; do
     exit 3
   fi
 done
+systemctl stop bricklayer-supervisor.service 2>/dev/null || :
 # A drill that was killed leaves these.
 systemctl stop bricklayer-drill.service 2>/dev/null || :
 nft delete table inet bricklayer-drill 2>/dev/null || :

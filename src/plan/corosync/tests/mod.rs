@@ -7,12 +7,14 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use crate::desired::{Spec, corosync_conf};
+use crate::features::supervisor;
 use crate::model::{
     Allow, Answer, Cause, Command, Facts, Failure, Intent, NodeName, Outcome, Output, Plan, PlannedStep, Risk,
     StepState, SubjectKind, Work,
 };
 use crate::observed::systemd_units::QDEVICE;
 use crate::tools::corosync::{self, join_unit};
+use crate::tools::node::Family;
 
 const FILE: &str = "\
 apiVersion: bricklayer/v1
@@ -140,8 +142,8 @@ impl FakeNode {
                 says(head + &packages.iter().filter(|name| **name != "needrestart").map(line).collect::<String>())
             }
             ("systemctl", ["show", _, units @ ..]) => says(units.iter().map(|unit| self.unit(unit)).collect()),
-            ("cat", [path]) => match self.files.get(*path) {
-                Some(text) => says(text.clone()),
+            ("cat", [path]) => match self.file(path) {
+                Some(text) => says(text.to_owned()),
                 None => fails(1, "cat: No such file or directory"),
             },
             ("query-authkey", []) => {
@@ -167,14 +169,21 @@ impl FakeNode {
         }))
     }
 
+    /// Every node already has the supervisor.
+    fn file(&self, path: &str) -> Option<&str> {
+        let of_supervisor = supervisor::files::all(Family::Debian).find(|(own, _)| *own == path).map(|(_, text)| text);
+        self.files.get(path).map(String::as_str).or(of_supervisor)
+    }
+
     fn unit(&self, name: &str) -> String {
         let active = match name {
             "corosync.service" | "pacemaker.service" => self.runs.is_some(),
             join_unit::UNIT => self.joins,
             QDEVICE => self.device.is_some(),
-            _ => false,
+            _ => name == supervisor::files::UNIT,
         };
-        let (active, at_boot) = (if active { "active" } else { "inactive" }, self.at_boot.contains(&name));
+        let active = if active { "active" } else { "inactive" };
+        let at_boot = self.at_boot.contains(&name) || name == supervisor::files::UNIT;
         let at_boot = if at_boot { "enabled" } else { "disabled" };
         format!(
             "Id={name}\nLoadState=loaded\nActiveState={active}\nUnitFileState={at_boot}\nNeedDaemonReload=no\n\

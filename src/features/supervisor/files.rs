@@ -1,0 +1,37 @@
+//! The files that the supervisor needs on a node.
+
+use std::sync::LazyLock;
+
+use crate::tools::node::Family;
+
+pub(super) const PROGRAM_FILE: &str = "/usr/local/lib/bricklayer/supervisor";
+pub(crate) const UNIT: &str = "bricklayer-supervisor.service";
+
+/// Each module follows those that it imports.
+const MODULES: [&str; 6] = [
+    include_str!("supervisor/process.py"),
+    include_str!("supervisor/storage_clock.py"),
+    include_str!("supervisor/postgresql.py"),
+    include_str!("supervisor/memory.py"),
+    include_str!("supervisor/cluster.py"),
+    include_str!("supervisor/__main__.py"),
+];
+
+/// One file is replaced at once, so an interrupted run never leaves modules of two releases.
+static PROGRAM: LazyLock<String> = LazyLock::new(|| {
+    let lines = MODULES.iter().flat_map(|module| ["\n\n"].into_iter().chain(module.split_inclusive('\n')));
+    let lines = lines.filter(|line| !line.starts_with("from .") && !line.starts_with("from __future__"));
+    [include_str!("supervisor/__init__.py")].into_iter().chain(lines).collect()
+});
+
+/// The paths and texts of the files that systemd reads.
+pub(super) const OF_SYSTEMD: [(&str, &str); 2] = [
+    ("/etc/systemd/system/bricklayer-supervisor.service", include_str!("supervisor.service")),
+    ("/etc/systemd/system/pacemaker.service.d/bricklayer.conf", include_str!("pacemaker.conf")),
+];
+
+/// The paths and texts of all files for a node of `family`.
+pub(crate) fn all(family: Family) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let of_apt = (family == Family::Debian).then_some(("/etc/apt/apt.conf.d/60bricklayer", include_str!("apt.conf")));
+    [(PROGRAM_FILE, PROGRAM.as_str())].into_iter().chain(OF_SYSTEMD).chain(of_apt)
+}

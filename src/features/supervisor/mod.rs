@@ -1,0 +1,87 @@
+//! Protects services from hangs, the OOM killer, package updates and the order of a shutdown.
+//!
+//! Pacemaker's timeouts must outlast a slow fencing, so they find a hang only after minutes. A daemon beside Pacemaker
+//! finds it sooner. It is no part of a resource agent, because another agent or parameter would restart the service.
+
+pub(crate) mod files;
+
+use super::feature::Feature;
+use super::postgresql::lookups;
+use crate::desired::{Spec, conditions};
+use crate::model::{Difference, Next, NodeName, Place, Sentence, Step, Subject, SubjectKind, Verb};
+use crate::observed::corosync::CorosyncState;
+use crate::observed::{PlanContext, systemd_units};
+use crate::plan::files::ensure_text;
+use crate::plan::planner::Assessment;
+use crate::tools::{node, pacemaker, systemd};
+use files::UNIT;
+
+pub(super) struct Supervisor;
+
+impl Feature for Supervisor {
+    fn units(&self, spec: &Spec) -> &'static [&'static str] {
+        if spec.has_manager() { &[UNIT] } else { &[] }
+    }
+
+    fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        for name in nodes(cx) {
+            let family = cx.node_facts(name).known().map_or(node::Family::Other, |facts| facts.family);
+            for (path, text) in files::all(family) {
+                ensure_text(cx, (path, name), text, node::write, found);
+            }
+            let step = start(cx, name, found);
+            found.steps.extend(step);
+        }
+    }
+
+    fn notices(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        let is_unsupervised = |name: &&NodeName| {
+            let units = systemd_units::of_node(cx, name);
+            let runs = |unit| Some(units.known()?.get(unit)?.active());
+            runs(systemd_units::PACEMAKER) == Some(true) && runs(UNIT) == Some(false)
+        };
+        let notice = |name| {
+            let apply = cx.suggest(Next::Apply);
+            format!("the supervisor does not run on {name}, so a database can hang there for minutes: run {apply}")
+        };
+        lookups::nodes(cx.spec).into_iter().filter(is_unsupervised).map(notice).collect()
+    }
+}
+
+/// An adopted cluster keeps its settings, except on the nodes of a `postgresql` resource.
+fn nodes<'a>(cx: &'a PlanContext<'a>) -> Vec<&'a NodeName> {
+    match CorosyncState::observed(cx) {
+        None => Vec::new(),
+        Some(state) if state.is_adopted() => lookups::nodes(cx.spec).into_iter().collect(),
+        Some(state) => state.nodes.iter().filter(|(_, it)| it.conf.known().is_some()).map(|(name, _)| *name).collect(),
+    }
+}
+
+/// Enabling the unit also makes systemd read Pacemaker's drop-in, which needs no restart.
+fn start(cx: &PlanContext<'_>, name: &NodeName, found: &Assessment) -> Option<Step> {
+    let units = systemd_units::of_node(cx, name);
+    let units = units.known()?;
+    let unit = units.get(UNIT)?;
+    let written = files::OF_SYSTEMD.map(|(path, _)| conditions::file_written(path, name));
+    let is_outdated = unit.needs_reload
+        || units.get(systemd_units::PACEMAKER).is_some_and(|unit| unit.needs_reload)
+        || written.iter().any(|condition| found.is_planned(condition));
+    let (action, why) = if !unit.active() {
+        let seen = if unit.loaded { unit.active_state.as_str() } else { "not installed" };
+        ("start", Difference::state(UNIT, seen, "active"))
+    } else if !unit.enabled {
+        ("enable", Difference::state("at boot", "disabled", "enabled"))
+    } else if is_outdated {
+        ("reload the units of", Difference::file(UNIT, true))
+    } else {
+        return None;
+    };
+    let summary = Sentence::new(format!("{action} the supervisor")).on(name);
+    let subject = Subject::on(SubjectKind::Unit, UNIT, name);
+    let step = Step::run(&subject, Verb::Start, summary, Place::On(name.clone()), systemd::enable_now(UNIT))
+        .because(why)
+        .requires(conditions::file_written(files::PROGRAM_FILE, name))
+        // Its package depends on Python.
+        .requires(conditions::package_installed(name, pacemaker::DAEMON));
+    Some(written.into_iter().fold(step, Step::requires))
+}

@@ -1,0 +1,6 @@
+"""bricklayer: the supervisor kills a database that hangs, and protects daemons from the OOM killer.
+
+The modules of this package are installed as one file, without their imports of each other.
+"""
+
+from __future__ import annotations

@@ -1,0 +1,49 @@
+"""`supervisor run` is the daemon. Pacemaker's unit runs `supervisor delay-shutdown` after its stop."""
+
+import itertools
+import sys
+import time
+from contextlib import suppress
+from pathlib import Path
+
+from .cluster import delay_shutdown, is_managed
+from .memory import protect, protect_daemons
+from .postgresql import Server, postmasters
+from .process import Process, kill_tree
+
+
+def supervise(server: Server, process: Process) -> None:
+    if server.can_be_protected:
+        protect(process)
+    if not server.is_dying and server.hangs(process):
+        # The answer of Pacemaker can take long, so the server gets another check.
+        if is_managed(server.resource) and not server.has_woken(process):
+            print(f"{server.resource} hangs although its storage works: killing it, so that Pacemaker restarts it")
+            server.is_dying = True
+        server.clock.reset()
+    if server.is_dying:
+        kill_tree(process)
+
+
+def run() -> None:
+    """Returns when `apply` has replaced this program. systemd then starts the new one."""
+    program = Path(sys.argv[0])
+    installed = program.stat().st_mtime_ns
+    servers: dict[tuple[int, int], Server] = {}
+    for second in itertools.count():
+        if program.stat().st_mtime_ns != installed:
+            return
+        if second % 10 == 0:
+            protect_daemons()
+        known, servers = servers, {}
+        for process, address in postmasters():
+            # The process can exit at any time, which also empties its environment.
+            with suppress(FileNotFoundError, ProcessLookupError, KeyError):
+                key = (process.pid, process.start_time)
+                servers[key] = known.get(key) or Server(process, address)
+                supervise(servers[key], process)
+        time.sleep(1)
+
+
+if __name__ == "__main__":
+    {"run": run, "delay-shutdown": delay_shutdown}[sys.argv[1]]()
