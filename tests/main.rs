@@ -24,5 +24,6 @@ mod secrets;
 mod shipped_specs;
 mod ssh;
 mod status_page;
+mod verify;
 mod volume_features;
 mod watch;

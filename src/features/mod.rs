@@ -22,6 +22,7 @@ pub mod rgmanager;
 pub(crate) mod supervisor;
 mod systemd;
 pub mod tls;
+pub mod verify;
 pub mod watchdog;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -126,6 +127,7 @@ static SECTIONS: &[&dyn Feature] = &[
     &watchdog::Watchdogs,
     &supervisor::Supervisor,
     &backups::Backups,
+    &verify::Verifications,
     &migration::Migrations,
     &pool_upgrade::PoolUpgrade,
     &addresses::StorageAddresses,

@@ -65,6 +65,7 @@ pub use reports::status::{
     MemberStatus, MountStatus, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus, ServiceList,
     ServiceStatus, Status, VolumeStatus, fencing_time,
 };
+pub use reports::verification::{ReplicaDifference, ReplicaDifferenceKind, Verification, VerifyReport};
 pub use secret_ref::{SecretError, SecretRef};
 pub use sentence::{Phrase, Sentence};
 pub use size::human_size;

@@ -31,7 +31,7 @@ use std::borrow::Cow;
 use crate::desired::{ClusterState, Spec};
 use crate::features;
 use crate::features::rgmanager::{self, state::Rgmanager};
-use crate::features::{migration, tls};
+use crate::features::{migration, tls, verify};
 use crate::model::{Blocked, Cause, Facts, Intent, Next, PendingQueries, Plan, Risk, SpecArguments, Step, Verb, Work};
 use crate::observed::omitted::{OmissionConflict, OmittedObjects};
 use crate::observed::{PlanContext, resource_ids};
@@ -56,6 +56,7 @@ static PLANNERS: &[&dyn Planner] = &[
     &pacemaker::PacemakerPlanner,
     &requests::InPacemaker,
     &FollowsShapes(lockstep::Lockstep),
+    &verify::planner::VerifyTimers,
     &requests::OnNodes,
 ];
 

@@ -224,6 +224,7 @@ impl StateNormalizer<'_> {
                 indexed,
                 files,
                 blames,
+                has_corrupt_file: _,
                 split_brain,
                 crawl_ms,
                 process,

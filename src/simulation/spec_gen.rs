@@ -99,6 +99,7 @@ fn volume(rng: &mut Rng, spec: &Spec, name: &VolumeName) -> Volume {
         lockstep: None,
         lockstep_by_default: false,
         clients: None,
+        verify: None,
         open_by_default: false,
         allow_root_partition: storage == BrickStorage::Root,
         state,

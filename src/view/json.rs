@@ -79,7 +79,9 @@ mod tests {
     use schemars::JsonSchema;
     use schemars::generate::SchemaSettings;
 
-    use super::super::{apply_report, benchmark, drill, import_report, outage_history, plan_text, status};
+    use super::super::{
+        apply_report, benchmark, drill, import_report, outage_history, plan_text, status, verification,
+    };
     use super::*;
     use crate::model::{
         BackupList, BackupName, BackupOutcome, RepositoryContents, ServiceList, ServicePhase, StoredBackup,
@@ -138,6 +140,12 @@ mod tests {
     fn the_drill_schema_is_up_to_date() {
         let document = Document::new(drill::tests::sample_drill(), None);
         assert_schema("drill", "Output of `bricklayer drill -o json`", &document);
+    }
+
+    #[test]
+    fn the_verify_schema_is_up_to_date() {
+        let document = Document::new(verification::tests::sample_report(), None);
+        assert_schema("verify", "Output of `bricklayer volume verify -o json`", &document);
     }
 
     #[test]

@@ -23,6 +23,7 @@ pub mod runbook;
 pub mod status;
 pub mod status_page;
 mod text;
+pub mod verification;
 
 use std::io::{self, BufRead, BufReader, ErrorKind, IsTerminal, Write};
 

@@ -2,9 +2,9 @@
 
 use jiff::Timestamp;
 
-use super::drill;
 use super::plan_text::heading;
 use super::text::{Paint, Piece, TextStyle, WrappedText, clean, format_age};
+use super::{drill, verification};
 use crate::model::{
     BackupStatus, BrickStatus, CertificateStatus, DrillStatus, FailoverStatus, FencedStatus, FencingStatus, Finding,
     Health, Installed, LockstepStatus, ManagerStatus, MemberPhase, MemberStatus, MountStatus, NodeFailure, NodeName,
@@ -61,6 +61,7 @@ pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String 
     write_table(&mut page, ["SEEN BY", "PEER", "STATE", "CONNECTED"], pool.iter().flat_map(peer_rows));
     write_table(&mut page, ["VOLUME", "TYPE", "STATE", "TO HEAL"], volumes.iter().map(volume_row));
     write_table(&mut page, ["REPLICA", "VOLUME", "CURRENT", "ALONE SINCE"], volumes.iter().flat_map(replica_rows));
+    write_table(&mut page, ["VOLUME", "VERIFIED", "CONTENTS", "RESULT"], volumes.iter().filter_map(verification_row));
     write_table(&mut page, ["BRICK", "VOLUME", "ONLINE", "PID", "PENDING", "FREE"], bricks.iter().map(brick_row));
     write_table(&mut page, ["MOUNT", "VOLUME", "PATH", "NODE", "MOUNTED"], mounts.iter().map(mount_row));
     write_table(&mut page, ["CERTIFICATE", "NODE", "EXPIRES", "DAYS LEFT"], certificates.iter().map(certificate_row));
@@ -190,11 +191,17 @@ fn peer_rows(pool: &PoolView) -> Vec<[Cell; 4]> {
 }
 
 fn volume_row(volume: &VolumeStatus) -> [Cell; 4] {
-    let VolumeStatus { name, shape, state, heal_pending, split_brain: _, lockstep: _ } = volume;
+    let VolumeStatus { name, shape, state, heal_pending, split_brain: _, lockstep: _, verification: _ } = volume;
     let state = state.map_or_else(unknown, |state| {
         (if state == VolumePhase::Started { Paint::Good } else { Paint::Warn }, state.to_string())
     });
     [plain(name), plain(shape), state, pending(*heal_pending)]
+}
+
+fn verification_row(volume: &VolumeStatus) -> Option<[Cell; 4]> {
+    let last = volume.verification.as_ref()?;
+    let contents = plain(if last.contents { "yes" } else { "no" });
+    Some([plain(&volume.name), plain(last.ended), contents, verification::verdict(last)])
 }
 
 fn replica_rows(volume: &VolumeStatus) -> Vec<[Cell; 4]> {
@@ -387,6 +394,7 @@ pub(crate) mod tests {
                 PoolView { node: node("node02"), peers: None },
             ],
             volumes: vec![VolumeStatus {
+                verification: None,
                 lockstep: None,
                 name: data.clone(),
                 shape: "replica 2".into(),

@@ -161,6 +161,9 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "bench-database",
     // A simulated volume has no contents. The lab's tests of backups run it.
     "backup",
+    // The same holds for these. `tests/soak/verify` runs them.
+    "query-verify",
+    "remove-verify",
     // They need a stopped pool. `tests/scripts` tests them, and the lab's test of new storage addresses runs them.
     "query-store",
     "rewrite-store",

@@ -84,9 +84,19 @@ fn the_schema_and_the_loader_reject_the_same_malformed_specs() {
 #[test]
 #[ignore = "needs a validator, see CONTRIBUTING.md"]
 fn the_output_schemas_accept_documents_with_every_variant() {
-    for name in
-        ["plan", "report", "history", "services", "status", "import", "bench", "drill", "backups", "backup-outcome"]
-    {
+    for name in [
+        "plan",
+        "report",
+        "history",
+        "services",
+        "status",
+        "import",
+        "bench",
+        "drill",
+        "backups",
+        "backup-outcome",
+        "verify",
+    ] {
         let snapshot = page(&format!("src/view/snapshots/bricklayer__view__json__tests__{name}.snap"));
         assert_eq!(errors(name, snapshot.splitn(3, "---\n").nth(2).unwrap()), "", "{name}");
     }

@@ -11,7 +11,7 @@ use crate::postgresql::{catalog, data_directory, upgrade};
 use crate::program::{self, Call};
 use crate::systemd::systemctl;
 use crate::tls::scripts as tls;
-use crate::{NodeName, Output, World, backups, drill, rgmanager};
+use crate::{NodeName, Output, World, backups, drill, rgmanager, verify};
 
 /// A fake program. It changes the simulated cluster and prints the same as the real program.
 type Fake = fn(&mut World, &NodeName, &Call<'_>) -> Output;
@@ -95,6 +95,9 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "go-on-alone" => |world, node, _| gluster::service::go_on_alone(world, node),
         lockstep::unit::PROGRAM if world.nodes[node].files.contains_key(name) => lockstep::commands::run_command,
         backups::PROGRAM if world.nodes[node].files.contains_key(name) => backups::script,
+        verify::PROGRAM if world.nodes[node].files.contains_key(name) => verify::program,
+        "query-verify" => verify::query,
+        "remove-verify" => verify::remove,
         "lease" => lease::lease,
         "drill" => drill::scripts::drill,
         "query-drill" => drill::scripts::query,

@@ -30,6 +30,7 @@ mod store;
 mod systemd;
 mod time;
 mod tls;
+mod verify;
 mod world;
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use crate::pacemaker::{election, join_script, partition};
 use crate::systemd::activation;
 use crate::systemd::state::Active;
 use crate::world::node::{Node, Power};
-use crate::{NodeName, World, backups, drill, lockstep, postgresql};
+use crate::{NodeName, World, backups, drill, lockstep, postgresql, verify};
 
 /// The longest step in which time advances. The order of events within a step is not simulated.
 const STEP_MS: u64 = 500;
@@ -46,6 +46,7 @@ fn step(world: &mut World, ms: u64) {
     self_heal::run_self_heal(world, before, now);
     postgresql::upgrade::run_units(world);
     backups::run_timers(world, before);
+    verify::run_timers(world, before);
 }
 
 /// Boots nodes and restarts services that are due.

@@ -41,6 +41,8 @@ enum SchemaFormat {
     Backups,
     /// The output of the other commands below `backup`, with `-o json`
     BackupOutcome,
+    /// The output of `volume verify -o json`
+    Verify,
 }
 
 pub fn run(args: &SchemaArgs, ui: &mut Ui) -> Result<Exit, CliError> {
@@ -56,6 +58,7 @@ pub fn run(args: &SchemaArgs, ui: &mut Ui) -> Result<Exit, CliError> {
         SchemaFormat::Drill => include_str!("../../../schemas/drill.json"),
         SchemaFormat::Backups => include_str!("../../../schemas/backups.json"),
         SchemaFormat::BackupOutcome => include_str!("../../../schemas/backup-outcome.json"),
+        SchemaFormat::Verify => include_str!("../../../schemas/verify.json"),
     })?;
     Ok(Exit::Success)
 }

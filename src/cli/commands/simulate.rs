@@ -47,6 +47,8 @@ enum SimulateCommand {
     Reinstall(SimulatedNodeArgs),
     /// Kill Corosync on a node with SIGKILL
     KillCorosync(SimulatedNodeArgs),
+    /// Damage a file in each brick of a node, which only `volume verify` finds
+    Corrupt(SimulatedNodeArgs),
     /// Skip time, so that you do not have to wait
     Pass {
         /// How much time to skip: `30s`, `5m`
@@ -77,6 +79,7 @@ pub fn run(args: &SimulateArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<E
         SimulateCommand::KillCorosync(args) => {
             change_node(ui, global, args, "has no Corosync process", simulator::kill_corosync)
         }
+        SimulateCommand::Corrupt(args) => change_node(ui, global, args, "has a damaged file", World::corrupt_bricks),
         SimulateCommand::Pass { time, path } => {
             let ms = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
             change_world(ui, global, path, |world, _| {

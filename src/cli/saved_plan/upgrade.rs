@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::format::{SavedCommand, SavedDifference, SavedPlan, SavedStep, SavedWork};
 use crate::desired::{Resource, Spec};
+use crate::features::verify;
 use crate::model::Interval;
 
 /// The paths of the files whose text is part of bricklayer, or their beginnings.
@@ -45,6 +46,8 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
         ("write-file", Some(path)) => !OWN_FILES.iter().any(|own| path.starts_with(own)),
         ("record-libc", _) => false,
         ("systemctl", _) if step.id.starts_with("unit/bricklayer-supervisor.") => false,
+        // The single comparison after a takeover has the period 0.
+        (verify::program::FILE, _) => command.args.get(2).is_none_or(|period| period != "0"),
         ("systemctl", Some(verb)) => !(verb == "daemon-reload" && step.id.starts_with("guard/")),
         ("install-packages", _) => {
             let packages = || resources(spec).flat_map(|resource| resource.settings().packages());

@@ -11,6 +11,7 @@ use crate::desired::format::options_schema;
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::features::access::client::VolumeClient;
 use crate::features::migration::state::Migration;
+use crate::features::verify::spec::VerifySchedule;
 use crate::model::{AbsPath, InvalidValue, NodeName};
 use crate::tools::gluster_options::{self, special};
 
@@ -106,6 +107,9 @@ pub struct Volume {
     /// The value of `lockstep` if the spec has none. It depends on other sections, and on the cluster.
     #[serde(skip)]
     pub lockstep_by_default: bool,
+    /// When the nodes compare the replicas. By default, only `bricklayer volume verify` does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verify: Option<VerifySchedule>,
     /// Whether bricks may be on the root file system of a node. Only for trying things out: full bricks then fill up
     /// the root file system. The default is `false`.
     #[serde(default)]

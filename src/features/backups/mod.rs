@@ -12,7 +12,7 @@ pub(crate) mod request;
 mod restore;
 mod rules;
 mod runbook;
-mod schedule;
+pub(super) mod schedule;
 mod settings;
 pub(crate) mod spec;
 pub(crate) mod state;

@@ -15,9 +15,9 @@ const WEEKDAYS: [&str; 7] = ["thursday", "friday", "saturday", "sunday", "monday
 pub struct BackupSchedule {
     text: String,
     /// The seconds between two runs.
-    pub(super) period: u32,
+    pub(crate) period: u32,
     /// When the first run of 1970 would have been, in seconds.
-    pub(super) offset: u32,
+    pub(crate) offset: u32,
 }
 
 impl Default for BackupSchedule {

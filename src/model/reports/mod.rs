@@ -11,3 +11,4 @@ pub(crate) mod phases;
 pub(crate) mod run;
 pub(crate) mod runbook;
 pub(crate) mod status;
+pub(crate) mod verification;

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::model::{
     AbsPath, BackupStatus, ClusterName, DrillStatus, FailoverStatus, Finding, MemberPhase, MountName, NodeName,
-    ServiceName, ServicePhase, VolumeName, VolumePhase,
+    ServiceName, ServicePhase, Verification, VolumeName, VolumePhase,
 };
 
 /// The observed state of a cluster.
@@ -255,6 +255,9 @@ pub struct VolumeStatus {
     /// Which replicas are current. Omitted unless the volume runs in lockstep.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lockstep: Option<LockstepStatus>,
+    /// The last comparison of the replicas. Omitted if there was none, or if its node does not answer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub verification: Option<Verification>,
 }
 
 /// The record of a volume that runs in lockstep.

@@ -177,6 +177,7 @@ fn volume_status(
         heal_pending,
         split_brain: checked.and_then(|pending| brick_health::split_brain_entries(cx, gluster, name, pending)),
         lockstep: lockstep::status(cx, name, desired),
+        verification: None,
     }
 }
 

@@ -19,6 +19,7 @@ volumes:
       - {node: n2, path: /bricks/data/brick, device: /dev/vdb, filesystem: ext4}
     options: {performance.io-thread-count: 8, performance.quick-read: off}
     lockstep: false
+    verify: {schedule: weekly, rate: "20MB"}
   scratch: {bricks: [n1:/bricks/scratch/brick], allowRootPartition: true, state: stopped}
 
 mounts:

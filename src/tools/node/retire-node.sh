@@ -11,6 +11,9 @@ for unit in bricklayer-join bricklayer-supervisor pacemaker corosync-qdevice sbd
 if systemctl is-active --quiet bricklayer-supervisor.service; then systemctl stop bricklayer-supervisor.service; fi
 rm -f -- /etc/systemd/system/bricklayer-supervisor.service /etc/systemd/system/pacemaker.service.d/bricklayer.conf \
   /etc/apt/apt.conf.d/60bricklayer /usr/local/lib/bricklayer/supervisor
+systemctl stop 'bricklayer-verify-*' 'bricklayer-compare-*'
+rm -rf -- /etc/systemd/system/timers.target.wants/bricklayer-verify-* /etc/systemd/system/bricklayer-verify-* \
+  /var/lib/bricklayer/verify /usr/local/lib/bricklayer/verify
 systemctl daemon-reload
 if [ "$1" = stop ]; then
   disable glusterd.service

@@ -28,6 +28,7 @@ mod shapes;
 mod supervisor;
 mod update;
 mod upgrade;
+mod verify;
 mod volume_features;
 mod walkthrough;
 mod watchdog;

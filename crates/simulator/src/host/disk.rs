@@ -77,6 +77,9 @@ pub struct Directory {
     pub blames: BTreeMap<String, u64>,
     /// The number of entries in split-brain, which self-heal cannot repair.
     pub split_brain: u64,
+    /// Whether a file differs from the other replicas without any mark.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_corrupt_file: bool,
     /// When the full self-heal crawl of a new brick starts. Until then, at most its root directory is pending.
     pub crawl_ms: Option<u64>,
     /// The brick process, while it runs.

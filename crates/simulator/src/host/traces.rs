@@ -10,7 +10,8 @@ use crate::{NodeName, Output, World, tls};
 
 const SECRETS: &str = "/etc/bricklayer/secrets/";
 /// The folders that the scripts list and delete as a whole.
-const FOLDERS: [&str; 6] = [
+const FOLDERS: [&str; 7] = [
+    "/var/lib/bricklayer/verify",
     "/var/lib/bricklayer/upgrade",
     "/var/lib/bricklayer/drill",
     "/etc/bricklayer/postgresql",

@@ -9,7 +9,7 @@ own_files() {
   tls_files
   for device in $1; do set -- "$@" /etc/bricklayer/secrets/"$device".*; done
   shift
-  for unit in drill.service join.service supervisor.service 'lockstep-*' 'backup-*' 'repository-*'; do
+  for unit in drill.service join.service supervisor.service 'lockstep-*' 'backup-*' 'repository-*' 'verify-*'; do
     # shellcheck disable=SC2086 # a pattern
     set -- "$@" "$units"/*.wants/bricklayer-$unit "$units"/bricklayer-$unit
   done
@@ -18,7 +18,7 @@ own_files() {
     "$units/pacemaker.service.d/bricklayer.conf" /etc/apt/apt.conf.d/60bricklayer \
     /etc/bricklayer/postgresql /etc/bricklayer/backups /usr/lib/ocf/resource.d/bricklayer /usr/local/lib/bricklayer \
     /var/lib/bricklayer/drill /var/lib/bricklayer/lockstep /var/lib/bricklayer/update /var/lib/bricklayer/upgrade \
-    /run/bricklayer/* /run/bricklayer-lockstep-*.version /run/bricklayer-fence-checks; do
+    /var/lib/bricklayer/verify /run/bricklayer/* /run/bricklayer-lockstep-*.version /run/bricklayer-fence-checks; do
     case $path in /run/bricklayer/lease* | /run/bricklayer/lock | /run/bricklayer/step) continue ;; esac
     if [ -e "$path" ] || [ -L "$path" ]; then printf '%s\n' "$path"; fi
   done

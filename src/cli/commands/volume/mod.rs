@@ -1,5 +1,7 @@
 //! `volume heal` and `volume rebalance`: start a task of GlusterFS, and wait until it is complete.
 
+mod verify;
+
 use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
@@ -9,7 +11,7 @@ use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::model::{Request, Verdict};
 use crate::view::Ui;
 
-/// Heal or rebalance a volume
+/// Heal, rebalance or verify a volume
 #[derive(Debug, Args)]
 #[command(
     after_long_help = "Examples:\n  bricklayer volume heal data00 clusters/db.yaml\n  bricklayer volume rebalance data00 --timeout 24h"
@@ -27,6 +29,11 @@ enum VolumeCommand {
     ///
     /// The nodes continue if the command ends early. Run it again to wait for them.
     Rebalance(NamedVolume),
+    /// Compare the replicas file by file, and repair them on request
+    ///
+    /// It finds differences that GlusterFS does not know of. Services keep running. A node does the work, and continues
+    /// if the command ends early. `status` shows the last result.
+    Verify(verify::VerifyArgs),
 }
 
 #[derive(Debug, Args)]
@@ -39,8 +46,10 @@ struct NamedVolume {
 }
 
 pub async fn run(args: &VolumeArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
-    let (VolumeCommand::Heal(volume) | VolumeCommand::Rebalance(volume)) = &args.command;
-    let NamedVolume { name, options } = volume;
+    let NamedVolume { name, options } = match &args.command {
+        VolumeCommand::Heal(volume) | VolumeCommand::Rebalance(volume) => volume,
+        VolumeCommand::Verify(args) => return verify::run(args, ui, global).await,
+    };
     with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
         let name = find_by_name("volume", name, cluster.spec().volumes.keys())?.clone();
         if let VolumeCommand::Heal(_) = args.command {

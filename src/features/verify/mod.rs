@@ -1,0 +1,32 @@
+//! `volume verify` and the key `verify` of a volume: finds differences between replicas that GlusterFS has not marked.
+//!
+//! A comparison needs all bricks, so it always runs on the node of the first one, which also keeps the result. A repair
+//! runs on the node whose replica stays.
+
+pub(crate) mod planner;
+pub(crate) mod program;
+pub(crate) mod spec;
+pub(crate) mod state;
+mod status;
+
+use super::feature::Feature;
+use crate::desired::{Spec, VolumeState};
+use crate::model::{Findings, SpecPath, Status};
+use crate::observed::PlanContext;
+
+pub(super) struct Verifications;
+
+impl Feature for Verifications {
+    fn check(&self, spec: &Spec, findings: &mut Findings) {
+        for (name, volume) in spec.volumes.iter().filter(|(_, volume)| volume.state != VolumeState::Absent) {
+            if volume.verify.is_some() && volume.replica.is_none() {
+                let message = format!("volume {name} has no replicas to compare");
+                findings.error(SpecPath::of(["volumes"]).at(name).at("verify"), "verify", message, "remove `verify`");
+            }
+        }
+    }
+
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+        status::add(cx, status, degraded);
+    }
+}

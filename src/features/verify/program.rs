@@ -1,0 +1,53 @@
+//! The program on the nodes, and its command lines. `README.md` describes them.
+
+use std::sync::LazyLock;
+
+use super::spec::{ReadRate, VerifySchedule};
+use crate::model::{Command, Program, Script, VolumeName, script};
+use crate::tools::node;
+
+pub(crate) const FILE: &str = "/usr/local/lib/bricklayer/verify";
+const REMOVE: Script = script!("remove-verify", "remove-verify.sh");
+/// Each module comes after those that it imports.
+const MODULES: &str = concat!(
+    "#!/usr/bin/python3 -I\n",
+    include_str!("verifier/__init__.py"),
+    include_str!("verifier/tree.py"),
+    include_str!("verifier/pace.py"),
+    include_str!("verifier/comparison.py"),
+    include_str!("verifier/bricks.py"),
+    include_str!("verifier/repair.py"),
+    include_str!("verifier/job.py"),
+    include_str!("verifier/__main__.py"),
+);
+/// The modules as one file, which can be replaced atomically.
+pub(super) static TEXT: LazyLock<String> =
+    LazyLock::new(|| MODULES.split_inclusive('\n').filter(|line| !line.starts_with("from .")).collect());
+
+pub(crate) fn install() -> Command {
+    node::write_program(FILE, &TEXT)
+}
+
+/// Starts a job. For a repair, `repair` has the folder for the saved versions, and the host names of the node's bricks.
+pub(crate) fn start(volume: &VolumeName, is_quick: bool, rate: ReadRate, repair: &[String]) -> Command {
+    let args = ["start", volume.as_str(), if is_quick { "quick" } else { "full" }, &rate.bytes().to_string()];
+    Command::changes(Program::Tool(FILE), args.into_iter().chain(repair.iter().map(String::as_str)))
+}
+
+/// A schedule as the node stores it. `None` stands for a single quick comparison.
+pub(super) fn settings(verify: Option<&VerifySchedule>) -> String {
+    let (period, offset) = verify.map_or((0, 0), |it| (it.schedule.period, it.schedule.offset));
+    format!("{period} {offset} {}", verify.and_then(|it| it.rate).unwrap_or_default().bytes())
+}
+
+pub(super) fn schedule(volume: &VolumeName, verify: Option<&VerifySchedule>) -> Command {
+    Command::changes(Program::Tool(FILE), ["schedule", volume.as_str()].into_iter().chain(settings(verify).split(' ')))
+}
+
+pub(super) fn unschedule(volume: &VolumeName) -> Command {
+    Command::changes(Program::Script(REMOVE), [volume.as_str(), "schedule"])
+}
+
+pub(super) fn remove(volume: &VolumeName) -> Command {
+    Command::changes(Program::Script(REMOVE), [volume.as_str(), "all"])
+}

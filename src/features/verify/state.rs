@@ -1,0 +1,105 @@
+//! The jobs, schedules and results on the nodes. This is the only reader of the stored result.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+use crate::desired::{Volume, VolumeState};
+use crate::model::{
+    Command, NodeName, Observed, Output, Program, Query, ReadError, Script, UnknownReason, Verification, VolumeName,
+    script,
+};
+use crate::observed::PlanContext;
+use crate::tools::{field, rows, succeeded};
+
+const QUERY: Script = script!("query-verify", "query-verify.sh");
+const FORMAT_VERSION: u64 = 1;
+
+/// What one node has for one volume.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct VerifyState {
+    pub(super) is_stored: bool,
+    pub(super) schedule: Option<String>,
+    /// The seconds since the last full comparison. `None` unless the timer works.
+    pub(super) timer: Option<i64>,
+    pub(crate) is_running: bool,
+    pub(crate) job: Option<VerifyJob>,
+    pub(crate) result: Option<Result<Verification, &'static str>>,
+    /// The number of the lockstep record.
+    pub(super) epoch: Option<u64>,
+}
+
+/// The progress of a comparison or a repair.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct VerifyJob {
+    pub(crate) phase: VerifyPhase,
+    pub(crate) entries: usize,
+    pub(crate) bytes: u64,
+    /// The folder in which a repair has saved the versions.
+    pub(crate) saved: Option<String>,
+    pub(crate) failure: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum VerifyPhase {
+    Comparing,
+    Saving,
+    Healing,
+    Done,
+}
+
+/// The node that compares the replicas of `volume`, if it has any.
+pub(crate) fn comparing_node(volume: &Volume) -> Option<&NodeName> {
+    volume.replica.filter(|_| volume.state != VolumeState::Absent).and(volume.bricks.first()).map(|brick| &brick.node)
+}
+
+impl VerifyState {
+    pub(crate) fn observed(cx: &PlanContext<'_>, volume: &VolumeName, node: &NodeName) -> Result<Self, UnknownReason> {
+        let query = Query { command: Command::reads(Program::Script(QUERY), [""; 0]), read };
+        let mut state = match cx.query(node, &query) {
+            Observed::Known(all) => all.get(volume.as_str()).cloned().unwrap_or_default(),
+            Observed::Pending(_) => return Err(UnknownReason::Unreadable(node.clone(), "a program is missing".into())),
+            Observed::Unknown(why) => return Err(why),
+        };
+        let differences = state.result.iter_mut().flatten().flat_map(|result| &mut result.differences);
+        for host in differences.flat_map(|difference| &mut difference.nodes).flatten() {
+            if let Some(node) = cx.spec.nodes.keys().find(|node| cx.spec.is_called(node, host)) {
+                *host = node.to_string();
+            }
+        }
+        Ok(state)
+    }
+
+    /// Whether the schedule is that of a single comparison.
+    pub(super) fn runs_once(&self) -> bool {
+        self.schedule.as_ref().is_some_and(|settings| settings.starts_with("0 "))
+    }
+}
+
+fn read(output: &Output) -> Result<BTreeMap<String, VerifyState>, ReadError> {
+    succeeded(output, "sh")?;
+    let mut all = BTreeMap::<String, VerifyState>::new();
+    for [kind, volume, value] in rows(&output.stdout)? {
+        let state = all.entry(volume.to_owned()).or_default();
+        match kind {
+            "stored" => state.is_stored = true,
+            "schedule" => state.schedule = Some(value.to_owned()),
+            "timer" => state.timer = field(value)?,
+            "running" => state.is_running = true,
+            "job" => state.job = serde_json::from_str(value).ok(),
+            "result" => state.result = Some(read_result(value)),
+            "epoch" => state.epoch = value.parse().ok(),
+            _ => return Err(ReadError::Garbled(kind.to_owned())),
+        }
+    }
+    Ok(all)
+}
+
+fn read_result(text: &str) -> Result<Verification, &'static str> {
+    let value: serde_json::Value = serde_json::from_str(text).map_err(|_| "is damaged")?;
+    if value["formatVersion"].as_u64() > Some(FORMAT_VERSION) {
+        return Err("is from a newer version of bricklayer");
+    }
+    serde_json::from_value(value).map_err(|_| "is damaged")
+}

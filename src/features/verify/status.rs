@@ -1,0 +1,53 @@
+//! What `status` says about comparisons.
+
+use super::state::{VerifyState, comparing_node};
+use crate::desired::{Volume, VolumeState};
+use crate::model::{Next, Status, UnknownReason, VolumeName};
+use crate::observed::PlanContext;
+
+pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    for shown in &mut status.volumes {
+        let (name, volume) = (&shown.name, &cx.spec.volumes[&shown.name]);
+        let state = match comparing_node(volume).map(|node| VerifyState::observed(cx, name, node)) {
+            Some(Ok(state)) => state,
+            // `status` already names a node that does not answer.
+            Some(Err(why @ UnknownReason::Unreadable(..))) => {
+                degraded.push(format!("the last comparison of volume {name} is unknown: {why}"));
+                continue;
+            }
+            _ => continue,
+        };
+        status.notices.extend(schedule_notice(cx, name, volume, &state));
+        let verify = |flag| cx.intent.arguments.command(format_args!("volume verify {name}{flag}"));
+        match &state.result {
+            Some(Ok(result)) if result.different > 0 => degraded.push(format!(
+                "the replicas of volume {name} differ; `{}` lists the files, and `{}` saves and repairs them",
+                verify(" --last"),
+                verify(" --repair")
+            )),
+            Some(Err(why)) => {
+                degraded.push(format!("the last comparison of volume {name} {why}: run `{}`", verify("")));
+            }
+            _ => {}
+        }
+        shown.verification = state.result.and_then(Result::ok);
+    }
+}
+
+fn schedule_notice(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, state: &VerifyState) -> Option<String> {
+    let problem = match (&volume.verify, state.timer) {
+        _ if volume.state != VolumeState::Started => return None,
+        (Some(_), None) => {
+            return Some(format!(
+                "the comparisons of volume {name} are not scheduled: run {}",
+                cx.suggest(Next::Apply)
+            ));
+        }
+        (Some(verify), Some(age)) if age > 2 * i64::from(verify.schedule.period) => "is overdue",
+        (_, Some(_)) if state.result.is_none() => "has no result yet",
+        _ => return None,
+    };
+    let failure = state.job.as_ref().and_then(|job| job.failure.as_ref());
+    let cause = failure.map(|failure| format!(": {failure}")).unwrap_or_default();
+    Some(format!("the comparison of the replicas of volume {name} {problem}{cause}"))
+}

@@ -1,0 +1,1 @@
+"""bricklayer: compares and repairs the replicas of a volume (docs/verify.md)."""

@@ -1,0 +1,206 @@
+"""Compares the replicas of one set without any lock.
+
+A change reaches the bricks at different moments. So a mismatch is only a suspect at first. It is dropped as soon as the
+replicas are seen to agree, and is a difference only if nothing about the file changes during all rechecks.
+"""
+
+import errno
+import hashlib
+import os
+import stat
+from collections.abc import Hashable, Iterator, Sequence
+from contextlib import ExitStack
+from typing import Callable, NamedTuple, Optional
+
+from .pace import BLOCK, ENTRY_COST, Pace
+from .tree import GONE, Entry, Names, NoVerdict, Tree, printable
+
+RECHECK_PAUSES = (1, 2, 4)
+MOST_DIFFERENCES = 10_000
+"""Further differences are only counted. This also limits the suspects that wait for a recheck."""
+# A name that now belongs to another type of file causes the additional errors.
+CHANGED = (*GONE, errno.EINVAL, errno.EISDIR, errno.ESPIPE, errno.ENXIO)
+
+
+class Mismatch(NamedTuple):
+    path: Names
+    kind: str
+    values: dict[int, Hashable]
+    """What each replica has, by its position in the set. An arbiter has no size and no contents."""
+    entries: Sequence[Optional[Entry]] = ()
+    offset: int = 0
+    """The contents are equal up to here."""
+
+    def groups(self) -> list[list[int]]:
+        """The replicas that agree with each other. If a name is missing, those that have it come first."""
+        groups: dict[Hashable, list[int]] = {True: []}
+        for position, value in self.values.items():
+            groups.setdefault(value, []).append(position)
+        return [group for group in groups.values() if group]
+
+    def is_changing(self) -> bool:
+        is_marked = any(entry.is_marked for entry in self.entries if entry)
+        return self.kind == "changing" or (is_marked and self.kind != "missing")
+
+
+def differ(values: dict[int, Hashable]) -> bool:
+    first, *others = values.values()
+    return any(other != first for other in others)
+
+
+def is_same_directory(entries: Sequence[Optional[Entry]]) -> bool:
+    return all(it and it.type == stat.S_IFDIR for it in entries) and len({it.id for it in entries if it}) == 1
+
+
+class Comparison:
+    def __init__(self, trees: Sequence[Tree], contents: bool, pace: Pace) -> None:
+        self.trees, self.contents, self.pace = trees, contents, pace
+        self.differences: list[Mismatch] = []
+        self.different = self.busy = 0
+        self._suspects: list[Mismatch] = []
+        self._roots: list[Names] = [()]
+
+    def run(self, require_settled: Callable[[], None]) -> None:
+        """`require_settled` raises an exception while the replicas may differ for a known reason."""
+        require_settled()
+        while self._roots:
+            for path, entries in self._walk(self._roots.pop()):
+                self.pace.entries += 1
+                mismatch = self._compare(path, entries)
+                if mismatch:
+                    self._suspects.append(mismatch)
+                if len(self._suspects) >= MOST_DIFFERENCES:
+                    self._recheck(require_settled)
+            if not self._roots:
+                self._recheck(require_settled)
+        self._find_extra_links()
+
+    def _walk(self, root: Names) -> Iterator[tuple[Names, Sequence[Optional[Entry]]]]:
+        """Keeps one open listing for each level, so that the size of a directory does not matter."""
+        levels: list[Iterator[Names]] = [iter([root])]
+        while levels:
+            path = next(levels[-1], None)
+            if path is None:
+                levels.pop()
+                continue
+            entries = self.read_entries(path)
+            yield path, entries
+            if is_same_directory(entries):
+                levels.append(self._children(path))
+
+    def _children(self, path: Names) -> Iterator[Names]:
+        try:
+            for position, tree in enumerate(self.trees):
+                for child in tree.children(path):
+                    self.pace.spend(ENTRY_COST // len(self.trees))
+                    if not any(earlier.status(child) for earlier in self.trees[:position]):
+                        yield child
+        except OSError as error:
+            self._expect_change(path, error)
+            self.busy += 1
+
+    def _expect_change(self, path: Names, error: OSError) -> None:
+        if error.errno not in CHANGED:
+            raise NoVerdict(f"{printable(path)} cannot be read on every brick: {error.strerror}") from error
+
+    def read_entries(self, path: Names) -> Sequence[Optional[Entry]]:
+        """Empty if the file has changed meanwhile."""
+        try:
+            return [tree.entry(path) for tree in self.trees]
+        except OSError as error:
+            self._expect_change(path, error)
+            return ()
+
+    def _compare(self, path: Names, entries: Sequence[Optional[Entry]], offset: int = 0) -> Optional[Mismatch]:
+        if not entries:
+            return Mismatch(path, "changing", {})
+        found = [entry for entry in entries if entry]
+        if not found:
+            # It may have moved to a directory that is already compared.
+            self.busy += 1
+            return None
+        if len(found) < len(entries):
+            return Mismatch(path, "missing", {at: bool(entry) for at, entry in enumerate(entries)}, entries)
+        for kind in ("type", "id", "target", "owner", "mode", "attributes", "size"):
+            values = {at: getattr(it, kind) for at, it in enumerate(found) if kind != "size" or self.trees[at].has_data}
+            if differ(values):
+                return Mismatch(path, kind, values, entries, offset)
+        try:
+            return self._compare_contents(path, found, offset) if self.contents and found[0].size else None
+        except OSError as error:
+            self._expect_change(path, error)
+            return Mismatch(path, "changing", {})
+
+    def _compare_contents(self, path: Names, entries: Sequence[Entry], start: int) -> Optional[Mismatch]:
+        size = entries[0].size
+        with ExitStack() as stack:
+            files = {}
+            for at, tree in enumerate(self.trees):
+                if tree.has_data:
+                    files[at] = tree.open(path)
+                    stack.callback(os.close, files[at])
+            for offset in range(start, size, BLOCK):
+                length = min(BLOCK, size - offset)
+                # Each block has to agree only once, so a file that is always being written can be compared too.
+                for _ in range(3):
+                    self.pace.spend(length)
+                    blocks = {at: os.pread(file, length, offset) for at, file in files.items()}
+                    if not differ({**blocks}):
+                        break
+                else:
+                    digests: dict[int, Hashable] = {at: hashlib.sha256(it).digest() for at, it in blocks.items()}
+                    return Mismatch(path, "contents", digests, entries, offset)
+                self.pace.bytes += length
+        return None
+
+    def _recheck(self, require_settled: Callable[[], None]) -> None:
+        suspects, self._suspects = [(suspect, True) for suspect in self._suspects], []
+        for seconds in RECHECK_PAUSES:
+            if suspects:
+                self.pace.pause(seconds)
+                require_settled()
+            rechecked = ((self._compare_again(old), old, is_stable) for old, is_stable in suspects)
+            suspects = [(new, is_stable and new == old) for new, old, is_stable in rechecked if new]
+        require_settled()
+        for suspect, is_stable in suspects:
+            if not is_stable or suspect.is_changing():
+                self.busy += 1
+                continue
+            self.different += 1
+            if len(self.differences) < MOST_DIFFERENCES:
+                self.differences.append(suspect)
+
+    def _compare_again(self, old: Mismatch) -> Optional[Mismatch]:
+        self.pace.spend(ENTRY_COST)
+        for tree in self.trees:
+            tree.forget()
+        entries = self.read_entries(old.path)
+        if is_same_directory(entries) and not is_same_directory(old.entries):
+            self._roots.append(old.path)
+            return None
+        is_same_file = [it and it.id for it in entries] == [it and it.id for it in old.entries]
+        new = self._compare(old.path, entries, old.offset if is_same_file else 0)
+        # Writes to the file through another name do not explain a missing name, but repeated renames do.
+        is_still_missing = new and new.kind == old.kind == "missing" and is_same_file
+        return old if is_still_missing and new != old and self._stays_missing(old) else new
+
+    def _stays_missing(self, old: Mismatch) -> bool:
+        has_name = list(old.values.values())
+        return all([bool(tree.status(old.path)) for tree in self.trees] == has_name for _ in range(10))
+
+    def _find_extra_links(self) -> None:
+        """Finds the names that only one replica has, for a file that all replicas have under another name.
+
+        The number of links cannot show that, because GlusterFS keeps links of its own.
+        """
+        candidates: dict[int, list[int]] = {}
+        for index, difference in enumerate(self.differences):
+            entry, *others = (it for it in difference.entries if it)
+            if not others and entry.type != stat.S_IFDIR and entry.links > 1:
+                candidates.setdefault(entry.id, []).append(index)
+        for _, entries in self._walk(()):
+            if not candidates:
+                return
+            if all(entries) and len(ids := {it.id for it in entries if it}) == 1:
+                for index in candidates.pop(ids.pop(), []):
+                    self.differences[index] = self.differences[index]._replace(kind="extraLink")

@@ -1,0 +1,145 @@
+"""Runs one comparison or repair of a whole volume, and records its progress and its result."""
+
+import json
+import os
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
+
+from .bricks import Brick, is_settled, mounted, read_sets, require_settled, uses_lockstep
+from .comparison import MOST_DIFFERENCES, Comparison
+from .pace import Pace
+from .repair import blame, remove_names, repairable, save_versions
+from .tree import NoVerdict, printable
+
+MOST_LISTED = 100
+
+
+def store(path: Path, text: str, mode: int = 0o600) -> None:
+    """Replaces a file so that a power cut leaves the old or the new text."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    new = path.with_name(f".{path.name}.new")
+    with new.open("w") as file:
+        new.chmod(mode)
+        file.write(text + "\n")
+        file.flush()
+        os.fsync(file)
+    new.replace(path)
+    for parent in list(path.parents)[:-1]:
+        directory = os.open(parent, os.O_RDONLY)
+        os.fsync(directory)
+        os.close(directory)
+
+
+def load(path: Path) -> dict[str, Any]:
+    try:
+        return dict(json.loads(path.read_text()))
+    except (FileNotFoundError, ValueError):
+        return {}
+
+
+def stored_folder(volume: str) -> Path:
+    return Path("/var/lib/bricklayer/verify", volume)
+
+
+def volatile_folder(volume: str) -> Path:
+    return Path(f"/run/bricklayer/verify-{volume}")
+
+
+class Job:
+    def __init__(self, volume: str, arguments: Sequence[str]) -> None:
+        self.volume, self.arguments = volume, arguments
+        last = load(stored_folder(volume) / "result")
+        # A quick comparison must not hide what a full one has found.
+        self.contents = arguments[0] == "full" or bool(last.get("contents") and last.get("different"))
+        self.pace = Pace(int(arguments[1]), self.report)
+        self.state: dict[str, object] = {"arguments": arguments, "phase": "comparing"}
+
+    def report(self, **changes: object) -> None:
+        self.state.update(changes, entries=self.pace.entries, bytes=self.pace.bytes)
+        store(volatile_folder(self.volume) / "job", json.dumps(self.state))
+
+    def run(self) -> None:
+        try:
+            if len(self.arguments) > 2:
+                self._repair(Path(self.arguments[2]).resolve(), self.arguments[3:])
+            else:
+                self._verify()
+            self.report(phase="done")
+        except (NoVerdict, OSError, subprocess.SubprocessError) as error:
+            print(f"no result: {error}")
+            self.report(failure=str(error))
+
+    @contextmanager
+    def _compared(self, bricks: Sequence[Brick], is_writable: bool = False) -> Iterator[Comparison]:
+        self.report(phase="comparing")
+        with ExitStack() as stack:
+            trees = [stack.enter_context(mounted(it, volatile_folder(self.volume), is_writable)) for it in bricks]
+            comparison = Comparison(trees, self.contents, self.pace)
+            comparison.run(lambda: require_settled(self.volume, trees))
+            yield comparison
+
+    def _verify(self) -> None:
+        began, different, busy = int(time.time()), 0, 0
+        listed: list[object] = []
+        for bricks in read_sets(self.volume):
+            with self._compared(bricks) as comparison:
+                different, busy = different + comparison.different, busy + comparison.busy
+            for difference in sorted(comparison.differences, key=lambda it: it.path):
+                path, hosts = printable(difference.path), [[bricks[at].host for at in it] for it in difference.groups()]
+                print(difference.kind, hosts, path)
+                if len(listed) < MOST_LISTED:
+                    listed.append({"path": path, "kind": difference.kind, "nodes": hosts})
+        result = {
+            "formatVersion": 1,
+            "ended": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
+            "contents": self.contents,
+            "entries": self.pace.entries,
+            "bytes": self.pace.bytes,
+            "busy": busy,
+            "different": different,
+            "differences": listed,
+        }
+        store(stored_folder(self.volume) / "result", json.dumps(result))
+        if self.contents:
+            store(stored_folder(self.volume) / "last-full", json.dumps({"began": began}))
+
+    def _repair(self, parent: Path, own_hosts: Sequence[str]) -> None:
+        if any((folder / ".glusterfs").is_dir() for folder in (parent, *parent.parents)):
+            raise NoVerdict(f"{parent} is in a brick")
+        for number, bricks in enumerate(read_sets(self.volume), 1):
+            source = next((at for at, it in enumerate(bricks) if it.host in own_hosts and it.has_data), None)
+            if source is None:
+                continue
+            with self._compared(bricks, is_writable=True) as comparison:
+                if comparison.different > MOST_DIFFERENCES:
+                    raise NoVerdict(f"more than {MOST_DIFFERENCES} files differ; replace the damaged brick instead")
+                differences = repairable(comparison.differences, source)
+                if not differences:
+                    continue
+                folder = self._saved_folder(parent)
+                self.report(phase="saving", saved=str(folder))
+                save_versions(comparison, folder / f"set{number}")
+                subprocess.run(["sync", "--file-system", folder], check=True)
+                print(f"saved all versions of {comparison.different} files in {folder}")
+                require_settled(self.volume, comparison.trees)
+                self.report(phase="healing")
+                remove_names(comparison, differences, source)
+                blame(bricks, differences, source)
+                self._await_heal(comparison)
+
+    def _saved_folder(self, parent: Path) -> Path:
+        """Only root can enter it, because the copies lack the protection of their directories."""
+        parent.mkdir(parents=True, exist_ok=True)
+        prefix = f"{self.volume}-{time.strftime('%Y%m%d', time.gmtime())}-"
+        return Path(str(self.state.get("saved") or tempfile.mkdtemp(prefix=prefix, dir=parent)))
+
+    def _await_heal(self, comparison: Comparison) -> None:
+        while not is_settled(self.volume, comparison.trees):
+            if not uses_lockstep(self.volume):
+                subprocess.run(["gluster", "volume", "heal", self.volume], check=False, capture_output=True)
+            time.sleep(5)

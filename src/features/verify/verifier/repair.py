@@ -1,0 +1,128 @@
+"""Saves every version of the files that differ, and then lets GlusterFS heal them from this node's brick."""
+
+import errno
+import os
+import shutil
+import stat
+import struct
+import uuid
+from collections.abc import Sequence
+from pathlib import Path
+
+from .bricks import Brick
+from .comparison import Comparison, Mismatch
+from .pace import BLOCK, ENTRY_COST, Pace
+from .tree import Names, NoVerdict, Tree, printable
+
+OF_NAMES = ("missing", "type", "id", "target")
+"""The kinds of differences that a heal of the directory repairs."""
+HIGH = 0x10000
+"""So high that no change under way can take a counter to zero."""
+
+
+def repairable(differences: Sequence[Mismatch], source: int) -> list[Mismatch]:
+    """Leaves out the files for which most replicas agree against the source."""
+
+    def is_outvoted(difference: Mismatch) -> bool:
+        return any(source not in group and 2 * len(group) > len(difference.values) for group in difference.groups())
+
+    lost = [it for it in differences if it.kind != "extraLink" and is_outvoted(it)]
+    # A heal of a directory covers all of its names.
+    paths, directories = {it.path for it in lost}, {it.path[:-1] for it in lost if it.kind in OF_NAMES}
+    kept = (it for it in differences if it.path not in paths)
+    return [it for it in kept if it.kind not in OF_NAMES or it.path[:-1] not in directories]
+
+
+def save_versions(comparison: Comparison, folder: Path) -> None:
+    for difference in comparison.differences:
+        for tree in comparison.trees:
+            if tree.has_data:
+                copies = folder / tree.host
+                try:
+                    save(tree, difference.path, copies, difference.kind in OF_NAMES, comparison.pace)
+                except OSError as error:
+                    name = printable(difference.path)
+                    raise NoVerdict(f"{name} cannot be saved in {copies}: {error.strerror}") from error
+
+
+def save(tree: Tree, path: Names, copies: Path, with_children: bool, pace: Pace) -> None:
+    pace.spend(ENTRY_COST)
+    entry = tree.entry(path)
+    if entry is None:
+        return
+    copy = copies.joinpath(*map(os.fsdecode, path))
+    if copy.parent.resolve() != copy.parent:
+        raise OSError(errno.ELOOP, "its directory has changed")
+    copy.parent.mkdir(parents=True, exist_ok=True)
+    if entry.type == stat.S_IFDIR:
+        copy.mkdir(exist_ok=not copy.is_symlink())
+        for child in tree.children(path) if with_children else ():
+            save(tree, child, copies, True, pace)
+    elif entry.type == stat.S_IFREG:
+        copy_contents(tree.open(path), copy, pace)
+    elif entry.type == stat.S_IFLNK:
+        os.symlink(entry.target, copy)
+    else:
+        os.mknod(copy, entry.type, int(entry.target))
+    os.lchown(copy, *entry.owner)
+    if entry.type != stat.S_IFLNK:
+        for key, value in entry.attributes:
+            os.setxattr(copy, key, value)
+        copy.chmod(entry.mode)
+    os.utime(copy, ns=(entry.times[0], entry.times[0]), follow_symlinks=False)
+
+
+def copy_contents(file: int, copy: Path, pace: Pace) -> None:
+    with open(file, "rb", buffering=0) as original, copy.open("xb") as output:
+        while block := original.read(BLOCK):
+            pace.spend(len(block))
+            disk = shutil.disk_usage(copy)
+            if disk.free < min(disk.total // 10, 2 << 30):
+                copy.unlink()
+                raise OSError(errno.ENOSPC, "the disk is nearly full; choose another with `--save-to`")
+            if block == bytes(len(block)):
+                output.seek(len(block), os.SEEK_CUR)
+            else:
+                output.write(block)
+        output.truncate()
+
+
+def outdated(difference: Mismatch, source: int) -> list[int]:
+    return [at for at, value in difference.values.items() if value != difference.values[source]]
+
+
+def remove_names(comparison: Comparison, differences: Sequence[Mismatch], source: int) -> None:
+    """A heal would copy an extra link of the source to all replicas, and never changes the target of a link."""
+    for difference in differences:
+        if difference.kind not in ("extraLink", "target"):
+            continue
+        is_extra = difference.kind == "extraLink"
+        for tree in comparison.trees:
+            tree.forget()
+        entries = comparison.read_entries(difference.path)
+        if [it and it.id for it in entries] != [it and it.id for it in difference.entries]:
+            continue
+        for at in difference.groups()[0] if is_extra else outdated(difference, source):
+            os.unlink(comparison.trees[at].locate(difference.path))
+
+
+def blame(bricks: Sequence[Brick], differences: Sequence[Mismatch], source: int) -> None:
+    """Leaves the marks that GlusterFS leaves if a change has reached only the source, which is on this node."""
+    local = Tree(bricks[source].host, bricks[source].path)
+    for difference in differences:
+        is_of_name = difference.kind in OF_NAMES
+        path = difference.path[:-1] if is_of_name else difference.path
+        if local.status(path) is None or difference.kind == "extraLink":
+            continue
+        # The counters are for data, metadata and entries. With the first, a directory is compared as a whole.
+        is_of_data = difference.kind in ("size", "contents")
+        counters = (HIGH, 0, HIGH) if is_of_name else (HIGH, 0, 0) if is_of_data else (0, HIGH, 0)
+        place = local.locate(path)
+        for at in outdated(difference, source):
+            key = f"trusted.afr.{bricks[at].name}"
+            is_set = key in os.listxattr(place, follow_symlinks=False)
+            old = struct.unpack(">3I", os.getxattr(place, key, follow_symlinks=False)) if is_set else (0, 0, 0)
+            os.setxattr(place, key, struct.pack(">3I", *map(max, old, counters)), follow_symlinks=False)
+        file_id = uuid.UUID(bytes=os.getxattr(place, "trusted.gfid", follow_symlinks=False))
+        Path(local.root, ".glusterfs/indices/xattrop", str(file_id)).touch()
+    local.forget()

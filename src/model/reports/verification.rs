@@ -1,0 +1,80 @@
+//! The output of `volume verify`.
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::model::{ClusterName, VolumeName};
+
+/// The result of `volume verify`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct VerifyReport {
+    /// The name of the cluster.
+    pub cluster: ClusterName,
+    /// The name of the volume.
+    pub volume: VolumeName,
+    /// Where `--repair` has saved the versions that differed: `NODE:PATH`. Null if it has saved none.
+    pub saved: Option<String>,
+    /// The comparison. With `--repair`, it is the one after the repair.
+    pub verification: Verification,
+}
+
+/// A completed comparison of the replicas of a volume.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Verification {
+    /// When it ended, by the clock of the node.
+    #[schemars(with = "String")]
+    pub ended: Timestamp,
+    /// Whether the contents of files were compared.
+    pub contents: bool,
+    /// The number of files, directories and links that were found.
+    pub entries: usize,
+    /// The number of bytes that were compared.
+    pub bytes: u64,
+    /// How many entries were deleted, moved or changed too quickly to compare them.
+    pub busy: usize,
+    /// How many entries differ. A directory that a replica lacks counts as one.
+    pub different: usize,
+    /// Up to 100 of the entries that differ.
+    pub differences: Vec<ReplicaDifference>,
+}
+
+/// A name for which the replicas differ.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ReplicaDifference {
+    /// The path in the volume. Backslashes, control characters and invalid UTF-8 are written as `\xNN`.
+    pub path: String,
+    /// The first property that differs.
+    pub kind: ReplicaDifferenceKind,
+    /// The nodes, in groups that agree. For `missing` and `extraLink`, the first group has the name.
+    pub nodes: Vec<Vec<String>>,
+}
+
+/// How replicas differ.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum ReplicaDifferenceKind {
+    /// A replica lacks the name.
+    Missing,
+    /// Only one replica has the name, as a hard link to a file that all replicas have.
+    ExtraLink,
+    /// The type, such as file or directory.
+    Type,
+    /// GlusterFS's id of the file (GFID).
+    Id,
+    /// The target of a symbolic link, or the number of a device.
+    Target,
+    /// The user or the group.
+    Owner,
+    /// The permissions.
+    Mode,
+    /// The ACLs, or the extended attributes below `user.`.
+    Attributes,
+    /// The size of a file.
+    Size,
+    /// The contents of a file.
+    Contents,
+}

@@ -1,0 +1,79 @@
+//! The text output about comparisons of replicas.
+
+use super::text::{Paint, TextStyle, WrappedText, clean, count};
+use crate::model::{ReplicaDifference, ReplicaDifferenceKind, Verification, VerifyReport, human_size};
+
+#[must_use]
+pub fn report(VerifyReport { volume, saved, verification, .. }: &VerifyReport, style: TextStyle) -> String {
+    let Verification { ended, contents, entries, bytes, different, differences, .. } = verification;
+    let mut page = WrappedText::new(style);
+    let (paint, verdict) = verdict(verification);
+    page.paragraph(0, 2, &[(Paint::Strong, &format!("volume {volume}:")), (paint, &verdict)]);
+    for difference in differences {
+        // A paragraph would merge the spaces in a name.
+        page.line(2, &[(Paint::Strong, &clean(&difference.path))]);
+        page.paragraph(4, 4, &[(Paint::Plain, &describe(difference))]);
+    }
+    if *different > differences.len() {
+        page.paragraph(2, 2, &[(Paint::Plain, &format!("and {} more", different - differences.len()))]);
+    }
+    let data = if *contents { format!("with {}", human_size(*bytes)) } else { "without contents".to_owned() };
+    page.paragraph(0, 2, &[(Paint::Plain, &format!("compared {} {data} at {ended}", count(*entries, "file")))]);
+    if let Some(saved) = saved {
+        page.paragraph(0, 2, &[(Paint::Plain, "the versions from before the repair are in"), (Paint::Strong, saved)]);
+    }
+    page.finish()
+}
+
+pub(super) fn verdict(verification: &Verification) -> (Paint, String) {
+    let (paint, found) = match verification.different {
+        0 => (Paint::Good, "no differences".to_owned()),
+        different => (Paint::Bad, count(different, "difference")),
+    };
+    match verification.busy {
+        0 => (paint, found),
+        busy => (paint, format!("{found}, {} too busy", count(busy, "file"))),
+    }
+}
+
+fn describe(ReplicaDifference { kind, nodes, .. }: &ReplicaDifference) -> String {
+    let groups: Vec<String> = nodes.iter().map(|group| group.join(" and ")).collect();
+    let first = groups.first().map_or("", String::as_str);
+    let property = match kind {
+        ReplicaDifferenceKind::Missing => return format!("only on {first}"),
+        ReplicaDifferenceKind::ExtraLink => return format!("only on {first}, as a hard link to another file"),
+        ReplicaDifferenceKind::Type => "types",
+        ReplicaDifferenceKind::Id => "ids",
+        ReplicaDifferenceKind::Target => "targets",
+        ReplicaDifferenceKind::Owner => "owners",
+        ReplicaDifferenceKind::Mode => "modes",
+        ReplicaDifferenceKind::Attributes => "ACLs or attributes",
+        ReplicaDifferenceKind::Size => "sizes",
+        ReplicaDifferenceKind::Contents => "contents",
+    };
+    format!("the {property} differ: {}", groups.join(" versus "))
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+    use crate::model::{ClusterName, VolumeName};
+
+    pub fn sample_report() -> VerifyReport {
+        let result = r#"{"ended": "2026-01-04T00:00:10Z", "contents": true, "entries": 9, "bytes": 2048, "busy": 1,
+            "different": 3, "differences": [
+                {"path": "/a  b", "kind": "extraLink", "nodes": [["node01"], ["node02", "node03"]]},
+                {"path": "/c", "kind": "mode", "nodes": [["node01", "node03"], ["node02"]]}]}"#;
+        VerifyReport {
+            cluster: ClusterName::new("cluster01").unwrap(),
+            volume: VolumeName::new("www").unwrap(),
+            saved: Some("node01:/saved".to_owned()),
+            verification: serde_json::from_str(result).unwrap(),
+        }
+    }
+
+    #[test]
+    fn a_report_names_the_files_and_counts_the_rest() {
+        insta::assert_snapshot!(report(&sample_report(), TextStyle::plain()));
+    }
+}

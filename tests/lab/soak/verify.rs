@@ -1,0 +1,99 @@
+//! Compares and repairs real bricks while programs write to the volume.
+
+use std::time::Duration;
+
+use crate::lab::harness::Lab;
+use crate::lab::timing::failover::SERVICE;
+use crate::lab::timing::lockstep::cluster::Cluster;
+
+const FILES: &str = "mkdir -p s/lost && cd s && ln -s new link && for name in new rot owner lost/file; do \
+                     echo good >$name; done && sync new rot owner lost/file";
+/// Changes a brick behind the back of `GlusterFS`.
+const DAMAGE: &str =
+    "cd /glvol00/brick/s && echo evil >rot && chown 7 owner && rm -r lost && ln new older && sync -f .";
+const HAS_RESULT: &str = "test -e /var/lib/bricklayer/verify/data00/result";
+
+#[track_caller]
+fn assert_repaired(lab: &Lab, source: &str, damaged: &str) {
+    for node in [source, damaged] {
+        let found = lab.sh(node, "cd /glvol00/brick/s && echo * $(cat new rot lost/file) $(stat -c %u owner)");
+        assert_eq!(found.trim(), "link lost new owner rot good good good 0");
+    }
+    let saved =
+        format!("cd /var/lib/bricklayer/saved/*/set1 && echo $(cat {source}*/s/rot {damaged}*/s/rot */s/older)");
+    assert_eq!(lab.sh(source, &saved).trim(), "good evil good");
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn replicas_in_lockstep_are_compared_and_repaired_beside_a_database() {
+    let cluster = Cluster::deploy();
+    let Cluster { lab, spec } = &cluster;
+    let verify = |flags: &[&str]| lab.bricklayer(&[&["volume", "verify", "data00", spec], flags].concat());
+    let (active, standby) = cluster.active_and_standby();
+    lab.sh(active, &format!("cd /gldata00 && {FILES}"));
+    let client = cluster.start_client();
+    verify(&[]).exits(0).prints("no differences");
+
+    lab.sh(standby, DAMAGE);
+    lab.sh(active, "cd /glvol00/brick/s && ln new old");
+    verify(&[]).exits(2).prints("5 differences").prints(&format!("only on {active}, as a hard link"));
+    lab.bricklayer(&["status", spec]).exits(2).prints("the replicas of volume data00 differ");
+    verify(&["--repair"]).exits(0).prints("no differences");
+    assert_repaired(lab, active, standby);
+
+    lab.sh(active, "echo evil >/glvol00/brick/s/rot");
+    verify(&["--repair", "--from", standby]).exits(0);
+    assert_eq!(lab.sh(active, "cat /glvol00/brick/s/rot").trim(), "good");
+    assert_eq!(cluster.assert_intact(client), 1, "the client had to connect again");
+
+    // The mount namespace of a job must not keep the service's mount alive.
+    let (active, _) = cluster.active_and_standby();
+    lab.sh(active, "/usr/local/lib/bricklayer/verify start data00 full 100000");
+    lab.bricklayer(&["service", "relocate", SERVICE, spec]).exits(0);
+    lab.sh(active, "systemctl is-active bricklayer-compare-data00 && ! grep -qs ' /gldata00 ' /proc/[0-9]*/mounts");
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn three_replicas_are_compared_on_schedule_and_the_result_survives_a_power_cut() {
+    compare_three_bricks("replica: 3");
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_volume_with_an_arbiter_is_compared_and_repaired() {
+    compare_three_bricks("replica: 3, arbiter: 1");
+}
+
+fn compare_three_bricks(shape: &str) {
+    let nodes = ["node01", "node02", "node03"];
+    let lab = Lab::up(&nodes);
+    let bricks = nodes.map(|node| format!("{node}:/glvol00/brick")).join(", ");
+    let write = |keys| lab.spec(&nodes, &format!("volumes: {{data00: {{{shape}, bricks: [{bricks}], {keys}}}}}\n"));
+    let spec = write("verify: {schedule: weekly}");
+    let verify = |flags: &[&str]| lab.bricklayer(&[&["volume", "verify", "data00", &spec], flags].concat());
+    lab.apply(&spec).exits(0);
+    lab.sh("node02", &format!("mount -t glusterfs localhost:data00 /mnt && cd /mnt && {FILES}"));
+    lab.sh("node01", DAMAGE);
+    lab.wait_until_within(Duration::from_secs(120), "node01", HAS_RESULT);
+    lab.sync_configuration(&nodes);
+    verify(&[]).exits(2).prints("4 differences");
+    let result = verify(&["--last"]).stdout;
+
+    lab.gluster("volume heal data00 disable");
+    lab.run(&["cut", "node01"]).exits(0);
+    lab.sh("node02", "touch /mnt/meanwhile && umount /mnt");
+    lab.run(&["boot", "node01"]).exits(0);
+    lab.wait_until("node01", "pgrep -x glusterfsd");
+    verify(&[]).exits(1).prints("a heal is due");
+    assert_eq!(verify(&["--last"]).stdout, result);
+    lab.gluster("volume heal data00 enable");
+    lab.apply(&spec).exits(0);
+
+    verify(&["--repair", "--from", "node02"]).exits(0);
+    assert_repaired(&lab, "node02", "node01");
+    lab.bricklayer(&["status", &spec]).exits(0).prints("no differences");
+    lab.bricklayer(&["apply", "--yes", "--allow", "disruptive,destructive", &write("state: absent")]).exits(0);
+    assert_eq!(lab.sh("node01", "find /etc/systemd /var/lib/bricklayer /run/bricklayer -path '*verify?data00*'"), "");
+}

@@ -1,0 +1,123 @@
+//! Tests `volume verify` on simulated clusters, and its program for the nodes on plain directories.
+
+use std::fs;
+use std::process::Command;
+
+use simulator::{Store, World};
+use tempfile::TempDir;
+
+use crate::binary::run;
+use crate::docs::{page, root};
+
+const POOL: &str = "apiVersion: bricklayer/v1\ncluster: c\ntransport: simulated\nnodes: {a: {}, b: {}, c: {}}\n\
+                    volumes: {v: {replica: 3, bricks: [a:/b/v, b:/b/v, c:/b/v], KEYS}}\n";
+
+struct VerifiedCluster(TempDir);
+
+impl VerifiedCluster {
+    fn deploy(spec: &str) -> Self {
+        let cluster = Self(tempfile::tempdir().unwrap());
+        cluster.apply(spec);
+        cluster
+    }
+
+    #[track_caller]
+    fn apply(&self, spec: &str) {
+        fs::write(self.0.path().join("c.yaml"), spec).unwrap();
+        self.run("apply --yes --allow disruptive,destructive", 0, "");
+        self.run("plan", 0, "no changes");
+    }
+
+    #[track_caller]
+    fn run(&self, args: &str, code: i32, part: &str) {
+        let words: Vec<&str> = args.split(' ').collect();
+        let output = run(&self.0.path().join("c.yaml"), &self.0.path().join("state"), &words);
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{args}\n{text}");
+        assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(part), "{part}\n{text}");
+    }
+
+    fn world<T>(&self, change: impl FnOnce(&mut World) -> T) -> T {
+        let mut files =
+            fs::read_dir(self.0.path().join("state")).unwrap().map(|it| it.unwrap().path().join("world.json"));
+        Store::new(files.find(|file| file.exists()).unwrap()).change(change).unwrap()
+    }
+
+    fn has_file(&self, part: &str) -> bool {
+        self.world(|world| world.nodes.values().flat_map(|node| node.files.keys()).any(|path| path.contains(part)))
+    }
+}
+
+#[test]
+#[ignore = "needs Python 3.9, and a temporary folder with extended attributes"]
+fn the_program_compares_and_saves_plain_directories() {
+    let mut python = Command::new("python3");
+    python.args(["-B", "tests/verify/test_verifier.py"]).env("PYTHONPATH", "src/features/verify").current_dir(root());
+    let output = python.output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+#[test]
+fn a_difference_degrades_the_cluster_until_it_is_repaired() {
+    let cluster = VerifiedCluster::deploy(&POOL.replace(", KEYS", ""));
+    cluster.run("volume verify v --last", 1, "does not exist");
+    cluster.run("simulate corrupt b", 0, "");
+    cluster.run("volume verify v --quick", 0, "without contents");
+    cluster.run("volume verify v", 2, "the contents differ: a and c versus b");
+    cluster.run("volume verify v --quick -o json", 2, r#""different": 1"#);
+    cluster.run("simulate cut c", 0, "");
+    cluster.run("volume verify v", 1, "brick c:/b/v does not answer");
+    cluster.run("simulate boot c", 0, "");
+    cluster.run("simulate pass 2m", 0, "");
+    cluster.run("status", 2, "the replicas of volume v differ");
+    cluster.run("volume verify v --repair", 1, "--repair --from a");
+    cluster.run("volume verify v --repair --from b", 2, "most replicas");
+    cluster.run("volume verify v --repair --from c", 0, "c:/var/lib/bricklayer/saved/v-");
+    cluster.run("status", 0, "no differences");
+    for (text, message) in [("{", "is damaged"), (r#"{"formatVersion": 2}"#, "newer version")] {
+        cluster.world(|world| world.node_mut(&"a".into()).put("/var/lib/bricklayer/verify/v/result", text, "600"));
+        cluster.run("status", 2, message);
+        cluster.run("plan", 0, "no changes");
+        cluster.run("volume verify v", 0, "no differences");
+    }
+}
+
+#[test]
+fn a_schedule_runs_on_the_nodes_and_leaves_nothing_behind() {
+    let cluster = VerifiedCluster::deploy(&POOL.replace("KEYS", "arbiter: 1, verify: {schedule: hourly, rate: 1GB}"));
+    cluster.run("status", 0, "has no result yet");
+    cluster.run("simulate pass 6m", 0, "");
+    cluster.run("simulate corrupt a", 0, "");
+    cluster.run("status", 0, "no differences");
+    cluster.run("simulate pass 1h", 0, "");
+    cluster.run("status", 2, "1 difference");
+    cluster.run("volume verify v --repair --from c", 1, "c has no data");
+    cluster.run("simulate cut b", 0, "");
+    cluster.run("simulate pass 3h", 0, "");
+    cluster.run("status", 2, "is overdue: brick b:/b/v does not answer");
+    cluster.run("simulate boot b", 0, "");
+    cluster.apply(&POOL.replace("KEYS", "arbiter: 1"));
+    assert!(!cluster.has_file("verify-v.timer") && cluster.has_file("verify/v/result"));
+    cluster.apply(&POOL.replace("KEYS", "arbiter: 1, state: absent"));
+    assert!(!cluster.has_file("verify/v"));
+}
+
+#[test]
+fn a_volume_that_another_release_has_resynced_is_compared_once() {
+    let spec = page("specs/quickstart.yaml");
+    let cluster = VerifiedCluster::deploy(&spec);
+    let take_over = || {
+        cluster.world(|world| world.node_mut(&"node01".into()).put("/usr/local/lib/bricklayer/lockstep", "old", "755"));
+        cluster.apply(&spec);
+    };
+    take_over();
+    cluster.run("simulate cut node02", 0, "");
+    cluster.run("simulate pass 3m", 0, "");
+    cluster.apply(&spec);
+    assert!(!cluster.has_file("verify"));
+    take_over();
+    cluster.run("simulate pass 11m", 0, "");
+    cluster.run("status", 0, "no differences");
+    take_over();
+    assert!(!cluster.has_file("bricklayer-verify-"));
+}
