@@ -14,6 +14,7 @@ use crate::docs::root;
 
 /// The release that wrote the first form of all stored formats.
 const FIRST: &str = "467d71d";
+const BEFORE_LOCKSTEP: [&str; 2] = [FIRST, "3e0d9c3"];
 
 /// A temporary copy of the files of one release.
 pub struct Fixture {
@@ -194,7 +195,8 @@ fn a_deployed_cluster_is_taken_over_without_a_restart_and_can_fail_over() {
         assert!(fixture.read("state/service/journal").starts_with(&journal));
 
         // Only a new mount gets the longer timeout that slow fencing needs.
-        assert!(warnings.contains("[old-ping-timeout]"), "{warnings}");
+        let was_moved = BEFORE_LOCKSTEP.contains(&fixture.release.as_str());
+        assert_eq!(warnings.contains("[old-ping-timeout]"), was_moved, "{warnings}");
         assert!(fixture.json("status -o json", "service.yaml")["volumes"][0]["lockstep"].is_object());
         fixture.expect(0, "simulate cut node01", "service.yaml");
         fixture.expect(0, "simulate pass 2m", "service.yaml");

@@ -37,6 +37,7 @@ pub fn comparable(plan: &SavedPlan, form: u64, spec: &Spec) -> SavedPlan {
 /// Removes bricklayer's own files, packages and marks. Returns whether anything is left of the step.
 fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
     let command = match &mut step.work {
+        SavedWork::Run(run) if run.risk == "safe" && is_lockstep_unit(&step.id) => return false,
         SavedWork::Run(run) if run.risk == "safe" => &mut run.command,
         // A wait changes nothing, and can exist only for the sake of a removed step.
         SavedWork::Wait {} => return false,
@@ -70,6 +71,13 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
         }
         _ => true,
     }
+}
+
+/// Whether a step writes or reloads the unit of a lockstep daemon, or restarts it with a new script.
+fn is_lockstep_unit(id: &str) -> bool {
+    let changes_unit = id.ends_with("/enable") || id.ends_with("/restart");
+    (id.starts_with("unit/bricklayer-lockstep-") && changes_unit)
+        || (id.starts_with("file//etc/systemd/system/bricklayer-lockstep-") && id.ends_with("/write"))
 }
 
 /// Removes what has changed since the release of form 1: the wording of impacts, the derived timeouts, the tuning of
