@@ -50,6 +50,26 @@ fn backup(days_ago: u64, timeline: &str) -> String {
 }
 
 #[test]
+fn a_record_is_synced_before_and_after_it_replaces_the_old_one() {
+    let node = node("kind=files", "");
+    let file = node.write(&format!("{STATE}/verified"), "old\n");
+    node.fake_program("sync", &format!("if [ -f \"$2\" ]; then cat \"$2\"; fi; cat {file}"));
+    assert_eq!(printed(&node, "record \"$state/verified\" new"), "new\nold\nnew\n");
+}
+
+#[test]
+fn files_that_a_power_cut_has_emptied_count_as_missing() {
+    let node = node(&format!("kind=files\nverify_period={DAY}\nverify_offset=0"), &backup(0, "-"));
+    let lines = "volume_id() { echo 7; }\nattempt() { echo \"$@\"; }\nquery\ntick";
+    let expected = printed(&node, lines);
+    assert!(expected.ends_with("\nverify\n"), "{expected}");
+    for file in ["verified", "failed-repository", "failed-backup", "failed-verify", "restore", "found"] {
+        node.write(&format!("{STATE}/{file}"), "");
+    }
+    assert_eq!(printed(&node, lines), expected);
+}
+
+#[test]
 fn a_host_key_keeps_its_padding() {
     for key in ["ssh-ed25519 AAAA", "ecdsa-sha2-nistp256 AAA=", "ssh-rsa AA=="] {
         let node = node(&format!("type=ssh\nhost_key={key}"), "");

@@ -307,6 +307,12 @@ fn install_packages_prevents_services_from_starting() {
     assert!(calls().contains("policy: 101") && calls().contains("install -- glusterfs-server"), "{}", calls());
     assert!(names_in(&sandbox.path("usr/sbin")).is_empty());
 
+    // A power cut has emptied an earlier hold.
+    sandbox.write("usr/sbin/policy-rc.d", "");
+    sandbox.write("calls", "");
+    assert_eq!(sandbox.status(catalog::script("install-packages"), &["debian", "glusterfs-server"], ""), 0);
+    assert!(calls().contains("policy: 101"), "{}", calls());
+
     // Debian enables the services of new packages.
     let enabled = format!("echo cron.service enabled enabled; cat {} 2>/dev/null", sandbox.path("new"));
     sandbox.fake_program("systemctl", &format!("[ \"$1\" != list-unit-files ] || {{ {enabled}; }}"));

@@ -36,6 +36,7 @@ for peer; do
   printf 'uuid=%s\nstate=3\nhostname1=%s\n' "${peer%%=*}" "${peer#*=}" >"peers/${peer%%=*}"
 done
 printf 'UUID=%s\n%s\n' "$uuid" "$version" >glusterd.info.new
-sync peers/* glusterd.info.new
+sync peers/* peers glusterd.info.new
 mv glusterd.info.new glusterd.info
+sync .
 systemctl start glusterd.service

@@ -10,10 +10,12 @@ release() {
   if grep -qsx "$mark" "$policy"; then rm -f -- "$policy"; fi
 }
 hold() {
-  if [ -e "$policy" ] || [ -L "$policy" ]; then return; fi
+  # An empty file is what a power cut has left of an earlier hold. It would let every service start.
+  if [ -s "$policy" ] || [ -L "$policy" ]; then return; fi
   # Create the file under another name first: dpkg must never run an incomplete file.
   printf '#!/bin/sh\n%s\nexit 101\n' "$mark" >"$policy.bricklayer"
   chmod 755 "$policy.bricklayer"
+  sync -- "$policy.bricklayer"
   mv -f -- "$policy.bricklayer" "$policy"
 }
 # at_boot: prints the services that start at boot. Debian enables those of a package when it installs it.

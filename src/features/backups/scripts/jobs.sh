@@ -95,7 +95,7 @@ task() {
 # is_due LAST PERIOD OFFSET DELAY: whether a scheduled time has passed since LAST, and DELAY seconds after it.
 is_due() { [ "$1" -lt $((($(now) - $4 - $3) / $2 * $2 + $3)) ]; }
 
-has_just_failed() { [ -e "$state/failed-$1" ] && [ $(($(now) - $(cut -f 1 "$state/failed-$1"))) -lt "$retry_after" ]; }
+has_just_failed() { [ -s "$state/failed-$1" ] && [ $(($(now) - $(cut -f 1 "$state/failed-$1"))) -lt "$retry_after" ]; }
 
 scheduled() { has_just_failed "$1" || attempt "$@" || fail "$said"; }
 
@@ -131,7 +131,7 @@ ACTIVE
   elif is_due "${last% *}" "$period" "$offset" "$delay"; then
     if [ "$kind" = database ] || ! is_locked; then scheduled backup; fi
   elif [ -n "$verify_period" ] && [ "$delay" -eq 0 ] &&
-    is_due "$(cat "$state/verified" 2>/dev/null || echo 0)" "$verify_period" "$verify_offset" 0; then
+    is_due "$(grep -s . "$state/verified" || echo 0)" "$verify_period" "$verify_offset" 0; then
     scheduled verify
   fi
 }
@@ -157,7 +157,7 @@ query() {
     awk '$1 == "backup" { last = $0; next } $1 != "now" { print } END { if (last) print last }' "$state/catalog"
   fi
   for file in failed-repository failed-backup failed-verify verified; do
-    if [ -e "$state/$file" ]; then printf '%s\t%s\n' "$file" "$(cat "$state/$file")"; fi
+    if [ -s "$state/$file" ]; then printf '%s\t%s\n' "$file" "$(cat "$state/$file")"; fi
   done
   if is_mounted; then
     echo mounted
@@ -173,7 +173,7 @@ query() {
     printf 'busy\t%s\t%s\n' "$(cat "$run/step")" "$(echo "${percent:--}" | tail -n 1)"
   fi
   if [ $# -eq 0 ]; then
-    if [ -e "$state/restore" ]; then printf 'restore\t%s\n' "$(cat "$state/restore")"; fi
+    if [ -s "$state/restore" ]; then printf 'restore\t%s\n' "$(cat "$state/restore")"; fi
     return
   fi
   if [ -n "$job_line" ]; then printf 'job\t%s\n' "$job_line"; fi

@@ -131,6 +131,7 @@ configure() {
     exit 1
   fi
   mv -f -- "$config.new" "$config"
+  sync -- "$live"
   if [ "$type" != ssh ]; then remove_mount; fi
   save_catalog "$(cat "$run/catalog")"
   configure_timer

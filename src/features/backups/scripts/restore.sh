@@ -131,7 +131,9 @@ swap_back() {
   if [ "$(phase)" = unclearing ]; then
     put_in "$staging/old"
     # The archive may have the abandoned timeline, which a restore follows until there is a later backup.
-    if [ "$kind" = database ] && [ -d "$data" ]; then echo cancelled | as_postgres tee "$gap" >/dev/null; fi
+    if [ "$kind" = database ] && [ -d "$data" ]; then
+      echo cancelled | as_postgres dd of="$gap" conv=fsync status=none
+    fi
     enter returned
   fi
 }

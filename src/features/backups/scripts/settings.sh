@@ -58,11 +58,9 @@ need_mount() { is_mounted || fail "volume $volume is not mounted on this node"; 
 # restic would create these folders so that only root can enter them.
 make_scratch() { install -d -m 0755 -- "${scratch%/*}" "$scratch"; }
 
-# record FILE TEXT: replaces a file of this node's state atomically.
-record() {
-  printf '%s\n' "$2" >"$1.$$"
-  mv -f -- "$1.$$" "$1"
-}
+# record FILE TEXT: replaces a file of this node's state. A power cut can have emptied a file of an earlier release, so
+# readers treat an empty file as a missing one.
+record() { printf '%s\n' "$2" | (put "$1" 0644); }
 
 # step TEXT: reports what a job does now.
 step() {

@@ -190,6 +190,7 @@ case ${6:-start} in
     : >"$state/log"
     if sh "$0" "$1" "$2" "$3" "$4" "$5" convert >>"$state/log" 2>&1; then exit; fi
     printf '%s\t%s\n' "$to" "$(tail -n 1 "$state/log" | tr -s '\t ' ' ')" >"$state/failed"
+    sync -- "$state/failed" "$state"
     run "$to" pg_ctl -D "$new" -m immediate stop || :
     discard "$new"
     ;;
