@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Brick, Filesystem, Spec};
 use crate::model::{AbsPath, NodeName, VolumeName};
+use crate::tools::disks::filesystems::DIRSYNC;
 use crate::tools::{gluster, systemd};
 
 pub(crate) struct BrickMount {
@@ -33,7 +34,7 @@ impl BrickMount {
             what: source,
             path: &self.path,
             fstype: self.filesystem.name(),
-            options: &["noatime".to_owned()],
+            options: &["noatime".to_owned(), DIRSYNC.to_owned()],
             before: &[gluster::UNIT],
             after: &[],
         };

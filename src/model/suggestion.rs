@@ -33,6 +33,7 @@ pub enum Next<'a> {
     ConfirmOff(&'a NodeName),
     /// The node, or a placeholder.
     Resume(&'a str),
+    Reboot(&'a NodeName),
     Readdress,
     StartCluster,
     StartDegraded,
@@ -65,6 +66,7 @@ impl fmt::Display for Next<'_> {
             Self::FenceTest(node) => write!(f, "fence test {node}"),
             Self::ConfirmOff(node) => write!(f, "node confirm-off {node}"),
             Self::Resume(node) => write!(f, "node resume {node}"),
+            Self::Reboot(node) => write!(f, "node reboot --only {node}"),
             Self::Readdress => f.write_str("cluster readdress"),
             Self::StartCluster => f.write_str("cluster start"),
             Self::StartDegraded => f.write_str("cluster start --degraded"),

@@ -11,6 +11,7 @@ pub(crate) mod brick_health;
 pub(crate) mod brick_sources;
 pub(crate) mod context;
 pub(crate) mod corosync;
+pub(crate) mod dirsync;
 pub(crate) mod drained;
 pub(crate) mod drill;
 pub(crate) mod failover;
@@ -26,6 +27,7 @@ pub(crate) mod pacemaker;
 pub(crate) mod pool;
 pub(crate) mod resource_ids;
 pub(crate) mod stopped;
+pub(crate) mod system_disks;
 pub(crate) mod systemd_units;
 
 pub use context::PlanContext;

@@ -7,7 +7,9 @@ use crate::desired::{conditions, subjects};
 use crate::model::{Difference, Place, Sentence, SpecPath, Step, Verb};
 use crate::observed::boot_mounts::{self, MountGap};
 use crate::observed::brick_sources::BrickSources;
-use crate::observed::{PlanContext, systemd_units};
+use crate::observed::gluster::GlusterState;
+use crate::observed::{PlanContext, dirsync, systemd_units};
+use crate::tools::disks::filesystems::DIRSYNC;
 use crate::tools::{disks, node, systemd};
 
 pub(super) struct BrickUnits;
@@ -23,7 +25,7 @@ impl Planner for BrickUnits {
                 }
             }
             for mount in mounts.values() {
-                name_by_uuid(cx, mount, found);
+                update_unit(cx, mount, found);
             }
         }
     }
@@ -37,25 +39,34 @@ fn write_unit(cx: &PlanContext<'_>, mount: &BrickMount, found: &mut Assessment) 
     found.add_step(enable(mount).requires(conditions::file_written(&file, node)));
 }
 
-/// Replaces the name of the device in the unit of a mounted brick. The kernel can give that name to another disk at the
-/// next boot. systemd leaves the mount as it is.
-fn name_by_uuid(cx: &PlanContext<'_>, mount: &BrickMount, found: &mut Assessment) {
+/// What changes in the unit of a mounted brick: the summary, the difference and the new text.
+fn unit_change(cx: &PlanContext<'_>, mount: &BrickMount) -> Option<(String, Difference, String)> {
+    let BrickSources { in_unit, of_device, is_mounted, .. } = BrickSources::observed(cx, mount).ok()?;
+    let in_unit = in_unit?;
+    // The kernel can give the name of the device to another disk at the next boot.
+    if is_mounted && !in_unit.starts_with(disks::BY_UUID) && of_device.starts_with(disks::BY_UUID) {
+        let summary = format!("mount {} by its UUID from the next boot", mount.device);
+        let text = mount.unit_text(cx.spec, &of_device);
+        return Some((summary, Difference::state("What", in_unit, of_device), text));
+    }
+    let gluster = GlusterState::observed(cx);
+    gluster.brick_dir(&mount.brick.node, mount.brick.path.as_str()).filter(|dir| dir.mount == mount.path.as_str())?;
+    let summary = format!("mount {} with {DIRSYNC} from the next boot", mount.path);
+    Some((summary, Difference::new("option", DIRSYNC), dirsync::updated_unit(cx, mount)?))
+}
+
+/// systemd leaves the mount as it is.
+fn update_unit(cx: &PlanContext<'_>, mount: &BrickMount, found: &mut Assessment) {
     let (file, node) = (systemd::mount_unit_file(&mount.path), &mount.brick.node);
-    let Ok(BrickSources { in_unit: Some(in_unit), of_device, is_mounted: true, .. }) =
-        BrickSources::observed(cx, mount)
-    else {
-        return;
-    };
     let subject = subjects::file(&file, node);
     let summary = Sentence::new("reload the units of systemd").on(node);
     let reload = Step::run(&subject, Verb::Reload, summary, Place::On(node.clone()), systemd::reload())
         .because(Difference::state(&file, "not loaded", "loaded"));
-    if !in_unit.starts_with(disks::BY_UUID) && of_device.starts_with(disks::BY_UUID) {
-        let summary = Sentence::new(format!("mount {} by its UUID from the next boot", mount.device)).on(node);
-        let command = node::write(&file, &mount.unit_text(cx.spec, &of_device));
+    if let Some((summary, difference, text)) = unit_change(cx, mount) {
+        let (summary, command) = (Sentence::new(summary).on(node), node::write(&file, &text));
         let written = conditions::file_written(&file, node);
         let write = Step::run(&subject, Verb::Write, summary, Place::On(node.clone()), command);
-        found.add_step(write.because(Difference::state("What", in_unit, of_device)).provides(written.clone()));
+        found.add_step(write.because(difference).provides(written.clone()));
         found.add_step(reload.requires(written));
     } else if cx.intent.ran.contains(&subject.step_id(Verb::Write)) && !cx.intent.ran.contains(&reload.id) {
         let units = systemd_units::of_node(cx, node);

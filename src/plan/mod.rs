@@ -9,6 +9,7 @@ mod brick_units;
 mod bricks;
 pub(crate) mod corosync;
 pub(crate) mod files;
+mod filesystems;
 pub(crate) mod gate_agent;
 mod lockstep;
 mod mounts;
@@ -46,6 +47,7 @@ static PLANNERS: &[&dyn Planner] = &[
     &pool::Peers,
     &bricks::Bricks,
     &brick_units::BrickUnits,
+    &filesystems::FilesystemWarnings,
     &volumes::Volumes,
     &FollowsShapes(split_brain::SplitBrainGuard),
     &mounts::Mounts,

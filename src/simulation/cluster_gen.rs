@@ -339,7 +339,8 @@ impl ManualSetup<'_> {
             match self.rng.below(10 / self.fault_factor) {
                 // With `mount`, without a unit.
                 0 if simulator::can_mount(&self.sim.world(), &node, &source, "") => {
-                    let active = ActiveMount { source, fstype: "fuse.glusterfs".to_owned(), tcp_timeout: None };
+                    let active =
+                        ActiveMount { source, fstype: "fuse.glusterfs".to_owned(), tcp_timeout: None, dirsync: false };
                     let mut world = self.sim.world();
                     world.node_mut(&node).make_directories(path);
                     world.node_mut(&node).mounts.insert(path.to_owned(), active);

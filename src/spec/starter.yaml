@@ -32,7 +32,7 @@ volumes:
     # Two bricks with data, and an arbiter without data that prevents a split-brain.
     replica: 3
     arbiter: 1
-    bricks:
+    bricks:                     # mount their file systems with the option `dirsync`
       - node01:/bricks/data/brick
       - node02:/bricks/data/brick
       - node03:/bricks/data/brick

@@ -22,6 +22,7 @@ impl OutputNormalizer {
             "query-node" => by_line(&output.stdout, node_line),
             "query-control" => by_line(&output.stdout, control_line),
             "query-bricks" => by_line(&output.stdout, brick_line),
+            "query-filesystems" => by_line(&output.stdout, filesystem_line),
             "systemctl" => by_line(&output.stdout, unit_line),
             "cat" if *command.args == ["/run/bricklayer/lease"] => by_line(&output.stdout, lease_line),
             _ => cluster_manager::stdout(command, &output.stdout),
@@ -66,6 +67,14 @@ fn node_line(line: &str) -> String {
         [key @ ("clock" | "uptime"), _] => format!("{key}\tTIME"),
         ["memory", _] => "memory\tSIZE".to_owned(),
         ["package", name, version] if version != "-" => format!("package\t{name}\tVERSION"),
+        _ => line.to_owned(),
+    }
+}
+
+/// Masks the size, the free space and the free inodes.
+fn filesystem_line(line: &str) -> String {
+    match line.split('\t').collect::<Vec<_>>()[..] {
+        ["system", mount, _, _, _, access] => format!("system\t{mount}\tKB\tKB\tINODES\t{access}"),
         _ => line.to_owned(),
     }
 }

@@ -86,3 +86,16 @@ fn make_mount_point_seals_only_an_empty_directory() {
     assert_eq!(sandbox.status(catalog::script("make-mount-point"), &[&path], ""), 0);
     assert!(Command::new("chattr").args(["-i", &path]).status().unwrap().success());
 }
+
+#[test]
+fn query_filesystems_lists_a_disk_once_and_knows_that_btrfs_has_no_inodes() {
+    let sandbox = Sandbox::new();
+    for (rows, expected) in [
+        ("9 8 7 0 /a\n9 8 7 0 /a", &["/a\t9\t8\t0\trw"][..]),
+        ("9 8 0 0 /a\n5 4 - - /b", &["/a\t9\t8\t-\trw", "/b\t5\t4\t-\trw"]),
+    ] {
+        sandbox.fake_program("df", &format!("echo 'header\n{rows}'"));
+        let output = sandbox.stdout(catalog::script("query-filesystems"), &[]);
+        assert_eq!(output.lines().filter_map(|line| line.strip_prefix("system\t")).collect::<Vec<_>>(), expected);
+    }
+}

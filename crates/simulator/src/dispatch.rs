@@ -54,6 +54,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "ss" => brick_queries::ss,
         "getfattr" if has("attr") => brick_queries::getfattr,
         "query-devices" => queries::query_devices,
+        "query-filesystems" => queries::query_filesystems,
         "query-uuids" => queries::query_uuids,
         "query-names" => queries::query_names,
         "query-ports" => queries::query_ports,

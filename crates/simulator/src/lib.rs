@@ -47,7 +47,7 @@ pub use heal_gate::agent::{GateEvent, run_gate_agent};
 pub use heal_gate::rules::GateRule;
 pub use host::disk::{ActiveMount, Directory, LocalFilesystem};
 pub use host::lease::lease_holder;
-pub use host::state::{File, Firewall, HostSetup};
+pub use host::state::{File, Firewall, HostSetup, RootFault};
 pub use lockstep::client::{Access, client_access};
 pub use pacemaker::cib::state::{CibCopy, CibNodeState};
 pub use pacemaker::cib::xml::Element;

@@ -3,6 +3,8 @@
 //! Each release installs its own scripts and packages. Without this, no saved plan could be applied after an upgrade.
 //! Only details of safe steps are removed, and never a value that the spec sets.
 
+use std::path::Path;
+
 use serde_json::Value;
 
 use super::format::{SavedCommand, SavedDifference, SavedPlan, SavedStep, SavedWork};
@@ -44,6 +46,13 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
         SavedWork::Run(_) | SavedWork::Blocked {} => return true,
     };
     match (program(command), command.args.first()) {
+        // Earlier releases mounted the devices of bricks without `dirsync`.
+        ("write-file" | "replace-mount", Some(unit)) if Path::new(unit).extension().is_some_and(|it| it == "mount") => {
+            let text = command.stdin["text"].as_str().unwrap_or_default();
+            command.stdin["text"] = text.replace("\nOptions=noatime,dirsync\n", "\nOptions=noatime\n").into();
+            !step.why.iter().any(|difference| difference.to.as_deref() == Some("dirsync"))
+        }
+        ("systemctl", Some(verb)) if verb == "daemon-reload" && step.id.contains(".mount/") => false,
         ("write-file", Some(path)) => !OWN_FILES.iter().any(|own| path.starts_with(own)),
         ("record-libc", _) => false,
         ("systemctl", _) if step.id.starts_with("unit/bricklayer-supervisor.") => false,

@@ -6,12 +6,17 @@ use crate::model::VolumeName;
 use crate::observed::gates::has_rule;
 use crate::observed::gluster::GlusterState;
 use crate::observed::lockstep::{MountAgent, ReplicaRecord, has_options, is_daemon_running};
-use crate::observed::{brick_health, systemd_units};
+use crate::observed::{brick_health, system_disks, systemd_units};
+use crate::tools::disks::filesystems;
 use crate::tools::gluster::pool;
 use crate::tools::heal_gate;
 
 pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
     let Takeover { cx, pacemaker, name: service_name, service, to, .. } = *takeover;
+    // Corosync exits if it cannot store the new membership, and a mount fails if it cannot open its log.
+    if let Some(all) = gaps.need(&cx.query(to, &filesystems::query())) {
+        gaps.in_cluster.extend(all.system.iter().filter_map(|disk| system_disks::read_only_message(to, disk)));
+    }
     let gluster = GlusterState::observed(cx);
     for (name, volume) in service.volumes(cx.spec) {
         let gate = heal_gate::attribute(name.as_str());

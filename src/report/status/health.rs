@@ -1,7 +1,7 @@
 //! Decides whether a cluster is healthy, and gives the reasons if it is not.
 
 use super::failover::{self, Reasons};
-use super::{boot, lockstep, pacemaker};
+use super::{boot, disks, lockstep, pacemaker};
 use crate::desired::{Brick, Volume, VolumeState, volume_shape};
 use crate::features;
 use crate::features::rgmanager::state::Rgmanager;
@@ -90,6 +90,7 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
         status.manager = Some(ManagerStatus { failover: failover::status(cx, reasons), ..manager });
     }
     if Rgmanager::observed(cx).is_none() {
+        disks::check(cx, status, &mut degraded, &mut unknown);
         boot::check(cx, &mut degraded, &mut status.notices);
         features::all().for_each(|feature| feature.add_status(cx, status, &mut degraded));
     }

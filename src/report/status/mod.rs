@@ -1,6 +1,7 @@
 //! What `status` shows: the state of nodes, pool, volumes, mounts and services.
 
 mod boot;
+mod disks;
 mod failover;
 mod health;
 mod lockstep;

@@ -6,6 +6,7 @@ mod damage;
 mod device_names;
 mod distributions;
 mod fence_devices;
+mod filesystems;
 mod gaps;
 mod links;
 mod lost_files;

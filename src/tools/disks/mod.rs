@@ -1,5 +1,7 @@
 //! Reads and prepares the block devices and the brick directories of a node.
 
+pub mod filesystems;
+
 use std::collections::BTreeMap;
 
 use super::{field, rows, succeeded};

@@ -16,7 +16,7 @@ epoch() {
 # folder: creates a private directory, dir, which is removed when the script exits.
 folder() {
   umask 077
-  dir=$(mktemp -d)
+  dir=$(mktemp -d /run/bricklayer-cib.XXXXXXXXXX 2>/dev/null || mktemp -d)
   trap 'rm -rf -- "$dir"' EXIT
   trap 'exit 143' HUP INT TERM
 }

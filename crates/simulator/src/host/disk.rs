@@ -20,6 +20,9 @@ pub struct ActiveMount {
     /// The volume's `client.tcp-user-timeout` at the time of the mount, in seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tcp_timeout: Option<u64>,
+    /// Whether it was mounted with this option.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dirsync: bool,
 }
 
 /// A local file system.

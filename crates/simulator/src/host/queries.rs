@@ -4,6 +4,7 @@
 
 use super::disk::LocalFilesystem;
 use super::packages::is_held;
+use super::state::RootFault;
 use crate::gluster::address_family::resolves_in;
 use crate::program::{Call, printed};
 use crate::{NodeName, Output, World, rgmanager};
@@ -38,6 +39,19 @@ pub fn query_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     for package in call.args {
         let version = node.version_of(package).unwrap_or("-");
         text.extend(["package\t", package, "\t", version, "\n"]);
+    }
+    printed(text)
+}
+
+/// Simulates the script `query-filesystems`, which prints the room on the root disk and the mounts with `dirsync`.
+pub fn query_filesystems(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
+    let node = &world.nodes[at];
+    let (size, free) = node.filesystem("/").map_or((0, 0), |root| (root.size_kb, root.free_kb));
+    let inodes = if node.host.root_fault == Some(RootFault::NoInodes) { 0 } else { 1_900_000 };
+    let access = if node.host.root_fault == Some(RootFault::ReadOnly) { "ro" } else { "rw" };
+    let mut text = format!("system\t/\t{size}\t{free}\t{inodes}\t{access}\n");
+    for (path, _) in node.mounts.iter().filter(|(_, mount)| mount.dirsync) {
+        text.extend(["dirsync\t", path, "\n"]);
     }
     printed(text)
 }

@@ -85,6 +85,8 @@ pub struct HostSetup {
     pub package_lock: Option<(u32, String)>,
     /// Whether the node uses only the default repositories of Rocky or Alma, which have no cluster packages.
     pub lacks_repositories: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub root_fault: Option<RootFault>,
     /// The running conversions of databases, by service.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub conversions: BTreeMap<String, ConversionUnit>,
@@ -105,6 +107,14 @@ pub enum Firewall {
     Firewalld,
     Ufw,
     Nftables,
+}
+
+/// Only `query-filesystems` shows it. The simulated programs still write their files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum RootFault {
+    NoInodes,
+    ReadOnly,
 }
 
 impl HostSetup {

@@ -70,6 +70,7 @@ fn mount_by_unit(world: &mut World, at: &NodeName, text: Option<&str>) -> bool {
         source: what.to_owned(),
         fstype: fstype.to_owned(),
         tcp_timeout: gluster::client::tcp_timeout(world, what),
+        dirsync: options.split(',').any(|option| option == "dirsync"),
     };
     let node = world.node_mut(at);
     node.make_directories(path);

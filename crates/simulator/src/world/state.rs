@@ -171,13 +171,15 @@ impl World {
         node.make_directories(path);
         node.devices.insert(device.to_owned(), Some(LocalFilesystem::new("xfs")));
         let unit = names::mount_unit(path);
-        let text = format!("[Mount]\nWhat={device}\nWhere={path}\nType=xfs\n\n[Install]\nWantedBy=local-fs.target\n");
+        let text = format!(
+            "[Mount]\nWhat={device}\nWhere={path}\nType=xfs\nOptions=dirsync\n\n[Install]\nWantedBy=local-fs.target\n"
+        );
         node.put(&format!("/etc/systemd/system/{unit}"), &text, "644");
         let wanted_by = Some("local-fs.target".to_owned());
         node.units.insert(unit, Unit { wanted_by, active: Active::Active, read: Some(text), pid: 0, since_ms: 0 });
         node.mounts.insert(
             path.to_owned(),
-            ActiveMount { source: device.to_owned(), fstype: "xfs".to_owned(), tcp_timeout: None },
+            ActiveMount { source: device.to_owned(), fstype: "xfs".to_owned(), tcp_timeout: None, dirsync: true },
         );
     }
 

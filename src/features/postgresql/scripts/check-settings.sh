@@ -2,7 +2,7 @@
 # and nothing if it would. DATADIR is the replica of the data directory on this node, or `-`.
 set -eu
 cd /
-file=$(mktemp)
+file=$(mktemp /run/bricklayer-settings.XXXXXXXXXX 2>/dev/null || mktemp)
 trap 'rm -f -- "$file"' EXIT
 trap 'exit 143' HUP INT TERM
 # The included files are on a volume that may not be mounted on this node.

@@ -7,7 +7,7 @@ problem() {
   exit 0
 }
 text=$(cat)
-chain=$(mktemp)
+chain=$(mktemp /run/bricklayer-tls.XXXXXXXXXX 2>/dev/null || mktemp)
 trap 'rm -f -- "$chain"' EXIT
 printf '%s\n' "$text" | certificates >"$chain"
 describe_authority "$chain" || problem 'it has no certificate in PEM format'

@@ -179,7 +179,7 @@ fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentRes
     node.make_directories(&directory);
     if fstype != "glusterfs" {
         let Some(Some(filesystem)) = node.devices.get(&device) else { return failure };
-        let mount = ActiveMount { source: device, fstype: filesystem.kind.clone(), tcp_timeout: None };
+        let mount = ActiveMount { source: device, fstype: filesystem.kind.clone(), tcp_timeout: None, dirsync: false };
         node.mounts.insert(directory, mount);
         return (rc::OK, String::new());
     }
@@ -188,7 +188,7 @@ fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentRes
         return failure;
     }
     let tcp_timeout = gluster::client::tcp_timeout(world, &device);
-    let mount = ActiveMount { source: device, fstype: "fuse.glusterfs".to_owned(), tcp_timeout };
+    let mount = ActiveMount { source: device, fstype: "fuse.glusterfs".to_owned(), tcp_timeout, dirsync: false };
     world.node_mut(at).mounts.insert(directory, mount);
     (rc::OK, String::new())
 }
