@@ -9,6 +9,7 @@ use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
+use crate::tools::logs::files::LogFile;
 use crate::tools::node::NodeFacts;
 use crate::tools::node::host::HostSetup;
 use crate::tools::pacemaker::FailedOperation;
@@ -51,6 +52,11 @@ pub(crate) trait Feature: Sync {
     /// The systemd units whose state it reads. Each node is asked for all units in one query.
     fn units(&self, spec: &Spec) -> &'static [&'static str] {
         &[]
+    }
+
+    /// The log that `service` must be able to open when it starts on `node`.
+    fn log_file(&self, cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<LogFile> {
+        None
     }
 
     /// Blocked steps for what it cannot do in this cluster. While there is one, nothing is changed.

@@ -12,6 +12,7 @@ pub(crate) mod files;
 mod filesystems;
 pub(crate) mod gate_agent;
 mod lockstep;
+mod log_files;
 mod mounts;
 mod nodes;
 mod order;
@@ -53,6 +54,7 @@ static PLANNERS: &[&dyn Planner] = &[
     &mounts::Mounts,
     &agent_secrets::Secrets,
     &Features,
+    &log_files::ServiceLogs,
     &corosync::ClusterMembership,
     &FollowsShapes(gate_agent::HealGates),
     &pacemaker::PacemakerPlanner,

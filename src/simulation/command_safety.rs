@@ -72,6 +72,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 "start-glusterd",
                 "listen-on-ipv6",
                 "make-brick",
+                "make-logs",
                 "release-brick",
                 "write-hosts",
                 "write-file",

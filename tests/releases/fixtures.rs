@@ -148,6 +148,7 @@ fn is_upgrade(step: &Value) -> bool {
             "file//etc/systemd/system/bricklayer-lockstep-",
             "file//data/pgsql/bricklayer-libc/",
             "unit/bricklayer-lockstep-",
+            "file//var/log/",
             "guard/",
             "file//etc/apt/apt.conf.d/60bricklayer/",
             "file//etc/systemd/system/bricklayer-supervisor.service/",

@@ -58,6 +58,8 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "query-uuids" => queries::query_uuids,
         "query-names" => queries::query_names,
         "query-ports" => queries::query_ports,
+        "query-logs" => logs::query_logs,
+        "make-logs" => logs::make_logs,
         "query-history" => logs::query_history,
         "write-file" => files::write_file,
         "remove-file" => files::remove_file,

@@ -54,7 +54,7 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
         }
         ("systemctl", Some(verb)) if verb == "daemon-reload" && step.id.contains(".mount/") => false,
         ("write-file", Some(path)) => !OWN_FILES.iter().any(|own| path.starts_with(own)),
-        ("record-libc", _) => false,
+        ("record-libc" | "make-logs", _) => false,
         ("systemctl", _) if step.id.starts_with("unit/bricklayer-supervisor.") => false,
         // The single comparison after a takeover has the period 0.
         (verify::program::FILE, _) => command.args.get(2).is_none_or(|period| period != "0"),

@@ -22,6 +22,7 @@ use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
+use crate::tools::logs::files::LogFile;
 use crate::tools::node::NodeFacts;
 use crate::tools::node::host::HostSetup;
 use crate::tools::pacemaker::FailedOperation;
@@ -85,6 +86,11 @@ impl Feature for Databases {
     fn files(&self, spec: &Spec, service: &ServiceName) -> Vec<String> {
         let files = [server::CONTROL_FILE.to_owned(), spec::settings_file(service), spec::access_file(service)];
         if lookups::of_service(&spec.services[service]).is_some() { files.into() } else { Vec::new() }
+    }
+
+    fn log_file(&self, cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<LogFile> {
+        let programs = Database::of_service(cx, service)?.programs(node)?;
+        Some(LogFile { path: programs.log_file(service.as_str()), user: server::USER, package: Some(programs.package) })
     }
 
     fn misfit(&self, cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<String> {

@@ -1,6 +1,8 @@
 //! Reads past failures and recoveries from a node's logs: the systemd journal and the log of the `GlusterFS` self-heal
 //! daemon. The logs also cover times when bricklayer was not running.
 
+pub mod files;
+
 use jiff::{SignedDuration, Timestamp};
 
 use super::succeeded;

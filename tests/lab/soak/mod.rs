@@ -6,6 +6,7 @@ mod bench;
 mod database_benchmarks;
 mod debian_upgrade;
 mod disk_names;
+mod disks;
 mod drain;
 mod drill;
 mod failover;

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use jiff::Timestamp;
 
-use crate::program::{Call, printed};
+use crate::program::{Call, failed, printed, silent};
 use crate::{NodeName, Output, World};
 
 /// The daemon that logs changes of membership and the results of operations.
@@ -63,4 +63,22 @@ pub fn query_history(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
         let _ = writeln!(text, "healed\t{volume}\t{}\t{}\t{entries}", date(*start), date(*end));
     }
     printed(text)
+}
+
+/// Simulates `query-logs PATH...`.
+pub fn query_logs(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let missing = call.args.iter().filter(|path| !world.nodes[at].journal.files.contains(**path));
+    printed(missing.flat_map(|path| [*path, "\n"]).collect::<String>())
+}
+
+/// Simulates `make-logs USER:PATH...`.
+pub fn make_logs(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let node = world.node_mut(at);
+    for (user, path) in call.args.iter().filter_map(|log| log.split_once(':')) {
+        if !node.has_group(user) {
+            return failed(1, format!("setpriv: failed to parse reuid: '{user}'\n"));
+        }
+        node.journal.files.insert(path.to_owned());
+    }
+    silent()
 }

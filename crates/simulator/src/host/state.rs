@@ -69,6 +69,9 @@ pub struct NodeLogs {
     pub events: Vec<(u64, String, String)>,
     /// Self-heals: start, end, volume and number of healed entries.
     pub healed: Vec<(u64, u64, String, u64)>,
+    /// The paths of the log files that `make-logs` has created. Their content is not simulated.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub files: BTreeSet<String>,
 }
 
 /// The default is a server without obstacles.

@@ -68,6 +68,6 @@ pub(super) fn program_parameters(cx: &PlanContext<'_>, service: &ServiceName) ->
     let Some(programs) = programs else { return Vec::new() };
     vec![
         ("psql".to_owned(), format!("{}/psql", programs.bin)),
-        ("logfile".to_owned(), format!("{}/{service}.log", programs.log_folder)),
+        ("logfile".to_owned(), programs.log_file(service.as_str())),
     ]
 }

@@ -113,6 +113,11 @@ impl ServerPrograms {
         Self::of(node, Some(version)).filter(|it| it.version == Some(version) && node.packages.contains_key(it.package))
     }
 
+    #[must_use]
+    pub fn log_file(&self, service: &str) -> String {
+        format!("{}/{service}.log", self.log_folder)
+    }
+
     /// The programs of the newest version that `node` has.
     #[must_use]
     pub fn newest(node: &NodeFacts) -> Option<Self> {
