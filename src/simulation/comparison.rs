@@ -40,6 +40,7 @@ pub fn is_same<'a>(before: &'a World, after: &'a World, spec: &'a Spec, changed:
     };
     // Most commands change one part of the node. Formatting only the parts whose data differs finds that part quickly.
     persistent_files(old).eq(persistent_files(new))
+        && old.journal.files == new.journal.files
         && (old.glusterd == new.glusterd || is_same_in(StateNormalizer::glusterd))
         && (old.packages == new.packages && old.units == new.units || is_same_in(StateNormalizer::software))
         && (old.root == new.root && old.devices == new.devices || is_same_in(StateNormalizer::storage))

@@ -31,6 +31,8 @@ mounts:
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn apply_restores_new_files_that_a_power_cut_lost_on_one_replica() {
     let lab = Lab::up(&NODES);
+    // With `dirsync`, the brick would keep the names of the new files.
+    lab.sh("node02", "umount /glvol00 && mount /dev/vdb /glvol00 && ! findmnt -O dirsync /glvol00");
     let spec = lab.spec(&NODES, BODY);
     lab.apply(&spec).exits(0);
     let in_each_volume = |command: &str| {
