@@ -15,6 +15,8 @@ pub const DIRSYNC: &str = "dirsync";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeFilesystems {
     pub system: Vec<SystemDisk>,
+    /// A client of a volume copies its configuration to `/tmp`, whatever `TMPDIR` says (`mgmt_getspec_cbk`).
+    pub is_tmp_full: bool,
     /// The mount points with [`DIRSYNC`].
     pub dirsync: BTreeSet<String>,
 }
@@ -48,6 +50,7 @@ fn read(output: &Output) -> Result<NodeFilesystems, ReadError> {
                 free_inodes: field(inodes)?,
                 is_read_only: access == "ro",
             }),
+            ["full", "/tmp"] => all.is_tmp_full = true,
             [DIRSYNC, mount] => all.dirsync.extend([mount.to_owned()]),
             _ => return Err(ReadError::Garbled(format!("`{line}`"))),
         }

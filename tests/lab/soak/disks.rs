@@ -18,9 +18,9 @@ mounts:
 ";
 const MOUNT_AND_BRICK: &str = "grep ' /disk ' /proc/self/mountinfo && pgrep -x glusterfsd";
 
-/// Debian 12 has `/tmp` on the root disk. The unit takes all room that becomes free later.
+/// The unit takes all room that becomes free later.
 const FILL: &str = "\
-umount -l /tmp && mkdir /var/fill && cd /var/fill && touch large rest || exit
+mkdir /var/fill && cd /var/fill && touch large rest || exit
 seq 2000000 | xargs sh -c 'touch \"$@\" || exit 255' sh 2>/dev/null
 fallocate -l 16G large; cat /dev/zero >rest
 systemd-run -d sh -c 'while sleep 0.2; do mktemp -p .; cat /dev/zero >>rest; done 2>/dev/null'
@@ -65,6 +65,10 @@ fn a_node_with_a_full_root_disk_is_reported_and_takes_over_the_database() {
     let cluster = TunedCluster::with_arbiter(Release::Bookworm);
     let lab = &cluster.lab;
     lab.run_within("600", &["in", "node02", "sh", "-c", FILL]).exits(0);
+    // Unlike the lab, Debian 12 has `/tmp` on the root disk.
+    lab.sh("node02", "mount --bind /var/tmp /tmp");
+    cluster.run("status").exits(2).prints("cannot fail over to node02").prints("tmpfs");
+    lab.sh("node02", "umount -l /tmp");
     cluster.run("status").exits(2).prints("/ on node02 is full").prints("can fail over to node02");
 
     let client = Client::start(lab, VIP);
