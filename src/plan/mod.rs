@@ -54,7 +54,7 @@ static PLANNERS: &[&dyn Planner] = &[
     &mounts::Mounts,
     &agent_secrets::Secrets,
     &Features,
-    &log_files::ServiceLogs,
+    &FollowsShapes(log_files::ServiceLogs),
     &corosync::ClusterMembership,
     &FollowsShapes(gate_agent::HealGates),
     &pacemaker::PacemakerPlanner,

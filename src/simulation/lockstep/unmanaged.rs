@@ -13,7 +13,7 @@ fn maintenance_mode_is_reported_as_a_risk_and_a_frozen_service_is_not() {
     run("crm_attribute", "--name maintenance-mode --update true");
     assert!(warning().unwrap().contains("service freeze service01"));
 
-    fulfil(&sim, &spec, Some(Request::Freeze(spec.services.keys().next().unwrap().clone())));
     run("crm_attribute", "--name maintenance-mode --delete");
+    fulfil(&sim, &spec, Some(Request::Freeze(spec.services.keys().next().unwrap().clone())));
     assert_eq!(warning(), None);
 }
