@@ -213,7 +213,7 @@ impl Session<'_> {
                     return (plan, RunEnd::Early);
                 }
                 self.wait_until(next).await;
-            } else if self.unknown_retries < MAX_UNKNOWN_RETRIES && plan.blocked().any(is_blocked_by_unknown_state) {
+            } else if self.unknown_retries < most_unknown_retries(&plan) && plan.blocked().any(is_blocked_by_unknown_state) {
                 // The state may be unknown only for a moment, for example while glusterd adds a peer.
                 self.unknown_retries += 1;
                 let pause = self.jitter.pause_after(self.unknown_retries);
@@ -503,6 +503,12 @@ async fn stopped(stop: &mut watch::Receiver<bool>) {
     if stop.wait_for(|stop| *stop).await.is_err() {
         std::future::pending::<()>().await;
     }
+}
+
+/// After a refusal, the user has to repeat the run anyway, and should learn that at once.
+fn most_unknown_retries(plan: &Plan) -> u32 {
+    let is_refused = |step: &PlannedStep| matches!(&step.work, Work::Blocked(it) if it.cause == Cause::Refused);
+    if plan.blocked().any(is_refused) { 1 } else { MAX_UNKNOWN_RETRIES }
 }
 
 /// Whether the step is blocked by unknown state that another observation may resolve. Steps about a node itself do not

@@ -168,7 +168,7 @@ impl Cluster {
     pub fn assert_refused(&self, parts: &[&str]) {
         let report = self.apply();
         assert!(report.verdict == Verdict::Blocked && report.done.is_empty(), "{}", report_text(&report));
-        assert!(report.took < Duration::from_secs(10), "it took {:?}", report.took);
+        assert!(report.took < Duration::from_secs(10), "it took {:?}\n{}", report.took, report_text(&report));
         assert_shows(&report_text(&report), parts);
     }
 
