@@ -56,7 +56,7 @@ pub(crate) fn delays(world: &mut World, at: &NodeName, primitive: &CibPrimitive,
     }
 }
 
-fn hangs(world: &World, at: &NodeName, path: &str) -> bool {
+pub(crate) fn hangs(world: &World, at: &NodeName, path: &str) -> bool {
     world.nodes[at].lockstep.iter().any(|(volume, state)| {
         state.volatile.client.as_ref().is_some_and(|client| is_below(&client.mount_point, path))
             && client_access(world, at, volume) == Some(Access::Waits)

@@ -4,6 +4,7 @@ use super::data_directory::{brick_above, database_at, store_database, volume_at}
 use super::state::DataDirectory;
 use crate::gluster::bricks;
 use crate::host::state::ConversionUnit;
+use crate::lockstep::agent::hangs;
 use crate::program::{Call, failed, printed, silent};
 use crate::{NodeName, Output, World};
 
@@ -88,7 +89,8 @@ pub fn start(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 /// Ends the conversions that are due, and those whose node is off.
 pub(crate) fn run_units(world: &mut World) {
     let all = world.nodes.iter().flat_map(|(at, node)| node.host.conversions.iter().map(move |it| (at, node, it)));
-    let ended = all.filter(|(_, node, (_, unit))| !node.is_on() || unit.ends_ms <= world.clock_ms);
+    let is_due = |at, unit: &ConversionUnit| unit.ends_ms <= world.clock_ms && !hangs(world, at, &unit.data);
+    let ended = all.filter(|(at, node, (_, unit))| !node.is_on() || is_due(at, unit));
     for (at, service) in ended.map(|(at, _, (service, _))| (at.clone(), service.clone())).collect::<Vec<_>>() {
         if let Some(unit) = world.node_mut(&at).host.conversions.remove(&service)
             && world.nodes[&at].is_on()
