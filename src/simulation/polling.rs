@@ -1,5 +1,6 @@
 //! Checks that a wait repeats only its own queries, and that a run still ends with a complete observation.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use super::harness::{self, ApplyOptions, RecordingTransport, apply, with_paused_clock};
@@ -61,9 +62,10 @@ fn drift_during_a_wait_is_repaired_before_the_run_ends() {
 
 #[test]
 fn a_run_that_reaches_its_time_limit_during_a_wait_reports_a_complete_observation() {
-    let complete = Deployment::run(LIMIT, |_| ()).sim.clock();
-    for seconds_early in 2..6 {
-        let limit = complete.saturating_sub(Duration::from_secs(seconds_early));
+    let last_wait = Cell::new(Duration::ZERO);
+    Deployment::run(LIMIT, |sim| last_wait.set(sim.clock()));
+    for seconds_early in 1..5 {
+        let limit = last_wait.get().saturating_sub(Duration::from_secs(seconds_early));
         let Deployment { verdict, rounds, .. } = Deployment::run(limit, |_| ());
         assert_eq!(verdict, Verdict::Unfinished);
         assert!(rounds.last().is_some_and(|last| last.contains(&"query-node")), "{rounds:?}");
