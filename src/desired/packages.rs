@@ -21,8 +21,8 @@ const RESOURCE_AGENTS: &str = "resource-agents";
 /// Ubuntu has `IPaddr2` in the first package, and `Filesystem`, `pgsql` and `ethmonitor` in the second.
 const UBUNTU_RESOURCE_AGENTS: [&str; 2] = ["resource-agents-base", "resource-agents-extra"];
 
-/// The programs that the lockstep daemon runs.
-const LOCKSTEP: [Helper; 4] = [helpers::ATTR, helpers::IPROUTE, helpers::NFTABLES, helpers::PERL];
+/// The programs that the lockstep daemon runs. Python comes with GlusterFS.
+const LOCKSTEP: [Helper; 3] = [helpers::ATTR, helpers::IPROUTE, helpers::NFTABLES];
 
 /// The packages that a node with a brick of a lockstep volume needs.
 pub(crate) fn of_lockstep(facts: &NodeFacts) -> impl Iterator<Item = &'static str> {

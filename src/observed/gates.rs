@@ -96,6 +96,9 @@ fn closed_by_lockstep(
     volume: &VolumeName,
 ) -> ClosedGate {
     let is_online = |node: &NodeName| pacemaker.state.member(node.as_str()).is_some_and(|member| member.online);
+    if let Some((because, hint)) = record.loss_notice(cx, volume) {
+        return ClosedGate { because, hint: Some(hint) };
+    }
     let nodes = || record.reports.keys().copied();
     let other_than = |node: &NodeName| list(nodes().filter(|other| *other != node));
     let bring_back = |lost: &NodeName| {

@@ -99,6 +99,12 @@ pub(crate) fn is_daemon_running(cx: &PlanContext<'_>, volume: &VolumeName, node:
     Some(units.known()?.get(&lockstep::unit_name(volume.as_str()))?.active())
 }
 
+/// Whether the daemon runs and has a heartbeat. Only then does its report show the present. `None` if that is unknown.
+pub(crate) fn is_daemon_working(cx: &PlanContext<'_>, volume: &VolumeName, node: &NodeName) -> Option<bool> {
+    let vitals = cx.query(node, &lockstep::vitals(volume.as_str()));
+    Some(is_daemon_running(cx, volume, node)? && !vitals.known()?.hangs)
+}
+
 /// The lockstep volume of which `node` has the only current replica, if there is one.
 pub(crate) fn volume_depending_on<'a>(cx: &PlanContext<'a>, node: &NodeName) -> Option<&'a VolumeName> {
     let depends = |(name, volume): &(&VolumeName, &Volume)| {
@@ -168,16 +174,41 @@ impl<'a> ReplicaRecord<'a> {
 
     /// The node with the only current replica, if the other replica is recorded as outdated.
     pub(crate) fn only_current(&self) -> Option<&'a NodeName> {
-        let CurrentReplicas::Only(current) = &self.newest()?.current else { return None };
-        self.reports.keys().find(|node| node.as_str() == current).copied()
+        let CurrentReplicas::Only { node: current, .. } = &self.newest()?.current else { return None };
+        self.reports.keys().find(|node| node.as_str() == current && !self.is_lost()).copied()
+    }
+
+    /// Whether each current replica was replaced or put back to a snapshot. Only `service recover` ends that.
+    pub(crate) fn is_lost(&self) -> bool {
+        let is_replaced = |(own, report): (&&NodeName, &Option<DaemonReport>)| match self.newest().map(|it| &it.current)
+        {
+            Some(CurrentReplicas::Only { node, replica }) => {
+                own.as_str() == node && report.as_ref().is_some_and(|report| report.replica != *replica)
+            }
+            _ => false,
+        };
+        self.reports.iter().any(is_replaced)
+            || self.reports.values().all(|it| it.as_ref().is_some_and(|it| it.rejects_peer))
+    }
+
+    /// A message and a hint, if the current replica [is lost](Self::is_lost).
+    pub(crate) fn loss_notice(&self, cx: &PlanContext<'_>, volume: &VolumeName) -> Option<(String, String)> {
+        let service = desired::service(cx.spec, volume).filter(|_| self.is_lost())?;
+        let recover = |node: &&NodeName| cx.suggest(Next::Recover(service.as_str(), node.as_str()));
+        let commands: Vec<String> = self.reports.keys().map(recover).collect();
+        Some((
+            format!("the current replica of volume {volume} was replaced or put back to a snapshot"),
+            format!("to go on with older data, run {}", commands.join(" or ")),
+        ))
     }
 
     /// Whether the replica on `node` has every acknowledged write. `None` if that is unknown, as on a node that has
     /// booted alone: its peer may have continued without it.
     pub(crate) fn is_current(&self, node: &NodeName) -> Option<bool> {
         match &self.newest()?.current {
+            _ if self.is_lost() => Some(false),
             CurrentReplicas::Unrecorded => None,
-            CurrentReplicas::Only(current) => Some(current == node.as_str()),
+            CurrentReplicas::Only { node: current, .. } => Some(current == node.as_str()),
             CurrentReplicas::Both => {
                 let is_alone = self.reports.values().any(Option::is_none);
                 (self.is_in_sync() || (is_alone && self.has_open_gate)).then_some(true)
@@ -192,6 +223,8 @@ impl<'a> ReplicaRecord<'a> {
 
     /// Whether both daemons report that both replicas are current.
     pub(crate) fn is_in_sync(&self) -> bool {
-        self.reports.values().all(|report| report.as_ref().is_some_and(|it| it.current == CurrentReplicas::Both))
+        self.reports
+            .values()
+            .all(|report| report.as_ref().is_some_and(|it| it.current == CurrentReplicas::Both && !it.rejects_peer))
     }
 }

@@ -9,6 +9,7 @@ mod fence_check;
 mod glusterd_store;
 mod healgate;
 mod history;
+mod lockstep;
 mod pg_ctl;
 mod postgresql;
 mod sandbox;

@@ -1,8 +1,9 @@
 //! The daemon's actions, as sequences of operations. This mirrors `actions.sh`.
 
 use crate::event::{Event, Successors};
-use crate::facts::own_report;
-use crate::state::{Firewall, Holder, Mode, Phase, Record, Resync, Side, State, Switch};
+use crate::faults::cut_power;
+use crate::rules::Decision;
+use crate::state::{Brick, Firewall, Holder, Mode, Phase, Record, Resync, Side, State, Switch, View};
 
 /// The smallest parts of actions. A test can leave one out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -11,7 +12,10 @@ pub enum Operation {
     NotePeer,
     Trust,
     EndResync,
-    StartClean,
+    Clean,
+    Renew,
+    Fence,
+    Trim,
     RecordAsPeer,
     RecordPeer,
     RecordSelf,
@@ -45,17 +49,20 @@ pub enum Operation {
 }
 
 #[allow(clippy::enum_glob_use)]
-const ACTIONS: [(&str, &[Operation]); 21] = {
+const ACTIONS: [(&str, &[Operation]); 24] = {
     use Operation::*;
     [
+        ("renew", &[Renew]),
+        ("fence", &[Fence]),
+        ("trim", &[Trim]),
         ("greet", &[RestartResync, NotePeer]),
         ("trust", &[Trust]),
-        ("adopt", &[EndResync, StartClean, RestartResync, RecordAsPeer]),
-        ("yield", &[StartClean, RestartResync, RecordPeer]),
-        ("begin", &[StartClean, RestartResync, RecordFirst]),
+        ("adopt", &[Clean, EndResync, RestartResync, RecordAsPeer]),
+        ("yield", &[Clean, RestartResync, RecordPeer]),
+        ("begin", &[Clean, RestartResync, RecordFirst]),
         ("claim", &[RestartResync, RecordSelf]),
         ("reopen", &[RestartResync, RecordAgain]),
-        ("release", &[EndResync, RestartResync, RecordBoth]),
+        ("release", &[Clean, EndResync, RestartResync, RecordBoth]),
         ("go_alone", &[HoldOutdated, LowerCount, RejectOutdated, RunAlone]),
         ("reset", &[RaiseCount, OpenFirewall, RunTogether]),
         ("grant", &[ResetUnlessAlone, Permit]),
@@ -106,7 +113,8 @@ impl Action {
 pub type Omission = Option<(Action, Operation)>;
 
 /// A switch of a mounted client takes one transition for each operation. Any other action takes one in all.
-pub fn act(next: &mut Successors<'_>, side: Side, action: Action, omission: Omission) {
+pub fn act(next: &mut Successors<'_>, side: Side, decision: Decision, omission: Omission) {
+    let Some(action) = Action::next(next.from, side, decision.action) else { return };
     let operations = ACTIONS[usize::from(action.0)].1;
     next.add(Event::DaemonActs, side, |state| {
         let first = state[side].pending.take().map_or(0, |(_, index)| index);
@@ -116,7 +124,7 @@ pub fn act(next: &mut Successors<'_>, side: Side, action: Action, omission: Omis
                 state[side].pending = Some((switch, index));
                 return;
             }
-            if omission != Some((action, operation)) && !perform(state, side, operation) {
+            if omission != Some((action, operation)) && !perform(state, side, operation, decision) {
                 return;
             }
         }
@@ -124,25 +132,24 @@ pub fn act(next: &mut Successors<'_>, side: Side, action: Action, omission: Omis
 }
 
 /// The daemon restarts at once, because a daemon that stays dead is a slow one.
-pub fn crash(next: &mut Successors<'_>, side: Side, action: Option<Action>, omission: Omission) {
+pub fn crash(next: &mut Successors<'_>, side: Side, decision: Decision, omission: Omission) {
     let stop = |state: &mut State| (state[side].pending, state[side].copying_from) = (None, None);
     next.add(Event::DaemonCrashes, side, stop);
-    let Some(action) = action.filter(|_| next.from[side].pending.is_none()) else { return };
+    let Some(action) = decision.action.filter(|_| next.from[side].pending.is_none()) else { return };
     let operations = ACTIONS[usize::from(action.0)].1;
     for done in 1..operations.len() {
         next.add(Event::DaemonCrashes, side, |state| {
             let mut operations = operations[..done].iter().filter(|&&operation| omission != Some((action, operation)));
-            operations.all(|&operation| perform(state, side, operation));
+            operations.all(|&operation| perform(state, side, operation, decision));
             stop(state);
         });
     }
 }
 
 /// Returns whether the operation has succeeded.
-fn perform(state: &mut State, side: Side, operation: Operation) -> bool {
+fn perform(state: &mut State, side: Side, operation: Operation, decision: Decision) -> bool {
     let Record { epoch, holder } = state[side].record;
     let peers = state[side].report.record;
-    let is_detached = own_report(state, side).detached;
     let next_even = epoch.max(peers.epoch) / 2 * 2 + 2;
     let node = &mut state[side];
     match operation {
@@ -151,23 +158,22 @@ fn perform(state: &mut State, side: Side, operation: Operation) -> bool {
         Operation::Trust => node.trusted = true,
         // `adopt` ends a resync only if the new record says `both`.
         Operation::EndResync if peers.epoch > epoch && peers.holder != Holder::Both => {}
-        Operation::EndResync => {
-            node.unclean &= !matches!(node.step, Resync::Healed | Resync::Synced);
-            node.has_blamed = false;
+        Operation::EndResync => node.has_blamed = false,
+        Operation::Clean => node.unclean &= !decision.cleans,
+        Operation::Renew => state.renew(side),
+        Operation::Fence => {
+            node.lose_sight(View::Off);
+            cut_power(state, side.other(), true);
         }
-        Operation::StartClean => {
-            let is_first = holder == Holder::None && [Holder::None, Holder::Only(side)].contains(&peers.holder);
-            node.unclean &= !is_first;
-        }
+        Operation::Trim => trim(state, side),
         Operation::RecordAsPeer => write_record(state, side, peers.epoch, peers.holder),
         Operation::RecordPeer => write_record(state, side, next_even, Holder::Only(side.other())),
         Operation::RecordSelf => write_record(state, side, next_even, Holder::Only(side)),
         Operation::RecordAgain => write_record(state, side, epoch + 2, holder),
         Operation::RecordBoth => write_record(state, side, epoch + 1, Holder::Both),
         Operation::RecordFirst => write_record(state, side, peers.epoch + 1, Holder::Both),
-        Operation::ClearDirty if node.sealed || node.report.sealed => {}
-        Operation::ClearDirty if is_detached && node.report.detached => node.replica.dirty = false,
-        Operation::ClearDirty => return false,
+        Operation::ClearDirty => node.replica.dirty &= !decision.clears_dirty,
+        Operation::BlameAll if !decision.compares_all => {}
         Operation::Promise => node.sealed = true,
         Operation::ReachCleared if node.step != Resync::Start => {}
         Operation::ReachCleared => node.step = Resync::Cleared,
@@ -185,6 +191,13 @@ fn perform(state: &mut State, side: Side, operation: Operation) -> bool {
     true
 }
 
+fn trim(state: &mut State, side: Side) {
+    if state.reaches(side, side.other()) && state[side.other()].has_deleted_files {
+        let peer = &mut state[side.other()];
+        (peer.brick, peer.has_deleted_files) = (Brick::Up, false);
+    }
+}
+
 fn write_record(state: &mut State, side: Side, epoch: u8, holder: Holder) {
     let node = &mut state[side];
     node.record = Record { epoch, holder };
@@ -199,7 +212,6 @@ fn change_brick(state: &mut State, side: Side, operation: Operation) {
             replica.blames_on_disk |= replica.blames_data;
             (replica.blames_data, replica.blames_names) = (false, false);
         }
-        Operation::BlameAll if node.has_blamed || !(node.unclean || node.report.unclean) => {}
         Operation::BlameAll => (replica.blames_names, replica.blames_data, node.has_blamed) = (true, true, true),
         Operation::BlameDirty => replica.blames_data |= replica.dirty,
         _ => (replica.blames_on_disk, replica.unsynced_name) = (replica.blames_data, false),

@@ -23,6 +23,8 @@ pub struct Facts {
     mode: Mode,
     links: [Link; 2],
     overdue: bool,
+    blamed: bool,
+    ignored: bool,
     view: View,
     greeted: bool,
     peer: Report,
@@ -32,7 +34,8 @@ impl Facts {
     pub fn gather(state: &State, side: Side) -> Self {
         let node = &state[side];
         let (mut own, mut peer) = (own_report(state, side), node.report);
-        (own.heard, own.detached, peer.detached) = (false, false, false);
+        // A node learns only from its peer that it was restored.
+        (own.heard, own.rejects, own.restored) = (false, false, peer.rejects);
         if node.view != View::Member {
             peer.brick = Brick::Down;
         }
@@ -47,6 +50,8 @@ impl Facts {
             mode: node.mode,
             links: links(state, side),
             overdue: node.overdue,
+            blamed: node.has_blamed,
+            ignored: state[side.other()].daemon_hangs,
             view: if node.view == View::Unseen { View::Unknown } else { node.view },
             greeted: node.greeted && node.view == View::Member,
             peer,
@@ -62,15 +67,16 @@ impl Facts {
             Holder::Only(_) => "peer",
         };
         let twins = |prefix: &str, report: &Report| {
-            let Report { record, brick, step, sealed, unclean, .. } = report;
+            let Report { record, brick, step, sealed, unclean, detached, restored, .. } = report;
             format!(
                 "{prefix}epoch={} {prefix}current={} {prefix}brick={brick:?} {prefix}step={step:?} \
-                 {prefix}sealed={sealed} {prefix}unclean={unclean}",
+                 {prefix}sealed={sealed} {prefix}unclean={unclean} {prefix}detached={detached} \
+                 {prefix}restored={restored}",
                 record.epoch,
                 current(report)
             )
         };
-        let others: [(&str, &dyn Debug); 14] = [
+        let others: [(&str, &dyn Debug); 16] = [
             ("first", &(self.side == Side::A)),
             ("trusted", &self.trusted),
             ("blames", &self.blames),
@@ -80,6 +86,8 @@ impl Facts {
             ("link", &self.links[0]),
             ("peer_link", &self.links[1]),
             ("overdue", &self.overdue),
+            ("blamed", &self.blamed),
+            ("ignored", &self.ignored),
             ("cooling", &false),
             ("peer", &self.view),
             ("greeted", &self.greeted),
@@ -104,6 +112,8 @@ pub fn own_report(state: &State, side: Side) -> Report {
         sealed: node.sealed,
         unclean: node.unclean || has_leftovers,
         asks: false,
+        restored: node.restored,
+        rejects: node.report.restored && node.report_is_of_this_run,
         detached: matches!(node.record.holder, Holder::Only(_)) && (!has_client || node.firewall == Firewall::Rejects),
     }
 }

@@ -3,14 +3,14 @@
 use crate::client::{Link, Outcome};
 use crate::event::{Event, Successors};
 use crate::pacemaker::fence;
-use crate::state::{Brick, Client, Holder, Life, Node, Phase, Record, Replica, SIDES, Side, State, View};
+use crate::state::{Brick, Client, Holder, Life, Mode, Node, Phase, Record, Replica, SIDES, Side, State, View};
 
 /// A node keeps its record and the data of its replica. If it loses its cache, it also loses what it has not synced.
 pub fn cut_power(state: &mut State, side: Side, loses_cache: bool) {
     if state[side].life == Life::Off {
         return;
     }
-    let Node { mut replica, record, .. } = state[side];
+    let Node { mut replica, record, restored, .. } = state[side];
     if loses_cache {
         (replica.dirty, replica.blames_names, replica.blames_data) = (false, false, replica.blames_on_disk);
         replica.missing |= replica.unsynced_name;
@@ -18,7 +18,7 @@ pub fn cut_power(state: &mut State, side: Side, loses_cache: bool) {
     }
     (replica.blames_on_disk, replica.unsynced_name) = (replica.blames_data, false);
     state.end_run(side);
-    state[side] = Node { replica, record, unclean: true, ..Node::default() };
+    state[side] = Node { replica, record, restored, unclean: true, ..Node::default() };
     if state.client.node == Some(side) {
         state.client = Client::default();
     }
@@ -32,6 +32,7 @@ pub fn faults(next: &mut Successors<'_>) {
             node_faults(next, side);
             brick_faults(next, side);
         }
+        snapshots(next, side);
         if may_replace(state, side) {
             next.add(Event::BrickIsReplaced, side, |state| replace(state, side));
         }
@@ -85,9 +86,34 @@ fn brick_faults(next: &mut Successors<'_>, side: Side) {
         next.add(Event::BrickHangs, side, |state| state[side].brick = Brick::Down);
         next.add(Event::BrickFills, side, |state| state[side].brick = Brick::Full);
     }
+    if state[side].brick == Brick::Up && state.nodes.iter().all(|node| node.record.holder == Holder::Only(side.other()))
+    {
+        next.add(Event::VolumeFillsAndIsFreed, side, |state| {
+            (state[side].brick, state[side].has_deleted_files) = (Brick::Full, true);
+        });
+    }
     next.add(Event::BrickResetsConnection, side, |state| state.break_connection(side));
     if state.write_outcome() == Outcome::Acknowledged && SIDES.iter().all(|&brick| state.link(brick) == Link::Ok) {
         next.add(Event::BrickFailsFsync, side, |state| state[side.other()].replica.blames_data = true);
+    }
+}
+
+/// A node that is off goes back to a time when both replicas were current, in this epoch or an earlier one. The other
+/// replica is current, and no client is connected to the restored one.
+fn snapshots(next: &mut Successors<'_>, side: Side) {
+    let (node, peer) = (&next.from[side], &next.from[side.other()]);
+    let is_current = peer.record.includes(side.other()) && peer.record.epoch >= node.record.epoch && !peer.restored;
+    let is_unused = next.from.client.node.is_none() || peer.mode == Mode::Alone;
+    if node.life != Life::Off || peer.view == View::Member || !is_current || !is_unused {
+        return;
+    }
+    for missed_epochs in [0, 2] {
+        next.add(Event::ReturnsToSnapshot, side, |state| {
+            state[side.other()].record.epoch += missed_epochs;
+            let node = &mut state[side];
+            (node.restored, node.record) = (true, Record { epoch: 1, holder: Holder::Both });
+            node.replica = Replica { stale: true, ..Replica::default() };
+        });
     }
 }
 
@@ -97,17 +123,13 @@ fn may_replace(state: &State, side: Side) -> bool {
     let is_outdated = [node, peer].iter().all(|node| node.record.holder == Holder::Only(side.other()));
     let is_away = node.life == Life::Off && peer.view == View::Off && peer.record.epoch >= node.record.epoch;
     (is_outdated && (node.brick == Brick::Down || node.life == Life::Off))
-        || (is_away && peer.record.includes(side.other()))
+        || (is_away && peer.record.includes(side.other()) && !peer.restored)
 }
 
-/// A run names its replica, so a new replica starts a new run.
 fn replace(state: &mut State, side: Side) {
-    let life = state[side].life;
-    state.end_run(side);
+    state.renew(side);
     state.break_connection(side);
-    let node = &mut state[side];
-    (node.life, node.record, node.sealed, node.unclean) = (life, Record::default(), false, true);
-    node.replica = Replica { stale: true, missing: true, ..Replica::default() };
+    state[side].replica = Replica { stale: true, missing: true, ..Replica::default() };
 }
 
 pub fn repairs(next: &mut Successors<'_>) {
@@ -118,8 +140,9 @@ pub fn repairs(next: &mut Successors<'_>) {
             Life::WithoutPacemaker => next.add(Event::PacemakerStarts, side, |state| state[side].life = Life::Up),
             Life::Up => {}
         }
-        if state[side].brick != Brick::Up {
-            next.add(Event::BrickRecovers, side, |state| state[side].brick = Brick::Up);
+        let recovered = if state[side].has_deleted_files { Brick::Full } else { Brick::Up };
+        if state[side].brick != recovered {
+            next.add(Event::BrickRecovers, side, |state| state[side].brick = recovered);
         }
         if state[side].glusterd_dead {
             next.add(Event::GlusterdRestarts, side, |state| {

@@ -1,12 +1,13 @@
-//! GlusterFS's self-heal. It follows the marks on the bricks, and knows nothing of the record.
+//! The healer. For data, it is GlusterFS's self-heal, which follows the marks on the bricks and ignores the record.
 
 use crate::event::{Event, Successors};
-use crate::state::{Brick, Resync, SIDES, Side};
+use crate::rules::Decision;
+use crate::state::{Brick, SIDES, Side};
 
 /// The healer of a node works through the indices of that node's brick.
-pub fn events(next: &mut Successors<'_>, side: Side) {
+pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
     let state = next.from;
-    let runs = matches!(state[side].step, Resync::Naming | Resync::Named | Resync::Closing | Resync::Healing);
+    let runs = decision.heals_names || decision.heals_data || state[side].copying_from.is_some();
     if !runs || !SIDES.iter().all(|&brick| state.reaches(side, brick)) || state[side.other()].brick == Brick::Full {
         return;
     }
@@ -15,7 +16,7 @@ pub fn events(next: &mut Successors<'_>, side: Side) {
     }
     if let Some(source) = state[side].copying_from {
         finish_copy(next, side, source);
-    } else if state[side].step == Resync::Healing {
+    } else if decision.heals_data {
         begin_copy(next, side);
     }
 }

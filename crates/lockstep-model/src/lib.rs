@@ -22,7 +22,8 @@
 //!   fencing that fails is slow fencing. A node that boots alone may have quorum from a third vote.
 //! - The faults in `event.rs`: power loss of one or both nodes; loss of either network; a brick that dies, hangs, fills
 //!   up, resets its connection, fails an `fsync` or is replaced; a dead glusterd or Corosync; a shutdown of Pacemaker;
-//!   and a crash of the daemon between any two operations of an action.
+//!   a crash of the daemon between any two operations of an action; a stale brick that is full of deleted files; and
+//!   the return of a node to a snapshot. One scenario has a daemon that hangs for good.
 //! - One file, which has or lacks an acknowledged write, and its name. A power cut keeps all marks and healed names, or
 //!   loses all that are not synced.
 //! - GlusterFS's quorum, its delayed post-op, its choice of a brick for reads, and its choice of a source for a heal.
@@ -37,8 +38,10 @@
 //! - A pause expires at any time for safety, but only as a last resort for liveness. The fact `cooling` is always
 //!   false, because it only delays a step.
 //! - Directory listings, deletions, renames, metadata, locks, and heals by the client. Several files or replica sets.
+//!   The witness in tests/lab covers names and metadata on real daemons.
+//! - The peer has seen a later generation than that of a snapshot. Marks that `clear` hands to the current replica.
 //! - A file system that loses its unsynced state while its node keeps running.
-//! - The deferred index, and the brick from which a client that has been alone prefers to read.
+//! - The brick from which a client that has been alone prefers to read.
 //! - Writes that were never acknowledged leave marks, but have no content. If both nodes lose these marks, the replicas
 //!   can differ in such a write.
 //! - The loss of the only current replica (`current` is never `lost`), `service recover`, and a client that was mounted

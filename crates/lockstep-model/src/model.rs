@@ -36,19 +36,19 @@ impl Model {
         let next = &mut Successors { from, found };
         client::events(next);
         // A switch affects only the client, so all other events can as well come before or after it.
-        if let Some((side, action)) = SIDES.into_iter().find_map(|side| Some((side, Action::next(from, side, None)?))) {
-            return daemon::act(next, side, action, self.omission);
+        if let Some(side) = SIDES.into_iter().find(|&side| from[side].pending.is_some()) {
+            return daemon::act(next, side, self.rules.decide(from, side), self.omission);
         }
         for side in SIDES.into_iter().filter(|&side| from[side].life != Life::Off) {
             let decision = self.rules.decide(from, side);
-            if let Some(action) = decision.action {
-                daemon::act(next, side, action, self.omission);
+            if !from[side].daemon_hangs {
+                daemon::act(next, side, decision, self.omission);
             }
             if from[side].mode == Mode::Paused {
                 next.add(Event::PauseExpires, side, |state| state[side].overdue = true);
             }
             pacemaker::events(next, side, decision);
-            healer::events(next, side);
+            healer::events(next, side, decision);
         }
         faults::repairs(next);
     }
@@ -56,7 +56,7 @@ impl Model {
     pub(crate) fn add_faults(&mut self, from: &State, found: &mut Vec<Transition>) {
         let next = &mut Successors { from, found };
         for side in SIDES.into_iter().filter(|&side| from[side].life != Life::Off) {
-            daemon::crash(next, side, self.next_action(from, side), self.omission);
+            daemon::crash(next, side, self.rules.decide(from, side), self.omission);
         }
         faults::faults(next);
     }

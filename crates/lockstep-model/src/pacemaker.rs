@@ -4,7 +4,7 @@ use crate::event::{Event, Successors};
 use crate::facts::own_report;
 use crate::faults::cut_power;
 use crate::rules::Decision;
-use crate::state::{Client, Life, Phase, Report, Side, State, View};
+use crate::state::{Client, Life, Phase, Record, Report, Side, State, View};
 
 impl State {
     pub fn is_one_cluster(&self) -> bool {
@@ -20,6 +20,15 @@ impl State {
         (node.trusted, node.greeted) = (false, false);
         self[side.other()].report_is_of_this_run = false;
     }
+
+    /// A run names its replica, so a new replica starts a new run.
+    pub fn renew(&mut self, side: Side) {
+        let life = self[side].life;
+        self.end_run(side);
+        let node = &mut self[side];
+        (node.life, node.record, node.sealed, node.unclean, node.restored) =
+            (life, Record::default(), false, true, false);
+    }
 }
 
 pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
@@ -29,7 +38,9 @@ pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
     }
     if state.is_one_cluster() {
         let report = Report { asks: decision.asks, ..own_report(state, side) };
-        next.add(Event::ReportArrives, side, |state| deliver(state, side, report));
+        if !state[side].daemon_hangs {
+            next.add(Event::ReportArrives, side, |state| deliver(state, side, report));
+        }
     } else {
         membership_events(next, side);
     }

@@ -21,6 +21,9 @@ pub fn broken_promise(state: &State) -> Option<&'static str> {
 /// Whether the newest record names this replica, or its node would act on an older record that does.
 fn counts_as_current(state: &State, side: Side) -> bool {
     let (node, peer) = (&state[side], &state[side.other()]);
+    if node.restored {
+        return node.trusted;
+    }
     let acts_on_own =
         node.trusted || node.record.holder == Holder::Only(side) || node.record.epoch >= peer.record.epoch;
     // No record is about a brick that was replaced after it was written.

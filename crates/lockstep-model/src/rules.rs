@@ -12,11 +12,17 @@ use crate::state::{Side, State};
 /// The text of `rules.sh`.
 pub const RULES: &str = include_str!("../../../src/tools/lockstep/rules.sh");
 
+/// The results of `decide` in the script.
 #[derive(Clone, Copy)]
 pub struct Decision {
     pub action: Option<Action>,
     pub asks: bool,
     pub gate: bool,
+    pub heals_names: bool,
+    pub heals_data: bool,
+    pub cleans: bool,
+    pub compares_all: bool,
+    pub clears_dirty: bool,
 }
 
 pub struct Rules {
@@ -42,7 +48,9 @@ impl Rules {
             return *decision;
         }
         let assignments = facts.assignments();
-        self.send(&format!("{assignments}; decide 2>&1; echo \"$action $asks $gate\"\n"));
+        self.send(&format!(
+            "{assignments}; decide 2>&1; echo \"$action $heals $asks $gate $cleans $compares_all $clears_dirty\"\n"
+        ));
         let mut answer = String::new();
         self.answers.read_line(&mut answer).expect("sh answers");
         let decision = parse(&answer).unwrap_or_else(|| panic!("the rules printed {answer:?} for {assignments}"));
@@ -63,7 +71,10 @@ impl Drop for Rules {
 }
 
 fn parse(answer: &str) -> Option<Decision> {
-    let [action, asks, gate] = answer.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+    let [action, heals, ref flags @ ..] = answer.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+    let flags: Vec<bool> = flags.iter().map(|flag| flag.parse().ok()).collect::<Option<_>>()?;
+    let [asks, gate, cleans, compares_all, clears_dirty] = flags[..] else { return None };
+    let (heals_names, heals_data) = (heals == "names", heals == "data");
     let action = if action == "wait" { None } else { Some(Action::named(action)?) };
-    Some(Decision { action, asks: asks.parse().ok()?, gate: gate.parse().ok()? })
+    Some(Decision { action, asks, gate, heals_names, heals_data, cleans, compares_all, clears_dirty })
 }

@@ -19,13 +19,15 @@ pub enum Scenario {
     Takeover,
     /// The first start finds a replica that GlusterFS has marked as stale.
     PendingHeal,
+    /// The standby's daemon hangs or cannot store its record, and then its link or its brick fails.
+    HungDaemon,
 }
 
 impl Scenario {
     pub(crate) fn faults(self) -> u8 {
         match self {
             Self::Faults(count) | Self::Restless(count) => count,
-            Self::Failover | Self::Session => 1,
+            Self::Failover | Self::Session | Self::HungDaemon => 1,
             Self::Takeover | Self::PendingHeal => 0,
         }
     }
@@ -38,6 +40,11 @@ impl Scenario {
             state[source].replica.blames_on_disk = true;
             state
         };
+        let with_hung_standby = |active: Side| {
+            let mut state = State::healthy(active);
+            state[active.other()].daemon_hangs = true;
+            state
+        };
         match self {
             Self::Restless(_) => {
                 let sides = SIDES.into_iter();
@@ -47,13 +54,19 @@ impl Scenario {
             }
             Self::Takeover => SIDES.map(State::takeover).into(),
             Self::Faults(_) | Self::Failover | Self::Session => SIDES.map(State::healthy).into(),
+            Self::HungDaemon => SIDES.map(with_hung_standby).into(),
             Self::PendingHeal => SIDES.map(with_pending_heal).into(),
         }
     }
 
     pub(crate) fn allows(self, from: &State, &Transition { event, side, .. }: &Transition) -> bool {
         match (self, event.class()) {
-            (Self::Failover | Self::Session | Self::Takeover, Class::Disturbance) => false,
+            (Self::Failover | Self::Session | Self::Takeover | Self::HungDaemon, Class::Disturbance) => false,
+            (Self::HungDaemon, Class::Fault) => {
+                event == Event::StorageNetworkFails || (event == Event::BrickDies && from[side].daemon_hangs)
+            }
+            // Once the fault is repaired, nothing would end the hang.
+            (Self::HungDaemon, Class::Repair) => from.nodes.iter().all(|node| !node.daemon_hangs),
             (Self::Failover, Class::Fault) => event != Event::BothLosePower,
             (Self::Session, Class::Fault) => match event {
                 Event::LosesPower | Event::PacemakerShutsDown => from.client.node != Some(side),

@@ -107,8 +107,12 @@ pub struct Report {
     pub sealed: bool,
     pub unclean: bool,
     pub asks: bool,
-    /// Whether no client of the sender can write to the outdated brick. Only `clear` reads it.
+    /// Whether no client of the sender can write to the outdated brick.
     pub detached: bool,
+    /// The sender's generation is lower than the one that the receiver knows.
+    pub restored: bool,
+    /// The sender has found that out about the receiver's current run.
+    pub rejects: bool,
 }
 
 /// One file on one brick.
@@ -138,7 +142,13 @@ pub enum Switch {
 pub struct Node {
     pub life: Life,
     pub brick: Brick,
+    /// The brick is full of files that the service has deleted on the other one.
+    pub has_deleted_files: bool,
     pub glusterd_dead: bool,
+    /// The daemon does nothing until the node reboots.
+    pub daemon_hangs: bool,
+    /// The disks were put back to a snapshot, and the replica still has its identity.
+    pub restored: bool,
     pub replica: Replica,
     pub record: Record,
     pub view: View,

@@ -2,11 +2,14 @@
 
 use lockstep_model::{Model, Operation, RULES, Scenario, check, check_safety};
 
-const QUICK: [Scenario; 4] = [Scenario::Takeover, Scenario::Session, Scenario::Failover, Scenario::Restless(0)];
+const QUICK: [Scenario; 5] =
+    [Scenario::HungDaemon, Scenario::Takeover, Scenario::Session, Scenario::Failover, Scenario::Restless(0)];
 const TWO_FAULTS: [Scenario; 1] = [Scenario::Faults(2)];
 
 /// The conditions of the rules that matter only after two faults.
-const RARE_RULES: [&str; 5] = [
+const RARE_RULES: [&str; 7] = [
+    "replica_is_restored",
+    "outdated_brick_is_full",
     "replica_is_new",
     "both_have_yielded",
     "own_brick_is_worse",
@@ -79,6 +82,10 @@ fn weaker_rules_are_unsafe_after_two_faults() {
     assert_unsafe(Model::new(&RULES.replace("{ $trusted && ", "{ ").replace("  $trusted && ", "  ")), &TWO_FAULTS);
     // Trust any record once the peer is off.
     assert_unsafe(changed(r#"{ [ "$current" = me ] && [ "$peer" = off ]; }"#, r#"[ "$peer" = off ]"#), &TWO_FAULTS);
+    // Accept a replica from a snapshot.
+    assert_unsafe(Model::new(&RULES.replace("$peer_restored", "false").replace("$restored", "false")), &TWO_FAULTS);
+    // Trust the marks after a power cut.
+    assert_unsafe(changed("compares_all=true", ":"), &TWO_FAULTS);
     // Go alone before the node with the current replica has the record.
     assert_unsafe(changed(r#" && { [ "$current" = me ] || agree; }"#, ""), &TWO_FAULTS);
 }
@@ -88,7 +95,6 @@ fn weaker_rules_are_unsafe_after_two_faults() {
 fn shorter_actions_are_unsafe_after_two_faults() {
     assert_unsafe(without("greet", Operation::RestartResync), &TWO_FAULTS);
     assert_unsafe(without("seal", Operation::RaiseCount), &TWO_FAULTS);
-    assert_unsafe(without("blame", Operation::BlameAll), &TWO_FAULTS);
     assert_unsafe(without("heal", Operation::SyncBrick), &TWO_FAULTS);
     assert_unsafe(without("sync", Operation::SyncBrick), &TWO_FAULTS);
 }

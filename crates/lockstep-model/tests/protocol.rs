@@ -21,6 +21,11 @@ fn the_service_comes_back_after_any_fault_without_a_repair() {
 }
 
 #[test]
+fn a_standby_whose_daemon_hangs_does_not_keep_the_service_from_writing() {
+    holds(Scenario::HungDaemon);
+}
+
+#[test]
 fn the_first_record_follows_a_pending_heal() {
     holds(Scenario::PendingHeal);
 }

@@ -9,7 +9,7 @@ use crate::observed::lockstep::{MountAgent, ReplicaRecord, has_options, is_daemo
 use crate::observed::{brick_health, system_disks, systemd_units};
 use crate::tools::disks::filesystems;
 use crate::tools::gluster::pool;
-use crate::tools::heal_gate;
+use crate::tools::{heal_gate, lockstep};
 
 pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
     let Takeover { cx, pacemaker, name: service_name, service, to, .. } = *takeover;
@@ -41,9 +41,13 @@ pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
 
 fn lockstep_gap(takeover: &Takeover<'_>, name: &VolumeName, volume: &Volume, gaps: &mut Gaps) -> Option<String> {
     let Takeover { cx, pacemaker, to, .. } = *takeover;
+    let vitals = cx.query(to, &lockstep::vitals(name.as_str()));
     gaps.need(&systemd_units::of_node(cx, to))?;
     if is_daemon_running(cx, name, to) != Some(true) {
         return Some(format!("the lockstep daemon of volume {name} does not run on {to}"));
+    }
+    if gaps.need(&vitals)?.hangs {
+        return Some(format!("the lockstep daemon of volume {name} on {to} has no heartbeat"));
     }
     let is_current = ReplicaRecord::of(pacemaker, name, volume).is_current(to) == Some(true);
     (!is_current).then(|| format!("the replica of volume {name} on {to} is not current"))

@@ -11,6 +11,7 @@ use crate::observed::lockstep::{
     unfenced_node,
 };
 use crate::observed::pacemaker::PacemakerState;
+use crate::tools::lockstep;
 
 /// `None` unless the volume runs in lockstep.
 pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<LockstepStatus> {
@@ -69,7 +70,7 @@ fn without_fencing(cx: &PlanContext<'_>, pacemaker: &PacemakerState, volume: &Vo
         let freeze = cx.suggest(Next::Freeze(service));
         (
             "in maintenance mode",
-            format!("run {freeze} instead, and then `crm_attribute --name maintenance-mode --delete` on a node"),
+            format!("run `crm_attribute --name maintenance-mode --delete` on a node, and then {freeze}"),
         )
     } else if state.resources.iter().any(|resource| resource.managed) {
         return None;
@@ -111,12 +112,18 @@ fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, 
         let effect = running.map(|service| format!(", so service {service} runs on one replica")).unwrap_or_default();
         reasons.push(format!("only the replica of volume {name} on {current} is current{since}{effect}"));
     }
+    reasons.extend(record.loss_notice(cx, name).map(|(message, hint)| format!("{message}; {hint}")));
     for (node, report) in &record.reports {
+        let vitals = cx.query(node, &lockstep::vitals(name.as_str()));
+        let problem = vitals.known().and_then(|it| it.resync_problem.as_ref()).filter(|_| !record.is_in_sync());
+        reasons.extend(problem.map(|problem| format!("the resync of volume {name} repeats on {node}: {problem}")));
         if is_daemon_running(cx, name, node) == Some(false) {
             reasons.push(format!(
                 "the lockstep daemon of volume {name} does not run on {node}: run {}",
                 cx.suggest(Next::Apply)
             ));
+        } else if vitals.known().is_some_and(|vitals| vitals.hangs) {
+            reasons.push(format!("the lockstep daemon of volume {name} on {node} hangs; systemd will restart it"));
         } else if is_member(pacemaker, node) && report.is_none() {
             reasons.push(format!("the lockstep daemon of volume {name} on {node} has published no report"));
         }

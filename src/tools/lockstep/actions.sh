@@ -4,6 +4,7 @@
 # How long the service runs undisturbed after a pause, if the resync needs another one.
 cooling_ms=30000
 
+do_renew() { stop_healer && renew_identity "$known_stamps"; }
 do_greet() { stop_healer && noted_run=$peer_run step=start; }
 do_trust() { trusted=true; }
 
@@ -12,27 +13,35 @@ next_epoch() {
   echo "$(((epoch > peer_epoch ? epoch : peer_epoch) / 2 * 2 + 2))"
 }
 
-# The first record of a volume needs no comparison of all files: bricklayer turns lockstep on only if it is healed.
-do_yield() {
-  if [ "$current" = none ] && [ "$peer_current" = none ]; then unclean=false; fi
-  write_record "$(next_epoch)" "$peer_replica"
-}
-
-do_begin() { unclean=false && write_record "$((peer_epoch + 1))" both; }
+do_yield() { write_record "$(next_epoch)" "$peer_replica"; }
+do_begin() { write_record "$((peer_epoch + 1))" both; }
 do_claim() { write_record "$(next_epoch)" "$replica"; }
-do_reopen() { write_record "$((epoch + 2))" "$holder"; }
 do_release() { end_resync && write_record "$((epoch + 1))" both; }
+
+do_reopen() {
+  if is_paused; then
+    echo "its pause took too long, at step $step/$peer_step with links $link/$peer_link" >"$volatile/problem"
+  fi
+  write_record "$((epoch + 2))" "$holder"
+}
 
 do_adopt() {
   if [ "$peer_holder" = both ]; then end_resync; fi
-  if [ "$current" = none ] && [ "$peer_current" = me ]; then unclean=false; fi
   write_record "$peer_epoch" "$peer_holder" "$peer_since"
 }
 
-end_resync() {
-  case $step in healed | synced) unclean=false ;; esac
-  blamed_run=- cool_until=0
+end_resync() { blamed_run=- cool_until=0 && rm -f -- "$volatile/problem"; }
+
+# Pacemaker reports the result, as the fact `peer`. Whoever has turned its fencing off does not want this either.
+do_fence() {
+  asking_since=$now_ms
+  if has_property maintenance-mode 'true|on|yes|y|1' || has_property stonith-enabled 'false|off|no|n|0'; then return; fi
+  method=--reboot
+  if has_property stonith-action 'off|poweroff'; then method=--fence; fi
+  (stonith_admin "$method" "$peer_name" --tag lockstep &)
 }
+
+has_property() { timeout 3 crm_attribute --name "$1" --query --quiet 2>/dev/null | grep -qixE "$2"; }
 
 # The count is 1 only while the client cannot reach the outdated brick. Its requests to that brick fail only afterwards,
 # so that none of them fails as a whole.
@@ -81,27 +90,35 @@ do_resume() {
 
 do_disconnect() { close_connections "$peer_addresses"; }
 
-# A client that still writes to this brick would leave new marks. After a promise, the names are healed already.
+# If something else fills the brick, this repeats for a long time. So it rests ten times as long as it has worked.
+do_trim() {
+  [ "$now_ms" -ge "$trim_at" ] || return
+  if [ -z "$job" ]; then trim_at=$now_ms; fi
+  work trim && trim_at=$((now_ms + 5000 + (now_ms - trim_at) * 10))
+  return 1
+}
+
 do_clear() {
-  if ! $sealed && ! $peer_sealed; then $detached && $peer_detached && for_each_brick clear_dirty || return; fi
-  for_each_brick clear_blame && for_each_brick sync_brick || return
-  if [ "$step" = start ]; then step=cleared; fi
+  set -- hand-over-blame sync
+  if $clears_dirty; then set -- hand-over-dirty "$@"; fi
+  if [ "$step" = start ]; then work mend "$@" && step=cleared; else work "$@"; fi
 }
 
 # The marks stay until they are healed, so a further epoch needs new ones only if the peer has restarted.
 do_blame() {
-  if [ "$blamed_run" != "$peer_run" ] && { $unclean || $peer_unclean; }; then
-    for_each_brick blame_all || return
-    blamed_run=$peer_run
-  fi
-  for_each_brick blame_dirty && step=naming
+  if $compares_all; then
+    work mend blame-all blame-dirty && blamed_run=$peer_run
+  else
+    work mend blame-dirty
+  fi && step=naming
 }
 
 # Syncing now leaves little for the pause.
-do_named() { for_each_brick sync_brick && step=named; }
-# A new healer starts at once, and the old one may be waiting for its next turn.
-do_close() { stop_healer && for_each_brick blame_dirty && for_each_brick clear_dirty && step=closing; }
+do_named() { work sync && step=named; }
+# Only a healer that starts after this step can find that no names are left.
+do_close() { stop_healer && work blame-dirty clear-dirty && step=closing; }
 # From this step on, only the marks keep the client from reading outdated files. They must survive a power cut.
-do_heal() { for_each_brick restore_files && for_each_brick sync_brick && step=healing; }
-do_healed() { step=healed; }
-do_sync() { for_each_brick sync_brick && step=synced; }
+do_heal() { work sync && stop_healer && step=healing; }
+# An empty index is no proof, because the disk may have been full for a moment.
+do_healed() { work mend blame-capabilities && read_bricks && [ "$brick" != down ] && ! $blames && step=healed; }
+do_sync() { work sync && step=synced; }

@@ -31,10 +31,10 @@ print_client_graph() {
   ' "$volfile"
 }
 
-# update_volfile: SIGHUP makes a client fetch its volfile again.
+# update_volfile: SIGHUP makes a client fetch its volfile again. The root disk has only a link, because it may be full.
 update_volfile() {
-  print_client_graph >"$client_volfile.new" && mv -f -- "$client_volfile.new" "$client_volfile" &&
-    share_volfile || return
+  print_client_graph >"$volatile/client.new" && mv -f -- "$volatile/client.new" "$volatile/client.vol" &&
+    { [ -L "$client_volfile" ] || ln -sf -- "$volatile/client.vol" "$client_volfile"; } && share_volfile || return
   for pid in $clients; do kill -s HUP "$pid" || return; done
 }
 
@@ -62,6 +62,7 @@ repeat_until() {
   until run_from_third "$@"; do
     read_clock
     if [ "$now_ms" -ge "$1" ]; then return 1; fi
+    beat
     sleep 0.03
   done
 }

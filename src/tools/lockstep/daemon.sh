@@ -20,7 +20,8 @@ has_firewall() { nft list chain inet "$group" output >/dev/null 2>&1; }
 
 # keep_volfile: passes changes of the volume on to the client.
 keep_volfile() {
-  if [ "$client" != mounting ] && ! print_client_graph | cmp -s - "$client_volfile"; then update_volfile; fi
+  if [ "$client" = mounting ]; then return; fi
+  if [ ! -L "$client_volfile" ] || ! print_client_graph | cmp -s - "$client_volfile"; then update_volfile; fi
 }
 
 # check_rarely: looks for changes that need no quick reaction.
@@ -31,7 +32,35 @@ check_rarely() {
   read_addresses
   has_firewall || firewall=
   if $inherited; then share_volfile; fi
-  if [ "$holder" = both ] && [ -n "$(for_each_brick list_leftovers 2>/dev/null)" ]; then unclean=true && save_state; fi
+  # The record of an earlier release is too short to be overwritten on a full disk.
+  if [ -e "$stored/record" ] && ! is_one_sector "$stored/record"; then
+    store "$stored/record" "$(cat "$stored/record")"
+  fi
+  if is_disk_stalled; then return; fi
+  (keep_ballast &)
+  if [ "$holder" = both ] && has_dirty_entries; then (exec_tasks find-leftovers &); fi
+}
+
+has_dirty_entries() {
+  for path in $bricks; do
+    for entry in "$path"/.glusterfs/indices/dirty/????????-????-*; do [ ! -e "$entry" ] || return 0; done
+  done
+  return 1
+}
+
+# note_suspicion: the worker and the resource agent write this file if a client has left a change unfinished.
+note_suspicion() {
+  if [ "$holder" = both ] && [ -e "$volatile/suspect" ]; then
+    unclean=true && save_state && rm -f -- "$volatile/suspect"
+  fi
+}
+
+# beat: without it, `bricklayer status` distrusts the report, and systemd restarts the daemon.
+beat() {
+  if [ "$now_ms" -lt "$next_beat" ]; then return; fi
+  next_beat=$((now_ms + 2500))
+  echo "${now%.*}" 1<>"$volatile/heartbeat"
+  systemd-notify WATCHDOG=1 2>/dev/null
 }
 
 # round: sets acted, to whether an action has succeeded.
@@ -39,7 +68,9 @@ round() {
   acted=false
   read_clock
   read_volume || return
+  beat
   check_rarely
+  note_suspicion
   inherit_client || return
   gather_facts
   if [ -z "$replica" ]; then return; fi
@@ -47,18 +78,22 @@ round() {
   keep_own_glusterd
   keep_volfile
   end_stranded_client
+  end_stranded_requests
   decide
+  drop_stale_job
   keep_healer
   publish
+  keep_generation
   if [ "$action" = wait ]; then return; fi
   if [ "$action" != "$last_action" ]; then
     echo "$action: epoch $epoch, current $holder, bricks $brick/$peer_brick, links $link/$peer_link, peer $peer," \
       "client $client"
+    quick_until=$((now_ms + 5000))
   fi
   last_action=$action
-  if "do_$action"; then acted=true last_action=''; fi
+  if $cleans; then unclean=false; fi
+  if "do_$action"; then acted=true last_action='' quick_until=$((now_ms + 5000)); fi
   save_state
-  quick_until=$((now_ms + 5000))
 }
 
 # rest: waits for the next round. The resource agent ends the wait with a signal.
@@ -75,8 +110,9 @@ rest() {
 run_protocol() {
   me=$1 own_host=$2 peer_name=$3 peer_host=$4 first=$5 mount_point=$(readlink -m -- "$6")
   own_addresses='' peer_addresses='' started='' controller='' firewall='' client=none asks=false last_action=''
-  next_check=0 quick_until=0 woken=false inherited=false permanent_for=''
-  mkdir -p -- "$volatile" || exit
+  next_check=0 quick_until=0 woken=false inherited=false permanent_for='' next_beat=0 asking_since=0 trim_at=0
+  probed_at=0 probed_for='' announce_at=0 rewound=false has_lost_disk=false was_member=false old_fencing=''
+  unpack_worker && rm -f -- "$volatile/names" || exit
   trap 'woken=true' USR1
   echo "$$" >"$volatile/pid"
   sync_stored
@@ -89,8 +125,15 @@ run_protocol() {
   done
 }
 
+# find_bricks: sets bricks without the name of this node's host.
+find_bricks() {
+  bricks=$(awk '$2 == "remote-subvolume" { print $3 }' "$volfile" 2>/dev/null | sort -u |
+    while read -r path; do [ ! -d "$path/.glusterfs" ] || echo "$path"; done)
+}
+
 # recover: the new record must be newer than any that the other node can have. Nothing is known about the differences
-# between the replicas, so the resync compares all files, as it does after a reboot.
+# between the replicas, so the resync compares all files, as it does after a reboot. The generation must be newer too,
+# because this replica may come from a snapshot.
 recover() {
   load_identity
   if [ -z "$replica" ]; then
@@ -100,26 +143,26 @@ recover() {
   systemctl stop "bricklayer-lockstep-$volume.service" || return
   load_record
   load_state
-  blamed_run=- unclean=true holder=none
-  write_record "$((epoch / 2 * 2 + 1000000))" "$replica" && systemctl start "bricklayer-lockstep-$volume.service"
+  blamed_run=- unclean=true holder=none run=-
+  find_bricks
+  read_generation && write_generation "$((generation + 1000000000))" &&
+    write_record "$((epoch / 2 * 2 + 1000000))" "$replica" && systemctl start "bricklayer-lockstep-$volume.service"
 }
 
 # remove: a later daemon must not take the old report for that of a running peer. The unit goes last, because it shows
 # that something is left.
 remove() {
   if systemctl is-active --quiet pacemaker.service; then attrd_updater --name "lockstep-$volume" --delete || return; fi
-  # GlusterFS's own healer does not know the files that a resync has put aside.
-  mkdir -p -- "$volatile"
-  # shellcheck disable=SC2013 # the path of a brick is one word
-  for path in $(awk '$2 == "remote-subvolume" { print $3 }' "$volfile" 2>/dev/null); do
-    if [ -d "$path/.glusterfs/indices/deferred" ]; then (cd -- "$path" && restore_files) || return; fi
+  find_bricks
+  for path in $bricks; do
+    restore_deferred "$path" && rm -f -- "$path/$generation_file" "$path/$ballast_file" || return
   done
   forget_inherited
   nft delete table inet "$group" 2>/dev/null
   rm -rf -- "$stored" "$volatile" "$client_volfile" "/etc/systemd/system/$group.service"
 }
 
-healer='' healer_heals_data=''
+healer='' healer_heals='' job='' job_purpose='' probe='' generation='' known_run=- known_generation=0
 read -r boot </proc/sys/kernel/random/boot_id
 case $#-${1-} in
   8-run) locate "$2" && shift 2 && run_protocol "$@" ;;

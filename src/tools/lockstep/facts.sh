@@ -2,16 +2,15 @@
 # shellcheck disable=SC2034,SC2154
 
 longest_pause_ms=8000
-# Below this number of entries, the healer is expected to finish within a pause.
-little_work=32
+longest_request_ms=60000
 
 read_clock() {
   read -r now _ </proc/uptime
   now_ms=${now%.*}${now#*.}0
 }
 
-# read_volume: sets bricks (pairs of OTHER=PATH: a brick of this node, and GlusterFS's name for the other replica's) and
-# sets (their number). Fails if the volume does not have two replicas on these two hosts.
+# read_volume: sets bricks (the paths on this node) and sets (their number). Fails if the volume does not have two
+# replicas on these two hosts.
 read_volume() {
   bricks=$(awk -v own="$own_host" -v peer="$peer_host" '
     $1 == "volume" { name = $2 }
@@ -19,21 +18,28 @@ read_volume() {
     $2 == "remote-host" { host[name] = $3 }
     $2 == "remote-subvolume" { path[name] = $3 }
     $1 == "subvolumes" && type == "cluster/replicate" {
-      if (NF == 3 && host[$2] == own && host[$3] == peer) print $3 "=" path[$2]
-      else if (NF == 3 && host[$3] == own && host[$2] == peer) print $2 "=" path[$3]
+      if (NF == 3 && host[$2] == own && host[$3] == peer) print path[$2]
+      else if (NF == 3 && host[$3] == own && host[$2] == peer) print path[$3]
       else exit 1
     }' "$volfile" 2>/dev/null) || return
   sets=0
-  for pair in $bricks; do sets=$((sets + 1)); done
+  for path in $bricks; do sets=$((sets + 1)); done
   [ "$sets" -gt 0 ]
 }
 
-resolve() { getent ahosts "$1" | awk '$2 == "STREAM" { print $1 }'; }
+# resolve SIDE HOST: keeps the addresses that were found last, because a name server may fail together with the peer.
+resolve() {
+  timeout 8 getent ahosts "$2" | awk '$2 == "STREAM" { print $1 }' | grep . >"$volatile/$1.new" &&
+    mv -f -- "$volatile/$1.new" "$volatile/$1.$2"
+}
 
-# read_addresses: keeps the addresses that were found last, because a name server may fail together with the peer.
+# print_addresses SIDE HOST: waits for a name server only if it has never answered.
+print_addresses() {
+  if [ -e "$volatile/$1.$2" ]; then (resolve "$@" >/dev/null &); else resolve "$@"; fi && cat -- "$volatile/$1.$2"
+}
+
 read_addresses() {
-  found=$(resolve "$own_host") && own_addresses=${found:-$own_addresses}
-  found=$(resolve "$peer_host") && peer_addresses=${found:-$peer_addresses}
+  own_addresses=$(print_addresses own "$own_host") peer_addresses=$(print_addresses peer "$peer_host")
 }
 
 is_stopped() { read -r _ _ process_state _ <"/proc/$1/stat" && [ "$process_state" = T ]; }
@@ -41,13 +47,18 @@ is_stopped() { read -r _ _ process_state _ <"/proc/$1/stat" && [ "$process_state
 # read_bricks: sets brick and blames, and notices if a brick has been replaced.
 read_bricks() {
   brick=up blames=false stamps=
-  for pair in $bricks; do
-    path=${pair#*=}
+  if is_disk_stalled; then
+    brick=down
+    return
+  fi
+  read_generation
+  for path in $bricks; do
     # A file system that has failed or was unmounted may have lost what it had not synced.
     if ! stamp=$(stat -c %i.%W -- "$path/.glusterfs") ||
+      ! restore_deferred "$path" ||
       ! space=$(stat -f -c '%a %b' -- "$path") ||
       ! entry=$(find "$path/.glusterfs/indices/xattrop" -ignore_readdir_race -name '????????-????-*' -print -quit); then
-      brick=down unclean=true
+      brick=down unclean=true blamed_run=- has_lost_disk=true
       save_state
       return
     fi 2>/dev/null
@@ -58,8 +69,12 @@ read_bricks() {
     stamps=${stamps:+$stamps }$stamp
     # A brick refuses writes below 1 % (`storage.reserve`).
     if [ "$((${space% *} * 80))" -lt "${space#* }" ]; then brick=full; fi
+    # Without any space, a change can fail on one brick and leave no mark.
+    if [ "$holder" = both ] && [ "${space% *}" -lt 256 ]; then unclean=true && save_state; fi
     if [ -n "$entry" ]; then blames=true; fi
   done
+  # A new run makes the peer repeat a comparison whose repairs were not synced yet.
+  if $has_lost_disk; then rewound=true has_lost_disk=false; fi
   update_identity "$stamps" || brick=down
 }
 
@@ -92,31 +107,20 @@ read_client() {
 }
 
 read_names() {
-  names=many would_merge=false
-  case $brick-$step in down-*) return ;; *-naming | *-named | *-closing) ;; *) return ;; esac
-  # Only `close` can clear a dirty directory, so the resync goes there without a healer.
-  if ! dirty=$(for_each_brick list_dirty_directories) || [ -n "$dirty" ]; then
-    names=few would_merge=true
-    return
-  fi
-  for_each_brick defer_files && work=$(for_each_brick list_work) || return
-  connections=$(ss -Htnp state established 'dport != 24007' | grep -c "pid=$healer,")
-  case $work in
-    '') names=none ;;
-    *much*) ;;
-    *)
-      if [ "$(echo "$work" | wc -l)" -lt "$little_work" ] && [ "$connections" = "$((2 * sets))" ]; then names=few; fi
-      ;;
-  esac
+  names=many
+  if [ "$healer_heals" = names ] && ! has_ended "$healer"; then { read -r names <"$volatile/names"; } 2>/dev/null; fi
 }
 
 read_progress() {
-  sealed=false overdue=false cooling=false detached=false
+  sealed=false overdue=false cooling=false detached=false blamed=false ignored=false
+  if [ "$blamed_run" = "$peer_run" ]; then blamed=true; fi
   if [ "$client" = none ] || [ "$client" = waiting ] || [ "$reach" = current ]; then detached=true; fi
   if [ "$sealed_epoch" = "$epoch" ]; then sealed=true; fi
   read_clock
   if [ "$((now_ms - paused_at))" -gt "$longest_pause_ms" ]; then overdue=true; fi
   if [ "$now_ms" -lt "$cool_until" ]; then cooling=true; fi
+  if ! $asks; then asking_since=$now_ms; fi
+  if [ "$((now_ms - asking_since))" -gt "$longest_request_ms" ]; then ignored=true; fi
 }
 
 gather_facts() {

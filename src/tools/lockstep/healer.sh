@@ -1,13 +1,13 @@
 # The process that copies from the current replica to the outdated one.
 #
 # If the marks are not clear, GlusterFS guesses the direction, and can choose the outdated replica. So its own self-heal
-# daemon is off, and this one runs only during a resync.
+# daemon is off, and this one runs only during a resync. The worker heals names and metadata, and GlusterFS the data.
 # shellcheck disable=SC2034,SC2154
 
-# print_healer_graph DATA: prints a volfile for a self-heal daemon that heals data (on) or only names and metadata
-# (off). It has no quorum, because with one it would also guess if both bricks blame each other.
+# print_healer_graph: prints a volfile for a self-heal daemon. It has no quorum, because with one it would also guess if
+# both bricks blame each other.
 print_healer_graph() {
-  awk -v data="$1" '
+  awk '
     $1 == "volume" { name = $2; text = ""; keep = 0 }
     $1 == "option" && $2 ~ /^(quorum-|ping-timeout|heal-timeout|shd-max)|self-heal(-daemon)?$/ { next }
     { text = text $0 "\n" }
@@ -17,33 +17,39 @@ print_healer_graph() {
       sets = sets " " name
       text = text "option iam-self-heal-daemon yes\noption self-heal-daemon on\noption heal-timeout 5\n"
       text = text "option shd-max-threads 4\n"
-      text = text "option entry-self-heal on\noption metadata-self-heal on\noption data-self-heal " data "\n"
+      text = text "option entry-self-heal on\noption metadata-self-heal on\noption data-self-heal on\n"
     }
     $1 == "end-volume" && keep { printf "%s", text }
     END { print "volume healer\ntype debug/io-stats\nsubvolumes" sets "\nend-volume" }
   ' "$volfile"
 }
 
-# keep_healer: runs the healer that the step needs. While the client writes alone, copying data would never end.
+# keep_healer: runs the healer that the rules ask for.
 keep_healer() {
-  case $step in
-    naming | named | closing) wanted=off ;;
-    healing) wanted=on ;;
-    *) wanted= ;;
+  if [ "$heals" = "$healer_heals" ] && ! has_ended "$healer"; then return; fi
+  stop_healer || return
+  case $heals-$action in
+    nothing-* | *-close) return ;;
+    names-*) exec_tasks heal-names & ;;
+    data-*)
+      print_healer_graph >"$volatile/healer.vol" && rm -f -- "$volatile/problem" || return
+      glusterfs --no-daemon --volfile="$volatile/healer.vol" --client-pid=-6 --process-name=lockstep-healer \
+        --log-file="/var/log/glusterfs/lockstep-$volume.log" &
+      ;;
   esac
-  if ! is_source || [ "$brick" = down ] || $would_merge; then wanted=; fi
-  if [ "$wanted" = "$healer_heals_data" ] && { [ -z "$healer" ] || kill -s 0 "$healer" 2>/dev/null; }; then return; fi
-  stop_healer
-  if [ -z "$wanted" ] || ! print_healer_graph "$wanted" >"$volatile/healer.vol"; then return; fi
-  glusterfs --no-daemon --volfile="$volatile/healer.vol" --client-pid=-6 --process-name=lockstep-healer \
-    --log-file="/var/log/glusterfs/lockstep-$volume.log" &
-  healer=$! healer_heals_data=$wanted
+  healer=$! healer_heals=$heals
 }
 
+# A healer that is killed sends no further request, even if it still waits for a disk.
 stop_healer() {
-  if [ -n "$healer" ]; then
-    kill -s KILL "$healer" 2>/dev/null
-    while kill -s 0 "$healer" 2>/dev/null; do wait "$healer" 2>/dev/null; done
-  fi
-  healer='' healer_heals_data=''
+  if [ -z "$healer" ]; then return 0; fi
+  within 1 end_process "$healer"
+  healer='' healer_heals=''
+  rm -f -- "$volatile/names"
+}
+
+# restore_deferred BRICK: an earlier release kept a part of the brick's index in another folder during a resync.
+restore_deferred() {
+  set -- "$1/.glusterfs/indices"
+  [ ! -d "$1/deferred" ] || { find "$1/deferred" -type f -exec mv -f -t "$1/xattrop" {} + && rmdir -- "$1/deferred"; }
 }

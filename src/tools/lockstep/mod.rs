@@ -5,6 +5,7 @@
 
 mod report;
 pub mod switch;
+mod vitals;
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -16,6 +17,22 @@ use super::{MARK, gluster_options, node};
 use crate::model::{Agent, Command, Program, Query};
 
 pub use report::{CurrentReplicas, DaemonReport};
+pub use vitals::{Vitals, vitals};
+
+/// The shell function `unpack_worker`, which writes these Python modules.
+macro_rules! worker {
+    ($($module:ident)*) => {
+        concat!(
+            "unpack_worker() {\n",
+            $(
+                "unpack ", stringify!($module), " <<'PYTHON' || return\n",
+                include_str!(concat!("worker/", stringify!($module), ".py")),
+                "PYTHON\n",
+            )*
+            "}\n"
+        )
+    };
+}
 
 pub const SCRIPT_FILE: &str = "/usr/local/lib/bricklayer/lockstep";
 pub const SCRIPT: &str = concat!(
@@ -26,7 +43,10 @@ pub const SCRIPT: &str = concat!(
     include_str!("firewall.sh"),
     include_str!("inherit.sh"),
     include_str!("pause.sh"),
-    include_str!("marks.sh"),
+    worker!(__init__ brick comparison handles marks metadata names programs replica rpc space tasks volfile),
+    include_str!("jobs.sh"),
+    include_str!("generation.sh"),
+    include_str!("ballast.sh"),
     include_str!("healer.sh"),
     include_str!("peer.sh"),
     include_str!("witness.sh"),
@@ -125,7 +145,8 @@ impl DaemonUnit<'_> {
             "{MARK} {owner}\n[Unit]\nDescription=Keep the replicas of volume {volume} in lockstep\n\
              StartLimitIntervalSec=0\nAfter=network.target glusterd.service\nBefore=pacemaker.service\n\n\
              [Service]\nExecStartPre=-/bin/sh -c 'echo {version} >{}'\nExecStart={SCRIPT_FILE} {}\n\
-             Restart=always\nRestartSec=1\n\n[Install]\nWantedBy=multi-user.target\n",
+             Restart=always\nRestartSec=1\nWatchdogSec=20\nWatchdogSignal=SIGKILL\nNotifyAccess=all\nTimeoutStopSec=3\n\
+             OOMScoreAdjust=-900\nOOMPolicy=continue\n\n[Install]\nWantedBy=multi-user.target\n",
             version_file(volume),
             self.arguments()
         )

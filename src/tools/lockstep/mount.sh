@@ -94,6 +94,8 @@ await_permission() {
 mount_in_group() (
   export OCF_RESKEY_device="/var/run/glusterd.socket:/$volume"
   export OCF_RESKEY_options="transport=unix${OCF_RESKEY_options:+,$OCF_RESKEY_options}"
+  # If memory runs out, the kernel should end the program that has used it, and not the service's storage.
+  { echo -900 >/proc/self/oom_score_adj; } 2>/dev/null
   echo 0 >"$group/cgroup.procs" && exec timeout --foreground -s KILL 20 "$filesystem" start
 )
 
@@ -118,6 +120,8 @@ start() {
 # would fence this node.
 end_failed_mount() {
   if ! is_mounted || ls -- "$directory" >/dev/null 2>&1; then return; fi
+  # A client that has crashed may have changed a name on only one brick, and left no mark.
+  has_client || touch -- "$volatile/suspect"
   find /proc/[0-9]*/cwd /proc/[0-9]*/fd -maxdepth 1 -lname "$directory" -print \
     -o -lname "$directory/*" -print 2>/dev/null | cut -d / -f 3 | sort -u |
     while read -r pid; do kill -s KILL "$pid" 2>/dev/null; done

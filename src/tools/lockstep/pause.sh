@@ -37,19 +37,17 @@ end_stranded_client() {
   unpause_clients
 }
 
-# A file that was opened while the client was alone is open on one brick only. The first request makes the client open
-# it on the other one, but can fail with a count of 2. So programs with open files wait until the daemon has sent it.
-
-# list_open_files FORMAT: prints each open file of the volume. It sends no request to the client.
-list_open_files() {
-  for pid in $clients; do
-    directory=$(tr '\0' '\n' <"/proc/$pid/cmdline" | tail -n 1)
-    find /proc/[0-9]*/fd -maxdepth 1 -lname "$directory/*" -printf "$1" 2>/dev/null
-  done
+# end_stranded_requests: the firewall hides the loss of this node's brick until the client is alone. If the peer is lost
+# before that, the service must be able to stop, for the same reason.
+end_stranded_requests() {
+  if [ "$client-$mode-$current" = mounted-together-peer ] && [ "$link" != ok ] && [ "$peer_link" != ok ]; then
+    close_connections "$own_addresses"
+  fi
 }
 
+# stop_programs: those with open files wait until `reopen_files` has run.
 stop_programs() {
-  list_open_files '%h\n' | cut -d / -f 3 | sort -u >>"$volatile/stopped"
+  (exec_worker programs list "$mount_point") >>"$volatile/stopped"
   signal_programs STOP
   within 1 have_programs_stopped
 }
@@ -62,27 +60,11 @@ have_programs_stopped() {
   ! sed 's|.*|/proc/&/status|' "$volatile/stopped" | xargs -r grep -sh '^State:' | grep -qv '[TZ] ('
 }
 
-# reopen_files: borrows each descriptor (pidfd_open and pidfd_getfd), and looks for data far beyond the end of the file.
-# That reaches the client, changes nothing, and gives ENXIO once the file works. If a brick fails now, it hangs until
-# the daemon has lowered the count.
+# reopen_files: if a brick fails now, the worker hangs until the daemon has lowered the count.
 reopen_files() {
-  # shellcheck disable=SC2016 # this is Perl
-  list_open_files '%p\n' | xargs -r -n 200 -P 8 perl -MPOSIX -e '
-    my @files = map {
-      my ($pid, $fd) = m{(\d+)/fd/(\d+)};
-      my $file = syscall(438, syscall(434, $pid + 0, 0), $fd + 0, 0);
-      warn "cannot reopen $_: $!\n" if $file < 0;
-      $file < 0 ? () : $file;
-    } @ARGV;
-    for (1 .. 20) {
-      @files = grep { POSIX::lseek($_, 2**62, 3); $! != ENXIO } @files;
-      select(undef, undef, undef, 0.1);
-      last unless @files;
-    }' &
+  exec_worker programs reopen "$mount_point" &
   within 5 has_ended "$!"
 }
-
-has_ended() { ! kill -s 0 "$1" 2>/dev/null; }
 
 continue_programs() {
   if [ ! -e "$volatile/stopped" ]; then return; fi

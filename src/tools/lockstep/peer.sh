@@ -10,10 +10,9 @@ read_run() {
     started=$(start_time "$pacemaker")
   fi
   this_run=${replica#*@}.${boot%%-*}.$started
-  if [ "$this_run" != "$run" ]; then
-    run=$this_run trusted=false noted_run=- step=start
-    save_state
-  fi
+  case $rewound-$run in "false-$this_run" | "false-$this_run".*) return ;; esac
+  run=$this_run.${generation:-x} rewound=false trusted=false noted_run=- step=start
+  save_state
 }
 
 # query_cib: prints the peer's state and report, and the report and gate of this node, as Pacemaker has them. Then it
@@ -57,13 +56,15 @@ CIB
   esac
   if [ "$peer" != member ]; then peer_report=-,-,0,none,0,down,start,false,false,false,false; fi
   IFS=, read -r peer_run peer_echo peer_epoch peer_holder peer_since peer_brick peer_step peer_sealed peer_unclean \
-    peer_asks peer_detached _ <<REPORT
+    peer_asks peer_detached _ _ peer_rejects _ <<REPORT
 $peer_report
 REPORT
   peer_replica=$peer_name@${peer_run%%.*}
-  greeted=false heard=false
+  greeted=false heard=false restored=false peer_restored=false rejects=-
   if [ "$peer_run" = "$noted_run" ]; then greeted=true; fi
   if [ "$peer_echo" = "$run" ]; then heard=true; fi
+  if [ "$peer_rejects" = "$run" ]; then restored=true; fi
+  if is_peer_restored; then peer_restored=true rejects=$peer_run; fi
   interpret "$peer_holder" && peer_current=$meaning
   interpret "$holder" && current=$meaning
 }

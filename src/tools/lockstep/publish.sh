@@ -4,7 +4,7 @@
 # publish: the report is for the peer and for `bricklayer status`, and the gate is for Pacemaker's scheduler.
 publish() {
   if [ -z "$started" ] || [ -z "$replica" ]; then return; fi
-  report=$run,$noted_run,$epoch,$holder,$since,$brick,$step,$sealed,$unclean,$asks,$detached,$inherited,$doubts
+  report=$run,$noted_run,$epoch,$holder,$since,$brick,$step,$sealed,$unclean,$asks,$detached,$inherited,$doubts,$rejects
   open=0
   if $gate; then open=1; fi
   if [ "$report" != "$published_report" ]; then set_attribute "lockstep-$volume" "$report"; fi
@@ -55,4 +55,5 @@ lacks_needed_brick() {
   esac
 }
 
-set_attribute() { timeout 5 attrd_updater --name "$1" --update "$2" 2>/dev/null; }
+# set_attribute NAME VALUE [OPTION]
+set_attribute() { timeout 5 attrd_updater --name "$1" --update "$2" ${3:+"$3"} 2>/dev/null; }

@@ -11,15 +11,19 @@
 #               on the outdated node: cleared, synced
 #   sealed    whether this node has promised not to write alone any more in this epoch
 #   unclean   whether this replica may differ from the other one in writes that were never acknowledged
+#   detached  whether no client of this node can write to the outdated brick
+#   restored  whether the other node has seen a later generation of this replica, as after a return to a snapshot
+#   blamed    whether this node has marked all files since the peer's Pacemaker started, and they are not healed yet
 #   first     whether this node goes first in a tie
 #   trusted   whether this node has learned, since its Pacemaker started, that the peer has not gone on without it
 #   blames    whether GlusterFS has marked anything on this replica as missing on the other one
-#   names     in how many directories the healer has work left: many (also if it is not connected), few or none
+#   names     how many names and owners are left to heal: many (also if that is unknown), few or none
 #   client    the service's GlusterFS client: none, waiting (for permission to mount), mounting or mounted
 #   mode      together (it needs both bricks), alone (it reaches only the current one), or paused (together, and idle)
 #   link      the client's connection to this node's brick: ok, silent or closed; peer_link is the one to the peer's
 #   overdue   whether a pause has lasted too long
 #   cooling   whether a pause was given up a moment ago
+#   ignored   whether this node has asked the peer to yield for much longer than a restart of its daemon takes
 #
 # Facts about the peer:
 #
@@ -34,10 +38,18 @@ when() {
   if [ "$action" = wait ] && "$2"; then action=$1; fi
 }
 
-# decide: sets action, asks (whether the peer should yield) and gate (whether Pacemaker may place the service here).
+# decide: sets action, and
+#
+#   asks          whether the peer should yield
+#   gate          whether Pacemaker may place the service here
+#   heals         what the healer copies to the peer: nothing, names or data
+#   cleans        whether the action ends `unclean`
+#   compares_all  whether `blame` marks all files
+#   clears_dirty  whether `clear` also removes dirty marks
 decide() {
   action='wait'
 
+  when renew replica_is_restored
   when greet peer_is_new
   when yield replica_is_new
   when begin nothing_is_to_heal
@@ -50,6 +62,7 @@ decide() {
   when yield own_link_is_lost
   when yield is_asked_to_yield
   when claim peer_is_off
+  when fence request_is_ignored
 
   when reset client_has_ended
   when reopen resync_blocks_client
@@ -58,6 +71,7 @@ decide() {
   when resume may_resume
   when disconnect current_brick_is_out_of_reach
 
+  when trim outdated_brick_is_full
   when clear has_own_marks
   when blame peer_has_cleared
   when named names_are_nearly_healed
@@ -68,14 +82,19 @@ decide() {
   when sync peer_has_healed
   when release peer_has_synced
 
-  asks=false gate=false
+  asks=false gate=false heals=nothing cleans=false compares_all=false clears_dirty=false
   if needs_peer_to_yield; then asks=true; fi
   if may_run_here; then gate=true; fi
+  if may_heal naming named closing; then heals=names; fi
+  if may_heal healing; then heals=data; fi
+  if starts_first_record || ends_resync; then cleans=true; fi
+  if ! $blamed && { $unclean || $peer_unclean; }; then compares_all=true; fi
+  if ! has_any_sealed; then clears_dirty=true; fi
 }
 
 # Terms that several rules use.
 
-is_member() { [ "$peer" = member ] && $greeted; }
+is_member() { [ "$peer" = member ] && $greeted && ! $peer_restored; }
 agree() { is_member && $heard && [ "$epoch" = "$peer_epoch" ] && [ "$current" = "$peer_current" ]; }
 are_both_current() { $trusted && [ "$current" = both ]; }
 is_one_current() { $trusted && { [ "$current" = me ] || [ "$current" = peer ]; }; }
@@ -84,6 +103,7 @@ is_sink() { agree && [ "$current" = peer ] && [ "$brick" = up ]; }
 may_yield() { are_both_current && agree && [ "$peer_brick" != down ]; }
 is_writer() { [ "$client" = waiting ] || [ "$client" = mounted ]; }
 is_paused() { [ "$mode" = paused ]; }
+has_any_sealed() { $sealed || $peer_sealed; }
 reaches_current() { [ "$current" != peer ] || [ "$peer_link" = ok ]; }
 reaches_both() { [ "$link" = ok ] && [ "$peer_link" = ok ]; }
 
@@ -95,8 +115,11 @@ source_is_at() {
 
 # Exchanging records.
 
-peer_is_new() { [ "$peer" = member ] && ! $greeted; }
-peer_has_newer_record() { is_member && [ "$peer_epoch" -gt "$epoch" ]; }
+peer_is_new() { [ "$peer" = member ] && ! $greeted && ! $peer_restored; }
+peer_has_newer_record() { is_member && $heard && [ "$peer_epoch" -gt "$epoch" ]; }
+
+# No record is about a replica that has gone back in time, so it becomes a new one.
+replica_is_restored() { $restored && ! $peer_restored; }
 
 # A new replica starts a new epoch, because the peer may be about to end a resync with the replica that it replaces.
 replica_is_new() {
@@ -106,6 +129,11 @@ replica_is_new() {
 # The peer has started the first record, and this node has never acted on it. So no node has written alone since.
 nothing_is_to_heal() {
   is_member && [ "$current" = none ] && [ "$peer_current" = me ] && [ "$brick-$peer_brick" = up-up ] && ! $blames
+}
+
+# The first record of a volume needs no comparison of all files: bricklayer turns lockstep on only if it is healed.
+starts_first_record() {
+  case $action-$current-$peer_current in yield-none-none | begin-* | adopt-none-me) ;; *) return 1 ;; esac
 }
 
 # A node writes alone only after the node with the current replica has the record. So neither did.
@@ -140,6 +168,9 @@ needs_peer_to_yield() {
 # The peer's brick may still run, but nothing would report its faults.
 peer_is_off() { are_both_current && [ "$peer" = off ] && [ "$brick" != down ] && is_writer; }
 
+# The peer's daemon is dead or cannot store its record, and the service hangs.
+request_is_ignored() { $ignored && are_both_current && needs_peer_to_yield && is_writer && [ "$peer_link" != ok ]; }
+
 # The service's client.
 
 client_has_ended() { [ "$client" = none ] && [ "$mode" != together ]; }
@@ -159,7 +190,7 @@ may_write_alone() {
 
 may_mount() {
   [ "$client" = waiting ] || return
-  if [ "$mode" = alone ]; then reaches_current; else are_both_current && reaches_both; fi
+  if [ "$mode" = alone ]; then reaches_current; else are_both_current && agree && reaches_both; fi
 }
 
 may_resume() { is_paused && $sealed && source_is_at healing healed && reaches_both; }
@@ -176,7 +207,15 @@ may_run_here() {
 
 # The resync.
 
-has_own_marks() { is_sink && { [ "$step" = start ] || $blames; }; }
+may_heal() { is_source && [ "$brick" != down ] && source_is_at "$@"; }
+
+outdated_brick_is_full() { agree && [ "$current-$brick-$peer_brick" = me-up-full ] && $detached && $peer_detached; }
+
+# A client that still writes to this brick would leave new marks. After a promise, the names are healed already.
+has_own_marks() {
+  is_sink && { [ "$step" = start ] || $blames; } && { has_any_sealed || { $detached && $peer_detached; }; }
+}
+
 peer_has_cleared() { is_source && [ "$step" = start ] && [ "$peer_step" != start ] && [ "$brick" != down ]; }
 names_are_nearly_healed() { is_source && [ "$step" = naming ] && [ "$names" != many ]; }
 
@@ -190,3 +229,8 @@ names_are_healed() { is_source && [ "$step" = closing ] && [ "$names" = none ]; 
 data_is_healed() { is_source && [ "$step" = healing ] && [ "$brick" != down ] && ! $blames && ! is_paused; }
 peer_has_healed() { is_sink && [ "$step" = cleared ] && [ "$peer_step" = healed ] && ! is_paused; }
 peer_has_synced() { is_source && [ "$step" = healed ] && [ "$peer_step" = synced ]; }
+
+ends_resync() {
+  { [ "$action" = release ] || [ "$action-$peer_current" = adopt-both ]; } &&
+    { [ "$step" = healed ] || [ "$step" = synced ]; }
+}

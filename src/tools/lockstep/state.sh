@@ -17,14 +17,26 @@ locate() {
   if [ -d "$cgroups/unified" ]; then cgroups=$cgroups/unified; fi
 }
 
+# overwrite FILE TEXT: writes one sector in place, and waits for the disk. That needs no free space.
+overwrite() { printf '%-511s\n' "$2" | dd of="$1" bs=4096 iflag=fullblock conv=notrunc,fdatasync status=none; }
+
+is_one_sector() { [ "$(stat -c %s -- "$1" 2>/dev/null)" = 512 ]; }
+
 # store FILE TEXT: replaces a file so that a power cut leaves the old or the new text, and waits for the disk.
 store() {
-  mkdir -p -- "$stored" && printf '%s\n' "$2" >"$1.new" && sync -- "$1.new" && mv -f -- "$1.new" "$1" && sync_stored
+  if rm -f -- "$1.new" && overwrite "$1.new" "$2" && mv -f -- "$1.new" "$1"; then
+    sync_stored
+  elif is_one_sector "$1" && [ "${#2}" -lt 512 ]; then
+    overwrite "$1" "$2" || exit
+  else
+    return 1
+  fi
 }
 
 # The daemon must never act on a record that a power cut could take back.
 sync_stored() {
-  mkdir -p -- "$stored" && sync -- "$stored" "${stored%/*}" "${stored%/*/*}" "${stored%/*/*/*}" || exit
+  mkdir -p -- "$stored" && find "$stored" -type f -exec sync -- {} + &&
+    sync -- "$stored" "${stored%/*}" "${stored%/*/*}" "${stored%/*/*/*}" || exit
 }
 
 # load_record: sets epoch, holder (`both`, `none` or the replica NODE@ID) and since (when it got this holder).
@@ -37,9 +49,10 @@ load_record() {
   fi
 }
 
-# write_record EPOCH HOLDER [SINCE]: no healer may outlive the epoch in which it was started.
+# write_record EPOCH HOLDER [SINCE]: no healer or job may outlive the epoch in which it was started.
 write_record() {
   stop_healer
+  cancel_job
   step=start
   save_state || return
   if [ "$2" != "$holder" ]; then since=${3:-$(date +%s)}; fi
@@ -55,15 +68,17 @@ load_identity() {
 # update_identity STAMPS: a record is about these very bricks. If one of them is replaced, this is a new replica.
 update_identity() {
   case "$1 " in
-    "$known_stamps ") return ;;
-    "$known_stamps "*) ;;
-    *)
-      rm -f -- "$stored/record"
-      read -r uuid </proc/sys/kernel/random/uuid
-      replica=$me@${uuid%%-*} unclean=true
-      ;;
+    "$known_stamps ") ;;
+    "$known_stamps "*) store "$stored/identity" "$replica $1" && known_stamps=$1 ;;
+    *) renew_identity "$1" ;;
   esac
-  store "$stored/identity" "$replica $1" && known_stamps=$1
+}
+
+renew_identity() {
+  read -r uuid </proc/sys/kernel/random/uuid
+  unclean=true sealed_epoch=-
+  save_state && rm -f -- "$stored/record" && sync_stored && store "$stored/identity" "$me@${uuid%%-*} $1" &&
+    load_identity
 }
 
 load_state() {

@@ -15,10 +15,12 @@ check_witness() {
   case $peer in
     member | leaving)
       seen_at=$now_ms witness=$dc
+      if ! $was_member; then old_fencing=$(print_last_fencing); fi
       if [ "$dc" = "$peer_name" ]; then witness='*'; fi
       ;;
     off) if is_witnessed || was_fenced; then witness='*'; else peer=unknown doubts=true; fi ;;
   esac
+  case $peer in member | leaving) was_member=true ;; *) was_member=false ;; esac
   if [ "$witness" != "$known_witness" ]; then save_state; fi
 }
 
@@ -39,11 +41,15 @@ is_witnessed() {
   case $witness in -) [ "${dc:-$me}" != "$me" ] ;; *) [ "$dc" = "$witness" ] ;; esac
 }
 
+print_last_fencing() {
+  TZ=UTC timeout 5 stonith_admin --last "$peer_name" 2>/dev/null | sed -n 's/.* last fenced at: //p'
+}
+
 # The history also has fencings from before the peer's last boot. A boot takes longer than the seconds that rounding and
-# a late CIB can hide.
+# a late CIB can hide. One that was known when the peer joined stays old, even if the clock is set back.
 was_fenced() {
-  fenced_at=$(TZ=UTC timeout 5 stonith_admin --last "$peer_name" 2>/dev/null | sed -n 's/.* last fenced at: //p')
+  fenced_at=$(print_last_fencing)
   read_clock
-  [ -n "$fenced_at" ] &&
+  [ -n "$fenced_at" ] && [ "$fenced_at" != "$old_fencing" ] &&
     [ "$(($(date +%s) - $(date -u -d "$fenced_at" +%s)))" -le "$(((now_ms - seen_at) / 1000 + 2))" ]
 }

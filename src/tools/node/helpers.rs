@@ -17,8 +17,6 @@ pub const ARPING: Helper = Helper { debian: &["iputils-arping", "arping"], red_h
 pub const NFTABLES: Helper = Helper { debian: &["nftables"], red_hat: &["nftables"] };
 /// `getfattr` and `setfattr`.
 pub const ATTR: Helper = Helper { debian: &["attr"], red_hat: &["attr"] };
-/// Debian always has it.
-pub const PERL: Helper = Helper { debian: &[], red_hat: &["perl-POSIX"] };
 pub const MODPROBE: Helper = Helper { debian: &["kmod"], red_hat: &["kmod"] };
 /// In the Red Hat family, the package of each fence agent depends on this and on [`SNMP`].
 pub const IPMITOOL: Helper = Helper { debian: &["ipmitool"], red_hat: &[] };

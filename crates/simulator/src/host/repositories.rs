@@ -73,7 +73,6 @@ const REDHAT: &[Package] = &[
     ("resource-agents", "4.10.0-52.el9", &[]),
     ("psmisc", "23.4-3.el9", &[]),
     ("sbd", "1.5.2-1.el9", &[]),
-    ("perl-POSIX", "1.94-481.el9", &[]),
     ("postgresql-server", "13.20-1.el9", &["postgresql"]),
     ("postgresql", "13.20-1.el9", &[]),
 ];

@@ -1,7 +1,7 @@
 //! The actions that the rules choose from, as in `actions.sh`. Nothing interrupts a simulated action.
 
 use super::facts::{LONGEST_PAUSE_MS, Observation};
-use super::rules::{Action, Current, Mode, Phase, Step};
+use super::rules::{Action, Mode, Phase, Step};
 use super::state::{Holder, LockstepState, Reach, Side};
 use crate::World;
 use crate::gluster::bricks;
@@ -14,20 +14,19 @@ const COOLING_MS: u64 = 30_000;
 impl LockstepState {
     /// Returns whether the action has succeeded.
     pub(super) fn act(&mut self, world: &mut World, action: Action, seen: &Observation) -> bool {
-        let Observation { facts, peer, .. } = seen;
+        let Observation { facts, peer } = seen;
         let next_even = facts.epoch.max(facts.peer_epoch) / 2 * 2 + 2;
         let state = &mut self.volatile;
+        state.clean |= facts.cleans(action);
         match action {
+            // See the list of simplifications in `mod.rs`.
+            Action::Renew | Action::Fence | Action::Trim => return false,
             Action::Greet => (state.noted_run, state.step) = (Some(peer.run), Step::Start),
             Action::Trust => state.trusted = true,
             Action::Yield => {
-                state.clean |= (facts.current, facts.peer_current) == (Current::None, Current::None);
                 self.write_record(world, next_even, Holder::Only(self.setup.peer.clone(), peer.run.replica));
             }
-            Action::Begin => {
-                state.clean = true;
-                self.write_record(world, facts.peer_epoch + 1, Holder::Both);
-            }
+            Action::Begin => self.write_record(world, facts.peer_epoch + 1, Holder::Both),
             Action::Claim => self.write_record(world, next_even, self.own_replica()),
             Action::Reopen => self.write_record(world, facts.epoch + 2, self.record.holder.clone()),
             Action::Release => {
@@ -41,7 +40,7 @@ impl LockstepState {
             Action::Seal => return self.seal(world, facts.client),
             Action::Resume => state.mode = Mode::Together,
             Action::Disconnect => self.close_connections(world, Side::Peer),
-            Action::Clear => return self.clear(world, seen),
+            Action::Clear => self.clear(world),
             Action::Blame => self.blame(world, seen),
             Action::Named => state.step = Step::Named,
             Action::Close => state.step = Step::Closing,
@@ -60,11 +59,10 @@ impl LockstepState {
         (self.record.epoch, self.record.holder) = (epoch, holder);
     }
 
-    fn adopt(&mut self, world: &World, Observation { facts, peer, .. }: &Observation) {
+    fn adopt(&mut self, world: &World, Observation { peer, .. }: &Observation) {
         if peer.record.holder == Holder::Both {
             self.end_resync();
         }
-        self.volatile.clean |= (facts.current, facts.peer_current) == (Current::None, Current::Me);
         let since = if peer.record.holder == self.record.holder { self.record.since } else { peer.record.since };
         self.write_record(world, peer.record.epoch, peer.record.holder.clone());
         self.record.since = since;
@@ -72,7 +70,6 @@ impl LockstepState {
 
     fn end_resync(&mut self) {
         let state = &mut self.volatile;
-        state.clean |= matches!(state.step, Step::Healed | Step::Synced);
         (state.blamed_run, state.cool_until_ms) = (None, 0);
     }
 
@@ -122,22 +119,18 @@ impl LockstepState {
         true
     }
 
-    fn clear(&mut self, world: &mut World, Observation { facts, peer, detached }: &Observation) -> bool {
-        if !(facts.sealed || peer.sealed || (*detached && peer.detached)) {
-            return false;
-        }
+    fn clear(&mut self, world: &mut World) {
         for (own, _) in self.brick_pairs(world) {
             bricks::on_brick(world, &own, |directory| directory.blames.clear());
         }
         if self.volatile.step == Step::Start {
             self.volatile.step = Step::Cleared;
         }
-        true
     }
 
     /// The script marks all files after a reboot. Here only those that differ take time to heal, and the root directory.
-    fn blame(&mut self, world: &mut World, Observation { facts, peer, .. }: &Observation) {
-        if self.volatile.blamed_run != Some(peer.run) && (facts.unclean || peer.unclean) {
+    fn blame(&mut self, world: &mut World, Observation { facts, peer }: &Observation) {
+        if facts.compares_all() {
             for (own, other) in self.brick_pairs(world) {
                 let Some(key) = world.brick_key(&other.uuid, &other.path) else { continue };
                 let other_files = world.brick(&other.uuid, &other.path).map_or(0, |(_, directory)| directory.files);

@@ -54,7 +54,7 @@ fn run_round(world: &mut World, state: &mut LockstepState) -> bool {
         sealed: facts.sealed,
         unclean: facts.unclean,
         asks: decision.asks,
-        detached: seen.detached,
+        detached: facts.detached,
         inherited: state.volatile.client.as_ref().is_some_and(|client| client.inherited),
         doubts: report::doubts_peer_is_off(world, &state.setup),
     };

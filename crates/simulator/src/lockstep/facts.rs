@@ -16,8 +16,6 @@ pub const LONGEST_PAUSE_MS: u64 = 8000;
 pub struct Observation {
     pub facts: Facts,
     pub peer: Report,
-    /// Whether no client on this node writes to the outdated brick.
-    pub detached: bool,
 }
 
 impl LockstepState {
@@ -60,13 +58,15 @@ impl LockstepState {
             peer_step: peer.step,
             peer_sealed: peer.sealed,
             peer_unclean: peer.unclean,
+            peer_detached: peer.detached,
+            blamed: state.blamed_run == Some(peer.run),
             peer_asks: peer.asks,
             ..Facts::default()
         };
         (facts.link, facts.peer_link) = self.read_links(world, volume, &facts);
         facts.names = self.read_names(world, volume, &facts);
-        let detached = matches!(facts.client, Phase::None | Phase::Waiting) || state.reach == Reach::Current;
-        Some(Observation { facts, peer, detached })
+        facts.detached = matches!(facts.client, Phase::None | Phase::Waiting) || state.reach == Reach::Current;
+        Some(Observation { facts, peer })
     }
 
     /// The facts `brick` and `blames`.

@@ -6,6 +6,7 @@
 //! - An action is never interrupted.
 //! - A write is on a brick's disk at once. A write that is not acknowledged reaches no brick.
 //! - A brick counts its files, so names and data heal together.
+//! - No disk returns to a snapshot or is full of deleted files. No daemon hangs, and none fences a peer.
 
 mod actions;
 pub(crate) mod agent;

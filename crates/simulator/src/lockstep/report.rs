@@ -121,7 +121,7 @@ impl fmt::Display for Report {
         let echo = echo.map_or_else(|| "-".to_owned(), |run| run.to_string());
         let (brick, step) = (name_of(&BRICKS, &self.brick), name_of(&STEPS, &self.step));
         write!(f, "{run},{echo},{epoch},{holder},{since},{brick},{step},")?;
-        write!(f, "{sealed},{unclean},{asks},{detached},{},{}", self.inherited, self.doubts)
+        write!(f, "{sealed},{unclean},{asks},{detached},{},{},-", self.inherited, self.doubts)
     }
 }
 

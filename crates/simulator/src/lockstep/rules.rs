@@ -88,6 +88,10 @@ pub struct Facts {
     pub step: Step,
     pub sealed: bool,
     pub unclean: bool,
+    pub detached: bool,
+    pub restored: bool,
+    pub blamed: bool,
+    pub ignored: bool,
     pub first: bool,
     pub trusted: bool,
     pub blames: bool,
@@ -106,12 +110,15 @@ pub struct Facts {
     pub peer_step: Step,
     pub peer_sealed: bool,
     pub peer_unclean: bool,
+    pub peer_detached: bool,
+    pub peer_restored: bool,
     pub peer_link: Link,
     pub peer_asks: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
+    Renew,
     Greet,
     Yield,
     Begin,
@@ -119,12 +126,14 @@ pub enum Action {
     Release,
     Trust,
     Claim,
+    Fence,
     Reset,
     Reopen,
     GoAlone,
     Grant,
     Resume,
     Disconnect,
+    Trim,
     Clear,
     Blame,
     Named,
@@ -148,6 +157,7 @@ type Rule = (Action, fn(&Facts) -> bool);
 
 /// The `when` lines of the script. The first rule whose condition holds chooses the action.
 pub const RULES: &[Rule] = &[
+    (Action::Renew, Facts::replica_is_restored),
     (Action::Greet, Facts::peer_is_new),
     (Action::Yield, Facts::replica_is_new),
     (Action::Begin, Facts::nothing_is_to_heal),
@@ -159,12 +169,14 @@ pub const RULES: &[Rule] = &[
     (Action::Yield, Facts::own_link_is_lost),
     (Action::Yield, Facts::is_asked_to_yield),
     (Action::Claim, Facts::peer_is_off),
+    (Action::Fence, Facts::request_is_ignored),
     (Action::Reset, Facts::client_has_ended),
     (Action::Reopen, Facts::resync_blocks_client),
     (Action::GoAlone, Facts::may_write_alone),
     (Action::Grant, Facts::may_mount),
     (Action::Resume, Facts::may_resume),
     (Action::Disconnect, Facts::current_brick_is_out_of_reach),
+    (Action::Trim, Facts::outdated_brick_is_full),
     (Action::Clear, Facts::has_own_marks),
     (Action::Blame, Facts::peer_has_cleared),
     (Action::Named, Facts::names_are_nearly_healed),
@@ -184,7 +196,7 @@ pub fn decide(facts: &Facts) -> Decision {
 /// Terms that several rules use.
 impl Facts {
     fn is_member(&self) -> bool {
-        self.peer == Peer::Member && self.greeted
+        self.peer == Peer::Member && self.greeted && !self.peer_restored
     }
 
     fn agree(&self) -> bool {
@@ -239,11 +251,15 @@ impl Facts {
 /// Exchanging records.
 impl Facts {
     fn peer_is_new(&self) -> bool {
-        self.peer == Peer::Member && !self.greeted
+        self.peer == Peer::Member && !self.greeted && !self.peer_restored
+    }
+
+    fn replica_is_restored(&self) -> bool {
+        self.restored && !self.peer_restored
     }
 
     fn peer_has_newer_record(&self) -> bool {
-        self.is_member() && self.peer_epoch > self.epoch
+        self.is_member() && self.heard && self.peer_epoch > self.epoch
     }
 
     fn replica_is_new(&self) -> bool {
@@ -305,6 +321,14 @@ impl Facts {
         may_ask && (self.blames || doubts_peer)
     }
 
+    fn request_is_ignored(&self) -> bool {
+        self.ignored
+            && self.are_both_current()
+            && self.needs_peer_to_yield()
+            && self.is_writer()
+            && self.peer_link != Link::Ok
+    }
+
     fn peer_is_off(&self) -> bool {
         self.are_both_current() && self.peer == Peer::Off && self.brick != Brick::Down && self.is_writer()
     }
@@ -342,7 +366,7 @@ impl Facts {
         self.client == Phase::Waiting
             && match self.mode {
                 Mode::Alone => self.reaches_current(),
-                Mode::Together | Mode::Paused => self.are_both_current() && self.reaches_both(),
+                Mode::Together | Mode::Paused => self.are_both_current() && self.agree() && self.reaches_both(),
             }
     }
 
@@ -367,8 +391,33 @@ impl Facts {
 
 /// The resync.
 impl Facts {
+    pub fn compares_all(&self) -> bool {
+        !self.blamed && (self.unclean || self.peer_unclean)
+    }
+
+    pub fn cleans(&self, action: Action) -> bool {
+        match (action, self.current, self.peer_current) {
+            (Action::Yield, Current::None, Current::None)
+            | (Action::Begin, ..)
+            | (Action::Adopt, Current::None, Current::Me) => true,
+            (Action::Release, ..) | (Action::Adopt, _, Current::Both) => {
+                matches!(self.step, Step::Healed | Step::Synced)
+            }
+            _ => false,
+        }
+    }
+
+    fn outdated_brick_is_full(&self) -> bool {
+        self.agree()
+            && (self.current, self.brick, self.peer_brick) == (Current::Me, Brick::Up, Brick::Full)
+            && self.detached
+            && self.peer_detached
+    }
+
     fn has_own_marks(&self) -> bool {
-        self.is_sink() && (self.step == Step::Start || self.blames)
+        self.is_sink()
+            && (self.step == Step::Start || self.blames)
+            && (self.sealed || self.peer_sealed || (self.detached && self.peer_detached))
     }
 
     fn peer_has_cleared(&self) -> bool {

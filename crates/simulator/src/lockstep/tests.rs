@@ -40,6 +40,10 @@ variables! {
     step: STEPS,
     sealed: BOOLS,
     unclean: BOOLS,
+    detached: BOOLS,
+    restored: BOOLS,
+    blamed: BOOLS,
+    ignored: BOOLS,
     first: BOOLS,
     trusted: BOOLS,
     blames: BOOLS,
@@ -58,6 +62,8 @@ variables! {
     peer_step: STEPS,
     peer_sealed: BOOLS,
     peer_unclean: BOOLS,
+    peer_detached: BOOLS,
+    peer_restored: BOOLS,
     peer_link: LINKS,
     peer_asks: BOOLS,
 }
@@ -71,6 +77,7 @@ fn random_facts(seed: u64) -> Facts {
     }
     if !seed.is_multiple_of(4) {
         (facts.peer, facts.greeted, facts.heard, facts.trusted) = (Peer::Member, true, true, true);
+        (facts.restored, facts.peer_restored) = (false, false);
         (facts.peer_epoch, facts.peer_current) = (facts.epoch, facts.current);
     }
     facts
@@ -99,7 +106,11 @@ fn assert_same_decisions(sets: &[Facts]) {
     // The rules must read no unknown fact, and run no program.
     writeln!(input, "set -u\nPATH=/nonexistent\n{SCRIPT}").unwrap();
     for (assignments, _) in &lines {
-        input.write_all(format!("{assignments}; decide; echo \"$action $asks $gate\"\n").as_bytes()).unwrap();
+        input
+            .write_all(
+                format!("{assignments}; decide; echo \"$action $asks $gate $cleans $compares_all\"\n").as_bytes(),
+            )
+            .unwrap();
     }
     input.rewind().unwrap();
     #[expect(clippy::disallowed_methods, reason = "only this test runs the script")]
@@ -109,7 +120,12 @@ fn assert_same_decisions(sets: &[Facts]) {
     for ((assignments, facts), answer) in lines.iter().zip(answers.lines()) {
         let decision = decide(facts);
         let action = decision.action.map_or_else(|| "wait".to_owned(), action_name);
-        assert_eq!(format!("{action} {} {}", decision.asks, decision.gate), answer, "{assignments}");
+        let cleans = decision.action.is_some_and(|action| facts.cleans(action));
+        assert_eq!(
+            format!("{action} {} {} {cleans} {}", decision.asks, decision.gate, facts.compares_all()),
+            answer,
+            "{assignments}"
+        );
     }
 }
 

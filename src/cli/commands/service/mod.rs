@@ -76,7 +76,8 @@ enum ServiceRequest {
     /// overwritten when its node returns.
     ///
     /// After a split-brain, the node with the discarded replica may be on, because its glusterd does not start. Confirm
-    /// at the prompt or with `--discard` that this replica is discarded.
+    /// at the prompt or with `--discard` that this replica is discarded. The same holds if the only current replica of
+    /// a volume with `lockstep` was put back to a snapshot.
     Recover(RecoverArgs),
     /// Make Pacemaker ignore a service, so that it is neither started, stopped nor moved
     Freeze(ServiceTarget),

@@ -20,8 +20,10 @@ pub async fn confirm(
 ) -> Result<bool, CliError> {
     let status = cluster.status().await;
     ui.message(&describe_replicas(&status, cluster.spec(), service, from));
+    let volumes = volumes(cluster.spec(), service);
     for node in other_nodes(cluster.spec(), service, from) {
-        let is_confirmed = if is_split_brain(&status, &volumes(cluster.spec(), service), &node, from) {
+        let may_be_on = has_no_current_replica(&status, &volumes) && !off.iter().any(|name| name == node.as_str());
+        let is_confirmed = if may_be_on || is_split_brain(&status, &volumes, &node, from) {
             confirm_discard(ui, &node, discard)
         } else {
             confirm_off(ui, &node, off)
@@ -45,6 +47,16 @@ fn is_split_brain(status: &Status, volumes: &BTreeMap<&VolumeName, &Volume>, nod
         bricks.any(|brick| brick.pending.is_some_and(|pending| pending > 0))
     };
     volumes.keys().any(|volume| has_pending_entries(node, volume) && has_pending_entries(from, volume))
+}
+
+/// Whether both nodes run, and their daemons agree that neither replica of a volume in lockstep is current.
+fn has_no_current_replica(status: &Status, volumes: &BTreeMap<&VolumeName, &Volume>) -> bool {
+    let is_online =
+        |node: &NodeName| status.bricks.iter().any(|brick| brick.node == *node && brick.online == Some(true));
+    let mounted = status.volumes.iter().filter(|volume| volumes.contains_key(&volume.name));
+    let mut records = mounted.filter_map(|volume| volume.lockstep.as_ref());
+    records
+        .any(|record| record.replicas.iter().all(|replica| replica.current == Some(false) && is_online(&replica.node)))
 }
 
 /// The nodes other than `from` that have a replica of a volume of the service.

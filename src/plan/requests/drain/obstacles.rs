@@ -8,7 +8,7 @@ use crate::model::{
     Blocked, Cause, Next, NodeName, Observed, Request, ServiceName, Step, UnknownReason, VolumeName, Work,
 };
 use crate::observed::gluster::GlusterState;
-use crate::observed::lockstep::{ReplicaRecord, is_daemon_running, needs_record, volume_depending_on};
+use crate::observed::lockstep::{ReplicaRecord, is_daemon_working, needs_record, volume_depending_on};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, corosync, drained};
@@ -107,7 +107,7 @@ impl<'a> DrainCandidate<'a> {
             let record = self.pacemaker().map(|pacemaker| ReplicaRecord::of(pacemaker, name, volume));
             let can_continue = |other: &NodeName| {
                 record.as_ref().and_then(|record| record.is_current(other)) == Some(true)
-                    && is_daemon_running(self.cx, name, other) == Some(true)
+                    && is_daemon_working(self.cx, name, other) == Some(true)
             };
             needs_record(self.cx, name, volume)
                 && !lockstep::nodes(volume).filter(|it| *it != self.node).all(can_continue)

@@ -46,8 +46,19 @@ pub(super) fn lost_nodes<'a>(
 ) -> Vec<&'a NodeName> {
     let spec = cluster.cx.spec;
     let is_stopped = cluster.pacemaker.state.owner(service.as_str()).is_none();
-    let nodes = desired::volumes_of(spec, &spec.services[service]).flat_map(|(_, volume)| desired::nodes(volume));
-    nodes.filter(|node| is_stopped && *node != from).collect()
+    let volumes = desired::volumes_of(spec, &spec.services[service]).filter(|_| is_stopped);
+    volumes.filter_map(|volume| rival(cluster, volume, from)).collect()
+}
+
+/// The other node, unless its daemon reports that its replica is not current.
+fn rival<'a>(
+    cluster: &RunningCluster<'_>,
+    (name, volume): (&VolumeName, &'a Volume),
+    from: &NodeName,
+) -> Option<&'a NodeName> {
+    let record = ReplicaRecord::of(cluster.pacemaker, name, volume);
+    let is_outdated = record.is_lost() || record.only_current() == Some(from);
+    desired::nodes(volume).find(|node| *node != from && !(is_outdated && record.reports[node].is_some()))
 }
 
 /// Why the service cannot start from the replica on `from` alone.
@@ -79,12 +90,16 @@ pub(super) fn serves_only_part(cx: &PlanContext<'_>, volume: &VolumeName, from: 
     Rule::RecoverFromPart.block(because, hint)
 }
 
-pub(super) fn declare_current((name, volume): (&VolumeName, &Volume), from: &NodeName) -> Step {
+pub(super) fn declare_current(
+    cluster: &RunningCluster<'_>,
+    (name, volume): (&VolumeName, &Volume),
+    from: &NodeName,
+) -> Step {
     let summary = Sentence::new("declare the replica").of_volume(name).on(from).words("the only current one");
     let step =
         Step::run(&subject(name), Verb::Discard, summary, Place::On(from.clone()), lockstep::recover(name.as_str()))
             .because(Difference::new("current replica", from.as_str()))
             .at_risk(Risk::Destructive, format!("changes that {from} does not have are lost"))
             .provides(recovered(name));
-    desired::nodes(volume).filter(|node| *node != from).map(confirm_off::off).fold(step, Step::requires)
+    rival(cluster, (name, volume), from).into_iter().map(confirm_off::off).fold(step, Step::requires)
 }

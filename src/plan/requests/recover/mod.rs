@@ -93,7 +93,7 @@ fn assess(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, fou
     let wait = Step::wait(&subjects::service(name), Verb::Start, format!("service {name} to start on {from}"), POLL);
     let lost: Vec<&LostReplicas<'_>> = volumes.iter().filter(|lost| !lost.bricks.is_empty()).collect();
     if !lost.is_empty() || !in_lockstep.is_empty() {
-        found.steps.extend(in_lockstep.iter().map(|volume| lockstep::declare_current(*volume, from)));
+        found.steps.extend(in_lockstep.iter().map(|volume| lockstep::declare_current(cluster, *volume, from)));
         let wait = in_lockstep.iter().fold(wait, |wait, (volume, _)| wait.requires(lockstep::recovered(volume)));
         found.steps.extend(lost.iter().map(|lost| remove_bricks(cluster, &gluster, lost, from)));
         return found.add_step(lost.iter().fold(wait, |wait, lost| wait.requires(lost.removed())).provisional_if(true));

@@ -1,0 +1,80 @@
+# Syncs a small file on each brick every few seconds. That reveals a disk that stalls, and a replica that was put back
+# to a snapshot. The file has:
+#
+#   generation        a number that rises with each write, while the peer accepts this replica
+#   known_run         the last run of the peer that has announced a generation
+#   known_generation  that generation
+#
+# The id of a run ends with the generation at which it began, or `x` while the bricks cannot be read. A node announces
+# only what is on its disks. So if a new run begins below the known generation, its replica has gone back in time.
+# shellcheck disable=SC2034,SC2154
+
+generation_file=.glusterfs/bricklayer-generation
+probe_interval_ms=5000
+longest_probe_ms=20000
+# Pacemaker logs each announcement.
+announce_interval_ms=25000
+
+# read_generation: the oldest brick counts. It also sets rewound, if the id of this run is no longer true.
+read_generation() {
+  if [ -n "$probe" ]; then return; fi
+  lowest=''
+  for path in $bricks; do
+    [ -d "$path/.glusterfs" ] || return
+    { read -r number stored_run stored_generation <"$path/$generation_file"; } 2>/dev/null || continue
+    if [ "$number" -le "${lowest:-$number}" ]; then lowest=$number; fi
+    if [ "$known_run" = - ]; then known_run=$stored_run known_generation=$stored_generation; fi
+  done
+  if [ "${run##*.}" = x ] || [ "${lowest:-0}" -lt "${generation:-0}" ]; then rewound=true; fi
+  generation=${lowest:-0}
+}
+
+write_generation() {
+  for path in $bricks; do overwrite "$path/$generation_file" "$1 $known_run $known_generation" || return; done
+}
+
+is_disk_stalled() { [ -n "$probe" ] && ! has_ended "$probe" && [ "$((now_ms - probed_at))" -gt "$longest_probe_ms" ]; }
+
+is_peer_restored() {
+  [ "$peer_run" != "$known_run" ] && [ "${peer_run%%.*}" = "${known_run%%.*}" ] || return
+  case $peer_run in
+    - | *.x) return 1 ;;
+    *.*.*.*) [ "${peer_run##*.}" -lt "$known_generation" ] ;;
+    # The snapshot has a release without generations.
+    *) [ "$known_generation" -gt 0 ] ;;
+  esac
+}
+
+# keep_generation: after each event, both nodes announce a new generation at once.
+keep_generation() {
+  if [ -n "$probe" ]; then
+    has_ended "$probe" || return
+    if wait "$probe"; then generation=$probed_generation && announce_generation; fi
+    probe=''
+  fi
+  if [ "$probed_for" != "$heard $epoch $peer_step $client" ]; then
+    probed_for="$heard $epoch $peer_step $client" announce_at=0
+  elif [ "$((now_ms - probed_at))" -lt "$probe_interval_ms" ]; then
+    return
+  fi
+  if [ -z "$generation" ]; then return; fi
+  learn_generation
+  probed_at=$now_ms probed_generation=$generation
+  if $heard && ! $restored; then probed_generation=$((generation + 1)); fi
+  write_generation "$probed_generation" 2>/dev/null &
+  probe=$!
+}
+
+# A private attribute does not wake the scheduler.
+announce_generation() {
+  $heard && [ "$now_ms" -ge "$announce_at" ] && set_attribute "generation-$volume" "$run,$generation" --private &&
+    announce_at=$((now_ms + announce_interval_ms))
+}
+
+learn_generation() {
+  is_member || return
+  announced=$(timeout 2 attrd_updater --name "generation-$volume" --node "$peer_name" --query 2>/dev/null)
+  case $announced in
+    *"value=\"$peer_run,"*) announced=${announced##*,} && known_run=$peer_run known_generation=${announced%\"} ;;
+  esac
+}

@@ -1,0 +1,55 @@
+# Runs slow work in the background, so that the daemon goes on reacting to faults. Only one job runs at a time.
+# shellcheck disable=SC2034,SC2154
+
+# unpack MODULE: writes a module of the worker from the standard input. They are part of this script, so that a running
+# daemon keeps its own version.
+unpack() { mkdir -p -- "$volatile/worker" && cat >"$volatile/worker/$1.py"; }
+
+# exec_worker MODULE ARGUMENT...: replaces the calling subshell.
+exec_worker() {
+  module=$1
+  shift
+  cd -- "$volatile" && exec python3 -E -S -X utf8 -m "worker.$module" "$@"
+}
+
+exec_tasks() { exec_worker tasks "$volfile" "$own_host" "$volatile" "$@"; }
+
+has_ended() { ! kill -s 0 "$1" 2>/dev/null; }
+
+# work TASK...: fails until the tasks have succeeded. The rules choose the calling action again meanwhile.
+work() {
+  if [ "$job_purpose" != "$(print_purpose) $*" ]; then
+    cancel_job || return
+    job_purpose="$(print_purpose) $*"
+    exec_tasks "$@" &
+    job=$!
+    # On a small volume, this is quicker than another round.
+    read_clock
+    repeat_until "$((now_ms + 300))" - has_ended "$job"
+  fi
+  has_ended "$job" || return
+  set -- "$job"
+  job='' job_purpose=''
+  wait "$1"
+}
+
+print_purpose() { echo "$action $epoch $run $noted_run"; }
+
+# drop_stale_job: the result of a job counts only for the action that has started it. A job outlasts rounds without an
+# action, so that a late answer of Pacemaker wastes no work.
+drop_stale_job() {
+  if [ -z "$job" ] || [ "${job_purpose%% *}" = "$action" ]; then return; fi
+  if [ "$action" != wait ] || [ "$brick" = down ] || has_ended "$job"; then cancel_job; fi
+}
+
+# cancel_job: fails while the job is in its last system call, which can wait for a disk.
+cancel_job() {
+  job_purpose=''
+  if [ -n "$job" ]; then end_process "$job" && job=''; fi
+}
+
+end_process() {
+  kill -s KILL "$1" 2>/dev/null && sleep 0.02
+  has_ended "$1" || return
+  wait "$1" || :
+} 2>/dev/null

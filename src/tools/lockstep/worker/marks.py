@@ -1,0 +1,121 @@
+"""The marks on the bricks that give a resync its direction.
+
+A brick blames the other one for a file in an extended attribute, and lists such files in an index. A file that is being
+changed is dirty, which is a second attribute and a second index.
+"""
+
+from __future__ import annotations
+
+import os
+import stat
+import time
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from struct import unpack
+from typing import NamedTuple
+from uuid import UUID
+
+from .replica import Replica, ids_in, read_attribute
+
+DIRTY = "trusted.afr.dirty"
+# The client clears a dirty mark a second after the last write.
+LEFTOVER_SECONDS = 30
+
+
+class Counters(NamedTuple):
+    # For a directory, this demands a comparison of all its names.
+    data: int = 0
+    metadata: int = 0
+    names: int = 0
+
+    def __neg__(self) -> Counters:
+        return Counters(-self.data, -self.metadata, -self.names)
+
+
+class Mark(NamedTuple):
+    file: UUID
+    path: str
+    status: os.stat_result
+    counters: Counters
+
+
+def everything(mode: int) -> Counters:
+    return Counters(int(stat.S_ISREG(mode) or stat.S_ISDIR(mode)), 1, int(stat.S_ISDIR(mode)))
+
+
+def blame_key(replica: Replica) -> str:
+    return f"trusted.afr.{replica.config.peer.name}"
+
+
+def read(replica: Replica, file: UUID, key: str) -> Mark | None:
+    if not (found := replica.locate(file)):
+        return None
+    return Mark(file, *found, Counters(*unpack(">3i", read_attribute(found[0], key) or bytes(12))))
+
+
+def index(replica: Replica, key: str) -> str:
+    return replica.indices + ("/dirty" if key == DIRTY else "/xattrop")
+
+
+def listed(replica: Replica, key: str) -> Iterator[Mark]:
+    """An index can also list files that are clean again, or gone."""
+    marks = (read(replica, file, key) for file in ids_in(index(replica, key)))
+    return (mark for mark in marks if mark and any(mark.counters))
+
+
+def add_to_indices(replica: Replica, file: UUID) -> None:
+    for key in (DIRTY, blame_key(replica)):
+        if is_unlisted(replica, file, key):
+            replica.own.add(file, key, Counters())
+            # The brick reports no failure to add the entry. This does.
+            if is_unlisted(replica, file, key):
+                Path(index(replica, key), str(file)).touch()
+
+
+def is_unlisted(replica: Replica, file: UUID, key: str) -> bool:
+    mark = read(replica, file, key)
+    return bool(mark and any(mark.counters) and not os.path.exists(f"{index(replica, key)}/{file}"))
+
+
+def blame(replica: Replica, file: UUID, counters: Counters) -> None:
+    replica.own.add(file, blame_key(replica), counters)
+
+
+def blame_dirty(replica: Replica) -> None:
+    """A file is only dirty, and not blamed, until a second after its last write, or for good if its client fails."""
+    for mark in listed(replica, DIRTY):
+        blame(replica, mark.file, everything(mark.status.st_mode))
+
+
+def clear_dirty(replica: Replica) -> None:
+    """Only while no client changes the brick, because its counters would go below zero."""
+    for mark in listed(replica, DIRTY):
+        replica.own.add(mark.file, DIRTY, -mark.counters)
+
+
+def hand_over(replica: Replica, key: str) -> None:
+    """Turns marks of a stale replica into blame by the current one, which may never have seen the failed change."""
+    for mark in listed(replica, key):
+        if mark.file != replica.parking:
+            replica.peer.add(mark.file, f"trusted.afr.{replica.config.own.name}", everything(mark.status.st_mode))
+        replica.own.add(mark.file, key, -mark.counters)
+
+
+def hand_over_dirty(replica: Replica) -> None:
+    hand_over(replica, DIRTY)
+
+
+def hand_over_blame(replica: Replica) -> None:
+    hand_over(replica, blame_key(replica))
+    for file in ids_in(f"{replica.indices}/xattrop"):
+        # The brick remembers its entries, and would never add one again that was deleted behind its back.
+        blame(replica, file, Counters())
+        mark = read(replica, file, blame_key(replica))
+        if not mark or not any(mark.counters):
+            with suppress(FileNotFoundError):
+                os.unlink(f"{replica.indices}/xattrop/{file}")
+
+
+def has_leftovers(replica: Replica) -> bool:
+    return any(time.time() - mark.status.st_ctime > LEFTOVER_SECONDS for mark in listed(replica, DIRTY))

@@ -1,0 +1,93 @@
+"""Finds the open files of a mount, also those in other mount namespaces, and opens them on a brick that has returned.
+
+A file that was opened while the client was alone is open on one brick only. The first request makes the client open it
+on the other one, but can fail with a count of 2. So programs wait until the daemon has sent that request.
+A mapping needs no such help: its reads, writes and syncs work on a brick on which the file is not open.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import errno
+import os
+import re
+import sys
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+PIDFD_GETFD = 438
+LIBC = ctypes.CDLL(None, use_errno=True)
+
+
+def read_proc(path: str) -> bytes:
+    try:
+        with open(f"/proc/{path}", "rb") as file:
+            return file.read()
+    except OSError:
+        return b""
+
+
+def mounts(pid: int) -> Iterator[list[bytes]]:
+    return (line.split(b" ") for line in read_proc(f"{pid}/mountinfo").split(b"\n") if b" - fuse.glusterfs " in line)
+
+
+def open_files(mount_point: str) -> Iterator[tuple[int, int]]:
+    """Yields each process id and descriptor. It sends no request to the client, which may be paused."""
+    escaped = re.sub(rb"[ \t\n\\]", lambda match: b"\\%03o" % match[0][0], os.fsencode(mount_point))
+    devices = {fields[2] for fields in mounts(os.getpid()) if fields[4] == escaped}
+    pids = [int(name) for name in os.listdir("/proc") if name.isdigit() and int(name) != os.getpid()]
+    lines = {b"mnt_id:\t" + fields[0] for pid in pids for fields in mounts(pid) if fields[2] in devices}
+    for pid in pids:
+        with suppress(OSError):
+            for name in os.listdir(f"/proc/{pid}/fdinfo"):
+                if lines.intersection(read_proc(f"{pid}/fdinfo/{name}").split(b"\n", 3)):
+                    yield pid, int(name)
+
+
+def borrow(pid: int, descriptor: int) -> int:
+    process = os.pidfd_open(pid)
+    borrowed: int = LIBC.syscall(PIDFD_GETFD, process, descriptor, 0)
+    os.close(process)
+    if borrowed < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return borrowed
+
+
+def has_answered(descriptor: int) -> bool:
+    """Looks for data far beyond the end. That reaches the client and changes nothing. Only a regular file has data."""
+    try:
+        os.lseek(descriptor, 2**62, os.SEEK_DATA)
+    except OSError as error:
+        return error.errno in (errno.ENXIO, errno.EINVAL, errno.EBADF, errno.ESPIPE)
+    return True
+
+
+def reopen(file: tuple[int, int]) -> None:
+    try:
+        borrowed = borrow(*file)
+    except OSError as error:
+        print(f"cannot reopen descriptor {file[1]} of process {file[0]}: {error.strerror}", file=sys.stderr)
+        return
+    for _ in range(20):
+        if has_answered(borrowed):
+            break
+        time.sleep(0.1)
+    with suppress(OSError):
+        os.close(borrowed)
+
+
+def main(task: str, mount_point: str) -> None:
+    files = list(open_files(mount_point))
+    if task == "list":
+        sys.stdout.writelines(f"{pid}\n" for pid in dict(files))
+        return
+    with ThreadPoolExecutor(16) as pool:
+        list(pool.map(reopen, files))
+    # The client opens a file in the background.
+    time.sleep(0.1)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,65 @@
+//! Tests the parts of the lockstep daemon that store state and run jobs.
+
+use bricklayer::model::Script;
+
+use super::catalog::script;
+use super::sandbox::Sandbox;
+
+const PARTS: &str = concat!(
+    include_str!("../../src/tools/lockstep/state.sh"),
+    include_str!("../../src/tools/lockstep/client.sh"),
+    include_str!("../../src/tools/lockstep/facts.sh"),
+    include_str!("../../src/tools/lockstep/jobs.sh"),
+    include_str!("../../src/tools/lockstep/generation.sh"),
+    include_str!("../../src/tools/lockstep/witness.sh"),
+    "beat() { :; }\nlocate vol\nsync_stored\n"
+);
+
+fn run(sandbox: &Sandbox, commands: &str) -> String {
+    sandbox.stdout(Script { name: "lockstep", text: format!("{PARTS}{commands}").leak() }, &[])
+}
+
+#[test]
+fn a_record_is_overwritten_in_place_if_no_new_file_can_be_made() {
+    let commands = r#"store "$stored/record" '1 8 node01@a1 5'; mkdir "$stored/record.new"
+                      store "$stored/record" '1 9 both 6' && load_record && echo "$epoch $holder $since""#;
+    assert_eq!(run(&Sandbox::new(), commands), "9 both 6\n");
+}
+
+#[test]
+fn only_a_new_run_of_the_same_replica_with_a_lower_generation_is_restored() {
+    let commands = r#"known_run=a.boot1.5.20 known_generation=30
+        for peer_run in - a.boot1.5.20 a.boot2.5.29 a.boot2.5.30 a.boot2.5.x b.boot2.5.0 a.boot2.77; do
+          if is_peer_restored; then echo "$peer_run"; fi
+        done"#;
+    assert_eq!(run(&Sandbox::new(), commands), "a.boot2.5.29\na.boot2.77\n");
+}
+
+#[test]
+fn a_job_does_not_block_and_its_result_does_not_count_in_another_epoch() {
+    let commands = r#"exec_tasks() { until [ -e "$stored/go$epoch" ]; do sleep 0.05; done; }
+        action=sync epoch=2
+        work sync || echo running
+        touch "$stored/go2" && within 60 has_ended "$job"
+        epoch=4
+        work sync || echo running again
+        touch "$stored/go4" && within 60 work sync && echo done"#;
+    assert_eq!(run(&Sandbox::new(), commands), "running\nrunning again\ndone\n");
+}
+
+#[test]
+fn a_fencing_from_before_the_peer_joined_stays_old_if_the_clock_is_set_back() {
+    let sandbox = Sandbox::new();
+    sandbox.fake_program("stonith_admin", "echo 'Node b last fenced at: Thu Jan  1 00:00:00 2037'");
+    let commands = "seen_at=0; was_fenced && echo new; old_fencing=$(print_last_fencing); was_fenced || echo old";
+    assert_eq!(run(&sandbox, commands), "new\nold\n");
+}
+
+#[test]
+fn a_daemon_hangs_if_its_heartbeat_is_old() {
+    let sandbox = Sandbox::with_folders(&["run/bricklayer/lockstep-vol"]);
+    assert_eq!(sandbox.stdout(script("query-lockstep-daemon"), &["vol"]), "false\t-\n");
+    sandbox.write("run/bricklayer/lockstep-vol/heartbeat", "-11\n");
+    sandbox.write("run/bricklayer/lockstep-vol/problem", "no route\n");
+    assert_eq!(sandbox.stdout(script("query-lockstep-daemon"), &["vol"]), "true\tno route\n");
+}
