@@ -7,10 +7,16 @@ use crate::lab::harness::wait_for;
 use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME};
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
+use crate::lab::timing::lockstep::sessions::survive;
 
-/// Writes through a descriptor whose path is not below the mount point of the host.
-const IN_CONTAINER: &str = "\
-unshare --mount sh -ec 'mount --bind /gldata00 /mnt; exec 3>/mnt/contained; while echo x >&3; do sleep 0.1; done'";
+/// Uses a descriptor whose path is not below the mount point of the host. Unlike a write, a truncation needs a file that
+/// is open on both bricks.
+const IN_CONTAINER: &str = r#"unshare --mount sh -ec 'mount --bind /gldata00 /mnt; exec python3 -c "
+import os, time
+while True:
+    os.ftruncate(3, 1)
+    os.write(3, bytes(1))
+    time.sleep(0.1)" 3>>/mnt/contained'"#;
 /// Writes through a mapping that has no descriptor.
 const WITH_MAPPING: &str = r#"python3 -c '
 import mmap, os, time
@@ -180,5 +186,66 @@ fn containers_and_mappings_keep_the_files_that_they_opened_on_one_replica() {
         lab.sh(active, &format!("journalctl -q -u {name}; systemctl is-active {name} && systemctl stop {name}"));
     }
     cluster.assert_undisturbed(client);
+    cluster.lab.keep_for_next_test();
+}
+
+/// The cases are a rename that fails, a parent that becomes a child, more links than a brick allows
+/// at a time, a capability that a write removes, and a mark that a full disk has kept out of the index.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_resync_copes_with_tangled_names_and_an_incomplete_index() {
+    const BEFORE: &str = "\
+mkdir -p kept/sub occupied/sub && echo old | tee linked unlisted kept/sub/gone
+for n in $(seq 8); do mkdir -p a$n/b; done
+for n in $(seq 60); do mkdir old$n; ln linked old$n; done";
+    const ALONE: &str = r"
+mv -T kept occupied && exit 1; mv kept/sub/gone kept/sub/renamed; echo new >kept/sub/new
+for n in $(seq 8); do mv a$n/b b$n; mv a$n b$n/a; done
+for n in $(seq 60); do rm -r old$n; mkdir new$n; ln linked new$n; done
+cp /bin/true capable; sync capable # Only a mount with `selinux` or `capability` would pass this on.
+setfattr -n security.capability -v 0x0100000200200000000000000000000000000000 /glvol00/brick/tangled/capable
+echo new >>unlisted; sync unlisted; sleep 2
+rm /glvol00/brick/.glusterfs/indices/xattrop/$(getfattr --only-values -n glusterfs.gfid.string unlisted)";
+    let cluster = Cluster::deploy();
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    lab.sh(active, &format!("set -e; mkdir /gldata00/tangled; cd /gldata00/tangled; {BEFORE}"));
+    Fault::LinkDown("storage").cause(lab, standby);
+    cluster.assert_writes_within(active, Duration::from_secs(60));
+    lab.sh(active, &format!("set -e; cd /gldata00/tangled; {ALONE}"));
+    Fault::LinkDown("storage").repair(lab, standby);
+    cluster.wait_until_resynced();
+    lab.sh(standby, "getfattr -n security.capability /glvol00/brick/tangled/capable");
+    cluster.lab.keep_for_next_test();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_standby_that_cannot_yield_is_fenced() {
+    let cluster = Cluster::deploy();
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    let client = cluster.start_client();
+    lab.sh(standby, "systemctl stop bricklayer-lockstep-data00");
+    Fault::LinkDown("storage").cause(lab, standby);
+    cluster.assert_writes_within(active, Duration::from_secs(120));
+    lab.sh(active, "journalctl -q -u bricklayer-lockstep-data00 | grep ': fence: '");
+    Fault::LinkDown("storage").repair(lab, standby);
+    cluster.assert_undisturbed(client);
+    cluster.lab.keep_for_next_test();
+}
+
+/// Holds the limit in `docs/lockstep.md` to real daemons.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_lock_survives_the_loss_of_one_brick_but_not_of_both_in_turn() {
+    const LOCK: &str = "flock --nonblock --conflict-exit-code 9 /gldata00/locked true";
+    let cluster = Cluster::deploy();
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    lab.sh(active, "systemd-run --unit=locker flock /gldata00/locked sleep 999");
+    wait_for("the file is locked", || lab.try_sh(active, LOCK).code == 9);
+    survive(&cluster, Fault::BrickDies, (standby, active));
+    lab.try_sh(active, LOCK).exits(9);
+    survive(&cluster, Fault::BrickDies, (active, standby));
+    lab.try_sh(active, LOCK).exits(0);
+    lab.sh(active, "systemctl stop locker");
     cluster.lab.keep_for_next_test();
 }

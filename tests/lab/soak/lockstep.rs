@@ -46,6 +46,22 @@ fn a_paused_service_stops_at_once_if_the_only_current_replica_loses_power() {
     cluster.assert_intact(client);
 }
 
+/// Pacemaker admits the other node again only after the service has stopped.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_service_stops_at_once_if_its_node_yields_to_one_that_loses_power() {
+    let cluster = Cluster::deploy();
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    let client = cluster.start_client();
+    Fault::DaemonHangs.cause(lab, standby);
+    Fault::BrickDies.cause(lab, active);
+    cluster.wait_for_record(active, standby);
+    Fault::PowerCut.cause(lab, standby);
+    lab.wait_until_within(Duration::from_secs(120), standby, "pidof postgres");
+    Fault::BrickDies.repair(lab, active);
+    cluster.assert_intact(client);
+}
+
 /// The healer creates them again as root. The client needs both bricks long before their data is healed.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]

@@ -173,6 +173,11 @@ fn with_an_arbiter_nothing_is_lost_and_the_bricks_stay_equal() {
         lab.boot_all();
         fault.repair(lab, node);
         cluster.run("apply --yes").exits(0);
+        if fault == VolumeIsFull {
+            // As in docs/failures.md.
+            cluster.run("node reboot --yes").exits(0);
+            cluster.run("volume verify data00 --repair").exits(0);
+        }
         lab.wait_for_service_on("node01", SERVICE);
         // The self-heal daemon removes the leftovers of one pass in its next, which it would start only after minutes.
         let heal = || !lab.gluster("volume heal data00").is_empty();

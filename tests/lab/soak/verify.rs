@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::lab::harness::Lab;
+use super::power::TunedCluster;
+use crate::lab::harness::{Lab, Release};
 use crate::lab::timing::failover::SERVICE;
 use crate::lab::timing::lockstep::cluster::Cluster;
 
@@ -64,6 +65,29 @@ fn three_replicas_are_compared_on_schedule_and_the_result_survives_a_power_cut()
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_volume_with_an_arbiter_is_compared_and_repaired() {
     compare_three_bricks("replica: 3, arbiter: 1");
+}
+
+/// Follows `docs/failures.md`.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn with_an_arbiter_a_node_that_is_put_back_to_a_snapshot_is_repaired() {
+    let cluster = TunedCluster::with_arbiter(Release::Bookworm);
+    let lab = &cluster.lab;
+    lab.sh("node01", "cd /gldata00 && echo old | tee changed deleted moved && sync changed deleted moved .");
+    lab.run(&["snapshot", "node02"]).exits(0);
+    lab.boot_all();
+    cluster.run("apply --yes").exits(0);
+    lab.sh("node01", "cd /gldata00 && echo new | tee changed added && rm deleted && mv moved renamed");
+    cluster.run(&format!("service disable {SERVICE}")).exits(0);
+    lab.run(&["restore", "node02"]).exits(0);
+    lab.boot_all();
+    cluster.run("apply --yes").exits(0);
+
+    cluster.run("volume verify data00").exits(2).prints("/changed");
+    assert!((0..3).any(|_| cluster.run("volume verify data00 --repair --from node01").code == 0));
+    assert!(lab.compare_bricks(["node01", "node02"], &[], || !lab.gluster("volume heal data00").is_empty()));
+    let found = lab.sh("node02", "cd /glvol00/brick && echo * $(cat added changed renamed)");
+    assert_eq!(found, "added changed pgsql renamed new new old\n");
 }
 
 fn compare_three_bricks(shape: &str) {
