@@ -172,6 +172,10 @@ fn with_an_arbiter_nothing_is_lost_and_the_bricks_stay_equal() {
         dice.wait_up_to(10_000);
         lab.boot_all();
         fault.repair(lab, node);
+        // A brick frees the space of a deleted file in the background.
+        for node in NODES {
+            lab.wait_until(node, "[ $(df --output=pcent /glvol00 | tr -dc 0-9) -lt 50 ]");
+        }
         cluster.run("apply --yes").exits(0);
         if fault == VolumeIsFull {
             // As in docs/failures.md.
