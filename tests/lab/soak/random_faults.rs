@@ -154,10 +154,11 @@ fn on_debian_13_nothing_is_lost_and_the_bricks_stay_equal() {
     series(Release::Trixie);
 }
 
-/// An arbiter covers one fault at a time, so each round ends with a healed volume.
+/// An arbiter covers one fault at a time, so each round ends with a healed volume. The healer of `GlusterFS` alone can
+/// leave differences, so the round also takes the steps in `docs/failures.md`.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn with_an_arbiter_nothing_is_lost_and_the_bricks_stay_equal() {
+fn with_an_arbiter_nothing_is_lost_and_a_repair_leaves_equal_bricks() {
     use Fault::{Blackout, BrickDies, DiskStalls, PowerCut, RootIsFull, VolumeIsFull};
     let cluster = TunedCluster::with_arbiter(Release::Bookworm);
     let (lab, mut dice) = (&cluster.lab, Dice(seed()));
@@ -178,11 +179,10 @@ fn with_an_arbiter_nothing_is_lost_and_the_bricks_stay_equal() {
         }
         cluster.run("apply --yes").exits(0);
         if fault == VolumeIsFull {
-            // As in docs/failures.md.
             cluster.run("node reboot --yes").exits(0);
-            cluster.run("volume verify data00 --repair").exits(0);
         }
         lab.wait_for_service_on("node01", SERVICE);
+        cluster.run("volume verify data00 --quick --repair").exits(0);
         // The self-heal daemon removes the leftovers of one pass in its next, which it would start only after minutes.
         let heal = || !lab.gluster("volume heal data00").is_empty();
         assert!(lab.compare_bricks(NODES, &[], heal) && lab.compare_bricks(["node01", "node03"], &["--no-data"], heal));
