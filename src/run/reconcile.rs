@@ -213,7 +213,9 @@ impl Session<'_> {
                     return (plan, RunEnd::Early);
                 }
                 self.wait_until(next).await;
-            } else if self.unknown_retries < most_unknown_retries(&plan) && plan.blocked().any(is_blocked_by_unknown_state) {
+            } else if self.unknown_retries < most_unknown_retries(&plan)
+                && plan.blocked().any(is_blocked_by_unknown_state)
+            {
                 // The state may be unknown only for a moment, for example while glusterd adds a peer.
                 self.unknown_retries += 1;
                 let pause = self.jitter.pause_after(self.unknown_retries);

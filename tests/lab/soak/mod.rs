@@ -1,6 +1,7 @@
 //! Tests that take too long to run for every change. The scripts in `tests/soak` run them.
 
 mod addresses;
+mod arbiter;
 mod backups;
 mod bench;
 mod database_benchmarks;

@@ -3,9 +3,8 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use super::power::TunedCluster;
-use crate::lab::harness::{Client, Lab, Release, TUNED_SPEC, now, random_number, report, seed};
-use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
+use crate::lab::harness::{Lab, Release, TUNED_SPEC, now, random_number, report, seed};
+use crate::lab::timing::failover::NODES;
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
 
@@ -30,7 +29,7 @@ const FAULTS: [Fault; 16] = [
 ];
 
 /// The random choices of one round. They follow from its number alone, so a series can continue at any round.
-struct Dice(u64);
+pub struct Dice(pub u64);
 
 impl Dice {
     fn below(&mut self, limit: u64) -> u64 {
@@ -38,16 +37,16 @@ impl Dice {
         self.0 % limit
     }
 
-    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+    pub fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
         choices[usize::try_from(self.below(choices.len() as u64)).expect("it is an index")]
     }
 
-    fn wait_up_to(&mut self, milliseconds: u64) {
+    pub fn wait_up_to(&mut self, milliseconds: u64) {
         sleep(Duration::from_millis(self.below(milliseconds)));
     }
 }
 
-fn announce(number: u64, text: &str) {
+pub fn announce(number: u64, text: &str) {
     let time = jiff::Timestamp::try_from(now()).expect("the clock is set");
     report(&format!("round {number} at {}: {text}", time.strftime("%T")));
 }
@@ -152,41 +151,4 @@ fn on_debian_12_nothing_is_lost_and_the_bricks_stay_equal() {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn on_debian_13_nothing_is_lost_and_the_bricks_stay_equal() {
     series(Release::Trixie);
-}
-
-/// An arbiter covers one fault at a time, so each round ends with a healed volume. The healer of `GlusterFS` alone can
-/// leave differences, so the round also takes the steps in `docs/failures.md`.
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn with_an_arbiter_nothing_is_lost_and_a_repair_leaves_equal_bricks() {
-    use Fault::{Blackout, BrickDies, DiskStalls, PowerCut, RootIsFull, VolumeIsFull};
-    let cluster = TunedCluster::with_arbiter(Release::Bookworm);
-    let (lab, mut dice) = (&cluster.lab, Dice(seed()));
-    let client = Client::start_with_witness(lab, VIP);
-    let victim = dice.pick(&NODES);
-    for (number, fault) in (1..).zip([BrickDies, BrickDies, DiskStalls, RootIsFull, VolumeIsFull, PowerCut, Blackout]) {
-        sleep(STEADY_TIME);
-        let node = if fault == VolumeIsFull { "node01" } else { victim };
-        announce(number, &format!("{fault:?} on {node}"));
-        fault.cause(lab, node);
-        sleep(STEADY_TIME);
-        dice.wait_up_to(10_000);
-        lab.boot_all();
-        fault.repair(lab, node);
-        // A brick frees the space of a deleted file in the background.
-        for node in NODES {
-            lab.wait_until(node, "[ $(df --output=pcent /glvol00 | tr -dc 0-9) -lt 50 ]");
-        }
-        cluster.run("apply --yes").exits(0);
-        if fault == VolumeIsFull {
-            cluster.run("node reboot --yes").exits(0);
-        }
-        lab.wait_for_service_on("node01", SERVICE);
-        cluster.run("volume verify data00 --quick --repair").exits(0);
-        // The self-heal daemon removes the leftovers of one pass in its next, which it would start only after minutes.
-        let heal = || !lab.gluster("volume heal data00").is_empty();
-        assert!(lab.compare_bricks(NODES, &[], heal) && lab.compare_bricks(["node01", "node03"], &["--no-data"], heal));
-        lab.assert_witness_runs();
-    }
-    client.stop().assert_no_rows_lost(lab, VIP);
 }
