@@ -128,6 +128,22 @@ class Replicas(unittest.TestCase):
         self.assertEqual(self.compare(), {"/lost": "missing", "/beside": "missing"})
         self.assertEqual(len(repairable(self.comparison.differences, 2)), 2)
 
+    def test_an_extra_link_stays_if_it_has_become_the_last_name(self) -> None:
+        os.link(self.a / "directory/equal", self.a / "old")
+        self.compare()
+        for replica in self.all:
+            (replica / "directory/equal").unlink()
+        remove_names(self.comparison, self.comparison.differences, 0)
+        self.assertTrue((self.a / "old").exists())
+
+    def test_a_directory_is_not_repaired_while_a_busy_name_in_it_differs(self) -> None:
+        (self.b / "directory/more").touch()
+        os.setxattr(self.b / "directory/equal", "user.id", b"99")
+        times = iter(range(9))
+        found = self.compare(meanwhile=lambda: os.utime(self.b / "directory/equal", (0, next(times))))
+        self.assertEqual(found, {"/directory/more": "missing"})
+        self.assertEqual(repairable(self.comparison.differences, 0, self.comparison.unsettled), [])
+
     def test_memory_does_not_grow_with_the_number_of_differences(self) -> None:
         for number in range(1000):
             (self.b / f"{number:0200}").touch()

@@ -30,6 +30,8 @@ class Mismatch(NamedTuple):
     entries: Sequence[Optional[Entry]] = ()
     offset: int = 0
     """The contents are equal up to here."""
+    shared_path: Names = ()
+    """For an extra link, a name of the same file that all replicas have."""
 
     def groups(self) -> list[list[int]]:
         """The replicas that agree with each other. If a name is missing, those that have it come first."""
@@ -57,6 +59,8 @@ class Comparison:
         self.trees, self.contents, self.pace = trees, contents, pace
         self.differences: list[Mismatch] = []
         self.different = self.busy = 0
+        self.unsettled: list[Mismatch] = []
+        """What has differed in every check, but was changing."""
         self._suspects: list[Mismatch] = []
         self._roots: list[Names] = [()]
 
@@ -165,6 +169,7 @@ class Comparison:
         for suspect, is_stable in suspects:
             if not is_stable or suspect.is_changing():
                 self.busy += 1
+                self.unsettled.append(suspect)
                 continue
             self.different += 1
             if len(self.differences) < MOST_DIFFERENCES:
@@ -198,9 +203,9 @@ class Comparison:
             entry, *others = (it for it in difference.entries if it)
             if not others and entry.type != stat.S_IFDIR and entry.links > 1:
                 candidates.setdefault(entry.id, []).append(index)
-        for _, entries in self._walk(()):
+        for path, entries in self._walk(()):
             if not candidates:
                 return
             if all(entries) and len(ids := {it.id for it in entries if it}) == 1:
                 for index in candidates.pop(ids.pop(), []):
-                    self.differences[index] = self.differences[index]._replace(kind="extraLink")
+                    self.differences[index] = self.differences[index]._replace(kind="extraLink", shared_path=path)

@@ -118,7 +118,7 @@ class Job:
             with self._compared(bricks, is_writable=True) as comparison:
                 if comparison.different > MOST_DIFFERENCES:
                     raise NoVerdict(f"more than {MOST_DIFFERENCES} files differ; replace the damaged brick instead")
-                differences = repairable(comparison.differences, source)
+                differences = repairable(comparison.differences, source, comparison.unsettled)
                 if not differences:
                     continue
                 folder = self._saved_folder(parent)

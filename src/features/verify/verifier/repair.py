@@ -20,13 +20,13 @@ HIGH = 0x10000
 """So high that no change under way can take a counter to zero."""
 
 
-def repairable(differences: Sequence[Mismatch], source: int) -> list[Mismatch]:
-    """Leaves out the files for which most replicas agree against the source."""
+def repairable(differences: Sequence[Mismatch], source: int, unsettled: Sequence[Mismatch] = ()) -> list[Mismatch]:
+    """Leaves out the files for which most replicas agree against the source, and those that cannot be saved."""
 
     def is_outvoted(difference: Mismatch) -> bool:
         return any(source not in group and 2 * len(group) > len(difference.values) for group in difference.groups())
 
-    lost = [it for it in differences if it.kind != "extraLink" and is_outvoted(it)]
+    lost = [it for it in differences if it.kind != "extraLink" and is_outvoted(it)] + list(unsettled)
     # A heal of a directory covers all of its names.
     paths, directories = {it.path for it in lost}, {it.path[:-1] for it in lost if it.kind in OF_NAMES}
     kept = (it for it in differences if it.path not in paths)
@@ -91,6 +91,11 @@ def outdated(difference: Mismatch, source: int) -> list[int]:
     return [at for at, value in difference.values.items() if value != difference.values[source]]
 
 
+def has_shared_name(comparison: Comparison, link: Mismatch) -> bool:
+    """The service may have deleted it while the versions were saved."""
+    return {it and it.id for it in comparison.read_entries(link.shared_path)} == {it.id for it in link.entries if it}
+
+
 def remove_names(comparison: Comparison, differences: Sequence[Mismatch], source: int) -> None:
     """A heal would copy an extra link of the source to all replicas, and never changes the target of a link."""
     for difference in differences:
@@ -101,6 +106,8 @@ def remove_names(comparison: Comparison, differences: Sequence[Mismatch], source
             tree.forget()
         entries = comparison.read_entries(difference.path)
         if [it and it.id for it in entries] != [it and it.id for it in difference.entries]:
+            continue
+        if is_extra and not has_shared_name(comparison, difference):
             continue
         for at in difference.groups()[0] if is_extra else outdated(difference, source):
             os.unlink(comparison.trees[at].locate(difference.path))
