@@ -86,8 +86,10 @@ fn brick_faults(next: &mut Successors<'_>, side: Side) {
         next.add(Event::BrickHangs, side, |state| state[side].brick = Brick::Down);
         next.add(Event::BrickFills, side, |state| state[side].brick = Brick::Full);
     }
-    if state[side].brick == Brick::Up && state.nodes.iter().all(|node| node.record.holder == Holder::Only(side.other()))
-    {
+    // After both promises, a deletion reaches both bricks.
+    let misses_deletions = state.nodes.iter().all(|node| node.record.holder == Holder::Only(side.other()))
+        && !state.nodes.iter().all(|node| node.sealed);
+    if state[side].brick == Brick::Up && misses_deletions {
         next.add(Event::VolumeFillsAndIsFreed, side, |state| {
             (state[side].brick, state[side].has_deleted_files) = (Brick::Full, true);
         });
