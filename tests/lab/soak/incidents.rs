@@ -134,7 +134,8 @@ fn a_volume_that_has_filled_up_resyncs_once_files_are_deleted() {
     lab.sh(standby, "fallocate -l 200M /glvol00/other");
     let free = lab.sh(standby, "df -k --output=avail /glvol00 | tr -dc 0-9");
     lab.sh(active, &format!("fallocate -l $(({free} - 4096))k /gldata00/filler"));
-    cluster.wait_for_record(active, active);
+    // Only then does the deletion miss the full brick.
+    lab.wait_until(active, "grep ' alone current ' /run/bricklayer/lockstep-data00/state");
     Fault::VolumeIsFull.repair(lab, active);
     lab.wait_until_within(Duration::from_secs(120), standby, is_free);
     cluster.wait_until_resynced();

@@ -109,7 +109,8 @@ impl VerifyCommand<'_> {
             return Ok(Exit::Success);
         }
         ui.hint(&if args.repair {
-            "repeat the repair without `--quick`; if two replicas agree, name one of their nodes with `--from`".to_owned()
+            "repeat the repair without `--quick`; if two replicas agree, name one of their nodes with `--from`"
+                .to_owned()
         } else {
             format!("to save all versions and make the replicas equal, run {}", self.again(" --repair"))
         });
