@@ -36,6 +36,10 @@ fn series(faults: &[Fault]) {
         let node = if fault == VolumeIsFull { "node01" } else { victim };
         announce(number, &format!("{fault:?} on {node}"));
         fault.cause(lab, node);
+        // A node that boots before the others have noticed its loss is fenced later, in the middle of `apply`.
+        if fault == PowerCut {
+            lab.wait_until_fenced("node03", node);
+        }
         sleep(STEADY_TIME);
         dice.wait_up_to(10_000);
         lab.boot_all();
