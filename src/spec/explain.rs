@@ -259,7 +259,8 @@ fn code(text: &str) -> Option<&str> {
     text.split("```yaml\n").nth(1).and_then(|rest| rest.split("\n```").next())
 }
 
-/// Splits the sentence about the default from a description: "The default is …" or "By default, …".
+/// Splits the sentence about the default from a description: "The default is …" or "By default, …". If it opens a
+/// later paragraph, that whole paragraph is the default, because its other sentences refer to the first one.
 fn split_default(text: &str) -> (String, Option<String>) {
     // A line break has the same length, so positions in one are valid in the other.
     let line = text.replace('\n', " ");
@@ -268,7 +269,8 @@ fn split_default(text: &str) -> (String, Option<String>) {
     let found = starts.filter_map(|start| Some((line.find(start).filter(is_start)?, start.len()))).min();
     let Some((at, length)) = found else { return (text.to_owned(), None) };
     let start = at + length;
-    let end = line[start..].find(". ").map_or(line.trim_end_matches('.').len(), |end| start + end);
+    let end = if text[..at].ends_with("\n\n") { text[start..].find(".\n\n") } else { line[start..].find(". ") };
+    let end = end.map_or(line.trim_end_matches('.').len(), |end| start + end);
     let after = text[end..].strip_prefix('.').unwrap_or_default();
     let rest = format!("{}{after}", text[..at].trim_end());
     (rest.trim().to_owned(), Some(line[start..end].to_owned()))
@@ -325,6 +327,14 @@ mod tests {
         assert_eq!(split_default("The default is `3s`. More."), ("More.".to_owned(), Some("`3s`".to_owned())));
         assert_eq!(split_default("Text. The default is\n`false`."), ("Text.".to_owned(), Some("`false`".to_owned())));
         assert_eq!(split_default("Text."), ("Text.".to_owned(), None));
+    }
+
+    #[test]
+    fn a_paragraph_about_the_default_stays_together() {
+        let default = Some("on, unless adopted. Then write `true`".to_owned());
+        let text = "Text.\n\nBy default, on, unless adopted. Then\nwrite `true`.";
+        assert_eq!(split_default(text), ("Text.".to_owned(), default.clone()));
+        assert_eq!(split_default(&format!("{text}\n\nMore.")), ("Text.\n\nMore.".to_owned(), default));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use bricklayer::model::Explanation;
 use bricklayer::{cli, spec};
 use clap::{Arg, Command};
 
-use super::{RENEW, renews, root};
+use super::{RENEW, anchor, renews, root};
 
 /// Asserts that a documentation page equals `text`. With `RENEW_DOCS`, updates an outdated page before it fails.
 fn check(page: &str, text: &str) {
@@ -26,20 +26,53 @@ fn cell(text: &str) -> String {
     paragraphs.collect::<Vec<_>>().join("<br>").replace('|', "\\|")
 }
 
-/// The anchor of a heading that consists of a path of keys.
-fn anchor(path: &str) -> String {
-    path.replace('.', "").to_lowercase()
+/// The types of values that several keys share: the heading of each, and one key of that type.
+const SHARED_TYPES: [(&str, &str); 4] = [
+    ("Address", "nodes.addresses.storage"),
+    ("Brick", "volumes.bricks"),
+    ("Secret", "backups.password"),
+    ("Timeouts", "services.resources.ip.timeouts"),
+];
+
+/// A type with a section of its own, so that no key refers to the description of another key.
+struct SharedType<'a> {
+    heading: &'a str,
+    uses: Vec<&'a Explanation>,
 }
 
-/// The table row of a key. A key with keys of its own refers to its section.
-fn key_row(key: &Explanation, section: Option<&str>) -> String {
-    let Explanation { kind, is_required, default, text, values, .. } = key;
-    let mut meaning = text.split("\n\n```").next().unwrap_or_default().to_owned();
-    if let Some(section) = section {
-        let first = cell(meaning.split("\n\n").next().unwrap_or_default());
-        let first = first.split_once(". ").map_or(first.clone(), |(first, _)| format!("{first}."));
-        meaning = format!("{first} See [`{section}`](#{})", anchor(section));
+impl<'a> SharedType<'a> {
+    fn new(heading: &'a str, path: &str, all: &'a [Explanation]) -> Self {
+        let content = |key: &Explanation| -> Vec<(String, String)> {
+            key.keys.iter().map(|key| (key.name().to_owned(), key.text.clone())).collect()
+        };
+        let expected = content(&spec::explain(path).unwrap());
+        Self { heading, uses: all.iter().filter(|key| content(key) == expected).collect() }
     }
+
+    fn is_type_of(&self, key: &Explanation) -> bool {
+        self.uses.iter().any(|other| other.path == key.path)
+    }
+
+    /// Splits the text of `key` into the paragraphs about the type, which all its uses have, and those about the key.
+    fn split(&self, key: &Explanation) -> (String, String) {
+        let is_common = |paragraph: &&str| self.uses.iter().all(|other| other.text.contains(paragraph));
+        let (common, own): (Vec<_>, Vec<_>) = key.text.split("\n\n").partition(is_common);
+        (common.join("\n\n"), own.join("\n\n"))
+    }
+}
+
+/// The table row of a key. Its text is shortened only if the key has a section with the rest.
+fn key_row(key: &Explanation, sections: &[&Explanation], types: &[SharedType<'_>]) -> String {
+    let Explanation { path, kind, is_required, default, text, values, .. } = key;
+    let mut meaning = if let Some(shared) = types.iter().find(|shared| shared.is_type_of(key)) {
+        format!("{} See [{}](#{})", shared.split(key).1, shared.heading, anchor(shared.heading))
+    } else if sections.iter().any(|section| section.path == *path) {
+        let first = cell(text.split("\n\n").next().unwrap_or_default());
+        let first = first.split_inclusive(". ").next().unwrap_or_default();
+        format!("{first} See [`{path}`](#{})", anchor(path))
+    } else {
+        prose(text).collect::<Vec<_>>().join("\n\n")
+    };
     for (value, text) in values {
         let _ = write!(meaning, "<br>`{value}`: {text}");
     }
@@ -47,35 +80,31 @@ fn key_row(key: &Explanation, section: Option<&str>) -> String {
     format!("| `{}` | {} | {} | {} |\n", key.name(), cell(kind), cell(default), cell(&meaning))
 }
 
+/// The paragraphs of a description without its code blocks, which do not fit into a table.
+fn prose(text: &str) -> impl Iterator<Item = &str> {
+    text.split("\n\n").filter(|paragraph| !paragraph.starts_with("```"))
+}
+
 fn keys_of_the_spec() -> String {
     let all = spec::explain_all();
+    let types = SHARED_TYPES.map(|(heading, path)| SharedType::new(heading, path, &all));
+    let has_section = |key: &&Explanation| !key.keys.is_empty() && !types.iter().any(|shared| shared.is_type_of(key));
+    let sections: Vec<_> = all.iter().filter(has_section).collect();
+    let table = |key: &Explanation| {
+        let rows: String = key.keys.iter().map(|key| key_row(key, &sections, &types)).collect();
+        format!("| key | type | default | meaning |\n|---|---|---|---|\n{rows}")
+    };
     let whole = spec::explain("").unwrap();
-    // Some sections have the same keys, such as the timeouts of each resource. Only the first one is printed.
-    let content = |key: &Explanation| -> Vec<(String, String)> {
-        key.keys.iter().map(|key| (key.name().to_owned(), key.text.clone())).collect()
-    };
-    let section = |path: &str| {
-        let key = all.iter().find(|key| key.path == path)?;
-        let first = all.iter().find(|other| !key.keys.is_empty() && content(other) == content(key))?;
-        Some(first.path.as_str())
-    };
-    let mut page =
-        format!("# Keys of the spec\n\n{}\n\n`bricklayer explain KEY` prints the same in a terminal.\n", whole.text);
-    for key in std::iter::once(&whole).chain(&all) {
-        if !key.path.is_empty() {
-            if section(&key.path) != Some(&key.path) {
-                continue;
-            }
-            let _ = write!(
-                page,
-                "\n{} `{}`\n\n{}\n",
-                if key.path.contains('.') { "###" } else { "##" },
-                key.path,
-                key.text
-            );
-        }
-        page += "\n| key | type | default | meaning |\n|---|---|---|---|\n";
-        page.extend(key.keys.iter().map(|key| key_row(key, section(&key.path))));
+    let hint = "`bricklayer explain KEY` prints the same in a terminal.";
+    let mut page = format!("# Keys of the spec\n\n{}\n\n{hint}\n\n{}", whole.text, table(&whole));
+    for key in &sections {
+        let level = if key.path.contains('.') { "###" } else { "##" };
+        let _ = write!(page, "\n{level} `{}`\n\n{}\n\n{}", key.path, key.text, table(key));
+    }
+    page += "\n## Types that several keys share\n";
+    for shared in &types {
+        let key = shared.uses[0];
+        let _ = write!(page, "\n### {}\n\n{}\n\n{}", shared.heading, shared.split(key).0, table(key));
     }
     page
 }
@@ -151,6 +180,26 @@ fn commands() -> String {
 #[test]
 fn the_reference_of_the_spec_is_up_to_date() {
     check("docs/spec.md", &keys_of_the_spec());
+}
+
+#[test]
+fn the_reference_of_the_spec_has_every_paragraph_of_every_key() {
+    let page = cell(&keys_of_the_spec());
+    for key in spec::explain_all() {
+        for paragraph in prose(&key.text) {
+            assert!(page.contains(&cell(paragraph)), "{} has lost: {paragraph}", key.path);
+        }
+    }
+}
+
+#[test]
+fn the_section_of_a_shared_type_says_nothing_about_a_single_key() {
+    let page = keys_of_the_spec();
+    let row = |key: &str| page.lines().find(|line| line.starts_with(&format!("| `{key}` |"))).unwrap();
+    assert!(row("secrets").ends_with("See [Secret](#secret) |"), "{}", row("secrets"));
+    let (_, secret) = page.split_once("\n### Secret\n").unwrap();
+    assert!(row("password").contains("cannot be changed"), "{}", row("password"));
+    assert!(!secret.contains("cannot be changed"), "{secret}");
 }
 
 #[test]

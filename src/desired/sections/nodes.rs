@@ -19,8 +19,9 @@ use crate::model::{Address, NodeName};
 ///   node02: {id: 2, addresses: {management: 192.168.8.12, cluster: node02h, storage: node02m}}
 /// ```
 ///
-/// To retire a node without bricks, add `state: absent` to its entry, and keep its `addresses`. If a member of the
-/// cluster is missing from the spec without `state: absent`, the configuration of Corosync is not changed.
+/// To retire a node, add `state: absent` to its entry, and keep its `addresses`. If it has bricks, also delete them
+/// from `bricks`, which needs `--allow destructive`. If a member of the cluster is missing from the spec without
+/// `state: absent`, the configuration of Corosync is not changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Node {

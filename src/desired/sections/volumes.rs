@@ -30,7 +30,7 @@ use crate::tools::gluster_options::{self, special};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Volume {
     /// The number of bricks in a replica set, including an arbiter. All bricks of a set store the same files. Two
-    /// replicas cannot rule out a split-brain, so prefer `3`, with or without an arbiter.
+    /// replicas rule out a split-brain only in `lockstep`. For other volumes, prefer `3`, with or without an arbiter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 2))]
     pub replica: Option<u32>,
@@ -63,9 +63,9 @@ pub struct Volume {
     pub migration: Option<Box<Migration>>,
     /// The machines that may mount the volume, in addition to the nodes: `[app01, 192.168.7.0/24]`. With `tls`, these are
     /// the names in their certificates. `[]` admits only the nodes, and `["*"]` admits all machines.
+    /// Taking access away needs `--allow disruptive`.
     ///
-    /// The default is `[]` for a new volume that a service uses. Any other volume keeps the access that it has. Taking
-    /// access away needs `--allow disruptive`.
+    /// The default is `[]` for a new volume that a service uses. Any other volume keeps the access that it has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<Vec<VolumeClient>>,
     /// Whether that default is off, for a saved plan of a release without it.
@@ -92,16 +92,16 @@ pub struct Volume {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "options_schema::schema")]
     pub quota: BTreeMap<String, String>,
-    /// Whether two replicas run in lockstep, so that no order of faults and no slow fencing loses an acknowledged write.
+    /// Whether two replicas run in lockstep, so that a failover loses no synced write, however long fencing takes.
     /// A write is acknowledged only on both bricks. A node continues alone only after the other one has yielded or is
     /// fenced.
     ///
-    /// Requires `replica: 2` on two nodes, fence devices, and exactly one mount, in a service with a strict heal gate.
-    /// bricklayer sets the options for quorum and self-heal, and a `network.ping-timeout` of 330 unless you set one.
+    /// Requires `replica: 2` on two nodes, fencing, and exactly one mount, in a service with a strict heal gate.
+    /// bricklayer sets the options for quorum and self-heal, and a long `network.ping-timeout` unless you set one.
+    /// Turning it on restarts nothing. Turning it off restarts the service once, and needs `--allow disruptive`.
     ///
     /// By default, each volume that meets these requirements runs in lockstep, unless bricklayer has adopted it or its
-    /// service, or the service may run on a node without a brick. In these cases, write `true`. Turning it on
-    /// restarts nothing. Turning it off restarts the service once, and needs `--allow disruptive`.
+    /// service, or the service may run on a node without a brick. In these cases, write `true`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lockstep: Option<bool>,
     /// The value of `lockstep` if the spec has none. It depends on other sections, and on the cluster.

@@ -50,11 +50,8 @@ pub struct Postgresql {
     /// Settings as `postgresql.conf` accepts them: `{shared_buffers: 256MB}`. They override the `postgresql.conf` in
     /// the data directory.
     ///
-    /// A new database gets defaults from its share of memory: the memory of the smallest node that may run it, divided
-    /// by the number of databases that may run there. `shared_buffers` is share / 4, `effective_cache_size` share / 2,
-    /// `maintenance_work_mem` share / 32 (64MB to 1GB), `max_wal_size` share / 16 (1GB to 2GB), and `min_wal_size`
-    /// share / 64 (80MB to 512MB). In the Debian family, `pg_prewarm` fills the cache after a failover. bricklayer
-    /// never changes these defaults later; `bricklayer status` suggests new values if they no longer fit.
+    /// A new database gets sizes for its caches and its WAL that fit the memory of its nodes. `bricklayer plan -v`
+    /// shows each calculation, and the manual's page `performance.md` explains them.
     #[serde(default)]
     #[schemars(schema_with = "options_schema::schema")]
     pub settings: BTreeMap<String, String>,
@@ -84,7 +81,7 @@ pub struct Postgresql {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SqlRole {
     /// A reference to the password: `{file: ./app.password}` or `{env: APP_PASSWORD}`. If the password there changes,
-    /// the next `bricklayer apply` changes it in the database.
+    /// `bricklayer apply --allow disruptive` changes it in the database.
     pub password: SecretRef,
 }
 
