@@ -9,7 +9,6 @@ Version: %{package_version}
 Release: 1
 Summary: Declarative operator for highly available services on GlusterFS
 License: MIT OR Apache-2.0
-URL: https://github.com/bricklayer/bricklayer
 Requires: openssh-clients
 AutoReq: no
 

@@ -9,20 +9,23 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 
 use crate::binary::run_quickstart;
-use crate::docs::{anchor, page, root};
+use crate::docs::{anchor, installed_manual, page, root};
 use crate::watch::{BackgroundProcess, get, start_listening, wait_for};
 
 const RULES: &str = "contrib/prometheus/rules.yml";
 
 #[test]
-fn every_alert_links_to_a_heading_about_it() {
-    let (rules, failures) = (page(RULES), page("docs/failures.md"));
-    let headings: Vec<String> = failures.lines().filter(|line| line.starts_with('#')).map(anchor).collect();
+fn every_alert_links_to_a_heading_of_the_installed_manual() {
+    let (rules, machine) = (page(RULES), installed_manual());
     let links: Vec<&str> = rules.lines().filter_map(|line| line.trim().strip_prefix("runbook_url: ")).collect();
     assert_eq!(links.len(), rules.matches("- alert: ").count());
     for link in links {
-        let heading = link.strip_prefix("https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#");
-        assert!(headings.iter().any(|known| Some(known.as_str()) == heading), "there is no heading {link}");
+        let (file, heading) = link.strip_prefix("file:///").and_then(|path| path.split_once('#')).expect(link);
+        let text = fs::read_to_string(machine.path().join(file)).expect(link);
+        assert!(
+            text.lines().any(|line| line.starts_with('#') && anchor(line) == heading),
+            "there is no heading {link}"
+        );
     }
 }
 

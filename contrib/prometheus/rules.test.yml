@@ -63,11 +63,11 @@ tests:
           - exp_labels: {severity: critical, job: bricklayer, instance: "op:9750"}
             exp_annotations:
               summary: No `bricklayer watch` checks op:9750
-              runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#bricklayer-watch-is-not-running
+              runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#bricklayer-watch-is-not-running
           - exp_labels: {severity: critical, cluster: c1}
             exp_annotations:
               summary: No `bricklayer watch` checks c1
-              runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#bricklayer-watch-is-not-running
+              runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#bricklayer-watch-is-not-running
 
   - name: normal operation, a failover, a heal, and a service that is stopped on purpose
     interval: 1m
@@ -114,4 +114,4 @@ tests:
           - exp_labels: {severity: critical, job: bricklayer}
             exp_annotations:
               summary: No `bricklayer watch` checks the clusters
-              runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#bricklayer-watch-is-not-running
+              runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#bricklayer-watch-is-not-running

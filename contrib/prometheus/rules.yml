@@ -13,7 +13,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Service {{ $labels.service }} of {{ $labels.cluster }} runs on no node"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-service-is-down
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-service-is-down
 
       - alert: BricklayerServiceUnknown
         # The service ran during the last hour. Now fencing does not succeed, or Pacemaker runs on no node that answers.
@@ -26,7 +26,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Nothing is known about service {{ $labels.service }} of {{ $labels.cluster }}"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-service-is-down
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-service-is-down
 
       - alert: BricklayerQuorumLost
         expr: bricklayer_cluster_quorate == 0
@@ -34,7 +34,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.cluster }} has no quorum, so it starts no service"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#the-cluster-has-no-quorum
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#the-cluster-has-no-quorum
 
       - alert: BricklayerSplitBrain
         expr: bricklayer_volume_split_brain_entries > 0
@@ -42,7 +42,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} entries of volume {{ $labels.volume }} of {{ $labels.cluster }} are in split-brain"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#each-replica-has-changes-that-the-other-lacks-split-brain
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#each-replica-has-changes-that-the-other-lacks-split-brain
 
       - alert: BricklayerNotRunning
         # The first part needs the job name `bricklayer`. The last one finds clusters that `watch` no longer checks: a
@@ -55,7 +55,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No `bricklayer watch` checks {{ or $labels.cluster $labels.instance `the clusters` }}"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#bricklayer-watch-is-not-running
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#bricklayer-watch-is-not-running
 
       - alert: BricklayerNodeUnreachable
         expr: bricklayer_node_reachable == 0
@@ -63,7 +63,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} of {{ $labels.cluster }} does not answer"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#bricklayer-cannot-reach-a-node
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#bricklayer-cannot-reach-a-node
 
       - alert: BricklayerBrickDown
         expr: bricklayer_brick_up == 0
@@ -71,7 +71,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Brick {{ $labels.node }}:{{ $labels.brick_path }} of {{ $labels.cluster }} is offline"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-brick-is-offline
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-brick-is-offline
 
       - alert: BricklayerBrickFillingUp
         # GlusterFS refuses writes below 1 %.
@@ -82,7 +82,7 @@ groups:
           summary: >-
             Brick {{ $labels.node }}:{{ $labels.brick_path }} of {{ $labels.cluster }} has only
             {{ $value | humanizePercentage }} of free space
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-brick-is-full
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-brick-is-full
 
       - alert: BricklayerHealStalled
         expr: >-
@@ -92,7 +92,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The heal of volume {{ $labels.volume }} of {{ $labels.cluster }} makes no progress"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-heal-makes-no-progress
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-heal-makes-no-progress
 
       - alert: BricklayerReplicaOutdated
         # A reboot and its resync take less time.
@@ -103,7 +103,7 @@ groups:
           summary: >-
             Volume {{ $labels.volume }} of {{ $labels.cluster }} has only one current replica, because the one on
             {{ $labels.node }} is outdated
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-heal-makes-no-progress
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-heal-makes-no-progress
 
       - alert: BricklayerChangesBlocked
         expr: bricklayer_pending_changes{state="blocked"} > 0
@@ -111,7 +111,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} changes to {{ $labels.cluster }} are blocked"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#changes-are-blocked
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#changes-are-blocked
 
       - alert: BricklayerReconcileFailing
         expr: >-
@@ -121,7 +121,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "All reconciles of {{ $labels.cluster }} have failed for 15 minutes"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-change-fails-again-and-again
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-change-fails-again-and-again
 
       - alert: BricklayerSpecInvalid
         expr: bricklayer_spec_valid == 0
@@ -129,7 +129,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The spec {{ $labels.file }} has errors; its last valid version remains in use"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-spec-is-invalid
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-spec-is-invalid
 
       - alert: BricklayerFencingUntested
         expr: bricklayer_node_fencing_tested == 0
@@ -137,7 +137,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Fencing of {{ $labels.node }} of {{ $labels.cluster }} was never tested"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#fencing-was-never-tested
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#fencing-was-never-tested
 
       - alert: BricklayerCannotFailOver
         expr: max by (cluster, service) (bricklayer_service_failover_ready{failure="crash"}) == 0
@@ -145,7 +145,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No other node can take over {{ $labels.service }} of {{ $labels.cluster }}"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-service-cannot-fail-over
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-service-cannot-fail-over
 
       - alert: BricklayerBackupFailing
         expr: bricklayer_backup_ok == 0
@@ -153,7 +153,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Backup {{ $labels.backup }} of {{ $labels.cluster }} has failed, is overdue, or does not restore"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-backup-fails
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-backup-fails
 
       - alert: BricklayerArchiveLagging
         expr: bricklayer_backup_archive_lag_seconds > 300
@@ -161,7 +161,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Backup {{ $labels.backup }} of {{ $labels.cluster }} lacks the recent changes of its database"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-backup-fails
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-backup-fails
 
       - alert: BricklayerCertificateExpiring
         expr: floor((bricklayer_certificate_expiry_timestamp_seconds - time()) / 86400) < 60
@@ -169,4 +169,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Certificate {{ $labels.certificate }} of {{ $labels.cluster }} has {{ $value }} days left"
-          runbook_url: https://github.com/bricklayer/bricklayer/blob/main/docs/failures.md#a-certificate-expires
+          runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-certificate-expires

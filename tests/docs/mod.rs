@@ -5,6 +5,7 @@ mod run_examples;
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 /// The hint in test failures that says how to regenerate the documentation.
 const RENEW: &str = "To renew the documentation, run:\n  RENEW_DOCS=1 cargo test --test integration docs::";
@@ -23,7 +24,11 @@ pub fn page(name: &str) -> String {
 
 /// The Markdown files in the root folder and in `docs/`.
 fn pages() -> Vec<PathBuf> {
-    let files = |folder: &str| fs::read_dir(root().join(folder)).unwrap().map(|entry| entry.unwrap().path());
+    pages_below(root())
+}
+
+fn pages_below(top: &Path) -> Vec<PathBuf> {
+    let files = |folder: &str| fs::read_dir(top.join(folder)).unwrap().map(|entry| entry.unwrap().path());
     let pages = files("").chain(files("docs"));
     pages.filter(|path| path.extension().is_some_and(|suffix| suffix == "md")).collect()
 }
@@ -35,10 +40,27 @@ pub fn anchor(heading: &str) -> String {
     kept.map(|char| if char == ' ' { '-' } else { char }).collect()
 }
 
+/// A root directory with the manual, as the packages install it.
+pub fn installed_manual() -> tempfile::TempDir {
+    let machine = tempfile::tempdir().unwrap();
+    assert!(Command::new(root().join("packaging/manual")).arg(machine.path()).status().unwrap().success());
+    machine
+}
+
 #[test]
 fn all_relative_links_lead_to_existing_files_and_headings() {
+    check_links(pages());
+}
+
+#[test]
+fn the_links_also_work_in_the_installed_manual() {
+    let machine = installed_manual();
+    check_links(pages_below(&machine.path().join("usr/share/doc/bricklayer")));
+}
+
+fn check_links(pages: Vec<PathBuf>) {
     let mut count = 0;
-    for page in pages() {
+    for page in pages {
         let text = fs::read_to_string(&page).unwrap();
         let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
         for link in links.filter(|link| !link.contains("://")) {
