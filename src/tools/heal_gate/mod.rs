@@ -1,6 +1,6 @@
 //! The heal gate keeps services away from stale replicas of a volume, also while bricklayer is not running.
 //!
-//! bricklayer installs a resource agent on the nodes (`scripts/healgate.sh`). On each node, the agent sets a node
+//! bricklayer installs a resource agent on the nodes (see `README.md`). On each node, the agent sets a node
 //! attribute that allows or forbids Pacemaker to run services that use the volume there.
 
 use crate::model::{Script, script};
@@ -8,8 +8,21 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The resource agent that keeps services away from stale replicas. It is installed on the nodes.
-pub(crate) const HEALGATE: Script =
-    script!("healgate", "../gluster/brick.sh", "../gluster/resume-heal.sh", "healgate.sh");
+pub(crate) const HEALGATE: Script = script!(
+    "healgate",
+    "../gluster/brick.sh",
+    "../gluster/resume-heal.sh",
+    "settings.sh",
+    "metadata.sh",
+    "bricks.sh",
+    "reports.sh",
+    "client.sh",
+    "gate.sh",
+    "fencing.sh",
+    "round.sh",
+    "stalled-heal.sh",
+    "actions.sh"
+);
 
 /// Where the resource agent is installed. The directory in this path makes the agent available as
 /// `ocf:bricklayer:healgate` (Pacemaker Explained, "Resource Classes").
