@@ -112,6 +112,7 @@ fn a_restore_shows_the_loss_first_and_leaves_the_cluster_up_to_date() {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn a_restore_that_is_interrupted_at_any_time_can_be_continued_or_cancelled() {
     let cluster = Quickstart::deploy(BACKUP);
     let (start, mut held) = (cluster.world(), 0);

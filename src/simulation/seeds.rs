@@ -1,6 +1,6 @@
 //! Derives all random choices of a simulation test from a seed, so that a failed test can be replayed.
 //!
-//! `cargo test` runs a few seeds of each test. `BRICKLAYER_SEEDS=N` runs the first N seeds on all processors,
+//! By default, a test runs a few seeds. `BRICKLAYER_SEEDS=N` runs the first N seeds on all processors,
 //! `BRICKLAYER_SEEDS=A..B` the seeds from A to B - 1, and `BRICKLAYER_SEED=N` only seed N. Except in a replay of one
 //! seed, each test also runs its seeds from [`super::failed_seeds`].
 
@@ -114,7 +114,7 @@ pub fn check_seeds(quick: u64, failed: &[&[u64]], name: &str, property: fn(u64) 
         let seeds: Vec<&u64> = failures.keys().collect();
         panic!(
             "seed {seed}: {message}\nfailed seeds: {seeds:?}\n\
-             to replay this seed: BRICKLAYER_SEED={seed} cargo test --lib {name}"
+             to replay this seed: BRICKLAYER_SEED={seed} cargo test --lib {name} -- --include-ignored"
         );
     }
 }

@@ -184,6 +184,7 @@ fn interrupt(node: &Sandbox, command: &str, renames: usize) -> bool {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn an_exchange_that_stops_at_any_rename_can_be_continued_or_cancelled() {
     let old = "755 .other data/old\n";
     for (kind, new) in [("files", "750 .new new\n"), ("database", "755 .other data/.new data/new\n")] {
