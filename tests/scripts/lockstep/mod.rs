@@ -1,22 +1,24 @@
-//! Tests the parts of the lockstep daemon that store state and run jobs.
+//! Tests the lockstep daemon and its resource agent. This file tests how the daemon stores state and runs jobs.
+
+mod actions;
+mod agent;
+mod cases;
+mod node;
 
 use bricklayer::model::Script;
+use bricklayer::tools::lockstep::{AGENT_SCRIPT, SCRIPT};
 
 use super::catalog::script;
 use super::sandbox::Sandbox;
 
-const PARTS: &str = concat!(
-    include_str!("../../src/tools/lockstep/state.sh"),
-    include_str!("../../src/tools/lockstep/client.sh"),
-    include_str!("../../src/tools/lockstep/facts.sh"),
-    include_str!("../../src/tools/lockstep/jobs.sh"),
-    include_str!("../../src/tools/lockstep/generation.sh"),
-    include_str!("../../src/tools/lockstep/witness.sh"),
-    "beat() { :; }\nlocate vol\nsync_stored\n"
-);
+/// The daemon without its command line.
+fn functions() -> &'static str {
+    SCRIPT.rsplit_once("case $#-").unwrap().0
+}
 
 fn run(sandbox: &Sandbox, commands: &str) -> String {
-    sandbox.stdout(Script { name: "lockstep", text: format!("{PARTS}{commands}").leak() }, &[])
+    let text = [functions(), "set +u\nbeat() { :; }\nlocate vol\nsync_stored\n", commands].concat();
+    sandbox.stdout(Script { name: "lockstep", text: text.leak() }, &[])
 }
 
 #[test]
