@@ -11,7 +11,7 @@ use super::yaml_deserializer::{self, ValueError};
 use super::yaml_tree::{YamlEntry, YamlMap, YamlNode, YamlValue};
 use crate::desired::Spec;
 use crate::desired::format::reader::SectionReader;
-use crate::model::{Finding, InvalidName, Located, Position, Severity, SpecPath, did_you_mean};
+use crate::model::{Finding, InvalidName, Located, Position, Severity, SpecPath, did_you_mean, nearest};
 
 /// Sections that a future version may support.
 const FUTURE_SECTIONS: &[&str] = &["manager"];
@@ -95,6 +95,9 @@ impl<'a> Reader<'a> {
                 let hint = "remove the section; bricklayer then leaves Corosync and Pacemaker as they are".to_owned();
                 located(at, path, "not-managed-yet", message, Some(hint))
             } else {
+                // The section that was meant is unreadable, not absent.
+                let meant = nearest(key, self.keys.iter().copied()).filter(|meant| self.map.get(meant).is_none());
+                self.invalid.extend(meant.map(|meant| SpecPath::of([meant])));
                 let all = format!("valid keys are `{}`", self.keys.join("`, `"));
                 let hint = did_you_mean(key, self.keys.iter().copied(), all);
                 located(at, path, "unknown-key", format!("unknown key `{key}`"), Some(hint))

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::reader::ParsedSpec;
 use super::yaml_tree::YamlNode;
-use crate::desired;
-use crate::model::{Finding, Located, SpecPath};
+use crate::desired::{self, Spec};
+use crate::model::{Finding, Findings, Located, Severity, SpecPath};
 
 /// Runs all validation rules on a spec, and sets the defaults that depend on them. Omits follow-up findings caused by
 /// spec entries that failed to parse.
@@ -17,6 +17,8 @@ pub(super) fn check(parsed: &mut ParsedSpec, root: &YamlNode) -> Vec<Located> {
         if parsed.spec.volumes.values().any(|volume| volume.lockstep_by_default) {
             findings = desired::check_all(&parsed.spec);
         }
+    } else if !parsed.spec.services.is_empty() || has_invalid_entry(&parsed.invalid, "services") {
+        drop_undecided_warnings(&parsed.spec, &mut findings);
     }
     findings
         .0
@@ -26,23 +28,47 @@ pub(super) fn check(parsed: &mut ParsedSpec, root: &YamlNode) -> Vec<Located> {
         .collect()
 }
 
+/// Only a valid spec shows which volumes get lockstep by default. Until then, a warning must hold with lockstep too.
+fn drop_undecided_warnings(spec: &Spec, findings: &mut Findings) {
+    let mut with_lockstep = spec.clone();
+    for volume in with_lockstep.volumes.values_mut() {
+        volume.lockstep_by_default = volume.lockstep.is_none() && volume.replica == Some(2);
+    }
+    if with_lockstep.volumes.values().any(|volume| volume.lockstep_by_default) {
+        let others = desired::check_all(&with_lockstep);
+        let certain: BTreeSet<_> = others.0.into_iter().map(|finding| (finding.code, finding.path)).collect();
+        findings.0.retain(|it| it.severity == Severity::Error || certain.contains(&(it.code, it.path.clone())));
+    }
+}
+
 /// Whether `finding` may be only a follow-up error of a spec entry that failed to parse. `invalid` has their paths.
 fn follows_from(finding: &Finding, invalid: &BTreeSet<SpecPath>) -> bool {
     let is_invalid = |section: &str| invalid.contains(&SpecPath::of([section]));
     // An invalid entry of these sections has no placeholder, so it may be the one that defines the missing name.
-    let has_invalid = |section: &str| invalid.iter().any(|path| path.0.first().is_some_and(|first| first == section));
+    let has_invalid = |section: &str| has_invalid_entry(invalid, section);
     let is_uncertain = match finding.code {
-        "unknown-node" => is_invalid("nodes"),
+        "unknown-node" | "lockstep-nodes" => is_invalid("nodes"),
         "unknown-volume" => is_invalid("volumes"),
         "unknown-mount" | "data-dir-not-on-mount" => has_invalid("mounts"),
         "unknown-domain" => has_invalid("failoverDomains"),
-        "unknown-fence-device" | "unfenced-node" => has_invalid("fenceDevices"),
-        "no-fencing" => has_invalid("fenceDevices") || is_invalid("fencing"),
+        "unknown-fence-device" => has_invalid("fenceDevices"),
+        "no-fencing" | "unfenced-node" | "lockstep-fencing" | "controller-only" => {
+            ["fenceDevices", "watchdog", "fencing"].into_iter().any(has_invalid)
+        }
         "failback-before-heal" => is_invalid("corosync"),
+        "even-votes" | "watchdog-votes" => is_invalid("quorumDevice") || is_invalid("nodes"),
+        "unmatched-access" => is_invalid("tls"),
+        "backup-source" | "lockstep-mount" | "nothing-to-do" => {
+            ["volumes", "mounts", "services"].into_iter().any(has_invalid)
+        }
         _ => false,
     };
     if is_uncertain {
         return true;
     }
     (1..=2).any(|keys| finding.path.0.get(..keys).is_some_and(|keys| invalid.contains(&SpecPath(keys.to_vec()))))
+}
+
+fn has_invalid_entry(invalid: &BTreeSet<SpecPath>, section: &str) -> bool {
+    invalid.iter().any(|path| path.0.first().is_some_and(|first| first == section))
 }

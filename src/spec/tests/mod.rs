@@ -3,6 +3,7 @@
 mod pacemaker;
 mod real_programs;
 mod spellings;
+mod unknown_keys;
 
 use std::fmt::Write as _;
 
@@ -170,11 +171,8 @@ fn version_cluster_and_transport_are_required_and_checked() {
 
 #[test]
 fn future_sections_are_distinguished_from_typos() {
-    assert_findings(
-        &with("manager: rgmanager\nvolmes: {}\n"),
-        &["1:1 nothing-to-do", "8:1 not-managed-yet", "9:1 unknown-key"],
-    );
-    assert!(messages(&with("volmes: {}\n"))[1].contains("did you mean `volumes`?"));
+    assert_findings(&with("manager: rgmanager\nvolmes: {}\n"), &["8:1 not-managed-yet", "9:1 unknown-key"]);
+    assert!(messages(&with("volmes: {}\n"))[0].contains("did you mean `volumes`?"));
 }
 
 #[test]
@@ -186,7 +184,7 @@ fn names_that_could_be_options_or_shell_words_are_rejected() {
         );
     }
     let long = "v".repeat(256);
-    assert_findings(&with(&format!("volumes:\n  {long}: {{}}\n")), &["1:1 nothing-to-do", "9:3 bad-name"]);
+    assert_findings(&with(&format!("volumes:\n  {long}: {{}}\n")), &["9:3 bad-name"]);
 }
 
 #[test]
