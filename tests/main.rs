@@ -4,6 +4,7 @@
 mod alerts;
 mod backups;
 mod binary;
+mod commands;
 mod conformance;
 mod docs;
 mod drill;

@@ -86,6 +86,20 @@ fn watch_and_other_commands_share_one_simulated_cluster() {
     assert!(status.contains("node01 does not answer") && status.contains("db node02 started"), "{status}");
 }
 
+#[test]
+fn watch_has_the_options_for_changes() {
+    for option in ["--dry-run", "--timeout=0s"] {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let args = [option, "--yes", "-ojson", "--listen", "127.0.0.1:0"];
+        let (_watch, log) = start(folder.path(), &args);
+        let address = listening_address(&log);
+        wait_for("200 OK", || get(&address, "/readyz", ""));
+        assert!(logged(&log).lines().all(|line| line.starts_with('{')), "{}", logged(&log));
+        let journal = std::fs::read_to_string(folder.path().join("quickstart/journal"));
+        assert_eq!(journal.unwrap_or_default(), "", "{option}");
+    }
+}
+
 /// Lets a node fail and return while `watch` runs, checks the metrics on the way, and returns the last ones.
 fn metrics_after_node_loss() -> String {
     let folder = tempfile::tempdir().expect("a temporary folder");

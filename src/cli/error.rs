@@ -4,6 +4,7 @@ use std::fmt;
 use std::io;
 
 use super::Exit;
+use super::spec_argument::is_name;
 use crate::input::InputError;
 use crate::spec::LoadError;
 use crate::view::Ui;
@@ -50,6 +51,8 @@ impl From<io::Error> for CliError {
 impl From<LoadError> for CliError {
     fn from(error: LoadError) -> Self {
         match &error {
+            LoadError::NotFound(path) if is_name(path) => Self::new(format!("there is no spec `{}`", path.display()))
+                .hint("the last argument is the path of a spec; the default is `bricklayer.yaml`"),
             LoadError::NotFound(_) => Self::new(&error),
             LoadError::Unreadable { path: _, source } => Self::new(format!("{error}: {source}")),
         }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
@@ -53,6 +54,15 @@ impl Interrupt {
         Ok(())
     }
 
+    /// Requests a stop once `limit` has passed.
+    pub fn stop_after(&self, limit: Duration) {
+        let stop = Arc::clone(&self.stop);
+        tokio::spawn(async move {
+            tokio::time::sleep(limit).await;
+            stop.send_replace(true);
+        });
+    }
+
     /// Until the returned value is dropped, a signal does not end the process. It only requests a stop.
     #[must_use]
     pub fn defer(&self) -> DeferredInterrupts {
@@ -80,5 +90,20 @@ pub struct DeferredInterrupts(Arc<AtomicUsize>);
 impl Drop for DeferredInterrupts {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::SeqCst);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_time_limit_requests_a_stop() {
+        let interrupt = Interrupt::without_signals();
+        interrupt.stop_after(Duration::from_secs(60));
+        for is_over in [false, true] {
+            tokio::time::sleep(Duration::from_secs(40)).await;
+            assert_eq!(interrupt.is_requested(), is_over);
+        }
     }
 }

@@ -3,13 +3,16 @@
 //! Each command has its own file with its arguments and a `run` function. The doc comments on arguments are the text of
 //! `--help`.
 
+mod change;
 mod cluster;
 mod commands;
 mod error;
 mod exit_code;
 mod foreign_names;
+mod help;
 mod interrupt;
 mod logging;
+mod misplaced_names;
 mod options;
 mod saved_plan;
 mod spec_argument;
@@ -17,7 +20,7 @@ mod spec_argument;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use error::CliError;
 use exit_code::Exit;
@@ -56,9 +59,9 @@ Try it on a simulated cluster, without real nodes:
 Exit codes:
   0  Success: the cluster is up to date, or healthy (status)
   1  Error, for example wrong arguments or an invalid spec
-  2  There are changes to apply (plan); the run is not finished (apply and
-     commands such as `service enable`); the cluster is degraded or partly
-     unreachable (status)
+  2  There are changes to apply (plan, --dry-run); the run is not finished
+     (apply and commands such as `service enable`); the cluster is degraded or
+     partly unreachable (status)
   3  Only blocked changes remain. Each is printed with its reason, such as an
      unreachable node or a missing `--allow`.
 For a folder of specs, the worst result counts, in the order 1, 2, 3, 0.";
@@ -94,7 +97,7 @@ enum CliCommand {
 /// The clap definition of the command line, from which the reference in `docs/` is generated.
 #[must_use]
 pub fn commands() -> clap::Command {
-    Cli::command()
+    help::grouped(Cli::command())
 }
 
 /// Runs `bricklayer` with the arguments of this process.
@@ -107,8 +110,12 @@ pub fn main() -> ExitCode {
 }
 
 fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
-    let args = args.into_iter().map(terraform_option);
-    let cli = match Cli::try_parse_from(args) {
+    let args: Vec<OsString> = args.into_iter().map(terraform_option).collect();
+    let parsed = commands().try_get_matches_from(&args).and_then(|matches| Cli::from_arg_matches(&matches));
+    if let Some(error) = misplaced_names::find(Cli::command(), &args) {
+        return error.print(&mut Ui::of_process(parsed.map_or(Colour::Auto, |cli| cli.global.color), false));
+    }
+    let mut cli = match parsed {
         Ok(cli) => cli,
         Err(error) => {
             return print_help_or_usage_error(&mut Ui::of_process(Colour::Auto, false), &with_better_tips(error));
@@ -117,6 +124,9 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
     let mut ui = Ui::of_process(cli.global.color, cli.global.verbose > 0);
     // `watch` has no other output than its log.
     let is_watch = matches!(cli.command, CliCommand::Watch(_));
+    if matches!(&cli.command, CliCommand::Watch(args) if args.options.output == OutputFormat::Json) {
+        cli.global.log_format = LogFormat::Json;
+    }
     let default_level = if is_watch { "warn,bricklayer::watch=info" } else { "warn" };
     let style = ui.message_style();
     let is_short = is_watch && ui.has_live_progress();
@@ -130,7 +140,7 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
         CliCommand::Validate(args) => validate::run(&args, &mut ui),
         CliCommand::Plan(args) => block_on(plan::run(&args, &mut ui, global)),
         CliCommand::Apply(args) => block_on(apply::run(&args, &mut ui, global)),
-        CliCommand::Watch(args) => block_on(watch::run(&args, global)),
+        CliCommand::Watch(args) => block_on(watch::run(&args, &mut ui, global)),
         CliCommand::Status(args) => block_on(status::run(&args, &mut ui, global)),
         CliCommand::Service(args) => block_on(service::run(&args, &mut ui, global)),
         CliCommand::Volume(args) => block_on(volume::run(&args, &mut ui, global)),
@@ -198,8 +208,8 @@ mod tests {
         assert!(exit == Exit::Error && out.is_empty() && err.starts_with("error:"), "{err}");
         let (exit, out, err) = parse_and_print(&["bricklayer", "--help"]);
         assert!(exit == Exit::Success && out.contains("Exit codes:") && err.is_empty(), "{err}");
-        let (_, _, err) = parse_and_print(&["bricklayer", "node", "drain", "node01", "--yes"]);
-        assert!(err.contains("unexpected argument '--yes'") && !err.contains("tip:"), "{err}");
+        let (_, _, err) = parse_and_print(&["bricklayer", "node", "drain", "node01", "--now"]);
+        assert!(err.contains("unexpected argument '--now'") && !err.contains("tip:"), "{err}");
         let (_, _, err) = parse_and_print(&["bricklayer", "apply", "--alow", "disruptive"]);
         assert!(err.contains("a similar argument exists: '--allow'"), "{err}");
     }

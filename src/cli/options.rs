@@ -1,6 +1,7 @@
 //! The command-line options that several commands share.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{ArgAction, Args, ValueEnum};
 
@@ -40,4 +41,23 @@ pub enum OutputFormat {
     Human,
     /// One JSON document per spec
     Json,
+}
+
+/// Parses a duration such as `30s`, `10m` or `1h 30m`.
+pub fn parse_duration(text: &str) -> Result<Duration, String> {
+    let duration: jiff::SignedDuration =
+        text.parse().map_err(|_| "expected a duration such as `30s`, `10m` or `1h30m`".to_owned())?;
+    duration.try_into().map_err(|_| "a duration cannot be negative".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_duration_has_units_and_is_not_negative() {
+        assert_eq!(parse_duration("10m"), Ok(Duration::from_secs(600)));
+        assert_eq!(parse_duration("1h 30m"), Ok(Duration::from_secs(5400)));
+        assert!(["-1s", "soon", ""].iter().all(|text| parse_duration(text).is_err()));
+    }
 }

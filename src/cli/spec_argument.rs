@@ -1,5 +1,6 @@
 //! The argument for the spec, which almost all commands have.
 
+use std::io::ErrorKind;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
@@ -22,6 +23,13 @@ impl Deref for SpecFileArg {
     fn deref(&self) -> &Path {
         self.file.as_ref().unwrap_or(&self.path)
     }
+}
+
+/// Whether `path` is a single word that names no file, such as `node01` or `db1.example.com`.
+pub fn is_name(path: &Path) -> bool {
+    let is_word = path.to_str().is_some_and(|text| !matches!(text, "" | "-") && !text.contains('/'));
+    let is_spec = path.extension().is_some_and(|end| end == "yaml" || end == "yml" || end == "json");
+    is_word && !is_spec && path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound)
 }
 
 #[cfg(test)]

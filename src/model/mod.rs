@@ -57,6 +57,7 @@ pub use reports::explanation::Explanation;
 pub use reports::failover::{FailoverStatus, NodeFailure};
 pub use reports::history::{Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, Reason};
 pub use reports::import::{ImportReport, ImportResult, ImportedElement, Suggestion};
+pub use reports::outcome::ChangeOutcome;
 pub use reports::phases::{MemberPhase, ServicePhase, VolumePhase};
 pub use reports::run::{Done, Failed, Report, RunEvent, Verdict};
 pub use reports::runbook::{Chapter, Instruction, Runbook};

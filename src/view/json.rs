@@ -84,7 +84,8 @@ mod tests {
     };
     use super::*;
     use crate::model::{
-        BackupList, BackupName, BackupOutcome, RepositoryContents, ServiceList, ServicePhase, StoredBackup,
+        BackupList, BackupName, BackupOutcome, ChangeOutcome, RepositoryContents, ServiceList, ServicePhase,
+        StoredBackup,
     };
     use crate::spec::schema::tests::assert_up_to_date;
 
@@ -119,6 +120,14 @@ mod tests {
     fn the_report_schema_is_up_to_date() {
         let document = Document::new(apply_report::tests::sample_report(), None);
         assert_schema("report", "Output of `bricklayer apply -o json`", &document);
+    }
+
+    #[test]
+    fn the_outcome_schema_is_up_to_date() {
+        let mut report = apply_report::tests::sample_report();
+        report.left.steps.truncate(1);
+        let title = "Output of dry runs and of commands such as `bricklayer node drain` with `-o json`";
+        assert_schema("outcome", title, &Document::new(ChangeOutcome::of_run(&report, ""), None));
     }
 
     #[test]

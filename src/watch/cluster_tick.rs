@@ -18,8 +18,6 @@ use crate::run::cluster::{ApplyRun, Cluster};
 use crate::view::metrics::{Changes, Snapshot};
 use crate::view::plan_text;
 
-/// The time limit of a reconcile pass. After it, no more steps start, and the next pass reads the spec again.
-const TIMEOUT: Duration = Duration::from_secs(600);
 /// How long a reconcile pass may wait in total while it has no step to run. This is long enough for a daemon to start,
 /// and short enough not to delay other clusters.
 const MAX_WAIT: Duration = Duration::from_secs(3);
@@ -188,7 +186,7 @@ async fn apply(
         allow: &settings.allow,
         approval: None,
         exhausted,
-        timeout: TIMEOUT,
+        timeout: settings.timeout,
         max_wait: MAX_WAIT,
         events: &mut events,
         stop: stop.subscribe(),

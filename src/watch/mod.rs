@@ -66,6 +66,8 @@ pub struct WatchSettings {
     pub allow: Allow,
     /// Only log the differences and change nothing.
     pub dry_run: bool,
+    /// The time limit of a reconcile pass. After it, no more steps start, and the next pass reads the spec again.
+    pub timeout: Duration,
     /// How many clusters are checked, and how many are changed, at the same time.
     pub parallel: NonZeroUsize,
     /// The seed for the random jitter of the pauses between reconcile passes.

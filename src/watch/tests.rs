@@ -191,6 +191,7 @@ async fn watch_during(
         interval: INTERVAL,
         allow: Allow::default(),
         dry_run,
+        timeout: Duration::from_secs(600),
         parallel: PARALLEL,
         seed: 1,
         now: || Timestamp::UNIX_EPOCH,

@@ -109,7 +109,7 @@ fn keys_of_the_spec() -> String {
     page
 }
 
-fn command_section(command: &Command, name: &str, page: &mut String) {
+fn command_section(command: &Command, name: &str, shared: &[&Arg], page: &mut String) {
     let text = command.get_long_about().or(command.get_about()).map(ToString::to_string).unwrap_or_default();
     let usage = command.clone().render_usage().to_string();
     let usage = usage.trim_start_matches("Usage: ");
@@ -119,7 +119,14 @@ fn command_section(command: &Command, name: &str, page: &mut String) {
     }
     let arguments = command.get_arguments().filter(|arg| !arg.is_hide_set() && !arg.is_global_set());
     let own = arguments.filter(|arg| !["help", "version", "path", "file"].contains(&arg.get_id().as_str()));
-    write_arguments(own, page);
+    let changes = command.get_arguments().any(|arg| arg.get_id() == "yes");
+    let is_shared = |arg: &&Arg| {
+        changes && arg.get_long_help().is_none() && shared.iter().any(|it| it.get_help() == arg.get_help())
+    };
+    if changes {
+        *page += "\nIt has the [options for changes](#options-for-changes).\n";
+    }
+    write_arguments(own.filter(|arg| !is_shared(arg)), page);
     if let Some(more) = command.get_after_long_help() {
         let _ = write!(page, "\n```text\n{more}\n```\n");
     }
@@ -166,11 +173,17 @@ fn commands() -> String {
         .unwrap();
     let _ = write!(page, "\n## Exit codes\n\n```text\n{exit_codes}\n```\n\n## Options of all commands\n");
     write_arguments(root.get_arguments().filter(|arg| arg.is_global_set()), &mut page);
+    let drain = root.find_subcommand("node").and_then(|node| node.find_subcommand("drain")).unwrap();
+    let is_shared = |arg: &&Arg| ["yes", "dry_run", "timeout", "output"].contains(&arg.get_id().as_str());
+    let shared: Vec<&Arg> = drain.get_arguments().filter(is_shared).collect();
+    page += "\n## Options for changes\n\nEvery command that changes a cluster has these options.\n";
+    write_arguments(shared.iter().copied(), &mut page);
+    page += concat!("\n", include_str!("change-options.md"));
     let mut open: Vec<(String, &Command)> = vec![("bricklayer".to_owned(), &root)];
     while let Some((name, command)) = open.pop() {
         let below: Vec<_> = command.get_subcommands().filter(|command| command.get_name() != "help").collect();
         if below.is_empty() {
-            command_section(command, &name, &mut page);
+            command_section(command, &name, &shared, &mut page);
         }
         open.extend(below.into_iter().rev().map(|command| (format!("{name} {}", command.get_name()), command)));
     }

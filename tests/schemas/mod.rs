@@ -87,6 +87,7 @@ fn the_output_schemas_accept_documents_with_every_variant() {
     for name in [
         "plan",
         "report",
+        "outcome",
         "history",
         "services",
         "status",

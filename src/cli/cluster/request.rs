@@ -3,27 +3,16 @@
 use std::path::Path;
 use std::time::Duration;
 
-use clap::Args;
-
 use super::session::open;
 use super::specs::single_spec;
-use crate::cli::commands::apply::{apply_with_progress, exit_for, parse_duration};
-use crate::cli::spec_argument::SpecFileArg;
-use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
-use crate::model::{Allow, Report, Request, Risk, Verdict, did_you_mean};
+use crate::cli::change::ChangeArgs;
+use crate::cli::commands::apply::{apply_with_progress, exit_for};
+use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
+use crate::model::{Allow, ChangeOutcome, Plan, Report, Request, Risk, Verdict, did_you_mean};
 use crate::run::cluster::Cluster;
 use crate::run::procedure::Procedure;
-use crate::view::{RunView, StepStream, Ui, apply_report};
-
-/// The command-line options shared by one-time commands such as `node drain` and `volume heal`.
-#[derive(Debug, Args)]
-pub struct RequestArgs {
-    /// End the run after this time, also if a command still runs
-    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_duration)]
-    pub timeout: Duration,
-    #[command(flatten)]
-    pub path: SpecFileArg,
-}
+use crate::view::json::Document;
+use crate::view::{RunView, StepStream, Ui, apply_report, plan_text};
 
 /// Opens the cluster of the only spec at `path`, runs `command` for it, and closes its connections.
 pub async fn with_cluster(
@@ -41,10 +30,10 @@ pub async fn with_cluster(
 }
 
 /// Runs the steps for `request`. The user has asked for the interruption that the request causes, so it needs no
-/// `--allow`.
+/// `--allow`. A dry run only plans the steps, and reports them as left.
 pub async fn run_request(
     request: Request,
-    timeout: Duration,
+    options: &ChangeArgs,
     ui: &mut Ui,
     cluster: &mut dyn Cluster,
     interrupt: &Interrupt,
@@ -57,26 +46,35 @@ pub async fn run_request(
         _ => [Risk::Disruptive].into(),
     };
     cluster.request(request);
+    if options.dry_run {
+        let left = cluster.plan(&Allow(risks)).await;
+        let verdict = ChangeOutcome::of_plan(&left).verdict;
+        return Ok(Report { verdict, done: vec![], failed: vec![], left, took: Duration::ZERO });
+    }
     let progress = RunView::on(ui, StepStream::Messages);
-    apply_with_progress(timeout, (ui, progress), cluster, (&Allow(risks), None), interrupt).await
+    apply_with_progress(options.timeout, (ui, progress), cluster, (&Allow(risks), None), interrupt).await
 }
 
-/// Runs the requests of a procedure until one is not completed, and returns the last report. `follow_up` can add a
+/// Runs the requests of a procedure until one is not completed, and reports them as one run. `follow_up` can add a
 /// request that depends on the result of a run.
 pub async fn run_procedure(
     procedure: &mut Procedure,
     mut follow_up: impl FnMut(&Request, &Report) -> Option<Request>,
-    timeout: Duration,
+    options: &ChangeArgs,
     (ui, cluster): (&mut Ui, &mut dyn Cluster),
     interrupt: &Interrupt,
 ) -> Result<Option<Report>, CliError> {
     let mut last: Option<Report> = None;
     loop {
         let Some(request) = procedure.left().next().cloned() else { return Ok(last) };
-        let report = run_request(request.clone(), timeout, ui, cluster, interrupt).await?;
+        let report = run_request(request.clone(), options, ui, cluster, interrupt).await?;
         if let Some(next) = follow_up(&request, &report) {
             procedure.append(next).map_err(CliError::new)?;
         }
+        let report = match last {
+            Some(earlier) => earlier.followed_by(report),
+            None => report,
+        };
         if report.verdict != Verdict::UpToDate {
             return Ok(Some(report));
         }
@@ -85,14 +83,93 @@ pub async fn run_procedure(
     }
 }
 
-/// Prints `success` if the request was completed, or else the report of the run.
-pub fn print_result(ui: &mut Ui, cluster: &dyn Cluster, report: &Report, success: &str) -> Result<Exit, CliError> {
-    let text = match report.verdict {
-        Verdict::UpToDate => apply_report::result(success, ui.data_style()),
-        _ => apply_report::report(report, cluster.label(), ui.data_style()),
-    };
-    ui.data(&text)?;
-    Ok(exit_for(report.verdict))
+/// Prints `success` if the request was completed, or else the report of the run. A dry run prints its plan.
+pub fn print_result(
+    options: &ChangeArgs,
+    ui: &mut Ui,
+    cluster: &dyn Cluster,
+    report: &Report,
+    success: &str,
+) -> Result<Exit, CliError> {
+    if options.dry_run {
+        return print_dry_run(options, ui, cluster, &report.left, None);
+    }
+    if options.output == OutputFormat::Human && report.verdict != Verdict::UpToDate {
+        ui.data(&apply_report::report(report, cluster.label(), ui.data_style()))?;
+        return Ok(exit_for(report.verdict));
+    }
+    print_outcome(options, ui, cluster, &ChangeOutcome::of_run(report, success))
+}
+
+/// Prints the plan of a dry run. `then` describes the rest of the command, which cannot be planned yet.
+pub fn print_dry_run(
+    options: &ChangeArgs,
+    ui: &mut Ui,
+    cluster: &dyn Cluster,
+    plan: &Plan,
+    then: Option<&str>,
+) -> Result<Exit, CliError> {
+    let mut outcome = ChangeOutcome::of_plan(plan);
+    let then = then.filter(|_| outcome.verdict != Verdict::Blocked);
+    if let Some(then) = then {
+        outcome.actions.push(then.to_owned());
+        outcome = ChangeOutcome { left: outcome.left, ..ChangeOutcome::of_actions(cluster.name(), outcome.actions) };
+    }
+    if options.output == OutputFormat::Human {
+        if !plan.is_empty() {
+            ui.data(&plan_text::request(plan, cluster.label(), ui.data_style()))?;
+            if outcome.verdict == Verdict::Blocked {
+                return Ok(Exit::Blocked);
+            }
+            ui.data("\n")?;
+        }
+        if let Some(then) = then {
+            ui.data(&apply_report::result(&format!("then: {then}"), ui.data_style()))?;
+        }
+    }
+    print_outcome(options, ui, cluster, &outcome)
+}
+
+/// Ends the dry run of a command that has no plan.
+pub fn print_actions(
+    options: &ChangeArgs,
+    ui: &mut Ui,
+    cluster: &dyn Cluster,
+    actions: Vec<String>,
+) -> Result<Exit, CliError> {
+    if options.output == OutputFormat::Human {
+        for action in &actions {
+            ui.data(&apply_report::result(&format!("would {action}"), ui.data_style()))?;
+        }
+    }
+    print_outcome(options, ui, cluster, &ChangeOutcome::of_actions(cluster.name(), actions))
+}
+
+/// Prints the message of `outcome`, or all of it as JSON.
+pub fn print_outcome(
+    options: &ChangeArgs,
+    ui: &mut Ui,
+    cluster: &dyn Cluster,
+    outcome: &ChangeOutcome,
+) -> Result<Exit, CliError> {
+    if options.output == OutputFormat::Human {
+        ui.data(&apply_report::result(&outcome.message, ui.data_style()))?;
+    }
+    print_if_json(options, ui, cluster, outcome)
+}
+
+/// Ends a command that has printed its text for people already.
+pub fn print_if_json(
+    options: &ChangeArgs,
+    ui: &mut Ui,
+    cluster: &dyn Cluster,
+    outcome: &ChangeOutcome,
+) -> Result<Exit, CliError> {
+    if options.output == OutputFormat::Json {
+        let outcome = ChangeOutcome { dry_run: options.dry_run, ..outcome.clone() };
+        ui.data(&Document::new(outcome, cluster.label()).text())?;
+    }
+    Ok(exit_for(outcome.verdict))
 }
 
 /// Finds the object with the name that the user has typed. `kind` is its type in error messages: `node`.

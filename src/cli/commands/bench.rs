@@ -5,16 +5,17 @@ use std::time::Duration;
 use clap::{Args, value_parser};
 use clap_complete::engine::ArgValueCandidates;
 
-use super::apply::{AllowedRisk, ask, parse_duration};
+use super::apply::AllowedRisk;
 use super::completions;
 use crate::bench::{self, BenchError, BenchEvent, BenchOptions, BenchRunner, BenchSetup};
-use crate::cli::cluster::request::find_by_name;
+use crate::cli::change::{ChangeArgs, declined, time_limit};
+use crate::cli::cluster::request::{find_by_name, print_actions, print_outcome};
 use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
-use crate::cli::spec_argument::SpecFileArg;
+use crate::cli::options::parse_duration;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::desired::TransportSpec;
-use crate::model::{Effort, Health, Next, NodeName, ServiceName, Status, Workload};
+use crate::model::{ChangeOutcome, Effort, Health, Next, NodeName, ServiceName, Status, Verdict, Workload};
 use crate::run::cluster::Cluster;
 use crate::run::direct::DirectError;
 use crate::view::json::Document;
@@ -43,13 +44,11 @@ Exit codes:
   0  The benchmark is complete
   1  Error
   2  The benchmark was declined or interrupted")]
+#[command(mut_arg("timeout", time_limit("none", "Interrupt the benchmark after this time, and remove its data")))]
 pub struct BenchArgs {
     /// The service to measure
     #[arg(value_name = "SERVICE", add = ArgValueCandidates::new(completions::services))]
     service: String,
-    /// Do not ask for confirmation. Required without a terminal
-    #[arg(short, long)]
-    yes: bool,
     /// The size of the data, such as `500MB`. By default up to 150MB, or 256MB without a database
     #[arg(long, value_name = "SIZE", value_parser = parse_size)]
     size: Option<u64>,
@@ -66,13 +65,10 @@ pub struct BenchArgs {
     #[arg(long, value_name = "RISKS", value_delimiter = ',', hide_possible_values = true)]
     allow: Vec<AllowedRisk>,
     /// Only remove the data of a benchmark that was killed or lost its node
-    #[arg(long, conflicts_with_all = ["size", "runs", "time", "clients", "allow", "output"])]
+    #[arg(long, conflicts_with_all = ["size", "runs", "time", "clients", "allow"])]
     clean: bool,
-    /// The output format
-    #[arg(short, long, value_name = "FORMAT", default_value = "human")]
-    output: OutputFormat,
     #[command(flatten)]
-    path: SpecFileArg,
+    options: ChangeArgs,
 }
 
 /// Parses a size such as `500MB` or `4GB` into MiB. As in PostgreSQL, all units are binary.
@@ -94,7 +90,7 @@ fn parse_seconds(text: &str) -> Result<u64, String> {
 
 pub async fn run(args: &BenchArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
     let interrupt = Interrupt::listen()?;
-    let file = single_spec(ui, &args.path)?;
+    let file = single_spec(ui, &args.options.path)?;
     let mut cluster = open(ui, &file, global)?;
     let service = find_by_name("service", &args.service, cluster.spec().services.keys())?.clone();
     if cluster.spec().transport == TransportSpec::Simulated {
@@ -120,10 +116,17 @@ impl BenchCommand<'_> {
     async fn measure(&self, ui: &mut Ui) -> Result<Exit, CliError> {
         let setup = self.setup().await.map_err(|error| self.explain(&error))?;
         announce(ui, &setup);
-        if !self.args.yes && !ask(ui, "Start the benchmark?", "add `--yes` to start it without a prompt")? {
-            ui.message("nothing was run\n");
-            return Ok(Exit::Differs);
+        let options = &self.args.options;
+        if options.dry_run {
+            let restarts = setup.workloads.contains(&Workload::ReadAfterRestart);
+            let verb = if restarts { "measure and restart" } else { "measure" };
+            let action = format!("{verb} service {} on {}, with {} MiB", self.service, setup.node, setup.size_mib);
+            return print_actions(options, ui, self.cluster, vec![action]);
         }
+        if !options.confirm(ui, "Start the benchmark?", "add `--yes` to start it without a prompt")? {
+            return Ok(declined(ui));
+        }
+        self.interrupt.stop_after(options.timeout);
         let _until_clean = self.interrupt.defer();
         let journal = self.cluster.journal()?;
         let reconciler = self.cluster.reconciler(&journal, RESTART_LIMIT, self.interrupt.stop());
@@ -135,7 +138,7 @@ impl BenchCommand<'_> {
         let result = runner.run(&setup, &mut progress).await;
         let cleaned = runner.finish().await;
         ui.message("\n");
-        let exit = match (result, self.args.output) {
+        let exit = match (result, self.args.options.output) {
             (Ok(result), OutputFormat::Json) => {
                 ui.data(&Document::new(&result, None).text()).map(|()| Exit::Success)?
             }
@@ -174,19 +177,30 @@ impl BenchCommand<'_> {
     /// Removes leftover benchmark data from every node that may run the service. After a failover, the local files are
     /// on the old node, and the database is on the new one.
     async fn clean(&self, ui: &mut Ui) -> Result<Exit, CliError> {
-        let (spec, journal) = (self.cluster.spec(), self.cluster.journal()?);
+        let (spec, options) = (self.cluster.spec(), &self.args.options);
+        let nodes = spec.eligible_nodes(&spec.services[self.service]);
+        if options.dry_run {
+            let actions = nodes.iter().map(|node| format!("remove any data of a benchmark from {node}"));
+            return print_actions(options, ui, self.cluster, actions.collect());
+        }
+        let (journal, deadline) = (self.cluster.journal()?, tokio::time::Instant::now() + options.timeout);
         let reconciler = self.cluster.reconciler(&journal, RESTART_LIMIT, self.interrupt.stop());
         let mut result = self.owner().map(drop);
-        for node in spec.eligible_nodes(&spec.services[self.service]) {
+        for node in nodes {
             let clean_node = async {
                 let testbed = self.cluster.query(|cx| bench::testbed(cx, self.service, node)).await?;
                 BenchRunner::start(&reconciler, node, &testbed).await?.finish().await
             };
-            result = result.and(clean_node.await);
+            let Ok(cleaned) = tokio::time::timeout_at(deadline, clean_node).await else {
+                let message = "not finished yet; run the same command again";
+                let outcome = ChangeOutcome::new(&spec.cluster, Verdict::Unfinished, message);
+                return print_outcome(options, ui, self.cluster, &outcome);
+            };
+            result = result.and(cleaned);
         }
         result.map_err(|error| self.not_cleaned(&error))?;
-        ui.data(&format!("no data of a benchmark is left for service {}\n", self.service))?;
-        Ok(Exit::Success)
+        let message = format!("no data of a benchmark is left for service {}", self.service);
+        print_outcome(options, ui, self.cluster, &ChangeOutcome::new(&spec.cluster, Verdict::UpToDate, message))
     }
 
     fn explain(&self, error: &BenchError) -> CliError {

@@ -7,19 +7,18 @@ use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
 use clap_complete::engine::ArgValueCandidates;
 
-use super::apply::{ask, parse_duration};
 use super::completions;
-use crate::cli::cluster::request::find_by_name;
+use crate::cli::change::{ChangeArgs, declined, time_limit};
+use crate::cli::cluster::request::{find_by_name, print_actions, print_if_json, print_outcome};
 use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
-use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::drill::{self, Agenda, DrillEvent, DrillNodes, DrillRefusal};
-use crate::model::{DrillOutcome, DrillScenario, Next, Request};
+use crate::model::{ChangeOutcome, DrillOutcome, DrillScenario, Next, Request, Verdict};
 use crate::run::cluster::Cluster;
 use crate::run::procedure::Procedure;
 use crate::view::json::Document;
-use crate::view::{self, Paint, Ui, WrappedText, apply_report, plan_text};
+use crate::view::{self, Paint, Ui, WrappedText, plan_text};
 
 /// For how long `--clean` makes the repair of a killed drill. Later, a node may be drained for another reason.
 const REPAIRS_WITHIN: Duration = Duration::from_secs(24 * 3600);
@@ -42,6 +41,7 @@ Exit codes:
   1  Error, or the drill has stopped at a surprise, such as a lost write
   2  The drill was declined or interrupted
   3  The cluster is not ready for a drill, and nothing was run")]
+#[command(mut_arg("timeout", time_limit("1h", "How long to wait for full redundancy after each failure")))]
 pub struct DrillArgs {
     /// The service to measure
     #[arg(value_name = "SERVICE", add = ArgValueCandidates::new(completions::services))]
@@ -49,20 +49,11 @@ pub struct DrillArgs {
     /// Run only these scenarios, separated by commas
     #[arg(long, value_name = "SCENARIOS", value_delimiter = ',')]
     only: Vec<DrillScenario>,
-    /// Do not ask for confirmation. Required without a terminal
-    #[arg(short, long)]
-    yes: bool,
-    /// How long to wait for full redundancy after each failure
-    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_duration)]
-    timeout: Duration,
     /// Only restore the cluster and remove the test data, after a drill that was killed
-    #[arg(long, conflicts_with_all = ["only", "output"])]
+    #[arg(long, conflicts_with = "only")]
     clean: bool,
-    /// The output format
-    #[arg(short, long, value_name = "FORMAT", default_value = "human")]
-    output: OutputFormat,
     #[command(flatten)]
-    path: SpecFileArg,
+    options: ChangeArgs,
 }
 
 impl ValueEnum for DrillScenario {
@@ -77,7 +68,7 @@ impl ValueEnum for DrillScenario {
 
 pub async fn run(args: &DrillArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
     let interrupt = Interrupt::listen()?;
-    let file = single_spec(ui, &args.path)?;
+    let file = single_spec(ui, &args.options.path)?;
     let mut cluster = open(ui, &file, global)?;
     let exit = Box::pin(DrillCommand { args, cluster: &cluster, ui: RefCell::new(ui), interrupt }.run()).await;
     cluster.close().await;
@@ -97,40 +88,31 @@ impl DrillCommand<'_> {
         let Self { args, cluster, .. } = *self;
         let service = find_by_name("service", &args.service, cluster.spec().services.keys())?;
         let (journal, (_never_sent, stop)) = (cluster.journal()?, tokio::sync::watch::channel(false));
-        let reconciler = &cluster.reconciler(&journal, args.timeout, stop);
+        let reconciler = &cluster.reconciler(&journal, args.options.timeout, stop);
         let nodes = DrillNodes { reconciler, service, arguments: cluster.arguments(), events: &|it| self.show(&it) };
         let mut repairs = Procedure::open(cluster.state_folder(), "drill", REPAIRS_WITHIN).map_err(CliError::new)?;
         if args.clean {
-            let drilled = nodes.drilled_service().await;
-            if let Some(other) = drilled.clone().filter(|it| it != service) {
-                return Ok(self.refuse(DrillRefusal::AnotherDrill(other)));
-            }
-            if !self.confirm_clean(drilled.is_some(), &repairs)? {
-                self.print(0, "nothing was run");
-                return Ok(Exit::Differs);
-            }
-            let result =
-                drill::clean(&nodes, &mut repairs).await.map_err(|why| CliError::new(why).hint(self.repair_hint()))?;
-            let mut ui = self.ui.borrow_mut();
-            let text = apply_report::result(result, ui.data_style());
-            ui.data(&text)?;
-            return Ok(Exit::Success);
+            return Box::pin(self.clean(&nodes, &mut repairs)).await;
         }
         let wanted = DrillScenario::ALL.into_iter().filter(|it| args.only.is_empty() || args.only.contains(it));
         let agenda = match Agenda::new(&nodes, &wanted.collect()).await {
             Ok(agenda) => agenda,
-            Err(refusal) => return Ok(self.refuse(refusal)),
+            Err(refusal) => return self.refuse(refusal),
         };
         if !self.confirm(&agenda)? {
-            self.print(0, "nothing was run");
-            return Ok(Exit::Differs);
+            return Ok(declined(&mut self.ui.borrow_mut()));
+        }
+        if args.options.dry_run {
+            let actions = agenda.scenarios.iter().map(|it| format!("{}: {}", it.word(), it.description()));
+            let outcome = ChangeOutcome::of_actions(cluster.name(), actions.collect());
+            return print_outcome(&args.options, &mut self.ui.borrow_mut(), cluster, &outcome);
         }
         self.interrupt.stop_on_hangup()?;
         let report =
             self.despite_interrupt(Box::pin(agenda.run(&nodes, &mut repairs, || self.interrupt.is_requested())));
         let report = report.await.map_err(|why| CliError::new(format!("the drill could not begin: {why}")))?;
         let mut ui = self.ui.borrow_mut();
-        let text = match args.output {
+        let text = match args.options.output {
             OutputFormat::Human => view::drill::report(&report, cluster.label(), ui.data_style()),
             OutputFormat::Json => Document::new(&report, cluster.label()).text(),
         };
@@ -144,6 +126,28 @@ impl DrillCommand<'_> {
             DrillOutcome::Failed => Exit::Error,
             DrillOutcome::Interrupted => Exit::Differs,
         })
+    }
+
+    async fn clean(&self, nodes: &DrillNodes<'_>, repairs: &mut Procedure) -> Result<Exit, CliError> {
+        let (options, cluster) = (&self.args.options, self.cluster);
+        let drilled = nodes.drilled_service().await;
+        if let Some(other) = drilled.clone().filter(|it| it != nodes.service) {
+            return self.refuse(DrillRefusal::AnotherDrill(other));
+        }
+        if options.dry_run {
+            let repairs = repairs.left().map(|request| match request {
+                Request::Resume(node) => format!("resume {node}, and apply the current spec to it"),
+                _ => format!("enable service {}", nodes.service),
+            });
+            let actions = std::iter::once("remove any clients and test data of a drill".to_owned()).chain(repairs);
+            return print_actions(options, &mut self.ui.borrow_mut(), cluster, actions.collect());
+        }
+        if !self.confirm_clean(drilled.is_some(), repairs)? {
+            return Ok(declined(&mut self.ui.borrow_mut()));
+        }
+        let result = drill::clean(nodes, repairs).await.map_err(|why| CliError::new(why).hint(self.repair_hint()))?;
+        let outcome = ChangeOutcome::new(cluster.name(), Verdict::UpToDate, result);
+        print_outcome(options, &mut self.ui.borrow_mut(), cluster, &outcome)
     }
 
     /// Goes on with `work` after the first Ctrl-C. A recovery can take long, so the second one ends the process.
@@ -174,7 +178,7 @@ impl DrillCommand<'_> {
         let mut ui = self.ui.borrow_mut();
         let text = view::drill::agenda(&title, &agenda.scenarios, &agenda.skipped, &effects, ui.message_style());
         ui.message(&text);
-        Ok(self.args.yes || ask(&mut ui, "Begin the drill?", "add `--yes` to begin without a prompt")?)
+        self.args.options.confirm(&mut ui, "Begin the drill?", "add `--yes` to begin without a prompt")
     }
 
     /// Since the drill, a user may have drained that node, disabled the service or edited the spec.
@@ -190,10 +194,10 @@ impl DrillCommand<'_> {
             };
             self.print(0, &format!("To restore the cluster, this {effect}."));
         }
-        Ok(self.args.yes || ask(&mut self.ui.borrow_mut(), "Continue?", "add `--yes` to continue without a prompt")?)
+        self.args.options.confirm(&mut self.ui.borrow_mut(), "Continue?", "add `--yes` to continue without a prompt")
     }
 
-    fn refuse(&self, refusal: DrillRefusal) -> Exit {
+    fn refuse(&self, refusal: DrillRefusal) -> Result<Exit, CliError> {
         let suggest = |next| self.cluster.arguments().suggest(next);
         let (because, details, hint) = match refusal {
             DrillRefusal::CannotFailOver(reasons) => {
@@ -210,13 +214,19 @@ impl DrillCommand<'_> {
             DrillRefusal::Impossible(reasons) => ("no scenario is possible:", reasons, None),
         };
         self.print(0, &format!("nothing was run, because {because}"));
-        for detail in details {
+        for detail in &details {
             self.print(2, &format!("- {detail}"));
         }
         if let Some(hint) = hint {
             self.ui.borrow_mut().hint(&hint);
         }
-        Exit::Blocked
+        // The only document of a real drill is its report.
+        if !self.args.options.dry_run && !self.args.clean {
+            return Ok(Exit::Blocked);
+        }
+        let message = format!("{because} {}", details.join("; "));
+        let outcome = ChangeOutcome::new(self.cluster.name(), Verdict::Blocked, message.trim_end());
+        print_if_json(&self.args.options, &mut self.ui.borrow_mut(), self.cluster, &outcome)
     }
 
     fn show(&self, event: &DrillEvent<'_>) {

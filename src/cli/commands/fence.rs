@@ -5,9 +5,11 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
-use super::apply::ask;
 use super::completions;
-use crate::cli::cluster::request::{RequestArgs, find_by_name, print_result, run_procedure, with_cluster};
+use crate::cli::change::{ChangeArgs, declined};
+use crate::cli::cluster::request::{
+    find_by_name, print_dry_run, print_result, run_procedure, run_request, with_cluster,
+};
 use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::model::{NodeName, Report, Request, ServiceStatus, Verdict};
 use crate::run::procedure::Procedure;
@@ -41,15 +43,12 @@ struct TestArgs {
     /// The node to fence
     #[arg(value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
     node: String,
-    /// Do not ask for confirmation
-    #[arg(short, long)]
-    yes: bool,
     #[command(flatten)]
-    options: RequestArgs,
+    options: ChangeArgs,
 }
 
 pub async fn run(args: &FenceArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
-    let FenceCommand::Test(TestArgs { node, yes, options }) = &args.command;
+    let FenceCommand::Test(TestArgs { node, options }) = &args.command;
     with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
         let node = find_by_name("node", node, cluster.spec().nodes.keys())?.clone();
         let status = cluster.status().await;
@@ -58,14 +57,20 @@ pub async fn run(args: &FenceArgs, ui: &mut Ui, global: &GlobalOptions) -> Resul
         let last_time = last.and_then(|event| event.at.clone());
         let name = format!("fence-test-{node}");
         let mut procedure = Procedure::open(cluster.state_folder(), &name, CONTINUES_WITHIN).map_err(CliError::new)?;
-        if has_fenced(&procedure, last_time.as_ref()) {
+        let continues = has_fenced(&procedure, last_time.as_ref());
+        if options.dry_run {
+            let stored = procedure.left().next().filter(|_| continues).cloned();
+            let request = stored.unwrap_or(Request::Fence(node, last_time));
+            let report = run_request(request, options, ui, cluster, interrupt).await?;
+            return print_dry_run(options, ui, cluster, &report.left, None);
+        }
+        if continues {
             let at = last_time.map(|time| format!(", which was fenced at {time}")).unwrap_or_default();
             ui.message(&format!("continuing the interrupted test of {node}{at}\n"));
         } else {
             let without_prompt = cluster.arguments().command(format_args!("fence test --yes {node}"));
-            if !yes && !confirm(ui, &node, &manager.services, &without_prompt)? {
-                ui.message("nothing was run\n");
-                return Ok(Exit::Differs);
+            if !confirm(options, ui, &node, &manager.services, &without_prompt)? {
+                return Ok(declined(ui));
             }
             procedure.set([Request::Fence(node.clone(), last_time)]).map_err(CliError::new)?;
         }
@@ -75,7 +80,7 @@ pub async fn run(args: &FenceArgs, ui: &mut Ui, global: &GlobalOptions) -> Resul
             measured = milliseconds(&save);
             Some(save)
         };
-        let report = run_procedure(&mut procedure, follow_up, options.timeout, (ui, cluster), interrupt).await?;
+        let report = run_procedure(&mut procedure, follow_up, options, (ui, cluster), interrupt).await?;
         let Some(report) = report else { return Ok(Exit::Success) };
         if measured.is_none() && report.verdict != Verdict::UpToDate {
             // Otherwise a later fencing would look like the one of this test.
@@ -85,7 +90,7 @@ pub async fn run(args: &FenceArgs, ui: &mut Ui, global: &GlobalOptions) -> Resul
             Some(took) => format!("{node} was fenced in {:.1} s and is back", took.as_secs_f64()),
             None => format!("{node} was fenced and is back, but this run did not fence it, so the duration is unknown"),
         };
-        print_result(ui, cluster, &report, &success)
+        print_result(options, ui, cluster, &report, &success)
     })
     .await
 }
@@ -109,7 +114,13 @@ fn milliseconds(request: &Request) -> Option<u64> {
     if let Request::Measured(_, ms) = request { Some(*ms) } else { None }
 }
 
-fn confirm(ui: &mut Ui, node: &NodeName, services: &[ServiceStatus], without_prompt: &str) -> Result<bool, CliError> {
+fn confirm(
+    options: &ChangeArgs,
+    ui: &mut Ui,
+    node: &NodeName,
+    services: &[ServiceStatus],
+    without_prompt: &str,
+) -> Result<bool, CliError> {
     let on_node = services.iter().filter(|service| service.owner.as_deref() == Some(node.as_str()));
     let names: Vec<&str> = on_node.map(|service| service.name.as_str()).collect();
     let impact = match names.len() {
@@ -117,5 +128,5 @@ fn confirm(ui: &mut Ui, node: &NodeName, services: &[ServiceStatus], without_pro
         _ => format!(" These services will move to another node: {}.", names.join(", ")),
     };
     let question = format!("{node} will be switched off and on again.{impact} Fence {node} now?");
-    ask(ui, &question, &format!("run `{without_prompt}` to fence the node without a prompt"))
+    options.confirm(ui, &question, &format!("run `{without_prompt}` to fence the node without a prompt"))
 }

@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 
-use crate::cli::cluster::request::{RequestArgs, print_result, run_request, with_cluster};
+use crate::cli::change::{ChangeArgs, declined};
+use crate::cli::cluster::request::{print_result, run_request, with_cluster};
 use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
 use crate::cli::spec_argument::SpecFileArg;
@@ -57,7 +58,7 @@ struct IssueArgs {
 #[derive(Debug, Subcommand)]
 enum RotatedKeys {
     /// Give each node new keys and certificates for TLS
-    Certificates(RequestArgs),
+    Certificates(ChangeArgs),
     /// Replace the certificate authority, which makes all its certificates invalid
     ///
     /// If there are clients outside the cluster, run it with `--prepare` first. Then give them new files with
@@ -67,10 +68,10 @@ enum RotatedKeys {
         #[arg(long)]
         prepare: bool,
         #[command(flatten)]
-        options: RequestArgs,
+        options: ChangeArgs,
     },
     /// Replace the key that encrypts the traffic of Corosync
-    Corosync(RequestArgs),
+    Corosync(ChangeArgs),
 }
 
 pub async fn run(args: &KeyArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
@@ -97,9 +98,20 @@ async fn rotate(keys: &RotatedKeys, ui: &mut Ui, global: &GlobalOptions) -> Resu
         }
         RotatedKeys::Corosync(options) => (Rotation::Corosync, options, "Corosync uses the new key"),
     };
+    let question = match rotation {
+        Rotation::Certificates => Some("Replace the keys and certificates of all nodes?"),
+        Rotation::PrepareAuthority => None,
+        Rotation::Authority => Some("Clients with files of the old authority lose access. Replace it?"),
+        Rotation::Corosync => Some("Replace the key of Corosync on all nodes?"),
+    };
     with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
-        let report = run_request(Request::Rotate(rotation), options.timeout, ui, cluster, interrupt).await?;
-        print_result(ui, cluster, &report, success)
+        if let Some(question) = question
+            && !options.confirm_on_terminal(ui, question)?
+        {
+            return Ok(declined(ui));
+        }
+        let report = run_request(Request::Rotate(rotation), options, ui, cluster, interrupt).await?;
+        print_result(options, ui, cluster, &report, success)
     })
     .await
 }

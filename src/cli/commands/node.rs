@@ -6,8 +6,9 @@ use clap_complete::engine::ArgValueCandidates;
 
 use super::completions;
 use super::update::{self, RebootArgs, UpdateArgs};
+use crate::cli::change::{ChangeArgs, declined};
 use crate::cli::cluster::prompts::{confirm_lost, confirm_off};
-use crate::cli::cluster::request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
+use crate::cli::cluster::request::{find_by_name, print_result, run_request, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::model::{Next, Request};
 use crate::view::Ui;
@@ -88,7 +89,7 @@ struct DrainArgs {
     #[arg(value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
     node: String,
     #[command(flatten)]
-    options: RequestArgs,
+    options: ChangeArgs,
 }
 
 #[derive(Debug, Args)]
@@ -100,7 +101,7 @@ struct ReplaceArgs {
     #[arg(long, value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
     lost: Vec<String>,
     #[command(flatten)]
-    options: RequestArgs,
+    options: ChangeArgs,
 }
 
 #[derive(Debug, Args)]
@@ -112,7 +113,7 @@ struct ConfirmOffArgs {
     #[arg(long, value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
     off: Vec<String>,
     #[command(flatten)]
-    options: RequestArgs,
+    options: ChangeArgs,
 }
 
 pub async fn run(args: &NodeArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
@@ -134,12 +135,11 @@ async fn run_for_one(command: &OneNodeCommand, ui: &mut Ui, global: &GlobalOptio
         let node = find_by_name("node", node, cluster.spec().nodes.keys().chain(retired))?.clone();
         let is_confirmed = match command {
             OneNodeCommand::Drain(_) | OneNodeCommand::Resume(_) => true,
-            OneNodeCommand::Replace(ReplaceArgs { lost, .. }) => confirm_lost(ui, &node, lost)?,
-            OneNodeCommand::ConfirmOff(ConfirmOffArgs { off, .. }) => confirm_off(ui, &node, off)?,
+            OneNodeCommand::Replace(ReplaceArgs { lost, .. }) => confirm_lost(options, ui, &node, lost)?,
+            OneNodeCommand::ConfirmOff(ConfirmOffArgs { off, .. }) => confirm_off(options, ui, &node, off)?,
         };
         if !is_confirmed {
-            ui.message("nothing was run\n");
-            return Ok(Exit::Differs);
+            return Ok(declined(ui));
         }
         let (request, success) = match command {
             OneNodeCommand::Drain(_) => {
@@ -156,13 +156,13 @@ async fn run_for_one(command: &OneNodeCommand, ui: &mut Ui, global: &GlobalOptio
             }
         };
         let is_resume = matches!(request, Request::Resume(_));
-        let report = run_request(request, options.timeout, ui, cluster, interrupt).await?;
+        let report = run_request(request, options, ui, cluster, interrupt).await?;
         let success = if is_resume && report.done.is_empty() {
             format!("{node} was not drained; nothing was changed")
         } else {
             success
         };
-        print_result(ui, cluster, &report, &success)
+        print_result(options, ui, cluster, &report, &success)
     })
     .await
 }

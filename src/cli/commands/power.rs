@@ -2,10 +2,10 @@
 
 use clap::{Args, Subcommand};
 
-use super::apply::ask;
-use crate::cli::cluster::request::{RequestArgs, print_result, run_request, with_cluster};
+use crate::cli::change::{ChangeArgs, declined};
+use crate::cli::cluster::request::{print_dry_run, print_if_json, print_result, run_request, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
-use crate::model::{Allow, Next, Request, Verdict};
+use crate::model::{Allow, ChangeOutcome, Next, Request, Verdict};
 use crate::run::cluster::Cluster;
 use crate::view::{Ui, plan_text};
 
@@ -44,28 +44,16 @@ enum ClusterCommand {
     ///
     /// If the nodes cannot have their old and new addresses at once, run `bricklayer cluster stop` before you change
     /// their network. If the command was interrupted, run it again to continue.
-    Readdress(ReaddressArgs),
-}
-
-#[derive(Debug, Args)]
-struct ReaddressArgs {
-    /// Do not ask for confirmation
-    #[arg(short, long)]
-    yes: bool,
-    #[command(flatten)]
-    options: RequestArgs,
+    Readdress(ChangeArgs),
 }
 
 #[derive(Debug, Args)]
 struct StopArgs {
-    /// Do not ask for confirmation
-    #[arg(short, long)]
-    yes: bool,
     /// Skip nodes that do not answer, and do not wait until the replicas are in sync
     #[arg(long)]
     degraded: bool,
     #[command(flatten)]
-    options: RequestArgs,
+    options: ChangeArgs,
 }
 
 #[derive(Debug, Args)]
@@ -74,40 +62,49 @@ struct StartArgs {
     #[arg(long)]
     degraded: bool,
     #[command(flatten)]
-    options: RequestArgs,
+    options: ChangeArgs,
 }
 
 pub async fn run(args: &ClusterArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
     let (ClusterCommand::Stop(StopArgs { options, .. })
     | ClusterCommand::Start(StartArgs { options, .. })
-    | ClusterCommand::Readdress(ReaddressArgs { options, .. })) = &args.command;
+    | ClusterCommand::Readdress(options)) = &args.command;
     with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
         let name = cluster.name().clone();
         let (request, success) = match &args.command {
             ClusterCommand::Stop(stop) => {
                 let request = Request::StopCluster { degraded: stop.degraded };
                 let command = if stop.degraded { "stop --yes --degraded" } else { "stop --yes" };
-                if !stop.yes
-                    && let Some(exit) = confirm(ui, cluster, request.clone(), ("Stop", command)).await?
-                {
+                if let Some(exit) = confirm(options, ui, cluster, request.clone(), ("Stop", command)).await? {
                     return Ok(exit);
                 }
                 let nodes = if stop.degraded { "the nodes that answer" } else { "all nodes" };
                 let start = cluster.arguments().suggest(Next::StartCluster);
                 (request, format!("{name} is stopped, and you can shut down {nodes}; run {start} to start it again"))
             }
-            ClusterCommand::Readdress(ReaddressArgs { yes, .. }) => {
-                if !yes
-                    && let Some(exit) = confirm(ui, cluster, Request::Readdress, ("Restart", "readdress --yes")).await?
+            ClusterCommand::Readdress(_) => {
+                if let Some(exit) =
+                    confirm(options, ui, cluster, Request::Readdress, ("Restart", "readdress --yes")).await?
                 {
                     return Ok(exit);
                 }
                 let success = format!("{name} is running with the addresses of the spec");
-                let report = run_request(Request::Readdress, options.timeout, ui, cluster, interrupt).await?;
-                if report.verdict != Verdict::UpToDate {
-                    return print_result(ui, cluster, &report, &success);
+                let report = run_request(Request::Readdress, options, ui, cluster, interrupt).await?;
+                if options.dry_run && report.verdict != Verdict::UpToDate {
+                    return print_dry_run(
+                        options,
+                        ui,
+                        cluster,
+                        &report.left,
+                        Some("start the cluster with the new addresses"),
+                    );
                 }
-                (Request::StartCluster { degraded: false }, success)
+                if report.verdict != Verdict::UpToDate {
+                    return print_result(options, ui, cluster, &report, &success);
+                }
+                let start = Request::StartCluster { degraded: false };
+                let report = report.followed_by(run_request(start, options, ui, cluster, interrupt).await?);
+                return print_result(options, ui, cluster, &report, &success);
             }
             ClusterCommand::Start(StartArgs { degraded: false, .. }) => {
                 (Request::StartCluster { degraded: false }, format!("{name} is running"))
@@ -117,34 +114,42 @@ pub async fn run(args: &ClusterArgs, ui: &mut Ui, global: &GlobalOptions) -> Res
                 (Request::StartCluster { degraded: true }, format!("{name} is running; {status} shows what it lacks"))
             }
         };
-        let report = run_request(request, options.timeout, ui, cluster, interrupt).await?;
-        print_result(ui, cluster, &report, &success)
+        let report = run_request(request, options, ui, cluster, interrupt).await?;
+        print_result(options, ui, cluster, &report, &success)
     })
     .await
 }
 
 /// Shows the plan and asks. `command` does the same without asking. Returns the exit code if the command ends here.
 async fn confirm(
+    options: &ChangeArgs,
     ui: &mut Ui,
     cluster: &mut dyn Cluster,
     request: Request,
     (verb, command): (&str, &str),
 ) -> Result<Option<Exit>, CliError> {
+    if !options.may_ask() {
+        return Ok(None);
+    }
     cluster.request(request);
     let plan = cluster.plan(&Allow::all()).await;
     if plan.is_empty() {
         return Ok(None);
     }
-    ui.data(&plan_text::request(&plan, cluster.label(), ui.data_style()))?;
+    let shown = plan_text::request(&plan, cluster.label(), ui.data_style());
+    options.show(ui, &shown)?;
     if !plan.can_proceed() {
-        return Ok(Some(Exit::Blocked));
+        return print_if_json(options, ui, cluster, &ChangeOutcome::of_plan(&plan)).map(Some);
     }
     let without_prompt = cluster.arguments().command(format_args!("cluster {command}"));
     let question = format!("{verb} all services and daemons of {}?", cluster.name());
     ui.message("\n");
-    if ask(ui, &question, &format!("run `{without_prompt}` to {} the cluster without a prompt", verb.to_lowercase()))? {
+    if options.confirm(
+        ui,
+        &question,
+        &format!("run `{without_prompt}` to {} the cluster without a prompt", verb.to_lowercase()),
+    )? {
         return Ok(None);
     }
-    ui.message("nothing was run\n");
-    Ok(Some(Exit::Differs))
+    Ok(Some(declined(ui)))
 }

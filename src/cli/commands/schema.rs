@@ -25,6 +25,8 @@ enum SchemaFormat {
     Plan,
     /// The output of `apply -o json`
     Report,
+    /// The output of dry runs, and of commands such as `node drain`, with `-o json`
+    Outcome,
     /// The output of `status -o json`
     Status,
     /// The output of `status --history -o json`
@@ -50,6 +52,7 @@ pub fn run(args: &SchemaArgs, ui: &mut Ui) -> Result<Exit, CliError> {
         SchemaFormat::Cluster => spec::SCHEMA,
         SchemaFormat::Plan => include_str!("../../../schemas/plan.json"),
         SchemaFormat::Report => include_str!("../../../schemas/report.json"),
+        SchemaFormat::Outcome => include_str!("../../../schemas/outcome.json"),
         SchemaFormat::Status => include_str!("../../../schemas/status.json"),
         SchemaFormat::History => include_str!("../../../schemas/history.json"),
         SchemaFormat::Services => include_str!("../../../schemas/services.json"),

@@ -6,11 +6,11 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
-use super::apply::parse_duration;
 use super::completions;
 use crate::cli::cluster::request::find_by_name;
 use crate::cli::cluster::specs::{read, single_spec};
 use crate::cli::cluster::{simulation, state_folder};
+use crate::cli::options::parse_duration;
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::desired::TransportSpec;

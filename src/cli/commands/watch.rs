@@ -8,14 +8,16 @@ use std::time::Duration;
 use clap::Args;
 use jiff::Timestamp;
 
-use super::apply::{AllowedRisk, allow, parse_duration};
+use super::apply::{AllowedRisk, allow};
+use crate::cli::change::{ChangeArgs, declined, time_limit};
 use crate::cli::cluster::session::{OpenCluster, random};
-use crate::cli::spec_argument::SpecFileArg;
+use crate::cli::options::parse_duration;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::input::STANDARD_INPUT;
 use crate::model::SecretRef;
 use crate::run::cluster::Cluster;
 use crate::transport::read_secret;
+use crate::view::Ui;
 use crate::watch::{self, Requests, SystemTriggers, WatchSettings};
 
 /// Keep clusters up to date: check them regularly, and correct what differs from the specs
@@ -35,14 +37,15 @@ Examples:
 
 Exit codes:
   0  Stopped by SIGTERM or Ctrl-C
-  1  Error")]
+  1  Error
+  2  The question about `--allow destructive` was declined")]
+#[command(mut_arg("timeout", time_limit("10m", "End each attempt to change a cluster after this time")))]
+#[command(mut_arg("dry_run", |arg| arg.help("Only log what differs, and change nothing")))]
+#[command(mut_arg("output", |arg| arg.help("With `json`, the same as `--log-format json`").hide_possible_values(true)))]
 pub struct WatchArgs {
     /// How often to check each cluster, at most once per second
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_interval)]
     interval: Duration,
-    /// Only log what differs, and change nothing
-    #[arg(long)]
-    dry_run: bool,
     /// How many clusters to check, and how many to change, at the same time
     ///
     /// So that unreachable clusters delay no others, a check stops counting after one second. It does not count at all
@@ -70,7 +73,7 @@ pub struct WatchArgs {
     #[arg(long, value_name = "COMMAND")]
     on_change: Option<String>,
     #[command(flatten)]
-    path: SpecFileArg,
+    pub options: ChangeArgs,
 }
 
 fn parse_interval(text: &str) -> Result<Duration, String> {
@@ -81,14 +84,18 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
 }
 
 /// Watches the specs at the path until SIGTERM or Ctrl-C.
-pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliError> {
-    if args.path.as_os_str() == STANDARD_INPUT {
+pub async fn run(args: &WatchArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
+    if args.options.path.as_os_str() == STANDARD_INPUT {
         return Err(CliError::new("`watch` reads its specs again and again, so it needs a file instead of `-`"));
+    }
+    let question = "Delete data whenever a spec requires it, without asking again?";
+    if args.allow.contains(&AllowedRisk::Destructive) && !args.options.confirm_on_terminal(ui, question)? {
+        return Ok(declined(ui));
     }
     let interrupt = Interrupt::listen()?;
     let _deferred = interrupt.defer();
-    let mut triggers =
-        SystemTriggers::of(&args.path).map_err(|error| CliError::new(format!("cannot listen for signals: {error}")))?;
+    let mut triggers = SystemTriggers::of(&args.options.path)
+        .map_err(|error| CliError::new(format!("cannot listen for signals: {error}")))?;
     let mut requests = match args.listen {
         Some(address) => listen(address, args.token_file.as_deref()).await?,
         None => Requests::none(),
@@ -96,7 +103,8 @@ pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliEr
     let settings = WatchSettings {
         interval: args.interval,
         allow: allow(&args.allow),
-        dry_run: args.dry_run,
+        dry_run: args.options.dry_run,
+        timeout: args.options.timeout,
         parallel: args.parallel,
         seed: random(),
         now: Timestamp::now,
@@ -107,7 +115,7 @@ pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliEr
     let open = |file: &Path, spec| -> Result<Box<dyn Cluster>, String> {
         Ok(Box::new(OpenCluster::new(spec, file, state_dir).map_err(|error| error.to_string())?))
     };
-    watch::run(&args.path, &settings, &open, &mut triggers, &mut requests, interrupt.stop()).await?;
+    watch::run(&args.options.path, &settings, &open, &mut triggers, &mut requests, interrupt.stop()).await?;
     Ok(Exit::Success)
 }
 

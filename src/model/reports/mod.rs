@@ -7,6 +7,7 @@ pub(crate) mod explanation;
 pub(crate) mod failover;
 pub(crate) mod history;
 pub(crate) mod import;
+pub(crate) mod outcome;
 pub(crate) mod phases;
 pub(crate) mod run;
 pub(crate) mod runbook;

@@ -106,6 +106,11 @@ pub struct Report {
 }
 
 impl Report {
+    /// One report for this run and the `next` one.
+    pub fn followed_by(self, next: Self) -> Self {
+        Self { done: [self.done, next.done].concat(), took: self.took + next.took, ..next }
+    }
+
     /// Why the run did not finish: its first failed or blocked step, or else the time limit.
     #[must_use]
     pub fn obstacle(&self) -> &str {

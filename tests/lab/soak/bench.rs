@@ -34,6 +34,10 @@ fn a_benchmark_of_a_database_leaves_nothing_behind_even_if_it_is_interrupted() {
     lab.bricklayer(&["bench", SERVICE, &spec]).exits(1).prints("cannot ask for confirmation");
     lab.bricklayer(&["bench", SERVICE, &spec, "--yes", "--size=100GB"]).exits(1).prints("space on the volume");
     lab.bricklayer(&["bench", SERVICE, &spec, "--yes", "--clients=90"]).exits(1).prints("free connections");
+    lab.bricklayer(&["bench", SERVICE, &spec, "--size=15MB", "--dry-run"]).exits(2).prints("would measure");
+    assert_nothing_is_left(&lab);
+    lab.bricklayer(&["bench", SERVICE, &spec, "--yes", "--size=15MB", "--timeout=5s"]).exits(2);
+    assert_nothing_is_left(&lab);
 
     let started = || lab.psql(VIP, "select pg_postmaster_start_time()");
     let first_start = started();
@@ -69,6 +73,8 @@ fn a_benchmark_of_a_database_leaves_nothing_behind_even_if_it_is_interrupted() {
     assert_nothing_is_left(&lab);
 
     lab.sh("node02", "mkdir /glvol00/bricklayer-bench");
+    lab.bricklayer(&["bench", "--clean", "--dry-run", "-ojson", SERVICE, &spec]).exits(2).prints("dryRun");
+    assert!(lab.sh("node02", "ls /glvol00").contains("bricklayer-bench"));
     lab.bricklayer(&["bench", "--clean", SERVICE, &spec]).exits(0);
     assert_eq!(lab.sh("node02", "ls /glvol00").trim(), "brick");
 }

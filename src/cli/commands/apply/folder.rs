@@ -8,10 +8,11 @@ use std::time::Instant;
 
 use futures::stream::{self, Stream, StreamExt};
 
-use super::{ApplyArgs, Consent, allow, apply_with, ask, caption, report_without_run};
+use super::{ApplyArgs, Consent, allow, apply_with, caption, report_without_run};
+use crate::cli::change::declined;
 use crate::cli::cluster::session::OpenCluster;
 use crate::cli::cluster::specs::{read_with_secrets, refuse_duplicate};
-use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
+use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::model::Approval;
 use crate::run::cluster::Cluster;
 use crate::spec;
@@ -57,7 +58,7 @@ async fn apply_all(
     clusters: Vec<Box<dyn Cluster>>,
     interrupt: &Interrupt,
 ) -> Result<Exit, CliError> {
-    if args.yes {
+    if args.options.yes {
         let consent = Consent { without_question: true, steps: None };
         return change(args, ui, clusters.into_iter().map(|cluster| (cluster, consent.clone())), interrupt).await;
     }
@@ -79,9 +80,8 @@ async fn apply_all(
         return Ok(worst);
     }
     let question = format!("Apply these plans to {}?", count(approved.len(), "cluster"));
-    if !ask(ui, &question, "review the plans, then run the command with `--yes`")? {
-        ui.message("nothing was run\n");
-        return Ok(Exit::Differs);
+    if !args.options.confirm(ui, &question, "review the plans, then run the command with `--yes`")? {
+        return Ok(declined(ui));
     }
     Ok(worst.max(change(args, ui, approved, interrupt).await?))
 }
@@ -102,13 +102,10 @@ async fn plan(args: &ApplyArgs, ui: &mut Ui, mut cluster: Box<dyn Cluster>) -> R
     if !plan.can_proceed() {
         let label = cluster.label();
         cluster.close().await;
-        let exit = report_without_run(args.output, ui, plan, label, &shown, started.elapsed())?;
+        let exit = report_without_run(args.options.output, ui, plan, label, &shown, started.elapsed())?;
         return Ok(Planned::Done(exit));
     }
-    match args.output {
-        OutputFormat::Human => ui.data(&shown)?,
-        OutputFormat::Json => ui.message(&shown),
-    }
+    args.options.show(ui, &shown)?;
     Ok(Planned::Ready(cluster, Approval::of(&plan)))
 }
 
@@ -162,7 +159,7 @@ mod tests {
     use std::num::NonZeroUsize;
 
     use super::*;
-    use crate::cli::commands::apply::tests::{args, fake_cluster};
+    use crate::cli::commands::apply::tests::{args, fake_cluster, with_yes};
     use crate::model::{ClusterName, Verdict};
     use crate::view::plan_text::tests::plan_with_every_step_type;
     use crate::view::testing;
@@ -190,12 +187,12 @@ mod tests {
 
     #[tokio::test]
     async fn after_a_failure_no_other_cluster_starts_unless_the_user_wants_to_keep_going() {
-        let (exit, out, err) = apply_four(ApplyArgs { yes: true, ..args() }, None).await;
+        let (exit, out, err) = apply_four(with_yes(), None).await;
         assert_eq!((exit, ran(&out)), (Ok(Exit::Error), vec!["c1", "c2"]), "{out}");
         assert!(err.contains("not started after the failure: 2 clusters"), "{err}");
         for parallel in [1, 3] {
             let parallel = NonZeroUsize::new(parallel).unwrap();
-            let (exit, out, _) = apply_four(ApplyArgs { yes: true, keep_going: true, parallel, ..args() }, None).await;
+            let (exit, out, _) = apply_four(ApplyArgs { keep_going: true, parallel, ..with_yes() }, None).await;
             assert_eq!((exit, ran(&out)), (Ok(Exit::Error), vec!["c1", "c2", "c3", "c4"]), "{out}");
         }
     }

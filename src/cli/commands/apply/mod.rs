@@ -2,7 +2,6 @@
 
 mod folder;
 
-use std::io;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -10,9 +9,9 @@ use std::time::{Duration, Instant};
 use clap::{Args, ValueEnum};
 
 use super::plan::{self, PlanArgs, caption};
+use crate::cli::change::ChangeArgs;
 use crate::cli::cluster::session::for_each_cluster;
 use crate::cli::cluster::specs::{self, read_with_secrets, refuse_several};
-use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat, saved_plan};
 use crate::model::{Allow, Approval, Next, Plan, Report, Risk, Subject, SubjectKind, Verb, Verdict, Work, shell_word};
 use crate::run::cluster::{ApplyRun, Cluster};
@@ -43,15 +42,11 @@ Exit codes:
   2  Not finished: the time limit was reached, the run was interrupted, or more
      steps need your approval
   3  Only blocked changes remain. Each is printed with its reason.")]
+#[command(mut_arg("yes", |arg| arg.alias("auto-approve").long_help(
+    "Do not ask for approval. Required without a terminal\n\n\
+     Without `--plan`, this also approves steps that turn out to be necessary later."
+)))]
 pub struct ApplyArgs {
-    /// Do not ask for approval. Required without a terminal
-    ///
-    /// Without `--plan`, this also approves steps that turn out to be necessary later.
-    #[arg(short, long, alias = "auto-approve")]
-    yes: bool,
-    /// Only show the plan, as `bricklayer plan` does
-    #[arg(long, conflicts_with = "plan")]
-    dry_run: bool,
     /// Also run steps with these risks, separated by commas
     #[arg(long, value_name = "RISKS", value_delimiter = ',')]
     allow: Vec<AllowedRisk>,
@@ -59,22 +54,16 @@ pub struct ApplyArgs {
     ///
     /// If the current plan differs from the saved one, nothing runs. With a plan from another version of bricklayer,
     /// safe steps also install the scripts and packages of this version.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", conflicts_with = "dry_run")]
     plan: Option<PathBuf>,
-    /// End the run after this time, also if a command still runs
-    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_duration)]
-    timeout: Duration,
     /// How many clusters of a folder to change at the same time
     #[arg(long, value_name = "N", default_value = "8")]
     parallel: NonZeroUsize,
     /// Also start the other clusters of a folder after one of them has failed
     #[arg(long)]
     keep_going: bool,
-    /// The format of the report
-    #[arg(short, long, value_name = "FORMAT", default_value = "human")]
-    output: OutputFormat,
     #[command(flatten)]
-    path: SpecFileArg,
+    options: ChangeArgs,
 }
 
 /// A risk that needs permission.
@@ -94,13 +83,6 @@ pub fn allow(risks: &[AllowedRisk]) -> Allow {
     Allow(risks.iter().map(risk).collect())
 }
 
-/// Parses a duration such as `30s`, `10m` or `1h 30m`.
-pub fn parse_duration(text: &str) -> Result<Duration, String> {
-    let duration: jiff::SignedDuration =
-        text.parse().map_err(|_| "expected a duration such as `30s`, `10m` or `1h30m`".to_owned())?;
-    duration.try_into().map_err(|_| "a duration cannot be negative".to_owned())
-}
-
 /// The user's approval for one `apply`: whether to prompt, and which steps may run.
 #[derive(Clone, Debug, Default)]
 struct Consent {
@@ -112,18 +94,18 @@ struct Consent {
 
 /// Applies the specs at the path.
 pub async fn run(args: &ApplyArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
-    if args.dry_run {
-        return plan::run(&PlanArgs::dry_run(args.output, args.path.clone()), ui, global).await;
+    if args.options.dry_run {
+        return plan::run(&PlanArgs::dry_run(args.options.output, args.options.path.clone()), ui, global).await;
     }
     if args.plan.is_some() {
-        refuse_several(&args.path, "--plan")?;
+        refuse_several(&args.options.path, "--plan")?;
     }
     let interrupt = Interrupt::listen()?;
-    if spec::list(&args.path)?.specs.len() > 1 {
-        let files = specs::files(ui, &args.path)?;
+    if spec::list(&args.options.path)?.specs.len() > 1 {
+        let files = specs::files(ui, &args.options.path)?;
         return folder::run(args, ui, &files, global, &interrupt).await;
     }
-    for_each_cluster(ui, &args.path, global, read_with_secrets, async |ui, cluster| {
+    for_each_cluster(ui, &args.options.path, global, read_with_secrets, async |ui, cluster| {
         apply(args, ui, cluster, &interrupt).await
     })
     .await
@@ -140,7 +122,7 @@ async fn apply(
         Some(file) => Some(saved_plan::approve(file, cluster, ui).await?),
         None => None,
     };
-    apply_with(args, Consent { without_question: args.yes, steps }, ui, cluster, interrupt).await
+    apply_with(args, Consent { without_question: args.options.yes, steps }, ui, cluster, interrupt).await
 }
 
 /// Plans and applies the changes of one cluster. Asks for approval of each plan, unless `consent` already gives it.
@@ -163,7 +145,7 @@ async fn apply_with(
         let label = cluster.label();
         if !plan.can_proceed() {
             let shown = plan_text::plan(&plan, &caption(cluster), ui.data_style());
-            return report_without_run(args.output, ui, plan, label, &shown, started.elapsed());
+            return report_without_run(args.options.output, ui, plan, label, &shown, started.elapsed());
         }
         // With `--yes`, the steps follow at once.
         let shown = if without_question {
@@ -171,31 +153,29 @@ async fn apply_with(
         } else {
             plan_text::plan(&plan, &caption(cluster), ui.data_style()) + "\n"
         };
-        match args.output {
-            OutputFormat::Human => ui.data(&shown)?,
-            OutputFormat::Json => ui.message(&shown),
-        }
+        args.options.show(ui, &shown)?;
         if !without_question && !ask_for_approval(args, ui, &plan, cluster)? {
             ui.message(rejected);
             return Ok(Exit::Differs);
         }
         // `--yes` without `--plan` also approves steps that the plan does not show yet.
         let approval = approved.clone().or_else(|| (!without_question).then(|| Approval::of(&plan)));
-        let steps_to = if args.output == OutputFormat::Human { StepStream::Data } else { StepStream::Messages };
+        let steps_to = if args.options.output == OutputFormat::Human { StepStream::Data } else { StepStream::Messages };
         let progress = RunView::on(ui, steps_to);
-        let report = apply_with_progress(args.timeout, (ui, progress), cluster, (&allow, approval), interrupt).await?;
-        print_report(args.output, ui, &report, label)?;
+        let report =
+            apply_with_progress(args.options.timeout, (ui, progress), cluster, (&allow, approval), interrupt).await?;
+        print_report(args.options.output, ui, &report, label)?;
         let has_waited = plan.steps.iter().any(|step| matches!(step.work, Work::Wait(_)));
-        if has_waited && args.output == OutputFormat::Human && report.verdict == Verdict::UpToDate {
+        if has_waited && args.options.output == OutputFormat::Human && report.verdict == Verdict::UpToDate {
             print_recent_outages(ui, cluster, report.took).await?;
         }
-        if args.output == OutputFormat::Human && is_first_deployment(cluster, &report) {
+        if args.options.output == OutputFormat::Human && is_first_deployment(cluster, &report) {
             suggest_experiments(ui, cluster).await;
         }
         if report.verdict != Verdict::Unfinished || !report.left.needs_approval() || interrupt.is_requested() {
             return Ok(exit_for(report.verdict));
         }
-        if approved.is_some() || args.output == OutputFormat::Json {
+        if approved.is_some() || args.options.output == OutputFormat::Json {
             ui.hint(&format!(
                 "run {} to review and approve the remaining steps",
                 cluster.arguments().suggest(Next::Apply)
@@ -321,19 +301,7 @@ fn ask_for_approval(args: &ApplyArgs, ui: &mut Ui, plan: &Plan, cluster: &dyn Cl
     let allow = if allow.is_empty() { String::new() } else { format!(" --allow {}", allow.join(",")) };
     let saved = args.plan.as_ref().map(|file| format!(" --plan {}", shell_word(file))).unwrap_or_default();
     let command = cluster.arguments().command(format_args!("apply --yes{allow}{saved}"));
-    ask(ui, &question, &format!("review the plan, then run `{command}`"))
-}
-
-/// Asks a yes-or-no question. Without a terminal, returns an error with `hint`, which names the option to use instead.
-pub(crate) fn ask(ui: &mut Ui, question: &str, hint: &str) -> Result<bool, CliError> {
-    require_answer(ui.ask(question), hint)
-}
-
-/// Returns the answer to a prompt. Without a terminal, returns an error with `hint`.
-pub(crate) fn require_answer(answer: io::Result<Option<bool>>, hint: &str) -> Result<bool, CliError> {
-    answer
-        .map_err(|error| CliError::new(format!("cannot read the answer: {error}")))?
-        .ok_or_else(|| CliError::new("cannot ask for confirmation without a terminal; nothing was run").hint(hint))
+    args.options.confirm(ui, &question, &format!("review the plan, then run `{command}`"))
 }
 
 pub(crate) fn exit_for(verdict: Verdict) -> Exit {
@@ -353,18 +321,17 @@ mod tests {
     use crate::view::plan_text::tests::plan_with_every_step_type;
     use crate::view::testing;
 
+    fn options() -> ChangeArgs {
+        let timeout = Duration::from_secs(600);
+        ChangeArgs { yes: false, dry_run: false, timeout, output: OutputFormat::Human, path: "db.yaml".into() }
+    }
+
     pub(crate) fn args() -> ApplyArgs {
-        ApplyArgs {
-            yes: false,
-            dry_run: false,
-            allow: vec![],
-            plan: None,
-            timeout: Duration::from_secs(600),
-            parallel: NonZeroUsize::MIN,
-            keep_going: false,
-            output: OutputFormat::Human,
-            path: "".into(),
-        }
+        ApplyArgs { allow: vec![], plan: None, parallel: NonZeroUsize::MIN, keep_going: false, options: options() }
+    }
+
+    pub(crate) fn with_yes() -> ApplyArgs {
+        ApplyArgs { options: ChangeArgs { yes: true, ..options() }, ..args() }
     }
 
     pub(crate) fn fake_cluster(plan: Plan) -> FakeCluster {
@@ -391,7 +358,7 @@ mod tests {
         assert_eq!((exit, runs), (Ok(Exit::Differs), 0));
         let (exit, runs, _) = apply_plan(&args(), Some("y\n"), plan_with_every_step_type()).await;
         assert_eq!((exit, runs), (Ok(Exit::Success), 1));
-        let (exit, runs, _) = apply_plan(&ApplyArgs { yes: true, ..args() }, None, plan_with_every_step_type()).await;
+        let (exit, runs, _) = apply_plan(&with_yes(), None, plan_with_every_step_type()).await;
         assert_eq!((exit, runs), (Ok(Exit::Success), 1));
     }
 
@@ -403,7 +370,8 @@ mod tests {
         assert_eq!((exit, runs), (Ok(Exit::Blocked), 0));
         assert!(output.contains("node03 cannot be reached"), "{output}");
         plan.steps.clear();
-        let (exit, runs, output) = apply_plan(&ApplyArgs { output: OutputFormat::Json, ..args() }, None, plan).await;
+        let options = ChangeArgs { output: OutputFormat::Json, ..options() };
+        let (exit, runs, output) = apply_plan(&ApplyArgs { options, ..args() }, None, plan).await;
         assert_eq!((exit, runs), (Ok(Exit::Success), 0));
         assert!(output.contains(r#""verdict": "upToDate""#), "{output}");
     }
@@ -413,7 +381,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("a.plan");
         std::fs::write(&file, Document::of_plan(&plan_with_every_step_type(), None).text()).unwrap();
-        let args = ApplyArgs { yes: true, plan: Some(file), ..args() };
+        let args = ApplyArgs { plan: Some(file), ..with_yes() };
         let (exit, runs, _) = apply_plan(&args, None, plan_with_every_step_type()).await;
         assert_eq!((exit, runs), (Ok(Exit::Success), 1));
         let mut other = plan_with_every_step_type();
@@ -438,18 +406,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("a.plan");
         std::fs::write(&file, Document::of_plan(&plan_with_every_step_type(), None).text()).unwrap();
-        let saved = ApplyArgs { yes: true, plan: Some(file), path: "db.yaml".into(), ..args() };
+        let saved = ApplyArgs { plan: Some(file), ..with_yes() };
         let (runs, err) = apply_repeatedly(&saved, None).await;
         assert!(runs == 1 && err.contains("hint: run `bricklayer apply db.yaml` to review"), "{err}");
-        let (runs, err) = apply_repeatedly(&ApplyArgs { yes: true, ..args() }, None).await;
+        let (runs, err) = apply_repeatedly(&with_yes(), None).await;
         assert!(runs == 1 && !err.contains("hint"), "{err}");
-    }
-
-    #[test]
-    fn a_duration_has_units_and_is_not_negative() {
-        assert_eq!(parse_duration("10m"), Ok(Duration::from_secs(600)));
-        assert_eq!(parse_duration("1h 30m"), Ok(Duration::from_secs(5400)));
-        assert!(["-1s", "soon", ""].iter().all(|text| parse_duration(text).is_err()));
     }
 
     #[test]

@@ -4,13 +4,11 @@ mod outcome;
 mod restore;
 mod time;
 
-use std::time::Duration;
-
 use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
-use super::apply::parse_duration;
 use super::completions;
+use crate::cli::change::{ChangeArgs, time_limit};
 use crate::cli::cluster::request::find_by_name;
 use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
@@ -21,7 +19,7 @@ use crate::model::{BackupList, BackupTask, RepositoryContents};
 use crate::run::cluster::Cluster;
 use crate::view::json::Document;
 use crate::view::{Ui, backups};
-use outcome::{BackupCommand, catalog};
+use outcome::{BackupCommand, Ending, catalog};
 
 /// List, make, verify and restore backups
 #[derive(Debug, Args)]
@@ -64,30 +62,30 @@ struct BackupOutput {
 }
 
 #[derive(Debug, Args)]
+#[command(mut_arg("timeout", time_limit("24h", "Stop waiting after this time. A job that has begun goes on")))]
 struct BackupTarget {
     /// The name of the backup in the spec
     #[arg(value_name = "NAME", add = ArgValueCandidates::new(completions::backups))]
     name: String,
-    /// Stop waiting after this time. A job that has begun goes on
-    #[arg(long, value_name = "TIME", default_value = "24h", value_parser = parse_duration)]
-    timeout: Duration,
     #[command(flatten)]
-    common: BackupOutput,
+    options: ChangeArgs,
 }
 
 pub async fn run(args: &BackupArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
-    let (common, target) = match &args.command {
-        BackupSubcommand::List(common) => (common, None),
+    let (path, output, target) = match &args.command {
+        BackupSubcommand::List(BackupOutput { output, path }) => (path, *output, None),
         BackupSubcommand::Run(target)
         | BackupSubcommand::Verify(target)
         | BackupSubcommand::Clean(target)
-        | BackupSubcommand::Restore(restore::RestoreArgs { target, .. }) => (&target.common, Some(target)),
+        | BackupSubcommand::Restore(restore::RestoreArgs { target, .. }) => {
+            (&target.options.path, target.options.output, Some(target))
+        }
     };
-    let file = single_spec(ui, &common.path)?;
+    let file = single_spec(ui, path)?;
     let mut cluster = open(ui, &file, global)?;
     let exit = match target {
         Some(target) => run_task(&args.command, target, ui, &mut cluster).await,
-        None => list(common.output, ui, &cluster).await,
+        None => list(output, ui, &cluster).await,
     };
     cluster.close().await;
     exit
@@ -100,14 +98,15 @@ async fn run_task(
     cluster: &mut OpenCluster,
 ) -> Result<Exit, CliError> {
     let name = find_by_name("backup", &target.name, cluster.spec().backups.keys())?.clone();
-    let mut command = BackupCommand { ui, cluster, name, timeout: target.timeout, interrupt: Interrupt::listen()? };
+    let mut command = BackupCommand { ui, cluster, name, options: &target.options, interrupt: Interrupt::listen()? };
     let ending = match subcommand {
         BackupSubcommand::Restore(args) => restore::run(args, &mut command).await?,
         BackupSubcommand::Verify(_) => command.request(BackupTask::Verify).await?,
+        BackupSubcommand::Clean(_) if !command.confirm("Delete the restored copy?")? => Ending::declined(),
         BackupSubcommand::Clean(_) => command.request(BackupTask::Clean).await?.saying("no restored copy is left"),
         BackupSubcommand::Run(_) | BackupSubcommand::List(_) => command.request(BackupTask::Run).await?,
     };
-    command.print(ending, target.common.output)
+    command.print(ending)
 }
 
 async fn list(output: OutputFormat, ui: &mut Ui, cluster: &OpenCluster) -> Result<Exit, CliError> {

@@ -1,8 +1,7 @@
 //! Runs the requests of a command below `backup`, and reports how they ended.
 
-use std::time::Duration;
-
-use crate::cli::cluster::request::run_request;
+use crate::cli::change::ChangeArgs;
+use crate::cli::cluster::request::{print_dry_run, print_if_json, run_request};
 use crate::cli::cluster::session::{OpenCluster, random};
 use crate::cli::commands::apply::exit_for;
 use crate::cli::{CliError, Exit, Interrupt, OutputFormat};
@@ -10,8 +9,8 @@ use crate::features::backups::report::{JobState, NodeReport, RestoreState};
 use crate::features::backups::state::BackupState;
 use crate::features::backups::{Job, program};
 use crate::model::{
-    BackupName, BackupOutcome, BackupRequest, BackupTask, Cause, Next, NodeName, Observed, Report, Request,
-    UnknownReason, Verdict, Work,
+    BackupName, BackupOutcome, BackupRequest, BackupTask, Cause, ChangeOutcome, Next, NodeName, Observed, Plan, Report,
+    Request, UnknownReason, Verdict, Work,
 };
 use crate::run::cluster::Cluster;
 use crate::view::json::Document;
@@ -21,7 +20,7 @@ pub(super) struct BackupCommand<'a> {
     pub(super) ui: &'a mut Ui,
     pub(super) cluster: &'a mut OpenCluster,
     pub(super) name: BackupName,
-    pub(super) timeout: Duration,
+    pub(super) options: &'a ChangeArgs,
     pub(super) interrupt: Interrupt,
 }
 
@@ -33,11 +32,18 @@ pub(super) struct Ending {
     pub(super) hint: Option<String>,
     pub(super) node: Option<NodeName>,
     pub(super) folder: Option<String>,
+    /// The plan of a dry run, and what the command would do after it.
+    pub(super) plan: Option<Box<Plan>>,
+    pub(super) then: Option<&'static str>,
 }
 
 impl Ending {
     pub(super) fn new(exit: Exit, message: impl Into<String>, hint: impl Into<String>) -> Self {
         Self { exit, message: message.into(), hint: Some(hint.into()), ..Self::default() }
+    }
+
+    pub(super) fn declined() -> Self {
+        Self { exit: Exit::Differs, message: "nothing was run".to_owned(), ..Self::default() }
     }
 
     /// Replaces the message of a success.
@@ -64,6 +70,10 @@ impl BackupCommand<'_> {
         Job::named(self.cluster.spec(), &self.name).expect("a valid spec has the source of each backup")
     }
 
+    pub(super) fn confirm(&mut self, question: &str) -> Result<bool, CliError> {
+        self.options.confirm_on_terminal(self.ui, question)
+    }
+
     /// Only a query with the id of a job reads the restore from the volume. No job has the id 0.
     pub(super) async fn unfinished_restore(&self) -> Option<RestoreState> {
         let job = self.job();
@@ -81,7 +91,14 @@ impl BackupCommand<'_> {
         let id = format!("{:016x}", random());
         let is_swap = task == BackupTask::Swap;
         let request = Request::Backup(BackupRequest { backup: self.name.clone(), task, id: id.clone() });
-        let report = run_request(request, self.timeout, self.ui, self.cluster, &self.interrupt).await?;
+        let report = run_request(request, self.options, self.ui, self.cluster, &self.interrupt).await?;
+        if self.options.dry_run {
+            return Ok(Ending {
+                exit: exit_for(report.verdict),
+                plan: Some(Box::new(report.left)),
+                ..Ending::default()
+            });
+        }
         if report.verdict != Verdict::UpToDate {
             // The only job of a swap removes the old data. To continue then would restore again, and lose new writes.
             if is_swap && self.has_working_job(&id).await {
@@ -100,10 +117,19 @@ impl BackupCommand<'_> {
         Ok(Ending { message: message.unwrap_or_else(|| "done".to_owned()), node, ..Ending::default() })
     }
 
-    pub(super) fn print(&mut self, ending: Ending, output: OutputFormat) -> Result<Exit, CliError> {
-        let Ending { exit, message, hint, node, folder } = ending;
+    pub(super) fn print(&mut self, ending: Ending) -> Result<Exit, CliError> {
+        let Ending { exit, message, hint, node, folder, plan, then } = ending;
+        if let Some(plan) = plan {
+            return print_dry_run(self.options, self.ui, self.cluster, &plan, then);
+        }
+        if self.options.dry_run {
+            self.ui.error(&message, hint.as_slice());
+            let verdict = if exit == Exit::Blocked { Verdict::Blocked } else { Verdict::Failed };
+            let refusal = ChangeOutcome::new(self.cluster.name(), verdict, message);
+            return print_if_json(self.options, self.ui, self.cluster, &refusal);
+        }
         let completed = exit == Exit::Success;
-        if output == OutputFormat::Json {
+        if self.options.output == OutputFormat::Json {
             let (cluster, backup) = (self.cluster.name().clone(), self.name.clone());
             let outcome = BackupOutcome { cluster, backup, completed, message, hint, node, folder };
             self.ui.data(&Document::new(&outcome, self.cluster.label()).text())?;

@@ -42,7 +42,8 @@ pub(super) struct RestoreArgs {
 }
 
 pub(super) async fn run(args: &RestoreArgs, command: &mut BackupCommand<'_>) -> Result<Ending, CliError> {
-    let is_allowed = args.allow.contains(&AllowedRisk::Destructive);
+    // Like `plan`, a dry run also shows the steps that need `--allow`.
+    let is_allowed = command.options.dry_run || args.allow.contains(&AllowedRisk::Destructive);
     let begun = command.unfinished_restore().await;
     let Some(typed) = args.to else { return cancel(command, begun.as_ref(), is_allowed).await };
     if args.only.is_some() && command.job().database.is_some() {
@@ -72,7 +73,13 @@ pub(super) async fn run(args: &RestoreArgs, command: &mut BackupCommand<'_>) -> 
         let message = "nothing was restored, because that needs `--allow destructive`";
         return Ok(Ending::new(Exit::Blocked, message, format!("run {again}")));
     }
+    if !command.confirm("Replace the current data?")? {
+        return Ok(Ending::declined());
+    }
     let staged = command.request(BackupTask::Stage(to)).await?;
+    if command.options.dry_run {
+        return Ok(Ending { then: Some("replace the current data, which needs `--allow destructive`"), ..staged });
+    }
     let cancel = command.cluster.arguments().suggest(Next::CancelRestore(&command.name));
     let unfinished = Some(format!("to continue, run {again}; to go back to the old data, run {cancel}"));
     match staged.exit {
@@ -177,6 +184,9 @@ async fn cancel(
         let message = format!("cancelling a restore needs `--allow destructive`, because {loss}");
         let again = command.cluster.arguments().suggest(Next::CancelRestore(&command.name));
         return Ok(Ending::new(Exit::Blocked, message, format!("run {again}")));
+    }
+    if !command.confirm("Discard the restored data, and all changes to it?")? {
+        return Ok(Ending::declined());
     }
     Ok(command.request(BackupTask::Cancel).await?.saying("no unfinished restore is left"))
 }

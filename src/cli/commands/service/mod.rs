@@ -7,7 +7,8 @@ use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
 use super::completions;
-use crate::cli::cluster::request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
+use crate::cli::change::{ChangeArgs, declined};
+use crate::cli::cluster::request::{find_by_name, print_dry_run, print_result, run_request, with_cluster};
 use crate::cli::cluster::session::for_each_cluster;
 use crate::cli::cluster::specs::read;
 use crate::cli::spec_argument::SpecFileArg;
@@ -93,7 +94,7 @@ struct ServiceTarget {
     #[arg(value_name = "NAME", add = ArgValueCandidates::new(completions::services))]
     name: String,
     #[command(flatten)]
-    options: RequestArgs,
+    options: ChangeArgs,
 }
 
 #[derive(Debug, Args)]
@@ -153,15 +154,6 @@ async fn run_command(command: &ServiceRequest, ui: &mut Ui, global: &GlobalOptio
     | ServiceRequest::Unfreeze(service)
     | ServiceRequest::Forget(service)) = command;
     let ServiceTarget { name, options } = service;
-    if let ServiceRequest::Relocate(RelocateArgs { to: None, .. }) = command
-        && !options.path.exists()
-        && options.path.extension().is_none()
-    {
-        // `pcs resource move` has the node there.
-        let typed = options.path.display();
-        let hint = format!("to move the service to a node, write `--to {typed}`");
-        return Err(CliError::new(format!("there is no spec `{typed}`")).hint(hint));
-    }
     with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
         let name = match command {
             // This service is no longer in the spec.
@@ -179,9 +171,8 @@ async fn run_command(command: &ServiceRequest, ui: &mut Ui, global: &GlobalOptio
             ServiceRequest::Forget(_) => Request::Forget(name.clone()),
             ServiceRequest::Recover(RecoverArgs { from, off, discard, .. }) => {
                 let from = find_by_name("node", from, cluster.spec().nodes.keys())?.clone();
-                if !recover_prompt::confirm(ui, cluster, (&name, &from), (off, discard)).await? {
-                    ui.message("nothing was run\n");
-                    return Ok(Exit::Differs);
+                if !recover_prompt::confirm(options, ui, cluster, (&name, &from), (off, discard)).await? {
+                    return Ok(declined(ui));
                 }
                 Request::Recover(name.clone(), from)
             }
@@ -193,12 +184,20 @@ async fn run_command(command: &ServiceRequest, ui: &mut Ui, global: &GlobalOptio
                 Request::Relocate(name.clone(), to)
             }
         };
-        let report = run_request(request, options.timeout, ui, cluster, interrupt).await?;
+        let report = run_request(request.clone(), options, ui, cluster, interrupt).await?;
+        if options.dry_run {
+            // The plan of a relocation has only its constraint.
+            let then = match request {
+                Request::Relocate(_, to) if !report.left.is_empty() => Some(format!("move service {name} to {to}")),
+                _ => None,
+            };
+            return print_dry_run(options, ui, cluster, &report.left, then.as_deref());
+        }
         let result = match command {
             ServiceRequest::Forget(_) => format!("service {name}: keeps running, and bricklayer no longer manages it"),
             _ => describe(&cluster.status().await, &name),
         };
-        print_result(ui, cluster, &report, &result)
+        print_result(options, ui, cluster, &report, &result)
     })
     .await
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use crate::cli::CliError;
+use crate::cli::change::ChangeArgs;
 use crate::cli::cluster::prompts::{confirm_discard, confirm_off};
 use crate::desired::{Spec, Volume};
 use crate::model::{BrickStatus, MemberPhase, NodeName, ServiceName, Status, VolumeName};
@@ -13,6 +14,7 @@ use crate::view::Ui;
 /// Returns whether the user has confirmed every node whose replica is discarded, at a prompt or on the command line
 /// (`off` and `discard`).
 pub async fn confirm(
+    options: &ChangeArgs,
     ui: &mut Ui,
     cluster: &mut dyn Cluster,
     (service, from): (&ServiceName, &NodeName),
@@ -24,9 +26,9 @@ pub async fn confirm(
     for node in other_nodes(cluster.spec(), service, from) {
         let may_be_on = has_no_current_replica(&status, &volumes) && !off.iter().any(|name| name == node.as_str());
         let is_confirmed = if may_be_on || is_split_brain(&status, &volumes, &node, from) {
-            confirm_discard(ui, &node, discard)
+            confirm_discard(options, ui, &node, discard)
         } else {
-            confirm_off(ui, &node, off)
+            confirm_off(options, ui, &node, off)
         };
         if !is_confirmed? {
             return Ok(false);

@@ -11,13 +11,14 @@ use std::time::Duration;
 use clap::Args;
 use clap_complete::engine::ArgValueCandidates;
 
-use super::apply::{ask, exit_for, parse_duration};
 use super::completions;
-use crate::cli::cluster::request::{find_by_name, run_request, with_cluster};
+use crate::cli::change::{ChangeArgs, declined, time_limit};
+use crate::cli::cluster::request::{find_by_name, print_if_json, print_outcome, run_request, with_cluster};
 use crate::cli::cluster::session::random;
-use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
-use crate::model::{Allow, Cause, Next, NodeName, NodeTurn, Plan, Request, ServiceName, Status, Verdict, Work};
+use crate::model::{
+    Allow, Cause, ChangeOutcome, Done, Next, NodeName, NodeTurn, Plan, Request, ServiceName, Status, Verdict, Work,
+};
 use crate::run::cluster::Cluster;
 use crate::run::procedure::Procedure;
 use crate::view::{Ui, apply_report, count, plan_text};
@@ -25,19 +26,16 @@ use crate::view::{Ui, apply_report, count, plan_text};
 /// For how long an interrupted run is continued. A later one begins again, because there may be newer updates.
 const CONTINUES_WITHIN: Duration = Duration::from_secs(24 * 3600);
 
+const TIMEOUT_HELP: &str = "End the run if one node needs longer than this to update and reboot, or to heal";
+
 #[derive(Debug, Args)]
+#[command(mut_arg("timeout", time_limit("1h", TIMEOUT_HELP)))]
 pub struct RebootArgs {
     /// Take only these nodes, separated by commas
     #[arg(long, value_name = "NODES", value_delimiter = ',', add = ArgValueCandidates::new(completions::nodes))]
     only: Vec<String>,
-    /// Do not ask for confirmation
-    #[arg(short, long)]
-    yes: bool,
-    /// End the run if one node needs longer than this to update and reboot, or to heal
-    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_duration)]
-    timeout: Duration,
     #[command(flatten)]
-    path: SpecFileArg,
+    options: ChangeArgs,
 }
 
 #[derive(Debug, Args)]
@@ -55,10 +53,10 @@ pub async fn run(
     ui: &mut Ui,
     global: &GlobalOptions,
 ) -> Result<Exit, CliError> {
-    with_cluster(ui, &args.path, global, async |ui, cluster, interrupt| {
+    with_cluster(ui, &args.options.path, global, async |ui, cluster, interrupt| {
         let procedure = Procedure::open(cluster.state_folder(), "node-update", CONTINUES_WITHIN);
         let (procedure, status) = (procedure.map_err(CliError::new)?, cluster.status().await);
-        Rollout { ui, cluster, interrupt, args, command, procedure, status }.run().await
+        Rollout { ui, cluster, interrupt, args, command, procedure, status, done: Vec::new() }.run().await
     })
     .await
 }
@@ -72,6 +70,7 @@ struct Rollout<'a> {
     procedure: Procedure,
     /// The status before the current turn.
     status: Status,
+    done: Vec<Done>,
 }
 
 impl Rollout<'_> {
@@ -80,16 +79,21 @@ impl Rollout<'_> {
         let first = self.plan(Request::Update(turns[0].clone())).await;
         let is_in_service = self.is_drained(&turns[0].node) == Some(false) && !first.is_empty();
         let has_begun = self.stored_turns().next().is_some_and(|turn| turn.node == turns[0].node) && !is_in_service;
-        if !has_begun && let Some(exit) = self.refuse(&turns).await? {
-            return Ok(exit);
+        if !has_begun && let Some(refusal) = self.refuse(&turns).await? {
+            return self.end(refusal);
         }
         if first.blocked().any(|step| matches!(&step.work, Work::Blocked(it) if it.cause == Cause::Failed)) {
             self.print(&format!("the update has failed on {}, and will run again", turns[0].node))?;
             turns[0].id = new_id();
         }
-        if !self.confirm(&turns, continues)? {
-            self.ui.message("nothing was run\n");
-            return Ok(Exit::Differs);
+        let actions = self.announce(&turns, continues)?;
+        let options = &self.args.options;
+        if options.dry_run {
+            let outcome = ChangeOutcome::of_actions(self.cluster.name(), actions);
+            return print_outcome(options, self.ui, self.cluster, &outcome);
+        }
+        if !options.confirm(self.ui, "Begin now?", "add `--yes` to begin without a prompt")? {
+            return Ok(declined(self.ui));
         }
         if !continues {
             self.store(Vec::new(), &turns)?;
@@ -97,20 +101,25 @@ impl Rollout<'_> {
         for (index, turn) in turns.iter().enumerate() {
             let position = turn.nodes.len() - turns.len() + index + 1;
             self.ui.message(&format!("\n{} ({position} of {})\n", turn.node, turn.nodes.len()));
-            let exit = self.take_turn(&turns[index..], index == 0 && has_begun).await?;
-            if exit != Exit::Success {
+            if let Some(outcome) = self.take_turn(&turns[index..], index == 0 && has_begun).await? {
                 let later = list(turns[index + 1..].iter().map(|turn| &turn.node));
                 let later = if later.is_empty() { later } else { format!(", before {later}") };
                 self.print(&format!("stopped at {}{later}; the same command continues from here", turn.node))?;
-                return Ok(exit);
+                return self.end(outcome);
             }
         }
         let done = if self.command.is_some() { "updated and rebooted" } else { "rebooted" };
         self.ui.message("\n");
         let state =
             if self.status.because.is_empty() { "the cluster is healthy" } else { &self.status.because.join("; ") };
-        self.print(&format!("{done} {}; {state}", list(turns[0].nodes.iter())))?;
-        Ok(Exit::Success)
+        let message = format!("{done} {}; {state}", list(turns[0].nodes.iter()));
+        self.print(&message)?;
+        let outcome = ChangeOutcome::new(self.cluster.name(), Verdict::UpToDate, message);
+        self.end(outcome)
+    }
+
+    fn end(self, outcome: ChangeOutcome) -> Result<Exit, CliError> {
+        print_if_json(&self.args.options, self.ui, self.cluster, &ChangeOutcome { done: self.done, ..outcome })
     }
 
     fn stored_turns(&self) -> impl Iterator<Item = &NodeTurn> {
@@ -153,44 +162,48 @@ impl Rollout<'_> {
         self.cluster.plan(&Allow::all()).await
     }
 
-    /// Prints why not all nodes can take their turn, and returns the exit code for that.
-    async fn refuse(&mut self, turns: &[NodeTurn]) -> Result<Option<Exit>, CliError> {
+    /// Prints why not all nodes can take their turn, and returns that outcome.
+    async fn refuse(&mut self, turns: &[NodeTurn]) -> Result<Option<ChangeOutcome>, CliError> {
         let problems = health::problems(&self.status);
         if !problems.is_empty() {
-            self.print_surprises("nothing was run, because the cluster is not healthy:", &problems)?;
-            return Ok(Some(Exit::Blocked));
+            return self.print_surprises("nothing was run, because the cluster is not healthy:", &problems).map(Some);
         }
         for turn in turns {
             let plan = self.plan(Request::Drain(turn.node.clone())).await;
             if plan.blocked().next().is_some() {
-                self.ui.data(&plan_text::request(&plan, self.cluster.label(), self.ui.data_style()))?;
-                return Ok(Some(Exit::Blocked));
+                self.show(&plan_text::request(&plan, self.cluster.label(), self.ui.data_style()))?;
+                let because = plan.first_obstacle().unwrap_or_default();
+                let refusal = ChangeOutcome::new(self.cluster.name(), Verdict::Blocked, because);
+                return Ok(Some(ChangeOutcome { left: Some(plan), ..refusal }));
             }
         }
         Ok(None)
     }
 
-    /// Shows the plan, and asks unless `--yes` is given.
-    fn confirm(&mut self, turns: &[NodeTurn], continues: bool) -> Result<bool, CliError> {
+    /// Shows what will happen to each node, and returns these lines.
+    fn announce(&mut self, turns: &[NodeTurn], continues: bool) -> Result<Vec<String>, CliError> {
         let name = plan_text::heading(self.cluster.name().as_str(), self.cluster.label());
         let action = if self.command.is_some() { "update" } else { "reboot" };
         let begin = if continues { "continue to " } else { "" };
         self.print(&format!("{name}: {begin}{action} {}, one at a time", count(turns.len(), "node")))?;
+        let mut lines = Vec::new();
         for (number, turn) in (1..).zip(turns) {
             let services: Vec<_> =
                 order::services_on(&self.status, &turn.node).into_iter().map(ServiceName::as_str).collect();
             let moves = if services.is_empty() { String::new() } else { format!("move {}, ", services.join(", ")) };
             let update = if self.command.is_some() { "update, " } else { "" };
-            self.print(&format!("{number}. {}: {moves}drain, {update}reboot, heal, resume", turn.node))?;
+            let line = format!("{}: {moves}drain, {update}reboot, heal, resume", turn.node);
+            self.print(&format!("{number}. {line}"))?;
+            lines.push(line);
         }
         if let Some(command) = self.command {
             self.print(&format!("The update is `{command}`."))?;
         }
-        Ok(self.args.yes || ask(self.ui, "Begin now?", "add `--yes` to begin without a prompt")?)
+        Ok(lines)
     }
 
-    /// Takes the first of the `turns` that are left.
-    async fn take_turn(&mut self, turns: &[NodeTurn], has_begun: bool) -> Result<Exit, CliError> {
+    /// Takes the first of the `turns` that are left. Returns an outcome if the run stops there.
+    async fn take_turn(&mut self, turns: &[NodeTurn], has_begun: bool) -> Result<Option<ChangeOutcome>, CliError> {
         let node = &turns[0].node;
         let waiting: Vec<NodeName> = turns.iter().map(|turn| turn.node.clone()).collect();
         // An interrupted relocation comes first, because it has left a constraint.
@@ -202,12 +215,13 @@ impl Rollout<'_> {
         self.store(moves.clone(), turns)?;
         for request in moves.into_iter().chain([Request::Update(turns[0].clone()), Request::Resume(node.clone())]) {
             let is_move = matches!(request, Request::Relocate(..));
-            let report = run_request(request, self.args.timeout, self.ui, self.cluster, self.interrupt).await?;
+            let report = run_request(request, &self.args.options, self.ui, self.cluster, self.interrupt).await?;
+            self.done.extend_from_slice(&report.done);
             // A service that would fail back is not relocated. The drain moves it.
             let is_skipped = is_move && report.verdict == Verdict::Blocked && report.done.is_empty();
             if report.verdict != Verdict::UpToDate && !is_skipped {
-                self.ui.data(&apply_report::report(&report, self.cluster.label(), self.ui.data_style()))?;
-                return Ok(exit_for(report.verdict));
+                self.show(&apply_report::report(&report, self.cluster.label(), self.ui.data_style()))?;
+                return Ok(Some(ChangeOutcome::of_run(&report, "")));
             }
             if is_move {
                 self.procedure.complete_first().map_err(CliError::new)?;
@@ -217,22 +231,26 @@ impl Rollout<'_> {
         let status = health::settled_status(self.cluster, self.interrupt).await;
         let surprises = health::surprises(&self.status, &status);
         if !surprises.is_empty() {
-            self.print_surprises(&format!("{node} is back, but something is wrong:"), &surprises)?;
-            return Ok(Exit::Blocked);
+            return self.print_surprises(&format!("{node} is back, but something is wrong:"), &surprises).map(Some);
         }
         self.status = status;
         self.procedure.complete_first().map_err(CliError::new)?;
-        Ok(Exit::Success)
+        Ok(None)
     }
 
     fn print(&mut self, sentence: &str) -> Result<(), CliError> {
-        Ok(self.ui.data(&apply_report::result(sentence, self.ui.data_style()))?)
+        self.show(&apply_report::result(sentence, self.ui.data_style()))
     }
 
-    fn print_surprises(&mut self, heading: &str, surprises: &[String]) -> Result<(), CliError> {
+    fn show(&mut self, text: &str) -> Result<(), CliError> {
+        self.args.options.show(self.ui, text)
+    }
+
+    fn print_surprises(&mut self, heading: &str, surprises: &[String]) -> Result<ChangeOutcome, CliError> {
         self.print(heading)?;
         surprises.iter().try_for_each(|surprise| self.print(&format!("- {surprise}")))?;
-        self.print(&format!("hint: {} shows what can be repaired", self.cluster.arguments().suggest(Next::Plan)))
+        self.print(&format!("hint: {} shows what can be repaired", self.cluster.arguments().suggest(Next::Plan)))?;
+        Ok(ChangeOutcome::new(self.cluster.name(), Verdict::Blocked, format!("{heading} {}", surprises.join("; "))))
     }
 }
 

@@ -6,7 +6,8 @@ use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 
 use super::completions;
-use crate::cli::cluster::request::{RequestArgs, find_by_name, print_result, run_request, with_cluster};
+use crate::cli::change::ChangeArgs;
+use crate::cli::cluster::request::{find_by_name, print_result, run_request, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::model::{Request, Verdict};
 use crate::view::Ui;
@@ -42,7 +43,7 @@ struct NamedVolume {
     #[arg(value_name = "NAME", add = ArgValueCandidates::new(completions::volumes))]
     name: String,
     #[command(flatten)]
-    options: RequestArgs,
+    options: ChangeArgs,
 }
 
 pub async fn run(args: &VolumeArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
@@ -53,15 +54,15 @@ pub async fn run(args: &VolumeArgs, ui: &mut Ui, global: &GlobalOptions) -> Resu
     with_cluster(ui, &options.path, global, async |ui, cluster, interrupt| {
         let name = find_by_name("volume", name, cluster.spec().volumes.keys())?.clone();
         if let VolumeCommand::Heal(_) = args.command {
-            let report = run_request(Request::Heal(name.clone()), options.timeout, ui, cluster, interrupt).await?;
-            return print_result(ui, cluster, &report, &format!("volume {name}: nothing left to heal"));
+            let report = run_request(Request::Heal(name.clone()), options, ui, cluster, interrupt).await?;
+            return print_result(options, ui, cluster, &report, &format!("volume {name}: nothing left to heal"));
         }
-        let mut report = run_request(Request::Rebalance(name.clone()), options.timeout, ui, cluster, interrupt).await?;
+        let mut report = run_request(Request::Rebalance(name.clone()), options, ui, cluster, interrupt).await?;
         if report.verdict == Verdict::UpToDate {
-            report =
-                run_request(Request::AwaitRebalance(name.clone()), options.timeout, ui, cluster, interrupt).await?;
+            let wait = run_request(Request::AwaitRebalance(name.clone()), options, ui, cluster, interrupt).await?;
+            report = report.followed_by(wait);
         }
-        print_result(ui, cluster, &report, &format!("volume {name}: the rebalance is complete"))
+        print_result(options, ui, cluster, &report, &format!("volume {name}: the rebalance is complete"))
     })
     .await
 }

@@ -5,17 +5,17 @@ use std::time::Duration;
 use clap::Args;
 use clap_complete::engine::ArgValueCandidates;
 
-use crate::cli::cluster::request::find_by_name;
+use crate::cli::change::{ChangeArgs, declined, time_limit};
+use crate::cli::cluster::request::{find_by_name, print_actions, print_outcome};
 use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
 use crate::cli::commands::completions;
-use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::desired::{Brick, Volume};
 use crate::features::verify::program;
 use crate::features::verify::spec::ReadRate;
 use crate::features::verify::state::{VerifyJob, VerifyPhase, VerifyState, comparing_node};
-use crate::model::{AbsPath, Next, NodeName, VerifyReport, VolumeName, human_size};
+use crate::model::{AbsPath, ChangeOutcome, Next, NodeName, Verdict, VerifyReport, VolumeName, human_size};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
@@ -36,7 +36,8 @@ Examples:
 Exit codes:
   0  No difference was found
   1  Error, or no result, as during a heal
-  2  The replicas differ, or the command was interrupted")]
+  2  The replicas differ, or the command was interrupted or has timed out")]
+#[command(mut_arg("timeout", time_limit("none", "Stop waiting for a comparison or repair after this time")))]
 pub struct VerifyArgs {
     /// The name of the volume
     #[arg(value_name = "NAME", add = ArgValueCandidates::new(completions::volumes))]
@@ -59,16 +60,13 @@ pub struct VerifyArgs {
     /// The folder for the saved versions, on that node
     #[arg(long, value_name = "FOLDER", requires = "repair", default_value = "/var/lib/bricklayer/saved")]
     save_to: String,
-    /// The output format
-    #[arg(short, long, value_name = "FORMAT", default_value = "human")]
-    output: OutputFormat,
     #[command(flatten)]
-    path: SpecFileArg,
+    options: ChangeArgs,
 }
 
 pub async fn run(args: &VerifyArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
     let interrupt = Interrupt::listen()?;
-    let file = single_spec(ui, &args.path)?;
+    let file = single_spec(ui, &args.options.path)?;
     let mut cluster = open(ui, &file, global)?;
     let volumes = &cluster.spec().volumes;
     let name = find_by_name("volume", &args.name, volumes.keys())?;
@@ -91,17 +89,37 @@ impl VerifyCommand<'_> {
         let node = comparing_node(self.volume);
         let node = node.ok_or_else(|| CliError::new(format!("volume {name} has no replicas to compare")))?;
         let last = self.state(node).await?;
-        let saved = if args.repair { self.repair(ui).await? } else { None };
+        let repair = if args.repair { Some(self.repair_job().await?) } else { None };
+        if args.options.dry_run && !args.last {
+            let repair = repair.map(|(source, _)| format!("save the files that differ, and repair them from {source}"));
+            let actions = repair.into_iter().chain([format!("compare the replicas of volume {name} on {node}")]);
+            return print_actions(&args.options, ui, cluster, actions.collect());
+        }
+        let mut saved = None;
+        if let Some((source, words)) = repair {
+            let question = format!("Replace the files that differ with their versions on {source}?");
+            if !args.options.confirm_on_terminal(ui, &question)? {
+                return Ok(declined(ui));
+            }
+            let Some(state) = self.job(ui, &source, &words).await? else {
+                return self.timed_out(ui, &format!("the repair continues on {source}"), "");
+            };
+            saved = state.job.and_then(|job| job.saved).map(|folder| format!("{source}:{folder}"));
+        }
         let state = if args.last {
-            last
+            Some(last)
         } else {
             self.job(ui, node, &[]).await.map_err(|it| with_saved(it, saved.as_deref()))?
+        };
+        let Some(state) = state else {
+            let saved = saved.map(|saved| format!(", and the old versions are in {saved}")).unwrap_or_default();
+            return self.timed_out(ui, &format!("the comparison continues on {node}{saved}"), " --last");
         };
         let verification = state.result.unwrap_or(Err("does not exist")).map_err(|why| {
             CliError::new(format!("the last comparison of volume {name} {why}")).hint(format!("run {}", self.again("")))
         })?;
         let report = VerifyReport { cluster: cluster.name().clone(), volume: name.clone(), saved, verification };
-        ui.data(&match args.output {
+        ui.data(&match args.options.output {
             OutputFormat::Json => Document::new(&report, cluster.label()).text(),
             OutputFormat::Human => verification::report(&report, ui.data_style()),
         })?;
@@ -117,12 +135,17 @@ impl VerifyCommand<'_> {
         Ok(Exit::Differs)
     }
 
-    /// Returns where the versions were saved.
-    async fn repair(&self, ui: &mut Ui) -> Result<Option<String>, CliError> {
+    fn timed_out(&self, ui: &mut Ui, state: &str, flags: &str) -> Result<Exit, CliError> {
+        let message = format!("not finished yet: {state}; later, run {}", self.again(flags));
+        let outcome = ChangeOutcome::new(self.cluster.name(), Verdict::Unfinished, message);
+        print_outcome(&self.args.options, ui, self.cluster, &outcome)
+    }
+
+    /// The node that makes the repair, and the arguments of its job.
+    async fn repair_job(&self) -> Result<(NodeName, Vec<String>), CliError> {
         let folder = AbsPath::as_typed(&self.args.save_to).map_err(CliError::new)?;
         let (source, hosts) = self.cluster.query(|cx| self.source(cx)).await?;
-        let state = self.job(ui, &source, &[vec![folder.to_string()], hosts].concat()).await?;
-        Ok(state.job.and_then(|job| job.saved).map(|folder| format!("{source}:{folder}")))
+        Ok((source, [vec![folder.to_string()], hosts].concat()))
     }
 
     /// The node whose replica stays, and the host names of its bricks.
@@ -150,8 +173,8 @@ impl VerifyCommand<'_> {
         Ok((first.node.clone(), own.iter().map(|brick| gluster.host(cx.spec, name, brick)).collect()))
     }
 
-    /// Starts a job, and prints its progress until it has succeeded.
-    async fn job(&self, ui: &mut Ui, node: &NodeName, repair: &[String]) -> Result<VerifyState, CliError> {
+    /// Starts a job, and prints its progress until it has succeeded. Returns `None` at the time limit.
+    async fn job(&self, ui: &mut Ui, node: &NodeName, repair: &[String]) -> Result<Option<VerifyState>, CliError> {
         let rate = self.args.rate.or(self.volume.verify.as_ref().and_then(|it| it.rate)).unwrap_or_default();
         let journal = self.cluster.journal()?;
         let reconciler = self.cluster.reconciler(&journal, Duration::ZERO, self.interrupt.stop());
@@ -164,14 +187,15 @@ impl VerifyCommand<'_> {
         started.map_err(|error| self.no_result(&error))?;
         let task = if repair.is_empty() { "comparing the replicas on" } else { "repairing the replicas from" };
         ui.message(&format!("{task} {node}, which continues after Ctrl-C\n"));
+        let deadline = reconciler.transport.now() + self.args.options.timeout;
         let mut polls = 0;
-        loop {
+        while reconciler.transport.now() < deadline {
             let state = self.state(node).await?;
             polls += 1;
             match &state.job {
                 Some(job) if state.is_running && polls % POLLS_PER_LINE == 0 => ui.message(&progress(job)),
                 _ if state.is_running => {}
-                Some(VerifyJob { phase: VerifyPhase::Done, .. }) => return Ok(state),
+                Some(VerifyJob { phase: VerifyPhase::Done, .. }) => return Ok(Some(state)),
                 Some(VerifyJob { failure: Some(failure), saved, phase, .. }) => {
                     let saved =
                         saved.as_ref().filter(|_| *phase != VerifyPhase::Saving).map(|it| format!("{node}:{it}"));
@@ -184,6 +208,7 @@ impl VerifyCommand<'_> {
             }
             reconciler.transport.wait(POLL).await;
         }
+        Ok(None)
     }
 
     async fn state(&self, node: &NodeName) -> Result<VerifyState, CliError> {
