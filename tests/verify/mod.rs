@@ -71,7 +71,7 @@ fn a_difference_degrades_the_cluster_until_it_is_repaired() {
     cluster.run("simulate pass 2m", 0, "");
     cluster.run("status", 2, "the replicas of volume v differ");
     cluster.run("volume verify v --repair", 1, "--repair --from a");
-    cluster.run("volume verify v --repair --from b", 2, "most replicas");
+    cluster.run("volume verify v --repair --from b", 2, "if two replicas agree");
     cluster.run("volume verify v --repair --from c", 0, "c:/var/lib/bricklayer/saved/v-");
     cluster.run("status", 0, "no differences");
     for (text, message) in [("{", "is damaged"), (r#"{"formatVersion": 2}"#, "newer version")] {
