@@ -57,7 +57,7 @@ const CASES: &[Case] = &[
     ("node drain node01", "outcome", |_| ()),
     ("node resume node02", "outcome", |it| it.prepare(&["node drain node02"])),
     ("node replace node02 --lost node02", "outcome", |it| {
-        it.prepare(&["simulate reinstall node02", "simulate pass 1m"])
+        it.prepare(&["simulate reinstall node02", "simulate pass 1m"]);
     }),
     ("node confirm-off node02 --off node02", "outcome", Folder::lose_node02_in_an_outage),
     ("node update --run true --only node02", "outcome", |_| ()),
