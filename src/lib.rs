@@ -23,4 +23,5 @@ pub mod transport;
 mod view;
 mod watch;
 
+pub use features::lockstep::program as lockstep_program;
 pub use import::{SecretFiles, from_files as import_files};

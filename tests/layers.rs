@@ -10,8 +10,6 @@ use std::path::Path;
 
 use module_graph::{Segments, Sources, production};
 
-const FEATURES: &str = "features";
-
 /// For each layer, the layers that it may use.
 type Layers = BTreeMap<String, BTreeSet<String>>;
 
@@ -68,10 +66,8 @@ fn circles(dependencies: &BTreeMap<Segments, BTreeSet<Segments>>) -> BTreeSet<BT
     reachable.iter().map(circle).filter(|circle: &BTreeSet<_>| !circle.is_empty()).collect()
 }
 
-/// The list of the features is left out. All layers use it, and through it the features, which use all layers.
 fn dependencies(sources: &Sources) -> BTreeMap<Segments, BTreeSet<Segments>> {
-    let modules = sources.modules().filter(|module| **module != [FEATURES]);
-    modules.map(|module| (module.clone(), sources.dependencies(module))).collect()
+    sources.modules().map(|module| (module.clone(), sources.dependencies(module))).collect()
 }
 
 #[track_caller]
@@ -114,9 +110,7 @@ fn the_drawing_has_every_layer_and_no_unused_arrow() {
 
 #[test]
 fn no_layer_uses_itself_through_others() {
-    let mut layers = drawn(&map());
-    layers.remove(FEATURES);
-    for (layer, reached) in reachable(&layers) {
+    for (layer, reached) in reachable(&drawn(&map())) {
         assert!(!reached.contains(&layer), "the drawing has a circle through {layer}");
     }
 }
@@ -143,17 +137,45 @@ fn no_planners_depend_on_each_other() {
     assert_no_circle(&planners, 0);
 }
 
-/// `bench` runs `pgbench`, and rgmanager has an agent of its own for the server.
+/// The other users are the lists of the resource types and of the features, and two features with code for this server.
 #[test]
 fn generic_code_does_not_use_postgresql() {
     let sources = Sources::read("src");
-    let is_generic = |module: &&Segments| module.first().is_none_or(|it| it != FEATURES && it != "bench");
+    let is_generic = |module: &&Segments| !module.iter().any(|segment| segment == "postgresql");
     let uses_it = |module: &&Segments| {
         let is_its_path = |path: &Segments| path.iter().any(|segment| segment == "postgresql");
         sources.paths(module).iter().any(is_its_path) || sources.body(module).contains("Resource::Postgresql")
     };
     let files: Vec<&str> = sources.modules().filter(is_generic).filter(uses_it).map(|it| sources.file(it)).collect();
-    assert!(files.is_empty(), "add a method to `Feature` or `ResourceType` for {files:?}");
+    let others = [
+        "src/desired/resources/mod.rs",
+        "src/features/mod.rs",
+        "src/features/rgmanager/export/elements.rs",
+        "src/features/supervisor/mod.rs",
+    ];
+    assert_eq!(files, others, "use a trait of `DatabaseRole`");
+}
+
+/// A feature that implements a role but is missing in its list would compile, and do nothing.
+#[test]
+fn each_feature_is_in_the_lists_of_its_roles() {
+    let sources = Sources::read("src");
+    let lists = sources.body(&["features".to_owned()]);
+    let tables = sources.modules().filter(|module| module.len() == 2 && module[1] == "roles");
+    let fields = tables.flat_map(|module| sources.body(module).lines()).filter_map(|line| {
+        let (field, kind) = line.trim().strip_prefix("pub(crate) ")?.split_once(": ")?;
+        let role = if kind == "Planners," { "Planner" } else { kind.split_once("dyn ")?.1.strip_suffix("],")? };
+        Some((role, lists.split_once(&format!(" {field}: &["))?.1.split_once(']')?.0))
+    });
+    let fields: Vec<(&str, &str)> = fields.collect();
+    assert!(fields.len() > 10, "the tables have another form now");
+    let features = sources.modules().filter(|module| module.first().is_some_and(|it| it == "features"));
+    let lines = features.flat_map(|module| sources.body(module).lines());
+    for (role, feature) in lines.filter_map(|line| line.strip_prefix("impl ")?.strip_suffix(" {")?.split_once(" for "))
+    {
+        let listed: String = fields.iter().filter(|(it, _)| *it == role).map(|(_, list)| *list).collect();
+        assert!(listed.is_empty() || listed.contains(feature), "src/features/mod.rs lacks {feature} as {role}");
+    }
 }
 
 #[test]

@@ -56,11 +56,14 @@ pub(super) fn advice(setup: &BenchSetup, volume: &Volume, results: &[Comparison]
     let is_limit = |limit| results.iter().any(|result| result.limit == limit);
     let mut advice: Vec<String> =
         setup.suggested_settings.iter().cloned().chain(profile_advice(setup, volume)).collect();
-    let cache = setup.testbed.capacity.shared_buffers;
+    let cache = setup.testbed.capacity.cache_size;
     let is_slow = |result: &Comparison| result.workload == Workload::ReadAfterWrites && result.ratio < AS_FAST_AS_LOCAL;
-    if setup.size_mib > cache && results.iter().any(is_slow) {
+    if let Some(setting) = setup.testbed.server.as_ref().map(|server| server.cache_setting)
+        && setup.size_mib > cache
+        && results.iter().any(is_slow)
+    {
         advice.push(format!(
-            "if your application often uses more than {cache} MiB of data, raise `shared_buffers` in `settings`"
+            "if your application often uses more than {cache} MiB of data, raise `{setting}` in `settings`"
         ));
     }
     if is_limit(Bottleneck::Network) {
@@ -77,9 +80,9 @@ fn profile_advice(setup: &BenchSetup, volume: &Volume) -> Option<String> {
     let has = |(option, value): &(&str, &str)| {
         options.get(*option).is_some_and(|configured| gluster_options::same(option, configured, value))
     };
-    if setup.testbed.server.is_some() {
-        let advice = format!("write `profile: postgresql` for volume {name}, which makes commits faster");
-        return (!gluster_options::POSTGRESQL.iter().all(has)).then_some(advice);
+    if let Some((profile, faster)) = setup.testbed.server.as_ref().map(|server| server.profile) {
+        let advice = format!("write `profile: {profile}` for volume {name}, which makes commits faster");
+        return (!faster.iter().all(has)).then_some(advice);
     }
     let advice = format!("the `profile` of volume {name} turns off caches; remove it if the volume has no database");
     (volume.profile.is_some() && has(&("performance.write-behind", "off"))).then_some(advice)

@@ -3,23 +3,23 @@
 use super::error::BenchError;
 use crate::bench::testbed::Capacity;
 
-/// The size of pgbench's smallest database. All sizes in this file are in MiB.
+/// The size of the smallest database. All sizes in this file are in MiB.
 const SMALLEST: u64 = 15;
 const LARGE_FILE: u64 = 256;
 /// A replicated volume loads this in about 20 s.
 const DATABASE: u64 = 150;
 /// A fixed allowance in MiB, added to a benchmark's estimated need for disk space and for memory.
 const OVERHEAD: u64 = 64;
-/// The MiB of WAL that pgbench is assumed to write per second (20,000 transactions).
+/// The MiB of WAL that a database is assumed to write per second (20,000 transactions).
 const WAL_PER_SECOND: u64 = 10;
 
 /// The default benchmark size in MiB.
 pub(super) fn default(capacity: &Capacity) -> u64 {
-    if capacity.shared_buffers == 0 { LARGE_FILE } else { DATABASE }
+    if capacity.cache_size == 0 { LARGE_FILE } else { DATABASE }
 }
 
 /// Chooses the benchmark size in MiB. The default is halved until it fits; a requested size that does not fit is an
-/// error. `seconds` is the duration of one pgbench run.
+/// error. `seconds` is the duration of one run.
 pub(super) fn choose(requested: Option<u64>, capacity: &Capacity, seconds: u64) -> Result<u64, BenchError> {
     let first = requested.unwrap_or_else(|| default(capacity));
     let Some((resource, needed, available)) = shortage(first, capacity, seconds) else { return Ok(first) };
@@ -41,12 +41,12 @@ pub(super) fn for_latency(mut size: u64, write_ms: f64) -> u64 {
 
 /// The first of volume space, local space and memory that is too small for a benchmark, with MiB needed and available.
 fn shortage(size: u64, capacity: &Capacity, seconds: u64) -> Option<(&'static str, u64, u64)> {
-    // `max_wal_size` is a soft limit.
-    let wal = (2 * size + WAL_PER_SECOND * seconds).min(capacity.max_wal_size * 3 / 2);
+    // `log_size` is a soft limit.
+    let wal = (2 * size + WAL_PER_SECOND * seconds).min(capacity.log_size * 3 / 2);
     let one_side = size + size / 4 + wal + OVERHEAD;
     let local = if capacity.is_brick_disk { 2 * one_side } else { one_side };
     // The service may not have touched all of its own cache yet. The rest is for sorts and server processes.
-    let memory = size.min(capacity.shared_buffers) * 5 / 2 + OVERHEAD;
+    let memory = size.min(capacity.cache_size) * 5 / 2 + OVERHEAD;
     [
         ("space on the volume", one_side, capacity.volume.unwrap_or_default()),
         ("space on the local disk", local, capacity.local),
@@ -61,8 +61,8 @@ mod tests {
     use super::*;
 
     fn database(space: u64) -> Capacity {
-        let (shared_buffers, max_wal_size, memory) = (1024, 1024, 4096);
-        Capacity { volume: Some(space), local: space, memory, shared_buffers, max_wal_size, ..Capacity::default() }
+        let (cache_size, log_size, memory) = (1024, 1024, 4096);
+        Capacity { volume: Some(space), local: space, memory, cache_size, log_size, ..Capacity::default() }
     }
 
     #[test]

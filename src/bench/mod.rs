@@ -7,6 +7,7 @@ mod bottlenecks;
 mod data_size;
 mod error;
 mod parameters;
+pub(crate) mod role;
 mod runner;
 pub mod testbed;
 

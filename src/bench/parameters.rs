@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use super::data_size;
 use super::error::BenchError;
-use crate::bench::testbed::{self, BenchServer, Testbed};
+use super::role::DatabaseBench;
+use super::testbed::{self, Testbed};
 use crate::desired::{Mount, Resource, Spec};
-use crate::features::postgresql::lookups;
-use crate::features::postgresql::state::Database;
 use crate::model::{Effort, NodeName, Observed, ServiceName, UnknownReason, VolumeName, Workload};
 use crate::observed::PlanContext;
 
@@ -45,7 +44,8 @@ impl BenchSetup {
         node: &NodeName,
         options: BenchOptions,
     ) -> Result<Self, BenchError> {
-        let suggested_settings = Database::of_service(cx, service).and_then(|database| database.suggested_settings());
+        let suggested_settings =
+            cx.spec.database::<dyn DatabaseBench>(service).and_then(|it| it.suggested_settings(cx, service));
         let testbed = testbed(cx, service, node)?;
         if testbed.capacity.volume.is_none() {
             return Err(BenchError::NotRunning(service.clone()));
@@ -74,17 +74,17 @@ impl BenchSetup {
 pub(crate) fn testbed(cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Result<Testbed, BenchError> {
     let mount = measured_mount(cx.spec, service)?;
     known(&cx.node_facts(node))?;
-    let server = Database::of_service(cx, service).and_then(|database| {
-        let address = cx.spec.services[service].resources.iter().find_map(|resource| match resource {
-            Resource::Ip(ip) => Some(ip.address.address),
-            _ => None,
-        });
-        Some(BenchServer { bin: database.programs(node)?.bin, port: database.desired.port, address })
+    let no_server = || BenchError::Unknown(UnknownReason::Unavailable(format!("{node} has no database server")));
+    let database = cx.spec.database::<dyn DatabaseBench>(service);
+    let server = database.map(|it| it.server(cx, service, node).ok_or_else(no_server)).transpose()?;
+    let address = cx.spec.services[service].resources.iter().find_map(|resource| match resource {
+        Resource::Ip(ip) => Some(ip.address.address),
+        _ => None,
     });
     let brick = cx.spec.volumes[&mount.volume].bricks.iter().find(|brick| brick.node == *node);
     let query = testbed::capacity(mount.path.as_str(), brick.map(|brick| brick.path.as_str()), server.as_ref());
     let capacity = known(&cx.query(node, &query))?.clone();
-    Ok(Testbed { mount: mount.path.to_string(), server, capacity })
+    Ok(Testbed { mount: mount.path.to_string(), server, address, capacity })
 }
 
 fn known<T>(observed: &Observed<T>) -> Result<&T, BenchError> {
@@ -98,7 +98,7 @@ fn known<T>(observed: &Observed<T>) -> Result<&T, BenchError> {
 /// The mount to benchmark: the one that holds the service's database, or else the service's first mount.
 fn measured_mount<'a>(spec: &'a Spec, name: &ServiceName) -> Result<&'a Mount, BenchError> {
     let service = &spec.services[name];
-    let with_database = lookups::of_service(service).and_then(|database| lookups::data_mount(spec, database));
+    let with_database = spec.database::<dyn DatabaseBench>(name).and_then(|it| spec.data_mount(it.data_dir()));
     let first = || service.mounts(&spec.mounts).next().map(|(_, mount)| mount);
     let mount = with_database.map(|(mount, _)| mount).or_else(first);
     mount.filter(|mount| spec.volumes.contains_key(&mount.volume)).ok_or_else(|| BenchError::NoVolume(name.clone()))
@@ -120,8 +120,8 @@ fn notes(Testbed { server, capacity, .. }: &Testbed, options: BenchOptions, size
     if options.size_mib.is_none() && size_mib < default {
         notes.push(format!("the node has too little free space or memory for the default size of {default} MiB"));
     }
-    if size_mib <= capacity.shared_buffers {
-        notes.push(format!("the data fits into shared_buffers ({} MiB)", capacity.shared_buffers));
+    if let Some(server) = server.as_ref().filter(|_| size_mib <= capacity.cache_size) {
+        notes.push(format!("the data fits into {} ({} MiB)", server.cache_setting, capacity.cache_size));
     }
     if !capacity.is_brick_disk {
         notes.push(format!("the local files are in {}, which is not on the disk of a brick", capacity.parent));

@@ -1,4 +1,4 @@
-# query-bench MOUNT BRICK [USER BIN PORT]: prints where a benchmark can store its files, and how much room it has.
+# query-bench MOUNT BRICK [USER ...]: prints where a benchmark can store its files, and how much room it has.
 set -eu
 mount=$1 brick=$2
 shift 2
@@ -17,11 +17,3 @@ awk '$1 == "MemAvailable:" { printf "memory\t%d\n", $2 / 1024 }' /proc/meminfo
 
 findmnt -t fuse.glusterfs -M "$mount" >/dev/null || exit 0
 printf 'volume\t%s\n' "$(room "$mount")"
-[ $# -gt 0 ] || exit 0
-sql "$@" <<'SQL'
-select name, pg_size_bytes(current_setting(name)) / 1048576
-from pg_settings where name in ('shared_buffers', 'max_wal_size');
-select 'connections', greatest(0, current_setting('max_connections')::int
-  - current_setting('superuser_reserved_connections')::int - count(*))
-from pg_stat_activity where backend_type = 'client backend';
-SQL

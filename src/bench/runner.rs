@@ -93,12 +93,11 @@ impl<'a> BenchRunner<'a> {
         result
     }
 
-    /// Creates the benchmark databases. Returns a note for the report if pgbench has to use the local socket.
+    /// Creates the benchmark databases. Returns a note for the report if the client has to use the local socket.
     async fn create_databases(&mut self) -> Result<Option<String>, BenchError> {
         let Some(command) = self.testbed.create_databases() else { return Ok(None) };
-        let note =
-            "pgbench used the local socket: the role bricklayer_bench cannot log in at an address of the service";
-        Ok(testbed::uses_socket(&self.execute(command).await?).then(|| note.to_owned()))
+        let note = "used the local socket: the role bricklayer_bench cannot log in at an address of the service";
+        Ok(testbed::uses_socket(&self.execute(command).await?).then(|| format!("{} {note}", self.testbed.tool())))
     }
 
     async fn clean(&mut self) -> Result<(), BenchError> {

@@ -1,45 +1,22 @@
-//! Runs pgbench, fio and `dd` on a volume and on a local disk, and parses their rates.
+//! Runs the workloads on a volume and on a local disk, and parses their rates.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::features::postgresql::server::USER;
+use super::role::BenchServer;
 use crate::model::{
     Command, Effort, LoadTool, Output, Program, Query, ReadError, Script, Side, Workload, WriteLatency, script,
 };
 use crate::tools::{field, rows, succeeded};
 
 /// Reports how much space and memory a benchmark may use.
-const QUERY_BENCH: Script = script!("query-bench", "../features/postgresql/scripts/sql.sh", "query-bench.sh");
+const QUERY_BENCH: Script = script!("query-bench", "query-bench.sh");
 const BENCH_FILES: Script = script!("bench-files", "measure.sh", "bench-files.sh");
-const BENCH_DATABASE: Script = script!(
-    "bench-database",
-    "../features/postgresql/scripts/sql.sh",
-    "../features/postgresql/scripts/unlogged.sh",
-    "measure.sh",
-    "bench-database.sh"
-);
 
 /// The time limit of a benchmark command, excluding the measurement itself. It covers a checkpoint or dropping a large
 /// database.
 const BASE_DEADLINE: Duration = Duration::from_secs(900);
-
-/// The PostgreSQL server of a service.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BenchServer {
-    /// The directory of the PostgreSQL binaries.
-    pub bin: String,
-    pub port: u16,
-    /// The floating address of the service, if it has one.
-    pub address: Option<IpAddr>,
-}
-
-impl BenchServer {
-    fn args(&self) -> [String; 3] {
-        [USER.to_owned(), self.bin.clone(), self.port.to_string()]
-    }
-}
 
 /// The space and the memory that a benchmark may use on a node. All sizes are in MiB.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -53,9 +30,9 @@ pub struct Capacity {
     /// The space that the benchmark may use on the volume, in MiB. `None` if the volume is not mounted on this node.
     pub volume: Option<u64>,
     pub memory: u64,
-    /// PostgreSQL's `shared_buffers` in MiB. 0 without a database, as are `max_wal_size` and `free_connections`.
-    pub shared_buffers: u64,
-    pub max_wal_size: u64,
+    /// The cache of the database. 0 without one, as are `log_size` and `free_connections`.
+    pub cache_size: u64,
+    pub log_size: u64,
     pub free_connections: u64,
 }
 
@@ -63,8 +40,9 @@ pub struct Capacity {
 #[must_use]
 pub fn capacity(mount: &str, brick: Option<&str>, server: Option<&BenchServer>) -> Query<Capacity> {
     let args = [mount, brick.unwrap_or_default()].map(str::to_owned);
-    let args = args.into_iter().chain(server.into_iter().flat_map(BenchServer::args));
-    Query { command: Command::reads(Program::Script(QUERY_BENCH), args), read: read_capacity }
+    let args = args.into_iter().chain(server.into_iter().flat_map(|server| server.args.clone()));
+    let script = server.map_or(QUERY_BENCH, |server| server.query);
+    Query { command: Command::reads(Program::Script(script), args), read: read_capacity }
 }
 
 fn read_capacity(output: &Output) -> Result<Capacity, ReadError> {
@@ -79,8 +57,8 @@ fn read_capacity(output: &Output) -> Result<Capacity, ReadError> {
         local: size("local")?.ok_or_else(|| missing("local"))?,
         volume: size("volume")?,
         memory: size("memory")?.ok_or_else(|| missing("memory"))?,
-        shared_buffers: size("shared_buffers")?.unwrap_or_default(),
-        max_wal_size: size("max_wal_size")?.unwrap_or_default(),
+        cache_size: size("cache")?.unwrap_or_default(),
+        log_size: size("log")?.unwrap_or_default(),
         free_connections: size("connections")?.unwrap_or_default(),
     })
 }
@@ -90,14 +68,16 @@ fn read_capacity(output: &Output) -> Result<Capacity, ReadError> {
 pub struct Testbed {
     pub mount: String,
     pub server: Option<BenchServer>,
+    /// The floating address of the service, if it has one.
+    pub address: Option<IpAddr>,
     pub capacity: Capacity,
 }
 
 impl Testbed {
     #[must_use]
     pub fn tool(&self) -> LoadTool {
-        match self.server {
-            Some(_) => LoadTool::Pgbench,
+        match &self.server {
+            Some(server) => server.tool,
             None if self.capacity.has_fio => LoadTool::Fio,
             None => LoadTool::Coreutils,
         }
@@ -108,10 +88,10 @@ impl Testbed {
         self.files(&["prepare"])
     }
 
-    /// Creates the benchmark's databases. `None` for a service without PostgreSQL. [`uses_socket`] parses the output.
+    /// Creates the benchmark's databases. `None` for a service without a database. [`uses_socket`] parses the output.
     #[must_use]
     pub fn create_databases(&self) -> Option<Command> {
-        match self.server.as_ref()?.address {
+        match self.address {
             Some(address) => self.database(&["prepare", &address.to_string()]),
             None => self.database(&["prepare"]),
         }
@@ -136,7 +116,7 @@ impl Testbed {
         command.within(BASE_DEADLINE + Duration::from_secs(seconds + 2 * size_mib))
     }
 
-    /// For the local disk, restarts the benchmark's temporary PostgreSQL. For the volume, only runs a checkpoint, so
+    /// For the local disk, restarts the benchmark's temporary server. For the volume, only runs a checkpoint, so
     /// that Pacemaker can then restart the service quickly.
     #[must_use]
     pub fn restart(&self, side: Side) -> Option<Command> {
@@ -154,13 +134,18 @@ impl Testbed {
     }
 
     fn database(&self, action: &[&str]) -> Option<Command> {
-        let [user, bin, port] = self.server.as_ref()?.args();
-        let args = [&[user.as_str(), &bin, &port, &self.mount, &self.capacity.parent], action].concat();
-        Some(Command::changes(Program::Script(BENCH_DATABASE), args).within(BASE_DEADLINE))
+        let server = self.server.as_ref()?;
+        let args = server
+            .args
+            .iter()
+            .chain([&self.mount, &self.capacity.parent])
+            .map(String::as_str)
+            .chain(action.iter().copied());
+        Some(Command::changes(Program::Script(server.script), args).within(BASE_DEADLINE))
     }
 }
 
-/// Whether pgbench has to use the local socket instead of the address of the service.
+/// Whether the client has to use the local socket instead of the address of the service.
 #[must_use]
 pub fn uses_socket(stdout: &str) -> bool {
     stdout.trim() == "socket"

@@ -1,27 +1,28 @@
-//! Which volumes use the lockstep protocol, and on which nodes its daemon runs.
+//! Which volumes use the lockstep protocol, on which nodes its daemon runs, and the names of its files.
+//!
+//! The protocol itself is the feature `lockstep`.
 
-pub(crate) use super::rules::unmet_requirement;
 use super::{Mount, Service, Spec, Volume, subjects};
 use crate::model::{Condition, NodeName, ServiceName, SubjectState, VolumeName};
 
-/// Turns lockstep on for each volume that does not say whether to use it, and for which nothing in the spec speaks
-/// against it. The spec must be valid, and then stays valid.
-pub fn set_defaults(spec: &mut Spec) {
-    let undecided = spec.present_volumes().filter(|(_, volume)| volume.lockstep.is_none() && volume.replica == Some(2));
-    let suitable = undecided.filter(|(name, volume)| why_not_by_default(spec, name, volume).is_none());
-    for name in suitable.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-        spec.volumes.entry(name).and_modify(|volume| volume.lockstep_by_default = true);
-    }
+pub const SCRIPT_FILE: &str = "/usr/local/lib/bricklayer/lockstep";
+
+/// The directory in this path makes the resource agent available as `ocf:bricklayer:lockstep`.
+pub const AGENT_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/lockstep";
+
+/// The volume options that the protocol depends on. The daemon runs its own healer, because only the record says which
+/// replica is the source.
+pub const OPTIONS: [(&str, &str); 3] =
+    [("cluster.quorum-type", "fixed"), ("cluster.quorum-count", "2"), ("cluster.self-heal-daemon", "off")];
+
+#[must_use]
+pub fn unit_name(volume: &str) -> String {
+    format!("bricklayer-lockstep-{volume}.service")
 }
 
-/// What in the spec keeps a volume from running in lockstep by default.
-pub(crate) fn why_not_by_default(spec: &Spec, name: &VolumeName, volume: &Volume) -> Option<String> {
-    unmet_requirement(spec, name, volume).or_else(|| {
-        let service = service(spec, name)?;
-        let nodes = spec.eligible_nodes(&spec.services[service]);
-        let node = nodes.into_iter().find(|node| !volume.has_brick_on(node))?;
-        Some(format!("service {service} may run on {node}, which has no brick; write `lockstep: true` to keep it away"))
-    })
+#[must_use]
+pub fn unit_file(volume: &str) -> String {
+    format!("/etc/systemd/system/{}", unit_name(volume))
 }
 
 pub(crate) fn volumes(spec: &Spec) -> impl Iterator<Item = (&VolumeName, &Volume)> {

@@ -10,6 +10,17 @@ use crate::model::{MountName, NodeName, SecretRef, ServiceName, VolumeName, cano
 use crate::tools::gluster_options;
 
 impl Spec {
+    /// Whether lost nodes are fenced, by a device or by their watchdog.
+    #[must_use]
+    pub fn has_fencing(&self) -> bool {
+        !self.fence_devices.is_empty() || self.watchdog.is_some()
+    }
+
+    /// Whether the other nodes keep quorum if any one node is lost, while that node loses it.
+    pub(crate) fn has_three_votes(&self) -> bool {
+        self.nodes.len() + usize::from(self.quorum_device.is_some()) >= 3
+    }
+
     /// Whether the spec configures Corosync and Pacemaker. If not, bricklayer leaves both as they are.
     #[must_use]
     pub fn has_manager(&self) -> bool {

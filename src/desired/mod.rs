@@ -6,15 +6,20 @@ pub(crate) mod agent_secrets;
 pub(crate) mod brick_mounts;
 pub(crate) mod conditions;
 pub(crate) mod corosync_conf;
+pub(crate) mod database;
 pub(crate) mod fence_coverage;
 pub(crate) mod fence_ids;
 pub(crate) mod format;
 pub(crate) mod heal_gates;
+pub(crate) mod ipv6;
 pub mod lockstep;
 mod lookups;
+pub(crate) mod migration;
 pub(crate) mod mount_unit;
 pub(crate) mod pacemaker_ids;
 pub(crate) mod packages;
+pub(crate) mod resources;
+pub(crate) mod roles;
 pub(crate) mod rules;
 pub(crate) mod saved_spec;
 pub(crate) mod sections;
@@ -25,18 +30,21 @@ pub(crate) mod volume_shape;
 
 use std::collections::BTreeMap;
 
-use format::reader::SectionReader;
 use schemars::JsonSchema;
-use sections::absent::OrAbsent;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
-pub use crate::features::backups::spec::Backup;
-pub use crate::features::tls::spec::TlsSpec;
-pub use crate::features::watchdog::spec::Watchdog;
+use crate::model::{
+    BackupName, ClusterName, DomainName, Features, FenceDeviceName, Findings, MountName, NodeName, ServiceName,
+    VolumeName,
+};
+use format::reader::SectionReader;
+use sections::absent::OrAbsent;
+
 pub use rules::check_all;
 pub(crate) use rules::{check_fence_options, check_measured, is_mitigated, secrets};
 pub use sections::absent::Absent;
 pub use sections::api_version::ApiVersion;
+pub use sections::backups::Backup;
 pub use sections::corosync::{Algorithm, Corosync, QuorumDevice, Start, Tls};
 pub use sections::exceptions::{Exception, Exceptions};
 pub use sections::failover_domains::FailoverDomain;
@@ -50,12 +58,10 @@ pub use sections::services::{
     Timeouts,
 };
 pub use sections::state::ClusterState;
+pub use sections::tls::TlsSpec;
 pub use sections::transport::{SshSpec, TransportSpec};
 pub use sections::volumes::{Brick, Filesystem, Profile, Volume, VolumeState};
-
-use crate::model::{
-    BackupName, ClusterName, DomainName, FenceDeviceName, Findings, MountName, NodeName, ServiceName, VolumeName,
-};
+pub use sections::watchdog::Watchdog;
 
 /// The desired state of one cluster: its nodes, GlusterFS volumes and mounts, and highly available services.
 ///
@@ -67,7 +73,7 @@ use crate::model::{
 ///
 /// Paths of local files are relative to the spec. Durations have a unit: `500ms`, `20s` or `3m`. Unknown and duplicate
 /// keys are errors. The format is YAML 1.2, which has anchors and aliases, but no merge keys.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Spec {
     /// The version of the spec format: `bricklayer/v1`.
@@ -146,11 +152,14 @@ pub struct Spec {
     /// The objects with `state: absent`.
     #[serde(skip)]
     pub absent: Absent,
+    /// The features that check, plan and report this spec.
+    #[serde(skip)]
+    pub(crate) features: Features,
 }
 
 impl Spec {
     /// Creates a spec with empty sections, for `import` to fill in.
-    pub(crate) fn new(cluster: ClusterName, transport: TransportSpec) -> Self {
+    pub(crate) fn new(cluster: ClusterName, transport: TransportSpec, features: Features) -> Self {
         Self {
             api_version: ApiVersion::V1,
             cluster,
@@ -173,11 +182,12 @@ impl Spec {
             backups: BTreeMap::new(),
             exceptions: BTreeMap::new(),
             absent: Absent::default(),
+            features,
         }
     }
 
     /// Reads all sections. Placeholders replace invalid nodes and volumes, so that references to them are valid.
-    pub(crate) fn read(reader: &mut impl SectionReader) -> Self {
+    pub(crate) fn read(reader: &mut impl SectionReader, features: Features) -> Self {
         let absent = Absent::read(reader);
         let mut spec = Self {
             api_version: reader.required("apiVersion", "write `apiVersion: bricklayer/v1`").unwrap_or(ApiVersion::V1),
@@ -201,6 +211,7 @@ impl Spec {
             backups: reader.objects("backups", None),
             exceptions: reader.optional("exceptions").unwrap_or_default(),
             absent,
+            features,
         };
         spec.drop_absent_nodes();
         spec

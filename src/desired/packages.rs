@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use super::database::DatabaseFiles;
+use super::roles::SpecRoles;
 use super::{Filesystem, Resource, Service, Spec, lockstep};
-use crate::features;
-use crate::features::watchdog::sbd;
 use crate::model::{NodeName, PackageName};
-use crate::tools::fencing::catalog;
+use crate::tools::fencing::{catalog, self_fencing};
 use crate::tools::node::helpers::{self, Helper};
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::{corosync, gluster};
@@ -36,8 +36,8 @@ pub(crate) fn needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeFacts) -> 
         packages.extend(gluster_needed(spec, node, facts.family));
     }
     let here = spec.present_services().filter(|(_, service)| spec.eligible_nodes(service).contains(&node));
-    packages.extend(here.flat_map(|(_, service)| servers(service, facts)));
-    let of_features = features::all().flat_map(|feature| feature.packages(spec, node, facts));
+    packages.extend(here.flat_map(|(_, service)| servers(spec, service, facts)));
+    let of_features = SpecRoles::of(spec).packages.iter().flat_map(|feature| feature.packages(spec, node, facts));
     for package in programs_needed(spec, node, facts).into_iter().chain(of_features.map(|it| it as &str)) {
         if !packages.contains(&package) {
             packages.push(package);
@@ -63,7 +63,7 @@ pub(crate) fn programs_needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeF
 pub(crate) fn of_service<'a>(spec: &'a Spec, service: &'a Service, facts: &NodeFacts) -> impl Iterator<Item = &'a str> {
     let helpers = service.resources.iter().flat_map(|resource| resource.settings().helpers());
     let mut all: BTreeSet<&str> = helpers.filter_map(|helper| helper.package(facts)).collect();
-    all.extend(resource_agents(facts).iter().copied().chain(servers(service, facts)));
+    all.extend(resource_agents(facts).iter().copied().chain(servers(spec, service, facts)));
     all.extend(service.resources.iter().flat_map(listed));
     all.extend(service.volumes(spec).filter_map(|_| gluster_client(facts.family)));
     let is_supported = facts.family != Family::Other;
@@ -87,8 +87,12 @@ fn helpers_used(spec: &Spec) -> impl Iterator<Item = Helper> {
     of_gluster.into_iter().chain(of_resources).chain(of_fencing)
 }
 
-fn servers<'a>(service: &'a Service, facts: &NodeFacts) -> Vec<&'a str> {
-    service.resources.iter().filter_map(|resource| resource.settings().server_package(facts)).collect()
+fn servers<'a>(spec: &Spec, service: &'a Service, facts: &NodeFacts) -> Vec<&'a str> {
+    service
+        .resources
+        .iter()
+        .filter_map(|resource| spec.as_database::<dyn DatabaseFiles>(resource)?.package(facts))
+        .collect()
 }
 
 fn listed(resource: &Resource) -> impl Iterator<Item = &str> {
@@ -102,8 +106,10 @@ pub(crate) fn listed_in(spec: &Spec) -> impl Iterator<Item = &str> {
 
 /// All packages that any node may need. Each node is asked for all of them in one query.
 pub(crate) fn candidates(spec: &Spec) -> Vec<&str> {
-    let of_features = features::all().flat_map(|feature| feature.package_candidates(spec));
-    let all = GLUSTER.iter().copied().chain(pacemaker_candidates(spec)).chain(of_features);
+    let of_features = SpecRoles::of(spec).packages.iter().flat_map(|feature| feature.package_candidates(spec));
+    let of_databases: BTreeSet<&str> =
+        spec.databases::<dyn DatabaseFiles>().flat_map(|(_, it)| it.package_candidates()).collect();
+    let all = GLUSTER.iter().copied().chain(pacemaker_candidates(spec)).chain(of_databases).chain(of_features);
     let of_lockstep = lockstep::volumes(spec).flat_map(|_| LOCKSTEP);
     let of_helpers: BTreeSet<&str> = helpers_used(spec).chain(of_lockstep).flat_map(Helper::candidates).collect();
     all.chain(of_helpers).chain(listed_in(spec)).chain([NEEDRESTART]).collect()
@@ -152,6 +158,6 @@ fn resource_agents(node: &NodeFacts) -> &'static [&'static str] {
 fn pacemaker_common(spec: &Spec) -> impl Iterator<Item = &'static str> {
     let manager = if spec.has_manager() { &["corosync", "pacemaker"][..] } else { &[] };
     let daemons =
-        [spec.quorum_device.as_ref().map(|_| corosync::QDEVICE), spec.watchdog.as_ref().map(|_| sbd::PACKAGE)];
+        [spec.quorum_device.as_ref().map(|_| corosync::QDEVICE), spec.watchdog.as_ref().map(|_| self_fencing::PACKAGE)];
     manager.iter().copied().chain(daemons.into_iter().flatten())
 }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use super::role::{DatabaseDrill, DrillClient};
 use super::writes::{Burst, NumberRange};
 use crate::desired::{Resource, Service};
-use crate::features::{self, DrillClient};
 use crate::model::{Command, NodeName, Output, Program, Query, ReadError, Script, ServiceName, script};
 use crate::observed::PlanContext;
 use crate::tools::{rows, succeeded};
@@ -20,15 +20,19 @@ pub(super) struct NodeClient {
 }
 
 impl NodeClient {
-    /// `None` if the service mounts no volume.
-    pub(super) fn of(cx: &PlanContext<'_>, name: &ServiceName, node: &NodeName) -> Option<Self> {
+    pub(super) fn of(cx: &PlanContext<'_>, name: &ServiceName, node: &NodeName) -> Result<Self, String> {
         let service = &cx.spec.services[name];
-        let own = features::all().find_map(|feature| feature.drill_client(cx, name, node));
+        let program = match cx.spec.database::<dyn DatabaseDrill>(name) {
+            Some(database) => {
+                database.client(cx, name, node).ok_or_else(|| format!("{node} has no database server"))?
+            }
+            None => for_files(cx, service).ok_or_else(|| format!("service {name} mounts no volume"))?,
+        };
         let address = service.resources.iter().find_map(|resource| match resource {
             Resource::Ip(ip) => Some(ip.address.address.to_string()),
             _ => None,
         });
-        Some(Self { program: own.or_else(|| for_files(cx, service))?, address: address.unwrap_or_else(|| "-".into()) })
+        Ok(Self { program, address: address.unwrap_or_else(|| "-".into()) })
     }
 
     pub(super) fn command(&self, action: &str) -> Command {

@@ -77,7 +77,7 @@ impl PlannedFault {
     ) -> Result<Self, String> {
         let (victim, witness) = roles.victim_and_witness(scenario);
         let seen = PacemakerState::observed(cx);
-        let client = NodeClient::of(cx, service, victim).ok_or("the service mounts no volume")?;
+        let client = NodeClient::of(cx, service, victim)?;
         let pacemaker = seen.known().ok_or("the state of Pacemaker is unknown")?;
         let devices = fencing::devices(&pacemaker.cib);
         let levels = fencing::levels(&pacemaker.cib, &devices, victim.as_str());

@@ -11,6 +11,7 @@ mod faults;
 mod nodes;
 mod phases;
 mod recovery;
+pub(crate) mod role;
 mod runner;
 mod trial;
 mod writes;

@@ -75,7 +75,7 @@ impl<'a> DrillNodes<'a> {
     pub(super) async fn client(&self, node: &NodeName) -> Result<NodeClient, String> {
         let read = |cx: &PlanContext<'_>| {
             cx.node_facts(node).known().ok_or_else(|| format!("{node} does not answer"))?;
-            NodeClient::of(cx, self.service, node).ok_or_else(|| format!("service {} mounts no volume", self.service))
+            NodeClient::of(cx, self.service, node)
         };
         self.read(read).await
     }

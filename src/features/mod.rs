@@ -1,195 +1,149 @@
-//! The features: the types of resources, and optional sections of the spec. Each has a file or a folder here.
+//! The features, and the roles that each of them plays.
 //!
-//! A type of resource implements `ResourceType`, and has a line in `resource_types!`. If it has rules, steps or a status
-//! of its own, that line also names its `Feature`. A section is a field of `Spec`, and its `Feature` is in `SECTIONS`.
-//! Other code reaches both through this file.
+//! A feature uses the layers, and no layer imports a feature. A layer defines roles, which are traits without default
+//! methods, and a table for them. [`ALL`] fills these tables, and each spec gets it when it is read.
+//!
+//! Every method is called for every spec, so it first looks up whether the spec uses the feature. A list is in the order
+//! in which a plan or a report shows its results.
 
 pub mod access;
 pub(crate) mod addresses;
 pub mod backups;
-mod feature;
-mod ip;
 pub mod ipv6;
-mod lsb;
+pub(crate) mod key_rotation;
+pub(crate) mod lockstep;
 pub mod migration;
-mod mount;
-mod ocf;
+mod ocf_parameters;
 mod pool_upgrade;
 pub mod postgresql;
+pub(crate) mod power;
 pub(crate) mod removal;
-mod resource_type;
+pub(crate) mod retire;
 pub mod rgmanager;
 pub(crate) mod supervisor;
-mod systemd;
 pub mod tls;
 pub mod verify;
 pub mod watchdog;
 
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::de::MapAccess;
-use serde::{Deserialize, Deserializer, Serialize};
+use crate::bench::role::DatabaseBench;
+use crate::desired::Resource;
+use crate::desired::database::{DatabaseAs, DatabaseFiles};
+use crate::desired::resources::postgresql::Postgresql;
+use crate::desired::roles::SpecRoles;
+use crate::drill::role::DatabaseDrill;
+use crate::model::Features;
+use crate::observed::database::DatabaseState;
+use crate::observed::roles::StateRoles;
+use crate::plan::requests::RequestRoles;
+use crate::plan::roles::PlanRoles;
+use crate::plan::volumes::FollowsShapes;
+use crate::report::roles::ReportRoles;
+use access::VolumeAccess;
+use addresses::StorageAddresses;
+use backups::Backups;
+use backups::role::DatabaseBackup;
+use ipv6::Ipv6;
+use lockstep::roles::Lockstep;
+use migration::Migrations;
+use ocf_parameters::OcfAgents;
+use pool_upgrade::PoolUpgrade;
+use supervisor::Supervisor;
+use tls::Encryption;
+use tls::database::DatabaseTls;
+use verify::Verifications;
+use watchdog::Watchdogs;
 
-use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::model::{InvalidValue, ResourceId};
+pub(crate) static ALL: Features = Features(&[
+    &SPEC,
+    &STATE,
+    &PLAN,
+    &REQUESTS,
+    &REPORT,
+    &DatabaseAs::<dyn DatabaseFiles>(|resource| Some(database(resource)?)),
+    &DatabaseAs::<dyn DatabaseState>(|resource| Some(database(resource)?)),
+    &DatabaseAs::<dyn DatabaseBackup>(|resource| Some(database(resource)?)),
+    &DatabaseAs::<dyn DatabaseTls>(|resource| Some(database(resource)?)),
+    &DatabaseAs::<dyn DatabaseBench>(|resource| Some(database(resource)?)),
+    &DatabaseAs::<dyn DatabaseDrill>(|resource| Some(database(resource)?)),
+]);
 
-pub(crate) use feature::DrillClient;
-use feature::Feature;
-pub use ip::{Cidr, Ip};
-pub use lsb::Lsb;
-pub use mount::MountResource;
-pub use ocf::Ocf;
-pub(crate) use resource_type::{FileAccess, LocatedSecret, ResourceType, StorageSections};
-pub use resource_type::{Operations, Timeouts};
-use resource_type::{SpecForm, WordOr};
-pub use systemd::Systemd;
+/// All that a database must implement, so that no command can treat it as plain files.
+trait DatabaseRole: DatabaseFiles + DatabaseState + DatabaseBackup + DatabaseTls + DatabaseBench + DatabaseDrill {}
 
-/// Defines `Resource` and how it is read. For each type: its key in the spec, its variant with its settings, and how
-/// these are written, and its `Feature`, if any. All settings have an `id` and `timeouts`.
-macro_rules! resource_types {
-    ($($key:literal => $variant:ident($settings:ty) read as $written:ty $(=> $feature:path)?,)+) => {
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-        pub enum Resource {
-            $(#[serde(rename = $key)] $variant($settings),)+
-        }
+impl DatabaseRole for Postgresql {}
 
-        const KEYS: &[&str] = &[$($key),+];
-
-        static OF_RESOURCES: &[&dyn Feature] = &[$($(&$feature,)?)+];
-
-        impl Resource {
-            /// The key that names the type of the resource in the spec.
-            pub(crate) fn key(&self) -> &'static str {
-                match self {
-                    $(Self::$variant(_) => $key,)+
-                }
-            }
-
-            /// The service resource's settings, through the trait that all resource types implement.
-            pub(crate) fn settings(&self) -> &dyn ResourceType {
-                match self {
-                    $(Self::$variant(settings) => settings,)+
-                }
-            }
-
-            pub(crate) fn settings_mut(&mut self) -> &mut dyn ResourceType {
-                match self {
-                    $(Self::$variant(settings) => settings,)+
-                }
-            }
-
-            /// The id of the resource in Pacemaker, if the spec sets it.
-            pub(crate) fn id(&self) -> Option<&ResourceId> {
-                match self {
-                    $(Self::$variant(settings) => settings.id.as_ref(),)+
-                }
-            }
-
-            pub(crate) fn set_id(&mut self, id: ResourceId) {
-                match self {
-                    $(Self::$variant(settings) => settings.id = Some(id),)+
-                }
-            }
-
-            pub(crate) fn timeouts(&self) -> &Timeouts {
-                match self {
-                    $(Self::$variant(settings) => &settings.timeouts,)+
-                }
-            }
-
-            /// Reads the settings of a resource of type `key`. `None` if there is no such resource type.
-            fn read<'de, A: MapAccess<'de>>(key: &str, entries: &mut A) -> Result<Option<Self>, A::Error> {
-                Ok(Some(match key {
-                    $($key => Self::$variant(entries.next_value::<$written>()?.read()),)+
-                    _ => return Ok(None),
-                }))
-            }
-
-            fn schemas(generator: &mut SchemaGenerator) -> Vec<(&'static str, Schema)> {
-                vec![$(($key, generator.subschema_for::<$written>())),+]
-            }
-        }
-    };
-}
-
-resource_types! {
-    "ip" => Ip(Ip) read as Ip,
-    "mount" => Mount(MountResource) read as WordOr<MountResource>,
-    "postgresql" => Postgresql(postgresql::Postgresql) read as postgresql::Postgresql => postgresql::Databases,
-    "systemd" => Systemd(Systemd) read as WordOr<Systemd>,
-    "lsb" => Lsb(Lsb) read as WordOr<Lsb>,
-    "ocf" => Ocf(Ocf) read as Ocf => ocf::OcfAgents,
-}
-
-static SECTIONS: &[&dyn Feature] = &[
-    &ipv6::Ipv6,
-    &access::VolumeAccess,
-    &tls::Encryption,
-    &watchdog::Watchdogs,
-    &supervisor::Supervisor,
-    &backups::Backups,
-    &verify::Verifications,
-    &migration::Migrations,
-    &pool_upgrade::PoolUpgrade,
-    &addresses::StorageAddresses,
-];
-
-/// All features, in the order in which a plan lists their steps.
-pub(crate) fn all() -> impl Iterator<Item = &'static dyn Feature> {
-    OF_RESOURCES.iter().chain(SECTIONS).copied()
-}
-
-/// The keys of all resource types, for messages: `ip`, `mount` or `ocf`.
-fn listed_keys() -> String {
-    let quoted: Vec<String> = KEYS.iter().map(|key| format!("`{key}`")).collect();
-    let (last, others) = quoted.split_last().expect("there are types");
-    format!("{} or {last}", others.join(", "))
-}
-
-fn write_a_key(message: impl Into<String>) -> InvalidValue {
-    InvalidValue::new(message, format!("write {}", listed_keys()))
-}
-
-impl<'de> Deserialize<'de> for Resource {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct ResourceMap;
-        impl<'de> MapReader<'de, Resource> for ResourceMap {
-            fn read<A: MapAccess<'de>>(self, mut entries: A) -> Result<Resource, A::Error> {
-                let Some(key) = entries.next_key::<String>()? else {
-                    return Err(write_a_key("a resource type is missing").into_error());
-                };
-                let Some(resource) = Resource::read(&key, &mut entries)? else {
-                    return Err(write_a_key(format!("`{key}` is not a resource type")).into_error());
-                };
-                if entries.next_key::<String>()?.is_some() {
-                    let hint = "start the next one on a new line with `- `";
-                    return Err(InvalidValue::new("a list item has exactly one resource", hint).into_error());
-                }
-                Ok(resource)
-            }
-        }
-        let word = |word: &str| {
-            let hint = format!("write a map with one of the keys {}", listed_keys());
-            Err(InvalidValue::new(format!("`{word}` is not a resource"), hint))
-        };
-        word_or_map(deserializer, "a map with one resource", word, ResourceMap)
+fn database(resource: &Resource) -> Option<&(dyn DatabaseRole + 'static)> {
+    match resource {
+        Resource::Postgresql(server) => Some(server),
+        Resource::Ip(_) | Resource::Mount(_) | Resource::Systemd(_) | Resource::Lsb(_) | Resource::Ocf(_) => None,
     }
 }
 
-impl JsonSchema for Resource {
-    fn schema_name() -> std::borrow::Cow<'static, str> {
-        "Resource".into()
-    }
+static SPEC: SpecRoles = SpecRoles {
+    rules: &[
+        &postgresql::Servers,
+        &Ipv6,
+        &VolumeAccess,
+        &Encryption,
+        &Watchdogs,
+        &Backups,
+        &Verifications,
+        &Migrations,
+        &Lockstep,
+    ],
+    set_defaults: lockstep::defaults::set_defaults,
+    packages: &[&Encryption, &Backups],
+    daemons: &[&postgresql::Servers, &Supervisor],
+};
 
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let map_with = |(key, value): (&str, Schema)| {
-            json_schema!({
-                "type": "object", "properties": { key: value }, "required": [key], "additionalProperties": false
-            })
-        };
-        let all: Vec<Schema> = Self::schemas(generator).into_iter().map(map_with).collect();
-        json_schema!({
-            "description": "A resource of a service: a map with a single key, which names the type of the resource.",
-            "oneOf": all
-        })
-    }
-}
+static STATE: StateRoles = StateRoles {
+    takeover_checks: &[&postgresql::Servers, &VolumeAccess, &Encryption],
+    lockstep: &Lockstep,
+    stage_volumes: migration::stage::apply,
+};
+
+static PLAN: PlanRoles = PlanRoles {
+    before_storage: &[&tls::certificates::Certificates],
+    before_manager: &[
+        &postgresql::Servers,
+        &OcfAgents,
+        &Ipv6,
+        &Encryption,
+        &Watchdogs,
+        &Supervisor,
+        &Backups,
+        &PoolUpgrade,
+        &StorageAddresses,
+    ],
+    after_manager: &[&FollowsShapes(Lockstep), &verify::planner::VerifyTimers],
+    transitions: &[&migration::planner::assess, &retire::assess, &tls::switch::assess],
+    removal: &removal::assess,
+    other_manager: rgmanager::replace_steps,
+    cluster_checks: &[&OcfAgents, &Ipv6, &Encryption, &Watchdogs, &StorageAddresses],
+    node_checks: &[&postgresql::Servers, &Ipv6],
+    install_order: &[&postgresql::Servers],
+    service_requirements: &[&OcfAgents, &Lockstep],
+    glusterd_awaits_restart: ipv6::planner::awaits_restart,
+    access: &VolumeAccess,
+    watchdog_wait: &Watchdogs,
+    lockstep: &Lockstep,
+};
+
+static REQUESTS: RequestRoles = RequestRoles {
+    backup: |request| Box::new(backups::request::UseBackup(request)),
+    rotate: |keys| Box::new(key_rotation::RotateKeys(keys)),
+    stop_cluster: |degraded| Box::new(power::StopCluster { degraded }),
+    start_cluster: |degraded| Box::new(power::StartCluster { degraded }),
+    readdress: || Box::new(power::Readdress),
+};
+
+static REPORT: ReportRoles = ReportRoles {
+    problems: &[&postgresql::Servers, &Ipv6, &Watchdogs, &Migrations],
+    notices: &[&postgresql::Servers, &VolumeAccess, &Supervisor, &Migrations],
+    parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade],
+    removal: removal::add_status,
+    other_manager: &rgmanager::RgmanagerStatus,
+    lockstep: &Lockstep,
+    chapters: &[&Backups],
+    lockstep_runbook: &Lockstep,
+};

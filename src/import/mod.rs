@@ -2,6 +2,7 @@
 //!
 //! Everything here is a pure function of the configuration. The command line reads the files, and writes the result.
 
+pub(crate) mod cluster_conf;
 pub(crate) mod draft;
 pub(crate) mod element_log;
 mod excerpt;
@@ -17,12 +18,10 @@ pub use draft::Draft;
 pub use password_files::SecretFiles;
 pub use source::ImportError;
 
-use existing::Observations;
-use source::{SourceFile, SourceKind};
-
-use crate::features::rgmanager::import;
 use crate::model::Source;
 use crate::tools::xml::Element;
+use existing::Observations;
+use source::{SourceFile, SourceKind};
 
 /// Imports the configuration in `files`. Passwords are added to `secrets`.
 ///
@@ -37,7 +36,7 @@ fn from_sources(files: &[Source], observed: Observations, secrets: SecretFiles) 
     let parsed = files.iter().map(|file| SourceFile::parse(&file.name, &file.text)).collect::<Result<Vec<_>, _>>()?;
     parsed.iter().try_for_each(check_size)?;
     match &parsed[..] {
-        [file] if file.kind == SourceKind::ClusterConf => import::import(file, secrets),
+        [file] if file.kind == SourceKind::ClusterConf => cluster_conf::import(file, secrets),
         files => {
             let of = |kind| files.iter().filter(move |file| file.kind == kind);
             let (cib, volumes) = (of(SourceKind::Cib).next(), of(SourceKind::VolumeInfo).next());

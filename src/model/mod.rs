@@ -10,6 +10,7 @@ mod characters;
 mod command;
 mod difference;
 mod duration;
+mod features;
 mod finding;
 mod invalid_value;
 mod memo;
@@ -34,6 +35,7 @@ pub use command::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Prog
 pub(crate) use command::{script, single_quoted};
 pub use difference::{CibField, CibPart, Difference, FieldKind};
 pub use duration::{Interval, InvalidDuration};
+pub(crate) use features::Features;
 pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPath};
 pub use invalid_value::InvalidValue;
 pub use memo::Memo;

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use super::lockstep::MountAgent;
 use super::pacemaker::PacemakerState;
+use super::roles::StateRoles;
 use super::{PlanContext, systemd_units};
-use crate::desired::{Hosts, heal_gates, lockstep, pacemaker_ids};
+use crate::desired::lockstep::{self, AGENT_FILE, SCRIPT_FILE, unit_file, unit_name};
+use crate::desired::{Hosts, heal_gates, pacemaker_ids};
 use crate::model::NodeName;
 use crate::tools::corosync::join_unit;
-use crate::tools::lockstep::{AGENT_FILE, SCRIPT_FILE, unit_file, unit_name};
 use crate::tools::{guard, heal_gate, node};
 
 pub(crate) struct MissingFile<'a> {
@@ -80,7 +80,7 @@ fn agents(cx: &PlanContext<'_>) -> Vec<(String, &'static str)> {
     if heal_gates::volumes(cx.spec).into_keys().any(|volume| cib.resource(&pacemaker_ids::gate(volume)).is_some()) {
         files.push((heal_gate::AGENT_FILE.to_owned(), "its heal gate would not start"));
     }
-    if lockstep::volumes(cx.spec).any(|(volume, _)| MountAgent::in_cib(cib, volume) == MountAgent::Lockstep) {
+    if lockstep::volumes(cx.spec).any(|(volume, _)| StateRoles::of(cx).lockstep.has_agent(cib, volume)) {
         files.push((AGENT_FILE.to_owned(), "it could not mount a volume in lockstep"));
     }
     files

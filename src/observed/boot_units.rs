@@ -6,12 +6,11 @@ use super::PlanContext;
 use super::corosync::CorosyncState;
 use super::pacemaker::PacemakerState;
 use super::systemd_units::{self, PACEMAKER, QDEVICE, SBD};
-use crate::desired::lockstep;
+use crate::desired::lockstep::{self, unit_name};
 use crate::model::NodeName;
 use crate::tools::corosync::join_unit;
 use crate::tools::fencing::self_fencing;
 use crate::tools::gluster;
-use crate::tools::lockstep::unit_name;
 use crate::tools::systemd::Unit;
 
 pub(crate) struct DisabledDaemon<'a> {

@@ -1,9 +1,9 @@
 //! The failures of services in Pacemaker: whether one is final, and what it says.
 
 use super::PlanContext;
+use super::database::DatabaseState;
 use super::pacemaker::PacemakerState;
 use crate::desired::{Spec, subjects};
-use crate::features;
 use crate::model::{NodeName, ServiceName, Verb};
 use crate::tools::pacemaker::{FailedOperation, MemberState, ResourceState};
 
@@ -43,7 +43,8 @@ pub(crate) fn start_failure_of_this_run<'a>(
 /// Describes a failed operation with the message of the program itself, if the agent has hidden it.
 pub(crate) fn describe_failure(cx: &PlanContext<'_>, pacemaker: &PacemakerState, failure: &FailedOperation) -> String {
     let FailedOperation { resource, task, node, status, reason, .. } = failure;
-    let own_message = features::all().find_map(|feature| feature.own_message(cx, pacemaker, failure));
+    let own_message =
+        cx.spec.databases::<dyn DatabaseState>().find_map(|(_, it)| it.own_message(cx, &pacemaker.cib, failure));
     let reason = own_message.as_ref().unwrap_or(if reason.is_empty() { status } else { reason });
     format!("{task} of {resource} failed on {node}: {reason}")
 }

@@ -1,26 +1,13 @@
 //! The observed state of heal gates, which keep a service from starting on a node whose replica may be stale.
 
 use super::PlanContext;
-use super::lockstep::{MountAgent, ReplicaRecord};
+use super::closed_gate::ClosedGate;
 use super::pacemaker::PacemakerState;
+use super::roles::StateRoles;
 use crate::desired::{Service, Spec, heal_gates};
 use crate::model::{Next, NodeName, ServiceName, VolumeName};
 use crate::tools::heal_gate::attribute;
 use crate::tools::pacemaker::{self, MemberState};
-
-/// Why a heal gate keeps a service from starting, such as a stale replica, and what the user can do.
-pub(crate) struct ClosedGate {
-    pub(crate) because: String,
-    /// What the user can do to open the heal gate. `None` if it opens by itself.
-    pub(crate) hint: Option<String>,
-}
-
-impl ClosedGate {
-    /// Formats the reason for the closed heal gate, followed by the hint if there is one.
-    pub(crate) fn message(self) -> String {
-        self.hint.map_or(self.because.clone(), |hint| format!("{}; {hint}", self.because))
-    }
-}
 
 /// Whether the CIB has the location constraint that ties service `name` to the heal gate's node `attribute`.
 pub(crate) fn has_rule(pacemaker: &PacemakerState, name: &ServiceName, attribute: &str) -> bool {
@@ -61,9 +48,9 @@ pub(crate) fn why_closed(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name:
     let closed = serving.iter().filter_map(|node| volume_with_closed_gate(pacemaker, spec, service, node.as_str()));
     let closed: Vec<&VolumeName> = closed.filter(has_rule).collect();
     let volume = closed.first().filter(|_| closed.len() == serving.len())?;
-    if MountAgent::in_cib(&pacemaker.cib, volume) == MountAgent::Lockstep {
-        let record = ReplicaRecord::of(pacemaker, volume, &spec.volumes[*volume]);
-        return Some(closed_by_lockstep(cx, pacemaker, &record, name, volume));
+    let lockstep = StateRoles::of(cx).lockstep;
+    if lockstep.has_agent(&pacemaker.cib, volume) {
+        return Some(lockstep.closed_gate(cx, pacemaker, name, volume));
     }
     let missing = list(missing_nodes(pacemaker, spec, volume).into_iter());
     let candidates = list(serving.iter().copied());
@@ -87,50 +74,6 @@ pub(crate) fn why_closed(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name:
     Some(ClosedGate { because, hint })
 }
 
-/// Why the daemons of a lockstep volume let the service start on no available node.
-fn closed_by_lockstep(
-    cx: &PlanContext<'_>,
-    pacemaker: &PacemakerState,
-    record: &ReplicaRecord<'_>,
-    service: &ServiceName,
-    volume: &VolumeName,
-) -> ClosedGate {
-    let is_online = |node: &NodeName| pacemaker.state.member(node.as_str()).is_some_and(|member| member.online);
-    if let Some((because, hint)) = record.loss_notice(cx, volume) {
-        return ClosedGate { because, hint: Some(hint) };
-    }
-    let nodes = || record.reports.keys().copied();
-    let other_than = |node: &NodeName| list(nodes().filter(|other| *other != node));
-    let bring_back = |lost: &NodeName| {
-        let from = other_than(lost);
-        format!(
-            "bring {lost} back; if it is lost for good, run {}",
-            cx.suggest(Next::Recover(service.as_str(), from.as_str()))
-        )
-    };
-    let (because, hint) = match (record.only_current(), nodes().find(|node| !is_online(node))) {
-        (Some(current), _) => {
-            let (state, hint) = if !is_online(current) {
-                (", which is not available", Some(bring_back(current)))
-            } else if !takes_services(pacemaker, current) {
-                (", which is in standby", Some(format!("run {}", cx.suggest(Next::Resume(current.as_str())))))
-            } else if record.reports[current].as_ref().is_some_and(|report| report.brick == "down") {
-                (", whose brick is down", None)
-            } else {
-                (", whose lockstep daemon has not confirmed that yet", None)
-            };
-            (format!("the only current replica of volume {volume} is on {current}{state}"), hint)
-        }
-        (None, Some(lost)) if record.reports.values().flatten().any(|report| report.brick != "down") => {
-            let alone = other_than(lost);
-            let because = format!("{alone} has started without {lost}, which may have newer writes to volume {volume}");
-            (because, Some(bring_back(lost)))
-        }
-        (None, _) => (format!("no lockstep daemon reports a current replica of volume {volume} as online"), None),
-    };
-    ClosedGate { because, hint }
-}
-
-fn list<'a>(nodes: impl Iterator<Item = &'a NodeName>) -> String {
+pub(crate) fn list<'a>(nodes: impl Iterator<Item = &'a NodeName>) -> String {
     nodes.map(NodeName::as_str).collect::<Vec<_>>().join(", ")
 }

@@ -227,6 +227,19 @@ pub(crate) fn pair_bricks<'a, 'b>(
     (same_sets && same_nodes).then_some(pairs)
 }
 
+/// Whether a brick of the volume has ever run, so that it may have data and clients.
+pub(crate) fn was_served(gluster: &GlusterState, name: &VolumeName, volume: &Volume) -> bool {
+    let Some(there) = gluster.volume(name) else { return false };
+    let dirs = gluster.bricks(name, volume).iter().map(|brick| gluster.brick_dir(&brick.node, brick.path.as_str()));
+    there.started || dirs.into_iter().any(|dir| dir.is_none_or(|dir| dir.pending.is_some()))
+}
+
+/// Whether the volume is in use, and bricklayer has never set an option of it.
+pub(crate) fn is_new_to_bricklayer(gluster: &GlusterState, name: &VolumeName, volume: &Volume) -> bool {
+    gluster.volume(name).is_some_and(|there| !there.options.contains_key(gluster::OWNED_OPTIONS))
+        && was_served(gluster, name, volume)
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;

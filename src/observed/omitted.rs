@@ -10,10 +10,10 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use super::pacemaker::PacemakerState;
-use super::{PlanContext, lockstep_choice, resource_ids};
+use super::roles::StateRoles;
+use super::{PlanContext, resource_ids};
 use crate::desired::saved_spec::{self, FORMAT_VERSION, SavedSpec};
 use crate::desired::{FailoverDomain, Mount, MountState, Spec, check_all, mount_unit, pacemaker_ids};
-use crate::features::migration;
 use crate::model::{
     AbsPath, Address, DomainName, FenceDeviceName, Finding, Findings, MountName, Next, NodeName, Observed, ServiceName,
     Severity, SpecPath, Subject, SubjectKind, UnknownReason, VolumeName,
@@ -65,11 +65,11 @@ impl<'a> OmittedObjects<'a> {
         if let Some(cib) = &cib {
             resource_ids::keep_deployed(cib, &mut completion.spec);
         }
-        let without_lockstep = lockstep_choice::choose(cx, cib.as_deref(), &mut completion.spec);
+        let without_lockstep = StateRoles::of(cx).lockstep.choose(cx, cib.as_deref(), &mut completion.spec);
         completion.mounts(cx);
         completion.volumes(cx);
         completion.peers(cx);
-        migration::stage::apply(cx, &mut completion.spec);
+        (StateRoles::of(cx).stage_volumes)(cx, &mut completion.spec);
         let CompletedSpec { spec, findings } = completion;
         Self { findings, spec: conflict.map_or(Ok(spec), Err), without_lockstep }
     }
@@ -110,7 +110,7 @@ fn cib(cx: &PlanContext<'_>) -> Option<Arc<Cib>> {
 }
 
 /// The volumes, from the first node that can list them.
-pub(super) fn existing_volumes(cx: &PlanContext<'_>) -> Observed<BTreeMap<String, gluster::VolumeInfo>> {
+pub(crate) fn existing_volumes(cx: &PlanContext<'_>) -> Observed<BTreeMap<String, gluster::VolumeInfo>> {
     let query = gluster::volumes();
     let answer = cx.spec.nodes.keys().map(|node| cx.query(node, &query)).find(|answer| !answer.is_absent());
     answer.unwrap_or(Observed::Unknown(UnknownReason::NotAsked))

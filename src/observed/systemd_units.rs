@@ -5,13 +5,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanContext;
+use crate::desired::Spec;
 use crate::desired::brick_mounts::BrickMount;
-use crate::desired::{Spec, lockstep};
-use crate::features;
+use crate::desired::lockstep::{self, unit_name};
+use crate::desired::roles::SpecRoles;
 use crate::model::{NodeName, NodeQuery, Observed, Query};
 use crate::tools::corosync::join_unit;
 use crate::tools::gluster;
-use crate::tools::lockstep::unit_name;
 use crate::tools::systemd::{self, Unit};
 
 pub(crate) const COROSYNC: &str = "corosync.service";
@@ -54,7 +54,7 @@ fn query(spec: &Spec, node: &NodeName) -> Query<BTreeMap<String, Unit>> {
         mounts.extend(bricks.filter_map(|it| BrickMount::of(name, it)).map(|it| systemd::mount_unit_name(&it.path)));
     }
     let cluster = if spec.has_manager() { &[COROSYNC, QDEVICE, SBD, PACEMAKER, join_unit::UNIT][..] } else { &[] };
-    let of_features = features::all().flat_map(|feature| feature.units(spec)).copied();
+    let of_features = SpecRoles::of(spec).daemons.iter().flat_map(|feature| feature.units(spec)).copied();
     let daemons: Vec<String> = lockstep::volumes_on(spec, node).map(|name| unit_name(name.as_str())).collect();
     let mounts = mounts.iter().chain(&daemons).map(String::as_str);
     systemd::units(std::iter::once(gluster::UNIT).chain(mounts).chain(cluster.iter().copied()).chain(of_features))

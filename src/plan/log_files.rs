@@ -7,10 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::planner::{Assessment, Planner};
 use crate::desired::{conditions, subjects};
-use crate::features;
 use crate::model::{Difference, NodeName, Place, Sentence, Step, Verb};
-use crate::observed::PlanContext;
 use crate::observed::pacemaker::adopted_mounts;
+use crate::observed::{PlanContext, database};
 use crate::tools::logs::files::{self, LogFile};
 
 pub(super) struct ServiceLogs;
@@ -34,8 +33,8 @@ fn by_node<'a>(cx: &PlanContext<'a>) -> BTreeMap<&'a NodeName, BTreeSet<LogFile>
     for (name, service) in cx.spec.present_services() {
         for (_, mount) in service.mounts(&cx.spec.mounts).filter(|(mount, _)| !adopted.contains(mount)) {
             for node in cx.spec.eligible_nodes(service).into_iter().filter(|node| cx.answers(node)) {
-                let of_features = features::all().filter_map(|feature| feature.log_file(cx, name, node));
-                all.entry(node).or_default().extend(of_features.chain(LogFile::of_mount(&mount.path, &mount.options)));
+                let of_database = database::of(cx, name).and_then(|it| it.log_file(cx, name, node)).into_iter();
+                all.entry(node).or_default().extend(of_database.chain(LogFile::of_mount(&mount.path, &mount.options)));
             }
         }
     }

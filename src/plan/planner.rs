@@ -20,6 +20,12 @@ pub(crate) trait Planner: Sync {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment);
 }
 
+impl<Function: Fn(&PlanContext<'_>, &mut Assessment) + Sync> Planner for Function {
+    fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        self(cx, found);
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct Assessment {
     pub(crate) steps: Vec<Step>,

@@ -6,13 +6,13 @@
 //!
 //! A node never waits for a lockstep volume, because the resync begins only once the node has joined.
 
-use crate::desired::{HealGate, Spec, Volume, VolumeState, conditions, lockstep, subjects};
+use super::planner::Assessment;
+use super::volumes::{self, BrickSetChange};
+use crate::desired::lockstep::{self, AGENT_FILE};
+use crate::desired::{HealGate, Spec, Volume, VolumeState, conditions, subjects};
 use crate::model::{Blocked, Cause, Condition, Next, NodeName, Request, ServiceName, SubjectState, VolumeName, Work};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::plan::planner::Assessment;
-use crate::plan::volumes::{self, BrickSetChange};
-use crate::tools::lockstep::AGENT_FILE;
 
 /// If `node` is to be resumed or replaced: the conditions that its bricks are in their volumes, and healed.
 pub(super) fn healed_before_return(cx: &PlanContext<'_>, node: &NodeName) -> Vec<Condition> {

@@ -10,14 +10,14 @@ use std::collections::BTreeMap;
 
 use super::files;
 use super::planner::{Assessment, Planner};
+use super::safety::Rule;
 use crate::desired::{Brick, Spec, Volume, conditions, heal_gates, lockstep, subjects};
 use crate::model::{
     Blocked, Cause, Command, Difference, Next, NodeName, Observed, Place, Sentence, Step, Verb, VolumeName,
 };
 use crate::observed::gluster::GlusterState;
-use crate::observed::lockstep::awaits_switch;
+use crate::observed::roles::StateRoles;
 use crate::observed::{PlanContext, systemd_units};
-use crate::plan::safety::Rule;
 use crate::tools::disks::BrickDir;
 use crate::tools::guard::{self, GuardedPair, SCRIPT_FILE, UNIT_FILE};
 use crate::tools::{gluster, node, systemd};
@@ -52,7 +52,8 @@ impl Planner for SplitBrainGuard {
             let unit = files::compare((UNIT_FILE, name), &unit, &text, node::write, found);
             let is_written = unit.is_some();
             let mut switching = lockstep::volumes_on(cx.spec, name);
-            let keeps_pairs = switching.any(|volume| awaits_switch(cx, volume, &cx.spec.volumes[volume]));
+            let keeps_pairs =
+                switching.any(|volume| StateRoles::of(cx).lockstep.awaits_switch(cx, volume, &cx.spec.volumes[volume]));
             let switched = keeps_pairs.then(|| conditions::pacemaker_configured(cx.spec));
             let required = [conditions::file_written(SCRIPT_FILE, name)].into_iter().chain(switched);
             found.steps.extend(unit.map(|step| required.fold(step, Step::requires)));
@@ -93,7 +94,9 @@ fn guarded(spec: &Spec) -> BTreeMap<&VolumeName, &Volume> {
 /// The volumes that the installed guard checks. It keeps a lockstep volume until that is switched.
 fn checked<'a>(cx: &'a PlanContext<'_>) -> BTreeMap<&'a VolumeName, &'a Volume> {
     let mut volumes = guarded(cx.spec);
-    volumes.extend(lockstep::volumes(cx.spec).filter(|(name, volume)| awaits_switch(cx, name, volume)));
+    volumes.extend(
+        lockstep::volumes(cx.spec).filter(|(name, volume)| StateRoles::of(cx).lockstep.awaits_switch(cx, name, volume)),
+    );
     volumes
 }
 

@@ -1,7 +1,8 @@
 //! The reports of `status`, `status --history` and `runbook`. They use the same answers as a plan.
 
 mod history;
-mod runbook;
+pub(crate) mod roles;
+pub(crate) mod runbook;
 mod status;
 
 pub use history::history;

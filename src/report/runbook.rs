@@ -4,15 +4,14 @@
 
 use std::collections::BTreeSet;
 
+use super::roles::ReportRoles;
+use crate::desired::database::DatabaseFiles;
 use crate::desired::heal_gates::brick_parameter;
-use crate::desired::{Brick, Service, Spec, Volume, VolumeState, lockstep, pacemaker_ids};
-use crate::features;
-use crate::features::ipv6;
+use crate::desired::{Brick, Service, Spec, Volume, VolumeState, ipv6, lockstep, pacemaker_ids};
 use crate::model::{Chapter, Command, Instruction, NodeName, Runbook, ServiceName, VolumeName};
-use crate::tools::lockstep::{AGENT_FILE, SCRIPT_FILE, attribute, recover, unit_file, unit_name};
 use crate::tools::{corosync, gluster, heal_gate, node, pacemaker};
 
-const ANY: &str = "any node";
+pub(crate) const ANY: &str = "any node";
 
 #[must_use]
 pub fn runbook(spec: &Spec) -> Runbook {
@@ -26,11 +25,11 @@ pub fn runbook(spec: &Spec) -> Runbook {
         for (name, service) in spec.present_services() {
             chapters.push(control_service(name));
             chapters.extend(recover_service(spec, name, service));
-            chapters.extend(recover_lockstep(spec, name, service));
+            chapters.extend(ReportRoles::of(spec).lockstep_runbook.recover(spec, name, service));
             chapters.push(run_without_pacemaker(spec, name, service));
         }
     }
-    chapters.extend(features::all().flat_map(|feature| feature.chapters(spec)));
+    chapters.extend(ReportRoles::of(spec).chapters.iter().flat_map(|feature| feature.chapters(spec)));
     Runbook { cluster: spec.cluster.clone(), chapters }
 }
 
@@ -39,12 +38,12 @@ fn replicated_volumes(spec: &Spec) -> impl Iterator<Item = (&VolumeName, &Volume
     spec.volumes.iter().filter(move |(_, volume)| is_replicated(volume))
 }
 
-fn step(says: impl Into<String>, on: &str, commands: impl IntoIterator<Item = String>) -> Instruction {
+pub(crate) fn step(says: impl Into<String>, on: &str, commands: impl IntoIterator<Item = String>) -> Instruction {
     Instruction { says: says.into(), on: on.to_owned(), commands: commands.into_iter().collect() }
 }
 
 /// A command as a person types it, without the options that make the output of `gluster` readable for programs.
-fn command_line(command: &Command) -> String {
+pub(crate) fn command_line(command: &Command) -> String {
     command.to_string().replace(" --mode=script", "").replace(" --xml", "")
 }
 
@@ -66,39 +65,13 @@ fn overview(spec: &Spec) -> Chapter {
             commands.map(str::to_owned),
         ));
     }
-    for (name, _) in lockstep::volumes(spec).filter(|(_, volume)| volume.lockstep.is_none()) {
-        let says = format!(
-            "This runbook assumes that volume {name} runs in lockstep. If the unit is missing, write `lockstep: false` \
-             in a copy of the spec, and print the runbook from that."
-        );
-        steps.push(step(says, "a node with a brick", [format!("systemctl status {}", unit_name(name.as_str()))]));
-    }
+    steps.extend(ReportRoles::of(spec).lockstep_runbook.assumptions(spec));
     Chapter { title: "Check the state of the cluster".to_owned(), steps }
-}
-
-/// The command that shows the report of each lockstep daemon.
-fn show_record(name: &VolumeName) -> String {
-    format!("attrd_updater --query --all --name {}", attribute(name.as_str()))
-}
-
-fn resync_volume(name: &VolumeName) -> Chapter {
-    let record = "Show the report of each node. The fourth field is `both`, or the node with the only current replica. \
-                  If the reports differ, the one with the higher number in the third field is right.";
-    let start = "The resync needs the bricks, the lockstep daemon and Pacemaker on both nodes. Start them, and repeat \
-                 the first step until both nodes report `both`. Never turn on the self-heal daemon.";
-    let unit = unit_name(name.as_str());
-    let commands = [command_line(&gluster::start(name.as_str(), true)), format!("systemctl start {unit} pacemaker")];
-    let steps = vec![
-        step(record, ANY, [show_record(name)]),
-        step(start, "each node with a brick", commands),
-        step("Show what the daemon has done.", "each node with a brick", [format!("journalctl --unit {unit}")]),
-    ];
-    Chapter { title: format!("Volume {name} is not healed"), steps }
 }
 
 fn heal_volume(spec: &Spec, name: &VolumeName, volume: &Volume) -> Chapter {
     if volume.uses_lockstep() {
-        return resync_volume(name);
+        return ReportRoles::of(spec).lockstep_runbook.resync(name);
     }
     let mut steps = vec![
         step(
@@ -127,10 +100,21 @@ fn heal_volume(spec: &Spec, name: &VolumeName, volume: &Volume) -> Chapter {
             "Never resolve the split-brain of a database file by file: keep one whole replica. Compare how recent the \
              replicas are, then remove the other one as described below.",
             "each node with a brick",
-            features::all().flat_map(|feature| feature.age_commands(spec, volume)),
+            age_commands(spec, name, volume),
         ));
     }
     Chapter { title: format!("Volume {name} is not healed"), steps }
+}
+
+/// The commands that show, on each brick, how recent its replica of a database is.
+fn age_commands(spec: &Spec, name: &VolumeName, volume: &Volume) -> BTreeSet<String> {
+    let mut commands = BTreeSet::new();
+    for (_, database) in spec.databases::<dyn DatabaseFiles>() {
+        if let Some((_, below)) = spec.data_mount(database.data_dir()).filter(|(mount, _)| mount.volume == *name) {
+            commands.extend(volume.bricks.iter().map(|brick| database.age_command(&format!("{}/{below}", brick.path))));
+        }
+    }
+    commands
 }
 
 /// The commands that show how many entries each replicated volume without lockstep has to heal.
@@ -141,7 +125,8 @@ fn heal_counts(spec: &Spec) -> Vec<String> {
 
 /// The steps that check the replicas: `says` with the heal counts, and the records of lockstep volumes if `with_records`.
 fn check_replicas(spec: &Spec, says: &str, on: &str, with_records: bool) -> Vec<Instruction> {
-    let records: Vec<String> = lockstep::volumes(spec).map(|(name, _)| show_record(name)).collect();
+    let records: Vec<String> =
+        lockstep::volumes(spec).map(|(name, _)| ReportRoles::of(spec).lockstep_runbook.show_record(name)).collect();
     let counts = heal_counts(spec);
     let of_counts = (records.is_empty() || !counts.is_empty()).then(|| step(says, on, counts));
     let both = "Continue only if both nodes report `both` in the fourth field.";
@@ -204,7 +189,7 @@ fn replace_node(spec: &Spec) -> Option<Chapter> {
         step(
             "Create the brick directories on their mounted file systems, and give glusterd the UUID of the lost node.",
             node.as_str(),
-            create_bricks.chain(ipv6::settings::manual_setup(&spec.nodes)).chain([first_start, set_uuid, add_peer]),
+            create_bricks.chain(ipv6::manual_setup(&spec.nodes)).chain([first_start, set_uuid, add_peer]),
         ),
         step(restart_text, node.as_str(), restart),
         step(
@@ -213,15 +198,7 @@ fn replace_node(spec: &Spec) -> Option<Chapter> {
             fill,
         ),
     ];
-    for name in lockstep::volumes_on(spec, node) {
-        let says = format!(
-            "Volume {name} resyncs only after the node has joined, so do not wait for it. Before the node joins, copy \
-             {SCRIPT_FILE}, {AGENT_FILE} and {} from {other}, and install nftables. In `ExecStart` of the unit, swap \
-             the two nodes with their hosts, and invert the last argument.",
-            unit_file(name.as_str())
-        );
-        steps.push(step(says, node.as_str(), [format!("systemctl enable --now {}", unit_name(name.as_str()))]));
-    }
+    steps.extend(ReportRoles::of(spec).lockstep_runbook.install(spec, node, other));
     Some(Chapter { title: "Replace a node that has lost its disks".to_owned(), steps })
 }
 
@@ -293,17 +270,6 @@ fn recover_service(spec: &Spec, name: &ServiceName, service: &Service) -> Option
     Some(Chapter { title: format!("Start service {name} from its only remaining replica"), steps })
 }
 
-/// The runbook chapter on what `service recover` does for lockstep volumes.
-fn recover_lockstep(spec: &Spec, name: &ServiceName, service: &Service) -> Option<Chapter> {
-    let commands: Vec<String> =
-        lockstep::volumes_of(spec, service).map(|(it, _)| command_line(&recover(it.as_str()))).collect();
-    let says = "Do this only if the other replica is lost, because changes that only it has are lost, too. First check \
-                that the other node is off, and confirm it as described above. The service starts within seconds. If \
-                the other node returns, its replica is overwritten.";
-    let title = format!("Start service {name} from its only remaining lockstep replica");
-    (!commands.is_empty()).then(|| Chapter { title, steps: vec![step(says, "the remaining node", commands)] })
-}
-
 /// The surviving and lost bricks of a volume, formatted for the runbook's recovery commands.
 struct Replicas<'a> {
     name: &'a VolumeName,
@@ -352,7 +318,9 @@ impl<'a> Replicas<'a> {
 /// The runbook chapter on starting a service by hand on one node, without Pacemaker.
 fn run_without_pacemaker(spec: &Spec, name: &ServiceName, service: &Service) -> Chapter {
     let start = service.resources.iter().filter_map(|resource| resource.settings().manual_start(spec.storage(), name));
-    let records: Vec<String> = lockstep::volumes_of(spec, service).map(|(name, _)| show_record(name)).collect();
+    let records: Vec<String> = lockstep::volumes_of(spec, service)
+        .map(|(name, _)| ReportRoles::of(spec).lockstep_runbook.show_record(name))
+        .collect();
     let both = "Without Pacemaker, a lockstep volume needs both bricks, and nothing resyncs it. Continue only if both \
                 nodes report `both` in the fourth field.";
     let check = (!records.is_empty()).then(|| step(both, ANY, records));

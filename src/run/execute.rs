@@ -10,11 +10,11 @@ use futures::future::join_all;
 
 use super::journal::{Journal, JournalEntry};
 use super::observe::Clock;
-use crate::features::rgmanager::clustat;
 use crate::model::{
     Command, Failure, Hazard, Lane, Lease, NodeName, Outcome, PlannedStep, Run, SecretError, Sentence, Step, StepId,
     Work,
 };
+use crate::tools::rgmanager::clustat;
 use crate::tools::{self, Judgement};
 use crate::transport::Transport;
 
@@ -146,7 +146,7 @@ fn task_result(command: &Command, outcome: Outcome) -> TaskResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::rgmanager::clustat::{ServiceAction, control};
+    use crate::tools::rgmanager::clustat::{ServiceAction, control};
 
     #[test]
     fn a_service_is_not_restarted_again_if_it_may_have_been_restarted() {

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use crate::desired::resources::mount::LOCKSTEP_AGENT;
+use crate::features::lockstep::program as lockstep;
 use crate::model::{Command, Risk, Stdin};
-use crate::tools::lockstep;
 use crate::transport::simulated::{Active, Directory, Machine, World};
 
 /// Classifies a command's risk from the simulated cluster's actual state, independently of the plan.
@@ -105,7 +106,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
 }
 
 fn has_lockstep_mount(world: &World) -> bool {
-    world.nodes.values().flat_map(|node| node.resources.values()).any(|it| it.agent == lockstep::AGENT.1)
+    world.nodes.values().flat_map(|node| node.resources.values()).any(|it| it.agent == LOCKSTEP_AGENT.1)
 }
 
 fn is_active(world: &World, node: &Machine, unit: &str) -> bool {

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::failover::cluster::{Cluster, assert_shows, report_text};
 use super::node;
+use crate::features::lockstep::program as lockstep;
 use crate::model::{Request, Verdict};
-use crate::tools::lockstep;
 
 const SHAPES: [&str; 9] = [
     "replica: 2, lockstep: true, bricks: [n1:/a/data/b, n2:/a/data/b]",

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::reader::ParsedSpec;
 use super::yaml_tree::YamlNode;
+use crate::desired::roles::SpecRoles;
 use crate::desired::{self, Spec};
 use crate::model::{Finding, Findings, Located, Severity, SpecPath};
 
@@ -13,7 +14,7 @@ pub(super) fn check(parsed: &mut ParsedSpec, root: &YamlNode) -> Vec<Located> {
     let mut findings = desired::check_all(&parsed.spec);
     // A cluster may have to stay without lockstep, so the spec must also be valid without that default.
     if !findings.has_errors() && parsed.invalid.is_empty() {
-        desired::lockstep::set_defaults(&mut parsed.spec);
+        (SpecRoles::of(&parsed.spec).set_defaults)(&mut parsed.spec);
         if parsed.spec.volumes.values().any(|volume| volume.lockstep_by_default) {
             findings = desired::check_all(&parsed.spec);
         }

@@ -10,7 +10,6 @@ pub mod gluster;
 pub mod gluster_options;
 pub mod guard;
 pub mod heal_gate;
-pub mod lockstep;
 pub mod logs;
 pub mod mount;
 pub mod node;
@@ -18,6 +17,7 @@ pub mod pacemaker;
 pub mod power;
 #[cfg(test)]
 pub(crate) mod recorded_output;
+pub(crate) mod rgmanager;
 pub mod secrets;
 pub mod systemd;
 pub mod update;

@@ -157,6 +157,7 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "query-history",
     // A simulated cluster has no speed. The lab's test of `bench` runs these.
     "query-bench",
+    "query-bench-database",
     "bench-files",
     "bench-database",
     // A simulated volume has no contents. The lab's tests of backups run it.

@@ -10,7 +10,7 @@ use crate::hash::FastHash;
 use crate::state::{Side, State};
 
 /// The text of `rules.sh`.
-pub const RULES: &str = include_str!("../../../src/tools/lockstep/rules.sh");
+pub const RULES: &str = include_str!("../../../src/features/lockstep/program/rules.sh");
 
 /// The results of `decide` in the script.
 #[derive(Clone, Copy)]

@@ -13,7 +13,7 @@ use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions};
-use crate::features::access::client::VolumeClient;
+use crate::desired::sections::clients::VolumeClient;
 use crate::features::tls::clients;
 use crate::features::tls::program::{CERTIFICATE_DAYS, ClientFiles};
 use crate::model::{Request, Rotation, shell_word};

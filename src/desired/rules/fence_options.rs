@@ -2,9 +2,9 @@
 //! device fails when it is needed.
 
 use crate::desired::FenceDevice;
-use crate::features::rgmanager::mappings::old_option;
 use crate::model::{FenceDeviceName, Findings, SpecPath};
 use crate::tools::pacemaker::Metadata;
+use crate::tools::rgmanager::mappings::old_option;
 
 pub(crate) fn check_fence_options(
     name: &FenceDeviceName,

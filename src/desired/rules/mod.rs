@@ -14,7 +14,6 @@ mod floating_addresses;
 mod heal_gates;
 mod id_conflicts;
 mod limits;
-mod lockstep;
 mod mounts;
 pub(crate) mod nodes;
 mod path_conflicts;
@@ -26,12 +25,12 @@ mod volumes;
 
 pub(crate) use cross_checks::check_measured;
 pub(crate) use fence_options::check_fence_options;
-pub(crate) use lockstep::unmet_requirement;
+
 pub(crate) use secrets::secrets;
 pub(crate) use volumes::is_mitigated;
 
 use super::Spec;
-use crate::features;
+use super::roles::SpecRoles;
 use crate::model::Findings;
 
 /// All validation rules, in the order in which they run.
@@ -45,7 +44,6 @@ static RULES: &[fn(&Spec, &mut Findings)] = &[
     check_features,
     corosync::check,
     heal_gates::check,
-    lockstep::check,
     fencing::check,
     failover_domains::check,
     services::check,
@@ -54,7 +52,7 @@ static RULES: &[fn(&Spec, &mut Findings)] = &[
 ];
 
 fn check_features(spec: &Spec, findings: &mut Findings) {
-    for feature in features::all() {
+    for feature in SpecRoles::of(spec).rules {
         feature.check(spec, findings);
     }
 }

@@ -1,12 +1,12 @@
 //! The secrets that a spec refers to. Only `cli` can check them, because a rule reads no files.
 
 use super::services::all_resources;
+use crate::desired::resources::LocatedSecret;
 use crate::desired::{Spec, agent_secrets};
-use crate::features::{self, LocatedSecret};
 use crate::model::SpecPath;
 use crate::tools::secrets::CIB_SECRET;
 
-/// The secrets of all fence devices, resources and features.
+/// The secrets of all fence devices, resources, backups and of TLS.
 pub(crate) fn secrets(spec: &Spec) -> Vec<LocatedSecret<'_>> {
     let of_devices = spec.fence_devices.iter().flat_map(|(name, device)| {
         let path = SpecPath::of(["fenceDevices"]).at(name).at("secrets");
@@ -18,5 +18,23 @@ pub(crate) fn secrets(spec: &Spec) -> Vec<LocatedSecret<'_>> {
         })
     });
     let of_resources = all_resources(spec).flat_map(|entry| entry.resource.settings().secrets(&entry.path));
-    of_devices.chain(of_resources).chain(features::all().flat_map(|feature| feature.secrets(spec))).collect()
+    of_devices.chain(of_resources).chain(of_tls(spec)).chain(of_backups(spec)).collect()
+}
+
+fn of_tls(spec: &Spec) -> Vec<LocatedSecret<'_>> {
+    let path = SpecPath::of(["tls", "authority"]);
+    let located = |reference| LocatedSecret { path, reference, is_password: false, is_by_value: false };
+    spec.own_authority().map(located).into_iter().collect()
+}
+
+fn of_backups(spec: &Spec) -> Vec<LocatedSecret<'_>> {
+    let of_backups = spec.backups.iter().flat_map(|(name, backup)| {
+        backup.secrets().into_iter().map(move |secret| LocatedSecret {
+            path: secret.keys.iter().fold(SpecPath::of(["backups"]).at(name), |path, key| path.at(key)),
+            reference: secret.reference,
+            is_password: secret.is_one_line,
+            is_by_value: false,
+        })
+    });
+    of_backups.collect()
 }

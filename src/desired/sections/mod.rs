@@ -2,6 +2,8 @@
 
 pub(crate) mod absent;
 pub(crate) mod api_version;
+pub(crate) mod backups;
+pub(crate) mod clients;
 pub(crate) mod corosync;
 pub(crate) mod exceptions;
 pub(crate) mod failover_domains;
@@ -9,7 +11,11 @@ pub(crate) mod fencing;
 pub(crate) mod hosts;
 pub(crate) mod mounts;
 pub(crate) mod nodes;
+pub(crate) mod schedule;
 pub(crate) mod services;
 pub(crate) mod state;
+pub(crate) mod tls;
 pub(crate) mod transport;
+pub(crate) mod verify;
 pub(crate) mod volumes;
+pub(crate) mod watchdog;

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::desired::Mount;
 use crate::model::{DomainName, Interval, MountName};
 
-pub use crate::features::{Cidr, Ip, Lsb, MountResource, Ocf, Operations, Resource, Systemd, Timeouts};
-pub(crate) use crate::features::{FileAccess, StorageSections};
+pub use crate::desired::resources::{Cidr, Ip, Lsb, MountResource, Ocf, Operations, Resource, Systemd, Timeouts};
+pub(crate) use crate::desired::resources::{FileAccess, StorageSections};
 
 /// A group of resources that always run together on one node. They start in the order of the list and stop in reverse
 /// order. If the node fails, Pacemaker starts the service on another node.

@@ -7,11 +7,11 @@ use serde::de::MapAccess;
 use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::clients::VolumeClient;
+use super::verify::VerifySchedule;
 use crate::desired::format::options_schema;
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::features::access::client::VolumeClient;
-use crate::features::migration::state::Migration;
-use crate::features::verify::spec::VerifySchedule;
+use crate::desired::migration::Migration;
 use crate::model::{AbsPath, InvalidValue, NodeName};
 use crate::tools::gluster_options::{self, special};
 

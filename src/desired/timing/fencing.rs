@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::desired::{FenceDevice, Service, Spec, Timeouts, fence_coverage, lockstep};
-use crate::features::watchdog::sbd;
 use crate::model::NodeName;
-use crate::tools::fencing::{DeviceKind, DeviceTiming};
+use crate::tools::fencing::{DeviceKind, DeviceTiming, self_fencing};
 use crate::tools::pacemaker::pacemaker_duration;
 
 /// How long it took to fence each node, as measured by `bricklayer fence test`.
@@ -23,7 +22,7 @@ const LOCKSTEP_REBOOT_TIMEOUT: Duration = Duration::from_secs(300);
 pub fn reboot_timeout(spec: &Spec, device: &FenceDevice) -> Duration {
     let configured = device.options.get("pcmk_reboot_timeout").and_then(|value| pacemaker_duration(value));
     let least = if lockstep::volumes(spec).next().is_some() { LOCKSTEP_REBOOT_TIMEOUT } else { Duration::ZERO };
-    let least = least.max(spec.watchdog_wait().map(sbd::shortest_reboot_timeout).unwrap_or_default());
+    let least = least.max(spec.watchdog_wait().map(self_fencing::shortest_reboot_timeout).unwrap_or_default());
     configured.unwrap_or(DeviceKind::of(device.agent.as_str()).timing().reboot_timeout.max(least))
 }
 

@@ -7,6 +7,7 @@
 pub(crate) mod corosync;
 mod fencing;
 mod operations;
+mod watchdog;
 
 use std::fmt;
 use std::time::Duration;

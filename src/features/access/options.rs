@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::client::{ANYONE, VolumeClient};
+use crate::desired::sections::clients::{ANYONE, VolumeClient};
 use crate::desired::{Service, Spec, Volume};
 use crate::features::tls::state::ClusterTls;
 use crate::model::{NodeName, VolumeName, canonical_host};

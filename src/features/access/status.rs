@@ -1,8 +1,8 @@
 //! What `status` reports about the access to the volumes of services.
 
-use super::client::{ANYONE, VolumeClient};
 use super::options::{ADDRESSES, ANY_PORT, NAMES, has_database, refuses, restricts, services, stored_clients};
 use crate::desired::Volume;
+use crate::desired::sections::clients::{ANYONE, VolumeClient};
 use crate::features::tls::state::ClusterTls;
 use crate::model::{Next, Risk, VolumeName};
 use crate::observed::PlanContext;

@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use super::state::{StoredAddresses, desired_links, known, links_in, text_of};
 use super::store;
+use crate::features::lockstep::program as lockstep;
 use crate::model::{Blocked, Command, Difference, NodeName};
 use crate::observed::addresses::managed_names;
 use crate::tools::corosync::links::{self, Link};
-use crate::tools::{MARK, corosync, guard, lockstep, node};
+use crate::tools::corosync::{self};
+use crate::tools::{MARK, guard, node};
 
 pub(crate) struct AddressEdit<'a> {
     pub(crate) node: &'a NodeName,

@@ -11,20 +11,22 @@ pub(crate) mod obstacles;
 pub(crate) mod state;
 mod store;
 
-use super::feature::Feature;
 use crate::model::Step;
 use crate::observed::PlanContext;
-use crate::plan::planner::Assessment;
+use crate::plan::planner::{Assessment, Planner};
+use crate::plan::roles::ClusterCheck;
 
 pub(super) struct StorageAddresses;
 
-impl Feature for StorageAddresses {
+impl Planner for StorageAddresses {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         if cx.intent.request.is_none() {
             drift::warn(cx, &mut found.findings);
         }
     }
+}
 
+impl ClusterCheck for StorageAddresses {
     fn obstacles(&self, cx: &PlanContext<'_>) -> Vec<Step> {
         cx.intent.request.is_none().then(|| drift::obstacle(cx)).flatten().into_iter().collect()
     }

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::state::{StoredAddresses, desired_links, links_in, text_of};
+use crate::desired::ipv6::has_ipv6_storage;
 use crate::desired::{Exception, corosync_conf};
-use crate::features::ipv6::addresses::has_ipv6_storage;
 use crate::features::ipv6::glusterd::{self, AddressFamily};
 use crate::features::ipv6::obstacles::has_version_11;
 use crate::model::{Blocked, Cause, Next, NodeName};

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use super::spec::{Backup, BackupRepository};
+use super::role::DatabaseBackup;
+use crate::desired::sections::backups::{Backup, BackupRepository};
 use crate::desired::{Mount, MountState, Service, Spec};
-use crate::features::postgresql::{self, Postgresql};
 use crate::model::{BackupName, MountName, NodeName, ServiceName, Subject, SubjectKind};
 use crate::tools::node::helpers::{self, Helper};
 
@@ -16,7 +16,7 @@ pub(crate) struct Job<'a> {
     /// The service that mounts the volume, if there is one.
     pub(crate) service: Option<(&'a ServiceName, &'a Service)>,
     /// `None` for a backup of files.
-    pub(crate) database: Option<&'a Postgresql>,
+    pub(crate) database: Option<&'a (dyn DatabaseBackup + 'static)>,
     pub(crate) mount_name: &'a MountName,
     pub(crate) mount: &'a Mount,
     pub(crate) nodes: Vec<&'a NodeName>,
@@ -31,11 +31,11 @@ impl<'a> Job<'a> {
     pub(crate) fn named(spec: &'a Spec, name: &BackupName) -> Option<Self> {
         let (name, desired) = spec.backups.get_key_value(name)?;
         let named = spec.present_services().find(|(name, _)| desired.service.as_ref() == Some(name));
-        let database = named.and_then(|(_, service)| postgresql::lookups::of_service(service));
+        let database = named.and_then(|(service, _)| spec.database::<dyn DatabaseBackup>(service));
         let mut mounts = spec.mounts.iter().filter(|(_, mount)| mount.state == MountState::Mounted);
         let (mount_name, mount) = match (named, database) {
             (_, Some(database)) => {
-                let (holder, _) = postgresql::lookups::data_mount(spec, database)?;
+                let (holder, _) = spec.data_mount(database.data_dir())?;
                 mounts.find(|(_, mount)| mount.path == holder.path)?
             }
             (Some((_, service)), None) => {
@@ -55,7 +55,7 @@ impl<'a> Job<'a> {
 
     pub(super) fn helpers(&self) -> Vec<Helper> {
         let mut all = match self.database {
-            Some(_) => vec![helpers::JQ, helpers::PGBACKREST],
+            Some(database) => vec![helpers::JQ, database.tool()],
             None => vec![helpers::JQ, helpers::RESTIC, helpers::ATTR],
         };
         match self.desired.repository {

@@ -3,9 +3,7 @@
 use super::lookups::Job;
 use super::state::{self, BackupState};
 use super::{program, settings};
-use crate::desired::conditions;
-use crate::features::postgresql::lookups::{self, settings_file};
-use crate::features::postgresql::state::Database;
+use crate::desired::{conditions, database};
 use crate::model::{
     BackupName, Cause, Condition, Difference, Findings, Next, NodeName, Observed, Place, RestoreTarget, Sentence,
     SpecPath, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
@@ -68,9 +66,8 @@ fn install(cx: &PlanContext<'_>, job: &Job<'_>, node: &NodeName, found: &mut Ass
         inputs.push(agent_secrets::place(cx, node, &path, secret.reference, found));
     }
     if let Some(facts) = cx.node_facts(node).known() {
-        // The server's package creates the user that runs pgBackRest.
-        let database = job.desired.service.as_ref().and_then(|service| Database::of_service(cx, service));
-        let server = database.and_then(|database| database.programs(node)).map(|programs| programs.package);
+        // The server's package creates the user that makes the backups.
+        let server = job.database.zip(job.service).and_then(|(it, (service, _))| it.package_in_use(cx, service, node));
         let packages = job.helpers().into_iter().filter_map(|helper| helper.package(facts)).chain(server);
         inputs.extend(packages.map(|package| conditions::package_installed(node, package)));
     }
@@ -106,7 +103,7 @@ fn repository(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> O
     let first =
         state.mounted().map(|(node, _)| node).or_else(|| job.nodes.iter().copied().find(|it| cx.answers(it)))?;
     let Some((name, service)) = job.service.filter(|_| job.database.is_some()) else { return Some(create(first)) };
-    // pgBackRest reads the identifier from the running database.
+    // The script reads the identifier from the running database.
     if let Some((node, _)) = state.active() {
         return Some(create(node));
     }
@@ -152,6 +149,5 @@ fn remove(cx: &PlanContext<'_>, name: &BackupName, node: &NodeName) -> Step {
     let step = Step::run(&subject, Verb::Remove, summary, Place::On(node.clone()), program::run(name, &["remove"]))
         .because(Difference::ended("backup", "scheduled"));
     // A database must stop archiving first.
-    let here = lookups::all(cx.spec).filter(|(_, service, _)| cx.spec.eligible_nodes(service).contains(&node));
-    here.map(|(service, ..)| conditions::file_written(&settings_file(service), node)).fold(step, Step::requires)
+    database::settings_written(cx.spec, node).into_iter().fold(step, Step::requires)
 }

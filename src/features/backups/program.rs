@@ -21,7 +21,7 @@ pub(super) const SCRIPT: Script = script!(
     "scripts/jobs.sh",
 );
 
-pub(super) fn folder(name: &BackupName) -> String {
+pub(crate) fn folder(name: &BackupName) -> String {
     format!("{FOLDERS}/{name}")
 }
 

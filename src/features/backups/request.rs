@@ -3,16 +3,18 @@
 use std::time::Duration;
 
 use super::lookups::Job;
-use super::program;
 use super::report::{JobState, NodeReport};
-use super::restore;
 use super::state::BackupState;
+use super::{program, restore};
+use crate::desired::Spec;
 use crate::model::{
     BackupRequest, BackupTask, Blocked, Cause, Condition, Next, NodeName, NodeQuery, Observed, Place, Sentence, Step,
     Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
+use crate::plan::requests::needs::{self, Need};
+use crate::plan::requests::request::RequestPlanner;
 
 /// The query itself waits for a running job.
 const POLL: Duration = Duration::ZERO;
@@ -154,5 +156,26 @@ impl Requested<'_> {
 
     pub(super) fn blocked(&self, blocked: Blocked) -> Step {
         blocked.step(&self.job.subject(), Verb::Begin, format!("use backup {}", self.job.name))
+    }
+}
+
+pub(crate) struct UseBackup<'a>(pub(crate) &'a BackupRequest);
+
+impl RequestPlanner for UseBackup<'_> {
+    fn is_self_contained(&self, cx: &PlanContext<'_>) -> bool {
+        is_self_contained(cx, self.0)
+    }
+
+    fn on_nodes(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        assess(cx, self.0, found);
+    }
+
+    fn needs(&self, cx: &PlanContext<'_>, own: &[&Step]) -> Vec<Need> {
+        let is_restore = matches!(self.0.task, BackupTask::Stage(_) | BackupTask::Swap | BackupTask::Cancel);
+        if is_restore && !own.is_empty() { needs::pacemaker(cx.spec) } else { Vec::new() }
+    }
+
+    fn goal(&self, _: &Spec) -> Condition {
+        goal(self.0)
     }
 }

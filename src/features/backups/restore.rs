@@ -8,10 +8,10 @@ use super::lookups::Job;
 use super::program;
 use super::report::{NodeReport, RestorePhase, RestoreState};
 use super::request::{Requested, goal};
+use super::service_hold::ServiceHold;
 use crate::model::{Blocked, Cause, Next, NodeName, Place, RestoreTarget, Risk, Sentence, Step, Verb};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
-use crate::plan::requests::hold::ServiceHold;
 
 pub(super) fn stage(requested: &Requested<'_>, to: RestoreTarget, found: &mut Assessment) {
     let Requested { cx, request, job, .. } = requested;

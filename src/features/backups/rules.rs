@@ -1,13 +1,10 @@
 //! The rules for the section `backups`.
 
 use super::lookups::Job;
-use super::spec::{Backup, BackupRepository, S3Repository, SshRepository};
 use crate::desired::Spec;
-use crate::features::postgresql;
+use crate::desired::database::DatabaseFiles;
+use crate::desired::sections::backups::{Backup, BackupRepository, S3Repository, SshRepository};
 use crate::model::{AbsPath, BackupName, Findings, SpecPath};
-
-/// An older server ends a recovery without an error if the archive ends before the requested time.
-const OLDEST_POSTGRESQL: u32 = 13;
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, backup) in &spec.backups {
@@ -87,10 +84,11 @@ fn check_source(spec: &Spec, (name, backup): (&BackupName, &Backup), path: &Spec
 
 fn check_job(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
     let Some(database) = job.database else {
-        let is_on_volume = |(.., database): &(_, _, &postgresql::Postgresql)| {
-            postgresql::lookups::data_mount(job.spec, database).is_some_and(|(it, _)| it.volume == job.mount.volume)
-        };
-        if let Some((service, ..)) = postgresql::lookups::all(job.spec).find(is_on_volume) {
+        let is_on_volume =
+            |data_dir| job.spec.data_mount(data_dir).is_some_and(|(it, _)| it.volume == job.mount.volume);
+        if let Some((service, ..)) =
+            job.spec.databases::<dyn DatabaseFiles>().find(|(_, it)| is_on_volume(it.data_dir()))
+        {
             let message = format!("a copy of the files of the running database of service {service} would be corrupt");
             findings.error(path.clone(), "backup-source", message, format!("write `service: {service}`"));
         }
@@ -101,21 +99,7 @@ fn check_job(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
         let message = format!("{} already has the backup {}", job.source(), other.name);
         findings.error(path.clone(), "second-backup", message, "remove one; a database has only one archive");
     }
-    if let Some(version) = database.version.filter(|version| *version < OLDEST_POSTGRESQL) {
-        let message = format!("PostgreSQL {version} does not report a restore that ends too early");
-        findings.error(path.clone(), "backup-version", message, format!("upgrade to {OLDEST_POSTGRESQL} or later"));
-    }
-    for setting in ["archive_mode", "archive_command", "archive_library"].into_iter().filter(|it| database.sets(it)) {
-        let message = format!("the backup needs `{setting}`, but the service sets it too");
-        findings.error(path.clone(), "archive-setting", message, "remove it from the `settings` of the database");
-    }
-    let is_minimal = |(name, value): (&String, &String)| {
-        name.eq_ignore_ascii_case("wal_level") && value.eq_ignore_ascii_case("minimal")
-    };
-    if database.settings.iter().any(is_minimal) {
-        let message = "PostgreSQL cannot archive with `wal_level: minimal`";
-        findings.error(path.clone(), "archive-setting", message, "remove it from the `settings` of the database");
-    }
+    database.check_backup(path, findings);
 }
 
 fn is_word(text: &str, others: &str) -> bool {

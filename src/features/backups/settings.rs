@@ -2,9 +2,9 @@
 
 use super::lookups::Job;
 use super::program::folder;
+use super::role::DatabaseBackup;
 use super::rules::host_key;
-use super::spec::BackupRepository;
-use crate::features::postgresql::lookups::settings_file;
+use crate::desired::sections::backups::BackupRepository;
 use crate::model::NodeName;
 use crate::tools::MARK;
 
@@ -30,7 +30,7 @@ fn values(job: &Job<'_>, node: &NodeName) -> Vec<(&'static str, String)> {
     let desired = job.desired;
     let turn = job.nodes.iter().position(|it| *it == node).filter(|_| job.service.is_none()).unwrap_or(0);
     let mut values = vec![
-        ("kind", if job.database.is_some() { "database" } else { "files" }.to_owned()),
+        ("kind", job.database.map_or("files", DatabaseBackup::kind).to_owned()),
         ("volume", job.mount.volume.to_string()),
         ("root", job.mount.path.to_string()),
         ("period", desired.schedule.period.to_string()),
@@ -44,11 +44,7 @@ fn values(job: &Job<'_>, node: &NodeName) -> Vec<(&'static str, String)> {
         values.extend([("verify_period", verify.period.to_string()), ("verify_offset", verify.offset.to_string())]);
     }
     if let Some((database, (service, _))) = job.database.zip(job.service) {
-        values.extend([
-            ("data", database.data_dir.to_string()),
-            ("port", database.port.to_string()),
-            ("server_config", settings_file(service)),
-        ]);
+        values.extend(database.script_settings(service));
     }
     values.extend(of_repository(&desired.repository));
     values

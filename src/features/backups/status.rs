@@ -3,18 +3,17 @@
 use jiff::Timestamp;
 
 use super::lookups::Job;
+use super::planner;
 use super::report::{JobFailure, NodeReport, RestorePhase, RestoreState};
+use super::role::DatabaseBackup;
 use super::state::{self, BackupState};
-use super::{archiving, planner};
 use crate::desired::Exception;
-use crate::features::postgresql::lookups::settings_file;
-use crate::features::postgresql::state::Database;
-use crate::model::{BackupStatus, Findings, Next, NodeName, Observed, Status};
+use crate::model::{BackupStatus, Findings, Next, NodeName, Observed, ServiceName, Status};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::tools::node;
 
-/// The archive is late if a WAL file waits longer than this, in seconds. PostgreSQL retries every minute.
+/// The archive is late if a WAL file waits longer than this, in seconds. A server retries every minute.
 const LONGEST_LAG: u64 = 180;
 
 pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
@@ -58,22 +57,23 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
 }
 
 fn without_backup(cx: &PlanContext<'_>) -> Vec<String> {
-    let has_none = |database: &Database<'_>| {
-        let config = node::text_of(&settings_file(database.name));
+    let has_none = |name: &ServiceName, database: &dyn DatabaseBackup| {
+        let config = node::text_of(&database.settings_file(name));
         let archives = |node: &&NodeName| {
-            cx.query(node, &config).known().and_then(Option::as_deref).and_then(archiving::backup_in).is_some()
+            cx.query(node, &config).known().and_then(Option::as_deref).is_some_and(|text| database.archives(text))
         };
-        !cx.spec.backups.values().any(|backup| backup.service.as_ref() == Some(database.name))
-            && !database.nodes.iter().any(archives)
+        !cx.spec.backups.values().any(|backup| backup.service.as_ref() == Some(name))
+            && !cx.spec.eligible_nodes(&cx.spec.services[name]).iter().any(archives)
     };
-    let notice = |Database { name, .. }| {
+    let notice = |(name, _)| {
         format!(
             "the database of service {name} has no backup: add `backups`, or \
              `exceptions: {{no-backup: \"the reason\"}}`"
         )
     };
     let is_accepted = cx.spec.exceptions.contains_key(&Exception::NoBackup);
-    Database::all(cx).filter(|database| !is_accepted && has_none(database)).map(notice).collect()
+    let databases = cx.spec.databases::<dyn DatabaseBackup>();
+    databases.filter(|(name, database)| !is_accepted && has_none(name, *database)).map(notice).collect()
 }
 
 /// Each node must be able to continue the backups after a failover.
@@ -124,12 +124,10 @@ fn of_data(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>, last: O
 
 /// A database that runs, but refuses the queries of the backup, is neither backed up nor checked.
 fn silent_database(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> Option<String> {
-    let (service, _) = job.service.filter(|_| job.database.is_some())?;
+    let ((service, _), probe) = (job.service?, job.database?.probe());
     let (node, _) = state.mounted().filter(|(_, report)| report.is_configured)?;
     let runs = PacemakerState::observed(cx).known()?.state.owner(service.as_str()) == Some(node.as_str());
-    runs.then(|| {
-        format!("the database on {node} does not answer `psql -d template1` as postgres, so it is not backed up")
-    })
+    runs.then(|| format!("the database on {node} does not answer {probe}, so it is not backed up"))
 }
 
 /// The last failure on any node, unless a job has succeeded since.

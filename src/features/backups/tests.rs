@@ -1,7 +1,7 @@
 //! Tests the rules for backups.
 
 use super::rules::host_key;
-use super::spec::BackupRepository;
+use crate::desired::sections::backups::BackupRepository;
 
 const SPEC: &str = include_str!("../../../specs/quickstart.yaml");
 const VALID: &str = "service: db, repository: {directory: /mnt/nas}, password: {env: P}";

@@ -6,8 +6,6 @@ use crate::tools::{rows, succeeded};
 const QUERY_FAMILY: Script = script!("query-family", "query-family.sh");
 const LISTEN_ON_IPV6: Script = script!("listen-on-ipv6", "../../tools/node/put.sh", "listen-on-ipv6.sh");
 
-pub const FILE: &str = "/etc/glusterfs/glusterd.vol";
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AddressFamily {
     Ipv4,

@@ -2,9 +2,8 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 
-use super::addresses::{family_name, has_ipv6_storage, is_ipv6};
 use super::glusterd::{self, AddressFamily};
-use super::settings::{FAMILY_OPTION, INET6};
+use crate::desired::ipv6::{FAMILY_OPTION, INET6, family_name, has_ipv6_storage, is_ipv6};
 use crate::desired::{Brick, Hosts, packages};
 use crate::model::{Findings, NodeName, SpecPath, Step};
 use crate::observed::PlanContext;

@@ -1,9 +1,8 @@
 //! Plans that glusterd listens on IPv6, before it starts or joins a pool.
 
-use super::addresses::has_ipv6_storage;
-use super::glusterd::{self, AddressFamily, FILE, GlusterdFamilies};
+use super::glusterd::{self, AddressFamily, GlusterdFamilies};
 use super::obstacles;
-use super::settings::{FAMILY_OPTION, INET6};
+use crate::desired::ipv6::{FAMILY_OPTION, GLUSTERD_FILE, INET6, has_ipv6_storage};
 use crate::desired::{Spec, conditions, packages, subjects};
 use crate::model::{Difference, NodeName, Observed, Place, Risk, Sentence, Step, UnknownReason, Verb};
 use crate::observed::PlanContext;
@@ -18,7 +17,7 @@ fn nodes(spec: &Spec) -> impl Iterator<Item = &NodeName> {
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     for node in nodes(cx.spec) {
         let (ready, running) =
-            (conditions::file_written(FILE, node), conditions::daemon_running(node, gluster::DAEMON));
+            (conditions::file_written(GLUSTERD_FILE, node), conditions::daemon_running(node, gluster::DAEMON));
         obstacles::warn_of_upgrade(cx, node, &mut found.findings);
         if let Some(blocked) = obstacles::unusable_address(cx, node) {
             // The version of a new node is known for sure only after the installation.
@@ -48,7 +47,7 @@ fn is_ready(now: GlusterdFamilies) -> bool {
 fn step(node: &NodeName) -> Step {
     let summary = Sentence::new("let glusterd listen on IPv6").on(node);
     Step::run(
-        &subjects::file(FILE, node),
+        &subjects::file(GLUSTERD_FILE, node),
         Verb::Configure,
         summary,
         Place::On(node.clone()),
@@ -56,7 +55,7 @@ fn step(node: &NodeName) -> Step {
     )
     .because(Difference::changed(FAMILY_OPTION, "inet", INET6))
     .requires(conditions::package_installed(node, gluster::PACKAGE))
-    .provides(conditions::file_written(FILE, node))
+    .provides(conditions::file_written(GLUSTERD_FILE, node))
 }
 
 fn configure(cx: &PlanContext<'_>, node: &NodeName, now: GlusterdFamilies, found: &mut Assessment) {
@@ -70,19 +69,21 @@ fn configure(cx: &PlanContext<'_>, node: &NodeName, now: GlusterdFamilies, found
         Observed::Known(_) | Observed::Pending(_) => {
             let impact = match running {
                 AddressFamily::Ipv4 => format!("glusterd and the bricks on {node} restart"),
-                AddressFamily::Ipv6 => format!("glusterd on {node} serves volumes, and reads {FILE} at its next start"),
+                AddressFamily::Ipv6 => {
+                    format!("glusterd on {node} serves volumes, and reads {GLUSTERD_FILE} at its next start")
+                }
             };
             found.add_step(step(node).at_risk(Risk::Disruptive, impact));
         }
         Observed::Unknown(UnknownReason::NotAsked) => {}
-        Observed::Unknown(why) => found.unknown(conditions::file_written(FILE, node), &why),
+        Observed::Unknown(why) => found.unknown(conditions::file_written(GLUSTERD_FILE, node), &why),
     }
 }
 
 /// Makes all changes of peers and volumes wait for `node`.
 fn delay_pool(node: &NodeName, found: &mut Assessment) {
     for change in found.steps.iter_mut().filter(|step| step.changes_pool()) {
-        change.requires.push(conditions::file_written(FILE, node));
+        change.requires.push(conditions::file_written(GLUSTERD_FILE, node));
     }
 }
 

@@ -2,8 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::addresses::{family_name, has_ipv6_storage, is_ipv6};
-use super::settings::{FAMILY_OPTION, INET6};
+use crate::desired::ipv6::{FAMILY_OPTION, INET6, family_name, has_ipv6_storage, is_ipv6};
 use crate::desired::rules::services::all_resources;
 use crate::desired::{Hosts, NetworkAddress, Node, Resource, Spec, corosync_conf, packages};
 use crate::model::{Findings, NodeName, SpecPath};

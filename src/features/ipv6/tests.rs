@@ -1,6 +1,6 @@
 //! Tests clusters with IPv6 addresses on simulated nodes.
 
-use super::glusterd::FILE;
+use crate::desired::ipv6::GLUSTERD_FILE;
 use crate::model::{Health, NodeFailure, Risk, Work};
 use crate::simulation::failover::cluster::{Cluster, assert_shows};
 
@@ -99,8 +99,8 @@ fn a_glusterd_that_runs_without_volumes_is_restarted_before_it_joins() {
 fn a_reverted_glusterd_vol_is_reported_and_its_repair_is_disruptive() {
     for restarts in [false, true] {
         let cluster = Cluster::deployed(&spec(ADDRESSES));
-        let reverted = cluster.file("node02", FILE).unwrap().replace("inet6", "inet");
-        cluster.change_node("node02", |node| node.put(FILE, &reverted, "644"));
+        let reverted = cluster.file("node02", GLUSTERD_FILE).unwrap().replace("inet6", "inet");
+        cluster.change_node("node02", |node| node.put(GLUSTERD_FILE, &reverted, "644"));
         if restarts {
             cluster.run("node02", "systemctl restart glusterd.service");
             cluster.pass(60);
@@ -133,7 +133,7 @@ fn glusterfs_11_needs_names() {
 #[test]
 fn a_pool_is_not_moved_from_ipv4() {
     let mut cluster = Cluster::deployed(&spec(&NAMES.replace("fd00:9::", "192.168.9.")));
-    assert!(!cluster.file("node01", FILE).unwrap().contains("\n    option transport.address-family"));
+    assert!(!cluster.file("node01", GLUSTERD_FILE).unwrap().contains("\n    option transport.address-family"));
     cluster.set_spec(&spec(NAMES));
     cluster.assert_refused(&["volume data uses IPv4", "write the IPv4 storage addresses again"]);
 }

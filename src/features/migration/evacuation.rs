@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::route::{name, names};
-use super::state::BrickOperation;
 use super::volume::{ChangingVolume, add, unused};
 use crate::desired::Brick;
+use crate::desired::migration::BrickOperation;
 use crate::model::{
     Blocked, Cause, Command, Difference, Hazard, Next, Observed, Risk, Sentence, Step, SubjectState, UnknownReason,
     Verb,

@@ -2,11 +2,11 @@
 
 use super::route::{name, names};
 use super::space;
-use super::state::{BrickOperation, Migration};
 use super::volume::ChangingVolume;
+use crate::desired::migration::{BrickOperation, Migration};
 use crate::desired::{Brick, VolumeState, lockstep};
+use crate::features::lockstep::state::has_options;
 use crate::model::{Blocked, Cause, Next, NodeName};
-use crate::observed::lockstep::has_options;
 use crate::plan::safety::Rule;
 use crate::tools::disks::PathKind;
 

@@ -4,16 +4,16 @@
 use std::collections::BTreeSet;
 
 use super::route::{name, names};
-use super::state::{BrickOperation, Migration};
 use super::volume::{ChangingVolume, add, unused};
 use super::{evacuation, obstacles};
+use crate::desired::migration::{BrickOperation, Migration};
 use crate::desired::{Brick, conditions, volume_shape};
+use crate::features::lockstep::state::has_options;
 use crate::model::{
     Blocked, Cause, Condition, Difference, Hazard, Risk, Sentence, Step, StepId, SubjectKind, SubjectState, Verb, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::observed::lockstep::has_options;
 use crate::plan::planner::Assessment;
 use crate::plan::volumes::needs_all_bricks;
 use crate::tools::gluster;

@@ -2,8 +2,8 @@
 //!
 //! The route is found anew for each plan, and only its first operation is run. So nothing has to be stored.
 
-use super::state::{BrickOperation, BrickSetLayout, NoRoute};
 use crate::desired::Brick;
+use crate::desired::migration::{BrickOperation, BrickSetLayout, NoRoute};
 use crate::desired::volume_shape::{describe, set_size};
 use crate::tools::gluster::VolumeShape;
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::route::name;
-use super::state::{BrickOperation, BrickSetLayout};
 use super::volume::ChangingVolume;
 use crate::desired::Brick;
+use crate::desired::migration::{BrickOperation, BrickSetLayout};
 use crate::model::{Blocked, Cause, Observed, UnknownReason, human_size};
 use crate::tools::disks::BrickDir;
 use crate::tools::gluster::transfer;

@@ -2,14 +2,14 @@
 
 use std::borrow::Cow;
 
-use super::pause;
 use super::route::{self, is_same};
-use super::state::{BrickOperation, BrickSetLayout, Migration};
+use crate::desired::migration::{BrickOperation, BrickSetLayout, Migration};
 use crate::desired::{Brick, Node, Spec, Volume, volume_shape};
+use crate::features::lockstep::state::has_options;
 use crate::model::{AbsPath, NodeName, Request, VolumeName, canonical_host};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::observed::lockstep::has_options;
+use crate::plan::pause;
 use crate::tools::disks::{self, BrickDir};
 use crate::tools::gluster::{BrickInfo, VolumeInfo};
 

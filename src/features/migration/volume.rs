@@ -1,7 +1,7 @@
 //! What all operations on the bricks of one volume share.
 
 use super::route::names;
-use super::state::BrickSetLayout;
+use crate::desired::migration::BrickSetLayout;
 use crate::desired::{Brick, Volume, conditions, subjects, volume_shape};
 use crate::model::{Command, Lane, Place, Sentence, Step, Subject, Verb, VolumeName};
 use crate::observed::PlanContext;

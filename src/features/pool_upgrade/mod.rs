@@ -4,7 +4,6 @@
 //! checksums then differ from those of its peers, which reject it at the next connection. `volume reset` sets the option
 //! again, so it is removed from the files of each node.
 
-use super::feature::Feature;
 use crate::desired::{conditions, subjects};
 use crate::model::{
     Command, Difference, Lane, Next, NodeName, Output, Place, Program, Query, ReadError, Risk, Script, Sentence,
@@ -12,7 +11,8 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::plan::planner::Assessment;
+use crate::plan::planner::{Assessment, Planner};
+use crate::report::roles::StatusPart;
 use crate::tools::gluster_options::special::OP_VERSION;
 use crate::tools::{field, gluster, rows, succeeded};
 
@@ -21,7 +21,7 @@ const DROP_NFS_OPTION: Script = script!("drop-nfs-option", "../../tools/node/put
 
 pub(super) struct PoolUpgrade;
 
-impl Feature for PoolUpgrade {
+impl Planner for PoolUpgrade {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         let stores = stores(cx);
         if stores.iter().any(|(_, store)| store.has_nfs_option) {
@@ -32,7 +32,9 @@ impl Feature for PoolUpgrade {
             found.steps.extend(nodes.map(|(node, _)| Step { provides: in_pool.clone(), ..drop_option(cx, node) }));
         }
     }
+}
 
+impl StatusPart for PoolUpgrade {
     fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
         let stores = stores(cx);
         if stores.iter().any(|(_, store)| store.has_nfs_option) {

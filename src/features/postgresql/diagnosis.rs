@@ -2,15 +2,9 @@
 
 use super::server;
 use crate::observed::PlanContext;
-use crate::observed::pacemaker::PacemakerState;
-use crate::tools::pacemaker::FailedOperation;
+use crate::tools::pacemaker::{Cib, FailedOperation};
 
-pub(super) fn start_error(
-    cx: &PlanContext<'_>,
-    pacemaker: &PacemakerState,
-    failure: &FailedOperation,
-) -> Option<String> {
-    let cib = &pacemaker.cib;
+pub(super) fn start_error(cx: &PlanContext<'_>, cib: &Cib, failure: &FailedOperation) -> Option<String> {
     let is_database = cib.parameter(&failure.resource, "pgctl") == Some(server::CONTROL_FILE);
     let log_file = cib.parameter(&failure.resource, "logfile").filter(|_| is_database && failure.task == "start")?;
     let node = cx.spec.nodes.keys().find(|node| node.as_str() == failure.node)?;

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-pub(crate) use super::spec::{access_file, settings_file};
-use crate::desired::{Mount, Resource, Service, Spec};
-use crate::features::postgresql::spec::Postgresql;
+use crate::desired::resources::postgresql::Postgresql;
+use crate::desired::{Resource, Service, Spec};
 use crate::model::{NodeName, ServiceName};
+
+pub(crate) use crate::desired::resources::postgresql::{access_file, settings_file};
 
 /// The services that run a database, except those that are to be removed.
 pub(crate) fn all(spec: &Spec) -> impl Iterator<Item = (&ServiceName, &Service, &Postgresql)> {
@@ -22,13 +23,4 @@ pub(crate) fn of_service(service: &Service) -> Option<&Postgresql> {
 /// The nodes that may run a database.
 pub(crate) fn nodes(spec: &Spec) -> BTreeSet<&NodeName> {
     all(spec).flat_map(|(_, service, _)| spec.eligible_nodes(service)).collect()
-}
-
-/// The mount that holds the data directory, and the rest of the path below it.
-pub(crate) fn data_mount<'a>(spec: &'a Spec, database: &'a Postgresql) -> Option<(&'a Mount, &'a str)> {
-    let data = database.data_dir.as_str();
-    spec.mounts.values().find_map(|mount| {
-        let below = data.strip_prefix(mount.path.as_str())?.strip_prefix('/')?;
-        Some((mount, below))
-    })
 }

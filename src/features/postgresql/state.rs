@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::encryption;
+use super::lookups::{self, access_file, settings_file};
+use super::server::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
+use super::upgrade::platform::{self, StoredDatabase};
+use crate::desired::resources::postgresql::Postgresql;
 use crate::desired::{Brick, Mount, Resource, Service, Spec, Volume, pacemaker_ids};
-use crate::features::postgresql::lookups::{self, access_file, settings_file};
-use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
-use crate::features::postgresql::spec::Postgresql;
-use crate::features::postgresql::upgrade::platform::{self, StoredDatabase};
-use crate::features::tls;
 use crate::model::{Difference, Next, NodeName, Observed, Query, Risk, ServiceName, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -63,14 +63,14 @@ impl<'a> Database<'a> {
 
     /// The mount that holds the data directory, and the rest of the path below it.
     pub(crate) fn mount(&self) -> Option<(&'a Mount, &'a str)> {
-        lookups::data_mount(self.cx.spec, self.desired)
+        self.cx.spec.data_mount(&self.desired.data_dir)
     }
 
     /// The state of the `PostgreSQL` server on `node`, if known.
     pub(crate) fn server(&self, node: &NodeName) -> Option<ServerState> {
         let programs = self.programs(node)?;
         let mut files = vec![settings_file(self.name), access_file(self.name)];
-        files.extend(tls::database::file(self.cx));
+        files.extend(encryption::file(self.cx));
         let query = server::server(&programs, self.desired.port, &self.desired.data_dir, &files);
         self.cx.query(node, &query).known().cloned()
     }
@@ -191,7 +191,7 @@ fn path(brick: &Brick, below: &str) -> String {
 fn queries(spec: &Spec) -> BTreeMap<NodeName, Query<BTreeMap<String, server::DataDir>>> {
     let mut paths: BTreeMap<NodeName, BTreeSet<String>> = BTreeMap::new();
     for (.., database) in lookups::all(spec) {
-        let Some((mount, below)) = lookups::data_mount(spec, database) else { continue };
+        let Some((mount, below)) = spec.data_mount(&database.data_dir) else { continue };
         for brick in spec.volumes.get(&mount.volume).into_iter().flat_map(|volume| &volume.bricks) {
             paths.entry(brick.node.clone()).or_default().insert(path(brick, below));
         }

@@ -1,7 +1,7 @@
 //! Finds out whether a server would start on the node that has to take over its service.
 
-use super::spec::settings_file;
 use super::state::Database;
+use crate::desired::resources::postgresql::settings_file;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::tools::node;
 

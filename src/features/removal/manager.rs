@@ -5,10 +5,11 @@ use std::time::Duration;
 use super::state::Remains;
 use super::steps::on_node;
 use crate::desired::subjects;
+use crate::features::lockstep::program as lockstep;
 use crate::model::{Difference, Lane, Place, Risk, Role, Sentence, ServiceName, Step, Subject, SubjectKind, Verb};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::POLL;
-use crate::tools::{lockstep, node, pacemaker, systemd};
+use crate::tools::{node, pacemaker, systemd};
 
 /// How long a member may take to stop its resources.
 const STOP_DEADLINE: Duration = Duration::from_secs(600);

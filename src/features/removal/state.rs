@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::traces::{TraceNames, Traces};
 use crate::desired::{Spec, VolumeState};
+use crate::features::lockstep::program as lockstep;
 use crate::model::{AbsPath, FenceDeviceName, NodeName, Observed, UnknownReason, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units::{self, COROSYNC, PACEMAKER, QDEVICE};
 use crate::tools::corosync::{self, join_unit};
 use crate::tools::systemd::{self, OwnMount, Unit};
-use crate::tools::{MARK, gluster, lockstep, mount, node};
+use crate::tools::{MARK, gluster, mount, node};
 
 pub(super) struct Remains<'a> {
     pub(super) cx: &'a PlanContext<'a>,

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use super::state::{Rgmanager, node_called};
 use crate::desired::subjects;
-use crate::features::rgmanager::clustat::{
-    self, Member, RgmanagerService, RgmanagerServiceState, RgmanagerState, ServiceAction,
-};
-use crate::features::rgmanager::state::{Rgmanager, node_called};
 use crate::model::{Blocked, Cause, Lane, Next, NodeName, Place, Request, ServiceName, Step, Verb, Work};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
+use crate::tools::rgmanager::clustat::{
+    self, Member, RgmanagerService, RgmanagerServiceState, RgmanagerState, ServiceAction,
+};
 
 /// How long until a service that starts or stops is observed again.
 const POLL: Duration = Duration::from_secs(2);

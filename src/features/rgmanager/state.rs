@@ -3,9 +3,9 @@
 //! rgmanager and Pacemaker would start the same services on different nodes. So Pacemaker must stay off as long as one
 //! node has rgmanager, running or not: it starts at boot.
 
-use crate::features::rgmanager::clustat::{self, RgmanagerState};
 use crate::model::{NodeName, Observed, UnknownReason};
 use crate::observed::PlanContext;
+use crate::tools::rgmanager::clustat::{self, RgmanagerState};
 
 pub(crate) struct Rgmanager<'a> {
     /// The nodes on which rgmanager is installed. Never empty.

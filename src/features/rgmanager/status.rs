@@ -1,10 +1,10 @@
 //! The part of `status` about a cluster that rgmanager runs: members and services, and why it is not healthy.
 
+use super::state::{Rgmanager, node_called};
 use crate::desired::ServiceState as Desired;
-use crate::features::rgmanager::clustat::{Member, RgmanagerService, RgmanagerServiceState, RgmanagerState};
-use crate::features::rgmanager::state::{Rgmanager, node_called};
 use crate::model::{ManagerStatus, MemberPhase, MemberStatus, NodeName, ServiceName, ServicePhase, ServiceStatus};
 use crate::observed::PlanContext;
+use crate::tools::rgmanager::clustat::{Member, RgmanagerService, RgmanagerServiceState, RgmanagerState};
 
 pub(crate) fn status(
     cx: &PlanContext<'_>,

@@ -5,24 +5,27 @@
 
 pub(crate) mod files;
 
-use super::feature::Feature;
 use super::postgresql::lookups;
+use crate::desired::roles::Daemons;
 use crate::desired::{Spec, conditions};
 use crate::model::{Difference, Next, NodeName, Place, Sentence, Step, Subject, SubjectKind, Verb};
 use crate::observed::corosync::CorosyncState;
 use crate::observed::{PlanContext, systemd_units};
 use crate::plan::files::ensure_text;
-use crate::plan::planner::Assessment;
+use crate::plan::planner::{Assessment, Planner};
+use crate::report::roles::Notices;
 use crate::tools::{node, pacemaker, systemd};
 use files::UNIT;
 
 pub(super) struct Supervisor;
 
-impl Feature for Supervisor {
+impl Daemons for Supervisor {
     fn units(&self, spec: &Spec) -> &'static [&'static str] {
         if spec.has_manager() { &[UNIT] } else { &[] }
     }
+}
 
+impl Planner for Supervisor {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         for name in nodes(cx) {
             let family = cx.node_facts(name).known().map_or(node::Family::Other, |facts| facts.family);
@@ -33,7 +36,9 @@ impl Feature for Supervisor {
             found.steps.extend(step);
         }
     }
+}
 
+impl Notices for Supervisor {
     fn notices(&self, cx: &PlanContext<'_>) -> Vec<String> {
         let is_unsupervised = |name: &&NodeName| {
             let units = systemd_units::of_node(cx, name);

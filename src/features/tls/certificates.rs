@@ -1,4 +1,4 @@
-//! Plans the certificates of the nodes. GlusterFS reads its files for each new connection, and PostgreSQL at a reload,
+//! Plans the certificates of the nodes. GlusterFS reads its files for each new connection, and a database at a reload,
 //! so a new certificate interrupts nothing.
 
 use std::collections::BTreeSet;
@@ -8,7 +8,7 @@ use super::report::{Certificate, Generation, Purpose};
 use super::state::{ClusterTls, days_until};
 use super::{authorities, database, obstacles, steps};
 use crate::model::{
-    Blocked, Cause, Difference, NodeName, Request, Risk, Rotation, Subject, SubjectKind, UnknownReason, Verb,
+    Blocked, Cause, Difference, NodeName, Request, Risk, Rotation, Step, Subject, SubjectKind, UnknownReason, Verb,
     canonical_host,
 };
 use crate::observed::PlanContext;
@@ -30,8 +30,9 @@ impl Planner for Certificates {
         for node in tls.nodes.keys() {
             let issuer = Issuer { cx, tls: &tls, signer, node };
             issuer.assess(Purpose::Gluster, [canonical_host(node.as_str())].into(), found);
-            if let Some(names) = database::names(cx.spec, node).filter(|_| database::is_wanted(cx)) {
-                issuer.assess(Purpose::Database, names, found);
+            for purpose in database::purposes(cx.spec).into_iter().filter(|_| database::is_wanted(cx)) {
+                let Some(names) = database::names(cx.spec, purpose, node) else { continue };
+                issuer.assess(purpose, names, found);
             }
         }
         authorities::forget_older(cx, &tls, signer, found);
@@ -44,9 +45,8 @@ fn report_unknown(cx: &PlanContext<'_>, tls: &ClusterTls, found: &mut Assessment
         let (subject, summary) =
             (steps::certificate(Purpose::Gluster, node), format!("query the certificates of {node}"));
         let step = Blocked::new(Cause::Unknown, why.to_string(), "").step(&subject, Verb::Observe, summary);
-        found.add_step(
-            step.provides(steps::issued(Purpose::Gluster, node)).provides(steps::issued(Purpose::Database, node)),
-        );
+        let purposes = [Purpose::Gluster].into_iter().chain(database::purposes(cx.spec));
+        found.add_step(purposes.map(|purpose| steps::issued(purpose, node)).fold(step, Step::provides));
     }
 }
 
@@ -75,7 +75,7 @@ struct Issuer<'a> {
 impl Issuer<'_> {
     fn assess(&self, purpose: Purpose, mut names: BTreeSet<String>, found: &mut Assessment) {
         let Self { cx, tls, signer, node } = *self;
-        let (subject, current) = (steps::certificate(purpose, node), tls.nodes[node].certificates.get(&purpose));
+        let (subject, current) = (steps::certificate(purpose, node), tls.nodes[node].certificates.get(purpose.word()));
         let others = current.iter().flat_map(|it| it.names.difference(&names));
         let kept: Vec<String> =
             others.filter(|name| cx.spec.tls.is_none() || database::is_live_address(cx, name)).cloned().collect();

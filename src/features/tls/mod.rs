@@ -1,4 +1,4 @@
-//! The key `tls`: certificates for the nodes, and encryption for GlusterFS and PostgreSQL.
+//! The key `tls`: certificates for the nodes, and encryption for GlusterFS and databases.
 //!
 //! Each node has the key of the cluster's authority, as it has the Corosync key, and signs its own certificates. So no
 //! key of a node travels, and any computer with the spec can renew them.
@@ -12,35 +12,32 @@ pub(crate) mod program;
 mod report;
 mod rules;
 mod setup;
-pub(crate) mod spec;
 pub(crate) mod state;
 mod status;
-mod steps;
+pub(crate) mod steps;
 pub(crate) mod switch;
 
-use super::LocatedSecret;
-use super::feature::Feature;
 use crate::desired::Spec;
-use crate::model::{Findings, NodeName, SpecPath, Status, Step};
+use crate::desired::roles::{Packages, SpecRules};
+use crate::model::{Findings, NodeName, Status, Step};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
-use crate::plan::planner::Assessment;
+use crate::observed::roles::TakeoverCheck;
+use crate::plan::planner::{Assessment, Planner};
+use crate::plan::roles::ClusterCheck;
+use crate::report::roles::StatusPart;
 use crate::tools::node::NodeFacts;
 use crate::tools::node::helpers::OPENSSL;
 
 pub(super) struct Encryption;
 
-impl Feature for Encryption {
+impl SpecRules for Encryption {
     fn check(&self, spec: &Spec, findings: &mut Findings) {
         rules::check(spec, findings);
     }
+}
 
-    fn secrets<'a>(&self, spec: &'a Spec) -> Vec<LocatedSecret<'a>> {
-        let path = SpecPath::of(["tls", "authority"]);
-        let located = |reference| LocatedSecret { path, reference, is_password: false, is_by_value: false };
-        spec.own_authority().map(located).into_iter().collect()
-    }
-
+impl Packages for Encryption {
     fn package_candidates(&self, spec: &Spec) -> Vec<&'static str> {
         OPENSSL.candidates().filter(|_| spec.has_tls()).collect()
     }
@@ -48,19 +45,27 @@ impl Feature for Encryption {
     fn packages(&self, spec: &Spec, _: &NodeName, facts: &NodeFacts) -> Vec<&'static str> {
         OPENSSL.package(facts).filter(|_| spec.has_tls()).into_iter().collect()
     }
+}
 
+impl ClusterCheck for Encryption {
     fn obstacles(&self, cx: &PlanContext<'_>) -> Vec<Step> {
         obstacles::before_first_change(cx)
     }
+}
 
+impl Planner for Encryption {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         setup::assess(cx, found);
     }
+}
 
+impl TakeoverCheck for Encryption {
     fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps) {
         status::check_takeover(takeover, gaps);
     }
+}
 
+impl StatusPart for Encryption {
     fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
         status::add(cx, status, degraded);
     }

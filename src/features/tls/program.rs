@@ -56,7 +56,6 @@ const SWITCH_TLS: Script = script!(
 const REMOVE_TLS: Script = script!("remove-tls", "scripts/files.sh", "scripts/remove-tls.sh");
 
 pub(crate) const FOLDER: &str = "/etc/bricklayer/tls";
-pub(crate) const DATABASE_FILE: &str = "/etc/bricklayer/tls/postgresql.pem";
 pub(super) const SWITCH_FILE: &str = "/run/bricklayer/tls-switch";
 
 pub(super) const AUTHORITY_DAYS: i64 = 10 * 365;
@@ -123,8 +122,11 @@ pub(super) fn make_certificate<'a>(
     hosts: impl IntoIterator<Item = &'a str>,
 ) -> Command {
     // No node or client has a space in its name, so no list of a volume admits a database.
-    let name = if purpose == Purpose::Gluster { node.as_str() } else { "PostgreSQL server" };
-    let arguments = std::iter::once(purpose.word().to_owned()).chain(signing_arguments(signer, name, hosts));
+    let name = match purpose {
+        Purpose::Gluster => node.to_string(),
+        Purpose::Database { product, .. } => format!("{product} server"),
+    };
+    let arguments = std::iter::once(purpose.word().to_owned()).chain(signing_arguments(signer, &name, hosts));
     Command::changes(Program::Script(MAKE_CERTIFICATE), arguments)
 }
 

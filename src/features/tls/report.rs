@@ -11,18 +11,22 @@ use crate::tools::{rows, succeeded};
 /// The number of an authority. Its successor has the next one.
 pub(crate) type Generation = u32;
 
-/// Each program has a key of its own, so that the user `postgres` cannot act as a node.
+/// Each program has a key of its own, so that the user of a database cannot act as a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Purpose {
     Gluster,
-    Database,
+    /// `word` names the file, and `product` the subject of the certificate.
+    Database {
+        word: &'static str,
+        product: &'static str,
+    },
 }
 
 impl Purpose {
     pub(super) fn word(self) -> &'static str {
         match self {
             Self::Gluster => "glusterfs",
-            Self::Database => "postgresql",
+            Self::Database { word, .. } => word,
         }
     }
 }
@@ -33,7 +37,8 @@ pub(crate) struct NodeTls {
     /// Whether the files that GlusterFS reads differ from the node's authorities.
     pub(super) needs_repair: bool,
     pub(super) authorities: BTreeMap<Generation, Authority>,
-    pub(super) certificates: BTreeMap<Purpose, Certificate>,
+    /// By the word of their purpose.
+    pub(super) certificates: BTreeMap<String, Certificate>,
     /// The files for GlusterFS that somebody else has installed.
     pub(super) foreign: Vec<String>,
     /// Whether GlusterFS uses TLS for its management traffic.
@@ -89,13 +94,13 @@ impl NodeTls {
                     let authority = Authority { fingerprint: fingerprint.to_owned(), expires: time(expires)? };
                     node.authorities.insert(number::<u16>(generation)?.into(), authority);
                 }
-                ["certificate", purpose @ ("glusterfs" | "postgresql"), signer, expires, names] => {
-                    let purpose = if purpose == "glusterfs" { Purpose::Gluster } else { Purpose::Database };
+                ["certificate", purpose, signer, expires, names] => {
                     // An authority that was installed again has two numbers.
-                    let earlier = node.certificates.get(&purpose).map_or(0, |it| it.signer);
+                    let earlier = node.certificates.get(purpose).map_or(0, |it| it.signer);
                     let (signer, names) =
                         (earlier.max(number(signer)?), names.split(',').map(canonical_host).collect());
-                    node.certificates.insert(purpose, Certificate { signer, expires: time(expires)?, names });
+                    node.certificates
+                        .insert(purpose.to_owned(), Certificate { signer, expires: time(expires)?, names });
                 }
                 ["management", ..] => node.is_on = true,
                 ["switch", mark, ..] => {

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 use super::program;
 use super::report::{Authority, Generation, NodeTls, StoredVolume, SwitchMark};
-use super::spec::TlsSpec;
+use crate::desired::sections::tls::TlsSpec;
 use crate::model::{NodeName, Observed, UnknownReason};
 use crate::observed::PlanContext;
 

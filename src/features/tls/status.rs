@@ -63,7 +63,7 @@ fn mixed(tls: &ClusterTls) -> String {
 
 fn missing_file(tls: &ClusterTls, name: &NodeName, node: &NodeTls) -> Option<String> {
     let trusts_all = !node.needs_repair && tls.signer().is_none_or(|signer| node.authorities.contains_key(&signer));
-    let is_complete = trusts_all && node.certificates.contains_key(&Purpose::Gluster);
+    let is_complete = trusts_all && node.certificates.contains_key(Purpose::Gluster.word());
     (node.is_on && !is_complete).then(|| format!("GlusterFS on {name} lacks a certificate for new connections"))
 }
 
@@ -76,11 +76,14 @@ fn certificates(cx: &PlanContext<'_>, tls: &ClusterTls) -> Vec<CertificateStatus
         let on_node = status(format!("authority {generation}"), node, authority.expires);
         all.extend(on_node.map(|it| CertificateStatus { node: None, ..it }));
     }
-    for purpose in [Purpose::Gluster, Purpose::Database] {
-        let is_used = |node: &NodeName| purpose == Purpose::Gluster || database::names(cx.spec, node).is_some();
+    for purpose in [Purpose::Gluster].into_iter().chain(database::purposes(cx.spec)) {
+        let is_used =
+            |node: &NodeName| purpose == Purpose::Gluster || database::names(cx.spec, purpose, node).is_some();
         for (name, node) in tls.nodes.iter().filter(|(name, _)| is_used(name)) {
             all.extend(
-                node.certificates.get(&purpose).and_then(|it| status(purpose.word().to_owned(), name, it.expires)),
+                node.certificates
+                    .get(purpose.word())
+                    .and_then(|it| status(purpose.word().to_owned(), name, it.expires)),
             );
         }
     }

@@ -30,11 +30,11 @@ pub(super) fn certificate(purpose: Purpose, node: &NodeName) -> Subject {
     Subject::on(SubjectKind::Certificate, purpose.word(), node)
 }
 
-pub(super) fn issued(purpose: Purpose, node: &NodeName) -> Condition {
+pub(crate) fn issued(purpose: Purpose, node: &NodeName) -> Condition {
     certificate(purpose, node).is(SubjectState::UpToDate)
 }
 
-/// A step on the node of `subject`. It waits for the packages, which have `openssl` and the group `postgres`.
+/// A step on the node of `subject`. It waits for the packages, which have `openssl` and the group of a database.
 pub(super) fn run(subject: &Subject, verb: Verb, summary: &str, command: Command, found: &Assessment) -> Step {
     let node = subject.node.as_ref().expect("the subject is on a node");
     let installation = subjects::node(node).step_id(Verb::Install);

@@ -8,8 +8,7 @@ use super::program::{self, FOLDER, SWITCH_FILE, on_or_off};
 use super::report::{NodeTls, Purpose};
 use super::state::ClusterTls;
 use super::{obstacles, steps};
-use crate::desired::{MountState, conditions};
-use crate::features::postgresql::lookups;
+use crate::desired::{MountState, conditions, database};
 use crate::model::{
     AbsPath, Condition, Difference, Hazard, NodeName, Place, Risk, Step, SubjectKind, SubjectState, Verb, Work,
 };
@@ -189,9 +188,7 @@ fn remove_files(cx: &PlanContext<'_>, tls: &ClusterTls, found: &mut Assessment) 
     for (name, _) in tls.nodes.iter().filter(|(_, node)| node.has_files && tls.unknown.is_empty()) {
         let summary = "delete the keys and certificates";
         let mut step = steps::run(&steps::node(cx.spec, name), Verb::Delete, summary, program::remove(), found);
-        let databases = lookups::all(cx.spec).filter(|(_, service, _)| cx.spec.eligible_nodes(service).contains(&name));
-        let settings = databases.map(|(service, ..)| conditions::file_written(&lookups::settings_file(service), name));
-        step.requires.extend(turned_off.iter().cloned().chain(settings));
+        step.requires.extend(turned_off.iter().cloned().chain(database::settings_written(cx.spec, name)));
         found.add_step(step.because(Difference::ended(FOLDER, "installed")));
     }
 }

@@ -5,18 +5,18 @@
 
 pub(crate) mod planner;
 pub(crate) mod program;
-pub(crate) mod spec;
 pub(crate) mod state;
 mod status;
 
-use super::feature::Feature;
+use crate::desired::roles::SpecRules;
 use crate::desired::{Spec, VolumeState};
 use crate::model::{Findings, SpecPath, Status};
 use crate::observed::PlanContext;
+use crate::report::roles::StatusPart;
 
 pub(super) struct Verifications;
 
-impl Feature for Verifications {
+impl SpecRules for Verifications {
     fn check(&self, spec: &Spec, findings: &mut Findings) {
         for (name, volume) in spec.volumes.iter().filter(|(_, volume)| volume.state != VolumeState::Absent) {
             if volume.verify.is_some() && volume.replica.is_none() {
@@ -25,7 +25,9 @@ impl Feature for Verifications {
             }
         }
     }
+}
 
+impl StatusPart for Verifications {
     fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
         status::add(cx, status, degraded);
     }

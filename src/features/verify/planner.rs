@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::program;
 use super::state::{VerifyState, comparing_node};
 use crate::desired::{Volume, conditions};
+use crate::features::lockstep::program as lockstep;
 use crate::model::{
     Command, Difference, NodeName, Place, Sentence, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
     VolumeName,
@@ -12,7 +13,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::plan::files;
 use crate::plan::planner::{Assessment, Planner};
-use crate::tools::{gluster, lockstep, node};
+use crate::tools::{gluster, node};
 
 /// The number of a lockstep record until the first outage.
 const FIRST_EPOCH: u64 = 3;

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use super::spec::{ReadRate, VerifySchedule};
+use crate::desired::sections::verify::{ReadRate, VerifySchedule};
 use crate::model::{Command, Program, Script, VolumeName, script};
 use crate::tools::node;
 

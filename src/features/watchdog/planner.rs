@@ -3,11 +3,11 @@
 //! Pacemaker shuts down on a node whose sbd does not run, or has a longer timeout than Pacemaker waits. So Pacemaker
 //! relies on watchdogs only after sbd runs everywhere, and its wait grows before the timeout does. Removal is the reverse.
 
-use crate::desired::conditions::{sbd_enabled, sbd_ready};
+use super::sbd;
+use super::state::{NodeWatchdog, WatchdogState};
+use crate::desired::conditions::{self, sbd_enabled, sbd_ready};
+use crate::desired::heal_gates;
 use crate::desired::timing::Seconds;
-use crate::desired::{conditions, heal_gates};
-use crate::features::watchdog::sbd;
-use crate::features::watchdog::state::{NodeWatchdog, WatchdogState};
 use crate::model::{
     Condition, Difference, Hazard, NodeName, Observed, Place, Risk, Sentence, Step, Subject, SubjectKind, SubjectState,
     Verb,
@@ -17,6 +17,7 @@ use crate::observed::pacemaker::PacemakerState;
 use crate::observed::systemd_units::{self, SBD};
 use crate::plan::corosync;
 use crate::plan::planner::{Assessment, POLL};
+use crate::tools::fencing::self_fencing;
 use crate::tools::systemd;
 
 pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -64,7 +65,7 @@ fn configure(
     }
     let (summary, command) = (Sentence::new("configure sbd").on(name), sbd::configure(desired));
     let mut step = Step::run(&subject(name), Verb::Configure, summary, Place::On(name.clone()), command)
-        .requires(conditions::package_installed(name, sbd::PACKAGE))
+        .requires(conditions::package_installed(name, self_fencing::PACKAGE))
         .provides(configured(name));
     if !unit.enabled {
         step = step
@@ -81,7 +82,7 @@ fn configure(
         step = step.because(Difference::changed("timeout", from, to));
     }
     let may_wait_too_briefly = match state.wait {
-        Some(wait) => wait < sbd::wait_for(desired.timeout),
+        Some(wait) => wait < self_fencing::wait_for(desired.timeout),
         None => unit.enabled && PacemakerState::observed(cx).known().is_none(),
     };
     if may_wait_too_briefly && desired.timeout > now.settings.timeout {

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use super::sbd;
 use crate::desired::Spec;
 use crate::desired::timing::{self, Seconds};
-use crate::features::watchdog::sbd;
 use crate::model::{Findings, SpecPath};
 use crate::tools::fencing::self_fencing;
 
@@ -35,7 +35,7 @@ pub(crate) fn check(spec: &Spec, findings: &mut Findings) {
             "remove `timeout` for the shortest one",
         );
     }
-    let least = sbd::shortest_reboot_timeout(sbd::wait_for(timeout));
+    let least = self_fencing::shortest_reboot_timeout(self_fencing::wait_for(timeout));
     for (name, device) in &spec.fence_devices {
         let path = SpecPath::of(["fenceDevices", name.as_str()]);
         if name.as_str() == self_fencing::FENCE_DEVICE {

@@ -10,23 +10,9 @@ use crate::tools::{rows, succeeded};
 /// Reads and changes the settings of sbd, and restarts it together with the cluster.
 const SBD: Script = script!("sbd", "../../tools/node/put.sh", "sbd.sh");
 
-pub const PACKAGE: &str = "sbd";
 pub const DEFAULT_DEVICE: &str = "/dev/watchdog";
 /// How long a member may take to stop its resources and to start again.
 const RESTART_DEADLINE: Duration = Duration::from_secs(900);
-
-/// Pacemaker's wait for a timeout of sbd. A node needs a few seconds to notice that it is lost, and then the whole
-/// timeout.
-#[must_use]
-pub fn wait_for(timeout: Duration) -> Duration {
-    timeout.saturating_mul(2)
-}
-
-/// Pacemaker 2.1.5 fails a fencing if 1.2 times the timeout of the previous level ends during the wait.
-#[must_use]
-pub fn shortest_reboot_timeout(wait: Duration) -> Duration {
-    wait.saturating_mul(6)
-}
 
 /// sbd also accepts `/dev/null`, and then runs without a watchdog.
 #[must_use]

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::sbd::{self, Sbd, Settings};
 use crate::desired::Watchdog;
 use crate::desired::timing::Seconds;
-use crate::features::watchdog::sbd::{self, Sbd, Settings};
 use crate::model::{Next, NodeName, Observed};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
@@ -83,7 +83,7 @@ impl<'a> WatchdogState<'a> {
     /// The wait that Pacemaker should have. `None` if it stays as it is.
     pub(crate) fn desired_wait(&self) -> Option<Duration> {
         let longest = self.known().map(|(_, node)| node.desired.timeout).fold(self.timeout, Duration::max);
-        (self.wait.is_none() || !self.keeps_timeout).then(|| sbd::wait_for(longest))
+        (self.wait.is_none() || !self.keeps_timeout).then(|| self_fencing::wait_for(longest))
     }
 
     /// Whether Pacemaker is to begin to rely on watchdogs, or to wait for them less long.

@@ -28,11 +28,13 @@ use roxmltree::{Node as XmlNode, NodeId};
 use super::names::free_name;
 use super::source::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
-use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
+use crate::desired::resources::mount::LOCKSTEP_AGENT;
+use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec, lockstep};
+use crate::features;
 use crate::model::{ClusterName, ImportResult, ImportedElement, NodeName, canonical_host};
 use crate::tools::gluster::quota::DirectoryLimits;
+use crate::tools::pacemaker;
 use crate::tools::xml::Element;
-use crate::tools::{lockstep, pacemaker};
 
 /// The ids of the settings of Corosync in the import report.
 const QUORUM_DEVICE: &str = "quorum device";
@@ -139,13 +141,13 @@ fn configuration(cib: &SourceFile<'_>) -> Result<Element, ImportError> {
 
 /// A service that bricklayer has only adopted can run in lockstep, too.
 fn uses_lockstep(element: &Element) -> bool {
-    element.get("provider").zip(element.get("type")) == Some(lockstep::AGENT)
+    element.get("provider").zip(element.get("type")) == Some(LOCKSTEP_AGENT)
         || element.children.iter().any(uses_lockstep)
 }
 
 fn empty_spec(transport: SshSpec) -> Spec {
     let cluster = ClusterName::new("cluster01").expect("a valid name");
-    Spec::new(cluster, TransportSpec::Ssh(transport))
+    Spec::new(cluster, TransportSpec::Ssh(transport), features::ALL)
 }
 
 impl<'a> SpecBuilder<'a> {

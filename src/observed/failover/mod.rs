@@ -8,8 +8,7 @@ pub(crate) mod takeover;
 
 use super::corosync::quorate_without;
 use super::pacemaker::PacemakerState;
-use super::{PlanContext, systemd_units};
-use crate::features;
+use super::{PlanContext, database, systemd_units};
 use crate::model::{NodeFailure, NodeName, ServiceName};
 use crate::tools::systemd::Unit;
 use takeover::Takeover;
@@ -48,7 +47,7 @@ impl<'a> Takeover<'a> {
         let mut awaits_upgrade = false;
         if let Some(reason) = self.why_unavailable() {
             gaps.in_cluster.push(reason);
-        } else if let Some(reason) = features::all().find_map(|feature| feature.misfit(self.cx, self.name, self.to)) {
+        } else if let Some(reason) = database::misfit(self.cx, self.name, self.to) {
             gaps.on_node.push(reason);
             awaits_upgrade = true;
         } else {

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::takeover::{Gaps, Takeover};
-use crate::desired::{Ip, Resource, Service, packages};
-use crate::features;
-use crate::model::{Next, NodeName};
-use crate::observed::lockstep::MountAgent;
+use crate::desired::database::DatabaseFiles;
+use crate::desired::{Ip, Resource, Service, Spec, lockstep, packages};
+use crate::model::{Next, NodeName, ServiceName};
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::roles::StateRoles;
 use crate::observed::{PlanContext, agent_secrets};
 use crate::tools::node::{self, network};
 use crate::tools::pacemaker::link_attribute;
-use crate::tools::{lockstep, systemd};
+use crate::tools::systemd;
 
 pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
     let Takeover { cx, service, to, .. } = *takeover;
@@ -26,7 +26,7 @@ pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
             check_network(takeover, ip, gaps);
         }
     }
-    for feature in features::all() {
+    for feature in StateRoles::of(cx).takeover_checks {
         feature.check_takeover(takeover, gaps);
     }
 }
@@ -56,13 +56,17 @@ fn check_installation(takeover: &Takeover<'_>, gaps: &mut Gaps) {
         missing.extend(lacking.map(|package| format!("the package {package}")));
     }
     let has_lockstep =
-        service.volumes(cx.spec).any(|(volume, _)| MountAgent::in_cib(&pacemaker.cib, volume) == MountAgent::Lockstep);
+        service.volumes(cx.spec).any(|(volume, _)| StateRoles::of(cx).lockstep.has_agent(&pacemaker.cib, volume));
     let mut files: Vec<String> = has_lockstep.then(|| lockstep::AGENT_FILE.to_owned()).into_iter().collect();
-    files.extend(features::all().flat_map(|feature| feature.files(cx.spec, name)));
+    files.extend(database_files(cx.spec, name));
     missing.extend(files.into_iter().filter(|path| gaps.need(&cx.query(to, &node::text_of(path))) == Some(&None)));
     if !missing.is_empty() {
         gaps.on_node.push(format!("{to} lacks {}: run {apply}", missing.join(", "), apply = cx.suggest(Next::Apply)));
     }
+}
+
+fn database_files(spec: &Spec, service: &ServiceName) -> impl Iterator<Item = String> {
+    spec.database::<dyn DatabaseFiles>(service).into_iter().flat_map(|database| database.files(service))
 }
 
 fn outdated_secrets(cx: &PlanContext<'_>, node: &NodeName) -> Vec<String> {
@@ -75,7 +79,7 @@ pub(crate) fn missing_on_owners(cx: &PlanContext<'_>, pacemaker: &PacemakerState
     for (name, _) in cx.spec.present_services().filter(|(name, _)| !pacemaker.cib.is_adopted(name.as_str())) {
         let owner = pacemaker.state.owner(name.as_str());
         let Some(node) = cx.spec.nodes.keys().find(|node| Some(node.as_str()) == owner) else { continue };
-        let files = features::all().flat_map(|feature| feature.files(cx.spec, name));
+        let files = database_files(cx.spec, name);
         let files = files.filter(|path| cx.query(node, &node::text_of(path)).known() == Some(&None));
         by_node.entry(node).or_insert_with(|| outdated_secrets(cx, node).into_iter().collect()).extend(files);
     }

@@ -5,11 +5,11 @@ use crate::desired::{Brick, HealGate, Volume};
 use crate::model::VolumeName;
 use crate::observed::gates::has_rule;
 use crate::observed::gluster::GlusterState;
-use crate::observed::lockstep::{MountAgent, ReplicaRecord, has_options, is_daemon_running};
+use crate::observed::roles::StateRoles;
 use crate::observed::{brick_health, system_disks, systemd_units};
 use crate::tools::disks::filesystems;
 use crate::tools::gluster::pool;
-use crate::tools::{heal_gate, lockstep};
+use crate::tools::heal_gate;
 
 pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
     let Takeover { cx, pacemaker, name: service_name, service, to, .. } = *takeover;
@@ -27,30 +27,10 @@ pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
         let gate = heal_gate::attribute(name.as_str());
         let is_gated = service.heal_gate == HealGate::Strict && has_rule(pacemaker, service_name, &gate);
         let is_closed = is_gated && !pacemaker.cib.is_open(to.as_str(), &gate);
-        let gap = if MountAgent::in_cib(&pacemaker.cib, name) == MountAgent::Lockstep {
-            lockstep_gap(takeover, name, volume, gaps)
-        } else if has_options(&gluster, name.as_str()) {
-            Some(format!("the move of volume {name} to lockstep is not complete"))
-        } else {
-            None
-        };
+        let gap = StateRoles::of(cx).lockstep.takeover_gap(takeover, name, volume, gaps);
         let gap = gap.or_else(|| brick_gap(takeover, &gluster, name, volume, gaps));
         gaps.in_cluster.extend(gap.or_else(|| is_closed.then(|| format!("volume {name} is not healed on {to}"))));
     }
-}
-
-fn lockstep_gap(takeover: &Takeover<'_>, name: &VolumeName, volume: &Volume, gaps: &mut Gaps) -> Option<String> {
-    let Takeover { cx, pacemaker, to, .. } = *takeover;
-    let vitals = cx.query(to, &lockstep::vitals(name.as_str()));
-    gaps.need(&systemd_units::of_node(cx, to))?;
-    if is_daemon_running(cx, name, to) != Some(true) {
-        return Some(format!("the lockstep daemon of volume {name} does not run on {to}"));
-    }
-    if gaps.need(&vitals)?.hangs {
-        return Some(format!("the lockstep daemon of volume {name} on {to} has no heartbeat"));
-    }
-    let is_current = ReplicaRecord::of(pacemaker, name, volume).is_current(to) == Some(true);
-    (!is_current).then(|| format!("the replica of volume {name} on {to} is not current"))
 }
 
 fn brick_gap(

@@ -5,7 +5,7 @@ use super::conditions::join_files_written;
 use crate::desired::{Spec, Start, VolumeState, conditions, corosync_conf, subjects};
 use crate::model::{Difference, NodeName, Place, Sentence, Step, Verb, VolumeName};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
-use crate::observed::lockstep::awaits_switch;
+use crate::observed::roles::StateRoles;
 use crate::observed::{PlanContext, systemd_units};
 use crate::plan::planner::Assessment;
 use crate::plan::volumes::has_wrong_shape;
@@ -43,7 +43,9 @@ fn write_unit(cx: &PlanContext<'_>, name: &NodeName, found: &mut Assessment) {
         // The unit lists the volumes that the node has bricks of, and these stay as they are.
         return found.met(conditions::file_written(UNIT_FILE, name));
     }
-    let before = unit_with(cx.spec, name, |volume| awaits_switch(cx, volume, &cx.spec.volumes[volume]));
+    let before = unit_with(cx.spec, name, |volume| {
+        StateRoles::of(cx).lockstep.awaits_switch(cx, volume, &cx.spec.volumes[volume])
+    });
     if seen.known().is_some_and(|seen| seen.as_ref() == Some(&before)) {
         found.met(conditions::file_written(UNIT_FILE, name));
         return found.add_step(step.requires(conditions::pacemaker_configured(cx.spec)));

@@ -11,7 +11,7 @@ mod links;
 mod members;
 mod quorum_device;
 mod reload;
-pub(super) mod rotation;
+pub(crate) mod rotation;
 #[cfg(test)]
 mod tests;
 

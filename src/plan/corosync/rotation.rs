@@ -13,7 +13,7 @@ use crate::observed::{PlanContext, next_boot};
 use crate::plan::planner::Assessment;
 use crate::tools::corosync::{self, AuthKey, NEXT_KEY};
 
-pub(in crate::plan) fn next_key(node: &NodeName) -> Subject {
+pub(crate) fn next_key(node: &NodeName) -> Subject {
     Subject::on(SubjectKind::Secret, NEXT_KEY, node)
 }
 
@@ -27,7 +27,7 @@ fn source<'a>(state: &'a CorosyncState<'_>) -> Option<(&'a NodeName, &'a str)> {
 }
 
 /// Why a rotation cannot begin.
-pub(in crate::plan) fn obstacle(cx: &PlanContext<'_>) -> Option<Blocked> {
+pub(crate) fn obstacle(cx: &PlanContext<'_>) -> Option<Blocked> {
     let Some(state) = CorosyncState::observed(cx).filter(|state| !state.is_adopted()) else {
         let hint = "replace /etc/corosync/authkey on all nodes, then run `corosync-cfgtool -R` on one";
         return Some(Blocked::new(Cause::Refused, "bricklayer does not manage the configuration of Corosync", hint));

@@ -5,9 +5,9 @@ mod hosts;
 use std::collections::BTreeMap;
 
 use super::planner::{Assessment, POLL, Planner};
+use super::roles::PlanRoles;
 use super::{files, split_brain};
 use crate::desired::{conditions, packages, subjects};
-use crate::features;
 use crate::model::{
     Cause, Condition, Difference, NodeName, Observed, Phrase, Place, Sentence, SpecPath, Step, UnknownReason, Verb,
 };
@@ -15,8 +15,8 @@ use crate::observed::pacemaker::is_standby;
 use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, drained};
 use crate::tools::node::host::{NEEDRESTART_FILE, NEEDRESTART_TEXT};
-use crate::tools::node::{Family, NodeFacts};
-use crate::tools::{corosync, gluster, guard, node, systemd};
+use crate::tools::node::{self, Family, NodeFacts};
+use crate::tools::{corosync, gluster, guard, systemd};
 
 /// How far the clocks of two nodes may differ, in seconds. Beyond that, file times of a replica differ noticeably.
 const CLOCK_SKEW_MAX: f64 = 5.0;
@@ -103,7 +103,8 @@ fn install(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut
     if facts.family == Family::Other {
         return other_family(cx, name, facts, found);
     }
-    missing.retain(|package| !features::all().any(|feature| feature.postpones(cx, facts, package)));
+    missing
+        .retain(|package| !PlanRoles::of(cx).install_order.iter().any(|feature| feature.postpones(cx, facts, package)));
     if missing.is_empty() {
         return;
     }
@@ -118,7 +119,8 @@ fn install(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut
         let installed = conditions::package_installed(name, package);
         step = step.because(Difference::new(format!("package {package}"), "installed")).provides(installed);
     }
-    let preparations = features::all().filter_map(|feature| feature.before_install(cx.spec, name, facts));
+    let preparations =
+        PlanRoles::of(cx).install_order.iter().filter_map(|feature| feature.before_install(cx.spec, name, facts));
     found.add_step(preparations.fold(step, Step::requires));
 }
 

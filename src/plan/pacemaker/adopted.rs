@@ -6,17 +6,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::context::RunningCluster;
+use crate::desired::ipv6::{PREFERRED_LIFETIME, mount_option};
+use crate::desired::resources::mount::lockstep_agent;
 use crate::desired::{
-    FenceDevice, Ip, MountResource, Recovery, Resource, Spec, agent_secrets, fence_ids, pacemaker_ids, subjects,
+    FenceDevice, Ip, MountResource, Recovery, Resource, Spec, agent_secrets, fence_ids, lockstep, pacemaker_ids,
+    subjects,
 };
-use crate::features::ipv6::settings::{PREFERRED_LIFETIME, mount_option};
 use crate::model::{
     DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Step, Subject, SubjectKind, Verb,
 };
 use crate::observed::agent_secrets::is_in_cib;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::safety::Rule;
-use crate::tools::lockstep;
 use crate::tools::mount::{BACKUP_SERVERS, client_options};
 use crate::tools::pacemaker::{self, Cib, DATABASE, location_id};
 use crate::tools::xml::Element;
@@ -86,7 +87,7 @@ fn reduce_address(cib: &Cib, ip: &Ip, member: &mut Primitive) {
 /// lockstep, another server is not harmless.
 fn reduce_mount(spec: &Spec, cib: &Cib, resource: &MountResource, member: &mut Primitive) {
     let Some(mount) = spec.mounts.get(&resource.name) else { return };
-    if member.agent == lockstep::agent() {
+    if member.agent == lockstep_agent() {
         return;
     }
     let now = |name: &str| cib.parameter(&member.id, name).unwrap_or_default();

@@ -9,26 +9,26 @@ use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
 
 /// The polling interval of steps that wait for Pacemaker.
-pub(in crate::plan) const POLL: Duration = Duration::from_secs(1);
+pub(crate) const POLL: Duration = Duration::from_secs(1);
 
-pub(in crate::plan) struct RunningCluster<'a> {
-    pub(in crate::plan) cx: &'a PlanContext<'a>,
-    pub(in crate::plan) pacemaker: &'a PacemakerState,
+pub(crate) struct RunningCluster<'a> {
+    pub(crate) cx: &'a PlanContext<'a>,
+    pub(crate) pacemaker: &'a PacemakerState,
 }
 
 impl RunningCluster<'_> {
     /// Where Pacemaker commands run: on the node that reported the cluster state.
-    pub(in crate::plan) fn place(&self) -> Place {
+    pub(crate) fn place(&self) -> Place {
         Place::On(self.pacemaker.node.clone())
     }
 
     /// A wait for a change of Pacemaker's members or resources.
-    pub(in crate::plan) fn wait(&self, subject: &Subject, verb: Verb, summary: String) -> Step {
+    pub(crate) fn wait(&self, subject: &Subject, verb: Verb, summary: String) -> Step {
         Step::wait(subject, verb, summary, POLL).polling(self.pacemaker.state_query())
     }
 
     /// Adds a step to the plan, unless it already succeeded in this run of the reconcile loop.
-    pub(in crate::plan) fn add_once(&self, step: Step, found: &mut Assessment) {
+    pub(crate) fn add_once(&self, step: Step, found: &mut Assessment) {
         if !self.cx.intent.ran.contains(&step.id) {
             found.add_step(step);
         }
@@ -36,7 +36,7 @@ impl RunningCluster<'_> {
 }
 
 /// The step that waits until the members have elected a DC.
-pub(in crate::plan) fn wait_for_election(spec: &Spec) -> Step {
+pub(crate) fn wait_for_election(spec: &Spec) -> Step {
     let summary = "the members to elect a DC";
     Step::wait(&subjects::cluster(spec), Verb::ElectDc, summary, POLL).provides(conditions::has_dc(spec))
 }

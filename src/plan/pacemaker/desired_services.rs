@@ -8,18 +8,17 @@ use crate::desired::timing::{self, FenceTimes};
 use crate::desired::{
     FailoverDomain, Operations, Recovery, Resource, Service, ServiceState, Spec, conditions, pacemaker_ids, packages,
 };
-use crate::features;
-use crate::features::watchdog::state::WatchdogState;
 use crate::model::{
     Agent, Condition, DesiredGroup, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score,
     ServiceName, Step,
 };
 use crate::observed::PlanContext;
+use crate::observed::database::{self, DatabaseState};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
-use crate::plan::{agent_secrets, gate_agent, lockstep, mounts, volumes};
-use crate::tools::pacemaker::DATABASE;
-use crate::tools::pacemaker::link_attribute;
+use crate::plan::roles::PlanRoles;
+use crate::plan::{agent_secrets, gate_agent, mounts, volumes};
+use crate::tools::pacemaker::{DATABASE, link_attribute};
 
 /// The base location score of a node in a service's failover domain.
 const MEMBER: i32 = 100_000;
@@ -70,7 +69,7 @@ pub(crate) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName
         meta.insert("migration-threshold", threshold.to_string());
         meta.insert("failure-timeout", window());
     }
-    if let Some(identifier) = features::all().find_map(|feature| feature.data_identifier(cx, name)) {
+    if let Some(identifier) = database::of(cx, name).and_then(|it| it.identifier(cx, name)) {
         meta.insert(DATABASE, identifier);
     }
     let role = match service.state {
@@ -138,12 +137,14 @@ fn resources(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, servi
 
 fn agent(cx: &PlanContext<'_>, service: &ServiceName, resource: &Resource) -> (Agent, BTreeMap<String, String>) {
     if let Resource::Mount(mount) = resource
-        && lockstep::keeps_plain_agent(cx, mount)
+        && PlanRoles::of(cx).lockstep.keeps_plain_agent(cx, mount)
     {
         return mount.agent_for(cx.spec.storage(), false);
     }
     let (agent, mut parameters) = resource.settings().agent(cx.spec.storage(), service);
-    parameters.extend(features::all().flat_map(|feature| feature.parameters(cx, service, resource)));
+    if let Some(database) = cx.spec.as_database::<dyn DatabaseState>(resource) {
+        parameters.extend(database.parameters(cx, service));
+    }
     (agent, parameters)
 }
 
@@ -167,9 +168,10 @@ fn operations(service: &Service, limits: Operations, may_fail_to_stop: bool) -> 
 /// `postponed` services.
 pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<ServiceName>, step: Step) -> Step {
     let services = cx.spec.present_services().filter(|(name, _)| !postponed.contains(*name));
-    let step = services.fold(step, |step, (name, service)| {
-        let step = features::all().flat_map(|feature| feature.requirements(cx, name)).fold(step, Step::requires);
-        lockstep::requirements(cx.spec, service).into_iter().fold(step, Step::requires)
+    let step = services.fold(step, |step, (name, _)| {
+        let of_database = database::of(cx, name).into_iter().flat_map(|it| it.requirements(cx, name));
+        let of_features = PlanRoles::of(cx).service_requirements.iter().flat_map(|it| it.requirements(cx, name));
+        of_database.chain(of_features).fold(step, Step::requires)
     });
     // The heal gate follows from the shape. If only the spec lacks the `replica` of a volume, the volume must keep its
     // gate.
@@ -178,7 +180,7 @@ pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<Servic
     let step = wrong_shape.fold(step, |step, (name, _)| step.requires(conditions::volume_shaped(name)));
     let mount_points = mounts::mount_points_sealed(cx);
     let agents = agent_installed(cx.spec);
-    let trusts_watchdogs_more = WatchdogState::observed(cx).is_some_and(|state| state.shortens_wait());
+    let trusts_watchdogs_more = PlanRoles::of(cx).watchdog_wait.is_shortened(cx);
     let watchdogs = cx.spec.nodes.keys().filter(|_| trusts_watchdogs_more).map(conditions::sbd_ready);
     add_fencing_requirements(cx, mount_points.into_iter().chain(agents).chain(watchdogs).fold(step, Step::requires))
 }

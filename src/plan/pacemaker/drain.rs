@@ -2,16 +2,15 @@
 
 use super::context::RunningCluster;
 use super::{desired_services, starts};
-use crate::features;
 use crate::model::{NodeName, ServiceName};
 use crate::observed::failures::describe_failure;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, gates};
+use crate::observed::{PlanContext, database, gates};
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker::MemberState;
 
 /// Why only `node` could run a service. `None` if another node could.
-pub(in crate::plan) fn why_only_on(
+pub(crate) fn why_only_on(
     cx: &PlanContext<'_>,
     pacemaker: &PacemakerState,
     name: &ServiceName,
@@ -25,7 +24,7 @@ pub(in crate::plan) fn why_only_on(
     for other in cx.spec.eligible_nodes(service).into_iter().filter(|other| *other != node) {
         if !pacemaker.state.member(other.as_str()).is_some_and(MemberState::takes_services) {
             reasons.push(format!("{other} is offline or in standby"));
-        } else if let Some(why) = features::all().find_map(|feature| feature.misfit(cx, name, other)) {
+        } else if let Some(why) = database::misfit(cx, name, other) {
             reasons.push(why);
         } else if let Some(volume) = gates::volume_with_closed_gate(pacemaker, cx.spec, service, other.as_str()) {
             reasons.push(format!("the replica of volume {volume} on {other} may be stale"));
@@ -39,7 +38,7 @@ pub(in crate::plan) fn why_only_on(
 }
 
 /// Waits until all services run that should run.
-pub(in crate::plan) fn wait_for_services(cx: &PlanContext<'_>, pacemaker: &PacemakerState, found: &mut Assessment) {
+pub(crate) fn wait_for_services(cx: &PlanContext<'_>, pacemaker: &PacemakerState, found: &mut Assessment) {
     let cluster = RunningCluster { cx, pacemaker };
     let times = pacemaker.fence_times();
     for (name, service) in cx.spec.present_services() {

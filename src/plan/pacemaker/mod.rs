@@ -39,7 +39,7 @@ use desired_config::desired_config;
 use stages::Stage;
 use transaction::push;
 
-pub(super) use drain::{wait_for_services, why_only_on};
+pub(crate) use drain::{wait_for_services, why_only_on};
 
 pub(super) struct PacemakerPlanner;
 

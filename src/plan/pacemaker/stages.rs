@@ -14,10 +14,9 @@ use std::sync::Arc;
 
 use super::removed;
 use crate::desired::conditions;
-use crate::features;
 use crate::model::{Condition, PacemakerConfig, ServiceName, Verb};
-use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::{PlanContext, database};
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
@@ -130,7 +129,9 @@ fn later_services(
         |name: &ServiceName| pacemaker.is_some_and(|pacemaker| pacemaker.cib.resource(name.as_str()).is_some());
     let must_wait = pacemaker.is_some_and(|pacemaker| pacemaker.runs_removed_service(cx.spec));
     let is_ready = |name| {
-        awaited_volumes(cx, name, found).is_empty() && features::all().all(|it| it.has_data(cx, name)) && !must_wait
+        awaited_volumes(cx, name, found).is_empty()
+            && database::of(cx, name).is_none_or(|it| it.exists(cx, name))
+            && !must_wait
     };
     let names = cx.spec.present_services().map(|(name, _)| name);
     names.filter(|name| !is_there(name) && !is_ready(*name)).cloned().collect()

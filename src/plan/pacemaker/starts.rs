@@ -5,13 +5,13 @@ use std::time::Duration;
 use super::context::{POLL, RunningCluster};
 use super::{desired_services, gate_rules};
 use crate::desired::{Resource, Service, conditions, pacemaker_ids, subjects};
-use crate::features;
 use crate::model::{
     Cause, DesiredGroup, Fencer, Hazard, Lane, Next, NodeName, Role, Score, Sentence, ServiceName, Step, Subject,
     SubjectKind, Verb, fencing_time,
 };
+use crate::observed::closed_gate::ClosedGate;
 use crate::observed::failures::{describe_failure, final_failure, start_failure_of_this_run};
-use crate::observed::gates::{self, ClosedGate};
+use crate::observed::{database, gates};
 use crate::plan::gate_agent;
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker::{self, ActionKind, FailedOperation, PredictedAction};
@@ -167,8 +167,7 @@ pub(crate) fn converting(cluster: &RunningCluster<'_>, name: &ServiceName) -> Op
 /// The step for a service whose data fits none of the nodes that answer.
 fn fits_nowhere(RunningCluster { cx, .. }: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
     let nodes = cx.spec.eligible_nodes(&cx.spec.services[name]).into_iter().filter(|node| cx.answers(node));
-    let reasons: Option<Vec<String>> =
-        nodes.map(|node| features::all().find_map(|it| it.misfit(cx, name, node))).collect();
+    let reasons: Option<Vec<String>> = nodes.map(|node| database::misfit(cx, name, node)).collect();
     Some(refused(name, reasons?.first()?, ""))
 }
 

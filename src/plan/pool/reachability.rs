@@ -3,9 +3,9 @@
 //! This is checked before any change, because glusterd reports every failure as "Transport endpoint is not connected".
 
 use crate::desired::Hosts;
-use crate::features::ipv6;
 use crate::model::{Cause, NodeName, Observed};
 use crate::observed::PlanContext;
+use crate::plan::roles::PlanRoles;
 use crate::tools::gluster;
 use crate::tools::node::host::Ports;
 use crate::tools::node::{self, PortState};
@@ -44,8 +44,8 @@ pub(super) fn ports(cx: &PlanContext<'_>, viewer: &NodeName, node: &NodeName) ->
     let [glusterd, brick] = [Ports::GLUSTERD, Ports::BRICKS].map(|ports| ports.on(cx.spec.storage_of(node)));
     let seen = cx.query(viewer, &node::ports([glusterd.clone(), brick.clone()]));
     // A port that refuses may have no program behind it yet. One that does not answer has a firewall in front of it.
-    let listening =
-        matches!(cx.query(node, &gluster::pool()), Observed::Known(_)) && !ipv6::planner::awaits_restart(cx, node);
+    let listening = matches!(cx.query(node, &gluster::pool()), Observed::Known(_))
+        && !(PlanRoles::of(cx).glusterd_awaits_restart)(cx, node);
     let how = |port: &String| match seen.known()?.get(port)? {
         PortState::Silent => Some("does not answer"),
         PortState::Refused if listening && *port == glusterd => Some("is refused"),

@@ -2,10 +2,10 @@
 
 use super::obstacle::obstacle;
 use crate::desired::{TransportSpec, heal_gates, packages};
-use crate::features;
 use crate::model::{Findings, NodeName, Observed, SpecPath, Step, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
+use crate::plan::roles::PlanRoles;
 use crate::tools::node::host::{self, HostSetup, KernelFeature, Repository};
 
 /// The distributions on which the tests run.
@@ -55,7 +55,7 @@ pub(super) fn obstacles(
     let others = [
         kernel(cx, node, &setup, findings),
         package_manager(cx, node, &setup),
-        features::all().find_map(|feature| feature.obstacle_on(cx, node, &setup)),
+        PlanRoles::of(cx).node_checks.iter().find_map(|feature| feature.obstacle_on(cx, node, &setup)),
     ];
     example.into_iter().chain(others.into_iter().flatten()).collect()
 }

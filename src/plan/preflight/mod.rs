@@ -8,17 +8,19 @@ mod fencing;
 mod host;
 pub(crate) mod obstacle;
 mod ports;
+mod stopped;
 mod tls;
 
 use super::corosync::link_obstacle;
 use super::planner::Assessment;
+use super::roles::PlanRoles;
 use crate::desired::packages;
-use crate::features;
 use crate::model::{NodeName, Request, Step};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
 use crate::tools::gluster;
 pub(crate) use fencing::is_new_cluster;
+pub(super) use stopped::leave_stopped;
 
 /// Replaces all steps with the obstacles, if there are any.
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -34,7 +36,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
             obstacles.extend(addresses::invalid_peer_name(cx, node));
             obstacles.extend(ports::closed(cx, corosync.as_ref(), node, &mut found.findings));
         }
-        obstacles.extend(features::all().flat_map(|feature| feature.obstacles(cx)));
+        obstacles.extend(PlanRoles::of(cx).cluster_checks.iter().flat_map(|feature| feature.obstacles(cx)));
         if cx.intent.request.is_none() {
             obstacles.extend(corosync.as_ref().and_then(link_obstacle));
             obstacles.extend(fencing::obstacles(cx));

@@ -10,7 +10,7 @@ use crate::model::{
     Condition, Difference, NodeName, Place, Risk, Sentence, Step, Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::corosync::waiting_for_all;
-use crate::observed::lockstep::unfenced_node;
+use crate::observed::roles::StateRoles;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
 use crate::plan::safety::Rule;
@@ -31,7 +31,7 @@ fn subject(node: &NodeName) -> Subject {
 }
 
 /// The condition that `node` is confirmed to be off, so that the cluster continues without it.
-pub(super) fn off(node: &NodeName) -> Condition {
+pub(crate) fn off(node: &NodeName) -> Condition {
     subject(node).is(SubjectState::Off)
 }
 
@@ -66,7 +66,8 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut 
             step.at_risk(Risk::Destructive, format!("changes that only {node} has are missing")).provides(off(node)),
         );
     }
-    let is_unfenced = unfenced_node(cluster.cx.spec, cluster.pacemaker) == Some(node);
+    let is_unfenced =
+        StateRoles::of(cluster.cx).lockstep.unfenced_node(cluster.cx.spec, cluster.pacemaker) == Some(node);
     if waiting.is_empty() && !is_unfenced && member.is_none_or(|member| !member.unclean) {
         if alone.is_empty() {
             found.met(off(node));

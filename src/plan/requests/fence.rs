@@ -6,7 +6,7 @@ use super::request::RequestPlanner;
 use crate::desired::timing;
 use crate::model::{Blocked, Hazard, Lane, Next, NodeName, Place, Risk, Sentence, Step, Subject, SubjectKind, Verb};
 use crate::observed::fence_checks::FenceChecks;
-use crate::observed::lockstep::volume_depending_on;
+use crate::observed::roles::StateRoles;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::stages::Stage;
 use crate::plan::planner::Assessment;
@@ -72,7 +72,7 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
 fn obstacle(cluster: &RunningCluster<'_>, node: &NodeName, other: Option<&NodeName>) -> Option<Blocked> {
     let is_online = cluster.pacemaker.state.member(node.as_str()).is_some_and(|member| member.online);
     let only_replica = || {
-        let volume = volume_depending_on(cluster.cx, node)?;
+        let volume = StateRoles::of(cluster.cx).lockstep.volume_depending_on(cluster.cx, node)?;
         let hint = format!(
             "run {}, which waits for the resync, then try again",
             cluster.cx.suggest(Next::Heal(volume.as_str()))

@@ -1,7 +1,6 @@
-//! Plans one-time requests, such as `service relocate` and `node drain`. Each has a file here, and a line in `planner`.
+//! Plans one-time requests, such as `service relocate` and `node drain`. Each has a line in `planner`.
 
-mod backup;
-mod confirm_off;
+pub(crate) mod confirm_off;
 mod disable;
 mod drain;
 mod drill;
@@ -10,18 +9,15 @@ mod fence;
 mod forget;
 mod freeze;
 mod heal;
-pub(crate) mod hold;
-mod needs;
-pub(super) mod power;
+pub(crate) mod needs;
 mod rebalance;
-mod recover;
+pub(crate) mod recover;
 mod relocate;
 mod replace;
-mod request;
+pub(crate) mod request;
 mod restart;
 mod resume;
-mod rotate;
-mod service;
+pub(crate) mod service;
 mod update;
 
 use std::collections::BTreeSet;
@@ -29,12 +25,22 @@ use std::collections::BTreeSet;
 use super::pacemaker::context::RunningCluster;
 use super::planner::{Assessment, Planner};
 use crate::desired::Spec;
-use crate::model::{Cause, Next, Request, Step, StepId, Verb, Work};
+use crate::model::{BackupRequest, Cause, Next, Request, Rotation, Step, StepId, Verb, Work};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use request::RequestPlanner;
 
-fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
+/// The planners of the requests that belong to a feature.
+pub(crate) struct RequestRoles {
+    pub(crate) backup: fn(&BackupRequest) -> Box<dyn RequestPlanner + '_>,
+    pub(crate) rotate: fn(Rotation) -> Box<dyn RequestPlanner>,
+    pub(crate) stop_cluster: fn(degraded: bool) -> Box<dyn RequestPlanner>,
+    pub(crate) start_cluster: fn(degraded: bool) -> Box<dyn RequestPlanner>,
+    pub(crate) readdress: fn() -> Box<dyn RequestPlanner>,
+}
+
+fn planner<'a>(spec: &Spec, request: &'a Request) -> Box<dyn RequestPlanner + 'a> {
+    let roles: &RequestRoles = spec.features.get();
     match request {
         Request::Enable(service) => Box::new(enable::Enable(service)),
         Request::Disable(service) => Box::new(disable::Disable(service)),
@@ -44,8 +50,8 @@ fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
         Request::Relocate(service, to) => Box::new(relocate::Relocate(service, to)),
         Request::Restart(service) => Box::new(restart::Restart(service)),
         Request::Recover(service, from) => Box::new(recover::Recover(service, from)),
-        Request::Backup(request) => Box::new(backup::UseBackup(request)),
-        Request::Rotate(keys) => Box::new(rotate::RotateKeys(*keys)),
+        Request::Backup(request) => (roles.backup)(request),
+        Request::Rotate(keys) => (roles.rotate)(*keys),
         Request::Heal(volume) => Box::new(heal::HealVolume(volume)),
         Request::Rebalance(name) => Box::new(rebalance::RebalanceVolume { name, has_begun: false }),
         Request::AwaitRebalance(name) => Box::new(rebalance::RebalanceVolume { name, has_begun: true }),
@@ -56,27 +62,26 @@ fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
         Request::Drain(node) => Box::new(drain::DrainNode(node)),
         Request::Resume(node) => Box::new(resume::Resume(node)),
         Request::Update(turn) => Box::new(update::UpdateNode(turn)),
-        Request::StopCluster { degraded } => Box::new(power::StopCluster { degraded: *degraded }),
-        Request::StartCluster { degraded } => Box::new(power::StartCluster { degraded: *degraded }),
-        Request::Readdress => Box::new(power::Readdress),
+        Request::StopCluster { degraded } => (roles.stop_cluster)(*degraded),
+        Request::StartCluster { degraded } => (roles.start_cluster)(*degraded),
+        Request::Readdress => (roles.readdress)(),
         Request::Replace(node) => Box::new(replace::ReplaceNode(node)),
     }
 }
 
 pub(super) fn refusal(spec: &Spec, request: &Request) -> Option<Step> {
-    planner(request).refusal(spec)
+    planner(spec, request).refusal(spec)
 }
 
 /// The steps of a request that needs no planner. `None` if one is blocked, because a planner may have the cause.
 pub(super) fn assess_alone(cx: &PlanContext<'_>) -> Option<Assessment> {
-    let request = cx.intent.request.as_ref().filter(|request| planner(request).is_self_contained(cx))?;
+    let request = cx.intent.request.as_ref().filter(|request| planner(cx.spec, request).is_self_contained(cx))?;
     let mut found = Assessment::default();
     OnNodes.assess(cx, &mut found);
     if found.steps.iter().any(|step| matches!(step.work, Work::Blocked(_))) {
         return None;
     }
     keep_needed_steps(cx, request, &mut found);
-    power::leave_stopped(cx, &mut found);
     Some(found)
 }
 
@@ -86,7 +91,9 @@ impl Planner for InPacemaker {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         let Some(request) = cx.intent.request.as_ref().filter(|_| cx.spec.has_manager()) else { return };
         if let Some(pacemaker) = PacemakerState::observed(cx).known() {
-            add_own_steps(found, |found| planner(request).in_pacemaker(&RunningCluster { cx, pacemaker }, found));
+            add_own_steps(found, |found| {
+                planner(cx.spec, request).in_pacemaker(&RunningCluster { cx, pacemaker }, found)
+            });
         }
     }
 }
@@ -96,7 +103,7 @@ pub(super) struct OnNodes;
 impl Planner for OnNodes {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         if let Some(request) = &cx.intent.request {
-            add_own_steps(found, |found| planner(request).on_nodes(cx, found));
+            add_own_steps(found, |found| planner(cx.spec, request).on_nodes(cx, found));
         }
     }
 }
@@ -111,7 +118,7 @@ fn add_own_steps(found: &mut Assessment, plan: impl FnOnce(&mut Assessment)) {
 
 /// Removes the steps that the request does not need. If none is left and its goal is not met, the request is blocked.
 pub(super) fn keep_needed_steps(cx: &PlanContext<'_>, request: &Request, found: &mut Assessment) {
-    let request = planner(request);
+    let request = planner(cx.spec, request);
     let own: Vec<&Step> = found.steps.iter().filter(|step| found.requested.contains(&step.id)).collect();
     let needs = request.needs(cx, &own);
     found.steps.retain(|step| found.requested.contains(&step.id) || needs.iter().any(|need| need.covers(step)));

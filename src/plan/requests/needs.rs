@@ -6,7 +6,7 @@ use crate::observed::PlanContext;
 use crate::observed::corosync::{CorosyncState, waiting_for_all};
 use crate::plan::planner::Assessment;
 
-pub(super) enum Need {
+pub(crate) enum Need {
     /// The steps that do this to the subject.
     Step(Subject, Verb),
     /// All steps about the subject.
@@ -36,17 +36,17 @@ impl Need {
 }
 
 /// The waits until Pacemaker can act, or the reason why it cannot.
-pub(super) fn pacemaker(spec: &Spec) -> Vec<Need> {
+pub(crate) fn pacemaker(spec: &Spec) -> Vec<Need> {
     vec![Need::Subject(subjects::cib(spec)), Need::Subject(subjects::cluster(spec))]
 }
 
 /// The start of the volume's stopped bricks.
-pub(super) fn bricks(volume: &VolumeName) -> Need {
+pub(crate) fn bricks(volume: &VolumeName) -> Need {
     Need::Step(subjects::volume(volume), Verb::Serve)
 }
 
 /// The wait for the heal of a volume, and the step that speeds it up.
-pub(super) fn heal(volume: &VolumeName) -> [Need; 2] {
+pub(crate) fn heal(volume: &VolumeName) -> [Need; 2] {
     [Verb::Heal, Verb::HealNow].map(|verb| Need::Step(subjects::volume(volume), verb))
 }
 

@@ -1,13 +1,12 @@
 //! Plans `service relocate`.
 
-use super::needs::Need;
+use super::needs::{self, Need};
 use super::request::RequestPlanner;
-use super::{needs, service};
+use super::service;
 use crate::desired::subjects;
-use crate::features;
 use crate::model::{Cause, DesiredGroup, Next, NodeName, Score, ServiceName, Step, Verb, VolumeName};
 use crate::observed::failures::start_failure_of_this_run;
-use crate::observed::{PlanContext, gates};
+use crate::observed::{PlanContext, database, gates};
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::{gate_rules, starts};
 use crate::plan::planner::Assessment;
@@ -87,7 +86,7 @@ fn why_not_relocated(cluster: &RunningCluster<'_>, name: &ServiceName, to: &Node
             format!("{} shows the state of its members", cluster.cx.suggest(Next::Status)),
         ));
     }
-    if let Some(because) = features::all().find_map(|feature| feature.misfit(cluster.cx, name, to)) {
+    if let Some(because) = database::misfit(cluster.cx, name, to) {
         return Some((because, String::new()));
     }
     if !spec.can_mount(spec.services.get(name)?, to) {

@@ -9,10 +9,9 @@
 
 use std::time::Duration;
 
-use super::needs::Need;
-use super::request::RequestPlanner;
-use super::request::unknown;
-use super::{needs, resume};
+use super::needs::{self, Need};
+use super::request::{RequestPlanner, unknown};
+use super::resume;
 use crate::desired::{Brick, Spec, Volume, conditions, lockstep, subjects};
 use crate::model::{
     Blocked, Cause, Condition, Difference, Hazard, Lane, Next, NodeName, Observed, Place, Risk, Sentence, Step,
@@ -21,16 +20,16 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{awaits_heal_list, needs_filling};
 use crate::observed::gluster::GlusterState;
-use crate::observed::lockstep::volume_depending_on;
+use crate::observed::roles::StateRoles;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::stages::Stage;
 use crate::plan::pacemaker::{gate_rules, wait_for_services};
 use crate::plan::planner::Assessment;
 use crate::plan::safety::Rule;
 use crate::plan::{gate_agent, rejoin, volumes};
-use crate::tools::disks::PathKind;
+use crate::tools::disks::{self, PathKind};
 use crate::tools::pacemaker::with_monitors;
-use crate::tools::{disks, gluster, guard, systemd};
+use crate::tools::{gluster, guard, systemd};
 
 /// The polling interval while `node replace` waits for the volume configuration or a heal.
 const POLL: Duration = Duration::from_secs(1);
@@ -146,7 +145,10 @@ impl Replace<'_> {
     /// The daemons never resync from an outdated replica, so a user has to accept the loss first.
     fn lockstep_obstacle(&self) -> Option<Blocked> {
         let (node, spec) = (self.node, self.cx.spec);
-        let name = volume_depending_on(self.cx, node).filter(|name| self.empty.iter().any(|it| it.name == *name))?;
+        let name = StateRoles::of(self.cx)
+            .lockstep
+            .volume_depending_on(self.cx, node)
+            .filter(|name| self.empty.iter().any(|it| it.name == *name))?;
         let (service, from) =
             (lockstep::service(spec, name)?, lockstep::nodes(&spec.volumes[name]).find(|it| *it != node)?);
         let hint = format!(

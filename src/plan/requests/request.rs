@@ -8,7 +8,7 @@ use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
 
 #[allow(unused_variables, reason = "the names document the arguments")]
-pub(super) trait RequestPlanner {
+pub(crate) trait RequestPlanner {
     /// The blocked step if the spec alone shows that the request is impossible. No node is queried then.
     fn refusal(&self, spec: &Spec) -> Option<Step> {
         None
@@ -37,7 +37,7 @@ pub(super) trait RequestPlanner {
 }
 
 /// A reason to block a request because some state could not be observed.
-pub(super) fn unknown(cx: &PlanContext<'_>, because: impl Into<String>) -> Blocked {
+pub(crate) fn unknown(cx: &PlanContext<'_>, because: impl Into<String>) -> Blocked {
     let hint = format!("run {} to see what does not answer, then try again", cx.suggest(Next::Status));
     Blocked::new(Cause::Unknown, because, hint)
 }

@@ -10,7 +10,7 @@ use crate::tools::pacemaker;
 
 /// Refuses to change a frozen service. Pacemaker would do nothing now, and act on the change once the service is
 /// unfrozen.
-pub(super) fn frozen(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
+pub(crate) fn frozen(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
     cluster.pacemaker.cib.is_frozen(name.as_str()).then(|| {
         refuse(
             name,
@@ -26,7 +26,7 @@ fn refuse(name: &ServiceName, because: String, hint: impl Into<String>) -> Step 
 }
 
 /// The group of a service, for a request to change. If Pacemaker does not have it, adds a blocked step instead.
-pub(super) fn group(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessment) -> Option<DesiredGroup> {
+pub(crate) fn group(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessment) -> Option<DesiredGroup> {
     let RunningCluster { cx, pacemaker } = *cluster;
     let desired = desired_services::group(cx, &pacemaker.fence_times(), name, cx.spec.services.get(name)?);
     if pacemaker.cib.resource(name.as_str()).is_none() {

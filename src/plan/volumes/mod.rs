@@ -16,9 +16,9 @@ use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use steps::VolumePlanner;
 
-pub(super) use refused::{FollowsShapes, has_wrong_shape, hold_back_for_blocked_growth};
-pub(super) use reshape::{BrickSetChange, change};
-pub(super) use steps::heal_now;
+pub(crate) use refused::{FollowsShapes, has_wrong_shape, hold_back_for_blocked_growth};
+pub(crate) use reshape::{BrickSetChange, change};
+pub(crate) use steps::heal_now;
 pub(crate) use steps::needs_all_bricks;
 
 pub(super) struct Volumes;

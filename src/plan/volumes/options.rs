@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::desired::timing::{self, FenceTimes, PING_TIMEOUT, TCP_TIMEOUT};
-use crate::desired::{Spec, Volume};
-use crate::features::ipv6;
+use crate::desired::{Spec, Volume, ipv6, lockstep};
 use crate::model::{Cause, Difference, FieldKind, Findings, SpecPath, Step, Subject, Verb, VolumeName};
 use crate::tools::gluster::{NOTHING_OWNED, OWNED_OPTIONS};
 use crate::tools::gluster_options::special::{self, BITROT, DEEM_STATFS, INODE_QUOTA, QUOTA, SCRUB};
-use crate::tools::{gluster_options, lockstep};
+use crate::tools::gluster_options::{self};
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct OptionChanges {
@@ -44,7 +43,7 @@ pub(super) fn desired(
     let was_changed = |(name, value): &(String, String)| {
         set.get(name).is_some_and(|now| now != value) || owned_options(set).contains(name.as_str())
     };
-    desired_options.extend(ipv6::settings::volume_option(&spec.nodes).filter(was_changed));
+    desired_options.extend(ipv6::volume_option(&spec.nodes).filter(was_changed));
     if volume.uses_lockstep() {
         desired_options.extend(lockstep::OPTIONS.map(|(name, value)| (name.to_owned(), value.to_owned())));
     }

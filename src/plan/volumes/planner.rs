@@ -7,17 +7,15 @@ use super::reshape::{self, BrickSetChange};
 use super::steps::{VolumePlanner, exists, heal_now, started};
 use super::{fix_layout, options, quota, separate};
 use crate::desired::{Brick, VolumeState, conditions, volume_shape};
-use crate::features::access::options as access;
 use crate::model::{
     Cause, Difference, Hazard, Next, NodeName, Observed, Request, Risk, Sentence, Step, SubjectState, UnknownReason,
     Verb,
 };
-use crate::observed::gluster::heal_queries;
-use crate::observed::lockstep_choice::is_new_to_bricklayer;
+use crate::observed::gluster::{heal_queries, is_new_to_bricklayer};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{brick_health, systemd_units};
-use crate::plan::lockstep::wait_for_record;
 use crate::plan::planner::{Assessment, POLL};
+use crate::plan::roles::PlanRoles;
 use crate::tools::disks::{BrickDir, PathKind};
 use crate::tools::gluster;
 use crate::tools::gluster_options::special;
@@ -183,7 +181,7 @@ impl VolumePlanner<'_> {
         let times = pacemaker.as_ref().and_then(Observed::known).map(PacemakerState::fence_times);
         let mut all =
             options::desired(spec, self.volume, times.as_ref(), there.map_or(&BTreeMap::new(), |it| &it.options));
-        all.extend(access::desired(self.cx, self.name, there));
+        all.extend(PlanRoles::of(self.cx).access.desired(self.cx, self.name, there));
         all
     }
 
@@ -224,7 +222,8 @@ impl VolumePlanner<'_> {
             if there.started && options::switches_tls(&changes.set, &there.options) {
                 step = step.at_risk(Risk::Disruptive, options::TLS_IMPACT);
             }
-            if let Some(impact) = access::lockout(&changes.set, &there.options).filter(|_| there.started) {
+            let lockout = PlanRoles::of(self.cx).access.lockout(&changes.set, &there.options);
+            if let Some(impact) = lockout.filter(|_| there.started) {
                 step = step.at_risk(Risk::Disruptive, impact);
             }
             // Pacemaker has to know first that clients wait less time for a lost node.
@@ -357,7 +356,7 @@ impl VolumePlanner<'_> {
         let counts: Vec<Option<u64>> = there.bricks.iter().map(|brick| self.brick_dir(brick)?.1.pending).collect();
         let pending = volume_shape::entries_to_heal(volume_shape::of_existing(there), &counts);
         let all_served = dirs.iter().all(|dir| dir.is_some_and(|dir| dir.process.is_some()));
-        let resync = wait_for_record(self.cx, self.name, self.volume);
+        let resync = PlanRoles::of(self.cx).lockstep.await_resync(self.cx, self.name, self.volume);
         let whole = resync.is_none() && pending == 0 && all_served && bricks.len() == there.bricks.len();
         if whole && !bricks.iter().any(|brick| brick_health::awaits_heal_list(self.cx, self.gluster, self.name, brick))
         {

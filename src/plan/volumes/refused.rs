@@ -2,15 +2,15 @@
 //! and those for the shape of the spec would be wrong for the volume as it is.
 
 use super::reshape::{self, BrickSetChange};
-use crate::desired::{Volume, VolumeState, conditions, subjects};
+use crate::desired::{Volume, VolumeState, conditions, lockstep, subjects};
 use crate::model::{Step, SubjectState, Verb, VolumeName, Work};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::plan::planner::{Assessment, Planner};
-use crate::tools::{guard, lockstep};
+use crate::tools::guard;
 
 /// Whether an existing volume cannot be changed to the shape of the spec.
-pub(in crate::plan) fn has_wrong_shape(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> bool {
+pub(crate) fn has_wrong_shape(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> bool {
     let gluster = GlusterState::observed(cx);
     let there = gluster.volume(name);
     volume.state != VolumeState::Absent
@@ -19,7 +19,7 @@ pub(in crate::plan) fn has_wrong_shape(cx: &PlanContext<'_>, name: &VolumeName, 
 
 /// A planner whose steps follow from the shapes of the services' volumes. While a shape is refused, it only starts
 /// again what is installed, and does what other volumes need.
-pub(in crate::plan) struct FollowsShapes<Inner>(pub(crate) Inner);
+pub(crate) struct FollowsShapes<Inner>(pub(crate) Inner);
 
 impl<Inner: Planner> Planner for FollowsShapes<Inner> {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -42,7 +42,7 @@ impl<Inner: Planner> Planner for FollowsShapes<Inner> {
 }
 
 /// While a service's volume may not grow, its guard, its options and its heal gate stay those for its present bricks.
-pub(in crate::plan) fn hold_back_for_blocked_growth(cx: &PlanContext<'_>, found: &mut Assessment) {
+pub(crate) fn hold_back_for_blocked_growth(cx: &PlanContext<'_>, found: &mut Assessment) {
     let is_blocked_growth = |step: &Step| step.verb == Verb::Grow && matches!(step.work, Work::Blocked(_));
     if cx.intent.request.is_some() || !found.steps.iter().any(is_blocked_growth) {
         return;

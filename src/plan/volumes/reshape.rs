@@ -7,7 +7,7 @@ use crate::observed::gluster::{GlusterState, pair_bricks};
 use crate::tools::gluster::{self, VolumeShape};
 
 #[derive(Debug, PartialEq, Eq)]
-pub(in crate::plan) enum BrickSetChange<'a> {
+pub(crate) enum BrickSetChange<'a> {
     None,
     /// Add bricks: as new sets, or, if `raise` is true, to the existing sets to raise the replica count.
     Add {
@@ -22,7 +22,7 @@ pub(in crate::plan) enum BrickSetChange<'a> {
 
 impl BrickSetChange<'_> {
     /// Why the bricks of `node` cannot be replaced: the spec also changes the volume in a way other than adding bricks.
-    pub(in crate::plan) fn obstacle_to_replace(self, node: &NodeName) -> Option<String> {
+    pub(crate) fn obstacle_to_replace(self, node: &NodeName) -> Option<String> {
         match self {
             Self::None | Self::Add { .. } => None,
             Self::Move(moved) if moved == node => None,
@@ -36,7 +36,7 @@ impl BrickSetChange<'_> {
 type BrickLocation<'a> = (Option<&'a NodeName>, &'a str);
 
 /// Determines which bricks to add or move so that the existing volume matches the spec, or why that is impossible.
-pub(in crate::plan) fn change<'a>(
+pub(crate) fn change<'a>(
     desired: &'a Volume,
     volume: &gluster::VolumeInfo,
     gluster: &GlusterState,

@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 
 use super::options::OptionChanges;
 use crate::desired::{Brick, Volume, conditions, subjects, volume_shape};
-use crate::features::access::options::{ANY_PORT, CLIENTS, NAMES};
 use crate::model::{
     Cause, Command, Condition, Difference, Hazard, Lane, Next, NodeName, Place, Risk, Sentence, Step, Subject,
     SubjectKind, SubjectState, Verb, VolumeName,
 };
+use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::observed::{PlanContext, lockstep};
+use crate::observed::roles::StateRoles;
 use crate::plan::planner::Assessment;
+use crate::plan::roles::PlanRoles;
 use crate::tools::gluster;
 use crate::tools::gluster_options::special::TRASH;
 
@@ -96,7 +97,7 @@ impl VolumePlanner<'_> {
         let summary = Sentence::new(format!("set {number} option{plural}")).of_volume(self.name);
         let mut step = self.step(Verb::Set, summary, gluster::set(self.name.as_str(), &changes.set));
         step.why.clone_from(&changes.why);
-        if [CLIENTS, NAMES, ANY_PORT].iter().any(|name| changes.set.contains_key(*name)) {
+        if changes.set.keys().any(|option| PlanRoles::of(self.cx).access.comes_first(option)) {
             step = step.provides(self.subject().is(SubjectState::Configured));
         }
         if changes.set.contains_key(TRASH) { step.provides(self.has_feature(TRASH)) } else { step }
@@ -179,12 +180,13 @@ pub(super) fn started(volume: &VolumeName) -> Condition {
 
 /// The step that triggers self-heal of a volume. `None` if it has already run during this reconcile run, or if
 /// the volume is set up for lockstep: the command fails without the self-heal daemon.
-pub(in crate::plan) fn heal_now(cx: &PlanContext<'_>, gluster: &GlusterState, name: &str) -> Option<Step> {
+pub(crate) fn heal_now(cx: &PlanContext<'_>, gluster: &GlusterState, name: &str) -> Option<Step> {
     let place = Place::AnyOf(gluster.pool.connected.clone());
     let summary = format!("heal volume {name} now");
     let now =
         Step::run(&Subject::new(SubjectKind::Volume, name), Verb::HealNow, summary, place, gluster::resume_heal(name));
-    (!cx.intent.ran.contains(&now.id) && !lockstep::has_options(gluster, name)).then(|| now.in_lane(Lane::Gluster))
+    (!cx.intent.ran.contains(&now.id) && !StateRoles::of(cx).lockstep.has_options(gluster, name))
+        .then(|| now.in_lane(Lane::Gluster))
 }
 
 /// Makes a step wait until all bricks of the volume run and are healed.

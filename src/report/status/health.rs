@@ -1,10 +1,8 @@
 //! Decides whether a cluster is healthy, and gives the reasons if it is not.
 
 use super::failover::{self, Reasons};
-use super::{boot, disks, lockstep, pacemaker};
+use super::{boot, disks, pacemaker};
 use crate::desired::{Brick, Volume, VolumeState, volume_shape};
-use crate::features;
-use crate::features::rgmanager::state::Rgmanager;
 use crate::model::{
     BrickStatus, Health, Installed, ManagerStatus, Next, NodeStatus, Observed, PeerStatus, Status, VolumeName,
     VolumePhase,
@@ -12,7 +10,8 @@ use crate::model::{
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::is_standby;
 use crate::observed::stopped::StoppedCluster;
-use crate::observed::{PlanContext, brick_health, drained};
+use crate::observed::{PlanContext, brick_health, database, drained};
+use crate::report::roles::ReportRoles;
 
 /// Completes `status` with the cluster manager's state, notices, the overall health and the reasons for it.
 pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status) {
@@ -66,33 +65,29 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
             {
                 degraded.push(split_brain);
                 let bricks: Vec<_> = gluster.bricks(&volume.name, desired).iter().collect();
-                degraded.extend(features::all().flat_map(|feature| feature.replica_ages(cx, &volume.name, &bricks)));
+                degraded.extend(database::replica_ages(cx, &volume.name, &bricks));
             }
         }
     }
-    lockstep::add_reasons(cx, status, &mut degraded);
+    let roles = ReportRoles::of(cx.spec);
+    roles.lockstep.add_reasons(cx, status, &mut degraded);
     for mount in status.mounts.iter().filter(|mount| mount.mounted == Some(false)) {
         degraded.push(format!("{} is not mounted on {}", mount.path, mount.node));
     }
-    if let Some(seen) = Rgmanager::observed(cx) {
-        status.manager = Some(features::rgmanager::status::status(cx, &seen, &mut degraded, &mut unknown));
-        status.notices.push(format!(
-            "rgmanager is installed on {}, so `plan` and `apply` are blocked until the cluster is migrated",
-            seen.node_names()
-        ));
-    } else if cx.spec.has_manager() {
+    let has_other_manager = roles.other_manager.add_status(cx, status, &mut degraded, &mut unknown);
+    if !has_other_manager && cx.spec.has_manager() {
         let manager = pacemaker::status(cx, &mut degraded, &mut unknown);
         status.notices.extend(pacemaker::untested(cx, &manager));
         status.notices.extend(pacemaker::unended_drill(cx));
-        status.notices.extend(features::all().flat_map(|feature| feature.notices(cx)));
-        degraded.extend(features::all().flat_map(|feature| feature.problems(cx)));
+        status.notices.extend(roles.notices.iter().flat_map(|feature| feature.notices(cx)));
+        degraded.extend(roles.problems.iter().flat_map(|feature| feature.problems(cx)));
         let reasons = Reasons { degraded: &mut degraded, unknown: &mut unknown, notices: &mut status.notices };
         status.manager = Some(ManagerStatus { failover: failover::status(cx, reasons), ..manager });
     }
-    if Rgmanager::observed(cx).is_none() {
+    if !has_other_manager {
         disks::check(cx, status, &mut degraded, &mut unknown);
         boot::check(cx, &mut degraded, &mut status.notices);
-        features::all().for_each(|feature| feature.add_status(cx, status, &mut degraded));
+        roles.parts.iter().for_each(|feature| feature.add_status(cx, status, &mut degraded));
     }
     match StoppedCluster::observed(cx) {
         // All other reasons follow from the stop.

@@ -4,13 +4,12 @@ mod boot;
 mod disks;
 mod failover;
 mod health;
-mod lockstep;
 mod pacemaker;
 
 use std::collections::BTreeMap;
 
+use super::roles::ReportRoles;
 use crate::desired::{Brick, ClusterState, MountState, Volume, VolumeState, volume_shape};
-use crate::features::removal;
 use crate::model::{
     BrickStatus, Health, Installed, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView, Status,
     VolumeName, VolumePhase, VolumeStatus,
@@ -27,14 +26,14 @@ use crate::tools::mount;
 pub fn status(cx: &PlanContext<'_>) -> Status {
     if cx.spec.state == ClusterState::Absent {
         let mut status = of_nodes(cx);
-        removal::add_status(cx, &mut status);
+        (ReportRoles::of(cx.spec).removal)(cx, &mut status);
         return status;
     }
     let OmittedObjects { mut findings, spec, without_lockstep } = OmittedObjects::observed(cx);
     let mut status = match spec {
         Ok(spec) => {
             let mut status = of_complete_spec(&cx.with_spec(&spec));
-            status.notices.extend(lockstep::uncovered_volumes(&spec, &without_lockstep));
+            status.notices.extend(ReportRoles::of(cx.spec).lockstep.uncovered_volumes(&spec, &without_lockstep));
             status
         }
         Err(conflict) => {
@@ -177,7 +176,7 @@ fn volume_status(
         state,
         heal_pending,
         split_brain: checked.and_then(|pending| brick_health::split_brain_entries(cx, gluster, name, pending)),
-        lockstep: lockstep::status(cx, name, desired),
+        lockstep: ReportRoles::of(cx.spec).lockstep.replicas(cx, name, desired),
         verification: None,
     }
 }

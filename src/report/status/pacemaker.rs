@@ -5,9 +5,10 @@ use crate::model::{
     FencedStatus, FencingStatus, ManagerStatus, MemberPhase, MemberStatus, Next, NodeName, Observed,
     QuorumDeviceStatus, Risk, Role, ServiceName, ServicePhase, ServiceStatus,
 };
-use crate::observed::corosync::{CorosyncState, NodeMembership};
+use crate::observed::closed_gate::ClosedGate;
+use crate::observed::corosync::{self, CorosyncState, NodeMembership};
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, agent_secrets, corosync, drill, failures, gates};
+use crate::observed::{PlanContext, agent_secrets, drill, failures, gates};
 use crate::tools::pacemaker::{FencingRecord, MemberState};
 
 pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: &mut Vec<String>) -> ManagerStatus {
@@ -92,7 +93,7 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
         spec.services[name].state == Some(ServiceState::Absent) && target_role == Role::Started.word();
     let is_stopped = pacemaker.state.is_group_stopped(id);
     if should_run && is_stopped {
-        status.waits_for = gates::why_closed(cx, pacemaker, name).map(gates::ClosedGate::message);
+        status.waits_for = gates::why_closed(cx, pacemaker, name).map(ClosedGate::message);
     }
     let state = match owner {
         _ if pacemaker.cib.resource(id).is_none() => ServicePhase::NotConfigured,

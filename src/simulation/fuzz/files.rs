@@ -22,7 +22,7 @@ static SPECS: LazyLock<Vec<String>> = LazyLock::new(|| {
 });
 
 static CONFIGURATIONS: LazyLock<Vec<String>> = LazyLock::new(|| {
-    let files = samples("src/features/rgmanager/import", "conf").into_iter();
+    let files = samples("src/import/cluster_conf", "conf").into_iter();
     let recorded = ["76-service-started/cibadmin-Q.txt", "78-moved/cibadmin-Q.txt", "60-shapes/volume-info.txt"];
     let recorded = recorded.map(|name| recorded_output::read(name).stdout);
     files.map(|path| fs::read_to_string(path).unwrap()).chain(recorded).collect()

@@ -40,7 +40,7 @@ const PARSERS: [(&str, Parser); 15] = [
     ("systemctl-show", |output| accepts(&systemd::units([]), output)),
     ("findmnt", |output| accepts(&mount::gluster_mounts(), output)),
     ("95-history", |output| accepts(&logs::node_history(), output)),
-    ("rgmanager", |output| accepts(&crate::features::rgmanager::clustat::state(), output)),
+    ("rgmanager", |output| accepts(&crate::tools::rgmanager::clustat::state(), output)),
 ];
 
 /// For each of the [`PARSERS`], the recordings of its real program.

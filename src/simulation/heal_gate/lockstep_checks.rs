@@ -8,8 +8,8 @@ use simulator::{Access, CibNodeState, client_access};
 use super::fault_run::{Checks, Nodes, cib_of, has_joined, sees_other};
 use super::fixture::{BRICK, CLUSTER_NETWORK, Fixture, MOUNT_POINT, NODES, STORAGE_NETWORK, VOLUME, other};
 use super::simulated_clients::{SimulatedClient, is_blamed, reachable_bricks};
+use crate::features::lockstep::program::{self as lockstep, CurrentReplicas, DaemonReport};
 use crate::simulation::node;
-use crate::tools::lockstep::{self, CurrentReplicas, DaemonReport};
 use crate::transport::simulated::{Simulated, World};
 
 /// How long the service may acknowledge nothing while a node could run it, in seconds. That can include a start that the

@@ -13,11 +13,12 @@ use std::time::Duration;
 use super::harness::{self, ApplyOptions, RecordingTransport, WorldClock, with_paused_clock};
 use super::{cluster_gen, node};
 use crate::desired::Spec;
+use crate::features::lockstep::program as lockstep;
 use crate::model::{Allow, Approval, Facts, Health, Intent, Plan, PlannedStep, Report, Request, Status, Verdict, Work};
 use crate::observed::PlanContext;
 use crate::run::observe::observe;
 use crate::tools::corosync::join_unit;
-use crate::tools::{guard, lockstep};
+use crate::tools::guard;
 use crate::transport::simulated::{Active, Simulated, World};
 
 const FILE: &str = include_str!("../../../specs/lockstep.yaml");

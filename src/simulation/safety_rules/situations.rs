@@ -77,7 +77,7 @@ fn conf(cluster: &Cluster) -> String {
 }
 
 fn has_lockstep_daemon(cluster: &Cluster) -> bool {
-    cluster.file("node01", &crate::tools::lockstep::unit_file("data")).is_some()
+    cluster.file("node01", &crate::features::lockstep::program::unit_file("data")).is_some()
 }
 
 #[track_caller]
@@ -238,7 +238,10 @@ fn with_outdated_standby() -> Cluster {
     let cluster = lost(PAIR.deployed(), "node02");
     write(&cluster, "data");
     cluster.change_node("node02", |node| {
-        node.units.get_mut(&crate::tools::lockstep::unit_name("data")).expect("it is installed").wanted_by = None;
+        node.units
+            .get_mut(&crate::features::lockstep::program::unit_name("data"))
+            .expect("it is installed")
+            .wanted_by = None;
     });
     cluster.sim.world().boot(&node("node02"));
     cluster.pass(60);

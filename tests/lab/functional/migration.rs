@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::lab::harness::Lab;
 
-const CLUSTER_CONF: &str = include_str!("../../../src/features/rgmanager/import/fixtures/init-scripts.conf");
+const CLUSTER_CONF: &str = include_str!("../../../src/import/cluster_conf/fixtures/init-scripts.conf");
 
 /// Init scripts as they were on RHEL 6: bash, one function for each verb, and a status of 1 for everything that does
 /// not run.

@@ -6,7 +6,7 @@ mod cases;
 mod node;
 
 use bricklayer::model::Script;
-use bricklayer::tools::lockstep::{AGENT_SCRIPT, SCRIPT};
+use bricklayer::lockstep_program::{AGENT_SCRIPT, SCRIPT};
 
 use super::catalog::script;
 use super::sandbox::Sandbox;

@@ -1,4 +1,4 @@
-//! Simulates the lockstep protocol (`docs/lockstep.md`). Most modules mirror a script in `src/tools/lockstep`.
+//! Simulates the lockstep protocol (`docs/lockstep.md`). Most modules mirror a script in `src/features/lockstep/program`.
 //!
 //! A daemon gathers facts from its own node and its own CIB, decides with the shipped rules, and acts on the record,
 //! the client and the bricks. Some things are simpler than on real nodes, and only `crates/lockstep-model` covers them:

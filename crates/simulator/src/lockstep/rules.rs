@@ -1,4 +1,4 @@
-//! The rules of the lockstep protocol, as in `src/tools/lockstep/rules.sh`. That file explains the facts and the rules.
+//! The rules of the lockstep protocol, as in `src/features/lockstep/program/rules.sh`. That file explains the facts and the rules.
 //!
 //! The simulator runs no shell, so this is a translation with the same names. A test compares the two.
 

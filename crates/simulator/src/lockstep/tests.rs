@@ -6,7 +6,7 @@ use std::process::Command;
 use super::rules::{Brick, Current, Facts, Link, Mode, Names, Peer, Phase, RULES, Step, decide};
 use crate::mix;
 
-const SCRIPT: &str = include_str!("../../../../src/tools/lockstep/rules.sh");
+const SCRIPT: &str = include_str!("../../../../src/features/lockstep/program/rules.sh");
 /// For each rule, how many sets of facts reach it. Each set is also compared with one fact changed.
 const EXAMPLES: usize = 4;
 const RANDOM_SETS: usize = 3000;

@@ -9,6 +9,7 @@ use crate::cli::commands::apply::AllowedRisk;
 use crate::cli::{CliError, Exit};
 use crate::features::backups::Job;
 use crate::features::backups::report::{NodeReport, RestorePhase, RestoreState};
+use crate::features::backups::role::DatabaseBackup;
 use crate::model::{BackupTask, Next, RestoreTarget, StoredBackup};
 use crate::run::cluster::Cluster;
 use crate::view::{Paint, WrappedText};
@@ -46,9 +47,9 @@ pub(super) async fn run(args: &RestoreArgs, command: &mut BackupCommand<'_>) -> 
     let is_allowed = command.options.dry_run || args.allow.contains(&AllowedRisk::Destructive);
     let begun = command.unfinished_restore().await;
     let Some(typed) = args.to else { return cancel(command, begun.as_ref(), is_allowed).await };
-    if args.only.is_some() && command.job().database.is_some() {
+    if let Some(dump) = args.only.as_ref().and(command.job().database).map(DatabaseBackup::dump_program) {
         return Err(CliError::new("`--only` is for files, and this backup has a database")
-            .hint("leave it out, and copy the table from the restored database with `pg_dump`"));
+            .hint(format!("leave it out, and copy the table from the restored database with `{dump}`")));
     }
     if let (Some(begun), TypedTime::Ago(_), false) = (&begun, typed, args.beside) {
         let again = command.cluster.arguments().suggest(Next::Restore(&command.name, begun.target));
@@ -160,7 +161,7 @@ async fn beside(
     let job = command.job();
     let clean = command.cluster.arguments().command(format_args!("backup clean {}", job.name));
     let usage = match job.database {
-        Some(_) => format!("on {node}, connect with `runuser -u postgres -- psql -h {folder}`"),
+        Some(database) => format!("on {node}, connect with `{}`", database.connect_command(folder)),
         None => format!("on {node}, the files are in {folder}"),
     };
     Ok(Ending {

@@ -3,12 +3,11 @@
 
 use super::reload::RunningServer;
 use crate::desired::conditions;
-use crate::features::backups::archiving;
+use crate::desired::resources::postgresql::Postgresql;
 use crate::features::postgresql::lookups::{self, access_file, settings_file};
 use crate::features::postgresql::server::{self, PortOwner, ServerPrograms, ServerSettings};
-use crate::features::postgresql::spec::Postgresql;
 use crate::features::postgresql::state::Database;
-use crate::features::tls::database as tls;
+use crate::features::postgresql::{archiving, encryption};
 use crate::model::{Cause, NodeName, Observed, Risk, ServiceName, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -25,7 +24,7 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
         let server = database.server(name);
         let old = seen[0].known().and_then(Option::as_deref).filter(|old| *old != texts[0].1);
         let settings = old.map(|old| server::setting_changes(old, &texts[0].1)).unwrap_or_default();
-        let certificate = tls::awaited_certificate(name, found);
+        let certificate = encryption::awaited_certificate(name, found);
         let mut differ = certificate.is_some();
         for ((path, text), seen) in texts.iter().zip(&seen) {
             let Some(mut step) = files::compare((path, name), seen, text, server::write, found) else {
@@ -37,7 +36,7 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
                 if !settings.is_empty() {
                     step.why.clone_from(&settings);
                 }
-                if old.is_some_and(tls::is_used_by) && !tls::is_used_by(text) {
+                if old.is_some_and(encryption::is_used_by) && !encryption::is_used_by(text) {
                     step = step.at_risk(Risk::Disruptive, "clients that insist on its certificate cannot connect");
                 }
                 // The settings can be checked only together with the certificate.
@@ -80,7 +79,7 @@ fn texts(
     let (spec, access_file) = (cx.spec, access_file(service));
     let owner = format!("service {service} of cluster {}", spec.cluster);
     let mut others = archiving::settings(spec, (service, desired), current);
-    others.extend(tls::settings(cx, desired, current));
+    others.extend(encryption::settings(cx, desired, current));
     others.extend(desired.settings.clone());
     let settings = ServerSettings {
         owner: &owner,

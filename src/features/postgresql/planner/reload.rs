@@ -2,10 +2,10 @@
 
 use super::roles;
 use crate::desired::{conditions, pacemaker_ids, timing};
+use crate::features::postgresql::encryption::awaited_certificate;
 use crate::features::postgresql::lookups::{access_file, settings_file};
 use crate::features::postgresql::server::{self, ServerPrograms};
 use crate::features::postgresql::state::{Database, settings_awaiting_restart};
-use crate::features::tls::database::awaited_certificate;
 use crate::model::{
     Cause, Condition, Difference, Hazard, Lane, Next, NodeName, Observed, Place, Risk, Sentence, Step, Subject,
     SubjectKind, SubjectState, UnknownReason, Verb,

@@ -2,8 +2,8 @@
 //! those outside the spec alone.
 
 use crate::desired::conditions;
+use crate::desired::resources::postgresql::{SqlDatabase, SqlRole};
 use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms};
-use crate::features::postgresql::spec::{SqlDatabase, SqlRole};
 use crate::features::postgresql::state::Database;
 use crate::model::{
     Command, Condition, Difference, Failure, Next, NodeName, Observed, Place, Risk, Sentence, ServiceName, SpecPath,

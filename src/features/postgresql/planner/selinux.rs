@@ -11,7 +11,7 @@ const DATABASE_CONTEXT: &str = "context=system_u:object_r:postgresql_db_t:s0";
 
 pub(crate) fn unlabelled_mount(cx: &PlanContext<'_>, node: &NodeName, setup: &HostSetup) -> Option<Step> {
     let here = lookups::all(cx.spec).filter(|(_, service, _)| cx.spec.eligible_nodes(service).contains(&node));
-    let mut mounts = here.filter_map(|(.., database)| Some(lookups::data_mount(cx.spec, database)?.0));
+    let mut mounts = here.filter_map(|(.., database)| Some(cx.spec.data_mount(&database.data_dir)?.0));
     let unlabelled = mounts.find(|mount| !mount.options.iter().any(|option| option.starts_with("context=")));
     let mount = unlabelled.filter(|_| setup.enforces_selinux)?;
     let because = format!("SELinux on {node} does not let PostgreSQL use {}", mount.path);

@@ -3,9 +3,9 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use super::hba::{self, HbaRule};
+use crate::desired::resources::postgresql::Postgresql;
 use crate::features::postgresql::server::FIRST_ACCESS_RULE;
 use crate::features::postgresql::server::settings::parse_bool;
-use crate::features::postgresql::spec::Postgresql;
 use crate::model::secret_masking::is_secret;
 use crate::model::{Findings, SpecPath};
 

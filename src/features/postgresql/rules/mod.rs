@@ -8,12 +8,12 @@ mod volume_options;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use super::server::settings::{self, KnownSetting, VERSIONS, parse_bool};
+use crate::desired::resources::postgresql::Postgresql;
 use crate::desired::rules::agent_options;
 use crate::desired::rules::nodes::NodesByAddress;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Mount, Resource, Service, Spec};
-use crate::features::postgresql::server::settings::{self, KnownSetting, VERSIONS, parse_bool};
-use crate::features::postgresql::spec::Postgresql;
 use crate::model::{AbsPath, Findings, ServiceName, SpecPath};
 use access::check_access;
 use roles::check_roles;

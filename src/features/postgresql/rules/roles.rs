@@ -1,6 +1,6 @@
 //! Checks the roles and databases of a spec: reserved names, unknown owners, and roles that cannot log in.
 
-use crate::features::postgresql::Postgresql;
+use crate::desired::resources::Postgresql;
 use crate::model::{Findings, SpecPath};
 
 /// Checks the roles and databases of `server`, which is at `path`.

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::time::Duration;
 
+pub use crate::desired::resources::postgresql::{CONTROL_FILE, SOCKETS, USER, program_for};
 use crate::model::secret_masking::{MASK, is_secret};
 use crate::model::{AbsPath, Command, Difference, Output, Program, Query, ReadError, Script, VolumeName, script};
 use crate::tools::node::{Family, NodeFacts};
@@ -32,18 +33,12 @@ const CHECK_SETTINGS: Script =
 /// Replaces `pg_ctl` for a database on a volume. It is installed on the nodes.
 const PG_CTL: Script = script!("pg-ctl", "../scripts/pg-ctl.sh");
 
-/// The system user that owns the data directories and runs the servers.
-pub const USER: &str = "postgres";
-/// The directory for the servers' sockets. The resource agent and users on the node connect through it.
-pub const SOCKETS: &str = "/var/run/postgresql";
 /// The file that configures whether Debian's packages create and start a database by themselves.
 pub const CREATECLUSTER: &str = "/etc/postgresql-common/createcluster.conf";
 /// The setting in `createcluster.conf` that makes the packages create a database when they are installed.
 const MAIN_CLUSTER: &str = "create_main_cluster";
 /// The server package of the Red Hat family.
 pub const SERVER_PACKAGE: &str = "postgresql-server";
-/// The installed `scripts/pg-ctl.sh`, which replaces `pg_ctl` for databases on a volume.
-pub const CONTROL_FILE: &str = "/usr/local/lib/bricklayer/pg_ctl";
 /// How long the creation of a database may take. It creates and syncs about a thousand files on every brick.
 const MAKE_DEADLINE: Duration = Duration::from_secs(600);
 
@@ -381,13 +376,6 @@ pub fn access(owner: &str, lines: &[String]) -> String {
         text.push('\n');
     }
     text
-}
-
-/// The start of a shell command that runs `program` in the version of a data directory. Debian has a folder for each
-/// version, and Red Hat has the programs on the `PATH`.
-#[must_use]
-pub fn program_for(program: &str, data_dir: &str) -> String {
-    format!("PATH=/usr/lib/postgresql/$(cat {data_dir}/PG_VERSION)/bin:$PATH {program}")
 }
 
 #[cfg(test)]

@@ -10,9 +10,9 @@ use super::obstacles::{self, known};
 use super::placement::push;
 use super::platform::{self, Platform, StoredDatabase};
 use super::program;
+use crate::desired::resources::postgresql::settings_file;
 use crate::desired::{conditions, subjects};
 use crate::features::postgresql::server::{self, ServerPrograms};
-use crate::features::postgresql::spec::settings_file;
 use crate::features::postgresql::state::{Database, data_on_bricks};
 use crate::model::{
     Blocked, Cause, Condition, Difference, Lane, Next, NodeName, NodeQuery, Place, Risk, Role, Sentence, Step, Subject,

@@ -2,8 +2,8 @@
 
 use super::platform::{self, Platform, StoredDatabase};
 use super::program;
+use crate::desired::resources::postgresql::settings_file;
 use crate::features::postgresql::server::ServerPrograms;
-use crate::features::postgresql::spec::settings_file;
 use crate::features::postgresql::state::Database;
 use crate::model::{Blocked, Cause, Next, NodeName, Observed};
 use crate::observed::pacemaker::PacemakerState;

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::program::{self, UpgradeReport};
 use crate::desired::Spec;
+use crate::desired::resources::postgresql::Postgresql;
 use crate::features::postgresql::lookups;
 use crate::features::postgresql::server::ServerPrograms;
-use crate::features::postgresql::spec::Postgresql;
 use crate::model::{NodeName, ServiceName};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -69,7 +69,7 @@ impl Platform {
 
 /// The data directory on each brick.
 pub(super) fn replicas<'a>(spec: &'a Spec, desired: &'a Postgresql) -> Vec<(&'a NodeName, String)> {
-    let Some((mount, below)) = lookups::data_mount(spec, desired) else { return Vec::new() };
+    let Some((mount, below)) = spec.data_mount(&desired.data_dir) else { return Vec::new() };
     let bricks = spec.volumes.get(&mount.volume).into_iter().flat_map(|volume| &volume.bricks);
     bricks.map(|brick| (&brick.node, format!("{}/{below}", brick.path))).collect()
 }

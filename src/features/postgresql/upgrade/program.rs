@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::desired::resources::postgresql::settings_file;
 use crate::features::postgresql::server::{ServerPrograms, USER};
-use crate::features::postgresql::spec::settings_file;
 use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, ServiceName, script};
 use crate::tools::{field, rows, succeeded};
 

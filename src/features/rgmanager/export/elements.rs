@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use crate::desired::resources::Postgresql;
 use crate::desired::{Ip, MountResource, Ocf, Resource, Spec};
-use crate::features::postgresql::{Postgresql, USER};
-use crate::features::rgmanager::mappings::counterpart_of_agent;
+use crate::features::postgresql::USER;
 use crate::model::AgentName;
+use crate::tools::rgmanager::mappings::counterpart_of_agent;
 use crate::tools::xml::Element;
 
 /// The element with the name `id`. `None` if rgmanager has no agent for the resource. Adds a warning for everything that

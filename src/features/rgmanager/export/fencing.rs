@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::ReadSecret;
 use crate::desired::{FenceDevice, Spec};
-use crate::features::rgmanager::mappings::old_option;
 use crate::model::{FenceDeviceName, Findings, NodeName, SecretError, SpecPath};
+use crate::tools::rgmanager::mappings::old_option;
 use crate::tools::xml::Element;
 
 /// The Pacemaker fence option that becomes the attribute `action` in `cluster.conf`.

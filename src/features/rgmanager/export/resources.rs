@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::elements;
 use super::previous::PreviousNames;
 use crate::desired::{Service, Spec, Timeouts, pacemaker_ids};
-use crate::features::rgmanager::mappings::start_order;
 use crate::model::{Findings, ServiceName, SpecPath};
+use crate::tools::rgmanager::mappings::start_order;
 use crate::tools::xml::Element;
 
 /// The elements of all resources. rgmanager sorts siblings by their type. A resource that would start too early becomes

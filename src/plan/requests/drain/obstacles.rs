@@ -8,8 +8,8 @@ use crate::model::{
     Blocked, Cause, Next, NodeName, Observed, Request, ServiceName, Step, UnknownReason, VolumeName, Work,
 };
 use crate::observed::gluster::GlusterState;
-use crate::observed::lockstep::{ReplicaRecord, is_daemon_working, needs_record, volume_depending_on};
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::roles::StateRoles;
 use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, corosync, drained};
 use crate::plan::pacemaker::{wait_for_services, why_only_on};
@@ -101,18 +101,7 @@ impl<'a> DrainCandidate<'a> {
 
     /// The lockstep volumes that need this node, because the other replica is not known to be current or has no daemon.
     pub(super) fn volumes_to_resync(&self) -> Vec<&'a VolumeName> {
-        let spec = self.cx.spec;
-        let needs_node = |name: &&VolumeName| {
-            let volume = &spec.volumes[*name];
-            let record = self.pacemaker().map(|pacemaker| ReplicaRecord::of(pacemaker, name, volume));
-            let can_continue = |other: &NodeName| {
-                record.as_ref().and_then(|record| record.is_current(other)) == Some(true)
-                    && is_daemon_working(self.cx, name, other) == Some(true)
-            };
-            needs_record(self.cx, name, volume)
-                && !lockstep::nodes(volume).filter(|it| *it != self.node).all(can_continue)
-        };
-        lockstep::volumes_on(spec, self.node).filter(needs_node).collect()
+        StateRoles::of(self.cx).lockstep.volumes_needing(self.cx, self.pacemaker(), self.node)
     }
 
     fn lockstep_obstacle(&self) -> Option<Blocked> {
@@ -122,7 +111,7 @@ impl<'a> DrainCandidate<'a> {
         if self.marked == Some(true) && !systemd_units::running_cluster_units(&self.units).is_empty() {
             return None;
         }
-        let because = match volume_depending_on(self.cx, node) {
+        let because = match StateRoles::of(self.cx).lockstep.volume_depending_on(self.cx, node) {
             Some(name) => format!("{node} has the only current replica of volume {name}"),
             None => format!("no running lockstep daemon reports the other replica of volume {name} as current"),
         };
@@ -279,7 +268,9 @@ impl<'a> DrainCandidate<'a> {
             self.check_served(name, brick)?;
         }
         // The daemon lowers the quorum of a lockstep volume, and its record says whether the other replica is current.
-        if lockstep::volumes(self.cx.spec).any(|(it, volume)| it.as_str() == name && needs_record(self.cx, it, volume))
+        let protocol = StateRoles::of(self.cx).lockstep;
+        if lockstep::volumes(self.cx.spec)
+            .any(|(it, volume)| it.as_str() == name && protocol.needs_record(self.cx, it, volume))
         {
             return Ok(0);
         }

@@ -1,0 +1,37 @@
+//! What features add to a spec.
+
+use super::Spec;
+use crate::model::{Findings, NodeName};
+use crate::tools::node::NodeFacts;
+
+pub(crate) struct SpecRoles {
+    pub(crate) rules: &'static [&'static dyn SpecRules],
+    /// Turns lockstep on for the volumes of a valid spec that suit it.
+    pub(crate) set_defaults: fn(&mut Spec),
+    pub(crate) packages: &'static [&'static dyn Packages],
+    pub(crate) daemons: &'static [&'static dyn Daemons],
+}
+
+impl SpecRoles {
+    pub(crate) fn of(spec: &Spec) -> &'static Self {
+        spec.features.get()
+    }
+}
+
+pub(crate) trait SpecRules: Sync {
+    /// Finds mistakes in the spec.
+    fn check(&self, spec: &Spec, findings: &mut Findings);
+}
+
+pub(crate) trait Packages: Sync {
+    /// The packages whose versions it reads. Each node is asked for all packages in one query.
+    fn package_candidates(&self, spec: &Spec) -> Vec<&'static str>;
+
+    /// The packages that it needs on `node`.
+    fn packages(&self, spec: &Spec, node: &NodeName, facts: &NodeFacts) -> Vec<&'static str>;
+}
+
+pub(crate) trait Daemons: Sync {
+    /// The systemd units whose state it reads. Each node is asked for all units in one query.
+    fn units(&self, spec: &Spec) -> &'static [&'static str];
+}

@@ -1,0 +1,167 @@
+//! The section `backups` of a spec.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize};
+
+use super::schedule::{BackupSchedule, Retention};
+use crate::model::{AbsPath, Address, InvalidValue, SecretRef, ServiceName, VolumeName};
+
+/// An encrypted backup of a service or a volume. pgBackRest backs up a database, and archives its changes at least
+/// every minute. restic backs up files. The nodes run both by themselves.
+///
+/// ```yaml
+/// backups:
+///   nightly:
+///     service: service01
+///     repository: {directory: /mnt/nas}
+///     password: {file: ./backup.password}
+/// ```
+///
+/// The first backup of a running database needs a restart, and so `--allow disruptive`. `state: absent` ends the
+/// backups, and keeps those in the repository.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Backup {
+    /// The service to back up: `db`. That is its database, or the files of its volume if it has no database.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<ServiceName>,
+    /// The volume whose files to back up, instead of a service: `shared`. It needs an entry in `mounts`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volume: Option<VolumeName>,
+    /// When to back up: `daily 02:30`. The default is `daily`.
+    #[serde(default)]
+    pub schedule: BackupSchedule,
+    /// How far back a restore can go: `8w`. The default is `14d`.
+    #[serde(default)]
+    pub keep: Retention,
+    /// When to test a restore, as `bricklayer backup verify` does: `weekly`. By default, never.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verify: Option<BackupSchedule>,
+    /// Where the backups are stored. Each backup has the folder `CLUSTER/NAME` there.
+    pub repository: BackupRepository,
+    /// A reference to the password that encrypts the backups: `{file: ./backup.password}`. It cannot be changed later.
+    /// Keep a copy outside the cluster, because nothing can be restored without it.
+    pub password: SecretRef,
+    /// A local directory of the nodes, with room for a test restore: `/srv/scratch`. The default is `/var/cache`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scratch: Option<AbsPath>,
+}
+
+/// The place of the backups: a map with one of the keys `directory`, `ssh` and `s3`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum BackupRepository {
+    /// A directory that is mounted on every node, for example with NFS: `/mnt/nas`.
+    Directory(AbsPath),
+    /// A directory on another host, which needs only an SSH server with SFTP:
+    /// `{host: nas, user: backup, path: /srv/backups, key: {file: ./backup.key}, hostKey: ssh-ed25519 AAAAC3Nz}`.
+    Ssh(SshRepository),
+    /// A bucket of Amazon S3, or of a compatible server:
+    /// `{endpoint: s3.example.com, bucket: backups, key: {file: ./s3.key}, secret: {file: ./s3.secret}}`.
+    S3(S3Repository),
+}
+
+/// A directory on another host, which needs only an SSH server with SFTP.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct SshRepository {
+    /// The name or address of the host: `backup.example.com`.
+    pub host: Address,
+    /// The port of its SSH server. The default is 22.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub port: Option<u16>,
+    /// The user on that host: `backup`.
+    pub user: String,
+    /// An existing directory in which the user can write: `/srv/backups`.
+    pub path: AbsPath,
+    /// A reference to the user's private key, without a passphrase: `{file: ./backup.key}`.
+    pub key: SecretRef,
+    /// The public key of the host, as ssh-keyscan prints it: `ssh-ed25519 AAAAC3Nz`.
+    pub host_key: String,
+}
+
+/// A bucket of Amazon S3, or of a compatible server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct S3Repository {
+    /// The server, which must support HTTPS: `https://s3.eu-central-1.amazonaws.com`.
+    pub endpoint: String,
+    /// An existing bucket: `backups`.
+    pub bucket: String,
+    /// The region of the bucket: `eu-central-1`. The default is `us-east-1`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
+    /// A folder in the bucket: `/production`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<AbsPath>,
+    /// A reference to the ID of the access key: `{file: ./s3.key}`.
+    pub key: SecretRef,
+    /// A reference to the secret of the access key: `{file: ./s3.secret}`.
+    pub secret: SecretRef,
+    /// The certificate of the authority that has signed the server's, as PEM text:
+    /// `"-----BEGIN CERTIFICATE-----\nMIIB..."`. By default, the nodes use the authorities of their distribution.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct RawRepository {
+    directory: Option<AbsPath>,
+    ssh: Option<SshRepository>,
+    s3: Option<S3Repository>,
+}
+
+impl<'de> Deserialize<'de> for BackupRepository {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let RawRepository { directory, ssh, s3 } = RawRepository::deserialize(deserializer)?;
+        match (directory, ssh, s3) {
+            (Some(directory), None, None) => Ok(Self::Directory(directory)),
+            (None, Some(ssh), None) => Ok(Self::Ssh(ssh)),
+            (None, None, Some(s3)) => Ok(Self::S3(s3)),
+            _ => {
+                let hint = "write one of `directory`, `ssh` and `s3`";
+                Err(InvalidValue::new("a backup has exactly one repository", hint).into_error())
+            }
+        }
+    }
+}
+
+impl S3Repository {
+    /// The host and the port of `endpoint`. `None` unless it is a server with HTTPS.
+    pub(crate) fn server(&self) -> Option<(Address, u16)> {
+        let server = self.endpoint.strip_prefix("https://").unwrap_or(&self.endpoint).trim_end_matches('/');
+        let (host, port) = server.split_once(':').unwrap_or((server, "443"));
+        Some((Address::new(host).ok()?, port.parse().ok()?))
+    }
+}
+
+pub(crate) struct BackupSecret<'a> {
+    /// The name of its file on the nodes.
+    pub(crate) file: &'static str,
+    /// Its position below the backup in the spec.
+    pub(crate) keys: &'static [&'static str],
+    pub(crate) reference: &'a SecretRef,
+    pub(crate) is_one_line: bool,
+}
+
+impl Backup {
+    pub(crate) fn secrets(&self) -> Vec<BackupSecret<'_>> {
+        let line = |file, keys, reference| BackupSecret { file, keys, reference, is_one_line: true };
+        let mut all = vec![line("password", &["password"], &self.password)];
+        match &self.repository {
+            BackupRepository::Directory(_) => {}
+            BackupRepository::Ssh(ssh) => {
+                all.push(BackupSecret {
+                    is_one_line: false,
+                    ..line("ssh-key", &["repository", "ssh", "key"], &ssh.key)
+                });
+            }
+            BackupRepository::S3(s3) => all.extend([
+                line("s3-key", &["repository", "s3", "key"], &s3.key),
+                line("s3-secret", &["repository", "s3", "secret"], &s3.secret),
+            ]),
+        }
+        all
+    }
+}

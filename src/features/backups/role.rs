@@ -1,0 +1,40 @@
+//! What a backup needs from a database. The script on the nodes needs a part for each `kind`.
+
+use crate::desired::Spec;
+use crate::desired::database::DatabaseFiles;
+use crate::model::{BackupName, Findings, ServiceName, SpecPath};
+use crate::observed::database::DatabaseState;
+use crate::tools::node::helpers::Helper;
+
+/// What to do, and the commands for it.
+pub(crate) type ManualStep = (String, Vec<String>);
+
+pub(crate) trait DatabaseBackup: DatabaseFiles + DatabaseState {
+    /// Selects its part of the script.
+    fn kind(&self) -> &'static str;
+
+    /// The program that makes its backups.
+    fn tool(&self) -> Helper;
+
+    /// Its lines in the settings of the script.
+    fn script_settings(&self, service: &ServiceName) -> Vec<(&'static str, String)>;
+
+    /// Reports the settings with which the backup at `path` cannot work.
+    fn check_backup(&self, path: &SpecPath, findings: &mut Findings);
+
+    /// Whether a server with this text in its settings file sends its changes to a backup.
+    fn archives(&self, settings: &str) -> bool;
+
+    /// The restore without bricklayer, for the runbook. `list` is the text of its first step, which lists the backups.
+    fn restore_by_hand(&self, spec: &Spec, service: &ServiceName, backup: &BackupName, list: String)
+    -> Vec<ManualStep>;
+
+    /// How the script queries the server, for a message.
+    fn probe(&self) -> &'static str;
+
+    /// The command that connects to a copy that was restored to `folder`.
+    fn connect_command(&self, folder: &str) -> String;
+
+    /// The program that copies single tables from such a copy.
+    fn dump_program(&self) -> &'static str;
+}

@@ -1,0 +1,124 @@
+//! Plans the systemd unit of the lockstep daemon on the two nodes of a volume.
+
+use crate::desired::{Brick, Volume, conditions, lockstep as desired, packages};
+use crate::features::lockstep::program::{self, DaemonUnit, SCRIPT_FILE};
+use crate::features::lockstep::state::MountAgent;
+use crate::model::{
+    Command, Condition, Difference, NodeName, Observed, Place, Sentence, Step, Subject, SubjectKind, SubjectState,
+    Verb, VolumeName,
+};
+use crate::observed::gluster::GlusterState;
+use crate::observed::{PlanContext, systemd_units};
+use crate::plan::files;
+use crate::plan::planner::Assessment;
+use crate::tools::{node, systemd};
+
+pub(super) fn subject(volume: &VolumeName, node: &NodeName) -> Subject {
+    Subject::on(SubjectKind::Unit, program::unit_name(volume.as_str()), node)
+}
+
+pub(super) fn running(volume: &VolumeName, node: &NodeName) -> Condition {
+    subject(volume, node).is(SubjectState::Running)
+}
+
+/// The conditions that the files and the programs of the daemon are on `node`.
+pub(super) fn installed(cx: &PlanContext<'_>, volume: &VolumeName, node: &NodeName) -> Vec<Condition> {
+    let files = [SCRIPT_FILE, &program::unit_file(volume.as_str())].map(|path| conditions::file_written(path, node));
+    let facts = cx.node_facts(node);
+    let programs = facts.known().into_iter().flat_map(packages::of_lockstep);
+    files.into_iter().chain(programs.map(|package| conditions::package_installed(node, package))).collect()
+}
+
+pub(super) fn assess(
+    cx: &PlanContext<'_>,
+    gluster: &GlusterState,
+    name: &VolumeName,
+    volume: &Volume,
+    found: &mut Assessment,
+) {
+    let [first, second, ..] = gluster.bricks(name, volume) else { return };
+    let Some(mount) = desired::mount(cx.spec, name) else { return };
+    // The daemon of a volume in lockstep must start even while no glusterd can tell the options.
+    let is_in_use = MountAgent::observed(cx, name) == MountAgent::Lockstep;
+    let start_conditions = Vec::from_iter((!is_in_use).then(|| desired::options_set(name)));
+    let owner = format!("cluster {}", cx.spec.cluster);
+    for (own, other) in [(first, second), (second, first)] {
+        let [host, peer_host] = [own, other].map(|brick: &Brick| gluster.host(cx.spec, name, brick));
+        let unit = DaemonUnit {
+            owner: &owner,
+            volume: name.as_str(),
+            node: (own.node.as_str(), &host),
+            peer: (other.node.as_str(), &peer_host),
+            is_first: own.node == first.node,
+            mount_point: mount.path.as_str(),
+        };
+        let daemon = NodeDaemon { cx, name, node: &own.node, unit };
+        let is_written = daemon.write_unit(gluster, found);
+        daemon.run(is_written, &start_conditions, found);
+    }
+}
+
+struct NodeDaemon<'a> {
+    cx: &'a PlanContext<'a>,
+    name: &'a VolumeName,
+    node: &'a NodeName,
+    unit: DaemonUnit<'a>,
+}
+
+impl NodeDaemon<'_> {
+    /// Returns whether the plan writes the unit file.
+    fn write_unit(&self, gluster: &GlusterState, found: &mut Assessment) -> bool {
+        let path = program::unit_file(self.name.as_str());
+        let mut seen = self.cx.query(self.node, &node::text_of(&path));
+        if let (Observed::Known(_), Observed::Unknown(why)) = (&seen, &gluster.volumes) {
+            // The unit has the host names of the bricks.
+            seen = Observed::Unknown(why.clone());
+        }
+        let step = files::compare((&path, self.node), &seen, &self.unit.text(), node::write, found);
+        let is_written = step.is_some();
+        // The unit reports the version of the script, so the script comes first.
+        found.steps.extend(step.map(|step| step.requires(conditions::file_written(SCRIPT_FILE, self.node))));
+        is_written
+    }
+
+    fn step(&self, verb: Verb, action: &str, command: Command) -> Step {
+        let summary = Sentence::new(format!("{action} the lockstep daemon")).of_volume(self.name).on(self.node);
+        let step = Step::run(&subject(self.name, self.node), verb, summary, Place::On(self.node.clone()), command);
+        installed(self.cx, self.name, self.node).into_iter().fold(step, Step::requires)
+    }
+
+    /// Starts the daemon, or restarts it if it runs with another script or unit.
+    fn run(&self, is_written: bool, start_conditions: &[Condition], found: &mut Assessment) {
+        let (name, running) = (program::unit_name(self.name.as_str()), running(self.name, self.node));
+        let version = self.cx.query(self.node, &program::started_version(self.name.as_str()));
+        let unit = match systemd_units::of_node(self.cx, self.node) {
+            Observed::Known(units) => units.get(&name).cloned().unwrap_or_default(),
+            Observed::Pending(_) => systemd::Unit::default(),
+            Observed::Unknown(why) => return found.unknown(running, &why),
+        };
+        let at_boot = (!unit.enabled).then(|| Difference::state("at boot", "disabled", "enabled"));
+        if !unit.active() {
+            let seen = if unit.loaded { unit.active_state.as_str() } else { "not installed" };
+            let mut step = self.step(Verb::Start, "start", systemd::enable_now(&name)).provides(running);
+            step.why.extend([Difference::state(&name, seen, "active")].into_iter().chain(at_boot));
+            return found.add_step(start_conditions.iter().cloned().fold(step, Step::requires));
+        }
+        found.met(running);
+        let outdated = || Difference::file(&name, true);
+        let reloaded = subject(self.name, self.node).is(SubjectState::Reloaded);
+        if is_written || unit.needs_reload || !unit.enabled {
+            let action = if unit.enabled { "reload the unit of" } else { "enable" };
+            let step = self.step(Verb::Enable, action, systemd::enable(&[&name]));
+            found.add_step(step.because(at_boot.unwrap_or_else(outdated)).provides(reloaded.clone()));
+        } else {
+            found.met(reloaded.clone());
+        }
+        let is_outdated = |version: &Option<String>| version.as_deref().map(str::trim) != Some(&self.unit.version());
+        if version.known().is_some_and(is_outdated)
+            && !matches!(GlusterState::observed(self.cx).volumes, Observed::Unknown(_))
+        {
+            let step = self.step(Verb::Restart, "restart", systemd::restart(&[&name]));
+            found.add_step(step.because(outdated()).requires(reloaded));
+        }
+    }
+}

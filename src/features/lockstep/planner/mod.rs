@@ -1,0 +1,59 @@
+//! Plans the lockstep protocol for volumes with two replicas: its resource agent, its daemon, and the order of changes.
+//!
+//! `volumes` plans the options of the protocol, and `pacemaker` the mount resource. This planner runs after both, and
+//! adds the conditions that order their steps.
+
+mod daemon;
+mod hand_over;
+mod options;
+mod record;
+mod removal;
+mod switch;
+
+use super::program;
+use crate::desired::{Service, Spec, conditions, lockstep as desired};
+use crate::model::Condition;
+use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
+use crate::plan::files;
+use crate::plan::planner::Assessment;
+use crate::tools::node;
+
+pub(crate) use hand_over::keeps_plain_agent;
+pub(crate) use record::wait_for_record;
+
+pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
+    removal::assess(cx, found);
+    if desired::volumes(cx.spec).next().is_none() {
+        return;
+    }
+    // Pacemaker probes the mount on every node.
+    for name in cx.spec.nodes.keys() {
+        let agent = (program::AGENT_FILE, name);
+        files::ensure_text(cx, agent, program::AGENT_SCRIPT, node::write_program, found);
+        if desired::volumes_on(cx.spec, name).next().is_some() {
+            let script = (program::SCRIPT_FILE, name);
+            files::ensure_text(cx, script, program::SCRIPT, node::write_program, found);
+        }
+    }
+    let gluster = GlusterState::observed(cx);
+    for (name, volume) in desired::volumes(cx.spec) {
+        options::order(&gluster, name, volume, found);
+        daemon::assess(cx, &gluster, name, volume, found);
+    }
+    switch::hold_together(cx, found);
+    for (name, volume) in desired::volumes(cx.spec).filter(|_| cx.intent.request.is_none()) {
+        hand_over::assess(cx, name, volume, found);
+    }
+}
+
+/// The conditions that Pacemaker can mount the lockstep volumes of `service`.
+pub(super) fn requirements(spec: &Spec, service: &Service) -> Vec<Condition> {
+    let mut required = Vec::new();
+    for (name, volume) in desired::volumes_of(spec, service) {
+        required.extend(spec.nodes.keys().map(|node| conditions::file_written(program::AGENT_FILE, node)));
+        required.push(desired::options_set(name));
+        required.extend(desired::nodes(volume).map(|node| daemon::running(name, node)));
+    }
+    required
+}

@@ -1,0 +1,111 @@
+//! Switches the volume of an existing service to lockstep.
+//!
+//! The options, the daemon and the mount resource work only together. With the options alone, the service would fail
+//! when either node does. So the first of these steps runs only when nothing is known to block the last one.
+
+use std::collections::BTreeSet;
+
+use super::daemon;
+use super::options::changes_options;
+use crate::desired::{conditions, lockstep as desired};
+use crate::features::lockstep::choice::unsupported_node;
+use crate::features::lockstep::program::switch::interrupted_hand_overs;
+use crate::features::lockstep::state::{awaits_switch, has_options};
+use crate::model::{
+    Blocked, Cause, Condition, Hazard, Next, Risk, Sentence, ServiceName, Step, SubjectKind, Verb, VolumeName, Work,
+};
+use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::planner::Assessment;
+use crate::tools::pacemaker::{self, Cib};
+
+fn changes_cib(step: &Step) -> bool {
+    step.subject.kind == SubjectKind::Cib && matches!(step.verb, Verb::Configure | Verb::FirstConfigure)
+}
+
+/// Gives the step that begins a switch, by setting the options, the conditions and the risk of all later ones.
+pub(super) fn hold_together(cx: &PlanContext<'_>, found: &mut Assessment) {
+    let gluster = GlusterState::observed(cx);
+    let beginning = desired::volumes(cx.spec).filter(|(name, _)| !has_options(&gluster, name.as_str()));
+    let (switching, new): (Vec<_>, Vec<_>) = beginning.partition(|(name, volume)| awaits_switch(cx, name, volume));
+    for (name, volume) in switching.iter().chain(&new) {
+        if let Some(because) = unsupported_node(cx, volume) {
+            let hint = Some(format!("write `lockstep: false` in volume {name}, or use a newer kernel"));
+            let blocked = Blocked { cause: Cause::Refused, because, hint };
+            first_steps(found, &[name]).for_each(|step| step.work = Work::Blocked(blocked.clone()));
+        }
+    }
+    let volumes: Vec<&VolumeName> = switching.into_iter().map(|(name, _)| name).collect();
+    if volumes.is_empty() {
+        return;
+    }
+    let (required, obstacle) = (shared_conditions(cx, &volumes, found), obstacle(cx, &volumes, found));
+    let transactions = found.steps.iter().filter(|step| changes_cib(step));
+    let risks: Vec<(Risk, Vec<Sentence>)> = transactions
+        .filter_map(|step| match &step.work {
+            Work::Run(run) if run.risk != Risk::Safe => Some((run.risk, run.impact.clone())),
+            _ => None,
+        })
+        .collect();
+    for step in first_steps(found, &volumes) {
+        step.requires.extend(required.iter().cloned());
+        step.hazards.push(Hazard::Cluster);
+        if let Some(blocked) = &obstacle {
+            step.work = Work::Blocked(blocked.clone());
+        }
+        if let (Work::Run(run), Some((risk, impact))) = (&mut step.work, risks.first()) {
+            (run.risk, run.impact) = (*risk, impact.clone());
+        }
+    }
+}
+
+fn first_steps<'a>(found: &'a mut Assessment, volumes: &'a [&VolumeName]) -> impl Iterator<Item = &'a mut Step> {
+    let is_first = |step: &&mut Step| step.verb == Verb::Set && volumes.iter().any(|name| changes_options(step, name));
+    found.steps.iter_mut().filter(is_first)
+}
+
+/// Everything that any step of the switch requires, apart from the other steps of the switch.
+fn shared_conditions(cx: &PlanContext<'_>, volumes: &[&VolumeName], found: &Assessment) -> BTreeSet<Condition> {
+    let is_part = |step: &&Step| changes_cib(step) || volumes.iter().any(|name| changes_options(step, name));
+    let mut required: BTreeSet<Condition> =
+        found.steps.iter().filter(is_part).flat_map(|step| step.requires.iter().cloned()).collect();
+    required.insert(conditions::has_dc(cx.spec));
+    for (name, volume) in desired::volumes(cx.spec) {
+        required.remove(&desired::options_set(name));
+        for node in desired::nodes(volume) {
+            required.remove(&daemon::running(name, node));
+            required.extend(daemon::installed(cx, name, node));
+            required.insert(conditions::member_joined(cx.spec, node));
+        }
+    }
+    required
+}
+
+/// Why Pacemaker would not take over the new mount resource now.
+fn obstacle(cx: &PlanContext<'_>, volumes: &[&VolumeName], found: &Assessment) -> Option<Blocked> {
+    let seen = PacemakerState::observed(cx);
+    let cib = &seen.known()?.cib;
+    let mut services = volumes.iter().filter_map(|name| desired::service(cx.spec, name));
+    if let Some(blocked) = services.find_map(|name| frozen(cx, cib, name)) {
+        return Some(blocked);
+    }
+    found.steps.iter().filter(|step| changes_cib(step)).find_map(|step| match &step.work {
+        Work::Blocked(blocked) => Some(blocked.clone()),
+        Work::Run(_) | Work::Wait(_) => None,
+    })
+}
+
+/// Why the mount of a service cannot be handed over: a user has frozen the service, or the hand-over could not.
+pub(super) fn frozen(cx: &PlanContext<'_>, cib: &Cib, service: &ServiceName) -> Option<Blocked> {
+    let group = cib.top_level(service.as_str())?;
+    let (because, hint) = if cib.is_frozen(service.as_str()) && interrupted_hand_overs(group).next().is_none() {
+        let because = format!("service {service} is frozen, so Pacemaker must not change its mount");
+        (because, format!("run {} first", cx.suggest(Next::Unfreeze(service))))
+    } else {
+        let id = group.each("primitive").find(|member| pacemaker::meta(member, "maintenance").is_some())?.id();
+        let because = format!("resource {id} has its own `maintenance`, so Pacemaker would restart service {service}");
+        (because, format!("run `crm_resource --resource {id} --meta --delete-parameter maintenance` on a node"))
+    };
+    Some(Blocked { cause: Cause::Refused, because, hint: Some(hint) })
+}

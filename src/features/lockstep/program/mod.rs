@@ -1,0 +1,158 @@
+//! The node side of the lockstep protocol: its daemon, its resource agent, and the reports that the daemon publishes.
+//!
+//! The volume acknowledges a write only on both bricks. The daemon on each brick node keeps a record of which replicas
+//! are current, lets the local client continue alone once that is safe, and resyncs an outdated replica.
+
+mod report;
+pub mod switch;
+mod vitals;
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::sync::LazyLock;
+
+use sha2::{Digest, Sha256};
+
+use crate::model::{Command, Program, Query};
+use crate::tools::{MARK, gluster_options, node};
+
+pub use crate::desired::lockstep::{AGENT_FILE, OPTIONS, SCRIPT_FILE, unit_file, unit_name};
+pub use report::{CurrentReplicas, DaemonReport};
+pub use vitals::vitals;
+
+/// The shell function `unpack_worker`, which writes these Python modules.
+macro_rules! worker {
+    ($($module:ident)*) => {
+        concat!(
+            "unpack_worker() {\n",
+            $(
+                "unpack ", stringify!($module), " <<'PYTHON' || return\n",
+                include_str!(concat!("worker/", stringify!($module), ".py")),
+                "PYTHON\n",
+            )*
+            "}\n"
+        )
+    };
+}
+
+pub const SCRIPT: &str = concat!(
+    include_str!("../../../tools/gluster/brick.sh"),
+    include_str!("rules.sh"),
+    include_str!("state.sh"),
+    include_str!("client.sh"),
+    include_str!("firewall.sh"),
+    include_str!("inherit.sh"),
+    include_str!("pause.sh"),
+    worker!(__init__ brick comparison handles marks metadata names programs replica rpc space tasks volfile),
+    include_str!("jobs.sh"),
+    include_str!("generation.sh"),
+    include_str!("ballast.sh"),
+    include_str!("healer.sh"),
+    include_str!("peer.sh"),
+    include_str!("witness.sh"),
+    include_str!("links.sh"),
+    include_str!("facts.sh"),
+    include_str!("actions.sh"),
+    include_str!("publish.sh"),
+    include_str!("daemon.sh")
+);
+
+pub const AGENT_SCRIPT: &str = include_str!("mount.sh");
+
+/// Whether the `options` of a volume include all of [`OPTIONS`].
+#[must_use]
+pub fn has_options(options: &BTreeMap<String, String>) -> bool {
+    OPTIONS.iter().all(|(name, value)| options.get(*name).is_some_and(|now| gluster_options::same(name, now, value)))
+}
+
+/// The node attribute in which the daemon publishes its report.
+#[must_use]
+pub fn attribute(volume: &str) -> String {
+    format!("lockstep-{volume}")
+}
+
+fn version_file(volume: &str) -> String {
+    format!("/run/bricklayer-lockstep-{volume}.version")
+}
+
+/// The [`DaemonUnit::version`] with which the daemon last started. `None` if it has not started since the node booted.
+#[must_use]
+pub fn started_version(volume: &str) -> Query<Option<String>> {
+    node::text_of(&version_file(volume))
+}
+
+/// Declares the replica on this node the only current one. Writes that only the other replica has are lost.
+#[must_use]
+pub fn recover(volume: &str) -> Command {
+    Command::changes(Program::Tool(SCRIPT_FILE), ["recover", volume])
+}
+
+/// Removes the unit of a stopped daemon, its record and its firewall.
+#[must_use]
+pub fn remove(volume: &str) -> Command {
+    Command::changes(Program::Tool(SCRIPT_FILE), ["remove", volume])
+}
+
+/// The systemd unit of the daemon for one volume on one node.
+pub struct DaemonUnit<'a> {
+    /// The object named in the file's `# bricklayer:` header comment, such as `cluster cluster01`.
+    pub owner: &'a str,
+    pub volume: &'a str,
+    /// The name of this node in Pacemaker, and its host name in the bricks of the volume.
+    pub node: (&'a str, &'a str),
+    pub peer: (&'a str, &'a str),
+    /// Whether this node has the first brick, and so goes first in a tie.
+    pub is_first: bool,
+    /// Where the service mounts the volume.
+    pub mount_point: &'a str,
+}
+
+impl DaemonUnit<'_> {
+    fn arguments(&self) -> String {
+        let Self { volume, node: (node, host), peer: (peer, peer_host), is_first, mount_point, .. } = self;
+        format!("run {volume} {node} {host} {peer} {peer_host} {is_first} {mount_point}")
+    }
+
+    fn text_with(&self, version: &str) -> String {
+        let Self { owner, volume, .. } = self;
+        format!(
+            "{MARK} {owner}\n[Unit]\nDescription=Keep the replicas of volume {volume} in lockstep\n\
+             StartLimitIntervalSec=0\nAfter=network.target glusterd.service\nBefore=pacemaker.service\n\n\
+             [Service]\nExecStartPre=-/bin/sh -c 'echo {version} >{}'\nExecStart={SCRIPT_FILE} {}\n\
+             Restart=always\nRestartSec=1\nWatchdogSec=20\nWatchdogSignal=SIGKILL\nNotifyAccess=all\nTimeoutStopSec=3\n\
+             OOMScoreAdjust=-900\nOOMPolicy=continue\n\n[Install]\nWantedBy=multi-user.target\n",
+            version_file(volume),
+            self.arguments()
+        )
+    }
+
+    /// A digest of the script and the unit. The unit saves it at each start, so that a later run finds an outdated
+    /// daemon even if the run that replaced the files was interrupted.
+    #[must_use]
+    pub fn version(&self) -> String {
+        static OF_SCRIPT: LazyLock<Sha256> = LazyLock::new(|| Sha256::new_with_prefix(SCRIPT));
+        let digest = OF_SCRIPT.clone().chain_update(self.text_with("")).finalize();
+        digest.iter().take(8).fold(String::new(), |mut hex, byte| {
+            let _ = write!(hex, "{byte:02x}");
+            hex
+        })
+    }
+
+    /// The text of the unit file, see systemd.service(5).
+    #[must_use]
+    pub fn text(&self) -> String {
+        self.text_with(&self.version())
+    }
+}
+
+/// The text of an installed unit with the `host` of each node. The unit of another release keeps its version, so that
+/// its daemon still counts as outdated.
+pub fn with_hosts<'a>(unit: &str, host: impl Fn(&str) -> Option<&'a str>) -> Option<String> {
+    let owner = unit.lines().next()?.strip_prefix(MARK)?.trim();
+    let words: Vec<&str> = unit.lines().find_map(|line| line.strip_prefix("ExecStart="))?.splitn(9, ' ').collect();
+    let [_, "run", volume, node, own_host, peer, peer_host, first, mount_point] = words[..] else { return None };
+    let is_first = first == "true";
+    let old = DaemonUnit { owner, volume, node: (node, own_host), peer: (peer, peer_host), is_first, mount_point };
+    let new = DaemonUnit { node: (node, host(node)?), peer: (peer, host(peer)?), ..old };
+    Some(unit.replace(&old.arguments(), &new.arguments()).replace(&old.version(), &new.version()))
+}

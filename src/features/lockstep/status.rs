@@ -1,0 +1,136 @@
+//! The part of `status` about lockstep volumes: which replicas are current, and why that is not healthy.
+
+use std::collections::BTreeMap;
+
+use super::defaults::why_not_by_default;
+use super::program;
+use super::state::{
+    ReplicaRecord, awaits_switch, has_options, is_daemon_running, is_member, needs_record, remount_notice,
+    unfenced_node,
+};
+use crate::desired::{Spec, Volume, lockstep as desired};
+use crate::model::{LockstepStatus, Next, NodeName, ReplicaStatus, Status, VolumeName};
+use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
+use crate::observed::pacemaker::PacemakerState;
+
+/// `None` unless the volume runs in lockstep.
+pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<LockstepStatus> {
+    if !needs_record(cx, name, volume) {
+        return None;
+    }
+    let seen = PacemakerState::observed(cx);
+    let record = seen.known().map(|pacemaker| ReplicaRecord::of(pacemaker, name, volume));
+    let replica = |node: &NodeName| ReplicaStatus {
+        node: node.clone(),
+        current: record.as_ref().and_then(|record| record.is_current(node)),
+    };
+    let alone = record.as_ref().filter(|record| record.only_current().is_some());
+    Some(LockstepStatus {
+        replicas: desired::nodes(volume).map(replica).collect(),
+        alone_since: alone.and_then(|record| record.newest()?.since),
+    })
+}
+
+pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    if desired::volumes(cx.spec).next().is_none() {
+        return;
+    }
+    let seen = PacemakerState::observed(cx);
+    let Some(pacemaker) = seen.known() else { return };
+    if let Some(node) = unfenced_node(cx.spec, pacemaker) {
+        degraded.push(format!(
+            "{node} is lost but was not fenced, so no replica goes on alone; if {node} is off, run {}",
+            cx.suggest(Next::ConfirmOff(node))
+        ));
+    }
+    for (name, volume) in desired::volumes(cx.spec) {
+        let awaits_switch = awaits_switch(cx, name, volume);
+        if awaits_switch && has_options(&GlusterState::observed(cx), name.as_str()) {
+            degraded.push(format!(
+                "the move of volume {name} to lockstep is not complete, so its service cannot fail over: run {}",
+                cx.suggest(Next::Apply)
+            ));
+        } else if awaits_switch {
+            status.notices.push(uncovered(name, &format!("run {} to turn that on", cx.suggest(Next::Apply))));
+        } else if needs_record(cx, name, volume) {
+            degraded.extend(reasons(cx, pacemaker, name, volume));
+            degraded.extend(without_fencing(cx, pacemaker, name));
+            let remount = remount_notice(cx, pacemaker, name, volume);
+            status.notices.extend(remount.map(|(message, hint)| format!("{message}; {hint}")));
+        }
+    }
+}
+
+/// Pacemaker fences no node while it manages no resource (`any_managed_resources` in its scheduler). Fence devices
+/// count as resources, but a watchdog does not.
+fn without_fencing(cx: &PlanContext<'_>, pacemaker: &PacemakerState, volume: &VolumeName) -> Option<String> {
+    let state = &pacemaker.state;
+    let service = desired::service(cx.spec, volume).filter(|service| !state.is_group_stopped(service.as_str()))?;
+    let (cause, fix) = if state.maintenance {
+        let freeze = cx.suggest(Next::Freeze(service));
+        (
+            "in maintenance mode",
+            format!("run `crm_attribute --name maintenance-mode --delete` on a node, and then {freeze}"),
+        )
+    } else if state.resources.iter().any(|resource| resource.managed) {
+        return None;
+    } else if pacemaker.cib.is_frozen(service.as_str()) {
+        ("while it manages no resource", format!("run {}", cx.suggest(Next::Unfreeze(service))))
+    } else {
+        ("while it manages no resource", "let it manage one again, such as a fence device".to_owned())
+    };
+    Some(format!(
+        "a fault of the other node would hang service {service}, because Pacemaker does not fence {cause}: {fix}"
+    ))
+}
+
+/// A notice for each mounted volume with two replicas that the promise of lockstep does not cover. `observed` has the
+/// reasons that do not follow from the spec.
+pub(super) fn uncovered_volumes(spec: &Spec, observed: &BTreeMap<VolumeName, String>) -> Vec<String> {
+    let is_mounted = |name: &VolumeName| spec.mounts.values().any(|mount| mount.volume == *name);
+    let two_replicas = spec.present_volumes().filter(|(name, volume)| volume.replica == Some(2) && is_mounted(name));
+    let notice = |(name, volume): (&VolumeName, &Volume)| {
+        let turned_off = (volume.lockstep == Some(false)).then(|| "the spec has `lockstep: false`".to_owned());
+        let reason = turned_off.or_else(|| observed.get(name).cloned());
+        Some(uncovered(name, &reason.or_else(|| why_not_by_default(spec, name, volume))?))
+    };
+    two_replicas.filter(|(_, volume)| !volume.uses_lockstep()).filter_map(notice).collect()
+}
+
+fn uncovered(name: &VolumeName, reason: &str) -> String {
+    format!("two faults can lose acknowledged writes of volume {name}, which does not run in lockstep: {reason}")
+}
+
+fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, volume: &Volume) -> Vec<String> {
+    let record = ReplicaRecord::of(pacemaker, name, volume);
+    let mut reasons = Vec::new();
+    if let Some(current) = record.only_current() {
+        let since = record.newest().and_then(|report| report.since);
+        let since = since.map(|at| at.strftime(" since %F %T UTC").to_string()).unwrap_or_default();
+        let running =
+            desired::service(cx.spec, name).filter(|service| pacemaker.state.owner(service.as_str()).is_some());
+        let effect = running.map(|service| format!(", so service {service} runs on one replica")).unwrap_or_default();
+        reasons.push(format!("only the replica of volume {name} on {current} is current{since}{effect}"));
+    }
+    reasons.extend(record.loss_notice(cx, name).map(|(message, hint)| format!("{message}; {hint}")));
+    for (node, report) in &record.reports {
+        let vitals = cx.query(node, &program::vitals(name.as_str()));
+        let problem = vitals.known().and_then(|it| it.resync_problem.as_ref()).filter(|_| !record.is_in_sync());
+        reasons.extend(problem.map(|problem| format!("the resync of volume {name} repeats on {node}: {problem}")));
+        if is_daemon_running(cx, name, node) == Some(false) {
+            reasons.push(format!(
+                "the lockstep daemon of volume {name} does not run on {node}: run {}",
+                cx.suggest(Next::Apply)
+            ));
+        } else if vitals.known().is_some_and(|vitals| vitals.hangs) {
+            reasons.push(format!("the lockstep daemon of volume {name} on {node} hangs; systemd will restart it"));
+        } else if is_member(pacemaker, node) && report.is_none() {
+            reasons.push(format!("the lockstep daemon of volume {name} on {node} has published no report"));
+        }
+    }
+    if reasons.is_empty() && record.reports.values().all(Option::is_some) && !record.is_in_sync() {
+        reasons.push(format!("the lockstep daemons of volume {name} do not report both replicas as current yet"));
+    }
+    reasons
+}

@@ -1,0 +1,83 @@
+//! What features add to the observed state.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use super::PlanContext;
+use super::closed_gate::ClosedGate;
+use super::failover::takeover::{Gaps, Takeover};
+use super::gluster::GlusterState;
+use super::pacemaker::PacemakerState;
+use crate::desired::{Spec, Volume};
+use crate::model::{NodeName, ServiceName, VolumeName};
+use crate::tools::pacemaker::Cib;
+
+pub(crate) struct StateRoles {
+    pub(crate) takeover_checks: &'static [&'static dyn TakeoverCheck],
+    pub(crate) lockstep: &'static dyn LockstepState,
+    /// Replaces each volume of a spec that still has old bricks by the volume as it is now.
+    pub(crate) stage_volumes: fn(&PlanContext<'_>, &mut Cow<'_, Spec>),
+}
+
+impl StateRoles {
+    pub(crate) fn of(cx: &PlanContext<'_>) -> &'static Self {
+        cx.spec.features.get()
+    }
+}
+
+pub(crate) trait TakeoverCheck: Sync {
+    /// Adds what would prevent a takeover.
+    fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps);
+}
+
+/// The state of the volumes in lockstep.
+pub(crate) trait LockstepState: Sync {
+    /// Decides which volumes of `spec` run in lockstep now. Returns those to which the default does not apply, each with
+    /// the reason.
+    fn choose(&self, cx: &PlanContext<'_>, cib: Option<&Cib>, spec: &mut Cow<'_, Spec>)
+    -> BTreeMap<VolumeName, String>;
+
+    /// Whether Pacemaker mounts the volume with the agent of the protocol.
+    fn has_agent(&self, cib: &Cib, volume: &VolumeName) -> bool;
+
+    /// Whether the volume has the options of the protocol. GlusterFS then does not heal it.
+    fn has_options(&self, gluster: &GlusterState, volume: &str) -> bool;
+
+    /// Whether the spec asks for lockstep, but the service may still use the volume without it.
+    fn awaits_switch(&self, cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> bool;
+
+    /// Whether only the record of the protocol shows that a replica is current.
+    fn needs_record(&self, cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> bool;
+
+    /// The volumes that need `node`, because the other replica is not known to be current or has no daemon.
+    fn volumes_needing<'a>(
+        &self,
+        cx: &PlanContext<'a>,
+        pacemaker: Option<&PacemakerState>,
+        node: &'a NodeName,
+    ) -> Vec<&'a VolumeName>;
+
+    /// The volume of which `node` has the only current replica.
+    fn volume_depending_on<'a>(&self, cx: &PlanContext<'a>, node: &NodeName) -> Option<&'a VolumeName>;
+
+    /// The node that a daemon waits for, because Pacemaker shows it as down without having fenced it.
+    fn unfenced_node<'a>(&self, spec: &'a Spec, pacemaker: &PacemakerState) -> Option<&'a NodeName>;
+
+    /// Why the daemons let the service start on no available node.
+    fn closed_gate(
+        &self,
+        cx: &PlanContext<'_>,
+        pacemaker: &PacemakerState,
+        service: &ServiceName,
+        volume: &VolumeName,
+    ) -> ClosedGate;
+
+    /// Why the protocol would prevent a takeover.
+    fn takeover_gap(
+        &self,
+        takeover: &Takeover<'_>,
+        name: &VolumeName,
+        volume: &Volume,
+        gaps: &mut Gaps,
+    ) -> Option<String>;
+}

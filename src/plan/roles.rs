@@ -1,0 +1,112 @@
+//! What features add to a plan. `phases` says when each role is used.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::planner::{Assessment, Planner};
+use crate::desired::{MountResource, Spec, Volume};
+use crate::model::{Condition, NodeName, ServiceName, Step, VolumeName};
+use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+use crate::tools::gluster::VolumeInfo;
+use crate::tools::node::NodeFacts;
+use crate::tools::node::host::HostSetup;
+
+type Planners = &'static [&'static dyn Planner];
+
+pub(crate) struct PlanRoles {
+    /// Planners whose steps follow those for the packages, and precede those for the storage.
+    pub(crate) before_storage: Planners,
+    /// Planners whose steps precede those for Corosync and Pacemaker.
+    pub(crate) before_manager: Planners,
+    pub(crate) after_manager: Planners,
+    /// Changes that take several rounds, and that delay the steps of other planners meanwhile.
+    pub(crate) transitions: Planners,
+    /// Replaces all planners while the cluster has `state: absent`.
+    pub(crate) removal: &'static dyn Planner,
+    /// Replaces all steps if a node has another cluster manager than Pacemaker, and returns whether one has.
+    pub(crate) other_manager: fn(&PlanContext<'_>, &mut Assessment) -> bool,
+    pub(crate) cluster_checks: &'static [&'static dyn ClusterCheck],
+    pub(crate) node_checks: &'static [&'static dyn NodeCheck],
+    pub(crate) install_order: &'static [&'static dyn InstallOrder],
+    pub(crate) service_requirements: &'static [&'static dyn ServiceRequirements],
+    /// Whether glusterd on a node refuses connections until a planned restart.
+    pub(crate) glusterd_awaits_restart: fn(&PlanContext<'_>, &NodeName) -> bool,
+    pub(crate) access: &'static dyn AccessOptions,
+    pub(crate) watchdog_wait: &'static dyn WatchdogWait,
+    pub(crate) lockstep: &'static dyn LockstepSteps,
+}
+
+impl PlanRoles {
+    pub(crate) fn of(cx: &PlanContext<'_>) -> &'static Self {
+        cx.spec.features.get()
+    }
+}
+
+pub(crate) trait ClusterCheck: Sync {
+    /// Blocked steps for what cannot be done in this cluster. While there is one, nothing is changed.
+    fn obstacles(&self, cx: &PlanContext<'_>) -> Vec<Step>;
+}
+
+pub(crate) trait NodeCheck: Sync {
+    /// The blocked step for what cannot be done on a node that is not set up yet.
+    fn obstacle_on(&self, cx: &PlanContext<'_>, node: &NodeName, setup: &HostSetup) -> Option<Step>;
+}
+
+pub(crate) trait InstallOrder: Sync {
+    /// Whether `package` is installed only after the node has got the next release of its distribution.
+    fn postpones(&self, cx: &PlanContext<'_>, facts: &NodeFacts, package: &str) -> bool;
+
+    /// What must hold before packages are installed on `node`.
+    fn before_install(&self, spec: &Spec, node: &NodeName, facts: &NodeFacts) -> Option<Condition>;
+}
+
+pub(crate) trait ServiceRequirements: Sync {
+    /// What must hold before Pacemaker gets the configuration of `service`.
+    fn requirements(&self, cx: &PlanContext<'_>, service: &ServiceName) -> Vec<Condition>;
+}
+
+/// The volume options that decide who may mount a volume.
+pub(crate) trait AccessOptions: Sync {
+    /// `there` is `None` if the volume does not exist yet.
+    fn desired(&self, cx: &PlanContext<'_>, name: &VolumeName, there: Option<&VolumeInfo>) -> BTreeMap<String, String>;
+
+    /// Whether a change of `option` must precede the other changes of its volume.
+    fn comes_first(&self, option: &str) -> bool;
+
+    /// Which clients lose access if the `new` options are added to those that are `set`.
+    fn lockout(&self, new: &BTreeMap<String, String>, set: &BTreeMap<String, String>) -> Option<String>;
+}
+
+/// How long Pacemaker waits for a lost node to reset itself.
+pub(crate) trait WatchdogWait: Sync {
+    /// `None` if the wait stays as it is.
+    fn desired(&self, cx: &PlanContext<'_>) -> Option<Duration>;
+
+    /// Whether Pacemaker is to begin to rely on watchdogs, or to wait for them less long.
+    fn is_shortened(&self, cx: &PlanContext<'_>) -> bool;
+}
+
+/// The steps that other planners need for a volume in lockstep.
+pub(crate) trait LockstepSteps: Sync {
+    /// The wait until both replicas are current. `None` if they are, or if the volume has no record.
+    fn await_resync(&self, cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<Step>;
+
+    /// Whether a transaction must leave this mount with the `Filesystem` agent.
+    fn keeps_plain_agent(&self, cx: &PlanContext<'_>, mount: &MountResource) -> bool;
+
+    /// Declares the replicas on `from` the only current ones. The error is a blocked step.
+    fn recover<'a>(
+        &self,
+        cx: &'a PlanContext<'a>,
+        pacemaker: &'a PacemakerState,
+        service: &ServiceName,
+        from: &NodeName,
+    ) -> Result<RecoverySteps<'a>, Box<Step>>;
+}
+
+pub(crate) struct RecoverySteps<'a> {
+    /// The nodes that must be off first.
+    pub(crate) lost_nodes: Vec<&'a NodeName>,
+    pub(crate) steps: Vec<Step>,
+}
