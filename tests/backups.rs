@@ -125,16 +125,16 @@ fn a_restore_that_is_interrupted_at_any_time_can_be_continued_or_cancelled() {
         }
         let interrupted = cluster.world();
         let is_swapped = interrupted["backups"]["restores"].to_string().contains("swapped");
-        if interrupted["nodes"]["node01"]["pacemaker"].to_string().contains("bricklayer-restore") {
+        if interrupted["nodes"]["node01"]["pacemaker"].to_string().contains("bricklayer-hold") {
             held += 1;
             cluster.run("simulate pass 30s", 0, &[]);
-            cluster.run("apply --yes", 3, &["a restore from backup nightly has stopped it"]);
+            cluster.run("apply --yes", 3, &["stopped for a restore from backup nightly"]);
             cluster.write("backups: {nightly: {state: absent}}\n").run(
                 "plan",
                 2,
                 &["a restore from it is not finished"],
             );
-            cluster.write(&format!("{BACKUP}state: absent\n")).run("plan", 3, &["the restore of service db is not"]);
+            cluster.write(&format!("{BACKUP}state: absent\n")).run("plan", 3, &["service db is stopped for a restore"]);
             cluster.write(BACKUP).run("simulate cut node01", 0, &[]);
         }
         cluster.run("simulate pass 3m", 0, &[]);

@@ -99,15 +99,7 @@ impl PacemakerState {
             || self.stopping_resources().next().is_some()
     }
 
-    /// Whether the database of `service` is being converted. Its volume must stay mounted meanwhile.
-    pub(crate) fn is_converting(&self, service: &str) -> bool {
-        self.state.group(service).any(|member| self.cib.meta(&member.id, pacemaker::UPGRADING).is_some())
-    }
 
-    /// The backup whose restore has stopped the programs of `service`.
-    pub(crate) fn restoring(&self, service: &str) -> Option<BackupName> {
-        BackupName::new(self.state.group(service).find_map(|member| self.cib.meta(&member.id, pacemaker::HELD))?).ok()
-    }
 
     /// The query for [`Self::state`], for a wait that ends when members or resources have changed.
     pub(crate) fn state_query(&self) -> NodeQuery {

@@ -3,6 +3,7 @@
 //! `phases` finds the steps, and `order` sorts them. A required condition counts as met only if it was observed to be
 //! met. That no step provides it is no evidence.
 
+pub(crate) mod holds;
 pub(crate) mod agent_secrets;
 mod brick_units;
 mod bricks;

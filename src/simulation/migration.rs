@@ -191,7 +191,7 @@ fn a_database_stops_for_a_new_brick_or_translator() {
 #[test]
 fn a_run_without_permission_starts_the_service_that_an_interrupted_one_has_stopped() {
     let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 2 | 1a 2a | 3a", DATABASE);
-    let is_paused = |cluster: &Cluster| cluster.run("n1", "cibadmin -Q").contains("bricklayer-pause");
+    let is_paused = |cluster: &Cluster| cluster.run("n1", "cibadmin -Q").contains("bricklayer-hold");
     let interrupted = |milliseconds| {
         let copy = cluster.clone();
         let _ = copy.reconcile(None, Duration::from_millis(milliseconds), Schedule::none());

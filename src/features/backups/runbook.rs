@@ -1,11 +1,11 @@
 //! The commands for a restore without bricklayer.
 
-use super::lookups::Job;
-use super::role::ManualStep;
-use super::{program, settings};
-use crate::desired::pacemaker_ids;
+use crate::desired::{pacemaker_ids};
 use crate::model::{Chapter, Instruction};
-use crate::tools::pacemaker::HELD;
+use crate::tools::pacemaker::{HoldReason};
+use super::lookups::{Job};
+use super::{program, settings};
+use super::role::{ManualStep};
 
 pub(super) fn restore_by_hand(job: &Job<'_>) -> Chapter {
     let list = format!("List the backups. On another machine, use {} and the password of the backup.", job.location());
@@ -21,7 +21,7 @@ pub(super) fn restore_by_hand(job: &Job<'_>) -> Chapter {
         let delete = |name| meta(&id, &format!("--delete-parameter {name}"));
         steps.push((
             "After such an interruption, let the service start.".to_owned(),
-            vec![delete(HELD), delete("target-role")],
+            HoldReason::Restore.marks().chain(["target-role"]).map(delete).collect(),
         ));
     }
     let on = format!("the node that has mounted {}", job.mount.path);

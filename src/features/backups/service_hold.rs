@@ -1,22 +1,23 @@
 //! Stops the programs of a service while its volume stays mounted, so that a restore can replace their data.
-//!
-//! The hold is in the CIB, so it survives a failover, and `apply` leaves it in place.
 
-use std::borrow::Cow;
+use std::borrow::{Cow};
 
 use crate::desired::{conditions, pacemaker_ids, subjects};
 use crate::model::{BackupName, DesiredGroup, MountName, Observed, Role, ServiceName, UnknownReason, Verb};
-use crate::observed::failures::final_failure;
-use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, resource_ids};
+use crate::observed::failures::{final_failure};
+use crate::observed::pacemaker::{PacemakerState};
+use crate::plan::{holds};
+use crate::plan::pause::{rebalance};
+use crate::plan::planner::{Assessment};
+use crate::plan::requests::{service};
+use crate::tools::pacemaker::{self, DATABASE, Hold, HoldReason};
+use crate::tools::xml::{Element};
+
+
 pub(crate) use crate::plan::pacemaker::context::RunningCluster;
 pub(crate) use crate::plan::pacemaker::stages::Stage;
 pub(crate) use crate::plan::pacemaker::starts;
-use crate::plan::pause;
-use crate::plan::planner::Assessment;
-use crate::plan::requests::service;
-use crate::tools::pacemaker::{self, DATABASE, HELD};
-use crate::tools::xml::Element;
 
 pub(crate) struct ServiceHold<'a> {
     pub(crate) cx: &'a PlanContext<'a>,
@@ -80,7 +81,7 @@ impl ServiceHold<'_> {
         let seen = PacemakerState::observed(self.cx);
         let Some(pacemaker) = seen.known() else { return false };
         let (cluster, name) = (RunningCluster { cx: self.cx, pacemaker }, self.service);
-        let mut released = self.with_hold(&pacemaker.cib.configuration, ("", ""));
+        let mut released = self.changed(&pacemaker.cib.configuration, |hold, live| hold.release(live));
         if let Some(identifier) = identifier.filter(|_| pacemaker.cib.meta(name.as_str(), DATABASE).is_some()) {
             released = pacemaker::with_meta(&released, name.as_str(), &[(DATABASE, identifier)]);
         }
@@ -99,8 +100,8 @@ impl ServiceHold<'_> {
 
     pub(crate) fn is_held(&self) -> bool {
         let seen = PacemakerState::observed(self.cx);
-        seen.known().zip(self.first_program()).is_some_and(|(pacemaker, id)| pacemaker.cib.meta(&id, HELD).is_some())
-    }
+        seen.known().is_some_and(|it| Hold::find(&it.cib, self.service.as_str(), HoldReason::Restore).is_some())
+}
 
     pub(crate) fn is_disabled(&self) -> bool {
         let seen = PacemakerState::observed(self.cx);
@@ -113,12 +114,14 @@ impl ServiceHold<'_> {
 
     fn can_change(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) -> bool {
         let name = self.service;
-        let migrating = || {
-            let blocked = pause::keeps_stopped(self.cx, cluster.pacemaker, name)?;
+        let rebalancing = || self.is_disabled().then(|| rebalance::obstacle(self.cx, (name, &self.cx.spec.services[name])))?;
+let in_use = || {
+let held = holds::other_than(self.cx, &cluster.pacemaker.cib, name.as_str(), HoldReason::Restore);
+let blocked = held.or_else(rebalancing)?;
             Some(blocked.step(&subjects::service(name), Verb::Mount, format!("mount the volume of service {name}")))
         };
         if let Some(step) =
-            service::frozen(cluster, name).or_else(|| starts::converting(cluster, name)).or_else(migrating)
+            service::frozen(cluster, name).or_else(in_use)
         {
             found.add_step(step);
             return false;
@@ -129,20 +132,18 @@ impl ServiceHold<'_> {
     /// Returns whether the CIB has the hold.
     fn hold(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) -> bool {
         let cib = &cluster.pacemaker.cib;
-        let mut held = self.with_hold(&cib.configuration, (Role::Stopped.word(), self.backup.as_str()));
+        let mut held = self.changed(&cib.configuration, |hold, live| hold.set(live));
         if self.is_disabled() {
             held = pacemaker::with_meta(&held, self.service.as_str(), &[("target-role", Role::Started.word())]);
         }
-        configure(cluster, held, found)
-    }
+        configure(cluster, held, found) }
 
-    /// Stopping one member of a group also stops all that follow it.
-    fn with_hold(&self, live: &Element, (role, backup): (&str, &str)) -> Element {
-        match self.first_program() {
-            Some(id) => pacemaker::with_meta(live, &id, &[("target-role", role), (HELD, backup)]),
-            None => live.clone(),
-        }
-    }
+/// A service that ends with the mount has nothing to hold.
+fn changed(&self, live: &Element, change: fn(Hold<'_>, &Element) -> Element) -> Element {
+let Some(member) = &self.first_program() else { return live.clone() };
+change(Hold { member, reason: HoldReason::Restore, detail: self.backup.as_str() }, live)
+}
+
 }
 
 /// Adds the change of the configuration. Returns whether Pacemaker already has it.

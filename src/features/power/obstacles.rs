@@ -1,14 +1,16 @@
 //! Why a cluster cannot be stopped now: a service would keep running, or the replicas would not end up in sync.
 
+use crate::desired::{conditions};
+use crate::model::{Blocked, Cause, Next, Observed, ServiceName, VolumeName, Work};
+use crate::observed::{PlanContext};
+use crate::observed::gluster::{GlusterState};
+use crate::observed::pacemaker::{PacemakerState};
+use crate::plan::{holds};
+use crate::plan::planner::{Assessment};
+use crate::plan::requests::request::{unknown};
+use crate::plan::safety::{Rule};
+use crate::tools::pacemaker::{Hold, HoldReason};
 use super::{PoweredNode, started_volumes};
-use crate::desired::conditions;
-use crate::model::{Blocked, Cause, Next, Observed, VolumeName, Work};
-use crate::observed::PlanContext;
-use crate::observed::gluster::GlusterState;
-use crate::observed::pacemaker::PacemakerState;
-use crate::plan::planner::Assessment;
-use crate::plan::requests::request::unknown;
-use crate::plan::safety::Rule;
 
 /// What keeps Pacemaker from stopping all services.
 pub(super) fn of_services(cx: &PlanContext<'_>, nodes: &[PoweredNode<'_>], degraded: bool) -> Option<Blocked> {
@@ -26,9 +28,8 @@ pub(super) fn of_services(cx: &PlanContext<'_>, nodes: &[PoweredNode<'_>], degra
 }
 
 fn conversion(cx: &PlanContext<'_>, pacemaker: &PacemakerState) -> Option<Blocked> {
-    let name = cx.spec.services.keys().find(|name| pacemaker.is_converting(name.as_str()))?;
-    let because = format!("the database of service {name} is being converted");
-    Some(Blocked::new(Cause::Refused, because, format!("run {} to finish that", cx.suggest(Next::Apply))))
+    let held = |name| Some(holds::explain(cx, name, Hold::find(&pacemaker.cib, name, HoldReason::Conversion)?));
+cx.spec.services.keys().map(ServiceName::as_str).find_map(held)
 }
 
 fn unmanaged(cx: &PlanContext<'_>, PacemakerState { state, cib, .. }: &PacemakerState) -> Option<Blocked> {

@@ -1,11 +1,13 @@
 //! Why a cluster cannot be removed now. All of this is checked before the first service stops.
 
-use super::state::{Remains, volume_of};
-use crate::features::tls;
+use crate::features::{tls};
 use crate::model::{Blocked, Cause, Next, NodeName, Risk, ServiceName, UnknownReason};
 use crate::observed::{PlanContext, drained};
-use crate::plan::safety::Rule;
+use crate::plan::{holds};
+use crate::plan::safety::{Rule};
 use crate::tools::{MARK, corosync, gluster};
+use crate::tools::pacemaker::{HoldReason};
+use super::state::{Remains, volume_of};
 
 const KEEP: &str = "delete `state: absent` at the top of the spec";
 
@@ -124,16 +126,9 @@ fn frozen(remains: &Remains<'_>) -> Option<Blocked> {
 fn unfinished_change(remains: &Remains<'_>) -> Option<Blocked> {
     let (cx, pacemaker) = (remains.cx, remains.pacemaker.as_ref()?);
     pacemaker.cib.services().find_map(|name| {
-        let (change, next) = match pacemaker.restoring(name) {
-            Some(backup) => ("restore", cx.suggest(Next::CancelRestore(&backup))),
-            None if pacemaker.is_converting(name) => ("conversion", cx.suggest(Next::Apply)),
-            None => return None,
-        };
-        Some(refused(
-            format!("the {change} of service {name} is not finished"),
-            format!("{KEEP}, and run {next} first"),
-        ))
-    })
+        let Blocked { because, hint, .. } = holds::other_than(cx, &pacemaker.cib, name, HoldReason::VolumeChange)?;
+Some(refused(because, format!("{KEEP}; then {}", hint.unwrap_or_default())))
+})
 }
 
 fn foreign_mount(remains: &Remains<'_>) -> Option<Blocked> {

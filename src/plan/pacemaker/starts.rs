@@ -1,20 +1,18 @@
 //! The steps for services and fence devices that do not run yet: wait for them, retry them, or report their failure.
 
-use std::time::Duration;
+use std::time::{Duration};
 
+use crate::desired::{Resource, Service, conditions, pacemaker_ids, subjects};
+use crate::model::{Cause, DesiredGroup, Fencer, Hazard, Lane, Next, NodeName, Role, Score, Sentence, ServiceName, Step, Subject, SubjectKind, Verb, fencing_time};
+use crate::observed::closed_gate::{ClosedGate};
+use crate::observed::{database, gates};
+use crate::observed::failures::{describe_failure, final_failure, start_failure_of_this_run};
+use crate::plan::{gate_agent, holds};
+use crate::plan::planner::{Assessment};
+use crate::tools::pacemaker::{self, ActionKind, FailedOperation, Hold, HoldReason, PredictedAction};
 use super::context::{POLL, RunningCluster};
 use super::{desired_services, gate_rules};
-use crate::desired::{Resource, Service, conditions, pacemaker_ids, subjects};
-use crate::model::{
-    Cause, DesiredGroup, Fencer, Hazard, Lane, Next, NodeName, Role, Score, Sentence, ServiceName, Step, Subject,
-    SubjectKind, Verb, fencing_time,
-};
-use crate::observed::closed_gate::ClosedGate;
-use crate::observed::failures::{describe_failure, final_failure, start_failure_of_this_run};
-use crate::observed::{database, gates};
-use crate::plan::gate_agent;
-use crate::plan::planner::Assessment;
-use crate::tools::pacemaker::{self, ActionKind, FailedOperation, PredictedAction};
+
 
 /// Three monitors of a heal gate.
 const GATE_DELAY: Duration = gate_agent::INTERVAL.saturating_mul(3);
@@ -124,13 +122,7 @@ fn next_step(cluster: &RunningCluster<'_>, group: &DesiredGroup) -> Option<Step>
 fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Option<&str>) -> Step {
     let name = &group.id;
     let state = &cluster.pacemaker.state;
-    if let Some(backup) = cluster.pacemaker.restoring(name.as_str()) {
-        let because = format!("a restore from backup {backup} has stopped it, and is not finished");
-        let hint = format!("repeat that restore, or run {}", cluster.cx.suggest(Next::CancelRestore(&backup)));
-        let summary = format!("start service {name}");
-        return Step::blocked(&subjects::service(name), Verb::Start, summary, Cause::Refused, because, hint);
-    }
-    if let Some(step) = converting(cluster, name).or_else(|| fits_nowhere(cluster, name)) {
+    if let Some(step) = held(cluster, name).or_else(|| fits_nowhere(cluster, name)) {
         return step;
     }
     if let Some(failure) = final_failure(cluster.pacemaker, cluster.cx.spec, name) {
@@ -150,18 +142,17 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     wait.remaining(u64::try_from(missing).unwrap_or(0), "resources")
 }
 
-/// The step for a service whose database is being converted.
-pub(crate) fn converting(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
-    let RunningCluster { cx, pacemaker } = *cluster;
-    if !pacemaker.is_converting(name.as_str()) {
-        return None;
-    }
-    Some(if cx.intent.request.is_some() {
-        refused(name, "the conversion of its database is not finished", &format!("run {}", cx.suggest(Next::Apply)))
-    } else {
-        let wait = cluster.wait(&subjects::service(name), Verb::Start, format!("service {name} to start"));
-        wait.requires(conditions::database_made(name))
-    })
+
+/// The step for a service with a hold. `pause` handles the start after the change of a volume.
+fn held(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
+let RunningCluster { cx, pacemaker } = *cluster;
+let hold = Hold::all(&pacemaker.cib, name.as_str()).find(|hold| hold.reason != HoldReason::VolumeChange)?;
+let subject = subjects::service(name);
+Some(if hold.reason == HoldReason::Conversion && cx.intent.request.is_none() {
+cluster.wait(&subject, Verb::Start, format!("service {name} to start")).requires(conditions::database_made(name))
+} else {
+holds::explain(cx, name.as_str(), hold).step(&subject, Verb::Start, format!("start service {name}"))
+})
 }
 
 /// The step for a service whose data fits none of the nodes that answer.

@@ -1,29 +1,25 @@
 //! Stops services while a step changes the graph of their volume's clients, or moves files between bricks.
 //!
-//! After a graph switch, the kernel has two caches for each open file, and a database loses rows. A pause is in the
-//! CIB, so it survives a failover and an interrupted run. It begins only when such a step needs nothing else, and it
-//! ends as soon as no such step can run: a step that fails or is blocked never keeps a service stopped.
+//! After a graph switch, the kernel has two caches for each open file, and a database loses rows. A pause is a hold.
+//! It begins only when such a step needs nothing else, and it ends as soon as no such step can run: a
+//! step that fails or is blocked never keeps a service stopped.
 
 pub(crate) mod rebalance;
 
-use super::gate_agent;
-use super::planner::{Assessment, POLL};
 use crate::desired::{Service, conditions, pacemaker_ids, subjects};
-use crate::model::{
-    Blocked, Cause, Condition, Difference, Hazard, Lane, Next, Observed, Place, Request, Risk, Role, Sentence,
-    ServiceName, Step, SubjectKind, SubjectState, Verb, VolumeName, Work,
-};
-use crate::observed::PlanContext;
-use crate::observed::gluster::GlusterState;
-use crate::observed::pacemaker::PacemakerState;
-use crate::tools::gluster::transfer;
-use crate::tools::pacemaker::{self, PAUSED};
-use crate::tools::xml::Element;
+use crate::model::{Blocked, Cause, Condition, Difference, Hazard, Lane, Next, Observed, Place, Request, Risk, Sentence, ServiceName, Step, SubjectKind, SubjectState, Verb, VolumeName, Work};
+use crate::observed::{PlanContext};
+use crate::observed::gluster::{GlusterState};
+use crate::observed::pacemaker::{PacemakerState};
+use crate::tools::gluster::{transfer};
+use crate::tools::pacemaker::{self, Hold, HoldReason};
+use crate::tools::xml::{Element};
+use super::{gate_agent, holds};
+use super::planner::{Assessment, POLL};
 
-/// The member of the service that has the mark of a pause, and the volume that the mark names.
-fn mark<'a>(pacemaker: &'a PacemakerState, service: &ServiceName) -> Option<(&'a str, &'a str)> {
-    let mut members = pacemaker.cib.top_level(service.as_str())?.each("primitive");
-    members.find_map(|member| Some((member.id(), pacemaker::meta(member, PAUSED)?)))
+
+fn hold<'a>(pacemaker: &'a PacemakerState, service: &ServiceName) -> Option<Hold<'a>> {
+Hold::find(&pacemaker.cib, service.as_str(), HoldReason::VolumeChange)
 }
 
 fn running_pacemaker(cx: &PlanContext<'_>) -> Option<PacemakerState> {
@@ -36,33 +32,19 @@ pub(crate) fn interrupted_volumes<'a>(cx: &PlanContext<'a>) -> Vec<&'a VolumeNam
     let Some(pacemaker) = running_pacemaker(cx) else { return Vec::new() };
     let is_interrupted = |(name, _): &(&ServiceName, &Service)| {
         let was_paused = || cx.intent.ran.contains(&subjects::service(name).step_id(Verb::Resume));
-        mark(&pacemaker, name).is_some() || (was_paused() && pacemaker.state.owner(name.as_str()).is_none())
+        hold(&pacemaker, name).is_some() || (was_paused() && pacemaker.state.owner(name.as_str()).is_none())
     };
     let services = cx.spec.present_services().filter(is_interrupted);
     services.flat_map(|(_, service)| service.volumes(cx.spec)).map(|(name, _)| name).collect()
 }
 
-fn paused_message(service: &ServiceName, volume: &str) -> String {
-    format!("service {service} is stopped for a change of volume {volume}")
-}
 
-fn still_paused(cx: &PlanContext<'_>, service: &ServiceName, volume: &str) -> Blocked {
-    Blocked::new(Cause::Unknown, paused_message(service, volume), format!("run {}", cx.suggest(Next::Apply)))
-}
 
-/// Why a change of its volumes keeps the service from even mounting them.
-pub(crate) fn keeps_stopped(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &ServiceName) -> Option<Blocked> {
-    match mark(pacemaker, name) {
-        Some((_, volume)) => Some(still_paused(cx, name, volume)),
-        None if pacemaker.cib.is_disabled(name.as_str()) => rebalance::obstacle(cx, (name, &cx.spec.services[name])),
-        None => None,
-    }
-}
 
 pub(crate) fn problems(cx: &PlanContext<'_>) -> Vec<String> {
     let Some(pacemaker) = running_pacemaker(cx) else { return Vec::new() };
     let problem = |(name, _): (&ServiceName, &Service)| {
-        let message = paused_message(name, mark(&pacemaker, name)?.1);
+        let message = format!("service {name} is stopped for a change of volume {}", hold(&pacemaker, name)?.detail);
         Some(format!("{message}; unless a run is in progress, {} starts it again", cx.suggest(Next::Apply)))
     };
     cx.spec.present_services().filter_map(problem).collect()
@@ -138,14 +120,14 @@ impl ServicePause<'_> {
         self.pacemaker.cib.resource(self.name.as_str()).is_some()
     }
 
-    /// Such a service gets the mark too, so that it cannot be enabled while the step runs.
+    /// Such a service gets the hold too, so that it cannot be enabled while the step runs.
     fn is_disabled(&self) -> bool {
         let (name, PacemakerState { cib, state, .. }) = (self.name.as_str(), self.pacemaker);
         cib.is_disabled(name) && state.is_group_stopped(name)
     }
 
     fn block_if_impossible(&self, found: &mut Assessment) {
-        let must_begin = !self.causes.is_empty() && self.is_configured() && mark(self.pacemaker, self.name).is_none();
+        let must_begin = !self.causes.is_empty() && self.is_configured() && hold(self.pacemaker, self.name).is_none();
         let Some(blocked) = must_begin.then(|| self.obstacle(found)).flatten() else { return };
         for index in &self.causes {
             if let work @ Work::Run(_) = &mut found.steps[*index].work {
@@ -155,8 +137,8 @@ impl ServicePause<'_> {
     }
 
     fn plan(&self, found: &mut Assessment) {
-        match mark(self.pacemaker, self.name) {
-            Some(mark) => self.continue_or_end(mark, found),
+        match hold(self.pacemaker, self.name) {
+            Some(hold) => self.continue_or_end(hold, found),
             None if self.causes.is_empty() && self.is_disabled() => {
                 rebalance::block_start(self.cx, (self.name, self.service), found);
             }
@@ -201,9 +183,9 @@ impl ServicePause<'_> {
         };
         let (name, volume) = (self.name, volume.clone());
         let risk = if self.is_disabled() { Risk::Safe } else { Risk::Disruptive };
-        // Stopping one member of a group also stops all that follow it.
-        let paused = self.with_mark(first.id(), (Role::Stopped.word(), volume.as_str()));
-        let mut step = self
+        let hold = Hold { member: first.id(), reason: HoldReason::VolumeChange, detail: volume.as_str() };
+let paused = hold.set(&self.pacemaker.cib.configuration);
+let mut step = self
             .push(Verb::Pause, format!("stop service {name} for the change of volume {volume}"), &paused)
             .part(&cause.id)
             .because(Difference::state("state", "started", "stopped"))
@@ -216,7 +198,7 @@ impl ServicePause<'_> {
         }
         found.add_step(step);
         self.await_stop_after(Some(self.is(SubjectState::Marked)), found);
-        self.end_later((first.id(), volume.as_str()), found);
+        self.end_later(hold, found);
         // A new brick can change the options of the mount. If that happens during the pause, it interrupts nothing.
         self.delay_transaction(&self.is(SubjectState::Paused), Risk::Disruptive, found);
     }
@@ -256,11 +238,8 @@ impl ServicePause<'_> {
             let hint = format!("run {} first", cx.suggest(Next::Unfreeze(name)));
             return Some(Blocked::new(Cause::Refused, because("but is frozen"), hint));
         }
-        if pacemaker.is_converting(name.as_str()) {
-            let hint = format!("{} finishes that first", cx.suggest(Next::Apply));
-            return Some(Blocked::new(Cause::Refused, because("but its database is being converted"), hint));
-        }
-        if pacemaker.state.maintenance {
+        if let Some(held) = holds::other_than(cx, &pacemaker.cib, name.as_str(), HoldReason::VolumeChange) { return Some(held); }
+if pacemaker.state.maintenance {
             let hint = "run `crm_attribute --name maintenance-mode --delete` on a node to end it";
             return Some(Blocked::new(Cause::Refused, because("but Pacemaker is in maintenance mode"), hint));
         }
@@ -268,12 +247,12 @@ impl ServicePause<'_> {
         Some(Blocked::new(Cause::Unknown, because(&format!("but {} is not fenced yet", unclean.name)), ""))
     }
 
-    fn continue_or_end(&self, mark: (&str, &str), found: &mut Assessment) {
-        let may_end = plans_pauses(self.cx) && !self.may_move_files(mark.1, found);
+    fn continue_or_end(&self, hold: Hold<'_>, found: &mut Assessment) {
+        let may_end = plans_pauses(self.cx) && !self.may_move_files(hold.detail, found);
         let (started, resumed) = (subjects::service(self.name).step_id(Verb::Start), self.is(SubjectState::Released));
         if self.ready(found).is_some() {
             self.await_stop(found);
-            self.end_later(mark, found);
+            self.end_later(hold, found);
         } else if may_end {
             // The other steps need a pause of their own, which a later plan begins.
             self.require(&resumed, found);
@@ -282,9 +261,9 @@ impl ServicePause<'_> {
                 step.requires.push(resumed.clone());
             }
             self.include_transaction(found);
-            found.add_step(self.end(mark));
+            found.add_step(self.end(hold));
         } else {
-            let blocked = still_paused(self.cx, self.name, mark.1);
+            let blocked = Blocked { cause: Cause::Unknown, ..holds::explain(self.cx, self.name.as_str(), hold) };
             for step in found.steps.iter_mut().filter(|step| step.id == started) {
                 step.work = Work::Blocked(blocked.clone());
             }
@@ -347,24 +326,21 @@ impl ServicePause<'_> {
     }
 
     /// Shows the end of the pause in the plan.
-    fn end_later(&self, mark: (&str, &str), found: &mut Assessment) {
+    fn end_later(&self, hold: Hold<'_>, found: &mut Assessment) {
         let changed = self.after_causes(found);
-        found.add_step(self.end(mark).requires(changed).provisional_if(true));
+        found.add_step(self.end(hold).requires(changed).provisional_if(true));
     }
 
     /// The heal gate learns the new bricks in the same transaction. With the old ones, it could stay closed.
-    fn end(&self, (member, volume): (&str, &str)) -> Step {
+    fn end(&self, hold: Hold<'_>) -> Step {
         let mut gates = gate_agent::agents(self.cx, &self.pacemaker.fence_times());
-        gates.retain(|gate| VolumeName::new(volume).is_ok_and(|volume| gate.id == pacemaker_ids::gate(&volume)));
-        let resumed = pacemaker::with_monitors(&self.with_mark(member, ("", "")), &gates);
+        gates.retain(|gate| VolumeName::new(hold.detail).is_ok_and(|volume| gate.id == pacemaker_ids::gate(&volume)));
+        let resumed = pacemaker::with_monitors(&hold.release(&self.pacemaker.cib.configuration), &gates);
         self.push(Verb::Resume, format!("let service {} start again", self.name), &resumed)
             .because(Difference::state("state", "stopped", "started"))
             .provides(self.is(SubjectState::Released))
     }
 
-    fn with_mark(&self, member: &str, (role, volume): (&str, &str)) -> Element {
-        pacemaker::with_meta(&self.pacemaker.cib.configuration, member, &[("target-role", role), (PAUSED, volume)])
-    }
 
     fn push(&self, verb: Verb, summary: String, configuration: &Element) -> Step {
         let PacemakerState { node, cib, .. } = self.pacemaker;

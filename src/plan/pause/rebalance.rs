@@ -21,7 +21,7 @@ pub(super) fn block_start(cx: &PlanContext<'_>, (name, service): (&ServiceName, 
 }
 
 /// Why the disabled service must not be enabled now.
-pub(super) fn obstacle(cx: &PlanContext<'_>, (name, service): (&ServiceName, &Service)) -> Option<Blocked> {
+pub(crate) fn obstacle(cx: &PlanContext<'_>, (name, service): (&ServiceName, &Service)) -> Option<Blocked> {
     service.volumes(cx.spec).filter(|_| service.has_database()).find_map(|volume| on_volume(cx, name, volume))
 }
 

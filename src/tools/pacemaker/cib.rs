@@ -16,12 +16,6 @@ pub const OWNED: &str = "bricklayer";
 pub const ADOPTED: &str = "bricklayer-adopted";
 /// The meta attribute of a service's group that stores the database system identifier.
 pub const DATABASE: &str = "bricklayer-database";
-/// The meta attribute of a resource that a restore has stopped. Its value is the name of the backup.
-pub const HELD: &str = "bricklayer-restore";
-/// The meta attribute of a resource that is stopped while the bricks of a volume change. Its value is that volume.
-pub const PAUSED: &str = "bricklayer-pause";
-/// The meta attribute of a server that is stopped while its database is converted. Its value describes the conversion.
-pub const UPGRADING: &str = "bricklayer-upgrade";
 /// The property set for bricklayer's own data: measured fencing times and saved service definitions.
 pub const MEASURED: &str = "bricklayer-properties";
 /// The cluster property that keeps all resources stopped.
@@ -354,7 +348,7 @@ pub fn excluded<'a>(configuration: &'a Element, resource: &str) -> BTreeSet<&'a 
     constraints.filter(excludes).filter_map(|constraint| constraint.get("node")).collect()
 }
 
-fn resource<'a>(within: &'a Element, id: &str) -> Option<&'a Element> {
+pub(super) fn resource<'a>(within: &'a Element, id: &str) -> Option<&'a Element> {
     within.children.iter().find_map(|child| if child.id() == id { Some(child) } else { resource(child, id) })
 }
 

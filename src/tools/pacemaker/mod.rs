@@ -4,6 +4,7 @@
 //! on all of them. A new configuration is applied in one transaction with the script `push-cib`, which fails if the CIB
 //! has changed since planning.
 
+mod hold;
 mod adopted;
 mod agent_metadata;
 pub mod bans;
@@ -23,13 +24,14 @@ pub use adopted::{
 };
 pub use agent_metadata::{Metadata, metadata, ocf_metadata};
 pub use cib::{
-    ADOPTED, Cib, DATABASE, HELD, MEASURED, OWNED, PAUSED, STOP_ALL, UPGRADING, boolean, cib, excluded,
+    ADOPTED, Cib, DATABASE,  MEASURED, OWNED,  STOP_ALL,  boolean, cib, excluded,
     has_created_resources, is_fence_device, meta, owned_resources,
 };
 pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};
 pub use fence_levels::{MAX_LEVELS, level_id};
 pub use first_cib::{has_run, seed};
+pub use hold::{Hold, HoldReason};
 pub use push::{ActionKind, DryRun, PredictedAction, dry_run, push};
 pub use render::{
     PROPERTIES, candidate, gate_id, link_attribute, location_id, with_measured_times, with_meta, with_monitors,

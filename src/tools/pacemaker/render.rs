@@ -7,14 +7,13 @@
 //! meta attributes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::time::{Duration};
 
+use crate::model::{Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score};
+use crate::tools::xml::{Element};
+use super::{adopted, bans, fence_levels, hold};
 use super::cib::{self, ADOPTED, MEASURED, OWNED};
-use super::{adopted, bans, fence_levels};
-use crate::model::{
-    Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score,
-};
-use crate::tools::xml::Element;
+
 
 const LINK_ATTRIBUTE: &str = "ethmonitor-";
 
@@ -380,16 +379,10 @@ fn group(group: &DesiredGroup, existing: Option<&Element>) -> Element {
         .with_children(members.iter().map(|member| with_hold(primitive(member), existing)))
 }
 
-/// A member stays stopped while a restore or an upgrade replaces its data, or while the bricks of its volume change.
 fn with_hold(mut member: Element, group: Option<&Element>) -> Element {
     let current = group.and_then(|group| group.children.iter().find(|child| child.id() == member.id()));
-    for mark in [cib::HELD, cib::PAUSED, cib::UPGRADING] {
-        if let Some(reason) = current.and_then(|current| cib::meta(current, mark)) {
-            let set = format!("{}-meta", member.id());
-            set_meta(&mut member, &set, &[("target-role", Role::Stopped.word()), (mark, reason)]);
-        }
-    }
-    member
+    if let Some(current) = current { hold::keep(current, &mut member); }
+member
 }
 
 impl Role {

@@ -1,29 +1,28 @@
 //! The steps that convert a database: stop it, convert a copy on one node, and start whichever database is in place then.
 //!
-//! The first step leaves a mark in the CIB. It keeps the server stopped, and bans keep the mount on that node. From then
-//! on, the mark defines the goal and not the spec, and no step needs `--allow`.
+//! The first step leaves a hold in the CIB. It keeps the server stopped, and bans keep the mount on that node. From then
+//! on, the hold defines the goal and not the spec, and no step needs `--allow`.
 
-use std::collections::BTreeSet;
-use std::time::Duration;
+use std::collections::{BTreeSet};
+use std::time::{Duration};
 
-use super::obstacles::{self, known};
-use super::placement::push;
-use super::platform::{self, Platform, StoredDatabase};
-use super::program;
-use crate::desired::resources::postgresql::settings_file;
 use crate::desired::{conditions, subjects};
+use crate::desired::resources::postgresql::{settings_file};
 use crate::features::postgresql::server::{self, ServerPrograms};
 use crate::features::postgresql::state::{Database, data_on_bricks};
-use crate::model::{
-    Blocked, Cause, Condition, Difference, Lane, Next, NodeName, NodeQuery, Place, Risk, Role, Sentence, Step, Subject,
-    SubjectState, Verb,
-};
-use crate::observed::gates;
-use crate::observed::pacemaker::PacemakerState;
-use crate::plan::planner::Assessment;
-use crate::tools::mount;
-use crate::tools::pacemaker::{self, DATABASE, MemberState, UPGRADING, bans};
-use crate::tools::xml::Element;
+use crate::model::{Blocked, Cause, Condition, Difference, Lane, Next, NodeName, NodeQuery, Place, Risk, Role, Sentence, Step, Subject, SubjectState, Verb};
+use crate::observed::{gates};
+use crate::observed::pacemaker::{PacemakerState};
+use crate::plan::planner::{Assessment};
+use crate::tools::{mount};
+use crate::tools::pacemaker::{self, DATABASE, Hold, HoldReason, MemberState, bans};
+use crate::tools::xml::{Element};
+use super::obstacles::{self, known};
+use super::placement::{push};
+use super::platform::{self, Platform, StoredDatabase};
+use super::{program};
+
+
 
 const POLL: Duration = Duration::from_secs(1);
 
@@ -37,13 +36,13 @@ pub(super) struct Conversion<'a> {
 
 impl<'a> Conversion<'a> {
     pub(super) fn in_progress(database: &'a Database<'a>, pacemaker: &'a PacemakerState) -> Option<Self> {
-        let mut words = pacemaker.cib.meta(&database.resource_id(), UPGRADING)?.split(' ');
+        let mut words = Hold::find(&pacemaker.cib, database.name.as_str(), HoldReason::Conversion)?.detail.split(' ');
         let node = NodeName::new(words.next()?).ok()?;
         let mut platform = || Some(Platform { version: words.next()?.parse().ok()?, libc: words.next()?.to_owned() });
         Some(Self { database, pacemaker, node, from: platform()?, to: platform()? })
     }
 
-    fn mark(&self) -> String {
+    fn detail(&self) -> String {
         let Self { node, from, to, .. } = self;
         format!("{node} {} {} {} {}", from.version, from.libc, to.version, to.libc)
     }
@@ -59,7 +58,7 @@ impl<'a> Conversion<'a> {
     pub(super) fn begin(&self, found: &mut Assessment) {
         let Self { database: database @ Database { cx, name, .. }, pacemaker, node, from, to } = self;
         let others = database.nodes.iter().copied().filter(|other| *other != node).cloned().collect();
-        let held = self.configuration((Role::Stopped.word(), &self.mark()), &others);
+        let held = self.configuration(&others, |hold, live| hold.set(live));
         let summary = format!("stop the database of service {name} for its conversion on {node}");
         let mut step = push(database, pacemaker, (&self.subject(), Verb::Pause, summary), &held)
             .at_risk(Risk::Disruptive, Sentence::about(name).words("stays stopped until its database is converted"))
@@ -242,7 +241,7 @@ impl<'a> Conversion<'a> {
             ServerPrograms::installed(facts, now.version)
         };
         let banned = database.nodes.iter().copied().filter(|node| programs(node).is_none()).cloned().collect();
-        let mut released = self.configuration(("", ""), &banned);
+        let mut released = self.configuration(&banned, |hold, live| hold.release(live));
         if let Some(identifier) = identifier {
             released = pacemaker::with_meta(&released, name.as_str(), &[(DATABASE, identifier)]);
         }
@@ -255,10 +254,11 @@ impl<'a> Conversion<'a> {
         if has_begun { step.provides(conditions::database_made(name)) } else { step }
     }
 
-    fn configuration(&self, (role, mark): (&str, &str), banned: &BTreeSet<NodeName>) -> Element {
+    fn configuration(&self, banned: &BTreeSet<NodeName>, change: fn(Hold<'_>, &Element) -> Element) -> Element {
         let placed = bans::with_nodes(&self.pacemaker.cib.configuration, self.database.name, banned);
-        pacemaker::with_meta(&placed, &self.database.resource_id(), &[("target-role", role), (UPGRADING, mark)])
-    }
+        let (member, detail) = (&self.database.resource_id(), &self.detail());
+change(Hold { member, reason: HoldReason::Conversion, detail }, &placed)
+}
 
     fn blocked(&self, blocked: Blocked) -> Step {
         blocked_step(self.database, &self.to, blocked)

@@ -1,14 +1,15 @@
 //! The checks before a database stops for its conversion. They only read, so `plan` shows their result.
 
-use super::platform::{self, Platform, StoredDatabase};
-use super::program;
-use crate::desired::resources::postgresql::settings_file;
-use crate::features::postgresql::server::ServerPrograms;
-use crate::features::postgresql::state::Database;
+use crate::desired::resources::postgresql::{settings_file};
+use crate::features::postgresql::server::{ServerPrograms};
+use crate::features::postgresql::state::{Database};
 use crate::model::{Blocked, Cause, Next, NodeName, Observed};
-use crate::observed::pacemaker::PacemakerState;
+use crate::observed::pacemaker::{PacemakerState};
+use crate::plan::{holds};
 use crate::tools::node::{self, Family};
-use crate::tools::pacemaker::{HELD, MemberState, PAUSED};
+use crate::tools::pacemaker::{HoldReason, MemberState};
+use super::platform::{self, Platform, StoredDatabase};
+use super::{program};
 
 pub(super) struct UpgradeCheck<'a> {
     pub(super) database: &'a Database<'a>,
@@ -51,19 +52,15 @@ impl<'a> UpgradeCheck<'a> {
     }
 
     fn service(&self) -> Result<(), Blocked> {
-        let (Database { cx, name, .. }, PacemakerState { cib, state, .. }) = (self.database, self.pacemaker);
-        let first = |next| format!("run {} first", cx.suggest(next));
+        let (Database { cx, name, .. }, cib) = (self.database, &self.pacemaker.cib); let first = |next| format!("run {} first", cx.suggest(next));
         if cib.is_frozen(name.as_str()) {
             return refuse(format!("service {name} is frozen"), first(Next::Unfreeze(name)));
         }
         if cib.is_disabled(name.as_str()) {
             return refuse(format!("service {name} is disabled, and mounts no volume"), first(Next::Enable(name)));
         }
-        if state.group(name.as_str()).any(|it| [HELD, PAUSED].iter().any(|mark| cib.meta(&it.id, mark).is_some())) {
-            return refuse(format!("service {name} is stopped for another change"), "finish that change first");
-        }
-        Ok(())
-    }
+        holds::other_than(cx, cib, name.as_str(), HoldReason::Conversion).map_or(Ok(()), Err)
+}
 
     /// The service stays on its node if that is possible.
     fn node(&self) -> Result<&'a NodeName, Blocked> {
