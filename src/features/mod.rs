@@ -14,6 +14,7 @@ pub(crate) mod key_rotation;
 pub(crate) mod lockstep;
 pub mod migration;
 mod ocf_parameters;
+mod other_databases;
 mod pool_upgrade;
 pub mod postgresql;
 pub(crate) mod power;
@@ -46,6 +47,7 @@ use ipv6::Ipv6;
 use lockstep::roles::Lockstep;
 use migration::Migrations;
 use ocf_parameters::OcfAgents;
+use other_databases::OtherDatabases;
 use pool_upgrade::PoolUpgrade;
 use supervisor::Supervisor;
 use tls::Encryption;
@@ -82,6 +84,7 @@ fn database(resource: &Resource) -> Option<&(dyn DatabaseRole + 'static)> {
 static SPEC: SpecRoles = SpecRoles {
     rules: &[
         &postgresql::Servers,
+        &OtherDatabases,
         &Ipv6,
         &VolumeAccess,
         &Encryption,
@@ -139,7 +142,7 @@ static REQUESTS: RequestRoles = RequestRoles {
 
 static REPORT: ReportRoles = ReportRoles {
     problems: &[&postgresql::Servers, &Ipv6, &Watchdogs, &Migrations],
-    notices: &[&postgresql::Servers, &VolumeAccess, &Supervisor, &Migrations],
+    notices: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess, &Supervisor, &Migrations],
     parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade],
     removal: removal::add_status,
     other_manager: &rgmanager::RgmanagerStatus,

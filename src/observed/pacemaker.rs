@@ -1,15 +1,12 @@
 //! The state of Pacemaker as one member reports it: the DC, or else a member with quorum.
 
-use std::collections::BTreeSet;
-
-use crate::model::MountName;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::PlanContext;
 use crate::desired::{ServiceState, Spec};
-use crate::model::{BackupName, DrillRecord, NodeName, NodeQuery, Observed, ServiceName, UnknownReason};
+use crate::model::{DrillRecord, MountName, NodeName, NodeQuery, Observed, ServiceName, UnknownReason};
 use crate::tools::pacemaker::{self, Cib, MEASURED, PartitionState, ResourceState};
 use crate::tools::xml::Element;
 
@@ -98,8 +95,6 @@ impl PacemakerState {
         self.removed_services(spec).any(|name| !self.state.is_group_stopped(name.as_str()))
             || self.stopping_resources().next().is_some()
     }
-
-
 
     /// The query for [`Self::state`], for a wait that ends when members or resources have changed.
     pub(crate) fn state_query(&self) -> NodeQuery {

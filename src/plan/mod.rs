@@ -3,7 +3,6 @@
 //! `phases` finds the steps, and `order` sorts them. A required condition counts as met only if it was observed to be
 //! met. That no step provides it is no evidence.
 
-pub(crate) mod holds;
 pub(crate) mod agent_secrets;
 mod brick_units;
 mod bricks;
@@ -11,6 +10,7 @@ pub(crate) mod corosync;
 pub(crate) mod files;
 mod filesystems;
 pub(crate) mod gate_agent;
+pub(crate) mod holds;
 mod log_files;
 mod mounts;
 mod nodes;

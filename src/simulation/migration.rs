@@ -10,6 +10,9 @@ use crate::model::{
     Allow, Approval, BackupRequest, BackupTask, Health, Intent, NodeFailure, Report, Request, RestoreTarget, Risk,
     RunEvent, Verb, Verdict,
 };
+use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+use crate::tools::pacemaker;
 use crate::transport::simulated::{BrickRef, FenceMode, Node, Schedule, Simulated};
 use crate::watch::service_pauses::PastPauses;
 
@@ -186,6 +189,18 @@ fn a_database_stops_for_a_new_brick_or_translator() {
         assert_changed(&cluster);
         assert!(cluster.active_node().is_some());
     }
+}
+
+#[test]
+fn any_resource_that_is_declared_as_a_database_stops_for_a_new_brick_and_a_rebalance() {
+    let resources = |keys| format!("{{mount: data}}, {{ocf: {{agent: heartbeat:Dummy{keys}}}}}");
+    let mut cluster = with_files(&spec("replica: 3 | 1a 2a 3a", &resources("")));
+    cluster.set_spec(&spec("replica: 3 | 1a 2a 3a", &resources(", database: true")));
+    assert_shows(&apply_allowing(&cluster, &[]), &["up to date"]);
+    cluster.set_spec(&spec("replica: 3 | 1a 2a 3a 2b 3b 4b", &resources(", database: true")));
+    assert_shows(&apply_allowing(&cluster, &[]), &["service db must stop for it"]);
+    cluster.converge();
+    assert_shows(&report_text(&cluster.request(Request::Rebalance(node("data")))), &["must not move while it runs"]);
 }
 
 #[test]
@@ -375,6 +390,24 @@ fn a_restore_does_not_start_a_database_that_is_stopped_for_its_volume() {
     assert_shows(&restore(&cluster), &["must not start while a rebalance moves its files"]);
     fulfil(&cluster, Request::AwaitRebalance(node("data")));
     assert_shows(&restore(&cluster), &["up to date"]);
+}
+
+#[test]
+fn bricks_do_not_change_during_a_restore_of_this_or_an_earlier_release() {
+    for mark in [("bricklayer-hold", "restore nightly"), ("bricklayer-restore", "nightly")] {
+        let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 3a 2b 3b 4b", DATABASE);
+        let (facts, intent) = (cluster.observe_with(&Intent::default()).1, Intent::default());
+        let seen = PacemakerState::observed(&PlanContext::new(&cluster.spec, &facts, &intent));
+        let cib = &seen.known().unwrap().cib;
+        let held = pacemaker::with_meta(&cib.configuration, "db-postgresql", &[("target-role", "Stopped"), mark]);
+        let (admin_epoch, epoch) = (cib.admin_epoch.to_string(), cib.epoch.to_string());
+        assert!(
+            cluster.sim.by_hand_with(&node("n1"), "push-cib", &[&admin_epoch, &epoch], &held.to_string()).success()
+        );
+        cluster.pass(30);
+        assert_shows(&report_text(&cluster.apply()), &["service db is stopped for a restore from backup nightly"]);
+        assert_eq!(existing_bricks(&cluster).len(), 3);
+    }
 }
 
 #[test]

@@ -33,7 +33,7 @@ mod helper_programs;
 mod lifecycle;
 pub(crate) mod lockstep;
 mod maintenance;
-mod migration;
+pub mod migration;
 mod mutations;
 mod omissions;
 mod pacemaker_gen;

@@ -21,6 +21,10 @@ pub struct Lsb {
     /// The packages with the script: `[nginx]`. bricklayer installs them on every node that may run the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub packages: Vec<PackageName>,
+    /// `true` if the program is a database. bricklayer then stops the service while bricks are added or files move, and
+    /// checks its heal gate, its volumes and their backups. `false` ends the warning about a well-known database.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub database: Option<bool>,
     /// How long operations on the script may take.
     #[serde(default)]
     pub timeouts: Timeouts,
@@ -31,7 +35,7 @@ impl FromWord for Lsb {
     const EXPECTED: &'static str = "the name of an init script, or a map with `script`";
     fn from_word(word: &str) -> Result<Self, InvalidValue> {
         let script = AgentName::new(word)?;
-        Ok(Self { script, id: None, packages: Vec::new(), timeouts: Timeouts::default() })
+        Ok(Self { script, id: None, packages: Vec::new(), database: None, timeouts: Timeouts::default() })
     }
 }
 
@@ -47,6 +51,10 @@ impl ResourceType for Lsb {
     /// Long default timeouts, because rgmanager had no timeout for init scripts. It also checked them every 30 s.
     fn default_operations(&self) -> Operations {
         Operations::seconds(300, 300, 60, 30)
+    }
+
+    fn is_database(&self) -> bool {
+        self.database == Some(true)
     }
 
     fn secrets(&self, _: &SpecPath) -> Vec<LocatedSecret<'_>> {

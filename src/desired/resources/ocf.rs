@@ -40,6 +40,10 @@ pub struct Ocf {
     /// The packages with the program: `[nginx]`. bricklayer installs them on every node that may run the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub packages: Vec<PackageName>,
+    /// `true` if the program is a database. bricklayer then stops the service while bricks are added or files move, and
+    /// checks its heal gate, its volumes and their backups. `false` ends the warning about a well-known database.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub database: Option<bool>,
     /// How long operations on the resource may take.
     #[serde(default)]
     pub timeouts: Timeouts,
@@ -76,6 +80,10 @@ impl ResourceType for Ocf {
     /// Generic default timeouts, because the OCF agent can be any program.
     fn default_operations(&self) -> Operations {
         Operations::seconds(120, 120, 60, 10)
+    }
+
+    fn is_database(&self) -> bool {
+        self.database == Some(true)
     }
 
     fn secrets(&self, path: &SpecPath) -> Vec<LocatedSecret<'_>> {

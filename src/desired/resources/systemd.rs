@@ -31,6 +31,10 @@ pub struct Systemd {
     /// The packages with the unit: `[nginx]`. bricklayer installs them on every node that may run the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub packages: Vec<PackageName>,
+    /// `true` if the program is a database. bricklayer then stops the service while bricks are added or files move, and
+    /// checks its heal gate, its volumes and their backups. `false` ends the warning about a well-known database.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub database: Option<bool>,
     /// How long operations on the unit may take.
     #[serde(default)]
     pub timeouts: Timeouts,
@@ -50,7 +54,7 @@ impl FromWord for Systemd {
     const EXPECTED: &'static str = "the name of a unit, or a map with `unit`";
     fn from_word(word: &str) -> Result<Self, InvalidValue> {
         let unit = AgentName::new(word)?;
-        Ok(Self { unit, id: None, packages: Vec::new(), timeouts: Timeouts::default() })
+        Ok(Self { unit, id: None, packages: Vec::new(), database: None, timeouts: Timeouts::default() })
     }
 }
 
@@ -67,6 +71,10 @@ impl ResourceType for Systemd {
     /// not stop (`DefaultTimeoutStopSec`, systemd-system.conf(5)), so that Pacemaker does not fence the node first.
     fn default_operations(&self) -> Operations {
         Operations::seconds(120, 120, 60, 10)
+    }
+
+    fn is_database(&self) -> bool {
+        self.database == Some(true)
     }
 
     fn secrets(&self, _: &SpecPath) -> Vec<LocatedSecret<'_>> {

@@ -5,6 +5,7 @@
 pub(crate) mod agent_options;
 mod corosync;
 mod cross_checks;
+pub(crate) mod database_volume;
 mod exceptions;
 mod failover_domains;
 mod fence_device;

@@ -1,16 +1,19 @@
 //! Plans the script, the settings and the secrets of each backup on its nodes, and creates its repository.
 
-use crate::desired::{conditions, database};
-use crate::model::{BackupName, Cause, Condition, Difference, Findings, Next, NodeName, Observed, Place, RestoreTarget, Sentence, SpecPath, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb};
-use crate::observed::{PlanContext};
-use crate::observed::pacemaker::{PacemakerState};
-use crate::plan::{agent_secrets, files};
-use crate::plan::planner::{Assessment, POLL};
-use crate::tools::{node};
-use crate::tools::pacemaker::{Hold, HoldReason};
-use super::lookups::{Job};
-use super::{program, settings};
+use super::lookups::Job;
 use super::state::{self, BackupState};
+use super::{program, settings};
+use crate::desired::{conditions, database};
+use crate::model::{
+    BackupName, Cause, Condition, Difference, Findings, Next, NodeName, Observed, Place, RestoreTarget, Sentence,
+    SpecPath, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
+};
+use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::planner::{Assessment, POLL};
+use crate::plan::{agent_secrets, files};
+use crate::tools::node;
+use crate::tools::pacemaker::{Hold, HoldReason};
 
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     let jobs: Vec<Job<'_>> = Job::all(cx.spec).collect();
@@ -132,7 +135,11 @@ pub(super) fn other_data(cx: &PlanContext<'_>, job: &Job<'_>) -> (String, String
 fn remove(cx: &PlanContext<'_>, name: &BackupName, node: &NodeName) -> Step {
     let subject = Subject::on(SubjectKind::Backup, name, node);
     let summary = Sentence::new(format!("end backup {name}, and keep its repository")).on(node);
-    let is_restoring = |it: &PacemakerState| it.cib.services().any(|id| Hold::find(&it.cib, id, HoldReason::Restore).is_some_and(|hold| hold.detail == name.as_str()));
+    let is_restoring = |it: &PacemakerState| {
+        it.cib
+            .services()
+            .any(|id| Hold::find(&it.cib, id, HoldReason::Restore).is_some_and(|hold| hold.detail == name.as_str()))
+    };
     if cx.spec.has_manager() && PacemakerState::observed(cx).known().is_some_and(is_restoring) {
         let hint = "put the backup back into the spec, and continue or cancel the restore first";
         return Step::blocked(

@@ -1,11 +1,11 @@
 //! The commands for a restore without bricklayer.
 
-use crate::desired::{pacemaker_ids};
-use crate::model::{Chapter, Instruction};
-use crate::tools::pacemaker::{HoldReason};
-use super::lookups::{Job};
+use super::lookups::Job;
+use super::role::ManualStep;
 use super::{program, settings};
-use super::role::{ManualStep};
+use crate::desired::pacemaker_ids;
+use crate::model::{Chapter, Instruction};
+use crate::tools::pacemaker::HoldReason;
 
 pub(super) fn restore_by_hand(job: &Job<'_>) -> Chapter {
     let list = format!("List the backups. On another machine, use {} and the password of the backup.", job.location());

@@ -1,19 +1,18 @@
 //! Stops the programs of a service while its volume stays mounted, so that a restore can replace their data.
 
-use std::borrow::{Cow};
+use std::borrow::Cow;
 
 use crate::desired::{conditions, pacemaker_ids, subjects};
 use crate::model::{BackupName, DesiredGroup, MountName, Observed, Role, ServiceName, UnknownReason, Verb};
+use crate::observed::failures::final_failure;
+use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, resource_ids};
-use crate::observed::failures::{final_failure};
-use crate::observed::pacemaker::{PacemakerState};
-use crate::plan::{holds};
-use crate::plan::pause::{rebalance};
-use crate::plan::planner::{Assessment};
-use crate::plan::requests::{service};
+use crate::plan::holds;
+use crate::plan::pause::rebalance;
+use crate::plan::planner::Assessment;
+use crate::plan::requests::service;
 use crate::tools::pacemaker::{self, DATABASE, Hold, HoldReason};
-use crate::tools::xml::{Element};
-
+use crate::tools::xml::Element;
 
 pub(crate) use crate::plan::pacemaker::context::RunningCluster;
 pub(crate) use crate::plan::pacemaker::stages::Stage;
@@ -101,7 +100,7 @@ impl ServiceHold<'_> {
     pub(crate) fn is_held(&self) -> bool {
         let seen = PacemakerState::observed(self.cx);
         seen.known().is_some_and(|it| Hold::find(&it.cib, self.service.as_str(), HoldReason::Restore).is_some())
-}
+    }
 
     pub(crate) fn is_disabled(&self) -> bool {
         let seen = PacemakerState::observed(self.cx);
@@ -114,15 +113,14 @@ impl ServiceHold<'_> {
 
     fn can_change(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) -> bool {
         let name = self.service;
-        let rebalancing = || self.is_disabled().then(|| rebalance::obstacle(self.cx, (name, &self.cx.spec.services[name])))?;
-let in_use = || {
-let held = holds::other_than(self.cx, &cluster.pacemaker.cib, name.as_str(), HoldReason::Restore);
-let blocked = held.or_else(rebalancing)?;
+        let rebalancing =
+            || self.is_disabled().then(|| rebalance::obstacle(self.cx, (name, &self.cx.spec.services[name])))?;
+        let in_use = || {
+            let held = holds::other_than(self.cx, &cluster.pacemaker.cib, name.as_str(), HoldReason::Restore);
+            let blocked = held.or_else(rebalancing)?;
             Some(blocked.step(&subjects::service(name), Verb::Mount, format!("mount the volume of service {name}")))
         };
-        if let Some(step) =
-            service::frozen(cluster, name).or_else(in_use)
-        {
+        if let Some(step) = service::frozen(cluster, name).or_else(in_use) {
             found.add_step(step);
             return false;
         }
@@ -136,14 +134,14 @@ let blocked = held.or_else(rebalancing)?;
         if self.is_disabled() {
             held = pacemaker::with_meta(&held, self.service.as_str(), &[("target-role", Role::Started.word())]);
         }
-        configure(cluster, held, found) }
+        configure(cluster, held, found)
+    }
 
-/// A service that ends with the mount has nothing to hold.
-fn changed(&self, live: &Element, change: fn(Hold<'_>, &Element) -> Element) -> Element {
-let Some(member) = &self.first_program() else { return live.clone() };
-change(Hold { member, reason: HoldReason::Restore, detail: self.backup.as_str() }, live)
-}
-
+    /// A service that ends with the mount has nothing to hold.
+    fn changed(&self, live: &Element, change: fn(Hold<'_>, &Element) -> Element) -> Element {
+        let Some(member) = &self.first_program() else { return live.clone() };
+        change(Hold { member, reason: HoldReason::Restore, detail: self.backup.as_str() }, live)
+    }
 }
 
 /// Adds the change of the configuration. Returns whether Pacemaker already has it.

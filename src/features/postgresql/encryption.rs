@@ -10,7 +10,7 @@ use crate::model::{Condition, NodeName};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 
-const FILE: &str = "/etc/bricklayer/tls/postgresql.pem";
+pub(crate) const FILE: &str = "/etc/bricklayer/tls/postgresql.pem";
 const PURPOSE: Purpose = Purpose::Database { word: "postgresql", product: "PostgreSQL" };
 
 impl DatabaseTls for Postgresql {

@@ -2,7 +2,7 @@
 
 pub(crate) mod archiving;
 mod diagnosis;
-mod encryption;
+pub(crate) mod encryption;
 pub(crate) mod lookups;
 mod planner;
 mod replicas;

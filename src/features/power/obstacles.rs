@@ -1,16 +1,16 @@
 //! Why a cluster cannot be stopped now: a service would keep running, or the replicas would not end up in sync.
 
-use crate::desired::{conditions};
-use crate::model::{Blocked, Cause, Next, Observed, ServiceName, VolumeName, Work};
-use crate::observed::{PlanContext};
-use crate::observed::gluster::{GlusterState};
-use crate::observed::pacemaker::{PacemakerState};
-use crate::plan::{holds};
-use crate::plan::planner::{Assessment};
-use crate::plan::requests::request::{unknown};
-use crate::plan::safety::{Rule};
-use crate::tools::pacemaker::{Hold, HoldReason};
 use super::{PoweredNode, started_volumes};
+use crate::desired::conditions;
+use crate::model::{Blocked, Cause, Next, Observed, ServiceName, VolumeName, Work};
+use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::holds;
+use crate::plan::planner::Assessment;
+use crate::plan::requests::request::unknown;
+use crate::plan::safety::Rule;
+use crate::tools::pacemaker::{Hold, HoldReason};
 
 /// What keeps Pacemaker from stopping all services.
 pub(super) fn of_services(cx: &PlanContext<'_>, nodes: &[PoweredNode<'_>], degraded: bool) -> Option<Blocked> {
@@ -29,7 +29,7 @@ pub(super) fn of_services(cx: &PlanContext<'_>, nodes: &[PoweredNode<'_>], degra
 
 fn conversion(cx: &PlanContext<'_>, pacemaker: &PacemakerState) -> Option<Blocked> {
     let held = |name| Some(holds::explain(cx, name, Hold::find(&pacemaker.cib, name, HoldReason::Conversion)?));
-cx.spec.services.keys().map(ServiceName::as_str).find_map(held)
+    cx.spec.services.keys().map(ServiceName::as_str).find_map(held)
 }
 
 fn unmanaged(cx: &PlanContext<'_>, PacemakerState { state, cib, .. }: &PacemakerState) -> Option<Blocked> {

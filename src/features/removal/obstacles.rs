@@ -1,13 +1,13 @@
 //! Why a cluster cannot be removed now. All of this is checked before the first service stops.
 
-use crate::features::{tls};
+use super::state::{Remains, volume_of};
+use crate::features::tls;
 use crate::model::{Blocked, Cause, Next, NodeName, Risk, ServiceName, UnknownReason};
 use crate::observed::{PlanContext, drained};
-use crate::plan::{holds};
-use crate::plan::safety::{Rule};
+use crate::plan::holds;
+use crate::plan::safety::Rule;
+use crate::tools::pacemaker::HoldReason;
 use crate::tools::{MARK, corosync, gluster};
-use crate::tools::pacemaker::{HoldReason};
-use super::state::{Remains, volume_of};
 
 const KEEP: &str = "delete `state: absent` at the top of the spec";
 
@@ -127,8 +127,8 @@ fn unfinished_change(remains: &Remains<'_>) -> Option<Blocked> {
     let (cx, pacemaker) = (remains.cx, remains.pacemaker.as_ref()?);
     pacemaker.cib.services().find_map(|name| {
         let Blocked { because, hint, .. } = holds::other_than(cx, &pacemaker.cib, name, HoldReason::VolumeChange)?;
-Some(refused(because, format!("{KEEP}; then {}", hint.unwrap_or_default())))
-})
+        Some(refused(because, format!("{KEEP}; then {}", hint.unwrap_or_default())))
+    })
 }
 
 fn foreign_mount(remains: &Remains<'_>) -> Option<Blocked> {

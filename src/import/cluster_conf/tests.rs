@@ -126,7 +126,7 @@ fn fence_levels_that_cannot_be_imported_are_reported() {
 
 #[test]
 fn each_attribute_that_is_left_out_is_reported() {
-    insta::assert_snapshot!("attributes", report(&import(include_str!("../../../import/fixtures/cluster.conf")).0));
+    insta::assert_snapshot!("attributes", report(&import(include_str!("../fixtures/cluster.conf")).0));
 }
 
 #[test]

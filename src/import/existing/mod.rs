@@ -29,7 +29,7 @@ use super::names::free_name;
 use super::source::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
 use crate::desired::resources::mount::LOCKSTEP_AGENT;
-use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec, lockstep};
+use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
 use crate::features;
 use crate::model::{ClusterName, ImportResult, ImportedElement, NodeName, canonical_host};
 use crate::tools::gluster::quota::DirectoryLimits;

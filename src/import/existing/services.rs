@@ -84,8 +84,16 @@ impl SpecBuilder<'_> {
         let agent = |name: &str| AgentName::new(name).map_err(|error| error.to_string());
         let timeouts = self.timeouts(member);
         match class {
-            "systemd" => Ok(Resource::Systemd(Systemd { unit: agent(kind)?, packages: Vec::new(), id, timeouts })),
-            "lsb" => Ok(Resource::Lsb(Lsb { script: agent(kind)?, packages: Vec::new(), id, timeouts })),
+            "systemd" => Ok(Resource::Systemd(Systemd {
+                unit: agent(kind)?,
+                packages: Vec::new(),
+                database: None,
+                id,
+                timeouts,
+            })),
+            "lsb" => {
+                Ok(Resource::Lsb(Lsb { script: agent(kind)?, packages: Vec::new(), database: None, id, timeouts }))
+            }
             "ocf" => {
                 let provider = member.get("provider").unwrap_or("heartbeat");
                 let CibParameters { fixed: mut parameters, varying } = CibParameters::of(member);
@@ -102,6 +110,7 @@ impl SpecBuilder<'_> {
                     parameters,
                     secrets: BTreeMap::new(),
                     packages: Vec::new(),
+                    database: None,
                     id,
                     timeouts,
                 })))

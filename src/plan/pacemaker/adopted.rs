@@ -9,8 +9,7 @@ use super::context::RunningCluster;
 use crate::desired::ipv6::{PREFERRED_LIFETIME, mount_option};
 use crate::desired::resources::mount::lockstep_agent;
 use crate::desired::{
-    FenceDevice, Ip, MountResource, Recovery, Resource, Spec, agent_secrets, fence_ids, lockstep, pacemaker_ids,
-    subjects,
+    FenceDevice, Ip, MountResource, Recovery, Resource, Spec, agent_secrets, fence_ids, pacemaker_ids, subjects,
 };
 use crate::model::{
     DesiredGroup, FenceDeviceName, Fencer, NodeName, PacemakerConfig, Primitive, Step, Subject, SubjectKind, Verb,

@@ -1,18 +1,20 @@
 //! The steps for services and fence devices that do not run yet: wait for them, retry them, or report their failure.
 
-use std::time::{Duration};
+use std::time::Duration;
 
-use crate::desired::{Resource, Service, conditions, pacemaker_ids, subjects};
-use crate::model::{Cause, DesiredGroup, Fencer, Hazard, Lane, Next, NodeName, Role, Score, Sentence, ServiceName, Step, Subject, SubjectKind, Verb, fencing_time};
-use crate::observed::closed_gate::{ClosedGate};
-use crate::observed::{database, gates};
-use crate::observed::failures::{describe_failure, final_failure, start_failure_of_this_run};
-use crate::plan::{gate_agent, holds};
-use crate::plan::planner::{Assessment};
-use crate::tools::pacemaker::{self, ActionKind, FailedOperation, Hold, HoldReason, PredictedAction};
 use super::context::{POLL, RunningCluster};
 use super::{desired_services, gate_rules};
-
+use crate::desired::{Resource, Service, conditions, pacemaker_ids, subjects};
+use crate::model::{
+    Cause, DesiredGroup, Fencer, Hazard, Lane, Next, NodeName, Role, Score, Sentence, ServiceName, Step, Subject,
+    SubjectKind, Verb, fencing_time,
+};
+use crate::observed::closed_gate::ClosedGate;
+use crate::observed::failures::{describe_failure, final_failure, start_failure_of_this_run};
+use crate::observed::{database, gates};
+use crate::plan::planner::Assessment;
+use crate::plan::{gate_agent, holds};
+use crate::tools::pacemaker::{self, ActionKind, FailedOperation, Hold, HoldReason, PredictedAction};
 
 /// Three monitors of a heal gate.
 const GATE_DELAY: Duration = gate_agent::INTERVAL.saturating_mul(3);
@@ -142,17 +144,18 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     wait.remaining(u64::try_from(missing).unwrap_or(0), "resources")
 }
 
-
 /// The step for a service with a hold. `pause` handles the start after the change of a volume.
 fn held(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
-let RunningCluster { cx, pacemaker } = *cluster;
-let hold = Hold::all(&pacemaker.cib, name.as_str()).find(|hold| hold.reason != HoldReason::VolumeChange)?;
-let subject = subjects::service(name);
-Some(if hold.reason == HoldReason::Conversion && cx.intent.request.is_none() {
-cluster.wait(&subject, Verb::Start, format!("service {name} to start")).requires(conditions::database_made(name))
-} else {
-holds::explain(cx, name.as_str(), hold).step(&subject, Verb::Start, format!("start service {name}"))
-})
+    let RunningCluster { cx, pacemaker } = *cluster;
+    let hold = Hold::all(&pacemaker.cib, name.as_str()).find(|hold| hold.reason != HoldReason::VolumeChange)?;
+    let subject = subjects::service(name);
+    Some(if hold.reason == HoldReason::Conversion && cx.intent.request.is_none() {
+        cluster
+            .wait(&subject, Verb::Start, format!("service {name} to start"))
+            .requires(conditions::database_made(name))
+    } else {
+        holds::explain(cx, name.as_str(), hold).step(&subject, Verb::Start, format!("start service {name}"))
+    })
 }
 
 /// The step for a service whose data fits none of the nodes that answer.

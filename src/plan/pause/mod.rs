@@ -6,20 +6,22 @@
 
 pub(crate) mod rebalance;
 
-use crate::desired::{Service, conditions, pacemaker_ids, subjects};
-use crate::model::{Blocked, Cause, Condition, Difference, Hazard, Lane, Next, Observed, Place, Request, Risk, Sentence, ServiceName, Step, SubjectKind, SubjectState, Verb, VolumeName, Work};
-use crate::observed::{PlanContext};
-use crate::observed::gluster::{GlusterState};
-use crate::observed::pacemaker::{PacemakerState};
-use crate::tools::gluster::{transfer};
-use crate::tools::pacemaker::{self, Hold, HoldReason};
-use crate::tools::xml::{Element};
-use super::{gate_agent, holds};
 use super::planner::{Assessment, POLL};
-
+use super::{gate_agent, holds};
+use crate::desired::{Service, conditions, pacemaker_ids, subjects};
+use crate::model::{
+    Blocked, Cause, Condition, Difference, Hazard, Lane, Next, Observed, Place, Request, Risk, Sentence, ServiceName,
+    Step, SubjectKind, SubjectState, Verb, VolumeName, Work,
+};
+use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
+use crate::observed::pacemaker::PacemakerState;
+use crate::tools::gluster::transfer;
+use crate::tools::pacemaker::{self, Hold, HoldReason};
+use crate::tools::xml::Element;
 
 fn hold<'a>(pacemaker: &'a PacemakerState, service: &ServiceName) -> Option<Hold<'a>> {
-Hold::find(&pacemaker.cib, service.as_str(), HoldReason::VolumeChange)
+    Hold::find(&pacemaker.cib, service.as_str(), HoldReason::VolumeChange)
 }
 
 fn running_pacemaker(cx: &PlanContext<'_>) -> Option<PacemakerState> {
@@ -37,9 +39,6 @@ pub(crate) fn interrupted_volumes<'a>(cx: &PlanContext<'a>) -> Vec<&'a VolumeNam
     let services = cx.spec.present_services().filter(is_interrupted);
     services.flat_map(|(_, service)| service.volumes(cx.spec)).map(|(name, _)| name).collect()
 }
-
-
-
 
 pub(crate) fn problems(cx: &PlanContext<'_>) -> Vec<String> {
     let Some(pacemaker) = running_pacemaker(cx) else { return Vec::new() };
@@ -184,8 +183,8 @@ impl ServicePause<'_> {
         let (name, volume) = (self.name, volume.clone());
         let risk = if self.is_disabled() { Risk::Safe } else { Risk::Disruptive };
         let hold = Hold { member: first.id(), reason: HoldReason::VolumeChange, detail: volume.as_str() };
-let paused = hold.set(&self.pacemaker.cib.configuration);
-let mut step = self
+        let paused = hold.set(&self.pacemaker.cib.configuration);
+        let mut step = self
             .push(Verb::Pause, format!("stop service {name} for the change of volume {volume}"), &paused)
             .part(&cause.id)
             .because(Difference::state("state", "started", "stopped"))
@@ -238,8 +237,10 @@ let mut step = self
             let hint = format!("run {} first", cx.suggest(Next::Unfreeze(name)));
             return Some(Blocked::new(Cause::Refused, because("but is frozen"), hint));
         }
-        if let Some(held) = holds::other_than(cx, &pacemaker.cib, name.as_str(), HoldReason::VolumeChange) { return Some(held); }
-if pacemaker.state.maintenance {
+        if let Some(held) = holds::other_than(cx, &pacemaker.cib, name.as_str(), HoldReason::VolumeChange) {
+            return Some(held);
+        }
+        if pacemaker.state.maintenance {
             let hint = "run `crm_attribute --name maintenance-mode --delete` on a node to end it";
             return Some(Blocked::new(Cause::Refused, because("but Pacemaker is in maintenance mode"), hint));
         }
@@ -340,7 +341,6 @@ if pacemaker.state.maintenance {
             .because(Difference::state("state", "stopped", "started"))
             .provides(self.is(SubjectState::Released))
     }
-
 
     fn push(&self, verb: Verb, summary: String, configuration: &Element) -> Step {
         let PacemakerState { node, cib, .. } = self.pacemaker;

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use super::cluster::{Cluster, assert_shows, replaced, report_text, validate};
 use super::shapes::{Fencing, Layout, PAIR, Shape};
-use crate::features::tls::program::{DATABASE_FILE, FOLDER};
+use crate::features::postgresql::encryption::FILE as DATABASE_FILE;
+use crate::features::tls::program::FOLDER;
 use crate::model::{Allow, Health, NodeFailure, Request, Rotation, Verdict};
 use crate::simulation::{harness, node};
 use crate::transport::simulated::Schedule;

@@ -4,7 +4,6 @@
 //! on all of them. A new configuration is applied in one transaction with the script `push-cib`, which fails if the CIB
 //! has changed since planning.
 
-mod hold;
 mod adopted;
 mod agent_metadata;
 pub mod bans;
@@ -13,6 +12,7 @@ mod compare;
 mod crm_mon;
 mod fence_levels;
 mod first_cib;
+mod hold;
 mod push;
 mod render;
 #[cfg(test)]
@@ -24,8 +24,8 @@ pub use adopted::{
 };
 pub use agent_metadata::{Metadata, metadata, ocf_metadata};
 pub use cib::{
-    ADOPTED, Cib, DATABASE,  MEASURED, OWNED,  STOP_ALL,  boolean, cib, excluded,
-    has_created_resources, is_fence_device, meta, owned_resources,
+    ADOPTED, Cib, DATABASE, MEASURED, OWNED, STOP_ALL, boolean, cib, excluded, has_created_resources, is_fence_device,
+    meta, owned_resources,
 };
 pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};

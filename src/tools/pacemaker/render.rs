@@ -7,13 +7,14 @@
 //! meta attributes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration};
+use std::time::Duration;
 
-use crate::model::{Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score};
-use crate::tools::xml::{Element};
-use super::{adopted, bans, fence_levels, hold};
 use super::cib::{self, ADOPTED, MEASURED, OWNED};
-
+use super::{adopted, bans, fence_levels, hold};
+use crate::model::{
+    Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score,
+};
+use crate::tools::xml::Element;
 
 const LINK_ATTRIBUTE: &str = "ethmonitor-";
 
@@ -381,8 +382,10 @@ fn group(group: &DesiredGroup, existing: Option<&Element>) -> Element {
 
 fn with_hold(mut member: Element, group: Option<&Element>) -> Element {
     let current = group.and_then(|group| group.children.iter().find(|child| child.id() == member.id()));
-    if let Some(current) = current { hold::keep(current, &mut member); }
-member
+    if let Some(current) = current {
+        hold::keep(current, &mut member);
+    }
+    member
 }
 
 impl Role {

@@ -1,16 +1,10 @@
-//! Checks that a volume with database files has the options that a database needs.
+//! Checks the volumes with a data directory.
 
 use std::collections::BTreeSet;
 
-use crate::desired::{Resource, Service, Spec, Volume};
-use crate::model::{Findings, SpecPath, VolumeName};
-use crate::tools::gluster_options;
-
-/// The option that resolves a split-brain automatically, file by file.
-const FAVORITE_CHILD: &str = "cluster.favorite-child-policy";
-/// Two volume options that together cause stale file sizes. With write-behind, a read can overtake a write that extends
-/// the file. stat-prefetch then caches the old size from the reply to the read.
-const STALE_SIZE_OPTIONS: [&str; 2] = ["performance.write-behind", "performance.stat-prefetch"];
+use crate::desired::rules::database_volume;
+use crate::desired::{Resource, Service, Spec};
+use crate::model::{Findings, VolumeName};
 
 /// Checks the volumes of `service` that contain a PostgreSQL data directory.
 pub(crate) fn check(spec: &Spec, service: &Service, findings: &mut Findings) {
@@ -30,43 +24,8 @@ pub(crate) fn check(spec: &Spec, service: &Service, findings: &mut Findings) {
     let names: BTreeSet<&VolumeName> = with_database.map(|mount| &mount.volume).collect();
     for name in names {
         if let Some(volume) = spec.volumes.get(name) {
-            check_volume(name, volume, findings);
+            let stale_sizes = "PostgreSQL reads old file sizes and fails with \"unexpected data beyond EOF\"";
+            database_volume::check(name, volume, "postgresql", stale_sizes, findings);
         }
     }
-}
-
-fn check_volume(name: &VolumeName, volume: &Volume, findings: &mut Findings) {
-    let path = SpecPath::of(["volumes"]).at(name);
-    let options = volume.configured_options();
-    if options.get(FAVORITE_CHILD).is_some_and(|policy| !policy.eq_ignore_ascii_case("none")) {
-        let message = "this resolves a split-brain file by file, and mixes the files of two versions of the database";
-        let hint = "remove it; after a split-brain, `bricklayer service recover` keeps one complete replica";
-        findings.error(path.at("options").at(FAVORITE_CHILD), "favorite-child", message, hint);
-    }
-    let differs = |(option, value): &&(&str, &str)| {
-        !options.get(*option).is_some_and(|configured| gluster_options::same(option, configured, value))
-    };
-    let missing: Vec<&str> = gluster_options::DB_WORKLOAD.iter().filter(differs).map(|(option, _)| *option).collect();
-    if missing.is_empty() {
-        return;
-    }
-    let message = match missing.as_slice() {
-        all if all.len() == gluster_options::DB_WORKLOAD.len() => {
-            "the volume contains a database, but its clients cache and reorder reads and writes".to_owned()
-        }
-        some if STALE_SIZE_OPTIONS.iter().all(|option| some.contains(option)) => format!(
-            "with both `{}`, PostgreSQL reads old file sizes and fails with \"unexpected data beyond EOF\"",
-            STALE_SIZE_OPTIONS.join("` and `")
-        ),
-        some => format!(
-            "the volume contains a database, but these options differ from the recommended ones: `{}`",
-            some.join("`, `")
-        ),
-    };
-    findings.warn(
-        path,
-        "database-profile",
-        message,
-        "write `profile: postgresql`, and remove options that override it",
-    );
 }

@@ -3,26 +3,27 @@
 //! The first step leaves a hold in the CIB. It keeps the server stopped, and bans keep the mount on that node. From then
 //! on, the hold defines the goal and not the spec, and no step needs `--allow`.
 
-use std::collections::{BTreeSet};
-use std::time::{Duration};
+use std::collections::BTreeSet;
+use std::time::Duration;
 
+use super::obstacles::{self, known};
+use super::placement::push;
+use super::platform::{self, Platform, StoredDatabase};
+use super::program;
+use crate::desired::resources::postgresql::settings_file;
 use crate::desired::{conditions, subjects};
-use crate::desired::resources::postgresql::{settings_file};
 use crate::features::postgresql::server::{self, ServerPrograms};
 use crate::features::postgresql::state::{Database, data_on_bricks};
-use crate::model::{Blocked, Cause, Condition, Difference, Lane, Next, NodeName, NodeQuery, Place, Risk, Role, Sentence, Step, Subject, SubjectState, Verb};
-use crate::observed::{gates};
-use crate::observed::pacemaker::{PacemakerState};
-use crate::plan::planner::{Assessment};
-use crate::tools::{mount};
+use crate::model::{
+    Blocked, Cause, Condition, Difference, Lane, Next, NodeName, NodeQuery, Place, Risk, Role, Sentence, Step, Subject,
+    SubjectState, Verb,
+};
+use crate::observed::gates;
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::planner::Assessment;
+use crate::tools::mount;
 use crate::tools::pacemaker::{self, DATABASE, Hold, HoldReason, MemberState, bans};
-use crate::tools::xml::{Element};
-use super::obstacles::{self, known};
-use super::placement::{push};
-use super::platform::{self, Platform, StoredDatabase};
-use super::{program};
-
-
+use crate::tools::xml::Element;
 
 const POLL: Duration = Duration::from_secs(1);
 
@@ -257,8 +258,8 @@ impl<'a> Conversion<'a> {
     fn configuration(&self, banned: &BTreeSet<NodeName>, change: fn(Hold<'_>, &Element) -> Element) -> Element {
         let placed = bans::with_nodes(&self.pacemaker.cib.configuration, self.database.name, banned);
         let (member, detail) = (&self.database.resource_id(), &self.detail());
-change(Hold { member, reason: HoldReason::Conversion, detail }, &placed)
-}
+        change(Hold { member, reason: HoldReason::Conversion, detail }, &placed)
+    }
 
     fn blocked(&self, blocked: Blocked) -> Step {
         blocked_step(self.database, &self.to, blocked)

@@ -1,15 +1,15 @@
 //! The checks before a database stops for its conversion. They only read, so `plan` shows their result.
 
-use crate::desired::resources::postgresql::{settings_file};
-use crate::features::postgresql::server::{ServerPrograms};
-use crate::features::postgresql::state::{Database};
+use super::platform::{self, Platform, StoredDatabase};
+use super::program;
+use crate::desired::resources::postgresql::settings_file;
+use crate::features::postgresql::server::ServerPrograms;
+use crate::features::postgresql::state::Database;
 use crate::model::{Blocked, Cause, Next, NodeName, Observed};
-use crate::observed::pacemaker::{PacemakerState};
-use crate::plan::{holds};
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::holds;
 use crate::tools::node::{self, Family};
 use crate::tools::pacemaker::{HoldReason, MemberState};
-use super::platform::{self, Platform, StoredDatabase};
-use super::{program};
 
 pub(super) struct UpgradeCheck<'a> {
     pub(super) database: &'a Database<'a>,
@@ -52,7 +52,8 @@ impl<'a> UpgradeCheck<'a> {
     }
 
     fn service(&self) -> Result<(), Blocked> {
-        let (Database { cx, name, .. }, cib) = (self.database, &self.pacemaker.cib); let first = |next| format!("run {} first", cx.suggest(next));
+        let (Database { cx, name, .. }, cib) = (self.database, &self.pacemaker.cib);
+        let first = |next| format!("run {} first", cx.suggest(next));
         if cib.is_frozen(name.as_str()) {
             return refuse(format!("service {name} is frozen"), first(Next::Unfreeze(name)));
         }
@@ -60,7 +61,7 @@ impl<'a> UpgradeCheck<'a> {
             return refuse(format!("service {name} is disabled, and mounts no volume"), first(Next::Enable(name)));
         }
         holds::other_than(cx, cib, name.as_str(), HoldReason::Conversion).map_or(Ok(()), Err)
-}
+    }
 
     /// The service stays on its node if that is possible.
     fn node(&self) -> Result<&'a NodeName, Blocked> {

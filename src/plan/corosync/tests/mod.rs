@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use crate::desired::{Spec, corosync_conf};
+use crate::features::supervisor;
 use crate::model::{
     Allow, Answer, Cause, Command, Facts, Failure, Intent, NodeName, Outcome, Output, Plan, PlannedStep, Risk,
     StepState, SubjectKind, Work,
