@@ -144,7 +144,11 @@ impl SpecTemplate {
         if self.service != GeneratedState::Missing {
             self.add_service(&mut spec);
         }
-        checked(serde_json::from_value(spec).expect("the JSON is a spec"))
+        let mut spec =
+            crate::spec::from_bytes("generated", spec.to_string().into_bytes()).spec.expect("the JSON is a spec");
+        // These scenarios are about the heal gate.
+        spec.volumes.values_mut().for_each(|volume| volume.lockstep_by_default = false);
+        checked(spec)
     }
 
     fn fence_device(&self) -> Value {

@@ -5,8 +5,8 @@ mod agent;
 mod cases;
 mod node;
 
-use bricklayer::model::Script;
 use bricklayer::lockstep_program::{AGENT_SCRIPT, SCRIPT};
+use bricklayer::model::Script;
 
 use super::catalog::script;
 use super::sandbox::Sandbox;
