@@ -9,7 +9,7 @@ pub(crate) mod clients;
 pub(crate) mod database;
 mod obstacles;
 pub(crate) mod program;
-mod report;
+pub(crate) mod report;
 mod rules;
 mod setup;
 pub(crate) mod state;
