@@ -262,7 +262,7 @@ fn without_a_terminal_only_some_commands_need_yes() {
 fn on_a_terminal_a_change_that_cannot_be_undone_needs_an_answer() {
     let folder = Folder::deployed();
     let before = folder.records();
-    for line in [IRREVERSIBLE, NEED_YES, &["watch --allow destructive"]].concat() {
+    for line in [IRREVERSIBLE, NEED_YES].concat() {
         assert_eq!(folder.answer(line, "n"), (Some(2), true), "{line}");
     }
     assert_eq!(folder.answer("key rotate authority --dry-run", "y"), (Some(2), false));

@@ -1,6 +1,7 @@
 //! What all commands need to work on the cluster of a spec.
 
 pub(crate) mod lease_owner;
+pub(crate) mod outcome;
 pub(crate) mod prompts;
 pub(crate) mod request;
 pub(crate) mod secret_checks;

@@ -9,7 +9,8 @@ use clap_complete::engine::ArgValueCandidates;
 
 use super::completions;
 use crate::cli::change::{ChangeArgs, declined, time_limit};
-use crate::cli::cluster::request::{find_by_name, print_actions, print_if_json, print_outcome};
+use crate::cli::cluster::outcome::{print_actions, print_if_json, print_outcome};
+use crate::cli::cluster::request::find_by_name;
 use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};

@@ -7,9 +7,8 @@ use clap_complete::engine::ArgValueCandidates;
 
 use super::completions;
 use crate::cli::change::{ChangeArgs, declined};
-use crate::cli::cluster::request::{
-    find_by_name, print_dry_run, print_result, run_procedure, run_request, with_cluster,
-};
+use crate::cli::cluster::outcome::{print_dry_run, print_result};
+use crate::cli::cluster::request::{find_by_name, run_procedure, run_request, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::model::{NodeName, Report, Request, ServiceStatus, Verdict};
 use crate::run::procedure::Procedure;

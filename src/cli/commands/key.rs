@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 
 use crate::cli::change::{ChangeArgs, declined};
-use crate::cli::cluster::request::{print_result, run_request, with_cluster};
+use crate::cli::cluster::outcome::print_result;
+use crate::cli::cluster::request::{run_request, with_cluster};
 use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
 use crate::cli::spec_argument::SpecFileArg;

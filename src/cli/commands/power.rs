@@ -3,7 +3,8 @@
 use clap::{Args, Subcommand};
 
 use crate::cli::change::{ChangeArgs, declined};
-use crate::cli::cluster::request::{print_dry_run, print_if_json, print_result, run_request, with_cluster};
+use crate::cli::cluster::outcome::{print_dry_run, print_if_json, print_result};
+use crate::cli::cluster::request::{run_request, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::model::{Allow, ChangeOutcome, Next, Request, Verdict};
 use crate::run::cluster::Cluster;

@@ -9,7 +9,7 @@ use clap::Args;
 use jiff::Timestamp;
 
 use super::apply::{AllowedRisk, allow};
-use crate::cli::change::{ChangeArgs, declined, time_limit};
+use crate::cli::change::{ChangeArgs, time_limit};
 use crate::cli::cluster::session::{OpenCluster, random};
 use crate::cli::options::parse_duration;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
@@ -17,7 +17,6 @@ use crate::input::STANDARD_INPUT;
 use crate::model::SecretRef;
 use crate::run::cluster::Cluster;
 use crate::transport::read_secret;
-use crate::view::Ui;
 use crate::watch::{self, Requests, SystemTriggers, WatchSettings};
 
 /// Keep clusters up to date: check them regularly, and correct what differs from the specs
@@ -37,8 +36,7 @@ Examples:
 
 Exit codes:
   0  Stopped by SIGTERM or Ctrl-C
-  1  Error
-  2  The question about `--allow destructive` was declined")]
+  1  Error")]
 #[command(mut_arg("timeout", time_limit("10m", "End each attempt to change a cluster after this time")))]
 #[command(mut_arg("dry_run", |arg| arg.help("Only log what differs, and change nothing")))]
 #[command(mut_arg("output", |arg| arg.help("With `json`, the same as `--log-format json`").hide_possible_values(true)))]
@@ -84,13 +82,9 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
 }
 
 /// Watches the specs at the path until SIGTERM or Ctrl-C.
-pub async fn run(args: &WatchArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
+pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliError> {
     if args.options.path.as_os_str() == STANDARD_INPUT {
         return Err(CliError::new("`watch` reads its specs again and again, so it needs a file instead of `-`"));
-    }
-    let question = "Delete data whenever a spec requires it, without asking again?";
-    if args.allow.contains(&AllowedRisk::Destructive) && !args.options.confirm_on_terminal(ui, question)? {
-        return Ok(declined(ui));
     }
     let interrupt = Interrupt::listen()?;
     let _deferred = interrupt.defer();

@@ -1,8 +1,8 @@
 //! Stops services while a step changes the graph of their volume's clients, or moves files between bricks.
 //!
 //! After a graph switch, the kernel has two caches for each open file, and a database loses rows. A pause is a hold.
-//! It begins only when such a step needs nothing else, and it ends as soon as no such step can run: a
-//! step that fails or is blocked never keeps a service stopped.
+//! It begins only when such a step needs nothing else, and it ends as soon as no such step can run: a step that fails
+//! or is blocked never keeps a service stopped.
 
 pub(crate) mod rebalance;
 

@@ -1,7 +1,8 @@
 //! Runs the requests of a command below `backup`, and reports how they ended.
 
 use crate::cli::change::ChangeArgs;
-use crate::cli::cluster::request::{print_dry_run, print_if_json, run_request};
+use crate::cli::cluster::outcome::{print_dry_run, print_if_json};
+use crate::cli::cluster::request::run_request;
 use crate::cli::cluster::session::{OpenCluster, random};
 use crate::cli::commands::apply::exit_for;
 use crate::cli::{CliError, Exit, Interrupt, OutputFormat};

@@ -8,7 +8,8 @@ use clap_complete::engine::ArgValueCandidates;
 
 use super::completions;
 use crate::cli::change::{ChangeArgs, declined};
-use crate::cli::cluster::request::{find_by_name, print_dry_run, print_result, run_request, with_cluster};
+use crate::cli::cluster::outcome::{print_dry_run, print_result};
+use crate::cli::cluster::request::{find_by_name, run_request, with_cluster};
 use crate::cli::cluster::session::for_each_cluster;
 use crate::cli::cluster::specs::read;
 use crate::cli::spec_argument::SpecFileArg;

@@ -13,7 +13,8 @@ use clap_complete::engine::ArgValueCandidates;
 
 use super::completions;
 use crate::cli::change::{ChangeArgs, declined, time_limit};
-use crate::cli::cluster::request::{find_by_name, print_if_json, print_outcome, run_request, with_cluster};
+use crate::cli::cluster::outcome::{print_if_json, print_outcome};
+use crate::cli::cluster::request::{find_by_name, run_request, with_cluster};
 use crate::cli::cluster::session::random;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::model::{

@@ -7,7 +7,8 @@ use clap_complete::engine::ArgValueCandidates;
 
 use super::completions;
 use crate::cli::change::ChangeArgs;
-use crate::cli::cluster::request::{find_by_name, print_result, run_request, with_cluster};
+use crate::cli::cluster::outcome::print_result;
+use crate::cli::cluster::request::{find_by_name, run_request, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
 use crate::model::{Request, Verdict};
 use crate::view::Ui;

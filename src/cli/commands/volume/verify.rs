@@ -6,7 +6,8 @@ use clap::Args;
 use clap_complete::engine::ArgValueCandidates;
 
 use crate::cli::change::{ChangeArgs, declined, time_limit};
-use crate::cli::cluster::request::{find_by_name, print_actions, print_outcome};
+use crate::cli::cluster::outcome::{print_actions, print_outcome};
+use crate::cli::cluster::request::find_by_name;
 use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
 use crate::cli::commands::completions;
