@@ -196,7 +196,8 @@ fn any_resource_that_is_declared_as_a_database_stops_for_a_new_brick_and_a_rebal
     let resources = |keys| format!("{{mount: data}}, {{ocf: {{agent: heartbeat:Dummy{keys}}}}}");
     let mut cluster = with_files(&spec("replica: 3 | 1a 2a 3a", &resources("")));
     cluster.set_spec(&spec("replica: 3 | 1a 2a 3a", &resources(", database: true")));
-    assert_shows(&apply_allowing(&cluster, &[]), &["up to date"]);
+    let report = harness::run_allowed(&cluster.sim, &cluster.spec, None, &Allow([].into())).unwrap();
+    assert_eq!(report.verdict, Verdict::UpToDate);
     cluster.set_spec(&spec("replica: 3 | 1a 2a 3a 2b 3b 4b", &resources(", database: true")));
     assert_shows(&apply_allowing(&cluster, &[]), &["service db must stop for it"]);
     cluster.converge();

@@ -92,7 +92,7 @@ impl Planner for InPacemaker {
         let Some(request) = cx.intent.request.as_ref().filter(|_| cx.spec.has_manager()) else { return };
         if let Some(pacemaker) = PacemakerState::observed(cx).known() {
             add_own_steps(found, |found| {
-                planner(cx.spec, request).in_pacemaker(&RunningCluster { cx, pacemaker }, found)
+                planner(cx.spec, request).in_pacemaker(&RunningCluster { cx, pacemaker }, found);
             });
         }
     }

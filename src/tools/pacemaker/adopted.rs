@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::cib::{meta, nvpair};
-use super::render::{duration, pair, primitive, set_meta};
+use super::meta::{pair, set_meta};
+use super::render::{duration, primitive};
 use crate::model::{Agent, DesiredGroup, Fencer, Operation, Primitive, Role, Score};
 use crate::tools::xml::Element;
 

@@ -3,7 +3,7 @@
 //! It is in the CIB, so it survives a failover and an interrupted run, and `apply` leaves it in place.
 
 use super::cib::{Cib, meta, resource};
-use super::render::{set_meta, with_meta};
+use super::meta::{set_meta, with_meta};
 use crate::model::Role;
 use crate::tools::xml::Element;
 
@@ -129,21 +129,21 @@ mod tests {
             ("bricklayer-hold", "conversion n1 15", HoldReason::Conversion, "n1 15"),
             ("bricklayer-hold", "resize data", HoldReason::Unknown, "resize data"),
         ] {
-            let (free, held) = (configuration(&[]), configuration(&[("target-role", "Stopped"), (mark, value)]));
+            let (free, stopped) = (configuration(&[]), configuration(&[("target-role", "Stopped"), (mark, value)]));
             let hold = Hold { member: "server", reason, detail };
-            assert_eq!(Hold::of(server(&held)), Some(hold));
+            assert_eq!(Hold::of(server(&stopped)), Some(hold));
             assert_eq!(Hold::of(server(&hold.set(&free))), Some(hold));
-            assert_eq!(hold.release(&held), free);
+            assert_eq!(hold.release(&stopped), free);
             let mut new = server(&free).clone();
-            keep(server(&held), &mut new);
-            assert_eq!(&new, server(&held));
+            keep(server(&stopped), &mut new);
+            assert_eq!(&new, server(&stopped));
         }
     }
 
     #[test]
     fn a_change_does_not_release_the_hold_of_another() {
         let hold = |reason| Hold { member: "server", reason, detail: "x" };
-        let held = hold(HoldReason::Conversion).set(&configuration(&[]));
-        assert_eq!(hold(HoldReason::Restore).release(&held), held);
+        let stopped = hold(HoldReason::Conversion).set(&configuration(&[]));
+        assert_eq!(hold(HoldReason::Restore).release(&stopped), stopped);
     }
 }

@@ -13,6 +13,7 @@ mod crm_mon;
 mod fence_levels;
 mod first_cib;
 mod hold;
+mod meta;
 mod push;
 mod render;
 #[cfg(test)]
@@ -32,10 +33,11 @@ pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, R
 pub use fence_levels::{MAX_LEVELS, level_id};
 pub use first_cib::{has_run, seed};
 pub use hold::{Hold, HoldReason};
+pub use meta::with_meta;
 pub use push::{ActionKind, DryRun, PredictedAction, dry_run, push};
 pub use render::{
-    PROPERTIES, candidate, gate_id, link_attribute, location_id, with_measured_times, with_meta, with_monitors,
-    with_other_agent, with_request, without_service,
+    PROPERTIES, candidate, gate_id, link_attribute, location_id, with_measured_times, with_monitors, with_other_agent,
+    with_request, without_service,
 };
 
 use std::time::Duration;

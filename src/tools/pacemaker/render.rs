@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::cib::{self, ADOPTED, MEASURED, OWNED};
+use super::meta::{pair, set_meta};
 use super::{adopted, bans, fence_levels, hold};
 use crate::model::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score,
@@ -188,39 +189,6 @@ pub fn with_monitors(live: &Element, watchers: &[Primitive]) -> Element {
     new
 }
 
-/// The configuration `live` with other meta attributes for a group or for a member of one. An empty value removes one.
-#[must_use]
-pub fn with_meta(live: &Element, id: &str, meta: &[(&str, &str)]) -> Element {
-    let mut new = live.clone();
-    for top in &mut new.child_mut("resources").children {
-        let found = if top.id() == id { Some(top) } else { top.children.iter_mut().find(|child| child.id() == id) };
-        if let Some(resource) = found {
-            set_meta(resource, &format!("{id}-meta"), meta);
-            resource.children.retain(|child| child.name != "meta_attributes" || !child.children.is_empty());
-        }
-    }
-    new
-}
-
-/// Sets meta attributes of a resource. An empty value removes the attribute, and so does `maintenance=false`, because
-/// that is the default.
-pub(super) fn set_meta(resource: &mut Element, new_set_id: &str, meta: &[(&str, &str)]) {
-    for (name, value) in meta {
-        for set in resource.children.iter_mut().filter(|child| child.name == "meta_attributes") {
-            set.children.retain(|pair| pair.get("name") != Some(name));
-        }
-        if !value.is_empty() && (*name, *value) != ("maintenance", "false") {
-            let index = resource.children.iter().position(|child| child.name == "meta_attributes");
-            let index = index.unwrap_or_else(|| {
-                resource.children.insert(0, Element::new("meta_attributes").with("id", new_set_id));
-                0
-            });
-            let id = resource.children[index].id().to_owned();
-            resource.children[index].children.push(pair(&id, name, value));
-        }
-    }
-}
-
 /// The configuration `live` after bricklayer has stopped managing a service. All objects stay, but those that only this
 /// service uses are no longer listed as managed.
 #[must_use]
@@ -335,10 +303,6 @@ fn set_tag(configuration: &mut Element, id: &str, objects: &BTreeSet<String>) {
         let refs = objects.iter().map(|id| Element::new("obj_ref").with("id", id));
         tags.children.push(Element::new("tag").with("id", id).with_children(refs));
     }
-}
-
-pub(super) fn pair(set: &str, name: &str, value: &str) -> Element {
-    Element::new("nvpair").with("id", format!("{set}-{name}")).with("name", name).with("value", value)
 }
 
 /// A set of `nvpair` elements, or `None` if there are no `pairs`.
