@@ -80,7 +80,7 @@ impl ServiceHold<'_> {
         let seen = PacemakerState::observed(self.cx);
         let Some(pacemaker) = seen.known() else { return false };
         let (cluster, name) = (RunningCluster { cx: self.cx, pacemaker }, self.service);
-        let mut released = self.changed(&pacemaker.cib.configuration, Hold::release);
+        let mut released = self.changed(&pacemaker.cib.configuration, |hold: Hold<'_>, live| hold.release(live));
         if let Some(identifier) = identifier.filter(|_| pacemaker.cib.meta(name.as_str(), DATABASE).is_some()) {
             released = pacemaker::with_meta(&released, name.as_str(), &[(DATABASE, identifier)]);
         }
@@ -130,7 +130,7 @@ impl ServiceHold<'_> {
     /// Returns whether the CIB has the hold.
     fn hold(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) -> bool {
         let cib = &cluster.pacemaker.cib;
-        let mut held = self.changed(&cib.configuration, Hold::set);
+        let mut held = self.changed(&cib.configuration, |hold: Hold<'_>, live| hold.set(live));
         if self.is_disabled() {
             held = pacemaker::with_meta(&held, self.service.as_str(), &[("target-role", Role::Started.word())]);
         }

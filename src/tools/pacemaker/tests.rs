@@ -230,7 +230,7 @@ fn edited_by_hand(attribute: Option<(&str, &str)>) -> Element {
     let mut configuration = candidate(&Element::new("configuration"), &config());
     let pairs = &mut configuration.child_mut("resources").child_mut("group").child_mut("meta_attributes").children;
     pairs.retain(|pair| pair.get("name") != Some("target-role"));
-    pairs.extend(attribute.map(|(name, value)| render::pair("by-hand", name, value)));
+    pairs.extend(attribute.map(|(name, value)| meta::pair("by-hand", name, value)));
     configuration
 }
 

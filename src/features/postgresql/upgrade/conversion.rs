@@ -59,7 +59,7 @@ impl<'a> Conversion<'a> {
     pub(super) fn begin(&self, found: &mut Assessment) {
         let Self { database: database @ Database { cx, name, .. }, pacemaker, node, from, to } = self;
         let others = database.nodes.iter().copied().filter(|other| *other != node).cloned().collect();
-        let held = self.configuration(&others, Hold::set);
+        let held = self.configuration(&others, |hold: Hold<'_>, live| hold.set(live));
         let summary = format!("stop the database of service {name} for its conversion on {node}");
         let mut step = push(database, pacemaker, (&self.subject(), Verb::Pause, summary), &held)
             .at_risk(Risk::Disruptive, Sentence::about(name).words("stays stopped until its database is converted"))
@@ -242,7 +242,7 @@ impl<'a> Conversion<'a> {
             ServerPrograms::installed(facts, now.version)
         };
         let banned = database.nodes.iter().copied().filter(|node| programs(node).is_none()).cloned().collect();
-        let mut released = self.configuration(&banned, Hold::release);
+        let mut released = self.configuration(&banned, |hold: Hold<'_>, live| hold.release(live));
         if let Some(identifier) = identifier {
             released = pacemaker::with_meta(&released, name.as_str(), &[(DATABASE, identifier)]);
         }
