@@ -54,10 +54,21 @@ asks() {
   [ -n "$listed" ]
 }
 
+# tell_lockstep EVENT: bricks in lockstep that have stopped cleanly need no comparison after a reboot.
+tell_lockstep() {
+  for folder in /var/lib/bricklayer/lockstep/*; do
+    if [ -d "$folder" ]; then timeout 120 /usr/local/lib/bricklayer/lockstep "$1" "${folder##*/}"; fi
+  done
+}
+
 if [ "$*" = stop ]; then
-  if [ -n "${MAINPID-}" ]; then end_bricks; fi
-  exit
+  if [ -n "${MAINPID-}" ]; then
+    end_bricks || exit
+    tell_lockstep stopped
+  fi
+  exit 0
 fi
+tell_lockstep starting
 
 waits=false unseen=false
 while [ $# -ge 4 ]; do

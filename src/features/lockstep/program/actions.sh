@@ -30,7 +30,7 @@ do_adopt() {
   write_record "$peer_epoch" "$peer_holder" "$peer_since"
 }
 
-end_resync() { blamed_run=- cool_until=0 && rm -f -- "$volatile/problem"; }
+end_resync() { blamed_run=- cool_until=0 && rm -f -- "$volatile/problem" "$volatile/reason"; }
 
 # Pacemaker reports the result, as the fact `peer`. Whoever has turned its fencing off does not want this either.
 do_fence() {
@@ -101,15 +101,16 @@ do_trim() {
 do_clear() {
   set -- hand-over-blame sync
   if $clears_dirty; then set -- hand-over-dirty "$@"; fi
-  if [ "$step" = start ]; then work mend "$@" && step=cleared; else work "$@"; fi
+  if [ "$step" = start ]; then work "mend,$epoch-$run-$noted_run" "$@" && step=cleared; else work "$@"; fi
 }
 
 # The marks stay until they are healed, so a further epoch needs new ones only if the peer has restarted.
 do_blame() {
-  if $compares_all; then
-    work mend blame-all blame-dirty && blamed_run=$peer_run
-  else
+  if [ "$compares" = all ]; then begin_full_comparison || return; fi
+  if [ "$compares" = nothing ]; then
     work mend blame-dirty
+  else
+    work mend "compare,$epoch-$peer_run-$run,$checkpoint_time,$checkpoint_proof" blame-dirty && blamed_run=$peer_run
   fi && step=naming
 }
 
@@ -120,5 +121,5 @@ do_close() { stop_healer && work blame-dirty clear-dirty && step=closing; }
 # From this step on, only the marks keep the client from reading outdated files. They must survive a power cut.
 do_heal() { work sync && stop_healer && step=healing; }
 # An empty index is no proof, because the disk may have been full for a moment.
-do_healed() { work mend blame-capabilities && read_bricks && [ "$brick" != down ] && ! $blames && step=healed; }
+do_healed() { work recheck && read_bricks && [ "$brick" != down ] && ! $blames && step=healed; }
 do_sync() { work sync && step=synced; }

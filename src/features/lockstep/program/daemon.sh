@@ -4,6 +4,8 @@
 # lockstep run VOLUME NODE HOST PEER PEER_HOST FIRST MOUNT_POINT   runs the protocol. A HOST has a node's bricks.
 # lockstep recover VOLUME   declares this node's replica the only current one. This can give up acknowledged writes.
 # lockstep remove VOLUME    removes the unit of a stopped daemon, and all that the daemon has left.
+# lockstep stopped VOLUME   notes that the bricks have stopped cleanly.
+# lockstep starting VOLUME  reads and removes that note.
 # shellcheck disable=SC2034,SC2154
 
 set -u
@@ -30,6 +32,7 @@ check_rarely() {
   next_check=$((now_ms + 10000))
   mkdir -p -- "$cgroups/$group"
   read_addresses
+  watch_clock
   has_firewall || firewall=
   if $inherited; then share_volfile; fi
   # The record of an earlier release is too short to be overwritten on a full disk.
@@ -83,6 +86,7 @@ round() {
   drop_stale_job
   keep_healer
   publish
+  keep_checkpoints
   keep_generation
   if [ "$action" = wait ]; then return; fi
   if [ "$action" != "$last_action" ]; then
@@ -112,7 +116,8 @@ run_protocol() {
   own_addresses='' peer_addresses='' started='' controller='' firewall='' client=none asks=false last_action=''
   next_check=0 quick_until=0 woken=false inherited=false permanent_for='' next_beat=0 asking_since=0 trim_at=0
   probed_at=0 probed_for='' announce_at=0 rewound=false has_lost_disk=false was_member=false old_fencing=''
-  unpack_worker && rm -f -- "$volatile/names" || exit
+  proposal=- peer_proposal=- confirmation=- syncer='' syncing_for=- propose_at=0
+  unpack_worker && rm -f -- "$volatile/names" "$volatile/progress" || exit
   trap 'woken=true' USR1
   echo "$$" >"$volatile/pid"
   sync_stored
@@ -132,8 +137,8 @@ find_bricks() {
 }
 
 # recover: the new record must be newer than any that the other node can have. Nothing is known about the differences
-# between the replicas, so the resync compares all files, as it does after a reboot. The generation must be newer too,
-# because this replica may come from a snapshot.
+# between the replicas, so the resync compares all files. The generation must be newer too, because this replica may
+# come from a snapshot.
 recover() {
   load_identity
   if [ -z "$replica" ]; then
@@ -145,6 +150,7 @@ recover() {
   load_state
   blamed_run=- unclean=true holder=none run=-
   find_bricks
+  drop_checkpoint 'its recovery' && remove_clean_markers || return
   read_generation && write_generation "$((generation + 1000000000))" &&
     write_record "$((epoch / 2 * 2 + 1000000))" "$replica" && systemctl start "bricklayer-lockstep-$volume.service"
 }
@@ -157,6 +163,8 @@ remove() {
   for path in $bricks; do
     restore_deferred "$path" && rm -f -- "$path/$generation_file" "$path/$ballast_file" || return
   done
+  remove_clean_markers || return
+  stop_watcher
   forget_inherited
   nft delete table inet "$group" 2>/dev/null
   rm -rf -- "$stored" "$volatile" "$client_volfile" "/etc/systemd/system/$group.service"
@@ -168,8 +176,11 @@ case $#-${1-} in
   8-run) locate "$2" && shift 2 && run_protocol "$@" ;;
   2-recover) locate "$2" && recover ;;
   2-remove) locate "$2" && remove ;;
+  2-stopped) locate "$2" && mark_clean_stop ;;
+  2-starting) locate "$2" && use_clean_markers ;;
   *)
-    echo 'usage: lockstep run VOLUME NODE HOST PEER PEER_HOST FIRST MOUNT_POINT | recover VOLUME | remove VOLUME' >&2
+    echo 'usage: lockstep run VOLUME NODE HOST PEER PEER_HOST FIRST MOUNT_POINT' >&2
+    echo '       lockstep recover|remove|stopped|starting VOLUME' >&2
     exit 2
     ;;
 esac

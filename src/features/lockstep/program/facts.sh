@@ -44,6 +44,13 @@ read_addresses() {
 
 is_stopped() { read -r _ _ process_state _ <"/proc/$1/stat" && [ "$process_state" = T ]; }
 
+# doubt_disk: a file system that has failed or was unmounted may have lost what it had not synced.
+doubt_disk() {
+  unclean=true blamed_run=- has_lost_disk=true
+  drop_checkpoint 'its disk failed or was unmounted'
+  save_state
+}
+
 # read_bricks: sets brick and blames, and notices if a brick has been replaced.
 read_bricks() {
   brick=up blames=false stamps=
@@ -53,13 +60,12 @@ read_bricks() {
   fi
   read_generation
   for path in $bricks; do
-    # A file system that has failed or was unmounted may have lost what it had not synced.
     if ! stamp=$(stat -c %i.%W -- "$path/.glusterfs") ||
       ! restore_deferred "$path" ||
       ! space=$(stat -f -c '%a %b' -- "$path") ||
       ! entry=$(find "$path/.glusterfs/indices/xattrop" -ignore_readdir_race -name '????????-????-*' -print -quit); then
-      brick=down unclean=true blamed_run=- has_lost_disk=true
-      save_state
+      brick=down
+      doubt_disk
       return
     fi 2>/dev/null
     if ! is_served "$volume" "$path" || is_stopped "$pid"; then
@@ -70,7 +76,9 @@ read_bricks() {
     # A brick refuses writes below 1 % (`storage.reserve`).
     if [ "$((${space% *} * 80))" -lt "${space#* }" ]; then brick=full; fi
     # Without any space, a change can fail on one brick and leave no mark.
-    if [ "$holder" = both ] && [ "${space% *}" -lt 256 ]; then unclean=true && save_state; fi
+    if [ "$holder" = both ] && [ "${space% *}" -lt 256 ]; then
+      unclean=true && drop_checkpoint 'its disk was full' && save_state
+    fi
     if [ -n "$entry" ]; then blames=true; fi
   done
   # A new run makes the peer repeat a comparison whose repairs were not synced yet.
@@ -128,6 +136,7 @@ gather_facts() {
   load_record
   read_run
   read_peer
+  read_checkpoint
   read_sides
   read_client
   read_links

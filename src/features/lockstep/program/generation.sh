@@ -52,8 +52,11 @@ keep_generation() {
     if wait "$probe"; then generation=$probed_generation && announce_generation; fi
     probe=''
   fi
-  if [ "$probed_for" != "$heard $epoch $peer_step $client" ]; then
-    probed_for="$heard $epoch $peer_step $client" announce_at=0
+  # The first checkpoint follows a resync at once.
+  if $checkpoints && [ "$now_ms" -lt "$quick_until" ]; then learn_generation; fi
+  news=$proposal,$confirmation
+  if [ "$probed_for" != "$heard $epoch $peer_step $client $propose_at $confirmation" ]; then
+    probed_for="$heard $epoch $peer_step $client $propose_at $confirmation" announce_at=0
   elif [ "$((now_ms - probed_at))" -lt "$probe_interval_ms" ]; then
     return
   fi
@@ -67,14 +70,16 @@ keep_generation() {
 
 # A private attribute does not wake the scheduler.
 announce_generation() {
-  $heard && [ "$now_ms" -ge "$announce_at" ] && set_attribute "generation-$volume" "$run,$generation" --private &&
-    announce_at=$((now_ms + announce_interval_ms))
+  $heard && [ "$now_ms" -ge "$announce_at" ] &&
+    set_attribute "generation-$volume" "$run,$news,$generation" --private && announce_at=$((now_ms + announce_interval_ms))
 }
 
 learn_generation() {
   is_member || return
   announced=$(timeout 2 attrd_updater --name "generation-$volume" --node "$peer_name" --query 2>/dev/null)
-  case $announced in
-    *"value=\"$peer_run,"*) announced=${announced##*,} && known_run=$peer_run known_generation=${announced%\"} ;;
-  esac
+  case $announced in *"value=\"$peer_run,"*,*,*) announced=${announced##*value=\"} ;; *) return ;; esac
+  IFS=, read -r known_run peer_proposal confirmed known_generation _ <<ANNOUNCEMENT
+${announced%\"}
+ANNOUNCEMENT
+  accept_confirmation "$confirmed"
 }

@@ -12,7 +12,7 @@ exec_worker() {
   cd -- "$volatile" && exec python3 -E -S -X utf8 -m "worker.$module" "$@"
 }
 
-exec_tasks() { exec_worker tasks "$volfile" "$own_host" "$volatile" "$@"; }
+exec_tasks() { exec_worker tasks "$volfile" "$own_host" "$@"; }
 
 has_ended() { ! kill -s 0 "$1" 2>/dev/null; }
 
@@ -30,8 +30,11 @@ work() {
   has_ended "$job" || return
   set -- "$job"
   job='' job_purpose=''
+  forget_progress
   wait "$1"
 }
+
+forget_progress() { [ ! -e "$volatile/progress" ] || rm -f -- "$volatile/progress"; }
 
 print_purpose() { echo "$action $epoch $run $noted_run"; }
 
@@ -45,7 +48,7 @@ drop_stale_job() {
 # cancel_job: fails while the job is in its last system call, which can wait for a disk.
 cancel_job() {
   job_purpose=''
-  if [ -n "$job" ]; then end_process "$job" && job=''; fi
+  if [ -n "$job" ]; then end_process "$job" && job='' && forget_progress; fi
 }
 
 end_process() {

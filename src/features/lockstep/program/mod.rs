@@ -43,9 +43,14 @@ pub const SCRIPT: &str = concat!(
     include_str!("firewall.sh"),
     include_str!("inherit.sh"),
     include_str!("pause.sh"),
-    worker!(__init__ brick comparison handles marks metadata names programs replica rpc space tasks volfile),
+    worker!(
+        __init__ brick clock comparison contents crew handles listing marks metadata names programs replica results rpc
+        scans space tasks volfile
+    ),
     include_str!("jobs.sh"),
     include_str!("generation.sh"),
+    include_str!("checkpoint.sh"),
+    include_str!("clean-stop.sh"),
     include_str!("ballast.sh"),
     include_str!("healer.sh"),
     include_str!("peer.sh"),

@@ -13,7 +13,9 @@
 #   unclean   whether this replica may differ from the other one in writes that were never acknowledged
 #   detached  whether no client of this node can write to the outdated brick
 #   restored  whether the other node has seen a later generation of this replica, as after a return to a snapshot
-#   blamed    whether this node has marked all files since the peer's Pacemaker started, and they are not healed yet
+#   blamed    whether this node has compared the replicas since the peer's Pacemaker started, in this resync
+#   checkpoint  this node's checkpoint: none, common (with the peer's replica) or foreign (with an earlier one)
+#   steady    whether this node's clock has not been set since before its checkpoint
 #   first     whether this node goes first in a tie
 #   trusted   whether this node has learned, since its Pacemaker started, that the peer has not gone on without it
 #   blames    whether GlusterFS has marked anything on this replica as missing on the other one
@@ -44,7 +46,9 @@ when() {
 #   gate          whether Pacemaker may place the service here
 #   heals         what the healer copies to the peer: nothing, names or data
 #   cleans        whether the action ends `unclean`
-#   compares_all  whether `blame` marks all files
+#   compares      which contents `blame` compares: nothing (nor names and metadata), changes (since the checkpoint) or all
+#   resumable     whether a comparison of all contents may make a checkpoint as it goes
+#   checkpoints   whether this node proposes checkpoints, and confirms those of the peer
 #   clears_dirty  whether `clear` also removes dirty marks
 decide() {
   action='wait'
@@ -82,13 +86,17 @@ decide() {
   when sync peer_has_healed
   when release peer_has_synced
 
-  asks=false gate=false heals=nothing cleans=false compares_all=false clears_dirty=false
+  asks=false gate=false heals=nothing cleans=false compares=nothing resumable=false checkpoints=false
+  clears_dirty=false
   if needs_peer_to_yield; then asks=true; fi
   if may_run_here; then gate=true; fi
   if may_heal naming named closing; then heals=names; fi
   if may_heal healing; then heals=data; fi
   if starts_first_record || ends_resync; then cleans=true; fi
-  if ! $blamed && { $unclean || $peer_unclean; }; then compares_all=true; fi
+  if ! $blamed && { $unclean || $peer_unclean; }; then compares=all; fi
+  if [ "$compares" = all ] && [ "$checkpoint" = common ] && $steady; then compares=changes; fi
+  if $steady && ! has_any_sealed; then resumable=true; fi
+  if are_both_current && agree && [ "$brick" = up ] && ! $unclean; then checkpoints=true; fi
   if ! has_any_sealed; then clears_dirty=true; fi
 }
 

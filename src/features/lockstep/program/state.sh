@@ -77,6 +77,7 @@ update_identity() {
 renew_identity() {
   read -r uuid </proc/sys/kernel/random/uuid
   unclean=true sealed_epoch=-
+  drop_checkpoint 'its replica was replaced' || return
   save_state && rm -f -- "$stored/record" && sync_stored && store "$stored/identity" "$me@${uuid%%-*} $1" &&
     load_identity
 }
@@ -84,13 +85,18 @@ renew_identity() {
 load_state() {
   run=- trusted=false noted_run=- step=start sealed_epoch=- mode=together reach=both unclean=true blamed_run=-
   paused_at=0 cool_until=0 quorum_count=2 reads_from=- controller_started=- witness=- seen_at=0
-  if [ ! -e "$volatile/state" ]; then return; fi
+  if [ ! -e "$volatile/state" ]; then
+    if has_stopped_cleanly; then unclean=false; fi
+    return
+  fi
   read -r run trusted noted_run step sealed_epoch mode reach unclean blamed_run paused_at cool_until quorum_count \
     reads_from controller_started witness seen_at _ <"$volatile/state"
 }
 
 save_state() {
-  echo "$run $trusted $noted_run $step $sealed_epoch $mode $reach $unclean $blamed_run $paused_at $cool_until" \
-    "$quorum_count $reads_from $controller_started $witness $seen_at" >"$volatile/state.new" &&
-    mv -f -- "$volatile/state.new" "$volatile/state"
+  put state "$run $trusted $noted_run $step $sealed_epoch $mode $reach $unclean $blamed_run $paused_at $cool_until \
+$quorum_count $reads_from $controller_started $witness $seen_at"
 }
+
+# put NAME LINE: replaces a file that ends with the boot.
+put() { echo "$2" >"$volatile/$1.new" && mv -f -- "$volatile/$1.new" "$volatile/$1"; }

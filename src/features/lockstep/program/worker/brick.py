@@ -7,6 +7,7 @@ A mount and libgfapi can neither change marks atomically nor take the locks of t
 from __future__ import annotations
 
 import errno
+import hashlib
 import os
 import stat
 from collections.abc import Iterator
@@ -47,6 +48,7 @@ class Op(IntEnum):
     LOOKUP = 27
     ENTRYLK = 31
     XATTROP = 33
+    RCHECKSUM = 37
     SETATTR = 38
     READDIRP = 40
     RELEASEDIR = 42
@@ -119,7 +121,7 @@ class Brick:
             self.find(ROOT)
         extra = encode({b"gfid-req": new_id} if new_id else {})
         reply = self.connection.call(FILES, op, file.bytes + arguments + extra)
-        if op != Op.READ:
+        if op not in (Op.READ, Op.RCHECKSUM):
             decode(reply)
         return reply
 
@@ -162,6 +164,9 @@ class Brick:
     def make_directory(self, name: Name, new_id: UUID) -> None:
         self.call(Op.MKDIR, name.directory, pack(">II", 0o755, 0) + opaque(name.text), new_id)
 
+    def make_file(self, name: Name, new_id: UUID) -> None:
+        self.call(Op.MKNOD, name.directory, pack(">QII", 0, stat.S_IFREG | 0o600, 0) + opaque(name.text), new_id)
+
     def make_symlink(self, name: Name, new_id: UUID, target: bytes) -> None:
         self.call(Op.SYMLINK, name.directory, opaque(name.text) + bytes(4) + opaque(target), new_id)
 
@@ -189,10 +194,14 @@ class Brick:
             else:
                 self.call(Op.RMDIR, name.directory, bytes(4) + opaque(pending.pop().text))
 
-    def read(self, file: File) -> bytes:
-        if not file.size:
-            return b""
-        reply = self.call(Op.READ, file.id, pack(">qQII", ANONYMOUS_DESCRIPTOR, 0, file.size, 0))
+    def has_data(self, file: UUID, offset: int, data: bytes) -> bool:
+        reply = self.call(Op.RCHECKSUM, file, pack(">qQII", ANONYMOUS_DESCRIPTOR, offset, len(data), 0))
+        method = "sha256" if b"fips-mode-rchecksum" in decode(reply) else "md5"
+        reply.take(8)
+        return reply.opaque().startswith(hashlib.new(method, data).digest())
+
+    def read(self, file: UUID, offset: int, length: int) -> bytes:
+        reply = self.call(Op.READ, file, pack(">qQII", ANONYMOUS_DESCRIPTOR, offset, length, 0))
         (length,) = reply.numbers(f">{STATUS_LENGTH}xI")
         decode(reply)
         return reply.take(length)

@@ -1,44 +1,106 @@
-"""Finds what may differ after a power cut. GlusterFS syncs neither its marks nor appended data, so that is any file.
+"""Marks what differs after a power cut. GlusterFS syncs neither its marks nor appended data, so they do not show that.
 
-The stale replica has synced its disk, and no client writes to it. A file that changes on the current one gets a mark.
+The stale replica has synced its disk. A file that changes on the current one meanwhile gets a mark from the client, and
+one that the stale replica lacks is found through its directory.
 """
 
+from __future__ import annotations
+
 import stat
-from contextlib import suppress
+from collections import deque
+from collections.abc import Iterable, Iterator
+from concurrent.futures import Future
+from itertools import groupby
 from uuid import UUID
 
-from . import marks, metadata
+from . import contents, listing, marks, results
+from .crew import Crew
+from .listing import Entry
 from .marks import Counters
-from .replica import Replica, read_attribute
+from .replica import GROUPS, Replica
+from .results import FILE_COST, Progress
 
-# GlusterFS's healer compares larger files. It sends only checksums, but needs dozens of requests for each file.
-LARGEST_READ = 1 << 20
-
-
-def blame_all(replica: Replica) -> None:
-    for file in replica.all_files():
-        # A directory cannot be found while it is being renamed.
-        found = replica.locate(file)
-        counters = marks.everything(found[1].st_mode if found else stat.S_IFDIR)
-        if found and stat.S_ISREG(found[1].st_mode):
-            counters = compare(replica, file)
-        if any(counters):
-            marks.blame(replica, file, counters)
+# How many groups may wait for the comparison of their contents.
+MOST_WAITING = 32
 
 
-def blame_capabilities(replica: Replica) -> None:
-    """The kernel removes the capabilities of a file when the healer writes its data."""
-    for file in replica.all_files():
-        if wanted := read_attribute(replica.handle(file), "security.capability"):
-            with suppress(OSError):
-                if replica.peer.attributes(file).get(b"security.capability") != wanted:
-                    marks.blame(replica, file, Counters(metadata=1))
+class Checkpoint:
+    """See checkpoint.sh. Unless the peer has confirmed it, it covers only the groups that have been compared since."""
+
+    def __init__(self, replica: Replica, time: str, proof: str) -> None:
+        self.time, self.proof, self.file = int(time), proof, f"compared.{replica.config.own.name}"
+        stored_proof, _, groups = results.read(self.file).partition(" ")
+        self.groups = GROUPS if proof == "confirmed" else int(groups) if stored_proof == proof else 0
+
+    def covers(self, entry: Entry) -> bool:
+        return entry.id[0] < self.groups
+
+    def extend_over(self, group: int) -> None:
+        if group >= self.groups:
+            results.write(self.file, f"{self.proof} {group + 1}")
 
 
-def compare(replica: Replica, file: UUID) -> Counters:
-    try:
-        own, peer = replica.own.get(file), replica.peer.get(file)
-        is_equal = own.size == peer.size <= LARGEST_READ and replica.own.read(own) == replica.peer.read(peer)
-        return Counters(data=not is_equal, metadata=metadata.of(replica.own, own) != metadata.of(replica.peer, peer))
-    except OSError:
-        return marks.everything(stat.S_IFREG)
+def compare(replica: Replica, resync: str, time: str, proof: str) -> None:
+    if not (file := listing.find(replica, resync)):
+        results.write("reason", "the other node has an earlier release, or no space to list its files")
+        blame_all(replica)
+        return
+    checkpoint = Checkpoint(replica, time, proof)
+    costs = (FILE_COST + (0 if checkpoint.covers(it) else it.size) for it in listing.read(replica, file))
+    progress = Progress("comparing", sum(costs))
+    waiting: deque[tuple[int, Future[None]]] = deque()
+
+    def finish_oldest() -> None:
+        group, future = waiting.popleft()
+        future.result()
+        checkpoint.extend_over(group)
+
+    with Crew(replica) as crew:
+        for group, entries in groupby(listing.read(replica, file), key=lambda entry: entry.id[0]):
+            doubtful = list(compare_entries(replica, entries, checkpoint, progress))
+            waiting.append((group, crew.start(compare_contents, doubtful, progress)))
+            while waiting and (len(waiting) > MOST_WAITING or waiting[0][1].done()):
+                finish_oldest()
+        while waiting:
+            finish_oldest()
+
+
+def compare_entries(
+    replica: Replica, entries: Iterable[Entry], checkpoint: Checkpoint, progress: Progress
+) -> Iterator[Entry]:
+    """Yields the files whose contents are left to compare."""
+    for stale in entries:
+        progress.advance(FILE_COST)
+        if not (inode := replica.inode(stale.id)):
+            # A directory cannot be found while it is being renamed.
+            if replica.has_handle(stale.id):
+                marks.blame(replica, UUID(bytes=stale.id), marks.everything(stat.S_IFDIR))
+            continue
+        own = listing.describe(inode)
+        if own.size != stale.size or (stat.S_ISDIR(inode.status.st_mode) and not own.matches(stale)):
+            marks.blame(replica, UUID(bytes=own.id), marks.everything(inode.status.st_mode))
+            continue
+        if not own.matches(stale):
+            marks.blame(replica, UUID(bytes=own.id), Counters(metadata=1))
+        if not checkpoint.covers(own):
+            yield own
+        elif inode.status.st_ctime >= checkpoint.time:
+            progress.total += own.size
+            yield own
+
+
+def compare_contents(replica: Replica, entries: list[Entry], progress: Progress) -> None:
+    for entry in entries:
+        file = UUID(bytes=entry.id)
+        if not entry.size or marks.counters(replica.handle(file), marks.blame_key(replica)).data:
+            progress.advance(entry.size)
+        elif not contents.are_equal(replica, file, entry.size, progress):
+            marks.blame(replica, file, Counters(data=1))
+
+
+def blame_all(replica: Replica, *, only_directories: bool = False) -> None:
+    for file in replica.all_files(Progress("comparing", GROUPS)):
+        inode = replica.inode(file)
+        mode = inode.status.st_mode if inode else stat.S_IFDIR
+        if stat.S_ISDIR(mode) or not only_directories:
+            marks.blame(replica, UUID(bytes=file), marks.everything(mode))

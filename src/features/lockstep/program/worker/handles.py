@@ -1,8 +1,10 @@
-"""Mends the handles and indices of a brick, on which a resync relies.
+"""Mends the handles of a brick, on which a resync relies.
 
 A brick needs several steps to change a name, its id and its handle, so a crash can leave that half done. It also loses
-the handle of a directory whose rename fails, and stores a mark without listing it while its disk is full.
+the handle of a directory whose rename fails.
 """
+
+from __future__ import annotations
 
 import os
 import stat
@@ -10,30 +12,27 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from uuid import UUID
 
-from . import marks
 from .brick import GONE, ROOT, Name
-from .replica import Replica, is_internal, read_attribute
+from .replica import Inode, Replica, is_internal, read_attribute
+from .results import Progress
 
 
-def mend(replica: Replica) -> None:
-    add_missing(replica)
-    for file in replica.all_files():
-        remove_if_nameless(replica, file)
-        marks.add_to_indices(replica, file)
-
-
-def add_missing(replica: Replica) -> None:
-    pending = [(ROOT, os.fsencode(replica.root))]
+def add_missing(replica: Replica, *, only_directories: bool = False) -> None:
+    pending, progress = [(ROOT, os.fsencode(replica.root))], Progress("checking")
     while pending:
         directory, path = pending.pop()
         with suppress(FileNotFoundError, NotADirectoryError), os.scandir(path) as entries:
             for entry in entries:
-                name = Name(directory, entry.name)
-                if is_internal(name) and name != replica.parking_name:
+                is_directory = entry.is_dir(follow_symlinks=False)
+                if only_directories and not is_directory:
                     continue
-                if not has_handle(replica, name, entry.path):
+                progress.advance(1)
+                name = Name(directory, entry.name)
+                if is_directory and is_internal(name) and name != replica.parking_name:
+                    continue
+                if not has_handle(replica, name, entry):
                     complete(replica, name)
-                if entry.is_dir(follow_symlinks=False) and (found := read_attribute(entry.path, "trusted.gfid")):
+                if is_directory and (found := read_attribute(entry.path, "trusted.gfid")):
                     pending.append((UUID(bytes=found), entry.path))
 
 
@@ -47,12 +46,12 @@ def name_of(replica: Replica, directory: UUID) -> Name:
     return Name(UUID(parent.decode()), text)
 
 
-def has_handle(replica: Replica, name: Name, path: bytes) -> bool:
+def has_handle(replica: Replica, name: Name, entry: os.DirEntry[bytes]) -> bool:
     with suppress(OSError):
-        handle = os.fsencode(replica.handle(UUID(bytes=os.getxattr(path, "trusted.gfid", follow_symlinks=False))))
-        if stat.S_ISDIR((status := os.lstat(path)).st_mode):
-            return os.readlink(handle) == target_for(name)
-        return os.path.samestat(status, os.lstat(handle))
+        handle = replica.handle(os.getxattr(entry.path, "trusted.gfid", follow_symlinks=False))
+        if entry.is_dir(follow_symlinks=False):
+            return os.readlink(os.fsencode(handle)) == target_for(name)
+        return os.lstat(handle).st_ino == entry.inode()
     return False
 
 
@@ -64,7 +63,7 @@ def complete(replica: Replica, name: Name) -> None:
             file, parent = replica.own.find(name), replica.locate(name.directory)
             if not file or not file.id.int or not parent:
                 return
-            remove_if_nameless(replica, file.id)
+            remove_if_nameless(replica.locate(file.id))
             handle = replica.handle(file.id)
             os.makedirs(os.path.dirname(handle), exist_ok=True)
             if file.is_directory:
@@ -72,7 +71,7 @@ def complete(replica: Replica, name: Name) -> None:
                     os.unlink(handle)
                 os.symlink(target_for(name), handle)
             else:
-                os.link(os.fsencode(parent[0]) + b"/" + name.text, handle, follow_symlinks=False)
+                os.link(os.fsencode(parent.path) + b"/" + name.text, handle, follow_symlinks=False)
     except FileExistsError:
         pass
     except OSError as error:
@@ -92,9 +91,10 @@ def kept(replica: Replica, directory: UUID) -> Iterator[None]:
         raise
 
 
-def remove_if_nameless(replica: Replica, file: UUID) -> None:
+def remove_if_nameless(inode: Inode | None) -> bool:
     """Such a file would never appear on the other brick, so its heal would never end."""
-    found = replica.locate(file)
-    if found and found[1].st_nlink == 1 and not stat.S_ISDIR(found[1].st_mode):
-        with suppress(FileNotFoundError):
-            os.unlink(found[0])
+    if not inode or inode.status.st_nlink > 1 or stat.S_ISDIR(inode.status.st_mode):
+        return False
+    with suppress(FileNotFoundError):
+        os.unlink(inode.path)
+    return True

@@ -16,7 +16,7 @@ from struct import unpack
 from typing import NamedTuple
 from uuid import UUID
 
-from .replica import Replica, ids_in, read_attribute
+from .replica import Inode, Replica, ids_in, read_attribute
 
 DIRTY = "trusted.afr.dirty"
 # The client clears a dirty mark a second after the last write.
@@ -48,10 +48,13 @@ def blame_key(replica: Replica) -> str:
     return f"trusted.afr.{replica.config.peer.name}"
 
 
+def counters(path: str, key: str) -> Counters:
+    return Counters(*unpack(">3i", read_attribute(path, key) or bytes(12)))
+
+
 def read(replica: Replica, file: UUID, key: str) -> Mark | None:
-    if not (found := replica.locate(file)):
-        return None
-    return Mark(file, *found, Counters(*unpack(">3i", read_attribute(found[0], key) or bytes(12))))
+    inode = replica.locate(file)
+    return Mark(file, inode.path, inode.status, counters(inode.path, key)) if inode else None
 
 
 def index(replica: Replica, key: str) -> str:
@@ -64,9 +67,11 @@ def listed(replica: Replica, key: str) -> Iterator[Mark]:
     return (mark for mark in marks if mark and any(mark.counters))
 
 
-def add_to_indices(replica: Replica, file: UUID) -> None:
+def add_to_indices(replica: Replica, inode: Inode) -> None:
+    """A brick stores a mark without listing it while its disk is full."""
     for key in (DIRTY, blame_key(replica)):
-        if is_unlisted(replica, file, key):
+        is_marked = key in inode.keys and any(counters(inode.path, key))
+        if is_marked and is_unlisted(replica, file := UUID(bytes=inode.id), key):
             replica.own.add(file, key, Counters())
             # The brick reports no failure to add the entry. This does.
             if is_unlisted(replica, file, key):

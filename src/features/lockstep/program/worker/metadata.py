@@ -2,7 +2,7 @@
 
 from uuid import UUID
 
-from .brick import SET_OWNER_AND_MODE, SET_TIMES, Brick, File
+from .brick import SET_OWNER_AND_MODE, SET_TIMES, Brick
 
 # The attributes that each brick keeps for itself.
 LOCAL_ATTRIBUTES = (b"trusted.afr.", b"trusted.bit-rot.", b"trusted.pgfid.", b"trusted.SGI_", b"security.selinux")
@@ -15,10 +15,6 @@ def is_shared(key: bytes) -> bool:
 
 def attributes(brick: Brick, file: UUID) -> dict[bytes, bytes]:
     return {key: value for key, value in brick.attributes(file).items() if is_shared(key)}
-
-
-def of(brick: Brick, file: File) -> object:
-    return file.permissions, file.modified, attributes(brick, file.id)
 
 
 def copy(source: Brick, sink: Brick, file: UUID) -> None:

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from uuid import UUID
 
-from . import comparison, handles, marks, metadata
+from . import comparison, handles, marks, metadata, scans
 from .brick import GONE, ROOT, Brick, File, Name
 from .marks import Counters, Mark
 from .replica import Replica, is_internal
@@ -54,13 +54,13 @@ class NameHealer:
                 self.heal(file)
                 failures.pop(file, None)
             except OSError as error:
-                handles.remove_if_nameless(self.replica, file)
+                handles.remove_if_nameless(self.replica.locate(file))
                 failures[file] = error.with_traceback(None)
         failures = {file: error for file, error in failures.items() if self.replica.locate(file)}
         self.misses = Counter({file: self.misses[file] + 1 for file, error in failures.items() if error.errno in GONE})
         if MOST_MISSES in self.misses.values():
-            handles.mend(self.replica)
-            comparison.blame_all(self.replica)
+            scans.mend(self.replica)
+            comparison.blame_all(self.replica, only_directories=True)
         # Parked files use space, inodes and some of the 100 links that a file may have.
         needs_room = any(error.errno in (errno.EMLINK, errno.ENOSPC) for error in failures.values())
         if needs_room or not failures:
@@ -131,8 +131,7 @@ class NameHealer:
         if not file.is_directory and (file.links > 1 or not self.replica.locate(file.id)):
             self.sink.unlink(name)
             return
-        if not self.sink.find(self.replica.parking_name):
-            self.sink.make_directory(self.replica.parking_name, self.replica.parking)
+        self.replica.make_parking(self.sink)
         self.sink.rename(name, self.parked(file))
 
     def add(self, name: Name, file: File) -> None:

@@ -11,12 +11,27 @@ import os
 import stat
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, suppress
+from typing import NamedTuple
 from uuid import UUID
 
 from .brick import ROOT, Brick, Name
+from .results import Progress
 from .volfile import ReplicaSet, is_on
 
 PARKING_PREFIX = b".glusterfs-anonymous-inode"
+# The handles are in a folder for each first byte of their ids.
+GROUPS = 256
+ID_LENGTH = len(str(ROOT))
+
+
+class Inode(NamedTuple):
+    """A file on this node's disk. The id is not a UUID, because making one takes longer than reading the status."""
+
+    id: bytes
+    path: str
+    status: os.stat_result
+    # The names of its extended attributes.
+    keys: list[str]
 
 
 def is_internal(name: Name) -> bool:
@@ -34,7 +49,7 @@ def read_attribute(path: str | bytes, key: str) -> bytes | None:
 
 def ids_in(folder: str) -> Iterator[UUID]:
     with os.scandir(folder) as entries:
-        yield from (UUID(entry.name) for entry in entries if len(entry.name) == len(str(ROOT)))
+        yield from (UUID(entry.name) for entry in entries if len(entry.name) == ID_LENGTH)
 
 
 class Replica:
@@ -49,30 +64,47 @@ class Replica:
         self.parking = UUID(int=volume.int ^ (1 << 120))
         self.parking_name = Name(ROOT, PARKING_PREFIX + f"-{volume}".encode())
 
-    def handle(self, file: UUID) -> str:
-        text = str(file)
-        return f"{self.root}/.glusterfs/{text[:2]}/{text[2:4]}/{text}"
+    def handle(self, file: UUID | bytes) -> str:
+        text = file.hex() if isinstance(file, bytes) else file.hex
+        name = f"{text[:8]}-{text[8:12]}-{text[12:16]}-{text[16:20]}-{text[20:]}"
+        return f"{self.root}/.glusterfs/{text[:2]}/{text[2:4]}/{name}"
 
-    def locate(self, file: UUID) -> tuple[str, os.stat_result] | None:
-        """Returns a path and the status of a file, or None if it is gone."""
+    def has_handle(self, file: bytes) -> bool:
+        return os.path.lexists(self.handle(file))
+
+    def inode(self, file: bytes) -> Inode | None:
+        """Returns None if the file is gone."""
         try:
             path = self.handle(file)
             status = os.lstat(path)
             if stat.S_ISLNK(status.st_mode) and not read_attribute(path, "trusted.gfid"):
                 # Each level of the tree is one more link, and the kernel follows only 40.
-                path = os.path.realpath(path)
-                return (path, os.lstat(path)) if read_attribute(path, "trusted.gfid") == file.bytes else None
+                path = f"{path}/." if os.path.isdir(path) else os.path.realpath(path)
+                if read_attribute(path, "trusted.gfid") != file:
+                    return None
+                status = os.lstat(path)
+            return Inode(file, path, status, os.listxattr(path, follow_symlinks=False))
         except (FileNotFoundError, NotADirectoryError):
             return None
-        return path, status
 
-    def all_files(self) -> Iterator[UUID]:
-        for number in range(256):
-            folder, children = f"{self.root}/.glusterfs/{number:02x}", []
+    def locate(self, file: UUID) -> Inode | None:
+        return self.inode(file.bytes)
+
+    def all_files(self, progress: Progress) -> Iterator[bytes]:
+        parking = str(self.parking)
+        for group in range(GROUPS):
+            folder, children = f"{self.root}/.glusterfs/{group:02x}", []
             with suppress(FileNotFoundError):
                 children = os.listdir(folder)
             for child in children:
-                yield from (file for file in ids_in(f"{folder}/{child}") if file != self.parking)
+                for name in os.listdir(f"{folder}/{child}"):
+                    if len(name) == ID_LENGTH and name != parking:
+                        yield bytes.fromhex(name.replace("-", ""))
+            progress.advance(1)
+
+    def make_parking(self, brick: Brick) -> None:
+        if not brick.find(self.parking_name):
+            brick.make_directory(self.parking_name, self.parking)
 
     def locked(self, directory: UUID) -> AbstractContextManager[None]:
         return self.own.locked(directory, self.config.replicate.name)

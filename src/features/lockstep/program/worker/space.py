@@ -18,6 +18,6 @@ def trim(replica: Replica) -> None:
                 pending.append(file.id)
             elif not (found := replica.locate(file.id)):
                 replica.peer.unlink(name)
-            elif stat.S_ISREG(file.mode) and found[1].st_size < file.size:
+            elif stat.S_ISREG(file.mode) and found.status.st_size < file.size:
                 marks.blame(replica, file.id, marks.Counters(data=1))
-                replica.peer.truncate(file.id, found[1].st_size)
+                replica.peer.truncate(file.id, found.status.st_size)

@@ -1,12 +1,13 @@
-"""tasks VOLFILE HOST FOLDER TASK...: runs each task on the bricks of a host, and writes its results to the folder."""
+"""tasks VOLFILE HOST TASK[,ARGUMENT]...: runs each task on the bricks of a host."""
 
 import ctypes
 import os
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 
-from . import comparison, handles, marks, space
+from . import comparison, marks, results, scans, space
 from .names import NameHealer
 from .replica import Replica
 from .rpc import LinkError
@@ -23,12 +24,12 @@ def sync(replica: Replica) -> None:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), replica.root)
 
 
-FOR_EACH_BRICK = {
-    "mend": handles.mend,
+FOR_EACH_BRICK: dict[str, Callable[..., None]] = {
+    "mend": scans.mend,
     "hand-over-dirty": marks.hand_over_dirty,
     "hand-over-blame": marks.hand_over_blame,
-    "blame-all": comparison.blame_all,
-    "blame-capabilities": comparison.blame_capabilities,
+    "compare": comparison.compare,
+    "recheck": scans.recheck,
     "blame-dirty": marks.blame_dirty,
     "clear-dirty": marks.clear_dirty,
     "trim": space.trim,
@@ -36,22 +37,7 @@ FOR_EACH_BRICK = {
 }
 
 
-def write(file: Path, line: str) -> bool:
-    """Returns whether the line is new."""
-    if file.exists() and file.read_text() == f"{line}\n":
-        return False
-    draft = file.with_suffix(".new")
-    draft.write_text(f"{line}\n")
-    draft.replace(file)
-    return True
-
-
-def report_problem(folder: Path, message: str) -> None:
-    if write(folder / "problem", message):
-        print(message, file=sys.stderr)
-
-
-def heal_names(replicas: list[Replica], folder: Path) -> None:
+def heal_names(replicas: list[Replica]) -> None:
     """Runs until the daemon ends it, and keeps the fact `names` up to date."""
     healers, failed_passes = [NameHealer(replica) for replica in replicas], 0
     while True:
@@ -60,30 +46,30 @@ def heal_names(replicas: list[Replica], folder: Path) -> None:
         failures = [failure for healer in busy for failure in healer.work()]
         failed_passes = failed_passes + 1 if failures else 0
         if failed_passes > MOST_FAILED_PASSES:
-            report_problem(folder, min(failures))
+            results.report_problem(min(failures))
         if busy:
-            write(folder / "names", "many" if failures or time.monotonic() - began > SHORT_PASS_SECONDS else "few")
+            results.write("names", "many" if failures or time.monotonic() - began > SHORT_PASS_SECONDS else "few")
         else:
             for healer in healers:
                 healer.finish()
-            write(folder / "names", "none")
+            results.write("names", "none")
         time.sleep(0.02 if busy and failed_passes <= MOST_FAILED_PASSES else 0.5)
 
 
-def main(volfile: str, host: str, folder: str, *tasks: str) -> None:
+def main(volfile: str, host: str, *tasks: str) -> None:
     try:
         replicas = [Replica(config) for config in replica_sets(Path(volfile).read_text(), host)]
-        for task in tasks:
+        for task, *arguments in (task.split(",") for task in tasks):
             if task == "heal-names":
-                heal_names(replicas, Path(folder))
+                heal_names(replicas)
             elif task == "find-leftovers":
                 if any(map(marks.has_leftovers, replicas)):
-                    Path(folder, "suspect").touch()
+                    Path("suspect").touch()
             else:
                 for replica in replicas:
-                    FOR_EACH_BRICK[task](replica)
+                    FOR_EACH_BRICK[task](replica, *arguments)
     except (LinkError, OSError) as error:
-        report_problem(Path(folder), str(error))
+        results.report_problem(str(error))
         # The daemon starts the task again at once.
         time.sleep(1)
         sys.exit(1)
