@@ -29,7 +29,6 @@ def register(path: str) -> None:
     handle = f".glusterfs/{handle_of(path)}"
     os.makedirs(os.path.dirname(handle), exist_ok=True)
     if os.path.isdir(path):
-        os.setxattr(path, "trusted.glusterfs.dht", os.getxattr(".", "trusted.glusterfs.dht"))
         os.symlink(f"../../{handle_of(os.path.dirname(path))}/{os.path.basename(path)}", handle)
     else:
         os.link(path, handle)

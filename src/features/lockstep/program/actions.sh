@@ -106,16 +106,18 @@ do_clear() {
 
 # The marks stay until they are healed, so a further epoch needs new ones only if the peer has restarted.
 do_blame() {
+  would_detect_snapshot || return
   if [ "$compares" = all ]; then begin_full_comparison || return; fi
   if [ "$compares" = nothing ]; then
     work mend blame-dirty
   else
-    work mend "compare,$epoch-$peer_run-$run,$checkpoint_time,$checkpoint_proof" blame-dirty && blamed_run=$peer_run
+    work mend blame-dirty "compare,$epoch-$peer_run-$run,$checkpoint_time,$checkpoint_proof" blame-dirty &&
+      blamed_run=$peer_run
   fi && step=naming
 }
 
 # Syncing now leaves little for the pause.
-do_named() { work sync && step=named; }
+do_named() { work sync && stop_healer && step=named; }
 # Only a healer that starts after this step can find that no names are left.
 do_close() { stop_healer && work blame-dirty clear-dirty && step=closing; }
 # From this step on, only the marks keep the client from reading outdated files. They must survive a power cut.

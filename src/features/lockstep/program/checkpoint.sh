@@ -62,7 +62,7 @@ keep_checkpoints() {
   fi
   if [ -n "$syncer" ]; then
     has_ended "$syncer" || return
-    if wait "$syncer"; then confirmation=$syncing_for; else doubt_disk; fi
+    if wait "$syncer"; then confirmation=$syncing_for; fi
     syncer=''
   elif [ "$peer_proposal" != - ] && [ "$peer_proposal" != "$confirmation" ]; then
     sync_bricks &
@@ -71,21 +71,26 @@ keep_checkpoints() {
 }
 
 sync_bricks() {
-  for path in $bricks; do sync --file-system -- "$path/.glusterfs" || return; done
+  for path in $bricks; do sync_brick "$path" || return; done
 }
+
+# sync_brick PATH: the kernel reports a lost write only once.
+sync_brick() { sync --file-system -- "$1/.glusterfs" || { touch -- "$volatile/unsynced"; return 1; }; }
 
 # accept_confirmation PROPOSAL
 accept_confirmation() {
   if [ "$1" = "$proposal" ] && [ "$1" != - ]; then write_checkpoint "${1%%.*}" confirmed && proposal=-; fi
 }
 
-# begin_full_comparison: with a checkpoint of its own, it continues after an interruption.
+# begin_full_comparison: with a checkpoint of its own, it continues after an interruption. If that checkpoint ends too,
+# the resync does without one. Otherwise, a clock that is set every hour could keep it from ending.
 begin_full_comparison() {
+  checkpoint_time=0 checkpoint_proof=confirmed
+  if [ -e "$volatile/reason" ] && [ "$checkpoint" != foreign ]; then return; fi
   if [ "$checkpoint" = foreign ]; then
     put reason "the replica on $peer_name is new"
   else
     put reason "$me has had no checkpoint since $(cat -- "$volatile/dropped" 2>/dev/null || echo it started)"
   fi
-  checkpoint_time=0 checkpoint_proof=confirmed
   if $resumable; then file_time=$(print_file_time) && write_checkpoint "$file_time" "$now_ms"; fi
 }

@@ -10,10 +10,10 @@ mark_clean_stop() {
   load_identity
   load_state
   find_bricks
-  if $unclean || [ -e "$volatile/suspect" ] || grep -qs . "$cgroups/$group/cgroup.procs"; then return; fi
+  if $unclean || [ -e "$volatile/suspect" ] || [ -e "$volatile/unsynced" ]; then return; fi
+  if grep -qs . "$cgroups/$group/cgroup.procs"; then return; fi
   for path in $bricks; do
-    (! is_served "$volume" "$path" && sync --file-system -- "$path" && overwrite /dev/fd/3 "$replica") \
-      3>"$path/$clean_marker"
+    (! is_served "$volume" "$path" && sync_brick "$path" && overwrite /dev/fd/3 "$replica") 3>"$path/$clean_marker"
   done
 }
 

@@ -51,8 +51,9 @@ has_dirty_entries() {
   return 1
 }
 
-# note_suspicion: the worker and the resource agent write this file if a client has left a change unfinished.
+# note_suspicion: the worker and the resource agent leave a file if a sync has failed, or a change is unfinished.
 note_suspicion() {
+  if [ -e "$volatile/unsynced" ]; then doubt_disk && rm -f -- "$volatile/unsynced"; fi
   if [ "$holder" = both ] && [ -e "$volatile/suspect" ]; then
     unclean=true && save_state && rm -f -- "$volatile/suspect"
   fi
@@ -171,6 +172,7 @@ remove() {
 }
 
 healer='' healer_heals='' job='' job_purpose='' probe='' generation='' known_run=- known_generation=0
+former_replicas='' stored_peer_run=-
 read -r boot </proc/sys/kernel/random/boot_id
 case $#-${1-} in
   8-run) locate "$2" && shift 2 && run_protocol "$@" ;;

@@ -116,7 +116,9 @@ read_client() {
 
 read_names() {
   names=many
-  if [ "$healer_heals" = names ] && ! has_ended "$healer"; then { read -r names <"$volatile/names"; } 2>/dev/null; fi
+  case $healer_heals in
+    names | files) has_ended "$healer" || { read -r names <"$volatile/names"; } 2>/dev/null ;;
+  esac
 }
 
 read_progress() {

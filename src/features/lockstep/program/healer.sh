@@ -1,7 +1,7 @@
 # The process that copies from the current replica to the outdated one.
 #
 # If the marks are not clear, GlusterFS guesses the direction, and can choose the outdated replica. So its own self-heal
-# daemon is off, and this one runs only during a resync. The worker heals names and metadata, and GlusterFS the data.
+# daemon is off, and this one runs only during a resync. The worker heals until the pause, and GlusterFS the rest.
 # shellcheck disable=SC2034,SC2154
 
 # print_healer_graph: prints a volfile for a self-heal daemon. It has no quorum, because with one it would also guess if
@@ -30,7 +30,7 @@ keep_healer() {
   stop_healer || return
   case $heals-$action in
     nothing-* | *-close) return ;;
-    names-*) exec_tasks heal-names & ;;
+    names-* | files-*) exec_tasks "heal,$heals" & ;;
     data-*)
       print_healer_graph >"$volatile/healer.vol" && rm -f -- "$volatile/problem" || return
       glusterfs --no-daemon --volfile="$volatile/healer.vol" --client-pid=-6 --process-name=lockstep-healer \
@@ -38,6 +38,7 @@ keep_healer() {
       ;;
   esac
   healer=$! healer_heals=$heals
+  if [ "$heals" = data ]; then (exec_tasks "follow,$healer" &); fi
 }
 
 # A healer that is killed sends no further request, even if it still waits for a disk.

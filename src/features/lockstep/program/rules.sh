@@ -44,7 +44,7 @@ when() {
 #
 #   asks          whether the peer should yield
 #   gate          whether Pacemaker may place the service here
-#   heals         what the healer copies to the peer: nothing, names or data
+#   heals         what the healer copies to the peer: nothing, names, files (also data, without locks) or data
 #   cleans        whether the action ends `unclean`
 #   compares      which contents `blame` compares: nothing (nor names and metadata), changes (since the checkpoint) or all
 #   resumable     whether a comparison of all contents may make a checkpoint as it goes
@@ -91,6 +91,7 @@ decide() {
   if needs_peer_to_yield; then asks=true; fi
   if may_run_here; then gate=true; fi
   if may_heal naming named closing; then heals=names; fi
+  if may_heal naming && ! has_any_sealed && $detached && $peer_detached; then heals=files; fi
   if may_heal healing; then heals=data; fi
   if starts_first_record || ends_resync; then cleans=true; fi
   if ! $blamed && { $unclean || $peer_unclean; }; then compares=all; fi

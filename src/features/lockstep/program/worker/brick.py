@@ -41,6 +41,8 @@ class Op(IntEnum):
     LINK = 9
     TRUNCATE = 10
     READ = 12
+    WRITE = 13
+    FSYNC = 16
     SETXATTR = 17
     GETXATTR = 18
     REMOVEXATTR = 19
@@ -114,13 +116,13 @@ class Brick:
         self.client = client
         self.connection: Connection | None = None
 
-    def call(self, op: Op, file: UUID, arguments: bytes = b"", new_id: UUID | None = None) -> Reply:
+    def call(self, op: Op, file: UUID, arguments: bytes = b"", new_id: UUID | None = None, data: bytes = b"") -> Reply:
         if not self.connection:
             self.connection = log_in(self.client)
             # A brick that has just started resolves nothing before this.
             self.find(ROOT)
         extra = encode({b"gfid-req": new_id} if new_id else {})
-        reply = self.connection.call(FILES, op, file.bytes + arguments + extra)
+        reply = self.connection.call(FILES, op, file.bytes + arguments + extra + data)
         if op not in (Op.READ, Op.RCHECKSUM):
             decode(reply)
         return reply
@@ -205,6 +207,14 @@ class Brick:
         (length,) = reply.numbers(f">{STATUS_LENGTH}xI")
         decode(reply)
         return reply.take(length)
+
+    def write(self, file: UUID, offset: int, data: bytes) -> None:
+        reply = self.call(Op.WRITE, file, pack(">qQII", ANONYMOUS_DESCRIPTOR, offset, len(data), 0), data=data)
+        if reply.result != len(data):
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+
+    def sync(self, file: UUID) -> None:
+        self.call(Op.FSYNC, file, pack(">qI", ANONYMOUS_DESCRIPTOR, 0))
 
     def truncate(self, file: UUID, size: int) -> None:
         self.call(Op.TRUNCATE, file, pack(">Q", size))

@@ -7,9 +7,7 @@ one that the stale replica lacks is found through its directory.
 from __future__ import annotations
 
 import stat
-from collections import deque
 from collections.abc import Iterable, Iterator
-from concurrent.futures import Future
 from itertools import groupby
 from uuid import UUID
 
@@ -20,8 +18,8 @@ from .marks import Counters
 from .replica import GROUPS, Replica
 from .results import FILE_COST, Progress
 
-# How many groups may wait for the comparison of their contents.
-MOST_WAITING = 32
+# More would take the processors from the service.
+THREADS = 3
 
 
 class Checkpoint:
@@ -48,21 +46,13 @@ def compare(replica: Replica, resync: str, time: str, proof: str) -> None:
     checkpoint = Checkpoint(replica, time, proof)
     costs = (FILE_COST + (0 if checkpoint.covers(it) else it.size) for it in listing.read(replica, file))
     progress = Progress("comparing", sum(costs))
-    waiting: deque[tuple[int, Future[None]]] = deque()
-
-    def finish_oldest() -> None:
-        group, future = waiting.popleft()
-        future.result()
+    groups = groupby(listing.read(replica, file), key=lambda entry: entry.id[0])
+    doubtful = ((group, list(compare_entries(replica, entries, checkpoint, progress))) for group, entries in groups)
+    crew = Crew(replica, THREADS)
+    for (group, _), error in crew.run(lambda own, it: compare_contents(own, it[1], progress), doubtful):
+        if error:
+            raise error
         checkpoint.extend_over(group)
-
-    with Crew(replica) as crew:
-        for group, entries in groupby(listing.read(replica, file), key=lambda entry: entry.id[0]):
-            doubtful = list(compare_entries(replica, entries, checkpoint, progress))
-            waiting.append((group, crew.start(compare_contents, doubtful, progress)))
-            while waiting and (len(waiting) > MOST_WAITING or waiting[0][1].done()):
-                finish_oldest()
-        while waiting:
-            finish_oldest()
 
 
 def compare_entries(

@@ -8,13 +8,15 @@ from .replica import Replica
 from .results import Progress
 
 BLOCK = 1 << 20
+# A copy fills the holes in each block that it writes.
+SPARSE_BLOCK = 1 << 16
 
 
-def blocks(replica: Replica, file: UUID, size: int, progress: Progress) -> Iterator[tuple[int, bytes]]:
+def blocks(replica: Replica, file: UUID, size: int, step: int, progress: Progress) -> Iterator[tuple[int, bytes]]:
     descriptor = os.open(replica.handle(file), os.O_RDONLY | os.O_NOFOLLOW | os.O_NOATIME)
     try:
-        for offset in range(0, size, BLOCK):
-            data = os.pread(descriptor, min(BLOCK, size - offset), offset)
+        for offset in range(0, size, step):
+            data = os.pread(descriptor, min(step, size - offset), offset)
             progress.advance(len(data))
             yield offset, data
     finally:
@@ -23,6 +25,18 @@ def blocks(replica: Replica, file: UUID, size: int, progress: Progress) -> Itera
 
 def are_equal(replica: Replica, file: UUID, size: int, progress: Progress) -> bool:
     try:
-        return all(replica.peer.has_data(file, *block) for block in blocks(replica, file, size, progress))
+        return all(replica.peer.has_data(file, *block) for block in blocks(replica, file, size, BLOCK, progress))
     except OSError:
         return False
+
+
+def copy(replica: Replica, file: UUID, progress: Progress) -> None:
+    """Writes the blocks that differ, and waits for the disk."""
+    status, old_size = os.lstat(replica.handle(file)), replica.peer.get(file).size
+    if status.st_size != old_size:
+        replica.peer.truncate(file, status.st_size)
+    step = SPARSE_BLOCK if status.st_blocks * 512 < status.st_size else BLOCK
+    for offset, data in blocks(replica, file, status.st_size, step, progress):
+        if not (replica.peer.has_data(file, offset, data) if offset < old_size else data == bytes(len(data))):
+            replica.peer.write(file, offset, data)
+    replica.peer.sync(file)

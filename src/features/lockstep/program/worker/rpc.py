@@ -24,7 +24,7 @@ def opaque(data: bytes) -> bytes:
 
 class Reply:
     def __init__(self, data: bytes) -> None:
-        self.data, self.position = data, 0
+        self.data, self.position, self.result = data, 0, 0
 
     def take(self, length: int) -> bytes:
         start = self.position
@@ -70,6 +70,8 @@ def connect(host: str, port: int, family: socket.AddressFamily) -> socket.socket
     for option in (socket.TCP_NODELAY, socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL):
         stream.setsockopt(socket.IPPROTO_TCP, option, 1)
     stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 4000)
+    # The kernel must not go on sending the requests of a process that was killed.
+    stream.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, pack("ii", 1, 0))
     stream.settimeout(120)
     stream.connect((host, port))
     return stream
@@ -106,8 +108,8 @@ class Connection:
             raise LinkError(f"lost the connection to {self.address}: {error}") from error
         if reply.number() != 0 or reply.numbers(">3I") != (0, 0, 0):
             raise LinkError(f"{self.address} has rejected procedure {procedure} of program {program}")
-        result, number = reply.numbers(">ii")
-        if result < 0:
+        reply.result, number = reply.numbers(">ii")
+        if reply.result < 0:
             raise OSError(number, os.strerror(number))
         return reply
 

@@ -7,8 +7,8 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from . import comparison, marks, results, scans, space
-from .names import NameHealer
+from . import comparison, follower, marks, results, scans, space
+from .healer import Healer
 from .replica import Replica
 from .rpc import LinkError
 from .volfile import replica_sets
@@ -21,6 +21,8 @@ MOST_FAILED_PASSES = 5
 
 def sync(replica: Replica) -> None:
     if ctypes.CDLL(None, use_errno=True).syncfs(os.open(replica.root, os.O_RDONLY)) != 0:
+        # The kernel reports a lost write only once.
+        Path("unsynced").touch()
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), replica.root)
 
 
@@ -37,9 +39,10 @@ FOR_EACH_BRICK: dict[str, Callable[..., None]] = {
 }
 
 
-def heal_names(replicas: list[Replica]) -> None:
+def heal(replicas: list[Replica], what: str) -> None:
     """Runs until the daemon ends it, and keeps the fact `names` up to date."""
-    healers, failed_passes = [NameHealer(replica) for replica in replicas], 0
+    progress, failed_passes = results.Progress("copying"), 0
+    healers = [Healer(replica, progress, copies_data=what == "files") for replica in replicas]
     while True:
         busy = [healer for healer in healers if healer.find_work()]
         began = time.monotonic()
@@ -56,15 +59,24 @@ def heal_names(replicas: list[Replica]) -> None:
         time.sleep(0.02 if busy and failed_passes <= MOST_FAILED_PASSES else 0.5)
 
 
+def find_leftovers(replicas: list[Replica]) -> None:
+    if any(map(marks.has_leftovers, replicas)):
+        Path("suspect").touch()
+
+
+FOR_ALL_BRICKS: dict[str, Callable[..., None]] = {
+    "heal": heal,
+    "follow": follower.follow,
+    "find-leftovers": find_leftovers,
+}
+
+
 def main(volfile: str, host: str, *tasks: str) -> None:
     try:
         replicas = [Replica(config) for config in replica_sets(Path(volfile).read_text(), host)]
         for task, *arguments in (task.split(",") for task in tasks):
-            if task == "heal-names":
-                heal_names(replicas)
-            elif task == "find-leftovers":
-                if any(map(marks.has_leftovers, replicas)):
-                    Path("suspect").touch()
+            if task in FOR_ALL_BRICKS:
+                FOR_ALL_BRICKS[task](replicas, *arguments)
             else:
                 for replica in replicas:
                     FOR_EACH_BRICK[task](replica, *arguments)
