@@ -219,7 +219,7 @@ fn each_change_runs_the_command_once_even_after_a_command_that_hangs() {
     bricklayer(0, &["apply", "--yes"]);
     let file = folder.path().join("changes");
     let hang_once = "[ -e hung ] || { touch hung; sleep 600; }";
-    let command = format!("cd {}; cat >> changes; {hang_once}", folder.path().display());
+    let command = format!("cd {} || exit; cat >> changes; {hang_once}", folder.path().display());
     let (_watch, log) = start(folder.path(), &["--on-change", &command]);
     wait_for("the cluster is up to date", || logged(&log));
     bricklayer(0, &["simulate", "cut", "node01"]);

@@ -6,8 +6,8 @@ use crate::model::{Blocked, Cause, Condition, Next, Risk, Rotation, Step, Subjec
 use crate::observed::PlanContext;
 use crate::plan::corosync::rotation;
 use crate::plan::planner::Assessment;
-pub(crate) use crate::plan::requests::needs::Need;
-pub(crate) use crate::plan::requests::request::{RequestPlanner, unknown};
+use crate::plan::requests::needs::Need;
+use crate::plan::requests::request::{RequestPlanner, unknown};
 
 pub(super) struct RotateKeys(pub(super) Rotation);
 

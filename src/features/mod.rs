@@ -14,7 +14,7 @@ pub(crate) mod key_rotation;
 pub(crate) mod lockstep;
 pub mod migration;
 mod ocf_parameters;
-mod other_databases;
+pub(crate) mod other_databases;
 mod pool_upgrade;
 pub mod postgresql;
 pub(crate) mod power;

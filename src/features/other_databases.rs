@@ -9,6 +9,9 @@ use crate::model::{BackupName, Findings, SpecPath};
 use crate::observed::PlanContext;
 use crate::report::roles::Notices;
 
+/// Every command prints these warnings, because an ordinary one can do the harm.
+pub(crate) const WARNINGS: [&str; 2] = ["undeclared-database", "live-database-files"];
+
 /// The names of their resource agents, units and init scripts, without a version or an instance.
 const WELL_KNOWN: &str = "cassandra clickhouse couchdb db2 elasticsearch etcd firebird galera ids influxdb mariadb mariadbd \
                           mongod mongodb mssql mysql mysqld neo4j opensearch oracle pgsql pgsqlms postgresql redis \

@@ -96,11 +96,16 @@ fn heal_volume(spec: &Spec, name: &VolumeName, volume: &Volume) -> Chapter {
     let says = "The same without glusterd: a brick has one file here for each entry that is stale on another replica.";
     steps.push(step(says, "each node with a brick", lists));
     if spec.services.values().any(Service::has_database) {
+        let mut commands = age_commands(spec, name, volume);
+        if commands.is_empty() {
+            let newest = |path| format!("find {path}/* -type f -printf '%T+ %p\\n' | sort | tail");
+            commands.extend(volume.bricks.iter().map(|brick| newest(&brick.path)));
+        }
         steps.push(step(
             "Never resolve the split-brain of a database file by file: keep one whole replica. Compare how recent the \
              replicas are, then remove the other one as described below.",
             "each node with a brick",
-            age_commands(spec, name, volume),
+            commands,
         ));
     }
     Chapter { title: format!("Volume {name} is not healed"), steps }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use super::secret_checks;
 use crate::cli::{CliError, Exit};
 use crate::desired::Spec;
+use crate::features::other_databases;
 use crate::model::{ClusterName, Located, Next, Severity, Source, SpecArguments, shell_word};
 use crate::run::cluster::Cluster;
 use crate::spec::{self, Listing, LoadedSpec};
@@ -68,7 +69,7 @@ pub fn refuse_duplicate(
     })
 }
 
-/// Reads the spec in `file`. Errors in it are printed in full. Warnings are only counted, and `validate` prints them.
+/// Reads the spec in `file`. Errors in it are printed in full. Most warnings are only counted; `validate` prints them.
 pub fn read(ui: &mut Ui, file: &Path) -> Result<Spec, CliError> {
     accept(ui, file, spec::load(file)?)
 }
@@ -92,6 +93,9 @@ fn accept(ui: &mut Ui, file: &Path, loaded: LoadedSpec) -> Result<Spec, CliError
         show_errors(ui, &source, findings);
         return Err(CliError::new(format!("{name} is invalid, so nothing was run")));
     };
+    for Located { finding, .. } in findings.iter().filter(|it| other_databases::WARNINGS.contains(&it.finding.code)) {
+        ui.warning(&finding.message);
+    }
     if open_warnings > 0 {
         let warnings = count(open_warnings, "warning");
         let hint = format!("run {} to see details", SpecArguments::of(file, None).suggest(Next::Validate));

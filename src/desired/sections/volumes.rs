@@ -100,7 +100,7 @@ pub struct Volume {
     /// bricklayer sets the options for quorum and self-heal, and a long `network.ping-timeout` unless you set one.
     /// Turning it on restarts nothing. Turning it off restarts the service once, and needs `--allow disruptive`.
     ///
-    /// By default, each volume that meets these requirements runs in lockstep, unless bricklayer has adopted it or its
+    /// By default, each volume that is suitable for it runs in lockstep, unless bricklayer has adopted it or its
     /// service, or the service may run on a node without a brick. In these cases, write `true`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lockstep: Option<bool>,

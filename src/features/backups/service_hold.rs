@@ -14,9 +14,9 @@ use crate::plan::requests::service;
 use crate::tools::pacemaker::{self, DATABASE, Hold, HoldReason};
 use crate::tools::xml::Element;
 
-pub(crate) use crate::plan::pacemaker::context::RunningCluster;
-pub(crate) use crate::plan::pacemaker::stages::Stage;
-pub(crate) use crate::plan::pacemaker::starts;
+use crate::plan::pacemaker::context::RunningCluster;
+use crate::plan::pacemaker::stages::Stage;
+use crate::plan::pacemaker::starts;
 
 pub(crate) struct ServiceHold<'a> {
     pub(crate) cx: &'a PlanContext<'a>,

@@ -10,7 +10,7 @@ use crate::model::{
     SubjectState, Verb, VolumeName,
 };
 use crate::observed::gluster::GlusterState;
-pub(crate) use crate::plan::pacemaker::context::RunningCluster;
+use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::requests::confirm_off;
 use crate::plan::requests::recover::serves_only_part;
 use crate::plan::roles::RecoverySteps;

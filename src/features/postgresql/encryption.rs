@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::desired::resources::postgresql::Postgresql;
 use crate::features::tls::database::{DatabaseTls, is_wanted};
-pub(crate) use crate::features::tls::report::Purpose;
+use crate::features::tls::report::Purpose;
 use crate::features::tls::steps;
 use crate::model::{Condition, NodeName};
 use crate::observed::PlanContext;

@@ -10,8 +10,8 @@ use crate::features::addresses::state::StoredAddresses;
 use crate::model::{Blocked, Cause, Condition, Difference, Next, Step, SubjectState, Verb};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
-pub(crate) use crate::plan::requests::needs::Need;
-pub(crate) use crate::plan::requests::request::RequestPlanner;
+use crate::plan::requests::needs::Need;
+use crate::plan::requests::request::RequestPlanner;
 use crate::tools::power;
 
 const STOP: StopCluster = StopCluster { degraded: false };

@@ -44,8 +44,11 @@ done <"$folder/backup.settings"
 
 # The programs read only these files, which `configure` replaces after it has tried the new ones.
 live=$folder/live
-config=$live/pgbackrest.conf owner=postgres
-if [ "$kind" = files ]; then config=$live/restic.env owner=root; fi
+case $kind in
+  database) config=$live/pgbackrest.conf owner=postgres ;;
+  files) config=$live/restic.env owner=root ;;
+  *) fail "backup $name has the unknown kind '$kind'" ;;
+esac
 scratch=$scratch/bricklayer/$name
 staging=$root/.bricklayer-restore
 
