@@ -57,6 +57,10 @@ impl State {
         }
     }
 
+    pub fn writes_to_both(&self) -> bool {
+        !self.client.paused && SIDES.iter().all(|&brick| self.takes_writes(brick))
+    }
+
     /// Whether the client can read the file from this brick. It finds a missing file on the other brick.
     pub fn reads_from(&self, brick: Side) -> bool {
         let other = &self[brick.other()].replica;
@@ -102,12 +106,20 @@ pub fn events(next: &mut Successors<'_>) {
     if state.client.phase != Phase::Mounted {
         return;
     }
+    if state.contents.is_some() && state.writes_to_both() {
+        // This is the moment of the post-op. Until then, the file is dirty.
+        next.add(Event::WritesWithoutSync, node, |state| {
+            for brick in SIDES {
+                state.track(|contents| contents.write(brick));
+            }
+        });
+    }
     for brick in SIDES {
         connection_events(next, node, brick);
         if state.client.post_op == Some(brick) && state.link(brick) == Link::Ok && !state.hangs() {
             next.add(Event::PostOp, brick, State::run_post_op);
         }
-        // A write that both bricks take leaves nothing behind.
+        // A write that both bricks take leaves no mark.
         if !state.client.paused && state.takes_writes(brick) && !state.takes_writes(brick.other()) {
             write_events(next, brick);
         }
@@ -160,6 +172,7 @@ fn write_events(next: &mut Successors<'_>, brick: Side) {
         // It is not acknowledged. Its pre-op has reached both bricks, or the client would not have sent it.
         next.add(Event::WritesToOneBrick, brick, |state| {
             (state[brick].replica.dirty, state[other].replica.dirty) = (true, true);
+            state.track(|contents| contents.write_only(brick));
             state.client.post_op = Some(brick);
         });
     }

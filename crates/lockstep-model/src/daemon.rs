@@ -1,8 +1,9 @@
 //! The daemon's actions, as sequences of operations. This mirrors `actions.sh`.
 
+use crate::contents::compare;
 use crate::event::{Event, Successors};
 use crate::faults::cut_power;
-use crate::rules::Decision;
+use crate::rules::{Compares, Decision};
 use crate::state::{Brick, Firewall, Holder, Mode, Phase, Record, Resync, Side, State, Switch, View};
 
 /// The smallest parts of actions. A test can leave one out.
@@ -36,7 +37,8 @@ pub enum Operation {
     Disconnect,
     ClearDirty,
     ClearBlame,
-    BlameAll,
+    Compare,
+    StopHealer,
     BlameDirty,
     SyncBrick,
     ReachCleared,
@@ -70,8 +72,8 @@ const ACTIONS: [(&str, &[Operation]); 24] = {
         ("resume", &[RunTogether]),
         ("disconnect", &[Disconnect]),
         ("clear", &[ClearDirty, ClearBlame, SyncBrick, ReachCleared]),
-        ("blame", &[BlameAll, BlameDirty, ReachNaming]),
-        ("named", &[SyncBrick, ReachNamed]),
+        ("blame", &[Compare, BlameDirty, ReachNaming]),
+        ("named", &[SyncBrick, StopHealer, ReachNamed]),
         ("close", &[BlameDirty, ReachClosing]),
         ("heal", &[SyncBrick, ReachHealing]),
         ("healed", &[ReachHealed]),
@@ -133,7 +135,11 @@ pub fn act(next: &mut Successors<'_>, side: Side, decision: Decision, omission: 
 
 /// The daemon restarts at once, because a daemon that stays dead is a slow one.
 pub fn crash(next: &mut Successors<'_>, side: Side, decision: Decision, omission: Omission) {
-    let stop = |state: &mut State| (state[side].pending, state[side].copying_from) = (None, None);
+    let stop = |state: &mut State| {
+        state[side].pending = None;
+        state[side].stop_healer();
+        state.forget_announcement(side);
+    };
     next.add(Event::DaemonCrashes, side, stop);
     let Some(action) = decision.action.filter(|_| next.from[side].pending.is_none()) else { return };
     let operations = ACTIONS[usize::from(action.0)].1;
@@ -173,7 +179,14 @@ fn perform(state: &mut State, side: Side, operation: Operation, decision: Decisi
         Operation::RecordBoth => write_record(state, side, epoch + 1, Holder::Both),
         Operation::RecordFirst => write_record(state, side, peers.epoch + 1, Holder::Both),
         Operation::ClearDirty => node.replica.dirty &= !decision.clears_dirty,
-        Operation::BlameAll if !decision.compares_all => {}
+        Operation::ClearBlame => {
+            node.replica.blames_on_disk |= node.replica.blames_data;
+            (node.replica.blames_data, node.replica.blames_names) = (false, false);
+        }
+        Operation::Compare => return decision.compares == Compares::Nothing || compare(state, side, decision),
+        Operation::BlameDirty => node.replica.blames_data |= node.replica.dirty,
+        Operation::SyncBrick => state.sync_brick(side),
+        Operation::StopHealer => node.stop_healer(),
         Operation::Promise => node.sealed = true,
         Operation::ReachCleared if node.step != Resync::Start => {}
         Operation::ReachCleared => node.step = Resync::Cleared,
@@ -183,9 +196,6 @@ fn perform(state: &mut State, side: Side, operation: Operation, decision: Decisi
         Operation::ReachHealing => node.step = Resync::Healing,
         Operation::ReachHealed => (node.step, node.copying_from) = (Resync::Healed, None),
         Operation::ReachSynced => node.step = Resync::Synced,
-        Operation::ClearBlame | Operation::BlameAll | Operation::BlameDirty | Operation::SyncBrick => {
-            change_brick(state, side, operation);
-        }
         _ => return control_client(state, side, operation),
     }
     true
@@ -202,20 +212,6 @@ fn write_record(state: &mut State, side: Side, epoch: u8, holder: Holder) {
     let node = &mut state[side];
     node.record = Record { epoch, holder };
     node.sealed = false;
-}
-
-fn change_brick(state: &mut State, side: Side, operation: Operation) {
-    let node = &mut state[side];
-    let replica = &mut node.replica;
-    match operation {
-        Operation::ClearBlame => {
-            replica.blames_on_disk |= replica.blames_data;
-            (replica.blames_data, replica.blames_names) = (false, false);
-        }
-        Operation::BlameAll => (replica.blames_names, replica.blames_data, node.has_blamed) = (true, true, true),
-        Operation::BlameDirty => replica.blames_data |= replica.dirty,
-        _ => (replica.blames_on_disk, replica.unsynced_name) = (replica.blames_data, false),
-    }
 }
 
 fn control_client(state: &mut State, side: Side, operation: Operation) -> bool {

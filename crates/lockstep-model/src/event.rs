@@ -2,7 +2,7 @@
 
 use crate::state::{Side, State};
 
-/// The paragraphs are the classes, in the order of [`Class`].
+/// The paragraphs are the classes, in the order of `Class`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     DaemonActs,
@@ -18,12 +18,18 @@ pub enum Event {
     HealsNames,
     HealsData,
     GlusterdRestarts,
+    ProposesCheckpoint,
+    ConfirmsCheckpoint,
+    AcceptsCheckpoint,
+    WithdrawsProposal,
+    WatchesClock,
 
     PauseExpires,
 
     Writes,
     CreatesFile,
     WritesToOneBrick,
+    WritesWithoutSync,
 
     ServiceStartsOnStaleGate,
     ServiceStops,
@@ -52,6 +58,9 @@ pub enum Event {
     CorosyncDies,
     PacemakerShutsDown,
     FencesPeerWithThirdVote,
+    Reboots,
+    ClockIsSet,
+    DiskLosesCache,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -13,6 +13,13 @@ enum Names {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Checkpoint {
+    None,
+    Common,
+    Foreign,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Facts {
     side: Side,
     own: Report,
@@ -24,6 +31,8 @@ pub struct Facts {
     links: [Link; 2],
     overdue: bool,
     blamed: bool,
+    checkpoint: Checkpoint,
+    steady: bool,
     ignored: bool,
     view: View,
     greeted: bool,
@@ -51,6 +60,12 @@ impl Facts {
             links: links(state, side),
             overdue: node.overdue,
             blamed: node.has_blamed,
+            checkpoint: match state.keeper(side).and_then(|keeper| keeper.checkpoint) {
+                None => Checkpoint::None,
+                Some(checkpoint) if checkpoint.foreign || node.view != View::Member => Checkpoint::Foreign,
+                Some(_) => Checkpoint::Common,
+            },
+            steady: state.keeper(side).is_none_or(|keeper| keeper.steady),
             ignored: state[side.other()].daemon_hangs,
             view: if node.view == View::Unseen { View::Unknown } else { node.view },
             greeted: node.greeted && node.view == View::Member,
@@ -76,7 +91,7 @@ impl Facts {
                 current(report)
             )
         };
-        let others: [(&str, &dyn Debug); 16] = [
+        let others: [(&str, &dyn Debug); 18] = [
             ("first", &(self.side == Side::A)),
             ("trusted", &self.trusted),
             ("blames", &self.blames),
@@ -87,6 +102,8 @@ impl Facts {
             ("peer_link", &self.links[1]),
             ("overdue", &self.overdue),
             ("blamed", &self.blamed),
+            ("checkpoint", &self.checkpoint),
+            ("steady", &self.steady),
             ("ignored", &self.ignored),
             ("cooling", &false),
             ("peer", &self.view),

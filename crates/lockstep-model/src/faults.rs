@@ -1,6 +1,7 @@
 //! The faults, and their repairs.
 
 use crate::client::{Link, Outcome};
+use crate::contents::Safeguard;
 use crate::event::{Event, Successors};
 use crate::pacemaker::fence;
 use crate::state::{Brick, Client, Holder, Life, Mode, Node, Phase, Record, Replica, SIDES, Side, State, View};
@@ -10,19 +11,30 @@ pub fn cut_power(state: &mut State, side: Side, loses_cache: bool) {
     if state[side].life == Life::Off {
         return;
     }
-    let Node { mut replica, record, restored, .. } = state[side];
     if loses_cache {
-        (replica.dirty, replica.blames_names, replica.blames_data) = (false, false, replica.blames_on_disk);
-        replica.missing |= replica.unsynced_name;
-        replica.stale |= replica.unsynced_name;
+        lose_cache(state, side);
     }
-    (replica.blames_on_disk, replica.unsynced_name) = (replica.blames_data, false);
+    state.sync_brick(side);
+    state.forget_announcement(side);
+    if state.has(Safeguard::DropCheckpointAtBoot) {
+        state.drop_checkpoint(side);
+    }
+    let Node { replica, record, restored, .. } = state[side];
+    let unclean = state.contents.is_none_or(|contents| !contents.markers[side as usize]);
     state.end_run(side);
-    state[side] = Node { replica, record, restored, unclean: true, ..Node::default() };
+    state[side] = Node { restored, replica, record, unclean, ..Node::default() };
     if state.client.node == Some(side) {
         state.client = Client::default();
     }
     state.break_connection(side);
+}
+
+fn lose_cache(state: &mut State, side: Side) {
+    let replica = &mut state[side].replica;
+    (replica.dirty, replica.blames_names, replica.blames_data) = (false, false, replica.blames_on_disk);
+    replica.missing |= replica.unsynced_name;
+    replica.stale |= replica.unsynced_name;
+    state.track(|contents| contents.lose_cache(side));
 }
 
 pub fn faults(next: &mut Successors<'_>) {
@@ -31,6 +43,9 @@ pub fn faults(next: &mut Successors<'_>) {
         if state[side].life != Life::Off {
             node_faults(next, side);
             brick_faults(next, side);
+            if state.contents.is_some() {
+                content_faults(next, side);
+            }
         }
         snapshots(next, side);
         if may_replace(state, side) {
@@ -57,6 +72,7 @@ fn node_faults(next: &mut Successors<'_>, side: Side) {
         // A write was under way.
         next.add(Event::LosesPower, side, |state| {
             state[side.other()].replica.dirty = true;
+            state.track(|contents| contents.write_only(side));
             cut_power(state, side, true);
         });
     }
@@ -100,6 +116,52 @@ fn brick_faults(next: &mut Successors<'_>, side: Side) {
     }
 }
 
+fn content_faults(next: &mut Successors<'_>, side: Side) {
+    let state = next.from;
+    if state.client.node != Some(side) || !state.hangs() {
+        next.add(Event::Reboots, side, |state| shut_down(state, side));
+    }
+    if state.keeper(side).is_some() {
+        next.add(Event::ClockIsSet, side, |state| state.track(|contents| contents.keeper.set_clock_back()));
+    }
+    next.add(Event::DiskLosesCache, side, |state| {
+        lose_cache(state, side);
+        state.sync_brick(side);
+        state[side].brick = Brick::Down;
+        state.break_connection(side);
+        doubt_disk(state, side);
+    });
+}
+
+fn doubt_disk(state: &mut State, side: Side) {
+    let life = state[side].life;
+    state.end_run(side);
+    (state[side].life, state[side].unclean, state[side].has_blamed) = (life, true, false);
+    if state.has(Safeguard::DropCheckpointWithDisk) {
+        state.drop_checkpoint(side);
+    }
+}
+
+/// Mirrors `mark_clean_stop`. The power can fail before the bricks are unmounted.
+fn shut_down(state: &mut State, side: Side) {
+    if state.client.node == Some(side) {
+        state.run_post_op();
+    }
+    if state.is_one_cluster() {
+        state[side.other()].lose_sight(View::Off);
+    }
+    let is_marked = !state[side].unclean || !state.has(Safeguard::MarkOnlyIfClean);
+    state.track(|contents| contents.markers[side as usize] = is_marked);
+    cut_power(state, side, !(is_marked && state.has(Safeguard::SyncBeforeMarker)));
+}
+
+fn boot(state: &mut State, side: Side) {
+    state[side].life = Life::Up;
+    if state.has(Safeguard::RemoveMarker) {
+        state.track(|contents| contents.markers[side as usize] = false);
+    }
+}
+
 /// A node that is off goes back to a time when both replicas were current, in this epoch or an earlier one. The other
 /// replica is current, and no client is connected to the restored one.
 fn snapshots(next: &mut Successors<'_>, side: Side) {
@@ -138,7 +200,7 @@ pub fn repairs(next: &mut Successors<'_>) {
     let state = next.from;
     for side in SIDES {
         match state[side].life {
-            Life::Off => next.add(Event::Boots, side, |state| state[side].life = Life::Up),
+            Life::Off => next.add(Event::Boots, side, |state| boot(state, side)),
             Life::WithoutPacemaker => next.add(Event::PacemakerStarts, side, |state| state[side].life = Life::Up),
             Life::Up => {}
         }

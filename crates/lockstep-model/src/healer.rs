@@ -1,13 +1,14 @@
-//! The healer. For data, it is GlusterFS's self-heal, which follows the marks on the bricks and ignores the record.
+//! The healer. After the pause, it is GlusterFS's self-heal, which follows the marks and ignores the record.
 
 use crate::event::{Event, Successors};
-use crate::rules::Decision;
-use crate::state::{Brick, SIDES, Side};
+use crate::rules::{Decision, Heals};
+use crate::state::{Brick, SIDES, Side, UnlockedCopy};
 
 /// The healer of a node works through the indices of that node's brick.
 pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
     let state = next.from;
-    let runs = decision.heals_names || decision.heals_data || state[side].copying_from.is_some();
+    let runs =
+        decision.heals != Heals::Nothing || state[side].unlocked_copy.is_some() || state[side].copying_from.is_some();
     if !runs || !SIDES.iter().all(|&brick| state.reaches(side, brick)) || state[side.other()].brick == Brick::Full {
         return;
     }
@@ -16,7 +17,12 @@ pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
     }
     if let Some(source) = state[side].copying_from {
         finish_copy(next, side, source);
-    } else if decision.heals_data {
+    } else if let Some(copy) = state[side].unlocked_copy {
+        finish_unlocked_copy(next, side, copy);
+    } else if decision.heals == Heals::Files && state[side].replica.blames_data && !state[side.other()].replica.missing
+    {
+        begin_unlocked_copy(next, side);
+    } else if decision.heals == Heals::Data {
         begin_copy(next, side);
     }
 }
@@ -33,9 +39,32 @@ fn heal_names(next: &mut Successors<'_>, side: Side) {
     });
 }
 
+/// In the largest searches, which do not track contents, the copy takes one transition.
+fn begin_unlocked_copy(next: &mut Successors<'_>, side: Side) {
+    let copy = if next.from.writes_to_both() { UnlockedCopy::Overtaken } else { UnlockedCopy::Running };
+    if next.from.contents.is_some() {
+        next.add(Event::HealsData, side, |state| state[side].unlocked_copy = Some(copy));
+    } else {
+        finish_unlocked_copy(next, side, copy);
+    }
+}
+
+/// The healer subtracts only the blame that it has read. So a write to its own brick alone keeps its mark, as if it
+/// came after the copy. A write to both bricks has no mark, and the copy overwrites it.
+fn finish_unlocked_copy(next: &mut Successors<'_>, side: Side, copy: UnlockedCopy) {
+    next.add(Event::HealsData, side, |state| {
+        state[side].unlocked_copy = None;
+        if !state[side.other()].replica.missing {
+            state[side].replica.blames_data = false;
+            state[side.other()].replica.stale = state[side].replica.stale || copy == UnlockedCopy::Overtaken;
+            state.track(|contents| contents.heal(side.other()));
+        }
+    });
+}
+
 fn begin_copy(next: &mut Successors<'_>, side: Side) {
     let state = next.from;
-    let is_listed = state[side].replica.blames_data || state[side].replica.dirty;
+    let is_listed = state[side].replica.has_data_mark();
     // The client holds the file's lock until its post-op.
     if !is_listed || state.client.post_op.is_some() || SIDES.iter().any(|&brick| state[brick].replica.missing) {
         return;
@@ -57,5 +86,6 @@ fn finish_copy(next: &mut Successors<'_>, side: Side, source: Side) {
         let stale = from.stale;
         let to = &mut state[source.other()].replica;
         (to.dirty, to.stale) = (false, stale);
+        state.track(|contents| contents.heal(source.other()));
     });
 }

@@ -1,16 +1,20 @@
 //! The model check of the lockstep protocol (docs/lockstep.md).
 //!
 //! It visits every state that two nodes can reach. It does not restate the rules: it runs the shipped `rules.sh` in a
-//! shell. It does restate the facts (`facts.rs`) and the actions (`daemon.rs`), so change them together with their
-//! scripts. The search is its own, because liveness under fairness needs the cycles of the graph.
+//! shell. It does restate the facts (`facts.rs`), the actions (`daemon.rs`) and the checkpoints (`checkpoint.rs`,
+//! `contents.rs`), so change them together with their scripts. The search is its own, because liveness under fairness
+//! needs the cycles of the graph.
 //!
 //! # What it checks
 //!
 //! - **Safety.** Every replica that counts as current has every acknowledged write. The client reads no stale data.
+//!   Two replicas that count as current and clean are equal.
 //! - **Recovery.** Once the faults are repaired, every fair execution ends with a writing service and two current
-//!   replicas. There is no deadlock and no livelock.
+//!   replicas, and with a checkpoint. There is no deadlock and no livelock.
 //! - **Failover.** Without any repair, the service writes again if a node can prove that its working brick is current.
 //! - **Availability.** After a common single fault, and during its resync, no request of the client fails.
+//! - **Cost.** No full comparison follows clean reboots, or a power cut if the service goes on with the survivor's
+//!   checkpoint. An interrupted comparison continues.
 //!
 //! [`Scenario`] lists the searches.
 //!
@@ -27,6 +31,15 @@
 //! - One file, which has or lacks an acknowledged write, and its name. A power cut keeps all marks and healed names, or
 //!   loses all that are not synced.
 //! - GlusterFS's quorum, its delayed post-op, its choice of a brick for reads, and its choice of a source for a heal.
+//! - The healer's copy without locks, which overwrites a concurrent write to both bricks.
+//!
+//! Separate scenarios add these, with one fault of any kind, or with three losses and fewer races:
+//!
+//! - Writes that are not synced, so that a power cut leaves different replicas and no mark.
+//! - The proposal, confirmation and acceptance of a checkpoint, and the checkpoint that a full comparison makes.
+//! - The order of the file's ctime and these times. A power cut can undo a new ctime.
+//! - A clock that is set back, a clean reboot with its marker, and a file system that loses its unsynced state while
+//!   its node keeps running.
 //!
 //! # What it assumes or leaves out
 //!
@@ -40,16 +53,20 @@
 //! - Directory listings, deletions, renames, metadata, locks, and heals by the client. Several files or replica sets.
 //!   The witness in tests/lab covers names and metadata on real daemons.
 //! - The peer has seen a later generation than that of a snapshot. Marks that `clear` hands to the current replica.
-//! - A file system that loses its unsynced state while its node keeps running.
 //! - The brick from which a client that has been alone prefers to read.
-//! - Writes that were never acknowledged leave marks, but have no content. If both nodes lose these marks, the replicas
-//!   can differ in such a write.
+//! - Only one node of an execution keeps checkpoints. A confirmation matches only its own proposal. The daemon notices
+//!   every step of the clock, and every file system that fails.
+//! - A comparison reads the marks, the ctime and the data at one moment. It makes a checkpoint whenever the rules allow
+//!   that, although the daemon tries only once in a resync. Writes that are not synced before the first record.
+//! - A clean stop ends the client and the brick before it writes the marker. A stopped healer has no request under way.
 //! - The loss of the only current replica (`current` is never `lost`), `service recover`, and a client that was mounted
 //!   before the protocol was installed.
 
 #![expect(clippy::struct_excessive_bools, reason = "a state consists of independent flags")]
 
+mod checkpoint;
 mod client;
+mod contents;
 mod daemon;
 mod event;
 mod facts;
@@ -66,7 +83,9 @@ mod search;
 mod state;
 mod trace;
 
+pub use contents::Safeguard;
 pub use daemon::Operation;
+pub use event::Event;
 pub use model::Model;
 pub use rules::RULES;
 pub use scenario::Scenario;

@@ -28,6 +28,11 @@ impl State {
         let node = &mut self[side];
         (node.life, node.record, node.sealed, node.unclean, node.restored) =
             (life, Record::default(), false, true, false);
+        self.drop_checkpoint(side);
+        self.track(|contents| contents.markers[side as usize] = false);
+        if let Some(keeper) = self.keeper_mut(side.other()) {
+            keeper.peer_is_renewed = true;
+        }
     }
 }
 
@@ -60,6 +65,9 @@ pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
 fn deliver(state: &mut State, sender: Side, report: Report) {
     if state[sender].view != View::Member {
         state[sender].view = View::Unknown;
+    }
+    if let Some(keeper) = state.keeper_mut(sender.other()) {
+        keeper.read_report();
     }
     let receiver = &mut state[sender.other()];
     if !receiver.report_is_of_this_run {

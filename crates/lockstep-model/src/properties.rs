@@ -13,6 +13,10 @@ pub fn broken_promise(state: &State) -> Option<&'static str> {
         Some("a replica that counts as current lacks an acknowledged write")
     } else if lacking.any(|side| state.reads_from(side)) {
         Some("the client can read stale data")
+    } else if state.contents.is_some_and(|contents| contents.differ)
+        && SIDES.iter().all(|&side| counts_as_clean(state, side))
+    {
+        Some("two replicas that count as current and clean differ")
     } else {
         None
     }
@@ -31,11 +35,17 @@ fn counts_as_current(state: &State, side: Side) -> bool {
     (acts_on_own && node.record.includes(side)) || (is_named_by_peer && peer.record.includes(side))
 }
 
+/// Whether nothing on this node calls for a resync.
+fn counts_as_clean(state: &State, side: Side) -> bool {
+    let node = &state[side];
+    node.record.holder == Holder::Both && !node.restored && !node.unclean && !node.replica.has_data_mark()
+}
+
 pub fn is_writing(state: &State) -> bool {
     state.write_outcome() == Outcome::Acknowledged
 }
 
-/// The service writes to both replicas, and nothing is left to heal.
+/// The service writes to both replicas, nothing is left to heal, and there is a checkpoint.
 pub fn is_healthy(state: &State) -> bool {
     let is_clean = |side| {
         let node = &state[side];
@@ -43,7 +53,8 @@ pub fn is_healthy(state: &State) -> bool {
         let is_current = node.trusted && node.record.holder == Holder::Both;
         is_current && is_healed && node.mode == Mode::Together && !own_report(state, side).unclean
     };
-    is_writing(state) && !state.client.count_one && SIDES.into_iter().all(is_clean)
+    let has_checkpoint = state.contents.is_none_or(|contents| contents.keeper.has_usable_checkpoint());
+    is_writing(state) && has_checkpoint && !state.client.count_one && SIDES.into_iter().all(is_clean)
 }
 
 /// Whether a node has quorum and a working brick, and can prove that its replica is current.

@@ -12,16 +12,34 @@ use crate::state::{Side, State};
 /// The text of `rules.sh`.
 pub const RULES: &str = include_str!("../../../src/features/lockstep/program/rules.sh");
 
+const RESULTS: &str = "$action $heals $compares $asks $gate $cleans $resumable $checkpoints $clears_dirty";
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Compares {
+    Nothing,
+    Changes,
+    All,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Heals {
+    Nothing,
+    Names,
+    Files,
+    Data,
+}
+
 /// The results of `decide` in the script.
 #[derive(Clone, Copy)]
 pub struct Decision {
     pub action: Option<Action>,
     pub asks: bool,
     pub gate: bool,
-    pub heals_names: bool,
-    pub heals_data: bool,
+    pub heals: Heals,
     pub cleans: bool,
-    pub compares_all: bool,
+    pub compares: Compares,
+    pub resumable: bool,
+    pub checkpoints: bool,
     pub clears_dirty: bool,
 }
 
@@ -48,9 +66,7 @@ impl Rules {
             return *decision;
         }
         let assignments = facts.assignments();
-        self.send(&format!(
-            "{assignments}; decide 2>&1; echo \"$action $heals $asks $gate $cleans $compares_all $clears_dirty\"\n"
-        ));
+        self.send(&format!("{assignments}; decide 2>&1; echo \"{RESULTS}\"\n"));
         let mut answer = String::new();
         self.answers.read_line(&mut answer).expect("sh answers");
         let decision = parse(&answer).unwrap_or_else(|| panic!("the rules printed {answer:?} for {assignments}"));
@@ -71,10 +87,24 @@ impl Drop for Rules {
 }
 
 fn parse(answer: &str) -> Option<Decision> {
-    let [action, heals, ref flags @ ..] = answer.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+    let [action, heals, compares, ref flags @ ..] = answer.split_whitespace().collect::<Vec<_>>()[..] else {
+        return None;
+    };
     let flags: Vec<bool> = flags.iter().map(|flag| flag.parse().ok()).collect::<Option<_>>()?;
-    let [asks, gate, cleans, compares_all, clears_dirty] = flags[..] else { return None };
-    let (heals_names, heals_data) = (heals == "names", heals == "data");
+    let [asks, gate, cleans, resumable, checkpoints, clears_dirty] = flags[..] else { return None };
+    let heals = match heals {
+        "nothing" => Heals::Nothing,
+        "names" => Heals::Names,
+        "files" => Heals::Files,
+        "data" => Heals::Data,
+        _ => return None,
+    };
+    let compares = match compares {
+        "nothing" => Compares::Nothing,
+        "changes" => Compares::Changes,
+        "all" => Compares::All,
+        _ => return None,
+    };
     let action = if action == "wait" { None } else { Some(Action::named(action)?) };
-    Some(Decision { action, asks, gate, heals_names, heals_data, cleans, compares_all, clears_dirty })
+    Some(Decision { action, asks, gate, heals, cleans, compares, resumable, checkpoints, clears_dirty })
 }

@@ -1,6 +1,8 @@
 //! The scenarios: where a search starts, which events it allows, and what it demands beyond the promise.
 
+use crate::checkpoint::Keeper;
 use crate::client::Outcome;
+use crate::contents::{Contents, Safeguard};
 use crate::event::{Class, Event, Transition};
 use crate::properties::has_survivor;
 use crate::state::{Phase, SIDES, Side, State};
@@ -21,18 +23,30 @@ pub enum Scenario {
     PendingHeal,
     /// The standby's daemon hangs or cannot store its record, and then its link or its brick fails.
     HungDaemon,
+    /// Like `Faults`, with data that is not synced, checkpoints, clock steps and clean reboots.
+    Checkpoints(u8),
+    /// Like `Checkpoints`, but only with these kinds of faults, and with fewer races.
+    Series(u8, &'static [Event]),
+    /// A node loses power while its peer has a checkpoint. The service runs on the peer. No full comparison
+    /// may follow.
+    PowerCut,
+    /// Up to two clean reboots, also of both nodes at once. No full comparison may follow.
+    Reboots,
+    /// The standby loses power twice, also before the first checkpoint. Only one full comparison may read the file.
+    InterruptedComparison,
 }
 
 impl Scenario {
     pub(crate) fn faults(self) -> u8 {
         match self {
-            Self::Faults(count) | Self::Restless(count) => count,
-            Self::Failover | Self::Session | Self::HungDaemon => 1,
+            Self::Faults(count) | Self::Restless(count) | Self::Checkpoints(count) | Self::Series(count, _) => count,
+            Self::Failover | Self::Session | Self::HungDaemon | Self::PowerCut => 1,
+            Self::Reboots | Self::InterruptedComparison => 2,
             Self::Takeover | Self::PendingHeal => 0,
         }
     }
 
-    pub(crate) fn initial_states(self) -> Vec<State> {
+    pub(crate) fn initial_states(self, omitted: Option<Safeguard>) -> Vec<State> {
         let with_pending_heal = |source: Side| {
             let mut state = State::first_start();
             (state[source].replica.blames_data, state[source.other()].replica.stale) = (true, true);
@@ -45,6 +59,14 @@ impl Scenario {
             state[active.other()].daemon_hangs = true;
             state
         };
+        let with_contents = |comparisons_left| {
+            let contents = SIDES.map(|keeper| Some(Contents::new(keeper, comparisons_left, omitted)));
+            SIDES
+                .into_iter()
+                .filter(|&active| active == Side::A || !self.is_coarse())
+                .flat_map(|active| contents.map(|contents| State { contents, ..State::healthy(active) }))
+                .collect()
+        };
         match self {
             Self::Restless(_) => {
                 let sides = SIDES.into_iter();
@@ -56,6 +78,9 @@ impl Scenario {
             Self::Faults(_) | Self::Failover | Self::Session => SIDES.map(State::healthy).into(),
             Self::HungDaemon => SIDES.map(with_hung_standby).into(),
             Self::PendingHeal => SIDES.map(with_pending_heal).into(),
+            Self::Checkpoints(_) | Self::Series(..) => with_contents(None),
+            Self::PowerCut | Self::Reboots => with_contents(Some(0)),
+            Self::InterruptedComparison => with_contents(Some(1)),
         }
     }
 
@@ -78,12 +103,58 @@ impl Scenario {
                 | Event::DaemonCrashes => true,
                 _ => false,
             },
+            (_, class) if self.is_coarse() && (class == Class::Disturbance || event == Event::CreatesFile) => false,
+            (Self::PowerCut, Class::Disturbance) => false,
+            // If the service returns to the node that has crashed, that node can become the source, without a checkpoint.
+            (Self::PowerCut, _) if event == Event::ServiceStarts => from.keeper(side).is_some(),
+            (Self::Series(_, faults), Class::Fault) => faults.contains(&event),
+            (Self::PowerCut, Class::Fault) => {
+                event == Event::LosesPower && from.keeper(side.other()).is_some_and(Keeper::has_usable_checkpoint)
+            }
+            (Self::Reboots, Class::Fault) => event == Event::Reboots,
+            (Self::InterruptedComparison, Class::Fault) => {
+                event == Event::LosesPower && from.client.node != Some(side) && from.keeper(side).is_none()
+            }
             _ => true,
         }
     }
 
     pub(crate) fn counts_disturbances(self) -> bool {
-        matches!(self, Self::Faults(_))
+        matches!(self, Self::Faults(_)) || self.tracks_contents()
+    }
+
+    fn tracks_contents(self) -> bool {
+        matches!(
+            self,
+            Self::Checkpoints(_) | Self::Series(..) | Self::PowerCut | Self::Reboots | Self::InterruptedComparison
+        )
+    }
+
+    /// Such a scenario leaves out the races that others cover, and so has room for more faults. The service starts on
+    /// `A` and creates no file, nothing disturbs it, and some events are prompt.
+    fn is_coarse(self) -> bool {
+        matches!(self, Self::Series(..) | Self::Reboots | Self::InterruptedComparison)
+    }
+
+    /// Whether this transition comes before all others, and before any fault.
+    pub(crate) fn is_prompt(self, from: &State, &Transition { event, side, .. }: &Transition) -> bool {
+        self.is_coarse()
+            && match event {
+                Event::DaemonActs => {
+                    from[side].pending.is_some()
+                        || !from[side].greeted
+                        || !from[side].trusted
+                        || from.client.phase_on(side) == Phase::Waiting
+                }
+                Event::ReportArrives
+                | Event::MissesPeer
+                | Event::Mounts
+                | Event::ClientConnects
+                | Event::ConnectionCloses
+                | Event::PostOp
+                | Event::WithdrawsProposal => true,
+                _ => false,
+            }
     }
 
     pub(crate) fn violation(self, state: &State) -> Option<&'static str> {
@@ -91,12 +162,15 @@ impl Scenario {
         match self {
             Self::Session | Self::Takeover if is_interrupted => Some("the service is interrupted"),
             Self::Takeover if state.client.count_one => Some("the service runs on one replica"),
+            _ if state.contents.is_some_and(|contents| contents.comparisons_left == Some(-1)) => {
+                Some("a resync reads unchanged files")
+            }
             _ => None,
         }
     }
 
     /// Whether the service must come back from this state although no fault is repaired.
     pub(crate) fn demands_service(self, state: &State) -> bool {
-        !matches!(self, Self::Faults(_) | Self::Restless(_)) || has_survivor(state)
+        !(matches!(self, Self::Faults(_) | Self::Restless(_)) || self.tracks_contents()) || has_survivor(state)
     }
 }

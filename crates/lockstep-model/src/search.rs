@@ -23,7 +23,7 @@ pub fn check(model: &mut Model, scenario: Scenario) -> Result<usize, Counterexam
     search(model, scenario, false)
 }
 
-/// Checks only that no write is lost and no stale data is read.
+/// Checks only that no write is lost, no stale data is read, and clean replicas are equal.
 ///
 /// # Errors
 ///
@@ -35,7 +35,7 @@ pub fn check_safety(model: &mut Model, scenario: Scenario) -> Result<usize, Coun
 fn search(model: &mut Model, scenario: Scenario, only_safety: bool) -> Result<usize, Counterexample> {
     let (states, parents, ids) = Default::default();
     let mut search = Search { model, scenario, only_safety, states, parents, ids };
-    for mut state in scenario.initial_states() {
+    for mut state in scenario.initial_states(search.model.omitted_safeguard) {
         state.normalize();
         search.visit(&state, None)?;
     }
@@ -85,12 +85,20 @@ impl Search<'_> {
         }
     }
 
+    fn prompt_transition(&self, from: &State, found: &[Transition]) -> Option<Transition> {
+        found.iter().find(|transition| self.scenario.is_prompt(from, transition) && transition.next != *from).copied()
+    }
+
     fn inject_faults(&mut self, level: Range<usize>) -> Result<(), Counterexample> {
         let mut found = Vec::new();
         for id in level {
             let state = self.states[id];
             if self.scenario.counts_disturbances() {
                 self.model.add_ordinary_transitions(&state, &mut found);
+                if self.prompt_transition(&state, &found).is_some() {
+                    found.clear();
+                    continue;
+                }
                 found.retain(|transition| matches!(transition.event.class(), Class::Disturbance | Class::Timer));
             }
             self.model.add_faults(&state, &mut found);
@@ -110,10 +118,15 @@ impl Search<'_> {
         while let Some(&state) = self.states.get(id) {
             self.model.add_ordinary_transitions(&state, &mut found);
             found.retain(|transition| transition.next != state && self.scenario.allows(&state, transition));
+            let prompt = self.prompt_transition(&state, &found);
+            if let Some(transition) = prompt {
+                found.clear();
+                found.push(transition);
+            }
             let is_stalled = found.iter().all(|transition| transition.event.class() != Class::Progress);
-            // During a switch, the model postpones other events. That must not excuse them.
+            // A switch or a prompt event postpones other events. That must not excuse them.
             let is_switching = state.nodes.iter().any(|node| node.pending.is_some());
-            let mut due = if is_switching { Events::ALL } else { Events::default() };
+            let mut due = if is_switching || prompt.is_some() { Events::ALL } else { Events::default() };
             for Transition { event, side, next } in found.drain(..) {
                 match event.class() {
                     Class::Progress | Class::Repair => due.insert(event, side),

@@ -2,6 +2,8 @@
 
 use std::ops::{Index, IndexMut};
 
+use crate::contents::Contents;
+
 /// A node, and its brick. `A` goes first in a tie.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Side {
@@ -131,6 +133,20 @@ pub struct Replica {
     pub blames_on_disk: bool,
 }
 
+impl Replica {
+    pub fn has_data_mark(self) -> bool {
+        self.dirty || self.blames_data
+    }
+}
+
+/// The copy that the healer makes without locks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum UnlockedCopy {
+    Running,
+    /// The client has written to both bricks since the healer has read the data.
+    Overtaken,
+}
+
 /// The actions during which other events can matter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Switch {
@@ -171,6 +187,7 @@ pub struct Node {
     pub pending: Option<(Switch, u8)>,
     /// The brick from which this node's healer is copying.
     pub copying_from: Option<Side>,
+    pub unlocked_copy: Option<UnlockedCopy>,
 }
 
 impl Node {
@@ -184,7 +201,11 @@ impl Node {
 
     pub fn restart_resync(&mut self) {
         self.step = Resync::Start;
-        self.copying_from = None;
+        self.stop_healer();
+    }
+
+    pub fn stop_healer(&mut self) {
+        (self.copying_from, self.unlocked_copy) = (None, None);
     }
 
     pub fn lose_sight(&mut self, view: View) {
@@ -244,6 +265,7 @@ pub struct State {
     pub client: Client,
     pub storage_cut: bool,
     pub corosync_cut: bool,
+    pub contents: Option<Contents>,
 }
 
 impl Index<Side> for State {
@@ -295,6 +317,12 @@ impl State {
         self[brick].serves() && (from == brick || !self.storage_cut)
     }
 
+    pub fn sync_brick(&mut self, side: Side) {
+        let replica = &mut self[side].replica;
+        (replica.blames_on_disk, replica.unsynced_name) = (replica.blames_data, false);
+        self.track(|contents| contents.sync(side));
+    }
+
     /// Removes the differences between states that behave alike.
     pub fn normalize(&mut self) {
         let [a, b] = &mut self.nodes;
@@ -305,6 +333,13 @@ impl State {
             if self[side].replica.blames_data {
                 self.client.post_op.take_if(|brick| *brick == side);
             }
+            // The removal of a mark will change the ctime.
+            if let (true, Some(keeper)) = (self[side].replica.has_data_mark(), self.keeper_mut(side)) {
+                keeper.touch_file();
+            }
+            if self[side].unlocked_copy.is_some() && self.writes_to_both() {
+                self[side].unlocked_copy = Some(UnlockedCopy::Overtaken);
+            }
             let node = &mut self[side];
             // The count and the firewall take their worst value while nothing reads them.
             if !has_client {
@@ -312,7 +347,9 @@ impl State {
             }
             node.replica.dirty &= !node.replica.blames_data;
             node.overdue &= node.mode == Mode::Paused;
-            node.copying_from.take_if(|_| !connected);
+            if !connected {
+                node.stop_healer();
+            }
             if !node.report_is_of_this_run && node.view != View::Member {
                 (node.greeted, node.has_blamed) = (false, false);
             }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use crate::contents::Contents;
 use crate::event::{Class, Event, Transition};
 use crate::facts::Facts;
 use crate::model::Model;
@@ -68,10 +69,20 @@ fn changes(before: &State, after: &State) -> String {
     fields(after).into_iter().filter(|field| !old.contains(field)).collect::<Vec<_>>().join(" ")
 }
 
+fn content_fields(Contents { differ, unsynced, markers, keeper, .. }: &Contents) -> [String; 4] {
+    [
+        format!("differ={differ}"),
+        format!("unsynced={unsynced:?}"),
+        format!("markers={markers:?}"),
+        format!("{keeper:?}"),
+    ]
+}
+
 /// Lists a state as `path=value`, from the indented form of `Debug`.
 fn fields(state: &State) -> Vec<String> {
-    let State { nodes: [a, b], client, storage_cut, corosync_cut } = state;
+    let State { nodes: [a, b], client, storage_cut, corosync_cut, contents } = state;
     let mut fields = vec![format!("storage_cut={storage_cut}"), format!("corosync_cut={corosync_cut}")];
+    fields.extend(contents.iter().flat_map(content_fields));
     let (mut path, mut value) = (Vec::new(), String::new());
     for line in format!("A: {a:#?}\nB: {b:#?}\nclient: {client:#?}").lines().map(str::trim) {
         if let Some((name, _)) = line.split_once(": ").filter(|_| line.ends_with('{')) {

@@ -1,4 +1,5 @@
 //! All tests of the model, in one program.
 
+mod checkpoints;
 mod mutations;
 mod protocol;

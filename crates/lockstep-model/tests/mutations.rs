@@ -28,19 +28,19 @@ fn assert_necessary(rare: bool, scenarios: &[Scenario]) {
     }
 }
 
-fn changed(old: &str, new: &str) -> Model {
+pub fn changed(old: &str, new: &str) -> Model {
     assert_eq!(RULES.matches(old).count(), 1, "rules.sh must contain `{old}` once");
     Model::new(&RULES.replace(old, new))
 }
 
-fn without(action: &str, operation: Operation) -> Model {
+pub fn without(action: &str, operation: Operation) -> Model {
     let mut model = Model::new(RULES);
     model.omit(action, operation);
     model
 }
 
 #[track_caller]
-fn assert_unsafe(mut model: Model, scenarios: &[Scenario]) {
+pub fn assert_unsafe(mut model: Model, scenarios: &[Scenario]) {
     assert!(scenarios.iter().any(|&scenario| check_safety(&mut model, scenario).is_err()), "the change is safe");
 }
 
@@ -85,7 +85,7 @@ fn weaker_rules_are_unsafe_after_two_faults() {
     // Accept a replica from a snapshot.
     assert_unsafe(Model::new(&RULES.replace("$peer_restored", "false").replace("$restored", "false")), &TWO_FAULTS);
     // Trust the marks after a power cut.
-    assert_unsafe(changed("compares_all=true", ":"), &TWO_FAULTS);
+    assert_unsafe(changed("then compares=all", "then :"), &TWO_FAULTS);
     // Go alone before the node with the current replica has the record.
     assert_unsafe(changed(r#" && { [ "$current" = me ] || agree; }"#, ""), &TWO_FAULTS);
 }

@@ -3,7 +3,7 @@
 use lockstep_model::{Model, RULES, Scenario, check};
 
 #[expect(clippy::print_stdout, reason = "`--nocapture` shows the size of the search")]
-fn holds(scenario: Scenario) {
+pub fn holds(scenario: Scenario) {
     match check(&mut Model::new(RULES), scenario) {
         Ok(states) => println!("{scenario:?}: {states} states"),
         Err(counterexample) => panic!("{counterexample:?}"),
