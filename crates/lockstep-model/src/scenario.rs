@@ -105,7 +105,7 @@ impl Scenario {
             },
             (_, class) if self.is_coarse() && (class == Class::Disturbance || event == Event::CreatesFile) => false,
             (Self::PowerCut, Class::Disturbance) => false,
-            // If the service returns to the node that has crashed, that node can become the source, without a checkpoint.
+            // If the service returns to the crashed node, that node can become the source, without a checkpoint.
             (Self::PowerCut, _) if event == Event::ServiceStarts => from.keeper(side).is_some(),
             (Self::Series(_, faults), Class::Fault) => faults.contains(&event),
             (Self::PowerCut, Class::Fault) => {
