@@ -25,6 +25,7 @@ mod random_faults;
 mod readiness;
 mod removal;
 mod replace_node;
+mod resync;
 mod security;
 mod shapes;
 mod supervisor;

@@ -5,11 +5,12 @@ use std::time::{Duration, Instant};
 
 use crate::lab::harness::{Lab, Release, TUNED_SPEC, now, random_number, report, seed};
 use crate::lab::timing::failover::NODES;
+use crate::lab::timing::lockstep::checkpoints::VOLATILE;
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
 
 /// The faults that a round can combine.
-const FAULTS: [Fault; 16] = [
+const FAULTS: [Fault; 17] = [
     Fault::PowerCut,
     Fault::LinkDown("storage"),
     Fault::DaemonHangs,
@@ -21,6 +22,7 @@ const FAULTS: [Fault; 16] = [
     Fault::BrickIsFull,
     Fault::PowerCut,
     Fault::BrickIsReset,
+    Fault::ClockIsSet,
     Fault::DatabaseHangs,
     Fault::UnitDies("glusterd"),
     Fault::UnitDies("corosync"),
@@ -55,10 +57,12 @@ pub fn announce(number: u64, text: &str) {
 /// a series has every kind.
 fn round(cluster: &Cluster, number: u64) -> u64 {
     let mut dice = Dice(number);
-    let count = match usize::try_from(number).expect("a seed fits") % (FAULTS.len() + 2) {
+    let count = match usize::try_from(number).expect("a seed fits") % (FAULTS.len() + 4) {
         0 => roll_back(cluster, number, &mut dice),
         1 => fill_volume(cluster, number),
-        kind => combine(cluster, number, FAULTS[kind - 2], &mut dice),
+        2 => reboot(cluster, number, &mut dice),
+        3 => interrupt_checkpoint(cluster, number, &mut dice),
+        kind => combine(cluster, number, FAULTS[kind - 4], &mut dice),
     };
     // The next faults often meet a resync in progress.
     if dice.pick(&[true, false]) {
@@ -105,6 +109,30 @@ fn roll_back(cluster: &Cluster, number: u64, dice: &mut Dice) -> u64 {
     fault.cause(&cluster.lab, node);
     cluster.restore_snapshot(node);
     2
+}
+
+/// The marker of the clean stop must not outlast the next boot.
+fn reboot(cluster: &Cluster, number: u64, dice: &mut Dice) -> u64 {
+    let (node, other, fault) = (dice.pick(&NODES), dice.pick(&NODES), dice.pick(&[Fault::Blackout, Fault::PowerCut]));
+    announce(number, &format!("{node} reboots, and then {other} has a {fault:?}"));
+    wait_for_failback(cluster);
+    Fault::Reboot.cause(&cluster.lab, node);
+    dice.wait_up_to(20_000);
+    fault.cause(&cluster.lab, other);
+    cluster.lab.boot_all();
+    2
+}
+
+fn interrupt_checkpoint(cluster: &Cluster, number: u64, dice: &mut Dice) -> u64 {
+    let (node, other) = (dice.pick(&NODES), dice.pick(&NODES));
+    announce(number, &format!("{other} loses power while {node} waits for the confirmation of a checkpoint"));
+    wait_for_failback(cluster);
+    let proposal = "$(attrd_updater -Q -n generation-data00 | cut -d , -f 2 | cut -d . -f 1)";
+    cluster.wait_until(node, &format!("read -r time _ <{VOLATILE}/checkpoint && [ {proposal} -gt $time ]"));
+    dice.wait_up_to(3000);
+    Fault::PowerCut.cause(&cluster.lab, other);
+    cluster.lab.boot_all();
+    1
 }
 
 /// No other fault joins this one, because a database cannot start on a full volume.

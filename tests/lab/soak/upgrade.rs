@@ -68,6 +68,26 @@ fn a_cluster_of_a_release_is_taken_over_under_load_without_a_restart() {
     apply_and_assert_recovered(&cluster.lab, &cluster.spec);
 }
 
+/// An `apply` that is interrupted, or that cannot reach a node, leaves such a pair.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_daemon_of_a_release_resyncs_with_a_new_one_in_both_directions() {
+    let lab = Lab::up(&NODES);
+    let spec = lab.spec_from(&in_release(&format!("specs/{}", Cluster::SPEC)), &[]);
+    lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
+    let script = PathBuf::from(lab.path("lockstep"));
+    std::fs::write(&script, bricklayer::lockstep_program::SCRIPT).expect("the lab has a folder");
+    lab.copy("node01", &script, "/root");
+    lab.sh("node01", "install /root/lockstep /usr/local/lib/bricklayer && sync -f /usr/local");
+    lab.sh("node01", "systemctl restart bricklayer-lockstep-data00");
+
+    let cluster = Cluster { lab, spec };
+    let client = Client::start(&cluster.lab, VIP);
+    survive(&cluster, Fault::PowerCut, ("node02", "node01"));
+    survive(&cluster, Fault::PowerCut, ("node01", "node02"));
+    client.stop().assert_no_rows_lost(&cluster.lab, VIP);
+}
+
 /// The fault of `a_reset_connection_and_a_power_cut_of_the_active_node_lose_no_rows`. Without lockstep, it is a race
 /// with a monitor that runs every 5 s, so the test has three tries.
 #[test]

@@ -151,7 +151,7 @@ fn a_client_stays_paused_until_it_uses_both_bricks() {
 fn a_replica_is_not_healed_if_a_mark_is_left_or_the_brick_is_down() {
     for fault in [": >brick/.glusterfs/indices/xattrop/01234567-89ab-cdef", "rm -r proc/$BRICK"] {
         let effects = effects_of_failed(&format!("resyncing healing; {fault}"), "healed");
-        assert_eq!(effects, ["work mend blame-capabilities"]);
+        assert_eq!(effects, ["work recheck"]);
     }
 }
 
@@ -169,4 +169,16 @@ fn a_pause_that_took_too_long_is_reported_until_the_resync_ends() {
     assert_eq!(node.read(&problem).unwrap(), "its pause took too long, at step closing/start with links ok/silent");
     node.act("", "release", "");
     assert_eq!(node.read(&problem), None);
+}
+
+#[test]
+fn no_mark_is_healed_before_a_snapshot_of_the_peer_would_be_detected() {
+    assert_eq!(effects_of_failed("compares=nothing peer_run=b1.boot.2.30", "blame"), [""; 0]);
+}
+
+#[test]
+fn a_new_replica_has_no_checkpoint() {
+    let mut node = LockstepNode::new();
+    node.act("write_checkpoint 800 confirmed", "renew", "");
+    assert_eq!(node.effects()[0], "remove checkpoint");
 }

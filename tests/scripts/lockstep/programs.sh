@@ -99,6 +99,7 @@ case "$program $*" in
     command -p mv "$@"
     ;;
   'mv '*) effect "replace ${4##*/}" && command -p mv "$@" ;;
+  'rm '*/checkpoint) effect 'remove checkpoint' && command -p rm "$@" ;;
   'rm '*/record) effect 'remove record' && command -p rm "$@" ;;
   'rm '*) command -p rm "$@" ;;
   'sync '*)
@@ -107,6 +108,7 @@ case "$program $*" in
     ;;
   'stat -f '*) echo 5000 10000 ;;
   'stat -c %i.%W '*) [ -d "$4" ] && echo 7.7 ;;
+  'stat -c %Z '*) echo 900 ;;
   'stat '*) command -p stat "$@" ;;
   'date +%s') echo 900 ;;
   'kill -s '*) send_signal "$2" "$3" ;;
@@ -114,7 +116,7 @@ case "$program $*" in
   'ss -Htlnp') printf 'LISTEN 0 9 *:%s *:* users:(("glusterfsd",pid=%s,fd=9))\n' 49152 "$BRICK" 49153 "${BRICK}0" ;;
   "ss -Htn -K state all ( cgroup ./$group ) and dst "*) effect "close client's connections to ${5##* }" ;;
   'ss -HtK dst '*) effect "close connections to $3 with $4" ;;
-  'python3 '*' worker.tasks '*) shift 9 && effect "work $*" ;;
+  'python3 '*' worker.tasks '*) shift 8 && effect "work $*" ;;
   'python3 '*' worker.programs list '*) echo "$SERVICE" ;;
   'python3 '*' worker.programs reopen '*) effect 'reopen files' ;;
   'crm_attribute --name '*) cat "$2" ;;

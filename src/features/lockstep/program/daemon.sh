@@ -138,8 +138,8 @@ find_bricks() {
 }
 
 # recover: the new record must be newer than any that the other node can have. Nothing is known about the differences
-# between the replicas, so the resync compares all files. The generation must be newer too, because this replica may
-# come from a snapshot.
+# between the replicas, so the resync compares all files. The replica gets a new id, because the other node would
+# reject one that comes from a snapshot.
 recover() {
   load_identity
   if [ -z "$replica" ]; then
@@ -150,9 +150,7 @@ recover() {
   load_record
   load_state
   blamed_run=- unclean=true holder=none run=-
-  find_bricks
-  drop_checkpoint 'its recovery' && remove_clean_markers || return
-  read_generation && write_generation "$((generation + 1000000000))" &&
+  drop_checkpoint 'its recovery' && renew_identity "$known_stamps" &&
     write_record "$((epoch / 2 * 2 + 1000000))" "$replica" && systemctl start "bricklayer-lockstep-$volume.service"
 }
 

@@ -10,6 +10,7 @@ use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
 pub const WITHOUT_LOCKSTEP: (&str, &str) = ("    replica: 2\n", "    replica: 2\n    lockstep: false\n");
 /// Fencing, a boot, and a resync that compares all files.
 const RECOVERS_WITHIN: Duration = Duration::from_secs(420);
+const IS_RESYNCED: &str = "[ $(cibadmin -Q | grep -c ',both,[0-9]*,up,start,false,false,false') = 2 ]";
 
 /// Makes the client's own session create, fill and drop tables. A resync must cope with new names, and with files that
 /// were opened while one brick was away.
@@ -71,17 +72,21 @@ impl Cluster {
         self.wait_until(node, &has_holder);
     }
 
-    /// Waits until both nodes report that both replicas are current and need no further resync. Asserts that the bricks
-    /// are then equal.
+    /// Waits until both nodes report that both replicas are current and need no further resync.
+    #[track_caller]
+    pub fn wait_until_current(&self) {
+        for node in NODES {
+            self.wait_until(node, IS_RESYNCED);
+        }
+    }
+
+    /// Like [`Cluster::wait_until_current`], and asserts that the bricks are then equal.
     #[track_caller]
     pub fn wait_until_resynced(&self) {
-        const IS_RESYNCED: &str = "[ $(cibadmin -Q | grep -c ',both,[0-9]*,up,start,false,false,false') = 2 ]";
         let epoch = format!("{IS_RESYNCED} && cut -d ' ' -f 2 /var/lib/bricklayer/lockstep/data00/record");
         let epochs = || NODES.map(|node| self.lab.sh_unlogged(node, &epoch));
         for _ in 0..5 {
-            for node in NODES {
-                self.wait_until(node, IS_RESYNCED);
-            }
+            self.wait_until_current();
             let before = epochs();
             if !before.contains(&String::new()) && self.lab.compare_bricks(NODES, &[], || epochs() == before) {
                 return;
@@ -115,7 +120,7 @@ impl Cluster {
     }
 
     #[track_caller]
-    fn wait_until(&self, node: &str, command: &str) {
+    pub fn wait_until(&self, node: &str, command: &str) {
         let start = Instant::now();
         while !self.lab.succeeds(node, command) {
             assert!(start.elapsed() < RECOVERS_WITHIN, "{node}: still not true: {command}\n{}", self.report_protocol());

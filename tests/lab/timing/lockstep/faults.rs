@@ -15,12 +15,21 @@ const FREE_ROOT: &str = "\
 rm -f /filler* && sync -f /etc && for unit in $(systemctl --failed --plain --no-legend | cut -d ' ' -f 1); do
   systemctl reset-failed $unit; systemctl start --no-block $unit
 done";
+/// All nodes have the clock of this machine. So this only makes the watcher's timer tick, as a step of the clock does.
+const SET_CLOCK: &str = r#"cd /run/bricklayer/lockstep-data00 && python3 -c "
+import ctypes
+from worker.programs import LIBC, borrow
+LIBC.timerfd_settime(borrow($(cat watcher), 0), 0, (ctypes.c_long * 4)(0, 0, 0, 1), None)""#;
+const BOOT_ID: &str = "cat /proc/sys/kernel/random/boot_id";
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Fault {
     PowerCut,
     /// All nodes lose power at once.
     Blackout,
+    /// Returns when the node has begun to boot.
+    Reboot,
+    ClockIsSet,
     /// The storage or the cluster network.
     LinkDown(&'static str),
     BrickDies,
@@ -44,6 +53,12 @@ impl Fault {
         let command = match self {
             Self::PowerCut => return drop(lab.run(&["cut", node])),
             Self::LinkDown(network) => return drop(lab.run(&["link", node, "down", network])),
+            Self::Reboot => {
+                let boot = lab.sh(node, BOOT_ID);
+                lab.try_sh(node, "systemctl --no-block reboot");
+                return wait_for("the node boots", || ![boot.as_str(), ""].contains(&&*lab.sh_unlogged(node, BOOT_ID)));
+            }
+            Self::ClockIsSet => SET_CLOCK.into(),
             Self::BrickDies => format!("kill -KILL {BRICK}"),
             Self::BrickHangs => format!("kill -STOP {BRICK}"),
             Self::BrickIsFull => {
@@ -66,7 +81,12 @@ impl Fault {
         match self {
             // Corosync's unit does not restart it, and neither does Pacemaker 3. systemd restarts the other units.
             Self::UnitDies("corosync") => drop(lab.try_sh(node, "systemctl start corosync")),
-            Self::PowerCut | Self::Blackout | Self::BrickIsReset | Self::UnitDies(_) => {}
+            Self::PowerCut
+            | Self::Blackout
+            | Self::Reboot
+            | Self::ClockIsSet
+            | Self::BrickIsReset
+            | Self::UnitDies(_) => {}
             Self::DaemonHangs => drop(lab.try_sh(node, &format!("{SIGNAL_DAEMON} CONT"))),
             Self::DatabaseHangs => drop(lab.try_sh(node, "kill -CONT $(pidof postgres)")),
             Self::DiskStalls => drop(lab.try_sh(node, "fsfreeze --unfreeze /glvol00")),

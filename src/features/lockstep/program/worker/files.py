@@ -61,8 +61,9 @@ class FileHealer:
         metadata.copy(replica.own, replica.peer, mark.file)
         marks.blame(replica, mark.file, Counters(-data, -mark.counters.metadata))
         # A late request of a killed healer can have lowered the counter too, and so have cancelled a newer blame.
-        if data and os.lstat(mark.path).st_mtime_ns != mark.status.st_mtime_ns:
-            marks.blame(replica, mark.file, Counters(data=1))
+        left = marks.counters(mark.path, self.key).data
+        if left < 0 or (data and os.lstat(mark.path).st_mtime_ns != mark.status.st_mtime_ns):
+            marks.blame(replica, mark.file, Counters(data=1 + abs(left)))
         progress.advance(FILE_COST)
 
     def drop_deleted(self) -> None:

@@ -1,13 +1,12 @@
 """fill.py FOLDER FILES BYTES: adds a folder with files to the brick in the current directory, bypassing GlusterFS.
 
 The ids, contents and times follow from the arguments, so the same call on each node leaves equal replicas. No client
-may use the folder meanwhile. With `dirsync`, each name waits for the disk, so many threads share these waits.
+may use the folder meanwhile.
 """
 
 import hashlib
 import os
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from uuid import UUID
 
 FILES_PER_DIRECTORY = 500
@@ -46,10 +45,8 @@ def fill(directory: str, files: int, size: int) -> None:
 
 def main(folder: str, files: int, size: int) -> None:
     os.mkdir(folder)
-    with ThreadPoolExecutor(32) as pool:
-        counts = (min(left, FILES_PER_DIRECTORY) for left in range(files, 0, -FILES_PER_DIRECTORY))
-        for job in [pool.submit(fill, f"{folder}/{number}", count, size) for number, count in enumerate(counts)]:
-            job.result()
+    for left in range(files, 0, -FILES_PER_DIRECTORY):
+        fill(f"{folder}/{left}", min(left, FILES_PER_DIRECTORY), size)
     register(folder)
 
 

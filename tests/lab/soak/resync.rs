@@ -1,0 +1,103 @@
+//! Tests that a resync in lockstep reads little, ends under load, and continues after an interruption.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use crate::lab::timing::failover::NODES;
+use crate::lab::timing::lockstep::checkpoints::VOLATILE;
+use crate::lab::timing::lockstep::cluster::Cluster;
+use crate::lab::timing::lockstep::faults::Fault;
+
+/// Four programs create files as fast as they can, and delete every second one.
+const CHURN: &str = r#"echo 'for k in 1 2 3 4; do (mkdir -p /gldata00/churn/$k; cd /gldata00/churn/$k; n=0
+  while n=$((n + 1)); do echo $n >$n; echo $n >$n.tmp; rm $n.tmp; done) & done; wait' >/run/churn
+  systemd-run --collect --unit churn sh /run/churn"#;
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_checkpoint_outlasts_the_daemon_and_the_other_node_but_no_step_of_the_clock() {
+    let cluster = Cluster::deploy();
+    let lab = &cluster.lab;
+    cluster.lay_bait();
+    let (active, standby) = cluster.active_and_standby();
+    Fault::PowerCut.cause(lab, active);
+    Fault::UnitDies("bricklayer-lockstep-data00").cause(lab, standby);
+    cluster.wait_for_record(standby, standby);
+    assert!(!cluster.has_read_bait());
+
+    // A clean reboot needs no checkpoint.
+    for (fault, is_read) in [(Fault::Reboot, false), (Fault::PowerCut, true)] {
+        let (active, standby) = cluster.active_and_standby();
+        Fault::LinkDown("storage").cause(lab, standby);
+        lab.sh(active, "touch /gldata00/written");
+        Fault::ClockIsSet.cause(lab, active);
+        fault.cause(lab, standby);
+        Fault::LinkDown("storage").repair(lab, standby);
+        assert_eq!(cluster.has_read_bait(), is_read, "{fault:?}");
+    }
+    cluster.wait_until_resynced();
+    cluster.lab.keep_for_next_test();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_full_comparison_continues_after_a_power_cut_of_the_stale_node() {
+    let cluster = Cluster::deploy();
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    lab.sh(active, "mkdir /gldata00/sparse && cd /gldata00/sparse && seq 150 | xargs truncate -s 40M && sleep 3");
+    Fault::PowerCut.cause(lab, standby);
+    Fault::ClockIsSet.cause(lab, active);
+    let compared = format!("read -r _ _ id <{VOLATILE}/checkpoint && grep -h \"^$id \" {VOLATILE}/compared.*-?");
+    cluster.wait_until(active, &format!("{compared} | grep -E ' ([4-9].|...)$'"));
+    Fault::PowerCut.cause(lab, standby);
+    let position = || {
+        let text = lab.sh(active, &compared);
+        let (id, groups) = text.trim().split_once(' ').expect("two fields");
+        (id.to_owned(), groups.parse::<u32>().expect("a number"))
+    };
+    sleep(Duration::from_secs(3));
+    let (id, groups) = position();
+    assert!(groups < 230, "the comparison has ended before the fault");
+    lab.bricklayer(&["status", &cluster.spec]).exits(2);
+    cluster.wait_until(active, &format!("{compared} | grep -v ' {groups}$'"));
+    let later = position();
+    assert!(later.0 == id && later.1 > groups, "{later:?}");
+    lab.sh(active, "rm -r /gldata00/sparse");
+    cluster.wait_until_resynced();
+    cluster.lab.keep_for_next_test();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_snapshot_of_a_clean_stop_is_detected_each_time_that_it_is_restored() {
+    let cluster = Cluster::deploy();
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    lab.sh(standby, "systemctl stop pacemaker corosync glusterd && grep @ /glvol00/brick/.glusterfs/unlink/*");
+    cluster.take_snapshot(standby);
+    for file in ["first", "second"] {
+        lab.sh(active, &format!("cd /gldata00 && echo kept >{file} && sync {file}"));
+        lab.set_hypervisor_mode("only-off");
+        lab.run(&["restore", standby]).exits(0);
+        cluster.wait_for_record(active, active);
+        lab.set_hypervisor_mode("works");
+        cluster.take_snapshot(standby);
+        assert_eq!(NODES.map(|node| lab.sh(node, &format!("cat /glvol00/brick/{file}"))), ["kept\n"; 2]);
+    }
+    cluster.lab.keep_for_next_test();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn under_constant_creating_and_deleting_a_resync_ends() {
+    let cluster = Cluster::deploy();
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    lab.sh(active, CHURN);
+    Fault::LinkDown("storage").cause(lab, standby);
+    cluster.wait_for_record(active, active);
+    sleep(Duration::from_secs(20));
+    Fault::PowerCut.cause(lab, standby);
+    Fault::LinkDown("storage").repair(lab, standby);
+    cluster.wait_until_current();
+    lab.sh(active, "systemctl stop churn && ! journalctl -q -u churn | grep -i cannot");
+    cluster.wait_until_resynced();
+}
