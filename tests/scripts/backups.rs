@@ -72,7 +72,7 @@ fn files_that_a_power_cut_has_emptied_count_as_missing() {
 #[test]
 fn a_host_key_keeps_its_padding() {
     for key in ["ssh-ed25519 AAAA", "ecdsa-sha2-nistp256 AAA=", "ssh-rsa AA=="] {
-        let node = node(&format!("type=ssh\nhost_key={key}"), "");
+        let node = node(&format!("kind=files\ntype=ssh\nhost_key={key}"), "");
         node.write(&format!("{FOLDER}/secrets/ssh-key"), "key");
         node.fake_program("sftp", "");
         printed(&node, "configure_ssh");
