@@ -119,6 +119,17 @@ fn a_drill_measures_all_scenarios_and_the_cluster_keeps_the_result() {
 }
 
 #[test]
+fn a_drill_and_its_clients_outlast_a_resync_that_exceeds_the_default_timeout() {
+    let cluster = Drilled::deploy(&quickstart());
+    // The resync after the reboot finds these files, and copies them in 90 minutes.
+    cluster.world(|world| {
+        world.nodes.values_mut().next().unwrap().directory_mut("/bricks/data/brick").unwrap().files += 270_000
+    });
+    cluster.prints("drill db --yes --only power-off-active", 0, "% of this phase, about 1h");
+    cluster.assert_restored();
+}
+
+#[test]
 fn a_drill_reports_lost_writes_and_stops_there() {
     let cluster = Drilled::deploy(&quickstart().replace("/pgsql}", "/pgsql, settings: {synchronous_commit: off}}"));
     let report = cluster.drill("db", 1);

@@ -10,6 +10,8 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use bricklayer::transport::simulated::Simulated;
+
 use crate::binary::{QUICKSTART, command, run, run_quickstart};
 
 /// A process that runs until the test ends.
@@ -126,7 +128,7 @@ fn metrics_after_node_loss() -> String {
     response.split_once("\r\n\r\n").unwrap().1.to_owned()
 }
 
-/// The metrics of a cluster with a backup, a drill and TLS, whose lockstep volume has one current replica. Only then,
+/// The metrics of a cluster with a backup, a drill and TLS, during the resync of its lockstep volume. Only then,
 /// some have samples.
 pub fn lockstep_metrics() -> String {
     let folder = tempfile::tempdir().expect("a temporary folder");
@@ -147,6 +149,10 @@ pub fn lockstep_metrics() -> String {
         let output = run(&spec, folder.path(), command);
         assert!(output.status.success(), "{output:?}");
     }
+    let cluster = Simulated::in_file(folder.path().join("quickstart/world.json"));
+    cluster.change(|world| world.write_files("data", 10_000).unwrap()).unwrap();
+    let resumed = run(&spec, folder.path(), &["node", "resume", "node02", "--timeout", "1m"]);
+    assert_eq!(resumed.status.code(), Some(2), "{resumed:?}");
     String::from_utf8(run(&spec, folder.path(), &["status", "-o", "prometheus"]).stdout).unwrap()
 }
 
@@ -154,7 +160,7 @@ pub fn lockstep_metrics() -> String {
 fn watch_serves_the_documented_metrics_and_they_show_a_lost_node() {
     let (metrics, with_lockstep) = (metrics_after_node_loss(), lockstep_metrics());
     let of_lockstep = with_lockstep.lines().filter(|line| {
-        ["_replica_", "_alone_", "_backup_", "_drill_", "_certificate_"].iter().any(|it| line.contains(it))
+        ["_replica_", "_alone_", "_resync_", "_backup_", "_drill_", "_certificate_"].iter().any(|it| line.contains(it))
     });
     let types = metrics.lines().chain(of_lockstep).filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/metrics.md")).unwrap();

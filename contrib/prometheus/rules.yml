@@ -88,6 +88,7 @@ groups:
         expr: >-
           min_over_time(bricklayer_volume_heal_pending_entries[30m]) > 0
           and bricklayer_volume_heal_pending_entries >= bricklayer_volume_heal_pending_entries offset 30m
+          unless changes(bricklayer_volume_resync_phase_progress_ratio[30m]) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -1,13 +1,17 @@
 //! The options of every command that changes a cluster, and the questions that they control.
 
+use std::ffi::OsStr;
 use std::io;
 use std::time::Duration;
 
-use clap::{Arg, Args};
+use clap::builder::TypedValueParser;
+use clap::parser::ValueSource;
+use clap::{Arg, Args, Command};
 
 use super::options::parse_duration;
 use super::spec_argument::SpecFileArg;
 use super::{CliError, Exit, OutputFormat};
+use crate::run::deadline::TimeLimit;
 use crate::view::Ui;
 
 /// Longer than any run, and short enough to add to an `Instant`.
@@ -22,9 +26,10 @@ pub struct ChangeArgs {
     /// Only show what the command would do
     #[arg(long)]
     pub dry_run: bool,
-    /// End the run after this time, also if a command still runs
-    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_timeout)]
-    pub timeout: Duration,
+    /// End the run after this time, also if a command still runs. The default does not end a resync or heal that
+    /// makes progress
+    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = TimeLimitParser)]
+    pub timeout: TimeLimit,
     /// The output format
     #[arg(short, long, value_name = "FORMAT", default_value = "human")]
     pub output: OutputFormat,
@@ -35,6 +40,29 @@ pub struct ChangeArgs {
 /// Gives `--timeout` the default and the help of one command, with `mut_arg`.
 pub fn time_limit(default: &'static str, help: &'static str) -> impl FnOnce(Arg) -> Arg {
     move |arg| arg.default_value(default).help(help)
+}
+
+/// Scripts rely on a limit that they pass, so only a default yields to progress.
+#[derive(Clone)]
+struct TimeLimitParser;
+
+impl TypedValueParser for TimeLimitParser {
+    type Value = TimeLimit;
+
+    fn parse_ref(&self, command: &Command, arg: Option<&Arg>, value: &OsStr) -> Result<TimeLimit, clap::Error> {
+        parse_timeout.parse_ref(command, arg, value).map(TimeLimit::Fixed)
+    }
+
+    fn parse_ref_(
+        &self,
+        command: &Command,
+        arg: Option<&Arg>,
+        value: &OsStr,
+        source: ValueSource,
+    ) -> Result<TimeLimit, clap::Error> {
+        let limit = self.parse_ref(command, arg, value)?;
+        Ok(if source == ValueSource::DefaultValue { TimeLimit::SinceProgress(limit.duration()) } else { limit })
+    }
 }
 
 fn parse_timeout(text: &str) -> Result<Duration, String> {
@@ -81,4 +109,19 @@ fn unreadable(error: &io::Error) -> CliError {
 pub fn declined(ui: &mut Ui) -> Exit {
     ui.message("nothing was run\n");
     Exit::Differs
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_typed_timeout_is_fixed_even_if_it_equals_the_default() {
+        let limit = |args: &[&str]| {
+            ChangeArgs::augment_args(Command::new("apply")).get_matches_from(args).remove_one::<TimeLimit>("timeout")
+        };
+        let time = Duration::from_secs(600);
+        assert_eq!(limit(&["apply"]), Some(TimeLimit::SinceProgress(time)));
+        assert_eq!(limit(&["apply", "--timeout", "10m"]), Some(TimeLimit::Fixed(time)));
+    }
 }

@@ -1,5 +1,7 @@
 //! Removes what a drill has put on the nodes, also after it was killed.
 
+use std::time::Duration;
+
 use super::client;
 use super::nodes::{BRIEFLY, DrillNodes};
 use super::recovery::{owner, restore};
@@ -36,7 +38,7 @@ pub(crate) async fn clean(nodes: &DrillNodes<'_>, repairs: &mut Procedure) -> Re
     }
     // This comes first, because it also ends a cut of the storage link that `status` does not show yet.
     let removed = remove_clients(nodes).await;
-    restore(nodes, repairs, true).await?;
+    restore(nodes, repairs, true, async || ()).await?;
     if removed.is_err() {
         remove_clients(nodes).await?;
     }
@@ -46,7 +48,7 @@ pub(crate) async fn clean(nodes: &DrillNodes<'_>, repairs: &mut Procedure) -> Re
 /// Ends the drill of a service through which its data can no longer be reached.
 async fn abandon(nodes: &DrillNodes<'_>, repairs: &mut Procedure) -> Result<(), String> {
     for request in repairs.left().filter(|request| matches!(request, Request::Resume(_))) {
-        nodes.request(request.clone(), nodes.reconciler.limit).await?;
+        nodes.request(request.clone(), Duration::MAX).await?;
     }
     repairs.set([]).map_err(|error| error.to_string())?;
     let mut commands = nodes.commands();

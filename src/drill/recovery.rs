@@ -9,6 +9,7 @@ use super::nodes::DrillNodes;
 use crate::model::{NodeName, Request};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
+use crate::run::deadline::Deadline;
 use crate::run::procedure::Procedure;
 
 /// A failback begins a moment after the cluster has become healthy.
@@ -19,13 +20,16 @@ const REQUEST_WAIT: Duration = Duration::from_secs(20);
 /// Runs the stored repairs until the service can fail over again. Returns since when it can.
 ///
 /// With `may_undo_stop`, they enable a disabled service or resume a drained node, but only once.
+/// `before_overtime` runs whenever the progress of a resync prolongs the wait, each time by the limit at most.
 pub(super) async fn restore(
     nodes: &DrillNodes<'_>,
     repairs: &mut Procedure,
     mut may_undo_stop: bool,
+    before_overtime: impl AsyncFn(),
 ) -> Result<Instant, String> {
     nodes.announce("restore full redundancy");
-    let attempt = async || {
+    let now = || nodes.reconciler.transport.now();
+    let mut attempt = async |deadline: &mut Deadline| {
         let mut repaired = Ok(());
         for request in repairs.left() {
             if !may_undo_stop && let Some(stop) = nodes.read(|cx| undone_stop(cx, request)).await? {
@@ -34,12 +38,20 @@ pub(super) async fn restore(
             repaired = repaired.and(nodes.request(request.clone(), REQUEST_WAIT).await);
         }
         may_undo_stop &= repaired.is_err();
-        let (first, since) = (roles(nodes).await?, nodes.reconciler.transport.now());
+        let (plan, status) = nodes.observe().await;
+        deadline.follow(&plan, now());
+        let (first, since) = (NodeRoles::of(&status, nodes.service).map_err(|reasons| reasons.join("; "))?, now());
         repaired?;
         nodes.pause(SETTLES_WITHIN).await;
         if roles(nodes).await? == first { Ok(Ok(since)) } else { Err("the service is moving".to_owned()) }
     };
-    let since = nodes.retry(nodes.reconciler.limit, attempt).await;
+    let mut deadline = Deadline::new(nodes.reconciler.limit, now());
+    let since = loop {
+        match nodes.retry(deadline.time_left(now()), async || attempt(&mut deadline).await).await {
+            Err(_) if now() < deadline.at => Box::pin(before_overtime()).await,
+            result => break result,
+        }
+    };
     let since = since.map_err(|why| format!("full redundancy did not return: {why}"))??;
     repairs.set([]).map_err(|error| error.to_string())?;
     Ok(since)

@@ -28,7 +28,7 @@ const IN_FLIGHT: i64 = 1000;
 
 /// How long the clients have to run for one scenario.
 pub(super) fn longest_time(nodes: &DrillNodes<'_>) -> Duration {
-    nodes.reconciler.limit.saturating_add(2 * RETURNS_WITHIN)
+    nodes.reconciler.limit.duration().saturating_add(2 * RETURNS_WITHIN)
 }
 
 pub(super) struct Trial<'a> {
@@ -84,7 +84,7 @@ impl<'a> Trial<'a> {
         result.surprises.extend(resumed.clone().err());
         self.nodes.pause(self.fault.lasts.saturating_sub(self.nodes.reconciler.transport.now() - self.began.1)).await;
         let has_drained = matches!(self.fault.cause, FaultCause::Request(Request::Drain(_)));
-        match recovery::restore(self.nodes, repairs, has_drained).await {
+        match recovery::restore(self.nodes, repairs, has_drained, async || self.extend_clients().await).await {
             Ok(since) => result.redundancy_ms = u64::try_from((since - self.began.1).as_millis()).ok(),
             Err(why) => result.surprises.push(why),
         }
@@ -99,9 +99,18 @@ impl<'a> Trial<'a> {
         }
     }
 
+    /// A client that this does not reach stops early, which the check of the writes reports.
+    async fn extend_clients(&self) {
+        let mut commands = self.nodes.commands();
+        for node in self.nodes.all() {
+            let _ = commands.run(node, &client::extend(self.nodes.service, longest_time(self.nodes))).await;
+        }
+        commands.release().await;
+    }
+
     /// Causes the failure, and returns when the client could write again.
     async fn fail(&self, commands: &mut DirectCommands<'_>, repairs: &mut Procedure) -> Result<i64, String> {
-        let limit = self.nodes.reconciler.limit.min(RETURNS_WITHIN);
+        let limit = self.nodes.reconciler.limit.duration().min(RETURNS_WITHIN);
         repairs.set([self.fault.repair.clone()]).map_err(|error| error.to_string())?;
         self.nodes.announce(&self.fault.summary);
         match &self.fault.cause {

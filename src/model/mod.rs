@@ -61,6 +61,7 @@ pub use reports::history::{Absence, AbsenceCause, FenceAttempt, Heal, History, I
 pub use reports::import::{ImportReport, ImportResult, ImportedElement, Suggestion};
 pub use reports::outcome::ChangeOutcome;
 pub use reports::phases::{MemberPhase, ServicePhase, VolumePhase};
+pub use reports::resync::{ResyncPhase, ResyncStatus};
 pub use reports::run::{Done, Failed, Report, RunEvent, Verdict};
 pub use reports::runbook::{Chapter, Instruction, Runbook};
 pub use reports::status::{

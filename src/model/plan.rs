@@ -2,15 +2,15 @@
 //!
 //! `bricklayer plan` prints the same value that the reconcile loop executes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Approval, BackupRequest, Cause, ClusterName, Finding, NodeName, NodeQuery, Risk, ServiceName, SpecArguments, Step,
-    StepId, VolumeName, Work,
+    Approval, BackupRequest, Cause, ClusterName, Finding, NodeName, NodeQuery, ResyncStatus, Risk, ServiceName,
+    SpecArguments, Step, StepId, VolumeName, Work,
 };
 
 /// The risks that the user allows for a run. [`Risk::Safe`] is always allowed.
@@ -38,7 +38,7 @@ pub struct Intent {
     /// The steps that the user approved. If this is `None`, every allowed step may run.
     pub approval: Option<Approval>,
     /// The steps that failed in this run and are not tried again, with the reason.
-    pub retries_exhausted: std::collections::BTreeMap<StepId, String>,
+    pub retries_exhausted: BTreeMap<StepId, String>,
     /// A one-time request, such as `service relocate`.
     pub request: Option<Request>,
     /// The steps whose command succeeded in this run, so that a one-time request does not repeat its step.
@@ -262,6 +262,15 @@ impl Plan {
     /// The steps that are now waiting for the cluster to reach some state.
     pub fn waiting(&self) -> impl Iterator<Item = &PlannedStep> {
         self.steps.iter().filter(|step| step.state == StepState::Ready && matches!(step.work, Work::Wait(_)))
+    }
+
+    /// The resyncs that the plan waits for, one for each volume.
+    pub fn resyncs(&self) -> impl Iterator<Item = &ResyncStatus> {
+        let resyncs = self.waiting().filter_map(|step| match &step.work {
+            Work::Wait(wait) => wait.resync.as_deref(),
+            Work::Run(_) | Work::Blocked(_) => None,
+        });
+        resyncs.map(|resync| (&resync.volume, resync)).collect::<BTreeMap<_, _>>().into_values()
     }
 
     /// The queries that show whether a wait is over. `None` unless the plan only waits, and each wait has such queries.

@@ -9,7 +9,9 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Command, Condition, Difference, NodeName, Sentence, ServiceName, StepId, Subject, Verb, VolumeName};
+use super::{
+    Command, Condition, Difference, NodeName, ResyncStatus, Sentence, ServiceName, StepId, Subject, Verb, VolumeName,
+};
 
 /// The nodes on which a command may run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -125,6 +127,9 @@ pub struct Wait {
     /// The progress, if it can be measured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub progress: Option<Progress>,
+    /// The resync that has to end first, if a daemon reports one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub resync: Option<Box<ResyncStatus>>,
     /// The time until the next check.
     pub poll: Duration,
     /// The queries that show whether the wait is over. Without any, each check observes the nodes completely.
@@ -245,7 +250,7 @@ impl Step {
     /// A wait for something that happens without a command.
     pub fn wait(subject: &Subject, verb: Verb, summary: impl Into<Sentence>, poll: Duration) -> Self {
         let summary = summary.into();
-        let wait = Wait { on: summary.to_string(), progress: None, poll, polled: Vec::new() };
+        let wait = Wait { on: summary.to_string(), progress: None, resync: None, poll, polled: Vec::new() };
         Self::new(subject, verb, summary, Work::Wait(wait))
     }
 
@@ -360,6 +365,15 @@ impl Step {
     pub fn polling(mut self, query: NodeQuery) -> Self {
         if let Work::Wait(wait) = &mut self.work {
             wait.polled.push(query);
+        }
+        self
+    }
+
+    /// Sets the resync that a wait depends on.
+    #[must_use]
+    pub fn during(mut self, resync: Option<ResyncStatus>) -> Self {
+        if let Work::Wait(wait) = &mut self.work {
+            wait.resync = resync.map(Box::new);
         }
         self
     }

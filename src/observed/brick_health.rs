@@ -16,6 +16,8 @@ const FULL: u64 = 100;
 const NEARLY_FULL: u64 = 10;
 /// The largest heal backlog for which split-brain entries are queried. The query is slow with more entries.
 const FEW_ENTRIES: u64 = 100;
+/// The same limit before a change of the replicas, which is worth a slower plan.
+const MANY_ENTRIES: u64 = 1000;
 
 /// The message that a brick has no space left for writes.
 pub(crate) fn full_message(node: &NodeName, path: &str, dir: &BrickDir) -> Option<String> {
@@ -79,6 +81,13 @@ pub(crate) fn split_brain_entries(
     }
     let node = gluster.pool.connected.first().filter(|_| pending <= FEW_ENTRIES)?;
     Some(cx.query(node, &gluster::heal(name.as_str())).known()?.split_brain)
+}
+
+/// Whether a brick lists so many entries to heal that no plan should look at each of them.
+pub(crate) fn has_large_backlog(gluster: &GlusterState, name: &VolumeName) -> bool {
+    let bricks = gluster.volume(name).into_iter().flat_map(|there| &there.bricks);
+    let mut counts = bricks.filter_map(|brick| gluster.brick_dir(gluster.node_of(brick)?, &brick.path)?.pending);
+    counts.any(|pending| pending > MANY_ENTRIES)
 }
 
 /// The message about `entries` in split-brain, if there are any.

@@ -9,7 +9,7 @@ use super::failover::takeover::{Gaps, Takeover};
 use super::gluster::GlusterState;
 use super::pacemaker::PacemakerState;
 use crate::desired::{Spec, Volume};
-use crate::model::{NodeName, ServiceName, VolumeName};
+use crate::model::{NodeName, ResyncStatus, ServiceName, VolumeName};
 use crate::tools::pacemaker::Cib;
 
 pub(crate) struct StateRoles {
@@ -48,6 +48,9 @@ pub(crate) trait LockstepState: Sync {
 
     /// Whether only the record of the protocol shows that a replica is current.
     fn needs_record(&self, cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> bool;
+
+    /// `None` unless a daemon reports the progress of a resync, or why it is a full one.
+    fn running_resync(&self, cx: &PlanContext<'_>, volume: &str) -> Option<ResyncStatus>;
 
     /// The volumes that need `node`, because the other replica is not known to be current or has no daemon.
     fn volumes_needing<'a>(

@@ -11,6 +11,7 @@ use crate::desired::Spec;
 use crate::model::{
     Allow, Approval, ClusterName, History, Plan, Report, Request, RunEvent, SpecArguments, Status, StepId,
 };
+use crate::run::deadline::TimeLimit;
 
 /// A spec and the connections to its nodes. It is a trait, so that tests can run commands and `watch` with fakes.
 pub trait Cluster {
@@ -75,7 +76,7 @@ pub struct ApplyRun<'a> {
     /// The steps that must not run again, with the reason.
     pub exhausted: BTreeMap<StepId, String>,
     /// After this time, no more steps start.
-    pub timeout: Duration,
+    pub timeout: TimeLimit,
     /// How long the run may wait in total while it has no step to run.
     pub max_wait: Duration,
     pub events: &'a mut (dyn FnMut(RunEvent) + Send),

@@ -2,6 +2,7 @@
 
 pub mod backoff;
 pub mod cluster;
+pub mod deadline;
 pub(crate) mod direct;
 pub mod execute;
 pub mod journal;

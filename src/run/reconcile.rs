@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::backoff::Jitter;
+use super::deadline::{Deadline, TimeLimit};
 use super::execute::{self, Executor, FinishedTask, Task, TaskResult};
 use super::journal::Journal;
 use super::lease::Leases;
@@ -58,7 +59,7 @@ pub struct Reconciler<'a> {
     /// The seed for the jitter of pauses.
     pub seed: u64,
     /// The time limit of the run. After it, no more steps start, and the run soon stops waiting for running ones.
-    pub limit: Duration,
+    pub limit: TimeLimit,
     /// How long the run may wait in total while it has no step to run.
     pub max_wait: Duration,
     /// Becomes `true` when the user interrupts the run. Steps that are already running end normally.
@@ -92,7 +93,7 @@ impl Reconciler<'_> {
     pub async fn run_after(self, observed: &mut Facts, intent: Intent, events: &mut dyn FnMut(RunEvent)) -> Report {
         let start = self.transport.now();
         let mut session = Session {
-            deadline: start + self.limit,
+            deadline: Deadline::new(self.limit, start),
             leases: Leases::new(self.owner.clone(), self.is_gone),
             jitter: Jitter::new(self.seed),
             stop: self.stop.clone(),
@@ -141,7 +142,7 @@ enum RunEnd {
 struct Session<'a> {
     reconciler: &'a Reconciler<'a>,
     intent: Intent,
-    deadline: Instant,
+    deadline: Deadline,
     stop: watch::Receiver<bool>,
     leases: Leases,
     jitter: Jitter,
@@ -190,7 +191,7 @@ impl Session<'_> {
                 return (last.unwrap_or_else(partial), RunEnd::DuringObservation);
             };
             self.confirm_steps(&plan);
-            self.update_stalled_waits(&plan);
+            self.follow_waits(&plan);
             events(RunEvent::Planned(plan.clone()));
             if self.must_end() {
                 return (plan, RunEnd::Early);
@@ -241,11 +242,11 @@ impl Session<'_> {
     }
 
     fn time_left(&self) -> Duration {
-        self.deadline.saturating_duration_since(self.now())
+        self.deadline.time_left(self.now())
     }
 
     fn must_end(&self) -> bool {
-        *self.stop.borrow() || self.now() >= self.deadline
+        *self.stop.borrow() || self.now() >= self.deadline.at
     }
 
     /// Queries the nodes and makes the plan that follows `last`. Returns `None` if the user or the time
@@ -297,7 +298,7 @@ impl Session<'_> {
     /// Whether the last complete observation is recent, and there is time left for another one before the run ends.
     fn may_poll(&self) -> bool {
         let now = self.now();
-        let time_left = self.deadline.saturating_duration_since(now).min(self.waiting_time_left);
+        let time_left = self.deadline.time_left(now).min(self.waiting_time_left);
         now - self.observed_at < MAX_POLLING_TIME && time_left > MAX_POLLING_TIME
     }
 
@@ -313,9 +314,12 @@ impl Session<'_> {
         plan
     }
 
-    /// Records which waiting steps, such as a wait for self-heal, have made no progress for [`STALLED_AFTER`].
-    fn update_stalled_waits(&mut self, plan: &Plan) {
+    /// Passes the progress of the waits on to the deadline, and records which have made no progress for [`STALLED_AFTER`].
+    fn follow_waits(&mut self, plan: &Plan) {
         let now = self.now();
+        for advanced in self.deadline.follow(plan, now) {
+            self.wait_progress.remove(advanced);
+        }
         let before = std::mem::take(&mut self.wait_progress);
         for step in plan.waiting() {
             let (id, Some(Progress { left, .. })) = (&step.id, progress(step)) else { continue };
@@ -377,7 +381,7 @@ impl Session<'_> {
                 // The other run needs real time, even if the cluster is simulated.
                 self.unless_stopped(sleep(pause)).await;
             } else {
-                self.deadline = now;
+                self.deadline = Deadline::new(TimeLimit::Fixed(Duration::ZERO), now);
             }
         }
         false
@@ -480,7 +484,7 @@ impl Session<'_> {
     }
 
     async fn wait_until(&mut self, then: Instant) {
-        let pause = then.min(self.deadline).saturating_duration_since(self.now());
+        let pause = then.min(self.deadline.at).saturating_duration_since(self.now());
         self.unless_stopped(self.reconciler.transport.wait(pause)).await;
     }
 

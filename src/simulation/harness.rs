@@ -17,6 +17,7 @@ use crate::model::{
     Allow, Approval, Command, Effect, Failure, Intent, Lease, NodeName, Outcome, Output, Program, Report, Request,
     Risk, RunEvent, Stdin,
 };
+use crate::run::deadline::TimeLimit;
 use crate::run::journal::Journal;
 use crate::run::observe::Clock;
 use crate::run::reconcile::Reconciler;
@@ -262,6 +263,16 @@ pub struct ApplyOptions<'a> {
 pub async fn apply(
     transport: &RecordingTransport<'_>,
     options: &ApplyOptions<'_>,
+    on_event: impl FnMut(RunEvent),
+) -> Option<Report> {
+    apply_within(transport, options, TimeLimit::Fixed(options.limit), on_event).await
+}
+
+/// Like [`apply`], with `limit` instead of the fixed limit of the options.
+pub async fn apply_within(
+    transport: &RecordingTransport<'_>,
+    options: &ApplyOptions<'_>,
+    limit: TimeLimit,
     mut on_event: impl FnMut(RunEvent),
 ) -> Option<Report> {
     let (stop, stopped) = watch::channel(false);
@@ -275,7 +286,7 @@ pub async fn apply(
         owner: options.owner.to_owned(),
         is_gone: |_| false,
         seed: 1,
-        limit: options.limit,
+        limit,
         max_wait: Duration::MAX,
         stop: stopped,
     };

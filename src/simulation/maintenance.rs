@@ -95,13 +95,35 @@ fn why_drain_is_blocked(name: &str, event: impl FnOnce(&Simulated)) -> Option<St
 
 /// Makes the replica on node01 stale: its brick was offline while clients wrote, and runs again.
 fn make_first_replica_stale(sim: &Simulated) {
+    miss_files_on_first_replica(sim, 6);
+}
+
+fn miss_files_on_first_replica(sim: &Simulated, files: u64) {
     let mut world = sim.world();
     let process = world.nodes[&node("node01")].directory(BRICK).and_then(|brick| brick.process);
     world.kill_brick(&node("node01"), BRICK);
-    world.write_files("data", 6).expect("one of two bricks is enough to write");
-    world.left_behind.insert("data".to_owned(), 7);
+    world.write_files("data", files).expect("one of two bricks is enough to write");
+    world.left_behind.insert("data".to_owned(), files + 1);
     let brick = world.nodes.get_mut(&node("node01")).and_then(|node| node.directory_mut(BRICK));
     brick.expect("the brick exists").process = process;
+}
+
+#[test]
+fn a_new_replica_waits_for_a_large_heal_without_a_query_of_each_entry() {
+    let three = SPEC.replace("replica: 2", "replica: 3");
+    let spec =
+        parse(&three.replace("node02:/bricks/data/brick", "node02:/bricks/data/brick, node03:/bricks/data/brick"));
+    for (files, is_queried) in [(500, true), (1_000_000, false)] {
+        let sim = Simulated::new(new_cluster());
+        miss_files_on_first_replica(&sim, files);
+        let (mut facts, intent) = (Facts::default(), Intent { allow: Allow::all(), ..Intent::default() });
+        let plan = with_paused_clock(observe(&spec, &intent, &sim, &WorldClock(&sim), &mut facts));
+        let query = crate::tools::gluster::heal("data").command;
+        assert_eq!(facts.iter().any(|(_, command, _)| *command == query), is_queried);
+        let healed = crate::desired::conditions::volume_healed(&node("data"));
+        assert!(plan.steps.iter().any(|step| step.requires.contains(&healed)), "{plan:#?}");
+        assert!(plan.ready().all(|step| !step.requires.contains(&healed)), "{plan:#?}");
+    }
 }
 
 #[test]

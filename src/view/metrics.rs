@@ -5,7 +5,6 @@
 use std::fmt::Display;
 use std::path::Path;
 use std::sync::atomic::AtomicU64;
-use std::time::Duration;
 
 use jiff::Timestamp;
 use prometheus_client::encoding::prometheus_text;
@@ -116,6 +115,7 @@ pub fn text(metrics: &Metrics<'_>) -> String {
     families.add_failover();
     families.add_drills();
     families.add_storage();
+    families.add_resyncs();
     families.add_backups();
     families.add_certificates();
     let mut text = String::new();
@@ -243,15 +243,10 @@ impl<'a> Families<'a> {
         self.of_manager("drill_lost_writes", "The acknowledged writes that the last drill has lost", |manager| {
             manager.drills.iter().filter_map(|it| Some(sample([("service", &it.service)], it.lost_writes?)))
         });
-        let pauses = Family::<Labels, FractionGauge>::default();
-        for ClusterMetrics { cluster, observed, .. } in self.clusters {
-            for drill in observed.iter().flat_map(|it| &it.status.manager).flat_map(|manager| &manager.drills) {
-                let Some(ms) = drill.longest_pause_ms else { continue };
-                let (labels, ms) = of_cluster(cluster, sample([("service", &drill.service)], ms));
-                pauses.get_or_create(&labels).set(Duration::from_millis(ms).as_secs_f64());
-            }
-        }
-        self.registry.register("drill_pause_seconds", "The longest pause of the client in the last drill", pauses);
+        self.fractions("drill_pause_seconds", "The longest pause of the client in the last drill", 1000, |status| {
+            let drills = status.manager.iter().flat_map(|manager| &manager.drills);
+            drills.filter_map(|drill| Some(sample([("service", &drill.service)], drill.longest_pause_ms?)))
+        });
     }
 
     fn add_storage(&mut self) {
@@ -276,6 +271,23 @@ impl<'a> Families<'a> {
         self.of_bricks("brick_up", "Whether the brick process runs and answers", |brick| brick.online.map(u64::from));
         self.of_bricks("brick_free_bytes", "The free space of the brick's file system", |brick| brick.free);
         self.of_bricks("brick_size_bytes", "The size of the brick's file system", |brick| brick.size);
+    }
+
+    fn add_resyncs(&mut self) {
+        let resyncs = |status: &'a Status| status.volumes.iter().filter_map(VolumeStatus::resync);
+        self.of_status("volume_resync_info", "The phase of a running resync, and why it reads all files", |status| {
+            resyncs(status).map(|it| {
+                let phase = it.phase.as_ref().map_or("", |phase| &phase.name);
+                let reason = it.full_because.as_deref().unwrap_or_default();
+                sample([("volume", &it.volume), ("phase", &phase), ("full_because", &reason)], true)
+            })
+        });
+        let help = "How much of the resync's running phase is complete";
+        self.fractions("volume_resync_phase_progress_ratio", help, 100, |status| {
+            resyncs(status).filter_map(|it| Some(sample([("volume", &it.volume)], it.phase.as_ref()?.percent?)))
+        });
+        let help = "The estimated time until the resync's running phase ends";
+        self.of_volumes("volume_resync_phase_remaining_seconds", help, |it| it.resync()?.phase.as_ref()?.seconds_left);
     }
 
     fn add_backups(&mut self) {
@@ -337,6 +349,25 @@ impl<'a> Families<'a> {
         self.of_clusters(name, help, |metrics| {
             metrics.observed.into_iter().flat_map(|observed| samples(&observed.status))
         });
+    }
+
+    /// Adds a gauge whose values are the samples divided by `divisor`.
+    fn fractions<I: IntoIterator<Item = MetricSample>>(
+        &mut self,
+        name: &str,
+        help: &str,
+        divisor: u32,
+        samples: impl Fn(&'a Status) -> I,
+    ) {
+        let family = Family::<Labels, FractionGauge>::default();
+        for &ClusterMetrics { cluster, observed, .. } in self.clusters {
+            for sample in observed.into_iter().flat_map(|observed| samples(&observed.status)) {
+                let (labels, value) = of_cluster(cluster, sample);
+                let value = f64::from(u32::try_from(value).unwrap_or(u32::MAX));
+                family.get_or_create(&labels).set(value / f64::from(divisor));
+            }
+        }
+        self.registry.register(name, help, family);
     }
 
     /// Adds a gauge with the samples of each cluster.

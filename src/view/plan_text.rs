@@ -200,11 +200,13 @@ fn write_text(page: &mut WrappedText, replaced: Option<&str>, text: &str) {
 }
 
 fn write_wait(page: &mut WrappedText, wait: &Wait, summary: &str) {
-    let Wait { on, progress, poll: _, polled: _ } = wait;
+    let Wait { on, progress, resync, poll: _, polled: _ } = wait;
     if on != summary {
         page.paragraph(BODY, BODY + 2, &[(Paint::Plain, on)]);
     }
-    if let Some(progress) = progress {
+    if let Some(resync) = resync {
+        page.paragraph(BODY, BODY + 2, &[(Paint::Plain, &resync.to_string())]);
+    } else if let Some(progress) = progress {
         page.paragraph(BODY, BODY + 2, &[(Paint::Plain, &format!("{} {} left", progress.left, progress.unit))]);
     }
 }
@@ -334,6 +336,7 @@ fn write_summary(page: &mut WrappedText, plan: &Plan, command: Option<&str>) {
 /// What a step waits for, with its progress.
 fn wait(step: &PlannedStep) -> String {
     match &step.work {
+        Work::Wait(Wait { resync: Some(resync), .. }) => format!("{} ({resync})", step.summary),
         Work::Wait(Wait { progress: Some(progress), .. }) => {
             format!("{} ({} {} left)", step.summary, progress.left, progress.unit)
         }

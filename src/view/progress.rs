@@ -35,6 +35,8 @@ pub struct RunView {
     // The width of the column for nodes.
     node_width: usize,
     waits: WaitLog,
+    /// The progress of each resync that the last plan waits for.
+    resyncs: Vec<String>,
     live: Option<LiveProgress>,
 }
 
@@ -42,6 +44,8 @@ pub struct RunView {
 struct LiveProgress {
     lines: MultiProgress,
     overall: ProgressBar,
+    /// These sentences are too long for the line of the whole run.
+    resyncs: ProgressBar,
     steps: BTreeMap<StepId, ProgressBar>,
     done: usize,
     remaining: usize,
@@ -71,13 +75,24 @@ impl RunView {
     pub fn on(ui: &Ui, steps_to: StepStream) -> Self {
         let live = ui.has_live_progress().then(LiveProgress::start);
         let waits = WaitLog { started: Instant::now(), due: None };
-        Self { steps_to, summaries: BTreeMap::new(), running: BTreeMap::new(), node_width: 0, waits, live }
+        Self {
+            steps_to,
+            summaries: BTreeMap::new(),
+            running: BTreeMap::new(),
+            node_width: 0,
+            waits,
+            resyncs: Vec::new(),
+            live,
+        }
     }
 
     pub fn print(&mut self, ui: &mut Ui, event: &RunEvent) {
         self.remember(event);
         if let Some(live) = &mut self.live {
             live.update(event, &self.summaries, self.node_width);
+            let mut page = WrappedText::new(ui.message_style());
+            write_resyncs(&mut page, &self.resyncs);
+            live.resyncs.set_message(page.finish().trim_end().to_owned());
         }
         let is_result = matches!(event, RunEvent::Ran { .. }) && self.steps_to == StepStream::Data;
         let style = if is_result { ui.data_style() } else { ui.message_style() };
@@ -101,6 +116,7 @@ impl RunView {
             RunEvent::Planned(plan) => {
                 self.summaries.extend(plan.steps.iter().map(|s| (s.id.clone(), s.summary.clone())));
                 self.node_width = self.node_width.max(widest_node(plan));
+                self.resyncs = plan.resyncs().map(ToString::to_string).collect();
             }
             RunEvent::Started { id, summary, node } => {
                 self.summaries.insert(id.clone(), summary.clone());
@@ -141,6 +157,7 @@ impl RunView {
                     return None;
                 }
                 page.paragraph(0, 4, &[(Paint::Plain, "waiting for"), (Paint::Plain, &waiting(on, &self.summaries))]);
+                write_resyncs(&mut page, &self.resyncs);
             }
         }
         Some(page.finish())
@@ -178,6 +195,12 @@ impl RunView {
         if let Some(live) = self.live {
             let _ = live.lines.clear();
         }
+    }
+}
+
+fn write_resyncs(page: &mut WrappedText, resyncs: &[String]) {
+    for resync in resyncs {
+        page.paragraph(2, 4, &[(Paint::Plain, resync)]);
     }
 }
 
@@ -239,7 +262,8 @@ impl LiveProgress {
         let lines = MultiProgress::with_draw_target(ProgressDrawTarget::stderr());
         let overall = lines.add(ProgressBar::new_spinner().with_style(style("{spinner} {wide_msg} {elapsed}")));
         overall.enable_steady_tick(TICK);
-        Self { lines, overall, steps: BTreeMap::new(), done: 0, remaining: 0 }
+        let resyncs = lines.add(ProgressBar::new_spinner().with_style(style("{msg}")));
+        Self { lines, overall, resyncs, steps: BTreeMap::new(), done: 0, remaining: 0 }
     }
 
     fn update(&mut self, event: &RunEvent, summaries: &BTreeMap<StepId, Sentence>, node_width: usize) {

@@ -205,7 +205,7 @@ fn verification_row(volume: &VolumeStatus) -> Option<[Cell; 4]> {
 }
 
 fn replica_rows(volume: &VolumeStatus) -> Vec<[Cell; 4]> {
-    let Some(LockstepStatus { replicas, alone_since }) = &volume.lockstep else { return Vec::new() };
+    let Some(LockstepStatus { replicas, alone_since, resync: _ }) = &volume.lockstep else { return Vec::new() };
     let row = |ReplicaStatus { node, current }: &ReplicaStatus| {
         let since = alone_since.filter(|_| *current == Some(true));
         let since = since.map_or_else(|| plain("-"), |at| plain(at.strftime("%F %TZ")));

@@ -15,6 +15,7 @@ use super::{WatchSettings, stopped};
 use crate::desired::Spec;
 use crate::model::RunEvent;
 use crate::run::cluster::{ApplyRun, Cluster};
+use crate::run::deadline::TimeLimit;
 use crate::view::metrics::{Changes, Snapshot};
 use crate::view::plan_text;
 
@@ -186,7 +187,7 @@ async fn apply(
         allow: &settings.allow,
         approval: None,
         exhausted,
-        timeout: settings.timeout,
+        timeout: TimeLimit::Fixed(settings.timeout),
         max_wait: MAX_WAIT,
         events: &mut events,
         stop: stop.subscribe(),

@@ -220,6 +220,30 @@ fn query_bricks_reads_the_volume_id_from_an_extended_attribute() {
 }
 
 #[test]
+fn query_bricks_reads_only_the_start_of_a_large_heal_index() {
+    let index = "b/.glusterfs/indices/xattrop";
+    let sandbox = Sandbox::with_folders(&[index]);
+    sandbox.fake_program("getfattr", "echo 'No such attribute'; exit 1");
+    let pending = || {
+        sandbox.stdout(catalog::script("query-bricks"), &[&sandbox.path("b")]).split('\t').nth(5).unwrap().to_owned()
+    };
+    let base = sandbox.path(&format!("{index}/xattrop-1"));
+    let entries = || (0..10_500).map(|entry| sandbox.path(&format!("{index}/{entry}")));
+    fs::write(&base, "").unwrap();
+    assert_eq!(pending(), "0");
+    for entry in entries() {
+        fs::hard_link(&base, entry).unwrap();
+    }
+    assert_eq!(pending(), "10500");
+    // Without the links, the result shows how many entries were read.
+    for entry in entries() {
+        fs::remove_file(&entry).unwrap();
+        fs::write(entry, "").unwrap();
+    }
+    assert_eq!(pending(), "10001");
+}
+
+#[test]
 fn query_bricks_reports_the_state_of_each_path() {
     let sandbox = Sandbox::with_folders(&["run/gluster/vols/data00", "var/lib/glusterd/vols/data00/bricks"]);
     let [absent, dir, file] = ["b/absent/brick", "b/dir", "b/file"].map(|name| sandbox.path(name));

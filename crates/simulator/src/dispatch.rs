@@ -159,7 +159,7 @@ fn cluster_fake(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "hand-over" => (hand_over::hand_over, None),
         // Simulated nodes have a recent kernel.
         "query-lockstep-support" => (|_, _, _| program::silent(), None),
-        "query-lockstep-daemon" => (|_, _, _| program::printed("false\t-\n"), None),
+        "query-lockstep-daemon" => (lockstep::progress::query_daemon, None),
         "query-lockstep-clients" => (hand_over::query_clients, None),
         "query-agent" => (devices::query_agent, None),
         "query-authkey" => (authkey::query_authkey, None),

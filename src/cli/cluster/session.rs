@@ -21,6 +21,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::report;
 use crate::run::cluster::{ApplyRun, Cluster};
+use crate::run::deadline::TimeLimit;
 use crate::run::journal::Journal;
 use crate::run::observe::{Clock, answered, observe};
 use crate::run::reconcile::Reconciler;
@@ -157,7 +158,7 @@ impl OpenCluster {
     pub(crate) fn reconciler<'a>(
         &'a self,
         journal: &'a Journal,
-        limit: Duration,
+        limit: TimeLimit,
         stop: watch::Receiver<bool>,
     ) -> Reconciler<'a> {
         Reconciler {
@@ -169,7 +170,7 @@ impl OpenCluster {
             is_gone: lease_owner::is_gone,
             seed: random(),
             limit,
-            max_wait: limit,
+            max_wait: Duration::MAX,
             stop,
         }
     }

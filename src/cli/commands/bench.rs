@@ -18,6 +18,7 @@ use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::desired::TransportSpec;
 use crate::model::{ChangeOutcome, Effort, Health, Next, NodeName, ServiceName, Status, Verdict, Workload};
 use crate::run::cluster::Cluster;
+use crate::run::deadline::TimeLimit;
 use crate::run::direct::DirectError;
 use crate::view::json::Document;
 use crate::view::{Paint, Ui, WrappedText, benchmark, count};
@@ -127,10 +128,10 @@ impl BenchCommand<'_> {
         if !options.confirm(ui, "Start the benchmark?", "add `--yes` to start it without a prompt")? {
             return Ok(declined(ui));
         }
-        self.interrupt.stop_after(options.timeout);
+        self.interrupt.stop_after(options.timeout.duration());
         let _until_clean = self.interrupt.defer();
         let journal = self.cluster.journal()?;
-        let reconciler = self.cluster.reconciler(&journal, RESTART_LIMIT, self.interrupt.stop());
+        let reconciler = self.cluster.reconciler(&journal, TimeLimit::Fixed(RESTART_LIMIT), self.interrupt.stop());
         let runner = BenchRunner::start(&reconciler, &setup.node, &setup.testbed).await;
         let mut runner = runner.map_err(|error| self.explain(&error))?;
         let mut progress = |BenchEvent { run, side, workload, rate }| {
@@ -184,8 +185,8 @@ impl BenchCommand<'_> {
             let actions = nodes.iter().map(|node| format!("remove any data of a benchmark from {node}"));
             return print_actions(options, ui, self.cluster, actions.collect());
         }
-        let (journal, deadline) = (self.cluster.journal()?, tokio::time::Instant::now() + options.timeout);
-        let reconciler = self.cluster.reconciler(&journal, RESTART_LIMIT, self.interrupt.stop());
+        let (journal, deadline) = (self.cluster.journal()?, tokio::time::Instant::now() + options.timeout.duration());
+        let reconciler = self.cluster.reconciler(&journal, TimeLimit::Fixed(RESTART_LIMIT), self.interrupt.stop());
         let mut result = self.owner().map(drop);
         for node in nodes {
             let clean_node = async {

@@ -23,6 +23,8 @@ use crate::view::{self, Paint, Ui, WrappedText, plan_text};
 
 /// For how long `--clean` makes the repair of a killed drill. Later, a node may be drained for another reason.
 const REPAIRS_WITHIN: Duration = Duration::from_secs(24 * 3600);
+const TIMEOUT_HELP: &str = "How long to wait for full redundancy after each failure. \
+    The default does not end a resync or heal that makes progress";
 
 /// Cause real failures, and measure the pause and the lost writes of a service
 ///
@@ -42,7 +44,7 @@ Exit codes:
   1  Error, or the drill has stopped at a surprise, such as a lost write
   2  The drill was declined or interrupted
   3  The cluster is not ready for a drill, and nothing was run")]
-#[command(mut_arg("timeout", time_limit("1h", "How long to wait for full redundancy after each failure")))]
+#[command(mut_arg("timeout", time_limit("1h", TIMEOUT_HELP)))]
 pub struct DrillArgs {
     /// The service to measure
     #[arg(value_name = "SERVICE", add = ArgValueCandidates::new(completions::services))]

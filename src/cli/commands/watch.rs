@@ -98,7 +98,7 @@ pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliEr
         interval: args.interval,
         allow: allow(&args.allow),
         dry_run: args.options.dry_run,
-        timeout: args.options.timeout,
+        timeout: args.options.timeout.duration(),
         parallel: args.parallel,
         seed: random(),
         now: Timestamp::now,

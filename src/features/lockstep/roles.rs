@@ -8,7 +8,8 @@ use super::{choice, planner, recovery, rules, runbook, status, takeover};
 use crate::desired::roles::SpecRules;
 use crate::desired::{MountResource, Service, Spec, Volume};
 use crate::model::{
-    Chapter, Condition, Findings, Instruction, LockstepStatus, NodeName, ServiceName, Status, Step, VolumeName,
+    Chapter, Condition, Findings, Instruction, LockstepStatus, NodeName, ResyncStatus, ServiceName, Status, Step,
+    VolumeName,
 };
 use crate::observed::PlanContext;
 use crate::observed::closed_gate::ClosedGate;
@@ -54,6 +55,10 @@ impl LockstepState for Lockstep {
 
     fn needs_record(&self, cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> bool {
         state::needs_record(cx, name, volume)
+    }
+
+    fn running_resync(&self, cx: &PlanContext<'_>, volume: &str) -> Option<ResyncStatus> {
+        state::resync(cx, volume)
     }
 
     fn volumes_needing<'a>(

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::program::{self, CurrentReplicas, DaemonReport};
 use crate::desired::resources::mount::LOCKSTEP_AGENT;
 use crate::desired::{Spec, Volume, lockstep as desired};
-use crate::model::{Next, NodeName, Observed, VolumeName};
+use crate::model::{Next, NodeName, Observed, ResyncStatus, VolumeName};
 use crate::observed::gluster::{GlusterState, was_served};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, systemd_units};
@@ -97,6 +97,22 @@ pub(crate) fn is_daemon_running(cx: &PlanContext<'_>, volume: &VolumeName, node:
 pub(crate) fn is_daemon_working(cx: &PlanContext<'_>, volume: &VolumeName, node: &NodeName) -> Option<bool> {
     let vitals = cx.query(node, &program::vitals(volume.as_str()));
     Some(is_daemon_running(cx, volume, node)? && !vitals.known()?.hangs)
+}
+
+/// The resync that the daemons of the volume report. The files of a daemon that does not work are outdated.
+pub(crate) fn resync(cx: &PlanContext<'_>, volume: &str) -> Option<ResyncStatus> {
+    let (name, volume) = cx.spec.volumes.iter().find(|(name, _)| name.as_str() == volume)?;
+    let seen = cx.spec.has_manager().then(|| PacemakerState::observed(cx))?;
+    let record = ReplicaRecord::of(seen.known()?, name, volume);
+    let current = record.only_current()?;
+    let (stale, _) = record.reports.iter().find(|(node, report)| **node != current && report.is_some())?;
+    let [of_current, of_stale] = [current, *stale].map(|node| {
+        let vitals = cx.query(node, &program::vitals(name.as_str()));
+        vitals.known().filter(|_| is_daemon_working(cx, name, node) == Some(true)).cloned()
+    });
+    let phase = of_current.as_ref().and_then(|it| it.phase(current)).or_else(|| of_stale?.phase(stale));
+    let full_because = of_current.and_then(|it| it.full_because);
+    (phase.is_some() || full_because.is_some()).then(|| ResyncStatus { volume: name.clone(), phase, full_because })
 }
 
 /// The lockstep volume of which `node` has the only current replica, if there is one.

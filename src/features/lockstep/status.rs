@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::defaults::why_not_by_default;
 use super::program;
 use super::state::{
-    ReplicaRecord, awaits_switch, has_options, is_daemon_running, is_member, needs_record, remount_notice,
+    ReplicaRecord, awaits_switch, has_options, is_daemon_running, is_member, needs_record, remount_notice, resync,
     unfenced_node,
 };
 use crate::desired::{Spec, Volume, lockstep as desired};
@@ -29,6 +29,7 @@ pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -
     Some(LockstepStatus {
         replicas: desired::nodes(volume).map(replica).collect(),
         alone_since: alone.and_then(|record| record.newest()?.since),
+        resync: resync(cx, name.as_str()),
     })
 }
 
@@ -113,6 +114,7 @@ fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, 
         let effect = running.map(|service| format!(", so service {service} runs on one replica")).unwrap_or_default();
         reasons.push(format!("only the replica of volume {name} on {current} is current{since}{effect}"));
     }
+    reasons.extend(resync(cx, name.as_str()).map(|resync| resync.to_string()));
     reasons.extend(record.loss_notice(cx, name).map(|(message, hint)| format!("{message}; {hint}")));
     for (node, report) in &record.reports {
         let vitals = cx.query(node, &program::vitals(name.as_str()));

@@ -8,6 +8,7 @@ use crate::desired::subjects;
 use crate::features::lockstep::program as lockstep;
 use crate::model::{Difference, Lane, Place, Risk, Role, Sentence, ServiceName, Step, Subject, SubjectKind, Verb};
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::roles::StateRoles;
 use crate::plan::planner::POLL;
 use crate::tools::{node, pacemaker, systemd};
 
@@ -55,7 +56,8 @@ impl Remains<'_> {
     pub(super) fn await_replicas(&self) -> Option<Step> {
         let name = self.outdated_volume()?;
         let summary = format!("both replicas of volume {name} to be up to date");
-        Some(Step::wait(&Subject::new(SubjectKind::Volume, name), Verb::Heal, summary, POLL))
+        let resync = StateRoles::of(self.cx).lockstep.running_resync(self.cx, name);
+        Some(Step::wait(&Subject::new(SubjectKind::Volume, name), Verb::Heal, summary, POLL).during(resync))
     }
 
     /// A database archives its last WAL when it stops.

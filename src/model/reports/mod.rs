@@ -9,6 +9,7 @@ pub(crate) mod history;
 pub(crate) mod import;
 pub(crate) mod outcome;
 pub(crate) mod phases;
+pub(crate) mod resync;
 pub(crate) mod run;
 pub(crate) mod runbook;
 pub(crate) mod status;

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::model::{
     AbsPath, BackupStatus, ClusterName, DrillStatus, FailoverStatus, Finding, MemberPhase, MountName, NodeName,
-    ServiceName, ServicePhase, Verification, VolumeName, VolumePhase,
+    ResyncStatus, ServiceName, ServicePhase, Verification, VolumeName, VolumePhase,
 };
 
 /// The observed state of a cluster.
@@ -248,7 +248,7 @@ pub struct VolumeStatus {
     pub shape: String,
     /// The state of the volume. Null if it is unknown.
     pub state: Option<VolumePhase>,
-    /// How many entries still have to be healed.
+    /// How many entries still have to be healed. Above 10,000, this is an estimate.
     pub heal_pending: Option<u64>,
     /// How many of the entries to heal are in split-brain. Null also if there are too many entries to check them.
     pub split_brain: Option<u64>,
@@ -260,6 +260,13 @@ pub struct VolumeStatus {
     pub verification: Option<Verification>,
 }
 
+impl VolumeStatus {
+    #[must_use]
+    pub fn resync(&self) -> Option<&ResyncStatus> {
+        self.lockstep.as_ref()?.resync.as_ref()
+    }
+}
+
 /// The record of a volume that runs in lockstep.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -269,6 +276,9 @@ pub struct LockstepStatus {
     /// Since when only one replica is current. Null if both are, or if that is unknown.
     #[schemars(with = "Option<String>")]
     pub alone_since: Option<Timestamp>,
+    /// The progress of the resync. Omitted unless a daemon reports one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub resync: Option<ResyncStatus>,
 }
 
 /// The replica of a lockstep volume on one node.
@@ -295,7 +305,7 @@ pub struct BrickStatus {
     pub online: Option<bool>,
     /// The process id of the brick process, even if the process does not respond.
     pub pid: Option<u32>,
-    /// How many entries other bricks still have to heal from this brick.
+    /// How many entries other bricks still have to heal from this brick. Above 10,000, this is an estimate.
     pub pending: Option<u64>,
     /// The free space in bytes.
     pub free: Option<u64>,

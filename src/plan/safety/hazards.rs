@@ -13,7 +13,9 @@ use crate::model::{
     Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
+use crate::observed::brick_health::has_large_backlog;
 use crate::observed::corosync::missing_member;
+use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::pool::unreachable_but_connected;
 use crate::plan::planner::Assessment;
@@ -132,6 +134,10 @@ fn healed(_: &PlanContext<'_>, found: &mut Assessment) {
 /// brick would copy an arbitrary one. If no node reports the heal state, the volume may be in split-brain.
 fn no_split_brain(cx: &PlanContext<'_>, found: &mut Assessment) {
     for (volume, step) in dangerous_steps(found, replicas) {
+        // The step waits for the heal, so this check still comes before it.
+        if has_large_backlog(&GlusterState::observed(cx), &volume) {
+            continue;
+        }
         let query = gluster::heal(volume.as_str());
         let answers: Vec<_> = cx.spec.nodes.keys().map(|node| cx.query(node, &query)).collect();
         match answers.iter().filter_map(Observed::known).map(|heal| heal.split_brain).max() {

@@ -5,7 +5,7 @@ use crate::model::{Risk, ServicePhase};
 use crate::view::metrics::{self, ClusterMetrics, Metrics, Snapshot};
 
 /// The node that runs the service, and the other one.
-fn roles(sim: &Simulated) -> (&'static str, &'static str) {
+pub(super) fn roles(sim: &Simulated) -> (&'static str, &'static str) {
     if mount(sim).expect("the service runs").0 == NODES[0] { (NODES[0], NODES[1]) } else { (NODES[1], NODES[0]) }
 }
 

@@ -3,6 +3,7 @@
 mod faults;
 mod interrupted;
 mod leave;
+mod progress;
 mod switch;
 mod unmanaged;
 

@@ -39,17 +39,22 @@ volume_id() {
 }
 
 # pending_heals PATH: sets pending, to the number of entries that the brick lists as stale on other replicas.
+#
+# The index can have millions of entries, so only the first ones are read. GlusterFS creates each as a hard link to one
+# of a few files `xattrop-*`. So the link counts of the first entries include most others.
 pending_heals() {
   pending=-
   index=$1/.glusterfs/indices/xattrop
   [ -d "$index" ] || return 0
-  entries=$(ls -A -- "$index") || return 1
+  most=10000
+  entries=$({ ls -1AU --ignore='xattrop-*' -- "$index" || echo /; } | head -n "$((most + 1))")
+  case $entries in */) return 1 ;; esac
   pending=0
-  while read -r entry; do
-    case $entry in '' | xattrop-*) ;; *) pending=$((pending + 1)) ;; esac
-  done <<ENTRIES
-$entries
-ENTRIES
+  for _ in $entries; do pending=$((pending + 1)); done
+  [ "$pending" -gt "$most" ] || return 0
+  linked=$(cd -- "$index" && printf '%s\n' "$entries" | xargs stat -c '%i %h' -- 2>/dev/null |
+    awk '!seen[$1]++ { sum += $2 > 1 ? $2 - 1 : 1 } END { printf "%.0f", sum }') || return 1
+  [ "$linked" -le "$pending" ] || pending=$linked
 }
 
 # server PATH: sets process, to the process ID of the brick. The name of the pid file is the host and the path with

@@ -4,7 +4,8 @@ use serde_json::Value;
 
 use super::*;
 use crate::model::{
-    DrillStatus, FailoverStatus, Health, ManagerStatus, NodeFailure, NodeName, ServiceName, ServicePhase, Status,
+    DrillStatus, FailoverStatus, Health, LockstepStatus, ManagerStatus, NodeFailure, NodeName, ResyncStatus,
+    ServiceName, ServicePhase, Status,
 };
 use crate::view::drill::tests::sample_drill;
 use crate::view::plan_text::tests::plan_with_every_step_type;
@@ -64,6 +65,16 @@ fn the_last_drill_is_shown_with_its_lost_writes() {
     let manager = Some(ManagerStatus { drills: vec![DrillStatus::of(&sample_drill())], ..ManagerStatus::default() });
     let html = details(Status { manager, ..degraded() });
     assert!(html.contains("Last drill") && html.contains("longest pause 11.0 s, 3 writes lost"), "{html}");
+}
+
+#[test]
+fn a_volume_shows_why_its_resync_is_a_full_one() {
+    let mut status = degraded();
+    let (volume, full_because) = (status.volumes[0].name.clone(), Some("<b> is new".to_owned()));
+    let resync = Some(ResyncStatus { volume, phase: None, full_because });
+    status.volumes[0].lockstep = Some(LockstepStatus { replicas: vec![], alone_since: None, resync });
+    let html = details(status);
+    assert!(html.contains("resync of volume data00 reads all files, because &lt;b&gt; is new"), "{html}");
 }
 
 #[test]

@@ -68,6 +68,7 @@ pub fn volume(status: &Status, volume: &VolumeStatus, heal_chart: &Markup) -> Ma
             (badge((tone, &word.to_lowercase())))
         }
         div .bricks { @for each in status.bricks.iter().filter(|brick| brick.volume == volume.name) { (brick(each)) } }
+        @if let Some(resync) = volume.resync() { p { (sentence(&resync.to_string())) } }
         (heal_chart)
     }
 }

@@ -65,3 +65,13 @@ fn a_daemon_hangs_if_its_heartbeat_is_old() {
     sandbox.write("run/bricklayer/lockstep-vol/problem", "no route\n");
     assert_eq!(sandbox.stdout(script("query-lockstep-daemon"), &["vol"]), "true\tno route\n");
 }
+
+#[test]
+fn the_query_prints_the_progress_and_the_reason_of_a_resync() {
+    let sandbox = Sandbox::with_folders(&["run/bricklayer/lockstep-vol"]);
+    let query = || sandbox.stdout(script("query-lockstep-daemon"), &["vol"]);
+    sandbox.write("run/bricklayer/lockstep-vol/progress", "copying 1 4 9\n");
+    assert_eq!(query(), "false\t-\nprogress\tcopying 1 4 9\n");
+    sandbox.write("run/bricklayer/lockstep-vol/reason", "the other replica is new");
+    assert_eq!(query(), "false\t-\nprogress\tcopying 1 4 9\nreason\tthe other replica is new\n");
+}

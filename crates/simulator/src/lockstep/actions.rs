@@ -2,7 +2,7 @@
 
 use super::facts::{LONGEST_PAUSE_MS, Observation};
 use super::rules::{Action, Mode, Phase, Step};
-use super::state::{Holder, LockstepState, Reach, Side};
+use super::state::{HealStart, Holder, LockstepState, Reach, Side};
 use crate::World;
 use crate::gluster::bricks;
 use crate::gluster::state::BrickRef;
@@ -44,7 +44,11 @@ impl LockstepState {
             Action::Blame => self.blame(world, seen),
             Action::Named => state.step = Step::Named,
             Action::Close => state.step = Step::Closing,
-            Action::Heal => state.step = Step::Healing,
+            Action::Heal => {
+                state.step = Step::Healing;
+                self.volatile.heal_start =
+                    Some(HealStart { at_ms: world.clock_ms, entries: self.entries_to_heal(world) });
+            }
             Action::Healed => state.step = Step::Healed,
             Action::Sync => state.step = Step::Synced,
         }
@@ -70,7 +74,7 @@ impl LockstepState {
 
     fn end_resync(&mut self) {
         let state = &mut self.volatile;
-        (state.blamed_run, state.cool_until_ms) = (None, 0);
+        (state.blamed_run, state.cool_until_ms, state.heal_start) = (None, 0, None);
     }
 
     fn go_alone(&mut self, world: &World) -> bool {
@@ -144,7 +148,7 @@ impl LockstepState {
         self.volatile.step = Step::Naming;
     }
 
-    fn brick_pairs(&self, world: &World) -> Vec<(BrickRef, BrickRef)> {
+    pub(super) fn brick_pairs(&self, world: &World) -> Vec<(BrickRef, BrickRef)> {
         let volume = self.setup.volume_on(&world.nodes[&self.setup.node]);
         volume.iter().flat_map(|it| self.setup.pairs(it)).map(|(own, other)| (own.clone(), other.clone())).collect()
     }

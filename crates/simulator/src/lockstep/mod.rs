@@ -6,6 +6,7 @@
 //! - An action is never interrupted.
 //! - A write is on a brick's disk at once. A write that is not acknowledged reaches no brick.
 //! - A brick counts its files, so names and data heal together.
+//! - A resync is reported as a full one only if the stale brick has no files.
 //! - No disk returns to a snapshot or is full of deleted files. No daemon hangs, and none fences a peer.
 
 mod actions;
@@ -16,6 +17,7 @@ pub(crate) mod daemon;
 mod facts;
 mod failed_start;
 pub(crate) mod hand_over;
+pub(crate) mod progress;
 mod report;
 mod rules;
 pub(crate) mod state;

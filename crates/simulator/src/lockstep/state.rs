@@ -102,6 +102,14 @@ pub enum Reach {
     Current,
 }
 
+/// When the healer began, and with how many entries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct HealStart {
+    pub at_ms: u64,
+    pub entries: u64,
+}
+
 /// The state that ends with the boot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -126,6 +134,8 @@ pub struct Volatile {
     /// The side with which the client has gone on alone.
     pub reads_from: Option<Side>,
     pub runs_healer: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub heal_start: Option<HealStart>,
     pub client: Option<Client>,
     pub request: Option<Request>,
     /// Whether a start may have failed because the client lacked a brick.

@@ -15,6 +15,7 @@ use crate::cli::cluster::specs::{self, read_with_secrets, refuse_several};
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat, saved_plan};
 use crate::model::{Allow, Approval, Next, Plan, Report, Risk, Subject, SubjectKind, Verb, Verdict, Work, shell_word};
 use crate::run::cluster::{ApplyRun, Cluster};
+use crate::run::deadline::TimeLimit;
 use crate::spec;
 use crate::view::json::Document;
 use crate::view::{RunView, StepStream, Ui, apply_report, count, outage_history, plan_text};
@@ -233,7 +234,7 @@ async fn print_recent_outages(ui: &mut Ui, cluster: &mut dyn Cluster, took: Dura
 
 /// Runs the reconcile loop and prints its progress. An interrupt waits for the running steps.
 pub(crate) async fn apply_with_progress(
-    timeout: Duration,
+    timeout: TimeLimit,
     (ui, mut progress): (&mut Ui, RunView),
     cluster: &mut dyn Cluster,
     (allow, approval): (&Allow, Option<Approval>),
@@ -322,7 +323,7 @@ mod tests {
     use crate::view::testing;
 
     fn options() -> ChangeArgs {
-        let timeout = Duration::from_secs(600);
+        let timeout = TimeLimit::Fixed(Duration::from_secs(600));
         ChangeArgs { yes: false, dry_run: false, timeout, output: OutputFormat::Human, path: "db.yaml".into() }
     }
 

@@ -27,7 +27,8 @@ use crate::view::{Ui, apply_report, count, plan_text};
 /// For how long an interrupted run is continued. A later one begins again, because there may be newer updates.
 const CONTINUES_WITHIN: Duration = Duration::from_secs(24 * 3600);
 
-const TIMEOUT_HELP: &str = "End the run if one node needs longer than this to update and reboot, or to heal";
+const TIMEOUT_HELP: &str = "End the run if one node needs longer than this to update and reboot, or to heal. \
+    The default does not end a resync or heal that makes progress";
 
 #[derive(Debug, Args)]
 #[command(mut_arg("timeout", time_limit("1h", TIMEOUT_HELP)))]

@@ -21,6 +21,7 @@ use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::run::cluster::Cluster;
+use crate::run::deadline::TimeLimit;
 use crate::run::direct::DirectCommands;
 use crate::view::json::Document;
 use crate::view::{Ui, count, verification};
@@ -178,7 +179,7 @@ impl VerifyCommand<'_> {
     async fn job(&self, ui: &mut Ui, node: &NodeName, repair: &[String]) -> Result<Option<VerifyState>, CliError> {
         let rate = self.args.rate.or(self.volume.verify.as_ref().and_then(|it| it.rate)).unwrap_or_default();
         let journal = self.cluster.journal()?;
-        let reconciler = self.cluster.reconciler(&journal, Duration::ZERO, self.interrupt.stop());
+        let reconciler = self.cluster.reconciler(&journal, TimeLimit::Fixed(Duration::ZERO), self.interrupt.stop());
         let mut commands = DirectCommands::new(&reconciler, &format!("volume/{}/verify", self.name));
         let mut started = commands.run(node, &program::install()).await;
         if started.is_ok() {
@@ -188,7 +189,7 @@ impl VerifyCommand<'_> {
         started.map_err(|error| self.no_result(&error))?;
         let task = if repair.is_empty() { "comparing the replicas on" } else { "repairing the replicas from" };
         ui.message(&format!("{task} {node}, which continues after Ctrl-C\n"));
-        let deadline = reconciler.transport.now() + self.args.options.timeout;
+        let deadline = reconciler.transport.now() + self.args.options.timeout.duration();
         let mut polls = 0;
         while reconciler.transport.now() < deadline {
             let state = self.state(node).await?;

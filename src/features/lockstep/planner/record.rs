@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::daemon;
 use crate::desired::{Volume, conditions, lockstep as desired, subjects};
-use crate::features::lockstep::state::{ReplicaRecord, needs_record};
+use crate::features::lockstep::state::{ReplicaRecord, needs_record, resync};
 use crate::model::{Step, Verb, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -26,7 +26,11 @@ pub(crate) fn wait_for_record(cx: &PlanContext<'_>, name: &VolumeName, volume: &
     for node in desired::nodes(volume) {
         wait = wait.requires(daemon::running(name, node)).requires(conditions::member_joined(cx.spec, node));
     }
-    Some(wait.provides(conditions::volume_healed(name)).provisional_if(record.is_none()))
+    Some(
+        wait.during(resync(cx, name.as_str()))
+            .provides(conditions::volume_healed(name))
+            .provisional_if(record.is_none()),
+    )
 }
 
 /// What a wait for two current replicas waits for.

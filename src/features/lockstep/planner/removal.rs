@@ -4,7 +4,7 @@ use super::options::changes_options;
 use super::{daemon, record};
 use crate::desired::{Volume, VolumeState, conditions, lockstep as desired, subjects};
 use crate::features::lockstep::program;
-use crate::features::lockstep::state::{MountAgent, ReplicaRecord, has_options};
+use crate::features::lockstep::state::{MountAgent, ReplicaRecord, has_options, resync};
 use crate::model::{
     Condition, Difference, NodeName, Observed, Place, Risk, Sentence, Step, SubjectState, Verb, VolumeName, Work,
 };
@@ -58,7 +58,8 @@ fn unused(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut 
     let seen = PacemakerState::observed(cx);
     let record = seen.known().map(|pacemaker| ReplicaRecord::of(pacemaker, name, volume));
     if !record.as_ref().is_some_and(ReplicaRecord::is_in_sync) {
-        let wait = Step::wait(&subject, Verb::Settle, record::summary(name, record.as_ref()), POLL);
+        let wait = Step::wait(&subject, Verb::Settle, record::summary(name, record.as_ref()), POLL)
+            .during(resync(cx, name.as_str()));
         let bricks = volume.bricks.iter().take(2).map(conditions::brick_served);
         let members = desired::nodes(volume).map(|node| conditions::member_joined(cx.spec, node));
         found.add_step(bricks.chain(members).fold(wait, Step::requires).provides(subject.is(SubjectState::UpToDate)));

@@ -1,5 +1,6 @@
 # query-lockstep-daemon VOLUME: prints whether the daemon has missed its heartbeat, and what last kept a resync from
-# going on. The daemon of an earlier release has no heartbeat.
+# going on. Then prints the progress of a resync, and why it is a full one. The daemon of an earlier release may have
+# none of these files.
 set -u
 volatile=/run/bricklayer/lockstep-$1
 hangs=false problem=-
@@ -9,3 +10,8 @@ read -r now _ </proc/uptime
   read -r problem <"$volatile/problem"
 } 2>/dev/null
 printf '%s\t%s\n' "$hangs" "${problem:--}"
+for name in progress reason; do
+  line=''
+  { read -r line <"$volatile/$name"; } 2>/dev/null
+  [ -z "$line" ] || printf '%s\t%s\n' "$name" "$line"
+done

@@ -18,6 +18,7 @@ use crate::model::{
     SubjectState, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::roles::StateRoles;
 use crate::observed::{PlanContext, systemd_units};
 use crate::plan::pacemaker::wait_for_services;
 use crate::plan::planner::Assessment;
@@ -139,6 +140,7 @@ impl Drain<'_> {
     /// Waits until the replica sets with bricks on this node are healed. No brick is stopped before.
     fn heal(&self, found: &mut Assessment) {
         let pending = self.state.entries_to_heal();
+        let resync = |volume: &str| StateRoles::of(self.state.cx).lockstep.running_resync(self.state.cx, volume);
         let mut met = true;
         for (name, entries) in pending.iter().filter(|(_, entries)| **entries > 0) {
             met = false;
@@ -148,13 +150,15 @@ impl Drain<'_> {
                 found.steps.extend(heal_now(self.state.cx, &self.state.gluster, name));
             }
             found.add_step(
-                wait.requires(self.is(SubjectState::FreeOfResources)).provides(self.is(SubjectState::Healed)),
+                wait.requires(self.is(SubjectState::FreeOfResources))
+                    .provides(self.is(SubjectState::Healed))
+                    .during(resync(name)),
             );
         }
         for name in self.state.volumes_to_resync() {
             met = false;
             let wait = Step::wait(&self.subject, Verb::Heal, format!("volume {name} to resync"), POLL).part(name);
-            found.add_step(wait.provides(self.is(SubjectState::Healed)));
+            found.add_step(wait.provides(self.is(SubjectState::Healed)).during(resync(name.as_str())));
         }
         if met {
             found.met(self.is(SubjectState::Healed));
