@@ -314,7 +314,7 @@ impl Session<'_> {
         plan
     }
 
-    /// Passes the progress of the waits on to the deadline, and records which have made no progress for [`STALLED_AFTER`].
+    /// Passes the progress of the waits on to the deadline, and records which have made none for [`STALLED_AFTER`].
     fn follow_waits(&mut self, plan: &Plan) {
         let now = self.now();
         for advanced in self.deadline.follow(plan, now) {
