@@ -132,7 +132,7 @@ impl LockstepState {
         }
     }
 
-    /// The script marks all files after a reboot. Here only those that differ take time to heal, and the root directory.
+    /// Marks the files that differ, and the root directory. The comparison itself takes no time here.
     fn blame(&mut self, world: &mut World, Observation { facts, peer }: &Observation) {
         if facts.compares_all() {
             for (own, other) in self.brick_pairs(world) {

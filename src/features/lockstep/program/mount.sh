@@ -138,7 +138,7 @@ has_dirty_files() {
 }
 
 # The client clears the dirty mark of a file a second after its last change, sometimes even if the file was closed. It
-# does not wait for that when it exits. The daemon would take the mark for that of a crash, and compare all files.
+# does not wait for that when it exits. The daemon would take the mark for that of a crash, and begin a resync.
 await_clean_files() {
   checks=0
   while has_client && has_dirty_files 2>/dev/null; do
