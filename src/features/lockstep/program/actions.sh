@@ -5,7 +5,7 @@
 cooling_ms=30000
 
 do_renew() { stop_healer && renew_identity "$known_stamps"; }
-do_greet() { stop_healer && noted_run=$peer_run step=start; }
+do_greet() { stop_healer && noted_run=$peer_run step=start && rm -f -- "$volatile/problem"; }
 do_trust() { trusted=true; }
 
 # next_epoch: prints the first even number after both records.

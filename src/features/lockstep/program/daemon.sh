@@ -105,7 +105,9 @@ round() {
 rest() {
   seconds=1
   if [ "$now_ms" -lt "$quick_until" ] || [ "$client" = waiting ] || [ "$mode" = paused ] || $asks; then seconds=0.15; fi
-  if ! $woken; then
+  if [ "$client-$mode" = mounted-alone ] && { $behind || [ "$peer_behind" = true ]; }; then
+    brake_clients
+  elif ! $woken; then
     sleep "$seconds" &
     wait "$!"
   fi
@@ -117,14 +119,16 @@ run_protocol() {
   own_addresses='' peer_addresses='' started='' controller='' firewall='' client=none asks=false last_action=''
   next_check=0 quick_until=0 woken=false inherited=false permanent_for='' next_beat=0 asking_since=0 trim_at=0
   probed_at=0 probed_for='' announce_at=0 rewound=false has_lost_disk=false was_member=false old_fencing=''
-  proposal=- peer_proposal=- confirmation=- syncer='' syncing_for=- propose_at=0
-  unpack_worker && rm -f -- "$volatile/names" "$volatile/progress" || exit
+  proposal=- peer_proposal=- confirmation=- syncer='' syncing_for=- propose_at=0 behind=false peer_behind=false
+  unpack_worker && forget_healer || exit
   trap 'woken=true' USR1
   echo "$$" >"$volatile/pid"
   sync_stored
   load_identity
   load_record
   load_state
+  # A daemon can be killed while it brakes.
+  if [ "$mode" = alone ]; then thaw_readers; fi
   while :; do
     round
     $acted || rest

@@ -115,9 +115,11 @@ read_client() {
 }
 
 read_names() {
-  names=many
+  names=many behind=false
   case $healer_heals in
-    names | files) has_ended "$healer" || { read -r names <"$volatile/names"; } 2>/dev/null ;;
+    names | files)
+      has_ended "$healer" || { read -r names <"$volatile/names"; read -r behind <"$volatile/behind"; } 2>/dev/null
+      ;;
   esac
 }
 

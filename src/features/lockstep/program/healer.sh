@@ -46,8 +46,10 @@ stop_healer() {
   if [ -z "$healer" ]; then return 0; fi
   within 1 end_process "$healer"
   healer='' healer_heals=''
-  rm -f -- "$volatile/names" "$volatile/progress"
+  forget_healer
 }
+
+forget_healer() { rm -f -- "$volatile/names" "$volatile/behind" "$volatile/progress"; }
 
 # restore_deferred BRICK: an earlier release kept a part of the brick's index in another folder during a resync.
 restore_deferred() {

@@ -45,7 +45,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("pause.sh"),
     worker!(
         __init__ brick clock comparison contents crew files follower handles healer listing marks metadata names
-        programs replica results rpc scans space tasks volfile
+        programs race replica results rpc scans space tasks volfile
     ),
     include_str!("jobs.sh"),
     include_str!("generation.sh"),

@@ -5,13 +5,23 @@
 # client has already read.
 pause_clients() {
   stop_programs
+  freeze_readers || return
+  for pid in $clients; do within 3 is_idle "$pid" || return; done
+}
+
+freeze_readers() {
   readers=$cgroups/$group/readers
   mkdir -p -- "$readers" && echo threaded >"$readers/cgroup.type" || return
   for pid in $clients; do
     task=$(grep -lx glfs_fuseproc /proc/"$pid"/task/*/comm) && task=${task%/comm} &&
-      echo "${task##*/}" >"$readers/cgroup.threads" && within 2 freeze_reader "$task" &&
-      within 3 is_idle "$pid" || return
+      echo "${task##*/}" >"$readers/cgroup.threads" && within 2 freeze_reader "$task" || return
   done
+}
+
+# brake_clients: lets a healer catch up. The service runs only during the daemon's rounds.
+brake_clients() {
+  freeze_readers && sleep 0.9
+  thaw_readers
 }
 
 # freeze_reader TASK: fails unless the thread was waiting for a request. At any other point, it may hold a lock.

@@ -56,7 +56,7 @@ CIB
   esac
   if [ "$peer" != member ]; then peer_report=-,-,0,none,0,down,start,false,false,false,false; fi
   IFS=, read -r peer_run peer_echo peer_epoch peer_holder peer_since peer_brick peer_step peer_sealed peer_unclean \
-    peer_asks peer_detached _ _ peer_rejects _ <<REPORT
+    peer_asks peer_detached _ _ peer_rejects peer_behind _ <<REPORT
 $peer_report
 REPORT
   peer_replica=$peer_name@${peer_run%%.*}

@@ -4,7 +4,8 @@
 # publish: the report is for the peer and for `bricklayer status`, and the gate is for Pacemaker's scheduler.
 publish() {
   if [ -z "$started" ] || [ -z "$replica" ]; then return; fi
-  report=$run,$noted_run,$epoch,$holder,$since,$brick,$step,$sealed,$unclean,$asks,$detached,$inherited,$doubts,$rejects
+  report=$run,$noted_run,$epoch,$holder,$since,$brick,$step,$sealed,$unclean,$asks,$detached
+  report=$report,$inherited,$doubts,$rejects,$behind
   open=0
   if $gate; then open=1; fi
   if [ "$report" != "$published_report" ]; then set_attribute "lockstep-$volume" "$report"; fi

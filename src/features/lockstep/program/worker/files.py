@@ -15,8 +15,8 @@ from .marks import Counters, Mark
 from .replica import Replica, ids_in
 from .results import FILE_COST, Progress
 
-# So many entries in the index do not lengthen the pause.
-FEW = 200
+# So many entries in the index do not lengthen the pause, and so many by a fraction of a second.
+FEW, TOLERABLE = 200, 2000
 
 
 class FileHealer:
@@ -29,11 +29,11 @@ class FileHealer:
         return (mark for mark in marks.listed(self.replica, self.key) if not stat.S_ISDIR(mark.status.st_mode))
 
     def plan(self, progress: Progress) -> Iterator[Mark]:
-        """The marks for one pass. It gives up the data if the service changes files as fast as they are copied."""
+        """The marks for one pass. It leaves the data of a tolerable backlog that no longer shrinks."""
         if self.copies_data:
             self.drop_deleted()
             before, self.backlog = self.backlog, sum(1 for _ in self.marked())
-            self.copies_data = 0 < self.backlog < 0.9 * (before or math.inf)
+            self.copies_data = self.backlog > TOLERABLE or 0 < self.backlog < 0.9 * (before or math.inf)
             progress.total = progress.done + sum(map(self.cost, filter(self.needs_work, self.marked())))
         # The index grows while it is read, so the pass needs a list. This form takes the least memory.
         files = bytearray()

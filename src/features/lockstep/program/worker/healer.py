@@ -28,7 +28,7 @@ from .results import FILE_COST, Progress
 MOST_MISSES = 20
 # Each change of a name waits for the disk, and those at the same time share that wait.
 THREADS = 8
-# The service can change a directory only between these batches. So it cannot outrun the healer there.
+# The service can change a directory only between these batches.
 NAMES_PER_LOCK = 32
 
 

@@ -9,12 +9,11 @@ from pathlib import Path
 
 from . import comparison, follower, marks, results, scans, space
 from .healer import Healer
+from .race import SHORT_PASS_SECONDS, Race
 from .replica import Replica
 from .rpc import LinkError
 from .volfile import replica_sets
 
-# If a pass is shorter, the next one is expected to fit into the pause of the service.
-SHORT_PASS_SECONDS = 2
 # Fewer failed passes in a row are normal while the service changes names.
 MOST_FAILED_PASSES = 5
 
@@ -43,15 +42,18 @@ def heal(replicas: list[Replica], what: str) -> None:
     """Runs until the daemon ends it, and keeps the fact `names` up to date."""
     progress, failed_passes = results.Progress("copying"), 0
     healers = [Healer(replica, progress, copies_data=what == "files") for replica in replicas]
+    race = Race(replicas, progress)
     while True:
         busy = [healer for healer in healers if healer.find_work()]
         began = time.monotonic()
         failures = [failure for healer in busy for failure in healer.work()]
         failed_passes = failed_passes + 1 if failures else 0
+        seconds = time.monotonic() - began
+        race.end_pass(seconds, is_stuck=failed_passes > MOST_FAILED_PASSES)
         if failed_passes > MOST_FAILED_PASSES:
             results.report_problem(min(failures))
         if busy:
-            results.write("names", "many" if failures or time.monotonic() - began > SHORT_PASS_SECONDS else "few")
+            results.write("names", "many" if failures or seconds > SHORT_PASS_SECONDS else "few")
         else:
             for healer in healers:
                 healer.finish()
