@@ -56,7 +56,7 @@ mod soak {
     use super::{Scenario, holds};
 
     #[test]
-    #[ignore = "needs five minutes and 6 GB of memory"]
+    #[ignore = "needs five minutes and 9 GB of memory"]
     fn the_protocol_survives_three_faults() {
         holds(Scenario::Faults(3));
     }

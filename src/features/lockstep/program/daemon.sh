@@ -153,7 +153,7 @@ recover() {
   systemctl stop "bricklayer-lockstep-$volume.service" || return
   load_record
   load_state
-  blamed_run=- unclean=true holder=none run=-
+  me=${replica%@*} blamed_run=- holder=none run=-
   drop_checkpoint 'its recovery' && renew_identity "$known_stamps" &&
     write_record "$((epoch / 2 * 2 + 1000000))" "$replica" && systemctl start "bricklayer-lockstep-$volume.service"
 }
