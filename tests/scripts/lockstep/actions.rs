@@ -182,3 +182,8 @@ fn a_new_replica_has_no_checkpoint() {
     node.act("write_checkpoint 800 confirmed", "renew", "");
     assert_eq!(node.effects()[0], "remove checkpoint");
 }
+
+#[test]
+fn nobody_is_fenced_while_the_maintenance_mode_is_unknown() {
+    assert_eq!(effects_of_failed(": >no-cib", "fence"), [""; 0]);
+}

@@ -38,6 +38,15 @@ fn only_a_new_run_of_the_same_replica_with_a_lower_generation_is_restored() {
 }
 
 #[test]
+fn a_former_replica_is_restored_whatever_its_generation() {
+    let commands = r#"known_run=c.boot1.5.20 known_generation=30 former_replicas=b.a.
+        for peer_run in - a.boot2.5.99 b.boot2.5.99 ba.boot2.5.0; do
+          if is_peer_restored; then echo "$peer_run"; fi
+        done"#;
+    assert_eq!(run(&Sandbox::new(), commands), "a.boot2.5.99\nb.boot2.5.99\n");
+}
+
+#[test]
 fn a_job_does_not_block_and_its_result_does_not_count_in_another_epoch() {
     let commands = r#"exec_tasks() { until [ -e "$stored/go$epoch" ]; do sleep 0.05; done; }
         action=sync epoch=2

@@ -119,7 +119,7 @@ case "$program $*" in
   'python3 '*' worker.tasks '*) shift 8 && effect "work $*" ;;
   'python3 '*' worker.programs list '*) echo "$SERVICE" ;;
   'python3 '*' worker.programs reopen '*) effect 'reopen files' ;;
-  'crm_attribute --name '*) cat "$2" ;;
+  'crm_attribute --name '*) [ ! -e no-cib ] && { cat "$2" || echo unset; } ;;
   'attrd_updater --name healgate-vol --query') echo 'name="healgate-vol" host="a" value="0"' ;;
   'getfattr '*)
     read -r checks <dirty-checks && echo "$((checks - 1))" >dirty-checks

@@ -35,13 +35,15 @@ end_resync() { blamed_run=- cool_until=0 && rm -f -- "$volatile/problem" "$volat
 # Pacemaker reports the result, as the fact `peer`. Whoever has turned its fencing off does not want this either.
 do_fence() {
   asking_since=$now_ms
-  if has_property maintenance-mode 'true|on|yes|y|1' || has_property stonith-enabled 'false|off|no|n|0'; then return; fi
-  method=--reboot
-  if has_property stonith-action 'off|poweroff'; then method=--fence; fi
+  maintenance=$(print_property maintenance-mode) && enabled=$(print_property stonith-enabled) &&
+    method=$(print_property stonith-action) || return
+  if is_one_of "$maintenance" 'true|on|yes|y|1' || is_one_of "$enabled" 'false|off|no|n|0'; then return; fi
+  if is_one_of "$method" 'off|poweroff'; then method=--fence; else method=--reboot; fi
   (stonith_admin "$method" "$peer_name" --tag lockstep &)
 }
 
-has_property() { timeout 3 crm_attribute --name "$1" --query --quiet 2>/dev/null | grep -qixE "$2"; }
+print_property() { timeout 3 crm_attribute --name "$1" --query --quiet --default=unset 2>/dev/null; }
+is_one_of() { echo "$1" | grep -qixE "$2"; }
 
 # The count is 1 only while the client cannot reach the outdated brick. Its requests to that brick fail only afterwards,
 # so that none of them fails as a whole.

@@ -20,8 +20,10 @@ freeze_readers() {
 
 # brake_clients: lets a healer catch up. The service runs only during the daemon's rounds.
 brake_clients() {
+  trap 'thaw_readers; exit' TERM
   freeze_readers && sleep 0.9
   thaw_readers
+  trap - TERM
 }
 
 # freeze_reader TASK: fails unless the thread was waiting for a request. At any other point, it may hold a lock.
