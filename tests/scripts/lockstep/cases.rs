@@ -225,5 +225,5 @@ pub const CASES: &[ActionCase] = &[
     case("close", "resyncing named", &["? KILL healer", "work blame-dirty clear-dirty", "? save step=closing"]),
     case("heal", "resyncing closing", &["work sync", "? KILL healer", "? save step=healing"]),
     case("healed", "resyncing healing", &["work recheck", "? save step=healed"]),
-    case("sync", "step=cleared", &["work sync", "? save step=synced"]),
+    case("sync", "step=cleared", &["work remove-listing sync", "? save step=synced"]),
 ];

@@ -126,4 +126,4 @@ do_close() { stop_healer && work blame-dirty clear-dirty && step=closing; }
 do_heal() { work sync && stop_healer && step=healing; }
 # An empty index is no proof, because the disk may have been full for a moment.
 do_healed() { work recheck && read_bricks && [ "$brick" != down ] && ! $blames && step=healed; }
-do_sync() { work sync && step=synced; }
+do_sync() { work remove-listing sync && step=synced; }

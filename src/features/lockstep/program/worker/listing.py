@@ -73,12 +73,11 @@ def name_of(replica: Replica, resync: str) -> Name:
 
 
 def write(replica: Replica, resync: str, inodes: Iterable[Inode]) -> None:
-    """The listing is a hidden file of the brick, until the names are healed. A full brick gets none."""
+    """The listing is a hidden file of the brick, until the resync ends. A full brick gets none."""
     draft, file = name_of(replica, "draft"), uuid4()
     try:
         replica.make_parking(replica.own)
-        for name in [name for name, _ in replica.own.entries(replica.parking) if name.text.startswith(PREFIX)]:
-            replica.own.unlink(name)
+        remove(replica)
         replica.own.make_file(draft, file)
         with open(replica.handle(file), "r+b") as output:
             output.writelines(RECORD.pack(*describe(inode)) for inode in inodes)
@@ -86,6 +85,12 @@ def write(replica: Replica, resync: str, inodes: Iterable[Inode]) -> None:
     except OSError as error:
         if error.errno not in (errno.ENOSPC, errno.EDQUOT):
             raise
+
+
+def remove(replica: Replica) -> None:
+    if replica.own.find(replica.parking_name):
+        for name in [name for name, _ in replica.own.entries(replica.parking) if name.text.startswith(PREFIX)]:
+            replica.own.unlink(name)
 
 
 def find(replica: Replica, resync: str) -> File | None:

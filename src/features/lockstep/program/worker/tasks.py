@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from . import comparison, follower, marks, results, scans, space
+from . import comparison, follower, listing, marks, results, scans, space
 from .healer import Healer
 from .race import SHORT_PASS_SECONDS, Race
 from .replica import Replica
@@ -33,6 +33,7 @@ FOR_EACH_BRICK: dict[str, Callable[..., None]] = {
     "recheck": scans.recheck,
     "blame-dirty": marks.blame_dirty,
     "clear-dirty": marks.clear_dirty,
+    "remove-listing": listing.remove,
     "trim": space.trim,
     "sync": sync,
 }
