@@ -218,7 +218,7 @@ fn after_a_dead_brick_and_a_power_cut_of_the_active_node_the_service_starts_by_i
     cut_active_node_after(Fault::BrickDies, Duration::from_millis(1500));
 }
 
-/// A dirty mark would start a resync of all files half a minute after a planned move. Only some files keep theirs after
+/// A dirty mark would start a resync half a minute after a planned move. Only some files keep theirs after
 /// they are closed, so this needs many.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]

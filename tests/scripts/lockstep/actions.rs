@@ -177,6 +177,17 @@ fn no_mark_is_healed_before_a_snapshot_of_the_peer_would_be_detected() {
 }
 
 #[test]
+fn a_client_that_exits_after_an_unmount_has_not_lost_a_brick() {
+    for (mounts, links) in [(":", "closed silent"), (": >proc/mounts", "ok silent")] {
+        let given = format!(
+            "{mounts}; judge_links() {{ echo closed silent; }}
+             client=mounted brick=up peer_brick=up; read_links; echo $link $peer_link"
+        );
+        assert_eq!(LockstepNode::new().act(&given, "", ""), links);
+    }
+}
+
+#[test]
 fn a_new_replica_has_no_checkpoint() {
     let mut node = LockstepNode::new();
     node.act("write_checkpoint 800 confirmed", "renew", "");

@@ -105,11 +105,11 @@ fn assert_same_decisions(sets: &[Facts]) {
     let mut input = tempfile::tempfile().unwrap();
     // The rules must read no unknown fact, and run no program.
     writeln!(input, "set -u\nPATH=/nonexistent\n{SCRIPT}").unwrap();
+    // A simulated comparison takes no time, so it needs no checkpoint.
+    writeln!(input, "checkpoint=none steady=true").unwrap();
     for (assignments, _) in &lines {
         input
-            .write_all(
-                format!("{assignments}; decide; echo \"$action $asks $gate $cleans $compares_all\"\n").as_bytes(),
-            )
+            .write_all(format!("{assignments}; decide; echo \"$action $asks $gate $cleans $compares\"\n").as_bytes())
             .unwrap();
     }
     input.rewind().unwrap();
@@ -121,8 +121,9 @@ fn assert_same_decisions(sets: &[Facts]) {
         let decision = decide(facts);
         let action = decision.action.map_or_else(|| "wait".to_owned(), action_name);
         let cleans = decision.action.is_some_and(|action| facts.cleans(action));
+        let compares = if facts.compares_all() { "all" } else { "nothing" };
         assert_eq!(
-            format!("{action} {} {} {cleans} {}", decision.asks, decision.gate, facts.compares_all()),
+            format!("{action} {} {} {cleans} {compares}", decision.asks, decision.gate),
             answer,
             "{assignments}"
         );

@@ -34,6 +34,10 @@ read_links() {
   case $client in
     mounted)
       links=$(judge_links)
+      # After an unmount, the client closes its connections itself. That must not cost a replica.
+      case $links in
+        *closed*) grep -qF " $mount_point fuse.glusterfs " /proc/mounts || links=$(echo "$links" | sed s/closed/ok/g) ;;
+      esac
       link=${links% *} peer_link=${links#* }
       ;;
     waiting) peer_accepts_clients || peer_link=closed ;;
