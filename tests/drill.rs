@@ -123,7 +123,7 @@ fn a_drill_and_its_clients_outlast_a_resync_that_exceeds_the_default_timeout() {
     let cluster = Drilled::deploy(&quickstart());
     // The resync after the reboot finds these files, and copies them in 90 minutes.
     cluster.world(|world| {
-        world.nodes.values_mut().next().unwrap().directory_mut("/bricks/data/brick").unwrap().files += 270_000
+        world.nodes.values_mut().next().unwrap().directory_mut("/bricks/data/brick").unwrap().files += 270_000;
     });
     cluster.prints("drill db --yes --only power-off-active", 0, "% of this phase, about 1h");
     cluster.assert_restored();

@@ -9,9 +9,9 @@ use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
 
 /// Four programs create files as fast as they can, and delete every second one.
-const CHURN: &str = r#"echo 'for k in 1 2 3 4; do (mkdir -p /gldata00/churn/$k; cd /gldata00/churn/$k; n=0
+const CHURN: &str = r"echo 'for k in 1 2 3 4; do (mkdir -p /gldata00/churn/$k; cd /gldata00/churn/$k; n=0
   while n=$((n + 1)); do echo $n >$n; echo $n >$n.tmp; rm $n.tmp; done) & done; wait' >/run/churn
-  systemd-run --collect --unit churn sh /run/churn"#;
+  systemd-run --collect --unit churn sh /run/churn";
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
