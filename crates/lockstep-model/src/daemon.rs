@@ -1,6 +1,6 @@
 //! The daemon's actions, as sequences of operations. This mirrors `actions.sh`.
 
-use crate::contents::compare;
+use crate::comparison::compare;
 use crate::event::{Event, Successors};
 use crate::faults::cut_power;
 use crate::rules::{Compares, Decision};

@@ -66,6 +66,7 @@
 
 mod checkpoint;
 mod client;
+mod comparison;
 mod contents;
 mod daemon;
 mod event;
@@ -73,6 +74,7 @@ mod facts;
 mod faults;
 mod hash;
 mod healer;
+mod keeper;
 mod liveness;
 mod model;
 mod pacemaker;
@@ -80,6 +82,7 @@ mod properties;
 mod rules;
 mod scenario;
 mod search;
+mod side;
 mod state;
 mod trace;
 

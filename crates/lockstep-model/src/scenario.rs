@@ -1,9 +1,9 @@
 //! The scenarios: where a search starts, which events it allows, and what it demands beyond the promise.
 
-use crate::checkpoint::Keeper;
 use crate::client::Outcome;
 use crate::contents::{Contents, Safeguard};
 use crate::event::{Class, Event, Transition};
+use crate::keeper::Keeper;
 use crate::properties::has_survivor;
 use crate::state::{Phase, SIDES, Side, State};
 

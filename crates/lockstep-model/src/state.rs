@@ -2,22 +2,8 @@
 
 use std::ops::{Index, IndexMut};
 
-use crate::contents::Contents;
-
-/// A node, and its brick. `A` goes first in a tie.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Side {
-    A,
-    B,
-}
-
-pub const SIDES: [Side; 2] = [Side::A, Side::B];
-
-impl Side {
-    pub fn other(self) -> Self {
-        if self == Self::A { Self::B } else { Self::A }
-    }
-}
+use crate::contents::{Contents, Safeguard};
+pub use crate::side::{SIDES, Side};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Holder {
@@ -362,5 +348,17 @@ pub fn lower_epochs<const N: usize>(records: [&mut Record; N]) {
     let lowest = records.iter().map(|record| record.epoch).filter(|&epoch| epoch > 0).min().unwrap_or(1);
     for record in records {
         record.epoch = record.epoch.saturating_sub((lowest - 1) / 2 * 2);
+    }
+}
+
+impl State {
+    pub fn track(&mut self, change: impl FnOnce(&mut Contents)) {
+        if let Some(contents) = &mut self.contents {
+            change(contents);
+        }
+    }
+
+    pub fn has(&self, safeguard: Safeguard) -> bool {
+        self.contents.is_none_or(|contents| contents.omitted != Some(safeguard))
     }
 }
