@@ -1,6 +1,8 @@
 # Controls the service's GlusterFS client: how many bricks it needs.
 # shellcheck disable=SC2034,SC2154
 
+is_mounted() { grep -qF " $mount_point fuse.glusterfs " /proc/mounts; }
+
 # find_clients: sets clients, to the process ids. There is one, unless an earlier client has not ended yet.
 find_clients() {
   clients='' in_group=false

@@ -41,7 +41,7 @@ write_generation() {
 is_disk_stalled() { [ -n "$probe" ] && ! has_ended "$probe" && [ "$((now_ms - probed_at))" -gt "$longest_probe_ms" ]; }
 
 is_peer_restored() {
-  case .$former_replicas in *".${peer_run%%.*}."*) return ;; esac
+  case .$former_replicas in *".${peer_run%%.*}."*) return 0 ;; esac
   [ "$peer_run" != "$known_run" ] && [ "${peer_run%%.*}" = "${known_run%%.*}" ] || return
   case $peer_run in
     - | *.x) return 1 ;;

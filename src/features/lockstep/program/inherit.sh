@@ -8,7 +8,7 @@
 
 # find_plain_client: sets pid. Any user can start a program with these arguments, so it must belong to root.
 find_plain_client() {
-  grep -qF " $mount_point fuse.glusterfs " /proc/mounts || return
+  is_mounted || return
   # shellcheck disable=SC2013 # these are numbers
   for pid in $(grep -lsxzF -e "$mount_point" /proc/[0-9]*/cmdline | cut -d / -f 3); do
     grep -qsxz -e "--volfile-id=/*$volume" "/proc/$pid/cmdline" && grep -qsx glusterfs "/proc/$pid/comm" &&

@@ -36,7 +36,7 @@ read_links() {
       links=$(judge_links)
       # After an unmount, the client closes its connections itself. That must not cost a replica.
       case $links in
-        *closed*) grep -qF " $mount_point fuse.glusterfs " /proc/mounts || links=$(echo "$links" | sed s/closed/ok/g) ;;
+        *closed*) is_mounted || links=$(echo "$links" | sed s/closed/ok/g) ;;
       esac
       link=${links% *} peer_link=${links#* }
       ;;
