@@ -102,9 +102,8 @@ impl MountingNode {
     fn assert_files_synced(&self) {
         assert_eq!(self.calls("start").1, format!("{SYNCED} GIVEN ARGUMENTS"));
         let files = self.sandbox.read("calls");
-        let data = self.sandbox.path("mount/data");
-        for file in [format!(" {data} "), format!(" {data}/pg_tblspc"), format!(" {data}/PG_VERSION")] {
-            assert!(files.contains(&file), "{file} was not synced: {files}");
+        for file in [" . ", " ./pg_tblspc", " ./PG_VERSION"] {
+            assert!(files.contains(file), "{file} was not synced: {files}");
         }
     }
 }
@@ -186,6 +185,69 @@ fn files_are_synced_individually_if_a_replica_is_remote_or_its_host_is_unknown()
     let calls = node.sandbox.read("calls");
     assert_eq!(calls.lines().filter(|line| line.starts_with("sync -- ")).count(), 4, "{calls}");
     assert_eq!(calls.matches("/base/1/a file ").count(), 200);
+}
+
+const CONTROL: &str = "Database cluster state: in production
+Latest checkpoint's REDO location: 0/1500718
+Latest checkpoint's REDO WAL file: 000000020000000000000001
+Database block size: 8192
+Minimum recovery ending location: 0/0
+Backup start location: 0/0
+Blocks per segment of large relation: 131072
+";
+const WAL: &str = "rmgr: XLOG len (rec/tot): 114/ 114, desc: CHECKPOINT_ONLINE redo 0/1500718; tli 2
+rmgr: Heap2 desc: VISIBLE, blkref #0: rel 1663/5/10 fork vm blk 12, blkref #1: rel 1663/5/10 blk 393216 FPW
+rmgr: Storage desc: TRUNCATE base/5/11 to 131073 blocks flags 7
+";
+const RELATIONS: &str = "5/1 5/10 5/10.1 5/10.2 5/10.3 5/10.4 5/10_vm 5/11 5/11.1 5/12_init 5/1_vm 6/10";
+
+/// The files of [`RELATIONS`] that a start syncs after this change.
+fn synced_relations(change: impl Fn(&MountingNode)) -> String {
+    let node = MountingNode::new();
+    node.add_brick(1, "two", true);
+    node.sandbox.write("state", CONTROL);
+    let wal = node.sandbox.write("wal", WAL);
+    let error = node.sandbox.write("error", "pg_waldump: error: error in WAL record at 0/1: invalid record length\n");
+    node.file("mount/data/pg_wal/000000020000000000000009", "");
+    let range = "--start=0/1500718 pg_wal/000000020000000000000001 pg_wal/000000020000000000000009";
+    let check = format!("[ \"$*\" = '{range}' ] || exit");
+    node.sandbox.fake_program("pg_waldump", &format!("{check}; cat {error} >&2; cat {wal}; exit 1"));
+    RELATIONS.split(' ').for_each(|name| node.file(&format!("mount/data/base/{name}"), ""));
+    change(&node);
+    node.assert_files_synced();
+    let calls = node.sandbox.read("calls");
+    let is_synced = |name: &&str| calls.split_whitespace().any(|path| path.ends_with(&format!("base/{name}")));
+    RELATIONS.split(' ').filter(is_synced).collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn only_the_tables_that_the_wal_names_are_synced() {
+    assert_eq!(synced_relations(|_| ()), "5/10 5/10.2 5/10.3 5/10_vm 5/11 5/11.1 5/12_init");
+}
+
+#[test]
+fn a_full_segment_is_synced_until_the_next_one_is_in_use() {
+    let synced = synced_relations(|node| {
+        for name in ["5/10.1", "5/10.2", "6/10"] {
+            let file = fs::File::create(node.sandbox.path(&format!("mount/data/base/{name}"))).unwrap();
+            file.set_len(1 << 30).unwrap();
+        }
+    });
+    assert!(synced.contains("6/10") && !synced.contains("5/10.1"), "{synced}");
+}
+
+#[test]
+fn all_tables_are_synced_if_the_wal_may_not_name_each_change() {
+    for (file, text) in [
+        ("mount/data/backup_label", ""),
+        ("mount/data/recovery.signal", ""),
+        ("state", &CONTROL.replace("ending location: 0/0", "ending location: 0/1600000")),
+        ("wal", &WAL.replace("CHECKPOINT", "OTHER")),
+        ("error", "pg_waldump: error: could not read from file 000000020000000000000001\n"),
+        ("error", ""),
+    ] {
+        assert_eq!(synced_relations(|node| drop(node.sandbox.write(file, text))), RELATIONS, "{file}: {text}");
+    }
 }
 
 #[test]

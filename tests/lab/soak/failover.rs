@@ -160,7 +160,19 @@ fn with_an_arbiter_a_power_cut_of_any_node_loses_no_rows() {
 fn with_three_replicas_neither_a_power_cut_nor_a_later_crash_loses_rows() {
     let stays = ("failback: true", "failback: false");
     let (lab, spec) = deploy_on_three_nodes(&[("replica: 2", "replica: 3"), stays]);
+    lab.psql(VIP, "CREATE TABLE idle (n int); CREATE TABLE busy (n int)");
+    lab.psql(VIP, "CHECKPOINT");
+    lab.psql(VIP, "INSERT INTO busy VALUES (1)");
+    lab.sh("node02", "crm_attribute -n stonith-action -v off");
     cut_power_under_load(&lab, "node01", "18 s", |_| lab.wait_for_service_on("node02", SERVICE));
+    let needs_heal = |table: &str| {
+        let file = lab.psql(VIP, &format!("SELECT pg_relation_filepath('{table}')"));
+        let marks = lab.sh("node02", &format!("getfattr -d -e hex -m client-0 /glvol00/brick/pgsql/{}", file.trim()));
+        marks.contains('=') && !marks.contains("=0x00000000")
+    };
+    assert_eq!(["idle", "busy"].map(needs_heal), [false, true]);
+    lab.sh("node02", "crm_attribute -n stonith-action -D");
+    lab.run(&["boot", "node01"]).exits(0);
 
     // The `pg_ctl` wrapper has synced the files before the server started. The same must happen after a crash of a
     // server process, so the server does not recover by itself: Pacemaker restarts it.

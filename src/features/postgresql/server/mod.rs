@@ -31,7 +31,7 @@ const QUERY_SERVER: Script = script!("query-server", "../scripts/query-server.sh
 const CHECK_SETTINGS: Script =
     script!("check-settings", "../scripts/settings-error.sh", "../scripts/check-settings.sh");
 /// Replaces `pg_ctl` for a database on a volume. It is installed on the nodes.
-const PG_CTL: Script = script!("pg-ctl", "../scripts/pg-ctl.sh");
+const PG_CTL: Script = script!("pg-ctl", "../scripts/crash-sync.sh", "../scripts/pg-ctl.sh");
 
 /// The file that configures whether Debian's packages create and start a database by themselves.
 pub const CREATECLUSTER: &str = "/etc/postgresql-common/createcluster.conf";
