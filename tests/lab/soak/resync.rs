@@ -3,6 +3,7 @@
 use std::thread::sleep;
 use std::time::Duration;
 
+use crate::lab::harness::{Lab, Release};
 use crate::lab::timing::failover::NODES;
 use crate::lab::timing::lockstep::checkpoints::VOLATILE;
 use crate::lab::timing::lockstep::cluster::Cluster;
@@ -44,24 +45,24 @@ fn a_checkpoint_outlasts_the_daemon_and_the_other_node_but_no_step_of_the_clock(
 fn a_full_comparison_continues_after_a_power_cut_of_the_stale_node() {
     let cluster = Cluster::deploy();
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
-    lab.sh(active, "mkdir /gldata00/sparse && cd /gldata00/sparse && seq 150 | xargs truncate -s 40M && sleep 3");
+    lab.sh(active, "mkdir /gldata00/sparse && cd /gldata00/sparse && seq 150 | xargs truncate -s 150M && sleep 3");
     Fault::PowerCut.cause(lab, standby);
     Fault::ClockIsSet.cause(lab, active);
     let compared = format!("read -r _ _ id <{VOLATILE}/checkpoint && grep -h \"^$id \" {VOLATILE}/compared.*-?");
-    cluster.wait_until(active, &format!("{compared} | grep -E ' ([4-9].|...)$'"));
+    cluster.wait_until(active, &format!("{compared} | grep -E ' ([3-9].|[0-9]{{3,}}) '"));
     Fault::PowerCut.cause(lab, standby);
     let position = || {
         let text = lab.sh(active, &compared);
-        let (id, groups) = text.trim().split_once(' ').expect("two fields");
-        (id.to_owned(), groups.parse::<u32>().expect("a number"))
+        let [id, files, _] = text.split_whitespace().collect::<Vec<_>>()[..] else { panic!("it has ended: {text}") };
+        (id.to_owned(), files.parse::<u32>().expect("a number"))
     };
     sleep(Duration::from_secs(3));
-    let (id, groups) = position();
-    assert!(groups < 230, "the comparison has ended before the fault");
+    let (id, files) = position();
     lab.bricklayer(&["status", &cluster.spec]).exits(2);
-    cluster.wait_until(active, &format!("{compared} | grep -v ' {groups}$'"));
+    cluster.wait_until(active, &format!("{compared} | grep -v ' {files} '"));
     let later = position();
-    assert!(later.0 == id && later.1 > groups, "{later:?}");
+    assert!(later.0 == id && later.1 > files, "{later:?}");
+    lab.bricklayer(&["status", &cluster.spec]).exits(2).prints(&format!("is comparing on {active}: "));
     lab.sh(active, "rm -r /gldata00/sparse");
     cluster.wait_until_resynced();
     cluster.lab.keep_for_next_test();
@@ -100,4 +101,36 @@ fn under_constant_creating_and_deleting_a_resync_ends() {
     cluster.wait_until_current();
     lab.sh(active, "systemctl stop churn && ! journalctl -q -u churn | grep -i cannot");
     cluster.wait_until_resynced();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn what_a_crash_has_left_without_a_name_or_a_handle_is_mended() {
+    let cluster = Cluster::deploy();
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    lab.sh(active, "cd /gldata00 && echo new | tee nameless bare linked && ln linked twice && sleep 3");
+    cluster.await_checkpoints();
+    let damage = "cd /glvol00/brick && echo old 1<>nameless && rm nameless &&
+        find .glusterfs -samefile bare -delete && sync -f .";
+    lab.sh(standby, damage);
+    Fault::PowerCut.cause(lab, standby);
+    cluster.wait_for_record(active, active);
+    cluster.wait_until_resynced();
+    assert_eq!(lab.sh(standby, "cd /glvol00/brick && cat nameless && stat -c %h bare twice"), "new\n2\n3\n");
+    cluster.lab.keep_for_next_test();
+}
+
+/// Without the wake-up, the daemon would answer only every 6 s.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_change_of_the_cib_wakes_an_idle_daemon() {
+    for release in [Release::Bookworm, Release::Trixie] {
+        let cluster = Cluster::deploy_on(Lab::up_with(release, &NODES));
+        cluster.await_checkpoints();
+        let close_gate = "for _ in 1 2 3 4 5; do
+            sleep 2; attrd_updater -n healgate-data00 -U 0; sleep 3
+            attrd_updater -n healgate-data00 -Q | grep 'value=.1' || exit
+          done";
+        cluster.lab.sh(cluster.active_and_standby().1, close_gate);
+    }
 }

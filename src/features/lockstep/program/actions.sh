@@ -119,11 +119,11 @@ do_blame() {
 }
 
 # Syncing now leaves little for the pause.
-do_named() { work sync && stop_healer && step=named; }
+do_named() { work sync && finish_healer && step=named; }
 # Only a healer that starts after this step can find that no names are left.
-do_close() { stop_healer && work blame-dirty clear-dirty && step=closing; }
+do_close() { finish_healer && work blame-dirty clear-dirty && step=closing; }
 # From this step on, only the marks keep the client from reading outdated files. They must survive a power cut.
-do_heal() { work sync && stop_healer && step=healing; }
+do_heal() { work sync && finish_healer && step=healing; }
 # An empty index is no proof, because the disk may have been full for a moment.
 do_healed() { work recheck && read_bricks && [ "$brick" != down ] && ! $blames && step=healed; }
 do_sync() { work remove-listing sync && step=synced; }

@@ -63,13 +63,16 @@ note_suspicion() {
 beat() {
   if [ "$now_ms" -lt "$next_beat" ]; then return; fi
   next_beat=$((now_ms + 2500))
-  echo "${now%.*}" 1<>"$volatile/heartbeat"
+  write_heartbeat
   systemd-notify WATCHDOG=1 2>/dev/null
 }
 
-# round: sets acted, to whether an action has succeeded.
+write_heartbeat() { echo "${now%.*}" 1<>"$volatile/heartbeat"; }
+
+# round: sets acted, to whether an action has succeeded, and calm, to whether the next round can wait for an event.
 round() {
-  acted=false
+  note_signs
+  acted=false calm=false
   read_clock
   read_volume || return
   beat
@@ -89,6 +92,7 @@ round() {
   publish
   keep_checkpoints
   keep_generation
+  if is_calm; then calm=true; fi
   if [ "$action" = wait ]; then return; fi
   if [ "$action" != "$last_action" ]; then
     echo "$action: epoch $epoch, current $holder, bricks $brick/$peer_brick, links $link/$peer_link, peer $peer," \
@@ -101,25 +105,13 @@ round() {
   save_state
 }
 
-# rest: waits for the next round. The resource agent ends the wait with a signal.
-rest() {
-  seconds=1
-  if [ "$now_ms" -lt "$quick_until" ] || [ "$client" = waiting ] || [ "$mode" = paused ] || $asks; then seconds=0.15; fi
-  if [ "$client-$mode" = mounted-alone ] && { $behind || [ "$peer_behind" = true ]; }; then
-    brake_clients
-  elif ! $woken; then
-    sleep "$seconds" &
-    wait "$!"
-  fi
-  woken=false
-}
-
 run_protocol() {
   me=$1 own_host=$2 peer_name=$3 peer_host=$4 first=$5 mount_point=$(readlink -m -- "$6")
   own_addresses='' peer_addresses='' started='' controller='' firewall='' client=none asks=false last_action=''
   next_check=0 quick_until=0 woken=false inherited=false permanent_for='' next_beat=0 asking_since=0 trim_at=0
   probed_at=0 probed_for='' announce_at=0 rewound=false has_lost_disk=false was_member=false old_fencing=''
   proposal=- peer_proposal=- confirmation=- syncer='' syncing_for=- propose_at=0 behind=false peer_behind=false
+  brick_pids='' fencer='' calm=false
   unpack_worker && forget_healer || exit
   trap 'woken=true' USR1
   echo "$$" >"$volatile/pid"

@@ -29,7 +29,7 @@ read_volume() {
 
 # resolve SIDE HOST: keeps the addresses that were found last, because a name server may fail together with the peer.
 resolve() {
-  timeout 8 getent ahosts "$2" | awk '$2 == "STREAM" { print $1 }' | grep . >"$volatile/$1.new" &&
+  timeout 8 getent ahosts "$2" | sed -n 's/  *STREAM.*//p' >"$volatile/$1.new" && [ -s "$volatile/$1.new" ] &&
     mv -f -- "$volatile/$1.new" "$volatile/$1.$2"
 }
 
@@ -51,9 +51,9 @@ doubt_disk() {
   save_state
 }
 
-# read_bricks: sets brick and blames, and notices if a brick has been replaced.
+# read_bricks: sets brick, brick_pids, has_room and blames, and notices if a brick has been replaced.
 read_bricks() {
-  brick=up blames=false stamps=
+  brick=up blames=false stamps='' brick_pids='' has_room=true
   if is_disk_stalled; then
     brick=down
     return
@@ -72,7 +72,8 @@ read_bricks() {
       brick=down
       return
     fi
-    stamps=${stamps:+$stamps }$stamp
+    stamps=${stamps:+$stamps }$stamp brick_pids="$brick_pids $pid"
+    if [ "$((${space% *} * 20))" -lt "${space#* }" ]; then has_room=false; fi
     # A brick refuses writes below 1 % (`storage.reserve`).
     if [ "$((${space% *} * 80))" -lt "${space#* }" ]; then brick=full; fi
     # Without any space, a change can fail on one brick and leave no mark.

@@ -14,7 +14,7 @@ generation_file=.glusterfs/bricklayer-generation
 probe_interval_ms=5000
 longest_probe_ms=20000
 # Pacemaker logs each announcement.
-announce_interval_ms=25000
+announce_interval_ms=20000
 
 # read_generation: the oldest brick counts. It also sets rewound, if the id of this run is no longer true.
 read_generation() {

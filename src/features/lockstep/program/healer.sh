@@ -27,7 +27,7 @@ print_healer_graph() {
 # keep_healer: runs the healer that the rules ask for.
 keep_healer() {
   if [ "$heals" = "$healer_heals" ] && ! has_ended "$healer"; then return; fi
-  stop_healer || return
+  finish_healer || return
   case $heals-$action in
     nothing-* | *-close) return ;;
     names-* | files-*) exec_tasks "heal,$heals" & ;;
@@ -39,6 +39,14 @@ keep_healer() {
   esac
   healer=$! healer_heals=$heals
   if [ "$heals" = data ]; then (exec_tasks "follow,$healer" &); fi
+}
+
+# finish_healer: fails until the bricks have answered the worker's last requests.
+finish_healer() {
+  case $healer_heals in
+    names | files) if kill -s TERM "$healer" 2>/dev/null; then within 1 has_ended "$healer" || return; fi ;;
+  esac
+  stop_healer
 }
 
 # A healer that is killed sends no further request, even if it still waits for a disk.

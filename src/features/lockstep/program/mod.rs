@@ -44,8 +44,8 @@ pub const SCRIPT: &str = concat!(
     include_str!("inherit.sh"),
     include_str!("pause.sh"),
     worker!(
-        __init__ brick clock comparison contents crew files follower handles healer listing marks metadata names
-        programs race replica results rpc scans space tasks volfile
+        __init__ brick clock comparison contents crew drain files follower handles healer listing marks metadata names
+        programs race replica results rpc scans space tasks tree volfile
     ),
     include_str!("jobs.sh"),
     include_str!("generation.sh"),
@@ -59,6 +59,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("facts.sh"),
     include_str!("actions.sh"),
     include_str!("publish.sh"),
+    include_str!("rest.sh"),
     include_str!("daemon.sh")
 );
 

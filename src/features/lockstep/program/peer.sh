@@ -1,13 +1,20 @@
 # Gathers the facts that Pacemaker has: its current run on this node, and the state and the report of the peer.
 # shellcheck disable=SC2034,SC2154
 
-start_time() { cut -d ' ' -f 22 "/proc/${1:-0}/stat" 2>/dev/null; }
+# read_start_time PID: sets ticks, which is empty if there is no such process.
+read_start_time() {
+  ticks=''
+  { read -r _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ ticks _ <"/proc/${1:-0}/stat"; } 2>/dev/null
+}
+
+has_started_at() { read_start_time "$1" && [ "$ticks" = "$2" ]; }
 
 # read_run: whatever this node knows about its peer ends with its Pacemaker, because the peer may then go on alone.
 read_run() {
-  if [ -z "$started" ] || [ "$(start_time "$pacemaker")" != "$started" ]; then
+  if [ -z "$started" ] || ! has_started_at "$pacemaker" "$started"; then
     pacemaker=$(systemctl show --property=MainPID --value pacemaker.service)
-    started=$(start_time "$pacemaker")
+    read_start_time "$pacemaker"
+    started=$ticks
   fi
   this_run=${replica#*@}.${boot%%-*}.$started
   case $rewound-$run in "false-$this_run" | "false-$this_run".*) return ;; esac

@@ -26,9 +26,9 @@ check_witness() {
 
 # read_controller: Pacemaker restarts a controller that has crashed, and the new one has forgotten all members.
 read_controller() {
-  if [ -n "$controller" ] && [ "$(start_time "$controller")" = "$controller_started" ]; then return; fi
+  if has_started_at "$controller" "$controller_started"; then return; fi
   controller=$(pidof -s pacemaker-controld)
-  ticks=$(start_time "$controller")
+  read_start_time "$controller"
   if [ "${ticks:--}" != "$controller_started" ]; then
     controller_started=${ticks:--} witness=- seen_at=$((${ticks:-0} * 10))
   fi

@@ -17,6 +17,7 @@ from struct import pack, unpack
 from typing import NamedTuple
 from uuid import UUID, uuid4
 
+from .drain import REQUESTS
 from .rpc import Connection, LinkError, Reply, opaque
 from .volfile import Translator, is_on
 
@@ -42,6 +43,7 @@ class Op(IntEnum):
     TRUNCATE = 10
     READ = 12
     WRITE = 13
+    STATFS = 14
     FSYNC = 16
     SETXATTR = 17
     GETXATTR = 18
@@ -122,7 +124,8 @@ class Brick:
             # A brick that has just started resolves nothing before this.
             self.find(ROOT)
         extra = encode({b"gfid-req": new_id} if new_id else {})
-        reply = self.connection.call(FILES, op, file.bytes + arguments + extra + data)
+        with REQUESTS:
+            reply = self.connection.call(FILES, op, file.bytes + arguments + extra + data)
         if op not in (Op.READ, Op.RCHECKSUM):
             decode(reply)
         return reply
@@ -162,6 +165,11 @@ class Brick:
         for text in path.strip(b"/\0").split(b"/"):
             names.append(Name(self.get(names[-1]).id if names else ROOT, text))
         return names
+
+    def usage(self) -> tuple[int, int]:
+        """The inodes and the bytes that are in use on the brick's file system."""
+        size, blocks, free_blocks, inodes, free_inodes = self.call(Op.STATFS, ROOT).numbers(">8xQQQ8xQQ")
+        return inodes - free_inodes, (blocks - free_blocks) * size
 
     def make_directory(self, name: Name, new_id: UUID) -> None:
         self.call(Op.MKDIR, name.directory, pack(">II", 0o755, 0) + opaque(name.text), new_id)
@@ -213,8 +221,8 @@ class Brick:
         if reply.result != len(data):
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
-    def sync(self, file: UUID) -> None:
-        self.call(Op.FSYNC, file, pack(">qI", ANONYMOUS_DESCRIPTOR, 0))
+    def sync(self, file: UUID) -> File:
+        return File(self.call(Op.FSYNC, file, pack(">qI", ANONYMOUS_DESCRIPTOR, 0)))
 
     def truncate(self, file: UUID, size: int) -> None:
         self.call(Op.TRUNCATE, file, pack(">Q", size))

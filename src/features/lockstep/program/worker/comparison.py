@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import stat
 from collections.abc import Iterable, Iterator
-from itertools import groupby
+from hashlib import sha256
+from itertools import islice
+from typing import NamedTuple
 from uuid import UUID
 
 from . import contents, listing, marks, results
@@ -20,22 +22,64 @@ from .results import FILE_COST, Progress
 
 # More would take the processors from the service.
 THREADS = 3
+# An interrupted comparison repeats a few batches.
+BATCH_COST = 1 << 25
+
+
+class Batch(NamedTuple):
+    entries: list[Entry]
+    is_covered: bool
 
 
 class Checkpoint:
-    """See checkpoint.sh. Unless the peer has confirmed it, it covers only the groups that have been compared since."""
+    """See checkpoint.sh. Unless the peer has confirmed it, it covers only the entries that have been compared since.
 
-    def __init__(self, replica: Replica, time: str, proof: str) -> None:
+    Those are the first ones of the listing. A digest of their ids shows whether a later listing begins with them too.
+    """
+
+    def __init__(self, replica: Replica, time: str, proof: str, entries: Iterable[Entry]) -> None:
         self.time, self.proof, self.file = int(time), proof, f"compared.{replica.config.own.name}"
-        stored_proof, _, groups = results.read(self.file).partition(" ")
-        self.groups = GROUPS if proof == "confirmed" else int(groups) if stored_proof == proof else 0
+        self.count, self.digest = 0, sha256()
+        stored = results.read(self.file)
+        self.is_complete = proof == "confirmed" or stored == f"{proof} all"
+        if not self.is_complete and stored.startswith(f"{proof} "):
+            self.add(islice(entries, int(stored.split()[1])))
+            if self.line() != stored:
+                self.count, self.digest = 0, sha256()
 
-    def covers(self, entry: Entry) -> bool:
-        return entry.id[0] < self.groups
+    def add(self, entries: Iterable[Entry]) -> None:
+        for entry in entries:
+            self.count += 1
+            self.digest.update(entry.id)
 
-    def extend_over(self, group: int) -> None:
-        if group >= self.groups:
-            results.write(self.file, f"{self.proof} {group + 1}")
+    def line(self) -> str:
+        return f"{self.proof} {self.count} {self.digest.hexdigest()}"
+
+    def divide(self, entries: Iterator[Entry]) -> Iterator[Batch]:
+        yield from batches(islice(entries, None if self.is_complete else self.count), is_covered=True)
+        yield from batches(entries, is_covered=False)
+
+    def extend_over(self, batch: Batch) -> None:
+        if not batch.is_covered:
+            self.add(batch.entries)
+            results.write(self.file, self.line())
+
+    def complete(self) -> None:
+        results.write(self.file, f"{self.proof} all")
+
+
+def cost_of(entry: Entry, *, is_covered: bool) -> int:
+    return FILE_COST + (0 if is_covered else entry.size)
+
+
+def batches(entries: Iterable[Entry], *, is_covered: bool) -> Iterator[Batch]:
+    batch, cost = [], 0
+    for entry in entries:
+        batch.append(entry)
+        if (cost := cost + cost_of(entry, is_covered=is_covered)) >= BATCH_COST:
+            yield Batch(batch, is_covered)
+            batch, cost = [], 0
+    yield Batch(batch, is_covered)
 
 
 def compare(replica: Replica, resync: str, time: str, proof: str) -> None:
@@ -43,23 +87,24 @@ def compare(replica: Replica, resync: str, time: str, proof: str) -> None:
         results.write("reason", "the other node has an earlier release, or no space to list its files")
         blame_all(replica)
         return
-    checkpoint = Checkpoint(replica, time, proof)
-    costs = (FILE_COST + (0 if checkpoint.covers(it) else it.size) for it in listing.read(replica, file))
-    progress = Progress("comparing", sum(costs))
-    groups = groupby(listing.read(replica, file), key=lambda entry: entry.id[0])
-    doubtful = ((group, list(compare_entries(replica, entries, checkpoint, progress))) for group, entries in groups)
+    checkpoint, progress = Checkpoint(replica, time, proof, listing.read(replica, file)), Progress("comparing")
+    for batch in checkpoint.divide(listing.read(replica, file)):
+        progress.total += sum(cost_of(entry, is_covered=batch.is_covered) for entry in batch.entries)
+    doubtful = (
+        (batch, list(compare_entries(replica, batch, checkpoint, progress)))
+        for batch in checkpoint.divide(listing.read(replica, file))
+    )
     crew = Crew(replica, THREADS)
-    for (group, _), error in crew.run(lambda own, it: compare_contents(own, it[1], progress), doubtful):
+    for (batch, _), error in crew.run(lambda own, it: compare_contents(own, it[1], progress), doubtful):
         if error:
             raise error
-        checkpoint.extend_over(group)
+        checkpoint.extend_over(batch)
+    checkpoint.complete()
 
 
-def compare_entries(
-    replica: Replica, entries: Iterable[Entry], checkpoint: Checkpoint, progress: Progress
-) -> Iterator[Entry]:
+def compare_entries(replica: Replica, batch: Batch, checkpoint: Checkpoint, progress: Progress) -> Iterator[Entry]:
     """Yields the files whose contents are left to compare."""
-    for stale in entries:
+    for stale in batch.entries:
         progress.advance(FILE_COST)
         if not (inode := replica.inode(stale.id)):
             # A directory cannot be found while it is being renamed.
@@ -72,7 +117,7 @@ def compare_entries(
             continue
         if not own.matches(stale):
             marks.blame(replica, UUID(bytes=own.id), Counters(metadata=1))
-        if not checkpoint.covers(own):
+        if not batch.is_covered:
             yield own
         elif inode.status.st_ctime >= checkpoint.time:
             progress.total += own.size

@@ -4,6 +4,7 @@ import os
 from collections.abc import Iterator
 from uuid import UUID
 
+from .brick import File
 from .replica import Replica
 from .results import Progress
 
@@ -30,13 +31,16 @@ def are_equal(replica: Replica, file: UUID, size: int, progress: Progress) -> bo
         return False
 
 
-def copy(replica: Replica, file: UUID, progress: Progress) -> None:
-    """Writes the blocks that differ, and waits for the disk."""
+def copy(replica: Replica, file: UUID, progress: Progress) -> File:
+    """Writes the blocks that differ, and waits for the disk. Returns the status of the copy."""
     status, old_size = os.lstat(replica.handle(file)), replica.peer.get(file).size
-    if status.st_size != old_size:
+    # This saves a request for each small file of a new replica.
+    is_one_write = old_size == 0 and status.st_size <= min(BLOCK, status.st_blocks * 512)
+    if status.st_size != old_size and not is_one_write:
         replica.peer.truncate(file, status.st_size)
     step = SPARSE_BLOCK if status.st_blocks * 512 < status.st_size else BLOCK
     for offset, data in blocks(replica, file, status.st_size, step, progress):
-        if not (replica.peer.has_data(file, offset, data) if offset < old_size else data == bytes(len(data))):
+        is_equal = replica.peer.has_data(file, offset, data) if offset < old_size else data == bytes(len(data))
+        if is_one_write or not is_equal:
             replica.peer.write(file, offset, data)
-    replica.peer.sync(file)
+    return replica.peer.sync(file)

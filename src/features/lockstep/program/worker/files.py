@@ -34,11 +34,11 @@ class FileHealer:
             self.drop_deleted()
             before, self.backlog = self.backlog, sum(1 for _ in self.marked())
             self.copies_data = self.backlog > TOLERABLE or 0 < self.backlog < 0.9 * (before or math.inf)
-            progress.total = progress.done + sum(map(self.cost, filter(self.needs_work, self.marked())))
         # The index grows while it is read, so the pass needs a list. This form takes the least memory.
-        files = bytearray()
+        files, progress.total = bytearray(), progress.done
         for mark in filter(self.needs_work, self.marked()):
             files += mark.file.bytes
+            progress.total += self.cost(mark)
         ids = (UUID(bytes=bytes(files[at : at + 16])) for at in range(0, len(files), 16))
         return filter(None, (marks.read(self.replica, file, self.key) for file in ids))
 
@@ -56,9 +56,8 @@ class FileHealer:
 
     def heal(self, replica: Replica, mark: Mark, progress: Progress) -> None:
         data = mark.counters.data if self.takes_data(mark) else 0
-        if data:
-            contents.copy(replica, mark.file, progress)
-        metadata.copy(replica.own, replica.peer, mark.file)
+        found = contents.copy(replica, mark.file, progress) if data else replica.peer.get(mark.file)
+        metadata.copy(replica.own, replica.peer, mark.file, found)
         marks.blame(replica, mark.file, Counters(-data, -mark.counters.metadata))
         # A late request of a killed healer can have lowered the counter too, and so have cancelled a newer blame.
         left = marks.counters(mark.path, self.key).data

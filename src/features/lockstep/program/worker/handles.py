@@ -13,27 +13,11 @@ from contextlib import contextmanager, suppress
 from uuid import UUID
 
 from .brick import GONE, ROOT, Name
-from .replica import Inode, Replica, is_internal, read_attribute
-from .results import Progress
+from .marks import Mark
+from .replica import Inode, Replica
 
-
-def add_missing(replica: Replica, *, only_directories: bool = False) -> None:
-    pending, progress = [(ROOT, os.fsencode(replica.root))], Progress("checking")
-    while pending:
-        directory, path = pending.pop()
-        with suppress(FileNotFoundError, NotADirectoryError), os.scandir(path) as entries:
-            for entry in entries:
-                is_directory = entry.is_dir(follow_symlinks=False)
-                if only_directories and not is_directory:
-                    continue
-                progress.advance(1)
-                name = Name(directory, entry.name)
-                if is_directory and is_internal(name) and name != replica.parking_name:
-                    continue
-                if not has_handle(replica, name, entry):
-                    complete(replica, name)
-                if is_directory and (found := read_attribute(entry.path, "trusted.gfid")):
-                    pending.append((UUID(bytes=found), entry.path))
+# The number of links of a file with one name.
+NAME_AND_HANDLE = 2
 
 
 def target_for(name: Name) -> bytes:
@@ -46,12 +30,13 @@ def name_of(replica: Replica, directory: UUID) -> Name:
     return Name(UUID(parent.decode()), text)
 
 
-def has_handle(replica: Replica, name: Name, entry: os.DirEntry[bytes]) -> bool:
+def is_intact(replica: Replica, name: Name, inode: Inode) -> bool:
     with suppress(OSError):
-        handle = replica.handle(os.getxattr(entry.path, "trusted.gfid", follow_symlinks=False))
-        if entry.is_dir(follow_symlinks=False):
-            return os.readlink(os.fsencode(handle)) == target_for(name)
-        return os.lstat(handle).st_ino == entry.inode()
+        if stat.S_ISDIR(inode.status.st_mode):
+            return os.readlink(os.fsencode(replica.handle(inode.id))) == target_for(name)
+        # A file gets no second name without a handle. Looking at each handle would mean seeking all over the disk.
+        is_usual = inode.status.st_nlink == NAME_AND_HANDLE
+        return is_usual or os.path.samestat(os.lstat(replica.handle(inode.id)), inode.status)
     return False
 
 
@@ -91,7 +76,7 @@ def kept(replica: Replica, directory: UUID) -> Iterator[None]:
         raise
 
 
-def remove_if_nameless(inode: Inode | None) -> bool:
+def remove_if_nameless(inode: Inode | Mark | None) -> bool:
     """Such a file would never appear on the other brick, so its heal would never end."""
     if not inode or inode.status.st_nlink > 1 or stat.S_ISDIR(inode.status.st_mode):
         return False

@@ -27,9 +27,9 @@ from .results import FILE_COST, Progress
 # After so many passes, a file that is still missing is in a directory that differs without a mark.
 MOST_MISSES = 20
 # Each change of a name waits for the disk, and those at the same time share that wait.
-THREADS = 8
+THREADS = 16
 # The service can change a directory only between these batches.
-NAMES_PER_LOCK = 32
+NAMES_PER_LOCK = 64
 
 
 class Healer:
@@ -47,7 +47,7 @@ class Healer:
         for mark in marks.listed(self.replica, self.key):
             if stat.S_ISDIR(mark.status.st_mode):
                 self.pending.append(mark.file)
-            else:
+            elif not handles.remove_if_nameless(mark):
                 has_files = has_files or self.files.needs_work(mark)
         return has_files or bool(self.pending)
 
@@ -77,9 +77,14 @@ class Healer:
     def heal_file(self, replica: Replica, mark: Mark) -> None:
         self.files.heal(replica, mark, self.progress)
 
+    def estimate_total(self) -> int:
+        """Nothing lists the files below a missing directory. Each counts twice: for its name, and for the rest."""
+        inodes, size = (max(own - peer, 0) for own, peer in zip(self.source.usage(), self.sink.usage()))
+        return self.progress.done + 2 * FILE_COST * inodes + size
+
     def heal_directories(self) -> dict[UUID, OSError]:
         failures: dict[UUID, OSError] = {}
-        self.progress.total = 0
+        self.progress.total = self.estimate_total() if self.files.copies_data else 0
         while self.pending:
             mark = marks.read(self.replica, self.pending.pop(), self.key)
             if mark and mark.file == self.replica.parking:
@@ -108,7 +113,7 @@ class Healer:
                     failure = error or failure
         if failure:
             raise failure
-        metadata.copy(self.source, self.sink, mark.file)
+        metadata.copy(self.source, self.sink, mark.file, self.sink.get(mark.file))
         # The brick drops its list of changed names if the mark becomes zero.
         with self.replica.locked(mark.file):
             marks.blame(self.replica, mark.file, -mark.counters)

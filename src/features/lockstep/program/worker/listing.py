@@ -21,7 +21,7 @@ from .replica import Inode, Replica, is_internal, read_attribute
 
 RECORD = Struct(">16s16sQd")
 RECORDS_PER_READ = 2048
-PREFIX = b"listing-1-"
+PREFIX = b"listing-2-"
 # With `features.ctime`, this attribute has the times. Otherwise, each brick takes them from its own clock.
 TIMES, MODIFIED = "trusted.glusterfs.mdata", slice(25, 41)
 MOST_SKEW_SECONDS = 1
@@ -80,7 +80,7 @@ def write(replica: Replica, resync: str, inodes: Iterable[Inode]) -> None:
         remove(replica)
         replica.own.make_file(draft, file)
         with open(replica.handle(file), "r+b") as output:
-            output.writelines(RECORD.pack(*describe(inode)) for inode in inodes)
+            output.writelines(RECORD.pack(*describe(inode)) for inode in inodes if inode.id != file.bytes)
         replica.own.rename(draft, name_of(replica, resync))
     except OSError as error:
         if error.errno not in (errno.ENOSPC, errno.EDQUOT):
@@ -98,7 +98,6 @@ def find(replica: Replica, resync: str) -> File | None:
 
 
 def read(replica: Replica, listing: File) -> Iterator[Entry]:
-    """The entries are ordered by the first byte of their ids."""
     length = RECORD.size * RECORDS_PER_READ
     for offset in range(0, listing.size, length):
         data = replica.peer.read(listing.id, offset, length)

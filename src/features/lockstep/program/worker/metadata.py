@@ -2,7 +2,7 @@
 
 from uuid import UUID
 
-from .brick import SET_OWNER_AND_MODE, SET_TIMES, Brick
+from .brick import SET_OWNER_AND_MODE, SET_TIMES, Brick, File
 
 # The attributes that each brick keeps for itself.
 LOCAL_ATTRIBUTES = (b"trusted.afr.", b"trusted.bit-rot.", b"trusted.pgfid.", b"trusted.SGI_", b"security.selinux")
@@ -17,8 +17,8 @@ def attributes(brick: Brick, file: UUID) -> dict[bytes, bytes]:
     return {key: value for key, value in brick.attributes(file).items() if is_shared(key)}
 
 
-def copy(source: Brick, sink: Brick, file: UUID) -> None:
-    found, wanted = sink.get(file), source.get(file)
+def copy(source: Brick, sink: Brick, file: UUID, found: File) -> None:
+    wanted = source.get(file)
     # A new owner clears the capabilities of a file, so the attributes come second.
     if wanted.permissions != found.permissions:
         sink.set_status(wanted, SET_OWNER_AND_MODE)

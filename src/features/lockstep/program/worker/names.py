@@ -49,7 +49,7 @@ def remove(replica: Replica, name: Name, file: File) -> None:
 
 
 def add(replica: Replica, name: Name, file: File) -> None:
-    if not replica.peer.find(file.id):
+    if not (found := replica.peer.find(file.id)):
         marks.blame(replica, file.id, marks.everything(file.mode))
         create(replica, name, file)
     elif file.is_directory:
@@ -62,6 +62,9 @@ def add(replica: Replica, name: Name, file: File) -> None:
     elif replica.peer.find(replica.parking) and replica.peer.find(parked(replica, file)):
         replica.peer.rename(parked(replica, file), name)
     else:
+        # A crash can leave a handle without a name. Such a file is in no listing, so nothing has compared it.
+        if not found.links:
+            marks.blame(replica, file.id, marks.everything(file.mode))
         replica.peer.link(file.id, name)
 
 

@@ -1,7 +1,6 @@
 """Notices that the service makes work faster than the healer does it. The daemon then slows the service down."""
 
 import math
-import os
 import threading
 import time
 
@@ -22,7 +21,7 @@ class Race:
         threading.Thread(target=self.watch, daemon=True).start()
 
     def count_inodes(self) -> int:
-        return sum(it.f_files - it.f_ffree for it in (os.statvfs(replica.root) for replica in self.replicas))
+        return sum(replica.count_inodes() for replica in self.replicas)
 
     def end_pass(self, seconds: float, *, is_stuck: bool) -> None:
         """Each pass must take half as long as the one before. A slower service does not help a healer that is stuck."""

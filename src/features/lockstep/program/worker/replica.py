@@ -102,6 +102,11 @@ class Replica:
                         yield bytes.fromhex(name.replace("-", ""))
             progress.advance(1)
 
+    def count_inodes(self) -> int:
+        """Includes the folders of the handles, and whatever else is on the brick's file system."""
+        usage = os.statvfs(self.root)
+        return usage.f_files - usage.f_ffree
+
     def make_parking(self, brick: Brick) -> None:
         if not brick.find(self.parking_name):
             brick.make_directory(self.parking_name, self.parking)

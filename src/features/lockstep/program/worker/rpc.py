@@ -10,8 +10,9 @@ from struct import calcsize, pack, unpack_from
 
 LAST_FRAGMENT = 1 << 31
 AUTH_GLUSTERFS_V3 = 390040
-# Bricks let this process id use their reserved space, and show it their internal attributes.
-SELF_HEAL_PID = -6
+# Bricks let this process id use their reserved space, and show it their internal attributes. With any other internal
+# id, they serve one request at a time, and their idle threads spin meanwhile (`iot_schedule`).
+NO_ROOT_SQUASH_PID = -4
 
 
 class LinkError(Exception):
@@ -81,7 +82,7 @@ class Connection:
     def __init__(self, options: dict[str, str], port: int, *, uses_tls: bool) -> None:
         host = options["remote-host"]
         self.address, self.calls = f"{host} port {port}", 0
-        owner = pack(">iIIIIQI", SELF_HEAL_PID, 0, 0, 0, 0, 0, 0) + opaque(os.urandom(8))
+        owner = pack(">iIIIIQI", NO_ROOT_SQUASH_PID, 0, 0, 0, 0, 0, 0) + opaque(os.urandom(8))
         self.credentials = pack(">I", AUTH_GLUSTERFS_V3) + opaque(owner) + pack(">II", 0, 0)
         family = socket.AF_INET6 if options.get("transport.address-family") == "inet6" else socket.AF_INET
         try:

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from . import comparison, follower, listing, marks, results, scans, space
+from . import comparison, drain, follower, listing, marks, results, scans, space
 from .healer import Healer
 from .race import SHORT_PASS_SECONDS, Race
 from .replica import Replica
@@ -41,6 +41,7 @@ FOR_EACH_BRICK: dict[str, Callable[..., None]] = {
 
 def heal(replicas: list[Replica], what: str) -> None:
     """Runs until the daemon ends it, and keeps the fact `names` up to date."""
+    drain.on_sigterm()
     progress, failed_passes = results.Progress("copying"), 0
     healers = [Healer(replica, progress, copies_data=what == "files") for replica in replicas]
     race = Race(replicas, progress)
