@@ -31,7 +31,7 @@ impl MountingNode {
                    --) shift; for file; do [ -e \"$file\" ] || exit 1; done ;;
                  esac",
             ),
-            ("findmnt", "[ ! -e FOLDER/elsewhere ] && echo FOLDER/mount"),
+            ("findmnt", "[ ! -e FOLDER/elsewhere ] && echo FOLDERmount"),
             ("getent", "case $2 in one) echo '10.0.0.1 STREAM' ;; two) echo '10.0.0.2 STREAM' ;; *) exit 2 ;; esac"),
             ("ip", "if [ \"$5\" = 10.0.0.1 ]; then echo '2: eth0 inet 10.0.0.1/24'; fi"),
         ] {
@@ -216,7 +216,8 @@ fn synced_relations(change: impl Fn(&MountingNode)) -> String {
     change(&node);
     node.assert_files_synced();
     let calls = node.sandbox.read("calls");
-    let is_synced = |name: &&str| calls.split_whitespace().any(|path| path.ends_with(&format!("base/{name}")));
+    let words = || calls.lines().filter(|line| line.starts_with("sync ")).flat_map(str::split_whitespace);
+    let is_synced = |name: &&str| words().any(|path| path.ends_with(&format!("base/{name}")));
     RELATIONS.split(' ').filter(is_synced).collect::<Vec<_>>().join(" ")
 }
 
@@ -234,6 +235,16 @@ fn a_full_segment_is_synced_until_the_next_one_is_in_use() {
         }
     });
     assert!(synced.contains("6/10") && !synced.contains("5/10.1"), "{synced}");
+}
+
+#[test]
+fn the_size_of_a_small_table_is_taken_from_the_local_brick() {
+    let synced = synced_relations(|node| {
+        node.file("mount/.meta/graphs/active/vol-client-0/options/remote-subvolume", &node.sandbox.path("brick"));
+        node.file("brick/data/base/5/10", "page");
+        node.sandbox.fake_program("stat", "case \" $* \" in *' base/5/10 '*) exit 1 ;; esac; command -p stat \"$@\"");
+    });
+    assert_eq!(synced, synced_relations(|_| ()));
 }
 
 #[test]

@@ -122,8 +122,25 @@ print_unsynced() {
     return
   fi
   relation='\./base/[0-9]+/[0-9]+(_fsm|_vm)?(\.[0-9]+)?'
-  { files=$(find . -regextype egrep -regex "$relation" -printf '%P %s\n' -o -type f,d -fprint0 /dev/fd/3); } 3>&1 || return
+  { files=$(find . -regextype egrep -regex "$relation" -printf '%P\n' -o -type f,d -fprint0 /dev/fd/3); } 3>&1 || return
+  files=$({ print_small && printf '%s\n' "$files"; } | add_sizes) || return
   files=$(printf '%s\n' "$logged" "$files" | select_changed) && printf %s "$files" | tr '\n' '\0'
+}
+
+# print_small: prints the path and the size of the small files on this node's bricks. An empty one may await its heal.
+print_small() {
+  for options in "$mount"/.meta/graphs/active/*/options; do
+    host=$(cat "$options/remote-host") && is_here "$host" &&
+      find "$(cat "$options/remote-subvolume")${data#"$mount"}/base" -type f -size +0 -size -1024k -printf 'base/%P %s\n'
+  done || :
+}
+
+# add_sizes: reads the output of print_small, and then paths. While a brick is down, each size from the mount costs a
+# round trip.
+add_sizes() {
+  {
+    unknown=$(awk 'NF == 2 { size[$1] = $2 } NF == 1 { if ($1 in size) print $1, size[$1] | "cat >&3"; else print }')
+  } 3>&1 && echo "$unknown" | xargs -r stat -c '%n %s'
 }
 
 # select_changed: reads the output of print_logged, and then the path and the size of each file.
