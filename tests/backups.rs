@@ -264,3 +264,70 @@ fn a_restore_of_files_spares_a_repository_and_is_a_problem_while_files_are_missi
         cluster.run("status", code, &["--cancel"]);
     }
 }
+
+#[test]
+fn the_time_and_the_id_of_a_listed_backup_select_it() {
+    let cluster = Quickstart::deploy(BACKUP);
+    cluster.run("backup run nightly", 0, &[]);
+    cluster.run("backup run nightly", 0, &[]);
+    let list = cluster.run("backup list", 0, &[]);
+    let words: Vec<&str> = list.split(' ').collect();
+    let rows: Vec<_> = words.windows(3).filter(|row| row[1] == "full").collect();
+    assert_eq!(rows.len(), 3);
+    for (to, label) in rows.iter().flat_map(|row| [(row[0], row[0]), (row[2], row[0])]) {
+        cluster.run(&format!("backup restore nightly --to {to}"), 3, &[&format!("from backup {label}")]);
+    }
+    cluster.run("backup restore nightly --to 0123abcd", 1, &["no backup with this ID"]);
+}
+
+#[test]
+fn a_change_shows_the_backups_that_expire_or_stay_behind() {
+    let keeping = |keep: &str| BACKUP.replace("db,", &format!("db, keep: {keep},"));
+    let cluster = Quickstart::deploy(&keeping("1y"));
+    let now = cluster.repository()["backups"][0][0].as_u64().unwrap();
+    let backups = json!([40, 20, 10, 0].map(|days| (now - days * 86_400, true)));
+    cluster.change(|world| world["backups"]["repositories"][REPOSITORY]["backups"] = backups);
+    cluster.write(&keeping("8w")).run("apply --yes", 0, &[]);
+    cluster.write(&keeping("{weekly: 9}")).run("plan", 2, &["only the times of backups"]);
+    cluster.write(&keeping("1d")).run("plan", 2, &["keep: 56d", "2 backups from"]);
+    cluster.run("apply --yes", 3, &["2 backups from", "--allow destructive"]);
+    cluster.run("apply --yes --allow destructive", 0, &[]);
+    cluster.run("backup run nightly", 0, &[]);
+    assert_eq!(cluster.backups(), 3);
+    cluster.write(&keeping("1d").replace("nas", "far")).run("apply --yes", 0, &[&format!("{REPOSITORY} stay behind")]);
+}
+
+#[test]
+fn a_database_gets_and_loses_a_second_repository_without_a_restart() {
+    let cluster = Quickstart::deploy(BACKUP);
+    let archives_to = |end: &str| cluster.world()["nodes"]["node02"].to_string().contains(&format!("push %p{end}'"));
+    let offsite = BACKUP.replace("backups:\n  nightly", "  offsite").replace("nas", "far");
+    cluster.write(&[BACKUP, &offsite].concat()).run("apply --yes", 0, &[]);
+    cluster.run("backup verify offsite", 0, &[]);
+    cluster.write(BACKUP).run("apply --yes", 0, &["keeps running"]);
+    assert!(archives_to(" offsite"));
+    cluster.write(&format!("{BACKUP}  offsite: {{state: absent}}\n")).run("apply --yes", 0, &[]);
+    assert!(archives_to(""));
+}
+
+#[test]
+fn the_files_of_a_database_are_verified_only_if_it_was_stopped() {
+    let cluster = Quickstart(tempfile::tempdir().unwrap());
+    cluster.set_password("first");
+    let (start, _) = include_str!("../specs/quickstart.yaml").split_once("- postgresql:").unwrap();
+    let apply = |backups: &str| {
+        let spec = format!("{start}- systemd: {{unit: nginx, packages: [nginx], database: true}}\n{backups}");
+        fs::write(cluster.0.path().join("c.yaml"), spec).unwrap();
+        cluster.run("apply --yes", 0, &[]);
+    };
+    apply("");
+    cluster.run("status", 0, &["volume data of service db has no backup", "`volume: data`"]);
+    apply(BACKUP);
+    cluster.run("backup run nightly", 0, &[]);
+    cluster.run("backup verify nightly", 1, &["is not verified", "`stop: true`"]);
+    apply(&BACKUP.replace("db,", "db, stop: true,"));
+    cluster.run("backup verify nightly", 1, &["make a new backup"]);
+    cluster.run("backup run nightly", 0, &[]);
+    cluster.run("status", 0, &["never"]);
+    cluster.run("backup verify nightly", 0, &[]);
+}

@@ -16,6 +16,7 @@ pub mod lockstep;
 mod lookups;
 pub(crate) mod migration;
 pub(crate) mod mount_unit;
+pub(crate) mod other_databases;
 pub(crate) mod pacemaker_ids;
 pub(crate) mod packages;
 pub(crate) mod resources;

@@ -1,10 +1,11 @@
 //! Databases that a service runs as an `ocf`, `systemd` or `lsb` resource. Their files can be on any of its volumes.
 
 use super::backups::Job;
+use crate::desired::other_databases::other_databases;
 use crate::desired::roles::SpecRules;
 use crate::desired::rules::database_volume;
-use crate::desired::rules::services::{ServiceResource, all_resources};
-use crate::desired::{Lsb, Ocf, Resource, Spec, Systemd};
+use crate::desired::rules::services::ServiceResource;
+use crate::desired::{Resource, Spec};
 use crate::model::{BackupName, Findings, SpecPath};
 use crate::observed::PlanContext;
 use crate::report::roles::Notices;
@@ -12,18 +13,13 @@ use crate::report::roles::Notices;
 /// Every command prints these warnings, because an ordinary one can do the harm.
 pub(crate) const WARNINGS: [&str; 2] = ["undeclared-database", "live-database-files"];
 
-/// The names of their resource agents, units and init scripts, without a version or an instance.
-const WELL_KNOWN: &str = "cassandra clickhouse couchdb db2 elasticsearch etcd firebird galera ids influxdb mariadb mariadbd \
-                          mongod mongodb mssql mysql mysqld neo4j opensearch oracle pgsql pgsqlms postgresql redis \
-                          sapdatabase slapd sybasease valkey";
-
-const DUMP: &str = "let the database write dumps to a volume outside of its service, and back up that volume";
+const DUMP: &str = "add `stop: true` to the backup, or rely only on a dump that its `before` writes";
 
 pub(super) struct OtherDatabases;
 
 impl SpecRules for OtherDatabases {
     fn check(&self, spec: &Spec, findings: &mut Findings) {
-        for entry in databases(spec) {
+        for entry in other_databases(spec) {
             if entry.resource.settings().is_database() {
                 for (name, volume) in entry.service.volumes(spec) {
                     database_volume::check(name, volume, "db-workload", "a database can read old file sizes", findings);
@@ -43,7 +39,7 @@ impl SpecRules for OtherDatabases {
 impl Notices for OtherDatabases {
     fn notices(&self, cx: &PlanContext<'_>) -> Vec<String> {
         let mut notices = Vec::new();
-        for entry in databases(cx.spec) {
+        for entry in other_databases(cx.spec) {
             if !entry.resource.settings().is_database() {
                 let (message, hint) = undeclared(&entry);
                 notices.push(format!("{message}; {hint}"));
@@ -52,23 +48,6 @@ impl Notices for OtherDatabases {
         }
         notices
     }
-}
-
-/// The resources beside a volume that are declared as databases, or that look like one.
-fn databases(spec: &Spec) -> impl Iterator<Item = ServiceResource<'_>> {
-    let is_database = |resource: &Resource| match resource {
-        Resource::Ocf(Ocf { database, .. })
-        | Resource::Systemd(Systemd { database, .. })
-        | Resource::Lsb(Lsb { database, .. }) => database.unwrap_or_else(|| is_well_known(resource.settings().label())),
-        _ => false,
-    };
-    all_resources(spec).filter(move |entry| is_database(entry.resource) && entry.service.volumes(spec).next().is_some())
-}
-
-fn is_well_known(name: &str) -> bool {
-    let name = name.split('@').next().unwrap_or(name).to_ascii_lowercase();
-    let is_suffix = |rest: &str| rest == "-server" || rest.chars().all(|c| c.is_ascii_digit() || "-.".contains(c));
-    WELL_KNOWN.split(' ').any(|known| name.strip_prefix(known).is_some_and(is_suffix))
 }
 
 fn undeclared(ServiceResource { service_name, resource, .. }: &ServiceResource<'_>) -> (String, String) {
@@ -87,7 +66,7 @@ fn undeclared(ServiceResource { service_name, resource, .. }: &ServiceResource<'
 /// The backups that copy the files of the database while it runs, each with a message.
 fn live_copies<'a>(spec: &'a Spec, entry: &ServiceResource<'_>) -> impl Iterator<Item = (&'a BackupName, String)> {
     let is_its_volume = |job: &Job<'_>| entry.service.volumes(spec).any(|(name, _)| *name == job.mount.volume);
-    Job::all(spec).filter(move |job| job.database.is_none() && is_its_volume(job)).map(|Job { name, .. }| {
+    Job::all(spec).filter(move |job| job.copies_live_database() && is_its_volume(job)).map(|Job { name, .. }| {
         let program = entry.resource.settings().label();
         (name, format!("backup {name} copies the files of {program} while it runs, so a restore can be corrupt"))
     })
@@ -95,23 +74,12 @@ fn live_copies<'a>(spec: &'a Spec, entry: &ServiceResource<'_>) -> impl Iterator
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::simulation::failover::cluster::{assert_shows, validate};
     use crate::simulation::migration::spec;
 
     fn findings(resource: &str) -> String {
         let backup = "backups: {nightly: {service: db, password: {env: PW}, repository: {directory: /nas}}}";
         validate(&(spec("replica: 3 | 1a 2a 3a", &format!("{{mount: data}}, {{{resource}}}")) + backup))
-    }
-
-    #[test]
-    fn a_database_is_recognised_with_a_version_or_an_instance_but_its_tools_are_not() {
-        for name in ["mariadb", "mariadb@shop", "postgresql-16", "redis-server", "firebird3.0", "SAPDatabase", "db2"] {
-            assert!(is_well_known(name), "{name}");
-        }
-        for name in ["mysql-proxy", "redis-sentinel", "mariadb.timer", "nginx"] {
-            assert!(!is_well_known(name), "{name}");
-        }
     }
 
     #[test]

@@ -41,13 +41,13 @@ pub use invalid_value::InvalidValue;
 pub use memo::Memo;
 pub use names::{
     AbsPath, Address, AgentName, BackupName, ClusterName, DomainName, FenceDeviceName, InvalidName, MountName,
-    NodeName, PackageName, ResourceId, ServiceName, SqlName, VolumeName, canonical_host,
+    NodeName, PackageName, RepositoryPath, ResourceId, ServiceName, SqlName, VolumeName, canonical_host,
 };
 pub use pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
 };
 pub use plan::{Allow, Intent, NodeTurn, Plan, PlannedStep, Request, Rotation, StepState};
-pub use reports::backups::{BackupList, BackupOutcome, BackupStatus, RepositoryContents, StoredBackup};
+pub use reports::backups::{BackupCheck, BackupList, BackupOutcome, BackupStatus, RepositoryContents, StoredBackup};
 pub use reports::benchmark::{
     Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency,
 };

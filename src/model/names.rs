@@ -157,6 +157,15 @@ name!(
     is_abs_path,
     as_typed
 );
+name!(
+    /// A folder for backups, in its shortest form. It can be relative. `sftp` would expand patterns in it.
+    RepositoryPath,
+    "path",
+    "letters, digits, spaces, `_ - . + @ = : , ( )` and `/`, without `..` parts",
+    "^[^*?\"]+$",
+    is_repository_path,
+    as_typed
+);
 
 name!(
     /// The name of a service. It is also the id of the service's group in Pacemaker, which must be an XML `NCName`.
@@ -256,6 +265,27 @@ fn is_abs_path(s: &str) -> bool {
                     && part.bytes().all(|b| b.is_ascii_alphanumeric() || b"_-.+@=:".contains(&b))
             })
         })
+}
+
+fn is_repository_path(s: &str) -> bool {
+    (1..=1024).contains(&s.len())
+        && !s.starts_with('-')
+        && s.chars().all(|c| c.is_alphanumeric() || " _-.+@=:,()/".contains(c))
+        && s.split('/').all(|part| part != ".." && part == part.trim())
+}
+
+impl RepositoryPath {
+    /// A relative path begins in the home directory, so `~` is the same as `.`.
+    fn as_typed(value: String) -> Result<Self, InvalidName> {
+        let parts = value.split('/').enumerate().filter(|part| !matches!(part, (_, "" | ".") | (0, "~")));
+        let relative = parts.map(|(_, part)| part).collect::<Vec<_>>().join("/");
+        let shortest = match value.chars().next() {
+            Some('/') => format!("/{relative}"),
+            Some(_) if relative.is_empty() => ".".to_owned(),
+            _ => relative,
+        };
+        Self::new(shortest).map_err(|error| InvalidName { value, ..error })
+    }
 }
 
 impl AbsPath {

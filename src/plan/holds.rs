@@ -18,6 +18,7 @@ pub(crate) fn explain(cx: &PlanContext<'_>, service: &str, Hold { reason, detail
             format!("a restore from backup {backup}"),
             format!("repeat that restore, or run {}", cx.suggest(Next::CancelRestore(&backup))),
         ),
+        (HoldReason::Backup, _) => (format!("backup {detail}"), "try again when that has ended".to_owned()),
         (HoldReason::VolumeChange, _) => (format!("a change of volume {detail}"), apply()),
         (HoldReason::Conversion, _) => ("the conversion of its database".to_owned(), apply()),
         (HoldReason::Restore | HoldReason::Unknown, _) => {

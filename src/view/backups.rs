@@ -4,7 +4,7 @@ use jiff::Timestamp;
 
 use super::status::write_table;
 use super::text::{Paint, TextStyle, WrappedText};
-use crate::model::{BackupList, RepositoryContents, StoredBackup, human_size};
+use crate::model::{BackupCheck, BackupList, RepositoryContents, StoredBackup, human_size};
 
 #[must_use]
 pub fn list(list: &BackupList, style: TextStyle) -> String {
@@ -21,13 +21,19 @@ pub fn list(list: &BackupList, style: TextStyle) -> String {
         match error {
             Some(error) => page.paragraph(2, 4, &[(Paint::Bad, error)]),
             None if stored.is_empty() => page.paragraph(2, 4, &[(Paint::Warn, "there is no backup yet")]),
-            None => write_table(&mut page, ["BACKUP", "TYPE", "COMPLETE AT", "SIZE"], stored.iter().map(row)),
+            None => write_table(&mut page, ["BACKUP", "TYPE", "COMPLETE AT", "SIZE", "CHECK"], stored.iter().map(row)),
         }
     }
     page.finish()
 }
 
-fn row(StoredBackup { label, kind, began: _, ended, size }: &StoredBackup) -> [(Paint, String); 4] {
+fn row(StoredBackup { label, kind, began: _, ended, size, check }: &StoredBackup) -> [(Paint, String); 5] {
     let size = size.map_or_else(|| "-".to_owned(), human_size);
-    [label.clone(), kind.clone(), Timestamp::to_string(ended), size].map(|text| (Paint::Plain, super::clean(&text)))
+    let (paint, check) = match check {
+        None => (Paint::Plain, "-"),
+        Some(BackupCheck::Passed) => (Paint::Plain, "passed"),
+        Some(BackupCheck::Damaged) => (Paint::Bad, "damaged"),
+        Some(BackupCheck::Live) => (Paint::Warn, "live"),
+    };
+    [label, kind, &Timestamp::to_string(ended), &size, check].map(|text| (paint, super::clean(text)))
 }

@@ -160,8 +160,9 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "query-bench-database",
     "bench-files",
     "bench-database",
-    // A simulated volume has no contents. The lab's tests of backups run it.
+    // A simulated volume has no contents. The lab's tests of backups run them.
     "backup",
+    "query-expiry",
     // The same holds for these. `tests/soak/verify` runs them.
     "query-verify",
     "remove-verify",

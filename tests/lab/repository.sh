@@ -39,7 +39,9 @@ PasswordAuthentication no
 Subsystem sftp internal-sftp
 ForceCommand internal-sftp
 CONFIG
-  admin_listens "$SFTP_PORT" || admin_daemon "$dir/log" "$SFTP_PORT" "$(type -P sshd)" -D -e -f "$dir/sshd_config"
+  # In its own namespace, a test can mount a small disk for it.
+  admin_listens "$SFTP_PORT" ||
+    admin_daemon "$dir/log" "$SFTP_PORT" unshare --mount --propagation slave "$(type -P sshd)" -D -e -f "$dir/sshd_config"
   printf '{ssh: {host: %s, port: %d, user: root, path: %s, key: {file: %s}, hostKey: %s}}\n' "$address" "$SFTP_PORT" \
     "$dir/data" "$dir/key" "$(cut -d' ' -f1,2 "$LAB_DIR/ssh/host_admin.pub")"
 }

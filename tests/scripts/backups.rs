@@ -10,6 +10,7 @@ use super::{catalog, stderr};
 const FOLDER: &str = "etc/bricklayer/backups/nightly";
 const STATE: &str = "var/lib/bricklayer/backups/nightly";
 const RUN: &str = "run/bricklayer-backup/nightly";
+const SAVED: &str = "echo snapshot 0123abcd saved";
 const DAY: u64 = 86_400;
 const NOW: u64 = 100 * DAY;
 
@@ -18,14 +19,15 @@ fn node(settings: &str, listing: &str) -> Sandbox {
     let (live, secrets) = (format!("{FOLDER}/live"), format!("{FOLDER}/secrets"));
     let node = Sandbox::with_folders(&[&live, &secrets, STATE, RUN, "etc/systemd/system", "volume/data"]);
     let (root, scratch) = (node.path("volume"), node.path("scratch"));
-    let common = format!("root={root}\ndata={root}/data\nscratch={scratch}\nperiod={DAY}\noffset=0\ndelay=0");
+    let common = format!("root={root}\ndata={root}/data\nscratch={scratch}\ntype=s3\nperiod={DAY}\noffset=0\ndelay=0");
     node.write(&format!("{FOLDER}/backup.settings"), &format!("{common}\n{settings}\n"));
     node.write(&format!("{STATE}/catalog"), &format!("repository\tready\nsource\t7\n{listing}"));
     node.fake_program("findmnt", "");
     node.fake_program("systemctl", "");
     let attribute = node.write("attribute", "");
     node.fake_program("setfattr", &format!("echo \"$@\" >{attribute}"));
-    node.fake_program("getfattr", &format!("cat {attribute}"));
+    node.fake_program("getfattr", &format!("case $* in *exchange*) cat {attribute} ;; esac"));
+    node.fake_program("cibadmin", "exit 105");
     node.fake_program("date", &format!("echo {NOW}"));
     node
 }
@@ -46,7 +48,7 @@ fn printed(node: &Sandbox, lines: &str) -> String {
 
 fn backup(days_ago: u64, timeline: &str) -> String {
     let at = NOW - days_ago * DAY;
-    format!("backup\tlabel\tfull\t{at}\t{at}\t1\t{timeline}\n")
+    format!("backup\tlabel\tfull\t{at}\t{at}\t1\t{timeline}\t-\t15-1\t0/1\n")
 }
 
 #[test]
@@ -85,7 +87,7 @@ fn the_original_database_stops_its_backups_when_a_rehearsal_writes_to_its_reposi
     let node = node("kind=database", &backup(2, "0000000A"));
     let tick = |timeline: &str| {
         let source = format!("database_source() {{ printf 'active\\t7\\t{timeline}\\t0\\tno\\n'; }}");
-        printed(&node, &format!("{source}\nscheduled() {{ echo \"$@\"; }}\ntick"))
+        printed(&node, &format!("{source}\nis_archiving() {{ :; }}\nscheduled() {{ echo \"$@\"; }}\ntick"))
     };
     assert_eq!([tick("0000000A"), tick("0000000B"), tick("00000009")], ["backup\n", "backup full\n", ""]);
     assert!(node.read(&format!("{STATE}/failed-backup")).contains("a restored copy of the database writes"));
@@ -94,17 +96,87 @@ fn the_original_database_stops_its_backups_when_a_rehearsal_writes_to_its_reposi
     assert_eq!(tick("00000009"), "backup full\n");
 }
 
+/// The first letter of each backup's fate. A backup is `DAY[d][:CHECK[:TIMELINE]]`, with `d` for a differential one.
+fn fates(settings: &str, backups: &str) -> String {
+    let line = |backup: &str| {
+        let parts: Vec<&str> = backup.split(':').collect();
+        let at = parts[0].trim_end_matches('d').parse::<u64>().unwrap() * DAY;
+        let kind = if parts[0].ends_with('d') { "diff" } else { "full" };
+        let (check, timeline) = (parts.get(1).unwrap_or(&"-"), parts.get(2).unwrap_or(&"1"));
+        format!("backup\t{}\t{kind}\t{at}\t{at}\t1\t0000000{timeline}\t{check}\t15-1\n", parts[0])
+    };
+    let node = node(&format!("kind=database\n{settings}"), &backups.split(' ').map(line).collect::<String>());
+    let lines = printed(&node, "fates <\"$state/catalog\"");
+    lines.lines().map(|line| line.strip_prefix("good\t").unwrap_or(&line[..1])).collect()
+}
+
 #[test]
-fn files_keep_the_new_backup_those_within_keep_and_the_last_one_before() {
-    for (ages, kept) in [(&[60, 40][..], 2), (&[28, 21, 15, 8, 1], 4)] {
-        let node = node("kind=files\nkeep_days=14", &ages.iter().map(|age| backup(*age, "-")).collect::<String>());
-        node.write(&format!("{FOLDER}/live/restic.env"), "");
-        node.fake_program("restic", "");
-        node.fake_program("jq", "echo id");
-        printed(&node, "files_backup");
-        let calls = node.read("calls");
-        assert!(calls.contains(&format!("restic tag --add complete,ended={NOW} id\n")), "{calls}");
-        assert!(calls.contains(&format!("--tag complete --keep-last {kept}\n")), "{calls}");
+fn a_retention_keeps_all_that_its_times_need() {
+    for (settings, backups, expected) in [
+        ("keep_days=14", "1 20 60", "err"),
+        ("keep_days=14", "1 8 9d 15 22 24d", "errrrr"),
+        ("keep_days=14", "1 2d 2d 3d 9d 9d", "rerrrr"),
+        ("keep_days=1\nkeep_daily=3", "1 2d 3d 8 9d", "sesrr"),
+        // Day 4 was a Monday, and day 789 was the leap day of 1972.
+        ("keep_days=1\nkeep_weekly=3", "2 3 4 9 10d 11 12", "eseserr"),
+        ("keep_days=1\nkeep_monthly=3", "729 760 761 789 790 800 801", "eseserr"),
+        ("keep_days=1", "1 2 3:-:2 9", "errr"),
+    ] {
+        assert_eq!(fates(settings, backups), expected, "{settings}: {backups}");
+    }
+}
+
+#[test]
+fn the_last_good_backup_outlasts_damaged_ones() {
+    for (backups, expected) in [
+        ("1 2 10:damaged 20:damaged", "errr2"),
+        ("1 2 10:damaged 20 30", "eeerr"),
+        ("1 2:verified 5 10:failed 20 30", "errrrr2"),
+        ("1 5 10:failed 20", "rrrr-"),
+        ("1 10:failed 20:verified 30 40", "eesrr"),
+    ] {
+        assert_eq!(fates("keep_days=1\nverify_period=1", backups), expected, "{backups}");
+    }
+}
+
+#[test]
+fn a_monthly_backup_is_due_on_the_first_of_each_month() {
+    let node = node("kind=files", "");
+    std::fs::remove_file(node.path("bin/date")).unwrap();
+    let is_due = |now: u64| call(&node, &format!("now() {{ echo {now}; }}; is_due {} 2678400 60 0", 32 * DAY));
+    assert_eq!([59, 60].map(|second| is_due(59 * DAY + second).status.success()), [false, true]);
+}
+
+#[test]
+fn a_restore_follows_the_timeline_that_the_service_had_from_a_backup_before_its_fork() {
+    // Timeline 3 was cancelled. Timeline 2 has forked before the second backup, and timeline 4 after it.
+    let second = backup(8, "00000001").replace("label", "second").replace("0/1", "1/0");
+    let node = node("kind=database", &(backup(9, "00000001") + &second));
+    printed(&node, "mkdir \"$data/pg_wal\"");
+    for (line, fork, days_ago, previous) in [(2, "0/FF", 6, 1), (3, "2/0", 5, 2), (4, "2/0", 3, 2)] {
+        let stamp = format!("# bricklayer: 0000000{line} since {} after 0000000{previous}", NOW - days_ago * DAY);
+        node.write(&format!("volume/data/pg_wal/0000000{line}.history"), &format!("1\t{fork}\twhy\n{stamp}\n"));
+    }
+    node.fake_program("setpriv", "");
+    node.fake_program("jq", "");
+    let start = |days_ago: u64| {
+        node.fake_program("date", &format!("echo {}", NOW - days_ago * DAY));
+        printed(
+            &node,
+            r#"source=$data; choose_backup time; find_timeline time; read_backup "$(ancestors)"; echo $line $label"#,
+        )
+    };
+    assert_eq!([7, 4, 2].map(start), ["00000001 second\n", "00000002 label\n", "00000004 second\n"]);
+}
+
+#[test]
+fn a_restore_tries_the_last_good_backup_first_and_another_full_one_last() {
+    for (good, usable, expected) in
+        [("", "C- B- A-", "C B"), ("", "Cdamaged B- A-", "B C"), ("good\tA\n", "C- Bfailed A-", "A C B")]
+    {
+        let line = |it: &str| format!("backup {} full 1 1 1 1 {}", &it[..1], &it[1..]);
+        let usable = usable.split(' ').map(line).collect::<Vec<_>>().join("\n");
+        assert_eq!(printed(&node("kind=database", good), &format!("usable='{usable}'; best_starts")).trim(), expected);
     }
 }
 
@@ -129,11 +201,12 @@ fn the_server_syncs_each_file_of_a_continued_restore() {
         let node = node("kind=database", &backup(1, "00000001"));
         node.fake_program("install", &format!("mkdir -p {}", node.path("volume/new")));
         node.fake_program("setpriv", "");
-        node.fake_program("jq", "echo current");
+        node.fake_program("sync", "");
         let lines = format!(
             r#"logged_backrest() {{ mkdir -p "$root/new/data" && echo {version} >"$root/new/data/PG_VERSION"; }}
-               start_server() {{ echo "$@"; }}
-               recover copy "$root/new" time"#
+               replay() {{ echo "$sync_method"; }}
+               read_last_backup
+               restore_and_replay copy "$root/new" time"#
         );
         let skips_the_sync = || printed(&node, &lines).contains("syncfs");
         assert_eq!([skips_the_sync(), skips_the_sync()], [first, false]);
@@ -232,9 +305,10 @@ fn with_waiting(file: &str, identifier: Option<u64>) -> Sandbox {
 }
 
 #[test]
-fn a_timeline_of_the_old_database_is_not_archived_after_a_restore() {
+fn a_timeline_of_the_old_database_does_not_replace_that_of_the_restored_one() {
     let node = with_waiting("00000002.history", Some(7));
-    assert!(stderr(&call(&node, "swap; finish")).contains("may have the same timeline"));
+    let lines = r#"swap; cp -r "$staging/old/data/pg_wal" "$data"; finish"#;
+    assert!(stderr(&call(&node, lines)).contains("has the same timeline"));
     assert!(!node.read("calls").contains("archive-push"));
 }
 
@@ -266,9 +340,9 @@ fn a_snapshot_does_not_count_if_another_node_has_exchanged_the_files_meanwhile()
         ("swap", "remove_staging", ""),
     ] {
         let node = staged("files");
-        node.fake_program("jq", "echo id");
-        let restic =
-            format!("run_restic() {{ case $1 in backup) {meanwhile} ;; tag) touch \"$root/tagged\" ;; esac; }}");
+        let restic = format!(
+            "run_restic() {{ case $1 in backup) {meanwhile}; {SAVED} ;; tag) touch \"$root/tagged\" ;; esac; }}"
+        );
         let output = call(&node, &format!("{before}; {restic}; files_backup"));
         assert!(stderr(&output).contains(error), "{}", stderr(&output));
         assert_eq!(in_use(&node).contains("tagged"), error.is_empty(), "{meanwhile}");
@@ -292,8 +366,7 @@ fn a_restore_spares_the_repository_of_a_backup_that_the_spec_omits() {
 fn a_link_to_the_mount_point_is_followed() {
     let node = staged("files");
     node.write(&format!("{FOLDER}/live/restic.env"), "");
-    node.fake_program("restic", "");
-    node.fake_program("jq", "echo id");
+    node.fake_program("restic", &format!("if [ $1 = backup ]; then {SAVED}; fi"));
     printed(&node, r#"ln -s "$root" "$root.link"; root=$root.link; files_backup; swap"#);
     assert!(node.read("calls").contains(&format!(".trashcan {}\n", node.path("volume"))));
     assert_eq!(in_use(&node), "750 .new new\n");
@@ -302,7 +375,7 @@ fn a_link_to_the_mount_point_is_followed() {
 #[test]
 fn a_file_is_found_by_its_saved_its_current_and_its_relative_path() {
     let node = node("kind=files", &backup(1, "-"));
-    node.fake_program("jq", "if [ \"$1\" = -r ]; then echo /old; else echo null; fi");
+    node.fake_program("jq", "if [ \"$1\" = -r ]; then echo /old; fi");
     for (typed, searched) in [("/old/a", "/old/a"), ("$root/a", "/old/a"), ("a", "/old/a"), ("", "/old")] {
         let error = stderr(&call(&node, &format!("run_restic() {{ :; }}; extract \"$scratch\" latest \"{typed}\"")));
         assert!(error.trim_end().ends_with(&format!("does not contain {searched}")), "{error}");

@@ -99,6 +99,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         lockstep::unit::PROGRAM if world.nodes[node].files.contains_key(name) => lockstep::commands::run_command,
         backups::PROGRAM if world.nodes[node].files.contains_key(name) => backups::script,
         verify::PROGRAM if world.nodes[node].files.contains_key(name) => verify::program,
+        "query-expiry" => backups::query_expiry,
         "query-verify" => verify::query,
         "remove-verify" => verify::remove,
         "lease" => lease::lease,

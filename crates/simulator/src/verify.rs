@@ -138,7 +138,7 @@ pub(crate) fn run_timers(world: &mut World, before_ms: u64) {
             let schedule = file("schedule").filter(|_| files.contains_key(&timer_file(&volume)));
             let numbers: Vec<i64> = schedule.iter().flat_map(|it| it.text.split(' ').flat_map(str::parse)).collect();
             let [period, offset, _] = numbers[..] else { continue };
-            let turn = |ms| (timestamps::seconds(world, at, ms) - offset) / period;
+            let turn = |ms| timestamps::turn(timestamps::seconds(world, at, ms) - offset, period);
             if period == 0 && file("result").is_some() {
                 world.node_mut(at).files.remove(&timer_file(&volume));
             } else if period == 0 || file("last-full").is_none_or(|it| turn(it.written_ms) != turn(world.clock_ms)) {

@@ -3,8 +3,9 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::schedule::{BackupSchedule, Retention};
-use crate::model::{AbsPath, Address, InvalidValue, SecretRef, ServiceName, VolumeName};
+use super::retention::Retention;
+use super::schedule::{self, BackupSchedule};
+use crate::model::{AbsPath, Address, InvalidValue, RepositoryPath, SecretRef, ServiceName, VolumeName};
 
 /// An encrypted backup of a service or a volume. pgBackRest backs up a database, and archives its changes at least
 /// every minute. restic backs up files. The nodes run both by themselves.
@@ -31,12 +32,21 @@ pub struct Backup {
     /// When to back up: `daily 02:30`. The default is `daily`.
     #[serde(default)]
     pub schedule: BackupSchedule,
-    /// How far back a restore can go: `8w`. The default is `14d`.
+    /// How far back a restore can go: `8w`. The default is `14d`. If a change lets backups expire, it needs
+    /// `--allow destructive`.
     #[serde(default)]
     pub keep: Retention,
-    /// When to test a restore, as `bricklayer backup verify` does: `weekly`. By default, never.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// When to test a restore, as `bricklayer backup verify` does: `weekly`. The default is `never`.
+    #[serde(default, deserialize_with = "schedule::or_never", skip_serializing_if = "Option::is_none")]
     pub verify: Option<BackupSchedule>,
+    /// For files, a command that runs before each backup: `mariadb-dump -A --single-transaction >dump.sql`. Bash runs
+    /// it as root, in the folder of the mount. If it fails, so does the backup. Plans show it, so leave out passwords.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<String>,
+    /// For files, whether each backup stops the programs of the service: `true`. They are down while it saves what has
+    /// changed since a first pass.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stop: bool,
     /// Where the backups are stored. Each backup has the folder `CLUSTER/NAME` there.
     pub repository: BackupRepository,
     /// A reference to the password that encrypts the backups: `{file: ./backup.password}`. It cannot be changed later.
@@ -52,7 +62,7 @@ pub struct Backup {
 #[serde(rename_all = "camelCase")]
 pub enum BackupRepository {
     /// A directory that is mounted on every node, for example with NFS: `/mnt/nas`.
-    Directory(AbsPath),
+    Directory(RepositoryPath),
     /// A directory on another host, which needs only an SSH server with SFTP:
     /// `{host: nas, user: backup, path: /srv/backups, key: {file: ./backup.key}, hostKey: ssh-ed25519 AAAAC3Nz}`.
     Ssh(SshRepository),
@@ -72,8 +82,8 @@ pub struct SshRepository {
     pub port: Option<u16>,
     /// The user on that host: `backup`.
     pub user: String,
-    /// An existing directory in which the user can write: `/srv/backups`.
-    pub path: AbsPath,
+    /// An existing directory in which the user can write: `/srv/backups`. A relative one begins where SFTP logs in.
+    pub path: RepositoryPath,
     /// A reference to the user's private key, without a passphrase: `{file: ./backup.key}`.
     pub key: SecretRef,
     /// The public key of the host, as ssh-keyscan prints it: `ssh-ed25519 AAAAC3Nz`.
@@ -84,16 +94,19 @@ pub struct SshRepository {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct S3Repository {
-    /// The server, which must support HTTPS: `https://s3.eu-central-1.amazonaws.com`.
+    /// The server: `https://s3.eu-central-1.amazonaws.com`. A database needs HTTPS, and a host name.
     pub endpoint: String,
     /// An existing bucket: `backups`.
     pub bucket: String,
-    /// The region of the bucket: `eu-central-1`. The default is `us-east-1`.
+    /// The region of the bucket: `eu-central-1`. The default is the one in an endpoint of Amazon, or `us-east-1`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
     /// A folder in the bucket: `/production`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub path: Option<AbsPath>,
+    pub path: Option<RepositoryPath>,
+    /// Where requests have the name of the bucket: `host`. The default is `path`, unless restic knows the server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uri_style: Option<UriStyle>,
     /// A reference to the ID of the access key: `{file: ./s3.key}`.
     pub key: SecretRef,
     /// A reference to the secret of the access key: `{file: ./s3.secret}`.
@@ -104,10 +117,29 @@ pub struct S3Repository {
     pub ca: Option<String>,
 }
 
+/// Where a request to S3 has the name of the bucket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum UriStyle {
+    /// In front of the name of the server.
+    Host,
+    /// At the start of the path.
+    Path,
+}
+
+impl UriStyle {
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Self::Host => "host",
+            Self::Path => "path",
+        }
+    }
+}
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawRepository {
-    directory: Option<AbsPath>,
+    directory: Option<RepositoryPath>,
     ssh: Option<SshRepository>,
     s3: Option<S3Repository>,
 }
@@ -127,12 +159,45 @@ impl<'de> Deserialize<'de> for BackupRepository {
     }
 }
 
+pub(crate) struct S3Server {
+    pub(crate) has_tls: bool,
+    pub(crate) host: Address,
+    pub(crate) port: u16,
+}
+
 impl S3Repository {
-    /// The host and the port of `endpoint`. `None` unless it is a server with HTTPS.
-    pub(crate) fn server(&self) -> Option<(Address, u16)> {
-        let server = self.endpoint.strip_prefix("https://").unwrap_or(&self.endpoint).trim_end_matches('/');
-        let (host, port) = server.split_once(':').unwrap_or((server, "443"));
-        Some((Address::new(host).ok()?, port.parse().ok()?))
+    /// `None` if `endpoint` is not a server.
+    pub(crate) fn server(&self) -> Option<S3Server> {
+        let (scheme, server) = self.endpoint.split_once("://").unwrap_or(("https", &self.endpoint));
+        let (has_tls, default_port) = match scheme.to_ascii_lowercase().as_str() {
+            "https" => (true, "443"),
+            "http" => (false, "80"),
+            _ => return None,
+        };
+        let server = server.trim_end_matches('/');
+        let (host, port) = match server.strip_prefix('[') {
+            Some(rest) => rest.split_once("]:").or_else(|| Some((rest.strip_suffix(']')?, default_port)))?,
+            None => server.split_once(':').unwrap_or((server, default_port)),
+        };
+        Some(S3Server { has_tls, host: Address::new(host).ok()?, port: port.parse().ok().filter(|port| *port > 0)? })
+    }
+
+    /// Amazon refuses a request that is signed for another region than this one.
+    pub(crate) fn region_of_endpoint(&self) -> Option<&str> {
+        let (front, _) = self.endpoint.split_once(".amazonaws.com")?;
+        front.rsplit_once('.').map(|(_, last)| last).filter(|last| last.contains('-') && !last.starts_with("s3"))
+    }
+
+    pub(crate) fn region(&self) -> &str {
+        self.region.as_deref().or_else(|| self.region_of_endpoint()).unwrap_or("us-east-1")
+    }
+
+    /// `path` with a slash in front, or nothing for the whole bucket.
+    pub(crate) fn folder(&self) -> String {
+        match self.path.as_ref().map_or("", |path| path.as_str().trim_start_matches('/')) {
+            "" | "." => String::new(),
+            path => format!("/{path}"),
+        }
     }
 }
 

@@ -25,7 +25,7 @@ pub enum Exception {
     FenceDeviceOnItsNode,
     /// An `ocf` resource lacks a parameter that its agent marks as required, but does not need.
     MissingParameter,
-    /// A database has no backup in the spec. `bricklayer status` no longer mentions that.
+    /// A database or the volume of a service has no backup in the spec. `bricklayer status` no longer mentions that.
     NoBackup,
     /// A service runs although the spec has no fence devices. The fencing of the cluster stays as it is.
     NoFencing,

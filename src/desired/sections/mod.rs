@@ -11,6 +11,7 @@ pub(crate) mod fencing;
 pub(crate) mod hosts;
 pub(crate) mod mounts;
 pub(crate) mod nodes;
+pub(crate) mod retention;
 pub(crate) mod schedule;
 pub(crate) mod services;
 pub(crate) mod state;

@@ -1,15 +1,19 @@
-//! When a backup runs, and how long it is kept.
+//! When a backup or a comparison runs.
 
+use jiff::{Span, SpanRelativeTo};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize};
 
 const HOUR: u32 = 3600;
 const DAY: u32 = 24 * HOUR;
+/// The nodes take this period for the months of the calendar.
+const MONTH: u32 = 31 * DAY;
 /// In the order of the first week of 1970, from which the nodes count.
 const WEEKDAYS: [&str; 7] = ["thursday", "friday", "saturday", "sunday", "monday", "tuesday", "wednesday"];
 
-/// `hourly`, `daily`, `weekly` (on Sunday) or a weekday such as `saturday`. All but the first can have a time in UTC:
-/// `daily 02:30`. The default time is midnight.
+/// `hourly`, an interval such as `15m` or `6h`, or a day: `daily`, `weekly` (on Sunday), `saturday` or `monthly` (on the
+/// first). A day can have a time in UTC: `daily 02:30`. The default time is midnight.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub struct BackupSchedule {
@@ -32,7 +36,8 @@ impl TryFrom<String> for BackupSchedule {
     fn try_from(text: String) -> Result<Self, String> {
         let Some((period, offset)) = period_and_offset(&text.to_ascii_lowercase()) else {
             return Err(format!(
-                "`{text}` is not a schedule: write `hourly`, `daily`, `weekly`, `daily 02:30` or `saturday 23:00`"
+                "`{text}` is not a schedule: write `hourly`, `daily 02:30`, `saturday 23:00` or `monthly`, with \
+                 times in UTC, or an interval from `5m` to `4w`"
             ));
         };
         Ok(Self { text, period, offset })
@@ -40,54 +45,55 @@ impl TryFrom<String> for BackupSchedule {
 }
 
 fn period_and_offset(text: &str) -> Option<(u32, u32)> {
-    let (word, time) = text.split_once(' ').unwrap_or((text, "0:00"));
-    let (hour, minute) = time.trim().split_once(':')?;
-    let below = |text: &str, limit| text.parse::<u32>().ok().filter(|number| *number < limit);
-    let time = below(hour, 24)? * HOUR + below(minute, 60)? * 60;
+    let words: Vec<&str> = text.split_whitespace().filter(|word| !["every", "at", "utc"].contains(word)).collect();
+    let on = |day: &str, time: &str| {
+        let (period, first_day) = days(day)?;
+        Some((period, first_day * DAY + time_of_day(time)?))
+    };
+    match words[..] {
+        ["hourly" | "hour"] => Some((HOUR, 0)),
+        // `every 02:30` could be an interval.
+        [time] if time.contains(':') => on("daily", time).filter(|_| !text.contains("every")),
+        [day, time] if time.contains(':') => on(day, time),
+        [day] if days(day).is_some() => on(day, "0:00"),
+        _ => Some((interval(&words.join(" "))?, 0)),
+    }
+}
+
+/// The period, and its first day in 1970.
+fn days(word: &str) -> Option<(u32, u32)> {
     match word {
-        "hourly" => (word == text).then_some((HOUR, 0)),
-        "daily" => Some((DAY, time)),
+        "daily" | "day" | "nightly" => Some((DAY, 0)),
+        "weekly" | "week" => days("sunday"),
+        "monthly" | "month" => Some((MONTH, 0)),
         _ => {
-            let day = if word == "weekly" { "sunday" } else { word };
-            (0..).zip(WEEKDAYS).find(|(_, name)| *name == day).map(|(index, _)| (7 * DAY, index * DAY + time))
+            let is_meant = |name: &str| word.len() >= 3 && format!("{name}s").starts_with(word);
+            (0..).zip(WEEKDAYS).find(|(_, name)| is_meant(name)).map(|(index, _)| (7 * DAY, index))
         }
     }
+}
+
+fn time_of_day(text: &str) -> Option<u32> {
+    let parts: Vec<&str> = text.strip_suffix('z').unwrap_or(text).split(':').collect();
+    let ([hour, minute] | [hour, minute, "00"]) = parts[..] else { return None };
+    let below = |text: &str, limit| text.parse::<u32>().ok().filter(|number| *number < limit);
+    Some(below(hour, 24)? * HOUR + below(minute, 60)? * 60)
+}
+
+fn interval(text: &str) -> Option<u32> {
+    let duration = text.parse::<Span>().ok()?.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?;
+    u32::try_from(duration.as_secs()).ok().filter(|seconds| (300..=28 * DAY).contains(seconds))
+}
+
+/// Reads a schedule, or `never`.
+pub(super) fn or_never<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<BackupSchedule>, D::Error> {
+    let text = Option::<String>::deserialize(deserializer)?.filter(|text| !text.eq_ignore_ascii_case("never"));
+    text.map(BackupSchedule::try_from).transpose().map_err(D::Error::custom)
 }
 
 impl From<BackupSchedule> for String {
     fn from(schedule: BackupSchedule) -> Self {
         schedule.text
-    }
-}
-
-/// A number of days or weeks: `14d` or `8w`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(try_from = "String", into = "String")]
-pub struct Retention {
-    pub(crate) days: u32,
-}
-
-impl Default for Retention {
-    fn default() -> Self {
-        Self { days: 14 }
-    }
-}
-
-impl TryFrom<String> for Retention {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        let number = |unit| text.strip_suffix(unit)?.parse::<u16>().ok().filter(|it| *it > 0).map(u32::from);
-        match number('d').or_else(|| Some(number('w')? * 7)) {
-            Some(days) => Ok(Self { days }),
-            None => Err(format!("`{text}` is not a number of days or weeks: write `14d` or `8w`")),
-        }
-    }
-}
-
-impl From<Retention> for String {
-    fn from(retention: Retention) -> Self {
-        format!("{}d", retention.days)
     }
 }
 
@@ -102,6 +108,13 @@ mod tests {
         for (text, days, first) in [
             ("daily", 1, "Thursday 00:00"),
             ("Daily 2:30", 1, "Thursday 02:30"),
+            ("daily 02:30 UTC", 1, "Thursday 02:30"),
+            ("every day at 02:30:00", 1, "Thursday 02:30"),
+            ("02:30", 1, "Thursday 02:30"),
+            ("every 2 days", 2, "Thursday 00:00"),
+            ("Sun 02:00", 7, "Sunday 02:00"),
+            ("mondays", 7, "Monday 00:00"),
+            ("monthly 04:00", 31, "Thursday 04:00"),
             ("weekly", 7, "Sunday 00:00"),
             ("wednesday 23:59", 7, "Wednesday 23:59"),
         ] {
@@ -109,14 +122,15 @@ mod tests {
             let at = Timestamp::from_second(offset.into()).unwrap().strftime("%A %R").to_string();
             assert_eq!((period, at.as_str()), (days * DAY, first));
         }
-        for wrong in ["", "0 2 * * *", "hourly 00:30", "daily 24:00", "daily 2", "monthly"] {
+        for wrong in
+            ["", "0 2 * * *", "hourly 00:30", "daily 24:00", "daily 2", "daily 2:30 CET", "daily 2:30 pm", "1m", "31d"]
+        {
             assert!(BackupSchedule::try_from(wrong.to_owned()).is_err(), "{wrong}");
         }
     }
 
     #[test]
-    fn a_retention_needs_days_or_weeks() {
-        let days = |text: &str| Retention::try_from(text.to_owned()).ok().map(|it| it.days);
-        assert_eq!(["14d", "2w", "14", "0d", "3m"].map(days), [Some(14), Some(14), None, None, None]);
+    fn an_interval_begins_at_midnight() {
+        assert_eq!(["15m", "every 6h"].map(period_and_offset), [Some((900, 0)), Some((6 * HOUR, 0))]);
     }
 }

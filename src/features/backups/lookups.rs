@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use super::role::DatabaseBackup;
+use crate::desired::other_databases::other_databases;
 use crate::desired::sections::backups::{Backup, BackupRepository};
-use crate::desired::{Mount, MountState, Service, Spec};
+use crate::desired::{Mount, MountState, Service, Spec, pacemaker_ids};
 use crate::model::{BackupName, MountName, NodeName, ServiceName, Subject, SubjectKind};
 use crate::tools::node::helpers::{self, Helper};
 
@@ -73,6 +74,21 @@ impl<'a> Job<'a> {
         Self::all(self.spec).find(|other| self.database.is_none() && is_enclosed(other))
     }
 
+    /// Whether the files include those of a database that is not of a type with its own backups.
+    pub(super) fn has_database_files(&self) -> bool {
+        let is_on_volume = |it: &Service| it.volumes(self.spec).any(|(name, _)| *name == self.mount.volume);
+        self.database.is_none() && other_databases(self.spec).any(|entry| is_on_volume(entry.service))
+    }
+
+    pub(crate) fn copies_live_database(&self) -> bool {
+        self.has_database_files() && !self.desired.stop
+    }
+
+    /// The id of the first resource behind the mount. To stop it stops all programs that can use the files.
+    pub(super) fn first_program(&self) -> Option<String> {
+        self.service.and_then(|(name, service)| pacemaker_ids::after_mount(name, service, self.mount_name))
+    }
+
     pub(crate) fn subject(&self) -> Subject {
         Subject::new(SubjectKind::Backup, self.name)
     }
@@ -96,9 +112,9 @@ impl<'a> Job<'a> {
             BackupRepository::Directory(path) => path.to_string(),
             BackupRepository::Ssh(ssh) => format!("{}@{}:{}", ssh.user, ssh.host, ssh.path),
             BackupRepository::S3(s3) => {
-                format!("s3://{}{}", s3.bucket, s3.path.as_ref().map_or("", |path| path.as_str()))
+                format!("s3://{}{}", s3.bucket, s3.folder())
             }
         };
-        place + &self.below()
+        [place.trim_end_matches('/'), &self.below()].concat()
     }
 }

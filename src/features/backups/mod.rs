@@ -4,6 +4,7 @@
 //! start its jobs.
 
 mod lookups;
+mod losses;
 mod planner;
 pub(crate) mod program;
 pub(crate) mod report;

@@ -2,7 +2,7 @@
 
 use super::lookups::Job;
 use super::state::{self, BackupState};
-use super::{program, settings};
+use super::{losses, program, settings};
 use crate::desired::{conditions, database};
 use crate::model::{
     BackupName, Cause, Condition, Difference, Findings, Next, NodeName, Observed, Place, RestoreTarget, Sentence,
@@ -58,10 +58,21 @@ fn configured(job: &Job<'_>, node: &NodeName) -> Condition {
 /// Plans the files from which `node` configures the backup, and returns the conditions for that.
 fn install(cx: &PlanContext<'_>, job: &Job<'_>, node: &NodeName, found: &mut Assessment) -> Vec<Condition> {
     let mut inputs = vec![conditions::file_written(program::FILE, node)];
-    for (path, text) in settings::files(job, node) {
+    for (path, text) in settings::further_files(job) {
         files::ensure_text(cx, (&path, node), &text, node::write, found);
         inputs.push(conditions::file_written(&path, node));
     }
+    let (path, text) = (settings::path(job), settings::text(job, node));
+    let seen = cx.query(node, &node::text_of(&path));
+    if let Some(mut step) = files::compare((&path, node), &seen, &text, node::write, found) {
+        if let Some(old) = seen.known().and_then(Option::as_deref) {
+            // An older script would ignore a part of `keep`.
+            step = inputs.iter().cloned().fold(step, Step::requires);
+            step = losses::explain(cx, job, step, [old, &text], &mut found.findings);
+        }
+        found.add_step(step);
+    }
+    inputs.push(conditions::file_written(&path, node));
     for secret in job.desired.secrets() {
         let path = format!("{}/secrets/{}", program::folder(job.name), secret.file);
         inputs.push(agent_secrets::place(cx, node, &path, secret.reference, found));

@@ -1,8 +1,8 @@
 //! Parses what the script prints about a backup.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
-use crate::model::{Output, ReadError, RestoreTarget, StoredBackup};
+use crate::model::{BackupCheck, Output, ReadError, RestoreTarget, StoredBackup};
 use crate::tools::{field, succeeded};
 
 /// The state of a backup on one node. A value is `None` if the node has printed no line for it.
@@ -21,6 +21,7 @@ pub(crate) struct NodeReport {
     pub(crate) source: Option<String>,
     /// Oldest first.
     pub(crate) backups: Vec<StoredBackup>,
+    pub(crate) damage: Option<BackupDamage>,
     pub(crate) repository_failure: Option<JobFailure>,
     pub(crate) backup_failure: Option<JobFailure>,
     pub(crate) verify_failure: Option<JobFailure>,
@@ -45,6 +46,12 @@ pub(crate) struct NodeReport {
 pub(crate) struct JobFailure {
     pub(crate) at: Timestamp,
     pub(crate) message: String,
+}
+
+/// The latest backups are damaged, or follow one that has failed its verification.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct BackupDamage {
+    pub(crate) last_good: Option<String>,
 }
 
 /// A database that runs on the node, or a volume that is mounted there.
@@ -96,7 +103,7 @@ pub(super) fn read(output: &Output) -> Result<NodeReport, ReadError> {
     Ok(report)
 }
 
-fn time(text: &str) -> Result<Timestamp, ReadError> {
+pub(super) fn time(text: &str) -> Result<Timestamp, ReadError> {
     let time = text.parse::<u32>().ok().and_then(|seconds| Timestamp::from_second(seconds.into()).ok());
     time.ok_or_else(|| ReadError::Garbled(format!("invalid time `{text}`")))
 }
@@ -111,14 +118,22 @@ fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
         ["repository", state] => report.has_repository = state == "ready",
         ["local"] => report.is_local = true,
         ["source", source] => report.source = Some(source.to_owned()),
-        ["archive", _] => {}
-        ["backup", label, kind, began, ended, size, _timeline] => report.backups.push(StoredBackup {
+        ["archive", ..] => {}
+        ["backup", label, kind, began, ended, size, _timeline, ref rest @ ..] => report.backups.push(StoredBackup {
             label: label.to_owned(),
             kind: kind.to_owned(),
             began: time(began)?,
-            ended: time(ended)?,
+            // The script of release f8dbaf4b prints no more fields, and takes a backup only for a later second.
+            ended: time(ended)? + SignedDuration::from_secs(rest.is_empty().into()),
             size: field(size)?,
+            check: match rest {
+                ["verified", ..] => Some(BackupCheck::Passed),
+                ["damaged" | "failed", ..] => Some(BackupCheck::Damaged),
+                ["live" | "restored", ..] => Some(BackupCheck::Live),
+                _ => None,
+            },
         }),
+        ["good", label] => report.damage = Some(BackupDamage { last_good: field(label)? }),
         ["failed-repository", at, message] => report.repository_failure = failure(at, message)?,
         ["failed-backup", at, message] => report.backup_failure = failure(at, message)?,
         ["failed-verify", at, message] => report.verify_failure = failure(at, message)?,

@@ -1,7 +1,7 @@
 //! What a backup needs from a database. The script on the nodes needs a part for each `kind`.
 
-use crate::desired::Spec;
 use crate::desired::database::DatabaseFiles;
+use crate::desired::{Backup, Spec};
 use crate::model::{BackupName, Findings, ServiceName, SpecPath};
 use crate::observed::database::DatabaseState;
 use crate::tools::node::helpers::Helper;
@@ -20,7 +20,7 @@ pub(crate) trait DatabaseBackup: DatabaseFiles + DatabaseState {
     fn script_settings(&self, service: &ServiceName) -> Vec<(&'static str, String)>;
 
     /// Reports the settings with which the backup at `path` cannot work.
-    fn check_backup(&self, path: &SpecPath, findings: &mut Findings);
+    fn check_backup(&self, backup: &Backup, path: &SpecPath, findings: &mut Findings);
 
     /// Whether a server with this text in its settings file sends its changes to a backup.
     fn archives(&self, settings: &str) -> bool;

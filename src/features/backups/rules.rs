@@ -1,10 +1,12 @@
 //! The rules for the section `backups`.
 
+use std::net::IpAddr;
+
 use super::lookups::Job;
 use crate::desired::Spec;
 use crate::desired::database::DatabaseFiles;
-use crate::desired::sections::backups::{Backup, BackupRepository, S3Repository, SshRepository};
-use crate::model::{AbsPath, BackupName, Findings, SpecPath};
+use crate::desired::sections::backups::{Backup, BackupRepository, S3Repository, SshRepository, UriStyle};
+use crate::model::{BackupName, Findings, SpecPath};
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, backup) in &spec.backups {
@@ -12,14 +14,20 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
         check_source(spec, (name, backup), &path, findings);
         let at = path.at("repository");
         let (host, directory) = match &backup.repository {
-            BackupRepository::Directory(directory) => (None, Some(directory)),
+            BackupRepository::Directory(directory) => {
+                if !directory.as_str().starts_with('/') || directory.as_str() == "/" {
+                    let hint = "write the path at which the nodes mount it, such as `/mnt/nas`";
+                    findings.error(at.at("directory"), "bad-value", "this is not a directory below `/`", hint);
+                }
+                (None, Some(directory.as_str()))
+            }
             BackupRepository::Ssh(ssh) => {
                 check_ssh(ssh, &at.at("ssh"), findings);
                 (Some(ssh.host.clone()), None)
             }
             BackupRepository::S3(s3) => {
                 check_s3(s3, &at.at("s3"), findings);
-                (s3.server().map(|(host, _)| host), None)
+                (s3.server().map(|server| server.host), None)
             }
         };
         let node = host.and_then(|host| spec.nodes.keys().find(|node| spec.is_called(node, host.as_str())));
@@ -27,7 +35,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
             let message = format!("the repository is on {place}, so one failure can destroy the data and its backups");
             findings.warn(at, "repository-in-cluster", message, "use a host or a bucket outside the cluster");
         }
-        if let Some(place) = backup.scratch.as_ref().and_then(|scratch| protected_place(spec, scratch)) {
+        if let Some(place) = backup.scratch.as_ref().and_then(|scratch| protected_place(spec, scratch.as_str())) {
             let message = format!("a test restore could fill {place}");
             findings.warn(path.at("scratch"), "scratch-in-cluster", message, "use a directory on another disk");
         }
@@ -35,7 +43,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
 }
 
 /// The volume or the disk of a brick that contains `directory`.
-fn protected_place(spec: &Spec, directory: &AbsPath) -> Option<String> {
+fn protected_place(spec: &Spec, directory: &str) -> Option<String> {
     let is_in = |folder: &str| !folder.is_empty() && format!("{directory}/").starts_with(&format!("{folder}/"));
     let mount = spec.mounts.values().find(|mount| is_in(mount.path.as_str()));
     mount.map(|mount| format!("volume {}", mount.volume)).or_else(|| {
@@ -92,14 +100,24 @@ fn check_job(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
             let message = format!("a copy of the files of the running database of service {service} would be corrupt");
             findings.error(path.clone(), "backup-source", message, format!("write `service: {service}`"));
         }
-        return;
+        return check_files(job, path, findings);
     };
-    let is_earlier = |other: &Job<'_>| other.name < job.name && other.desired.service == job.desired.service;
-    if let Some(other) = Job::all(job.spec).find(is_earlier) {
-        let message = format!("{} already has the backup {}", job.source(), other.name);
-        findings.error(path.clone(), "second-backup", message, "remove one; a database has only one archive");
+    for (key, _) in [("before", job.desired.before.is_some()), ("stop", job.desired.stop)].iter().filter(|it| it.1) {
+        let hint = "remove it; the backup of a database is consistent without it";
+        findings.error(path.at(key), "backup-source", format!("`{key}` is only for a backup of files"), hint);
     }
-    database.check_backup(path, findings);
+    database.check_backup(job.desired, path, findings);
+}
+
+fn check_files(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
+    if job.desired.stop && job.first_program().is_none() {
+        let message = format!("no service has a program behind its mount of volume {}", job.mount.volume);
+        findings.error(path.at("stop"), "backup-source", message, "remove `stop`");
+    }
+    if matches!(&job.desired.repository, BackupRepository::S3(s3) if !(3..=63).contains(&s3.bucket.len())) {
+        let (at, hint) = (path.at("repository").at("s3").at("bucket"), "use a name with 3 to 63 characters");
+        findings.error(at, "bad-repository", "restic refuses this bucket", hint);
+    }
 }
 
 fn is_word(text: &str, others: &str) -> bool {
@@ -107,9 +125,12 @@ fn is_word(text: &str, others: &str) -> bool {
 }
 
 fn check_ssh(ssh: &SshRepository, path: &SpecPath, findings: &mut Findings) {
-    if !is_word(&ssh.user, "-_.@") {
-        let hint = "use letters, digits, `-`, `_`, `.` and `@`";
+    if !is_word(&ssh.user, "-_.@+") {
+        let hint = "use letters, digits, `-`, `_`, `.`, `@` and `+`";
         findings.error(path.at("user"), "bad-repository", "this is not the name of a user", hint);
+    }
+    if ssh.port == Some(0) {
+        findings.error(path.at("port"), "bad-repository", "no server has port 0", "leave it out for port 22");
     }
     if host_key(ssh).is_none() {
         let hint = format!("paste a line that `ssh-keyscan {}` prints", ssh.host);
@@ -126,8 +147,17 @@ pub(super) fn host_key(ssh: &SshRepository) -> Option<String> {
 
 fn check_s3(s3: &S3Repository, path: &SpecPath, findings: &mut Findings) {
     let mut error = |key, message: &str, hint| findings.error(path.at(key), "bad-repository", message, hint);
-    if s3.server().is_none() {
-        error("endpoint", "this is not a server with HTTPS", "write `https://HOST` or `https://HOST:PORT`");
+    match s3.server() {
+        None => {
+            error("endpoint", "this is not a server", "write `https://HOST` or `https://HOST:PORT`, without a path")
+        }
+        Some(server) if s3.uri_style == Some(UriStyle::Host) && server.host.as_str().parse::<IpAddr>().is_ok() => {
+            error("uriStyle", "a bucket cannot be part of an IP address", "write `path`, or a host name in `endpoint`");
+        }
+        Some(_) => {}
+    }
+    if s3.region_of_endpoint().is_some_and(|region| region != s3.region()) {
+        error("region", "the endpoint is in another region", "write the endpoint of the bucket's region");
     }
     if !is_word(&s3.bucket, "-_.") {
         error("bucket", "this is not the name of a bucket", "write only the name; a folder belongs in `path`");

@@ -4,18 +4,40 @@ use super::lookups::Job;
 use super::program::folder;
 use super::role::DatabaseBackup;
 use super::rules::host_key;
-use crate::desired::sections::backups::BackupRepository;
+use crate::desired::sections::backups::{BackupRepository, S3Server};
+use crate::desired::sections::retention::{Retention, RetentionPeriod, RetentionRules};
 use crate::model::NodeName;
 use crate::tools::MARK;
 
 /// If several nodes mount a volume, each waits this many seconds longer for a due backup than the one before it.
 const TURN: usize = 600;
+const COUNTS: [&str; 3] = ["keep_daily", "keep_weekly", "keep_monthly"];
 
-/// The path and the text of each file.
-pub(super) fn files(job: &Job<'_>, node: &NodeName) -> Vec<(String, String)> {
+pub(super) fn path(job: &Job<'_>) -> String {
+    format!("{}/backup.settings", folder(job.name))
+}
+
+pub(super) fn text(job: &Job<'_>, node: &NodeName) -> String {
     let lines = values(job, node).into_iter().map(|(key, value)| [key, "=", &value, "\n"].concat());
-    let text = format!("{MARK} backup {}\n{}", job.name, lines.collect::<String>());
-    let mut files = vec![(format!("{}/backup.settings", folder(job.name)), text)];
+    format!("{MARK} backup {}\n{}", job.name, lines.collect::<String>())
+}
+
+/// The value of `key` in such a text.
+pub(super) fn value<'a>(text: &'a str, key: &str) -> &'a str {
+    text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix('=')).unwrap_or_default()
+}
+
+pub(super) fn retention(text: &str) -> Option<Retention> {
+    let days = value(text, "keep_days").parse::<u32>().ok();
+    let hours = value(text, "keep_hours").parse().ok().or_else(|| days?.checked_mul(24))?;
+    let [daily, weekly, monthly] = COUNTS.map(|key| value(text, key).parse().unwrap_or(0));
+    Some(Retention(RetentionRules { all: RetentionPeriod { hours }, daily, weekly, monthly }))
+}
+
+/// The path and the text of the files for values with several lines.
+pub(super) fn further_files(job: &Job<'_>) -> Vec<(String, String)> {
+    let before = job.desired.before.iter();
+    let mut files: Vec<_> = before.map(|it| (format!("{}/before", folder(job.name)), format!("{it}\n"))).collect();
     if let BackupRepository::S3(s3) = &job.desired.repository {
         files.push((format!("{}/ca.pem", folder(job.name)), s3.ca.clone().unwrap_or_default()));
     }
@@ -28,6 +50,7 @@ pub(super) fn scratch(job: &Job<'_>) -> String {
 
 fn values(job: &Job<'_>, node: &NodeName) -> Vec<(&'static str, String)> {
     let desired = job.desired;
+    let RetentionRules { all: RetentionPeriod { hours }, daily, weekly, monthly } = desired.keep.0;
     let turn = job.nodes.iter().position(|it| *it == node).filter(|_| job.service.is_none()).unwrap_or(0);
     let mut values = vec![
         ("kind", job.database.map_or("files", DatabaseBackup::kind).to_owned()),
@@ -36,18 +59,34 @@ fn values(job: &Job<'_>, node: &NodeName) -> Vec<(&'static str, String)> {
         ("period", desired.schedule.period.to_string()),
         ("offset", desired.schedule.offset.to_string()),
         ("delay", (turn * TURN).to_string()),
-        ("keep_days", desired.keep.days.to_string()),
+        ("keep_days", hours.div_ceil(24).to_string()),
         ("scratch", scratch(job)),
         ("below", job.below()),
     ];
+    values.extend((hours % 24 > 0).then(|| ("keep_hours", hours.to_string())));
+    let counts = COUNTS.into_iter().zip([daily, weekly, monthly]).filter(|(_, count)| *count > 0);
+    values.extend(counts.map(|(key, count)| (key, count.to_string())));
     if let Some(verify) = &desired.verify {
         values.extend([("verify_period", verify.period.to_string()), ("verify_offset", verify.offset.to_string())]);
     }
     if let Some((database, (service, _))) = job.database.zip(job.service) {
         values.extend(database.script_settings(service));
+    } else {
+        values.extend(of_files(job));
     }
     values.extend(of_repository(&desired.repository));
     values
+}
+
+fn of_files(job: &Job<'_>) -> impl Iterator<Item = (&'static str, String)> {
+    let short_name = |node: &&NodeName| node.as_str().split('.').next().unwrap_or_default().to_ascii_lowercase();
+    let values = [
+        job.service.map(|_| ("nodes", job.nodes.iter().map(short_name).collect::<Vec<_>>().join(" "))),
+        job.desired.before.as_ref().map(|_| ("before", "yes".to_owned())),
+        job.first_program().filter(|_| job.desired.stop).map(|id| ("stop", id)),
+        job.has_database_files().then(|| ("has_database", "yes".to_owned())),
+    ];
+    values.into_iter().flatten()
 }
 
 fn of_repository(repository: &BackupRepository) -> Vec<(&'static str, String)> {
@@ -62,15 +101,18 @@ fn of_repository(repository: &BackupRepository) -> Vec<(&'static str, String)> {
             ("host_key", host_key(ssh).unwrap_or_default()),
         ],
         BackupRepository::S3(s3) => {
-            let (host, port) = s3.server().map(|(host, port)| (host.to_string(), port.to_string())).unwrap_or_default();
-            vec![
+            let Some(S3Server { has_tls, host, port }) = s3.server() else { return Vec::new() };
+            let mut values = vec![
                 ("type", "s3".to_owned()),
-                ("base", s3.path.as_ref().map(ToString::to_string).unwrap_or_default()),
-                ("host", host),
-                ("host_port", port),
+                ("base", s3.folder()),
+                ("host", host.to_string()),
+                ("host_port", port.to_string()),
                 ("bucket", s3.bucket.clone()),
-                ("region", s3.region.clone().unwrap_or_else(|| "us-east-1".to_owned())),
-            ]
+                ("region", s3.region().to_owned()),
+            ];
+            values.extend((!has_tls).then(|| ("scheme", "http".to_owned())));
+            values.extend(s3.uri_style.map(|style| ("uri_style", style.word().to_owned())));
+            values
         }
     }
 }

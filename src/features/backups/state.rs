@@ -1,5 +1,6 @@
 //! The state of a backup, put together from the reports of its nodes.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
@@ -7,7 +8,7 @@ use jiff::Timestamp;
 use super::lookups::Job;
 use super::program;
 use super::report::{JobState, NodeReport};
-use crate::model::{BackupName, NodeName, Observed, UnknownReason};
+use crate::model::{BackupCheck, BackupName, NodeName, Observed, UnknownReason};
 use crate::observed::PlanContext;
 
 pub(crate) struct BackupState<'a> {
@@ -51,13 +52,20 @@ impl<'a> BackupState<'a> {
 
     /// The last successful verification on any node.
     pub(super) fn verified(&self) -> Option<Timestamp> {
-        self.reports().filter_map(|(_, report)| report.verified).max()
+        self.reports().filter_map(|(_, report)| report.verified).max().filter(|_| !self.is_live())
     }
 
-    /// The most recent view of the repository. Each node lists it once a minute, and after its own jobs.
+    /// The most recent view of the repository. Each node lists it regularly, and after its own jobs.
     pub(super) fn repository(&self) -> Option<&NodeReport> {
         let ready = self.reports().map(|(_, report)| report).filter(|report| report.has_repository);
-        ready.max_by_key(|report| report.backups.last().map(|backup| backup.began))
+        let last_job = |report: &NodeReport| report.verified.max(report.verify_failure.as_ref().map(|it| it.at));
+        // Of two nodes with the volume, the first one runs the jobs.
+        ready.min_by_key(|it| Reverse((it.backups.last().map(|backup| backup.began), it.is_mounted, last_job(it))))
+    }
+
+    /// Whether the last backup has the files of a running database.
+    pub(crate) fn is_live(&self) -> bool {
+        self.repository().and_then(|report| report.backups.last()?.check) == Some(BackupCheck::Live)
     }
 
     /// Whether the repository has the backups of another database or volume, as after the loss of all nodes.

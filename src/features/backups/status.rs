@@ -1,10 +1,12 @@
 //! What `status` says about backups.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 
 use super::lookups::Job;
 use super::planner;
-use super::report::{JobFailure, NodeReport, RestorePhase, RestoreState};
+use super::report::{BackupDamage, JobFailure, NodeReport, RestorePhase, RestoreState};
 use super::role::DatabaseBackup;
 use super::state::{self, BackupState};
 use crate::desired::Exception;
@@ -21,11 +23,12 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         let state = BackupState::observed(cx, &job, None);
         let repository = state.repository();
         let last_backup = repository.and_then(|report| report.backups.last()).map(|backup| backup.began);
-        let verified = state.verified();
+        let verified = state.verified().filter(|_| !job.copies_live_database());
         let mut problems = of_nodes(cx, &state);
         problems.extend(of_data(cx, &job, &state, last_backup));
         problems.extend(failure(&state, |it| it.backup_failure.as_ref(), last_backup, "the last backup"));
         problems.extend(failure(&state, |it| it.verify_failure.as_ref(), verified, "the last verification"));
+        problems.extend(repository.and_then(|report| report.damage.as_ref()).map(|it| damaged(cx, &job, it)));
         let mut notices = notices(cx, &job, &state);
         if let Some(restore) = state.mounted().and_then(|(_, report)| report.restore.as_ref()) {
             let lacks_files = matches!(restore.phase, RestorePhase::Swapping | RestorePhase::SwappingBack);
@@ -52,11 +55,40 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
     for name in state::not_in_spec(cx).keys().filter(|name| !cx.spec.absent.backups.contains(*name)) {
         planner::warn_omitted(name, &mut omitted);
     }
+    if !cx.spec.exceptions.contains_key(&Exception::NoBackup) {
+        let mut uncovered = databases_without_backup(cx);
+        // The volume of a backup that the spec omits is unknown.
+        uncovered.extend(volumes_without_backup(cx).into_iter().filter(|_| omitted.0.is_empty()));
+        status
+            .notices
+            .extend(uncovered.iter().map(|it| format!("{it}, or `exceptions: {{no-backup: \"the reason\"}}`")));
+    }
     status.omitted.extend(omitted.0);
-    status.notices.extend(without_backup(cx));
 }
 
-fn without_backup(cx: &PlanContext<'_>) -> Vec<String> {
+fn damaged(cx: &PlanContext<'_>, job: &Job<'_>, damage: &BackupDamage) -> String {
+    let kept = match &damage.last_good {
+        Some(label) => format!("the last good backup is {label}, which does not expire meanwhile"),
+        None => "no backup is known to be good, so none expires".to_owned(),
+    };
+    let [run, verify] =
+        ["run", "verify"].map(|it| cx.intent.arguments.command(format_args!("backup {it} {}", job.name)));
+    format!("it has found damage; {kept}; after a repair, run `{run}` and `{verify}`")
+}
+
+fn volumes_without_backup(cx: &PlanContext<'_>) -> Vec<String> {
+    let spec = cx.spec;
+    let of_databases = spec.databases::<dyn DatabaseBackup>().filter_map(|(_, it)| spec.data_mount(it.data_dir()));
+    let mut named: BTreeSet<_> = Job::all(spec).map(|job| &job.mount.volume).collect();
+    named.extend(of_databases.map(|(mount, _)| &mount.volume));
+    let used = spec.present_services().flat_map(|(name, it)| it.volumes(spec).map(move |(volume, _)| (name, volume)));
+    let notice = |(service, volume)| {
+        format!("volume {volume} of service {service} has no backup: add one with `volume: {volume}` to `backups`")
+    };
+    used.filter(|(_, volume)| named.insert(volume)).map(notice).collect()
+}
+
+fn databases_without_backup(cx: &PlanContext<'_>) -> Vec<String> {
     let has_none = |name: &ServiceName, database: &dyn DatabaseBackup| {
         let config = node::text_of(&database.settings_file(name));
         let archives = |node: &&NodeName| {
@@ -65,15 +97,9 @@ fn without_backup(cx: &PlanContext<'_>) -> Vec<String> {
         !cx.spec.backups.values().any(|backup| backup.service.as_ref() == Some(name))
             && !cx.spec.eligible_nodes(&cx.spec.services[name]).iter().any(archives)
     };
-    let notice = |(name, _)| {
-        format!(
-            "the database of service {name} has no backup: add `backups`, or \
-             `exceptions: {{no-backup: \"the reason\"}}`"
-        )
-    };
-    let is_accepted = cx.spec.exceptions.contains_key(&Exception::NoBackup);
+    let notice = |(name, _)| format!("the database of service {name} has no backup: add `backups`");
     let databases = cx.spec.databases::<dyn DatabaseBackup>();
-    databases.filter(|(name, database)| !is_accepted && has_none(name, *database)).map(notice).collect()
+    databases.filter(|(name, database)| has_none(name, *database)).map(notice).collect()
 }
 
 /// Each node must be able to continue the backups after a failover.
@@ -117,8 +143,8 @@ fn of_data(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>, last: O
         Some(format!("{what} is overdue; {latest} {since}"))
     };
     problems.extend(overdue("it", job.desired.schedule.period, last));
-    problems
-        .extend(job.desired.verify.as_ref().and_then(|it| overdue("its verification", it.period, state.verified())));
+    let verify = job.desired.verify.as_ref().filter(|_| !state.is_live());
+    problems.extend(verify.and_then(|it| overdue("its verification", it.period, state.verified())));
     problems
 }
 

@@ -21,14 +21,25 @@ fn codes(spec: &str, backup: &str) -> Vec<&'static str> {
 #[test]
 fn each_mistake_in_a_backup_has_one_finding() {
     let with = |repository: &str| VALID.replace("directory: /mnt/nas", repository);
-    for valid in [VALID.to_owned(), with(SSH), with(S3)] {
+    let paths =
+        ["/", ".", "~/my backups", "Büro/db/"].map(|path| with(&SSH.replace("path: /b", &format!("path: {path}"))));
+    let keys = ["verify: never", "keep: 1y", "keep: {daily: 7, monthly: 12}"].map(|key| format!("{VALID}, {key}"));
+    let bucket = with(&S3.replace("bucket: b", "bucket: b, path: prod/db, uriStyle: host"));
+    let second = format!("{VALID}}}\n  other: {{{VALID}");
+    for valid in [VALID.to_owned(), with(SSH), with(S3), bucket, second].into_iter().chain(paths).chain(keys) {
         assert_eq!(codes(SPEC, &valid), [""; 0], "{valid}");
     }
     for (backup, code) in [
         (VALID.replace("service: db", "service: bd"), "backup-source"),
         (VALID.replace("service: db", "volume: data"), "backup-source"),
         (VALID.replace("service: db, ", ""), "backup-source"),
-        (format!("{VALID}}}\n  other: {{{VALID}"), "second-backup"),
+        (format!("{VALID}, stop: true"), "backup-source"),
+        (with("directory: nas"), "bad-value"),
+        (with(&SSH.replace("path: /b", "path: '/b*'")), "bad-value"),
+        (with(&S3.replace("s3.example.com", "192.0.2.9")), "repository-by-address"),
+        (with(&S3.replace("s3.example.com", "[2001:db8::1]")), "bad-repository"),
+        (with(&S3.replace("example.com:9000/'", "eu-west-1.amazonaws.com', region: us-east-2")), "bad-repository"),
+        (with(&S3.replace("bucket: b", "bucket: b.example")), "bad-repository"),
         (with("directory: /data/backups"), "repository-in-cluster"),
         (with("directory: /bricks/data/backups"), "repository-in-cluster"),
         (with(&SSH.replace("host: nas", "host: node02")), "repository-in-cluster"),

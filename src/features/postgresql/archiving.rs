@@ -1,6 +1,6 @@
 //! The settings with which PostgreSQL archives its write-ahead log (WAL).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::desired::Spec;
 use crate::desired::resources::postgresql::Postgresql;
@@ -12,10 +12,11 @@ use crate::model::{BackupName, ServiceName};
 const DISCARD: &str = "touch bricklayer-archive-gap # bricklayer has no backup of this database";
 const PUSH: &str = "pgbackrest-push %p";
 
-/// The backup that a server archives to, by the text of its `postgresql.conf`.
-pub(super) fn backup_in(config: &str) -> Option<BackupName> {
-    let name = command_in(config)?.strip_prefix(FILE)?.strip_suffix(PUSH)?;
-    BackupName::new(name.trim()).ok()
+/// The backups that a server archives to, by the text of its `postgresql.conf`.
+pub(super) fn backups_in(config: &str) -> Vec<BackupName> {
+    let (first, further) =
+        command_in(config).and_then(|it| it.strip_prefix(FILE)?.split_once(PUSH)).unwrap_or_default();
+    first.split(' ').chain(further.split(' ')).filter_map(|name| BackupName::new(name).ok()).collect()
 }
 
 fn command_in(config: &str) -> Option<&str> {
@@ -29,15 +30,21 @@ pub(crate) fn settings(
     (service, database): (&ServiceName, &Postgresql),
     current: Option<&str>,
 ) -> BTreeMap<String, String> {
-    let push = |name: &BackupName| format!("{FILE} {name} {PUSH}");
-    let job = spec.backups.iter().find(|(_, backup)| backup.service.as_ref() == Some(service));
-    let command = match (job, current.and_then(backup_in)) {
-        (Some((name, _)), _) => push(name),
-        _ if ["archive_mode", "archive_command"].iter().any(|it| database.sets(it)) => return BTreeMap::new(),
-        (None, Some(name)) if !spec.absent.backups.contains(&name) && !spec.backups.contains_key(&name) => push(&name),
-        (None, Some(_)) => DISCARD.to_owned(),
-        (None, None) if current.and_then(command_in) == Some(DISCARD) => DISCARD.to_owned(),
-        (None, None) => return BTreeMap::new(),
+    let own = spec.backups.iter().filter(|(_, backup)| backup.service.as_ref() == Some(service));
+    let mut names: BTreeSet<&str> = own.map(|(name, _)| name.as_str()).collect();
+    if names.is_empty() && ["archive_mode", "archive_command"].iter().any(|it| database.sets(it)) {
+        return BTreeMap::new();
+    }
+    let running = current.map(backups_in).unwrap_or_default();
+    let is_omitted = |name: &&BackupName| !spec.absent.backups.contains(*name) && !spec.backups.contains_key(*name);
+    // A backup with a new name replaces the omitted ones, whose repositories may be gone.
+    if names.iter().all(|name| running.iter().any(|it| it.as_str() == *name)) {
+        names.extend(running.iter().filter(is_omitted).map(BackupName::as_str));
+    }
+    let command = match names.pop_first() {
+        Some(first) => [FILE, first, PUSH].into_iter().chain(names).collect::<Vec<_>>().join(" "),
+        None if !running.is_empty() || current.and_then(command_in) == Some(DISCARD) => DISCARD.to_owned(),
+        None => return BTreeMap::new(),
     };
     let timeout = (command != DISCARD && !database.sets("archive_timeout")).then(|| ("archive_timeout", "1min".into()));
     let all = [("archive_mode", "on".to_owned()), ("archive_command", command)].into_iter().chain(timeout);

@@ -71,6 +71,20 @@ pub struct StoredBackup {
     pub ended: Timestamp,
     /// The size of the restored data in bytes. Null for files.
     pub size: Option<u64>,
+    /// What is known about its contents. Null if nothing is.
+    pub check: Option<BackupCheck>,
+}
+
+/// What is known about the contents of a backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum BackupCheck {
+    /// It has passed a verification. For files, only the first one after a failure is recorded.
+    Passed,
+    /// It has pages with wrong checksums, or has failed a verification.
+    Damaged,
+    /// It has the files of a database that was running.
+    Live,
 }
 
 /// The result of `backup run`, `backup verify`, `backup restore` or `backup clean`.

@@ -153,6 +153,8 @@ fn held(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
         cluster
             .wait(&subject, Verb::Start, format!("service {name} to start"))
             .requires(conditions::database_made(name))
+    } else if hold.reason == HoldReason::Backup {
+        cluster.wait(&subject, Verb::Start, format!("service {name} to start after backup {}", hold.detail))
     } else {
         holds::explain(cx, name.as_str(), hold).step(&subject, Verb::Start, format!("start service {name}"))
     })

@@ -21,6 +21,8 @@ const OLD_MARKS: [(&str, HoldReason); 3] = [
 pub enum HoldReason {
     /// The detail is the name of the backup. The volume stays mounted.
     Restore,
+    /// The same for a backup with `stop`. Its script on the nodes sets and releases this hold.
+    Backup,
     /// The detail is the name of the volume.
     VolumeChange,
     /// The detail describes the conversion of a database. The volume stays mounted.
@@ -30,9 +32,12 @@ pub enum HoldReason {
 }
 
 impl HoldReason {
+    const ALL: [Self; 5] = [Self::Restore, Self::Backup, Self::VolumeChange, Self::Conversion, Self::Unknown];
+
     fn prefix(self) -> &'static str {
         match self {
             Self::Restore => "restore ",
+            Self::Backup => "backup ",
             Self::VolumeChange => "volume ",
             Self::Conversion => "conversion ",
             Self::Unknown => "",
@@ -66,9 +71,9 @@ impl<'a> Hold<'a> {
 
     fn of(member: &'a Element) -> Option<Self> {
         let (reason, detail) = match meta(member, MARK) {
-            Some(value) => [HoldReason::Restore, HoldReason::VolumeChange, HoldReason::Conversion, HoldReason::Unknown]
-                .into_iter()
-                .find_map(|reason| Some((reason, value.strip_prefix(reason.prefix())?)))?,
+            Some(value) => {
+                HoldReason::ALL.into_iter().find_map(|reason| Some((reason, value.strip_prefix(reason.prefix())?)))?
+            }
             None => OLD_MARKS.into_iter().find_map(|(mark, reason)| Some((reason, meta(member, mark)?)))?,
         };
         Some(Self { member: member.id(), reason, detail })
@@ -125,6 +130,7 @@ mod tests {
             ("bricklayer-pause", "data", HoldReason::VolumeChange, "data"),
             ("bricklayer-upgrade", "n1 15 2.36 17 2.41", HoldReason::Conversion, "n1 15 2.36 17 2.41"),
             ("bricklayer-hold", "restore nightly", HoldReason::Restore, "nightly"),
+            ("bricklayer-hold", "backup nightly", HoldReason::Backup, "nightly"),
             ("bricklayer-hold", "volume data", HoldReason::VolumeChange, "data"),
             ("bricklayer-hold", "conversion n1 15", HoldReason::Conversion, "n1 15"),
             ("bricklayer-hold", "resize data", HoldReason::Unknown, "resize data"),

@@ -3,10 +3,12 @@
 use jiff::Timestamp;
 
 use super::installation::Installation;
-use super::state::StagedRestore;
+use super::retention::fates;
+use super::state::{RemoteRepository, StagedRestore};
 use crate::postgresql::data_directory;
 use crate::postgresql::state::DataDirectory;
 use crate::world::hash::digest;
+use crate::world::timestamps::turn;
 
 /// A week, less an hour for schedules that are a little late.
 const FULL_AFTER: u64 = 7 * 86_400 - 3600;
@@ -20,6 +22,17 @@ impl Installation<'_> {
         }
         let time = Timestamp::from_second(at.cast_signed()).unwrap_or_default();
         format!("{}{}", time.strftime("%Y%m%d-%H%M%S"), if is_full { 'F' } else { 'D' })
+    }
+
+    /// What is known about the backup that was made at this time.
+    pub(super) fn check(&self, repository: &RemoteRepository, at: u64) -> &'static str {
+        if self.is_database() && repository.verified.contains(&at) {
+            "verified"
+        } else if self.setting("has_database").is_empty() || repository.stopped.contains(&at) {
+            "-"
+        } else {
+            "live"
+        }
     }
 
     /// Runs a task, and records the failure of a backup or verification.
@@ -61,12 +74,18 @@ impl Installation<'_> {
         }
         self.archive();
         let (now, source) = (self.now(), self.source());
-        let kept_since = now.saturating_sub(self.setting("keep_days").parse::<u64>().unwrap_or(1) * 86_400);
+        let number = |key| self.setting(key).parse::<u64>().ok();
+        let mut keep = ["keep_hours", "keep_daily", "keep_weekly", "keep_monthly"].map(|key| number(key).unwrap_or(0));
+        keep[0] = number("keep_hours").unwrap_or(24 * number("keep_days").unwrap_or(14));
+        let (is_forced, stops) = (is_forced || !self.is_database(), !self.setting("stop").is_empty());
         let repository = self.repository_mut()?;
+        // A real backup takes more than a second.
+        let now = repository.backups.last().map_or(now, |(last, _)| now.max(last + 1));
         let is_full = is_forced || !repository.backups.iter().any(|(at, is_full)| *is_full && now - at < FULL_AFTER);
         repository.backups.push((now, is_full));
-        let needed = repository.backups.iter().rposition(|(at, is_full)| *is_full && *at < kept_since);
-        repository.backups.drain(..needed.unwrap_or(0));
+        repository.stopped.extend(stops.then_some(now));
+        let mut fates = fates(&repository.backups, keep, now).into_iter();
+        repository.backups.retain(|_| fates.next() != Some("expired"));
         (repository.source, repository.is_damaged) = (source, repository.is_damaged && !is_full);
         Ok(format!("backup {} is complete", self.label((now, is_full))))
     }
@@ -79,7 +98,7 @@ impl Installation<'_> {
         if repository.backups.is_empty() {
             return Err("the repository has no backup yet".to_owned());
         }
-        let backup = repository.backups.iter().rfind(|(at, _)| *at < limit);
+        let backup = repository.backups.iter().rfind(|(at, _)| *at <= limit);
         let label = self.label(*backup.ok_or("the repository has no backup from before that time")?);
         if repository.is_damaged {
             return Err(format!("backup {label} cannot be restored: a file has a wrong checksum"));
@@ -89,9 +108,14 @@ impl Installation<'_> {
 
     fn verify(&mut self) -> JobResult {
         let (label, _) = self.restored("latest")?;
-        self.record("verified", Some(&self.now().to_string()));
+        let repository = self.repository_mut()?;
+        repository.verified.extend(repository.backups.last().map(|(at, _)| *at));
+        let repository = repository.clone();
+        let is_live = repository.backups.last().is_some_and(|(at, _)| self.check(&repository, *at) == "live");
+        self.record("tested", Some(&self.now().to_string()));
+        self.record("verified", (!is_live).then(|| self.now().to_string()).as_deref());
         Ok(if self.is_database() {
-            format!("backup {label} and the archive restore, and all tables can be read")
+            format!("backup {label} and the archive restore, and all tables can be read and match their indexes")
         } else {
             format!("backup {label} restores, and the repository is consistent")
         })
@@ -146,8 +170,12 @@ impl Installation<'_> {
     fn finish(&mut self) -> JobResult {
         let volume = self.volume_id()?;
         if self.world.backups.restores.remove(&volume).is_some_and(|restore| restore.phase == "swapped") {
-            // A failure shows in the next query.
-            let _ = self.attempt("", &["backup", "full"]);
+            if self.is_database() {
+                // A failure shows in the next query.
+                let _ = self.attempt("", &["backup", "full"]);
+            } else {
+                self.repository_mut()?.source = Some(volume);
+            }
         }
         Ok("-".to_owned())
     }
@@ -166,12 +194,13 @@ impl Installation<'_> {
             return;
         }
         let is_due = |last: u64, [period, offset]: [&str; 2]| {
-            let number = |key| self.setting(key).parse::<u64>().ok();
-            number(period)
-                .zip(number(offset))
-                .is_some_and(|(period, at)| last < (self.now() - at) / period * period + at)
+            let number = |key| self.setting(key).parse::<i64>().ok();
+            number(period).zip(number(offset)).is_some_and(|(period, at)| {
+                turn(last.cast_signed() - at, period) < turn(self.now().cast_signed() - at, period)
+            })
         };
-        let verified = self.recorded("verified").and_then(|at| at.parse().ok()).unwrap_or(0);
+        let verified =
+            self.recorded("tested").or(self.recorded("verified")).and_then(|at| at.parse().ok()).unwrap_or(0);
         if is_due(repository.backups.last().map_or(0, |(at, _)| *at), ["period", "offset"]) {
             let _ = self.attempt("", &["backup"]);
         } else if is_due(verified, ["verify_period", "verify_offset"]) {

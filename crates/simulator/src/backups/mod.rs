@@ -4,6 +4,7 @@
 
 mod installation;
 mod jobs;
+mod retention;
 pub(crate) mod state;
 
 use std::fmt::Write;
@@ -40,6 +41,22 @@ pub(crate) fn script(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
         _ => Err(format!("{words:?} is not a command")),
     };
     result.map_or_else(|message| failed(1, message + "\n"), printed)
+}
+
+pub(crate) fn query_expiry(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let &[name, hours, daily, weekly, monthly, _] = call.args else {
+        return failed(2, "query-expiry: NAME HOURS...\n");
+    };
+    let mut text = String::new();
+    if let Some(backup) = Installation::find(world, at, name)
+        && let Some(RemoteRepository { backups, .. }) = backup.world.backups.repositories.get(&backup.location())
+    {
+        let keep = [hours, daily, weekly, monthly].map(|number| number.parse().unwrap_or(0));
+        for (fate, stored) in retention::fates(backups, keep, backup.now()).into_iter().zip(backups) {
+            let _ = writeln!(text, "{fate}\t{}\t-\t{}", backup.label(*stored), stored.0);
+        }
+    }
+    printed(text)
 }
 
 /// Archives the changes of databases, and once a minute runs the jobs that are due.
@@ -109,7 +126,8 @@ impl Installation<'_> {
                 (true, false) => ("diff", format!("{SIZE}\t00000001")),
                 (false, _) => ("snapshot", "-\t-".to_owned()),
             };
-            let _ = writeln!(text, "backup\t{}\t{kind}\t{at}\t{at}\t{rest}", self.label((at, is_full)));
+            let (label, check) = (self.label((at, is_full)), self.check(repository, at));
+            let _ = writeln!(text, "backup\t{label}\t{kind}\t{at}\t{at}\t{rest}\t{check}\t-\t-");
         }
         text
     }

@@ -1,6 +1,6 @@
 //! The repositories of backups, which are outside the nodes, and the jobs and restores that use them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -36,6 +36,12 @@ pub struct RemoteRepository {
     /// Each state of the database, with the time from which it had it.
     pub archive: Vec<(u64, DataDirectory)>,
     pub is_damaged: bool,
+    /// The times of the backups that have passed a verification.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub verified: BTreeSet<u64>,
+    /// The times of the backups with `stop`. A simulated job takes no time, so no service notices it.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub stopped: BTreeSet<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -43,3 +43,12 @@ fn time_of_day(time: DateTime) -> String {
 pub fn seconds(world: &World, node: &NodeName, ms: u64) -> i64 {
     timestamp(world, node, ms).as_second()
 }
+
+/// In a schedule, this period stands for the months of the calendar.
+pub const MONTHLY: i64 = 31 * 86_400;
+
+/// The number of the period that contains this time.
+pub fn turn(seconds: i64, period: i64) -> i64 {
+    let date = jiff::tz::Offset::UTC.to_datetime(jiff::Timestamp::from_second(seconds).unwrap_or_default());
+    if period == MONTHLY { 12 * i64::from(date.year()) + i64::from(date.month()) } else { seconds / period }
+}

@@ -15,6 +15,7 @@ use crate::cli::cluster::specs::single_spec;
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::features::backups::Job;
+use crate::features::backups::state::BackupState;
 use crate::model::{BackupList, BackupTask, RepositoryContents};
 use crate::run::cluster::Cluster;
 use crate::view::json::Document;
@@ -101,12 +102,28 @@ async fn run_task(
     let mut command = BackupCommand { ui, cluster, name, options: &target.options, interrupt: Interrupt::listen()? };
     let ending = match subcommand {
         BackupSubcommand::Restore(args) => restore::run(args, &mut command).await?,
-        BackupSubcommand::Verify(_) => command.request(BackupTask::Verify).await?,
+        BackupSubcommand::Verify(_) => verify(&mut command).await?,
         BackupSubcommand::Clean(_) if !command.confirm("Delete the restored copy?")? => Ending::declined(),
         BackupSubcommand::Clean(_) => command.request(BackupTask::Clean).await?.saying("no restored copy is left"),
         BackupSubcommand::Run(_) | BackupSubcommand::List(_) => command.request(BackupTask::Run).await?,
     };
     command.print(ending)
+}
+
+async fn verify(command: &mut BackupCommand<'_>) -> Result<Ending, CliError> {
+    let ending = command.request(BackupTask::Verify).await?;
+    let job = command.job();
+    let is_live = command.cluster.query(|cx| BackupState::observed(cx, &job, None).is_live());
+    if ending.exit != Exit::Success || !(job.copies_live_database() || is_live.await) {
+        return Ok(ending);
+    }
+    let message = format!("{}; but it is not verified, because it has the files of a running database", ending.message);
+    let (exit, hint) = match (job.desired.stop, &job.desired.before) {
+        (true, _) => (Exit::Error, "make a new backup, which stops the service"),
+        (false, Some(_)) => (Exit::Success, "after a restore, load the dump that `before` has written"),
+        (false, None) => (Exit::Error, "add `stop: true` to the backup, or write a dump with `before`"),
+    };
+    Ok(Ending { exit, message, hint: Some(hint.to_owned()), ..ending })
 }
 
 async fn list(output: OutputFormat, ui: &mut Ui, cluster: &OpenCluster) -> Result<Exit, CliError> {

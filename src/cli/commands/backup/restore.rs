@@ -1,6 +1,7 @@
 //! `backup restore`: checks the time, shows what will be lost, and runs the requests of a restore.
 
 use clap::{ArgGroup, Args};
+use jiff::Timestamp;
 
 use super::BackupTarget;
 use super::outcome::{BackupCommand, Ending, catalog};
@@ -10,7 +11,7 @@ use crate::cli::{CliError, Exit};
 use crate::features::backups::Job;
 use crate::features::backups::report::{NodeReport, RestorePhase, RestoreState};
 use crate::features::backups::role::DatabaseBackup;
-use crate::model::{BackupTask, Next, RestoreTarget, StoredBackup};
+use crate::model::{BackupCheck, BackupTask, Next, RestoreTarget, StoredBackup};
 use crate::run::cluster::Cluster;
 use crate::view::{Paint, WrappedText};
 
@@ -25,7 +26,7 @@ use crate::view::{Paint, WrappedText};
 pub(super) struct RestoreArgs {
     #[command(flatten)]
     pub(super) target: BackupTarget,
-    /// `latest`, `10m ago`, a local time such as `2030-01-31 14:05:00`, or a time with its offset
+    /// `latest`, a backup's ID, `10m ago`, a local time such as `2030-01-31 14:05:00`, or a time with its offset
     #[arg(long, value_name = "TIME", value_parser = time::parse)]
     to: Option<TypedTime>,
     /// With `destructive`, replace the current data. Without it, only show what would be lost
@@ -46,7 +47,7 @@ pub(super) async fn run(args: &RestoreArgs, command: &mut BackupCommand<'_>) -> 
     // Like `plan`, a dry run also shows the steps that need `--allow`.
     let is_allowed = command.options.dry_run || args.allow.contains(&AllowedRisk::Destructive);
     let begun = command.unfinished_restore().await;
-    let Some(typed) = args.to else { return cancel(command, begun.as_ref(), is_allowed).await };
+    let Some(typed) = &args.to else { return cancel(command, begun.as_ref(), is_allowed).await };
     if let Some(dump) = args.only.as_ref().and(command.job().database).map(DatabaseBackup::dump_program) {
         return Err(CliError::new("`--only` is for files, and this backup has a database")
             .hint(format!("leave it out, and copy the table from the restored database with `{dump}`")));
@@ -59,10 +60,13 @@ pub(super) async fn run(args: &RestoreArgs, command: &mut BackupCommand<'_>) -> 
     // The rest of such a restore does not need the repository.
     let is_swapping = |it: &&RestoreState| matches!(it.phase, RestorePhase::Swapping | RestorePhase::Swapped);
     let to = match begun.as_ref().filter(is_swapping) {
-        Some(begun) if typed == TypedTime::Exact(begun.target) && !args.beside => begun.target,
+        Some(begun) if *typed == TypedTime::Exact(begun.target) && !args.beside => begun.target,
         _ => match choose(command, typed).await {
-            Ok((to, backup)) if args.beside => return beside(command, to, &backup, args.only.clone()).await,
             Ok((to, backup)) => {
+                doubt(&command.job(), to, &backup).inspect(|doubt| command.ui.warning(doubt));
+                if args.beside {
+                    return beside(command, to, &backup, args.only.clone()).await;
+                }
                 announce(command, to, &backup);
                 to
             }
@@ -104,7 +108,7 @@ fn describe(to: RestoreTarget) -> String {
 }
 
 /// The exact time, and the backup from which a restore to it starts.
-async fn choose(command: &BackupCommand<'_>, typed: TypedTime) -> Result<(RestoreTarget, StoredBackup), Ending> {
+async fn choose(command: &BackupCommand<'_>, typed: &TypedTime) -> Result<(RestoreTarget, StoredBackup), Ending> {
     let arguments = command.cluster.arguments();
     let list = format!("`{}` shows the backups", arguments.command("backup list"));
     let status = format!("{} shows the state of the backup", arguments.suggest(Next::Status));
@@ -114,16 +118,23 @@ async fn choose(command: &BackupCommand<'_>, typed: TypedTime) -> Result<(Restor
         let run = arguments.command(format_args!("backup run {}", command.name));
         return Err(Ending::new(Exit::Error, "the repository has no backup yet", format!("`{run}` makes one now")));
     };
-    let to = typed.at(now);
+    let Some(to) = typed.at(now, &backups) else {
+        return Err(Ending::new(Exit::Error, "the repository has no backup with this ID", list));
+    };
+    // The JSON of `backup list` and the preview of a restore name files by the start of their backup.
+    let begun = backups.iter().find(|it| command.job().database.is_none() && to == RestoreTarget::Time(it.began));
+    if let Some(backup) = backups.iter().rfind(|it| to == RestoreTarget::Time(it.ended)).or(begun) {
+        return Ok((RestoreTarget::Time(backup.ended), backup.clone()));
+    }
     let limit = match to {
-        RestoreTarget::Latest => i64::MAX,
+        RestoreTarget::Latest => Timestamp::MAX,
         RestoreTarget::Time(time) if time.as_second() > now.as_second() => {
             let message = format!("{time} is in the future: the nodes' time is {now}");
             return Err(Ending::new(Exit::Error, message, "for the latest state, write `--to latest`"));
         }
-        RestoreTarget::Time(time) => time.as_second(),
+        RestoreTarget::Time(time) => time,
     };
-    let backup = backups.into_iter().rfind(|backup| backup.ended.as_second() < limit);
+    let backup = backups.into_iter().rfind(|backup| backup.ended <= limit);
     let too_early = || Ending::new(Exit::Error, format!("only times after {oldest} can be restored, not {to}"), list);
     Ok((to, backup.ok_or_else(too_early)?))
 }
@@ -131,6 +142,16 @@ async fn choose(command: &BackupCommand<'_>, typed: TypedTime) -> Result<(Restor
 /// What a restore to `to` has. Files have only the state of their backup.
 fn state_of(job: &Job<'_>, to: RestoreTarget, backup: &StoredBackup) -> String {
     if job.database.is_some() { describe(to) } else { backup.began.to_string() }
+}
+
+fn doubt(job: &Job<'_>, to: RestoreTarget, backup: &StoredBackup) -> Option<String> {
+    let doubt = match backup.check? {
+        BackupCheck::Passed => return None,
+        BackupCheck::Live => "has the files of a running database, which can be corrupt",
+        BackupCheck::Damaged if job.database.is_none() || to == RestoreTarget::Time(backup.ended) => "is damaged",
+        BackupCheck::Damaged => "is damaged; an earlier one is used instead if its archive leads to that time",
+    };
+    Some(format!("backup {} {doubt}", backup.label))
 }
 
 fn announce(command: &mut BackupCommand<'_>, to: RestoreTarget, backup: &StoredBackup) {

@@ -1,48 +1,93 @@
 //! The value of `--to`.
 
 use jiff::civil::DateTime;
+use jiff::fmt::rfc2822;
 use jiff::tz::TimeZone;
-use jiff::{Span, SpanRelativeTo, Timestamp};
+use jiff::{Span, SpanRelativeTo, Timestamp, Zoned};
 
-use crate::model::RestoreTarget;
+use crate::model::{RestoreTarget, StoredBackup};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+const EXPECTED: &str = "expected `latest`, a backup's ID, `10m ago`, `2030-01-31 14:05:00` or `2030-01-31T14:05:00Z`";
+
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum TypedTime {
     Exact(RestoreTarget),
     /// A negative duration.
     Ago(jiff::SignedDuration),
+    /// The end of the backup with this label.
+    Of(String),
 }
 
 impl TypedTime {
-    /// `now` is the time of the nodes, whose clocks have dated the transactions.
-    pub(super) fn at(self, now: Timestamp) -> RestoreTarget {
-        match self {
-            Self::Exact(target) => target,
-            Self::Ago(ago) => RestoreTarget::Time(now.checked_add(ago).unwrap_or(Timestamp::UNIX_EPOCH)),
-        }
+    /// `now` is the time of the nodes, whose clocks have dated the transactions. `None` for an unknown label.
+    pub(super) fn at(&self, now: Timestamp, backups: &[StoredBackup]) -> Option<RestoreTarget> {
+        Some(match self {
+            Self::Exact(target) => *target,
+            Self::Ago(ago) => RestoreTarget::Time(now.checked_add(*ago).unwrap_or(Timestamp::UNIX_EPOCH)),
+            Self::Of(label) => RestoreTarget::Time(backups.iter().find(|it| it.label == *label)?.ended),
+        })
     }
 }
 
 pub(super) fn parse(text: &str) -> Result<TypedTime, &'static str> {
-    in_zone(text, &TimeZone::system())
+    // Without any configuration, the local time is UTC.
+    let zone = TimeZone::try_system().ok().or_else(|| std::env::var_os("TZ").is_none().then_some(TimeZone::UTC));
+    in_zone(text.trim(), zone.as_ref())
 }
 
-fn in_zone(text: &str, zone: &TimeZone) -> Result<TypedTime, &'static str> {
-    let exact = |time| Ok(TypedTime::Exact(RestoreTarget::Time(time)));
-    // PostgreSQL's log ends a time with ` UTC`, and `date` has a space before the offset.
-    let text = text.trim().replace(" UTC", "Z").replace(" +", "+").replace(" -", "-");
+fn in_zone(text: &str, zone: Option<&TimeZone>) -> Result<TypedTime, &'static str> {
     if text == "latest" {
         Ok(TypedTime::Exact(RestoreTarget::Latest))
-    } else if let Ok(time) = text.parse() {
-        exact(time)
-    } else if let Some(local) = text.parse::<DateTime>().ok().filter(|_| text.contains(':')) {
-        let time = zone.to_ambiguous_timestamp(local).unambiguous();
-        exact(time.map_err(|_| "the clocks change at this local time, so add its offset, such as `+02:00`")?)
+    } else if let Some(label) = label(text) {
+        Ok(TypedTime::Of(label.to_owned()))
+    } else if text.ends_with(" ago") {
+        // `1,000s` would be one second.
+        let span = text.parse::<Span>().ok().filter(|_| !text.replace(", ", " ").contains(','));
+        span.and_then(|it| it.to_duration(SpanRelativeTo::days_are_24_hours()).ok()).map(TypedTime::Ago).ok_or(EXPECTED)
     } else {
-        let span = text.parse::<Span>().ok().filter(|_| text.ends_with(" ago"));
-        let ago = span.and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours()).ok());
-        ago.map(TypedTime::Ago).ok_or("expected `latest`, `10m ago`, `2030-01-31 14:05:00` or `2030-01-31T14:05:00Z`")
+        absolute(text, zone).map(|time| TypedTime::Exact(RestoreTarget::Time(time)))
     }
+}
+
+/// An ID of restic, or a label of pgBackRest such as `20300131-140500F`.
+fn label(text: &str) -> Option<&str> {
+    if [8, 64].contains(&text.len()) && text.chars().all(|c| c.is_ascii_hexdigit()) {
+        return text.get(..8);
+    }
+    (text.find('-') == Some(8) && text.ends_with(['F', 'D', 'I'])).then_some(text)
+}
+
+fn absolute(text: &str, zone: Option<&TimeZone>) -> Result<Timestamp, &'static str> {
+    if let Some(seconds) = text.strip_prefix('@') {
+        return seconds.parse().ok().and_then(|it| Timestamp::from_second(it).ok()).ok_or(EXPECTED);
+    }
+    // This format takes an unknown name of a zone for UTC.
+    let has_offset = text.ends_with(|c: char| c.is_ascii_digit()) || text.ends_with(" GMT");
+    if let Some(time) = rfc2822::parse(text).ok().filter(|_| has_offset) {
+        return Ok(time.timestamp());
+    }
+    // `date` has a space before the offset, and PostgreSQL's log ends a time with the name of its zone.
+    let text = text.replace(" +", "+").replace(" -", "-");
+    let named = text.strip_suffix(']').and_then(|it| it.split_once('[')).or_else(|| text.rsplit_once(' '));
+    match named.filter(|(_, name)| name.starts_with(char::is_alphabetic)) {
+        Some((time, _)) if time.parse::<Timestamp>().is_ok() => text.parse::<Zoned>().map(Into::into).or(Err(EXPECTED)),
+        Some((time, "UTC" | "utc" | "GMT" | "Z")) => local(time, Some(&TimeZone::UTC)),
+        Some((time, name)) if name.contains('/') => local(time, TimeZone::get(name).ok().as_ref()),
+        // Several zones have the same abbreviation, so only that of this machine is clear.
+        Some((time, name)) => {
+            let time = local(time, zone)?;
+            let is_own = zone.is_some_and(|zone| zone.to_offset_info(time).abbreviation() == name);
+            is_own.then_some(time).ok_or("write a time of 24 hours with its offset, such as `14:05+02:00`")
+        }
+        None => text.parse().or_else(|_| local(&text, zone)),
+    }
+}
+
+fn local(text: &str, zone: Option<&TimeZone>) -> Result<Timestamp, &'static str> {
+    let time = text.parse::<DateTime>().ok().filter(|_| text.contains(':') && !text.contains('[')).ok_or(EXPECTED)?;
+    let zone = zone.ok_or("the time zone is unknown, so write an offset, such as `+02:00`")?;
+    let time = zone.to_ambiguous_timestamp(time).unambiguous();
+    time.or(Err("the clocks change at this local time, so add its offset, such as `+02:00`"))
 }
 
 #[cfg(test)]
@@ -59,13 +104,36 @@ mod tests {
             "2030-01-31 13:05:00+00",
             "2030-01-31 08:05:00 -0500",
             "2030-01-31 14:05",
+            "2030-01-31 14:05:00.000 CET",
+            "2030-01-31T13:05[UTC]",
+            "Thu, 31 Jan 2030 15:05:00 +0200",
+            "@1896095100",
             "10m ago",
             "10 minutes ago",
         ] {
-            assert_eq!(in_zone(text, &zone).unwrap().at(now).to_string(), "2030-01-31T13:05:00Z", "{text}");
+            assert_eq!(
+                in_zone(text, Some(&zone)).unwrap().at(now, &[]).unwrap().to_string(),
+                "2030-01-31T13:05:00Z",
+                "{text}"
+            );
         }
-        for wrong in ["2030-01-31", "10m", "yesterday", "14:05", "2030-10-27 02:30", "2030-01-31 14:05 EST"] {
-            assert!(in_zone(wrong, &zone).is_err(), "{wrong}");
+        for wrong in [
+            "2030-01-31",
+            "10m",
+            "yesterday",
+            "14:05",
+            "2030-10-27 02:30",
+            "2030-01-31 14:05 EST",
+            "2030-01-31 14:05 CEST",
+            "2030-01-31 02:05 PM",
+            "2030-01-31 14:05 UTC+2",
+            "2030-01-31T14:05[+05:00]",
+            "2030-01-31T14:05[Mars/Gale]",
+            "Thu, 31 Jan 2030 14:05:00 IST",
+            "1,000s ago",
+        ] {
+            assert!(in_zone(wrong, Some(&zone)).is_err(), "{wrong}");
         }
+        assert!(in_zone("2030-01-31 14:05", None).is_err());
     }
 }

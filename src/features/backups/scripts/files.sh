@@ -7,10 +7,16 @@ files_config() {
   secret password | assignment RESTIC_PASSWORD
   echo "export RESTIC_CACHE_DIR=$scratch/cache"
   if [ "$type" != s3 ]; then
-    echo "export RESTIC_REPOSITORY=$location"
+    echo "$location" | assignment RESTIC_REPOSITORY
     return
   fi
-  echo "export RESTIC_REPOSITORY=s3:https://$host:$host_port/$bucket$location AWS_DEFAULT_REGION=$region"
+  case $host in *:*) server="[$host]" ;; *) server=$host ;; esac
+  echo "s3:${scheme:-https}://$server:$host_port/$bucket$location" | assignment RESTIC_REPOSITORY
+  echo "export AWS_DEFAULT_REGION=$region"
+  # restic has no variable for this option.
+  if [ -n "$uri_style" ]; then
+    echo "restic() { command restic -o s3.bucket-lookup=$(echo "$uri_style" | sed s/host/dns/) \"\$@\"; }"
+  fi
   secret s3-key | assignment AWS_ACCESS_KEY_ID
   secret s3-secret | assignment AWS_SECRET_ACCESS_KEY
   if [ -s "$folder/ca.pem" ]; then echo "export SSL_CERT_FILE=$(live_authority)"; fi
@@ -19,7 +25,8 @@ files_config() {
 run_restic() (
   # shellcheck source=/dev/null
   . "$config"
-  RESTIC_PROGRESS_FPS=0.5 exec restic "$@"
+  export RESTIC_PROGRESS_FPS=0.5 TZ=UTC
+  restic "$@"
 )
 
 restic_error() { grep -am 1 -i 'fatal\|error' "$run/log" | sed 's/^Fatal: //; s/^ignoring error for //' | grep . || :; }
@@ -31,8 +38,12 @@ logged_restic() {
   run_restic "$@" >"$run/log" 2>&1 || fail "$what: $(restic_error)"
 }
 
+# locking_restic WHAT ARGUMENT...: with its working directory on the volume, restic is ended before that is unmounted.
+locking_restic() (cd "$root" && logged_restic "$@")
+
 files_catalog() {
-  if ! info=$(run_restic snapshots --no-lock --no-cache --quiet --json --tag complete 2>&1); then
+  make_scratch
+  if ! info=$(run_restic snapshots --no-lock --quiet --json --tag complete 2>&1); then
     case $info in
       *'wrong password'*) fail 'the password does not open the repository' ;;
       *'config: no such file'* | *'specified key does not exist'*)
@@ -44,11 +55,26 @@ files_catalog() {
   fi
   printf 'repository\tready\n'
   # All snapshots are made in UTC.
-  printf '%s\n' "$info" | tail -n 1 | jq -r '(. // []) | sort_by(.time) |
-    ((.[-1].tags // [])[] | select(startswith("volume=")) | ["source", .[7:]]),
-    (.[] | (.time[0:19] + "Z" | fromdate) as $at | ([.tags[] | select(startswith("ended="))[6:] | tonumber][0]) as $to |
-      ["backup", .short_id, "snapshot", $at, $to // $at, "-", "-"]) | @tsv'
+  printf '%s\n' "$info" | tail -n 1 | jq -r --arg has_database "$has_database" '
+    def tagged($tag): any(.tags[]; . == $tag);
+    def value($key): [.tags[]? | select(startswith($key + "="))[($key | length) + 1:]][0];
+    (. // []) | sort_by(.time) | (.[-1] | value("volume") // empty | ["source", .]),
+    (.[] | (.time[0:19] + "Z" | fromdate) as $at | ["backup", .short_id, "snapshot", $at, value("ended") // $at, "-", "-",
+      (if tagged("failed") then "failed"
+       elif $has_database == "" or tagged("service=stopped") then (if tagged("verified") then "verified" else "-" end)
+       elif tagged("verified") then "restored" else "live" end),
+      "-", "-", value("used") // "-"]) | @tsv'
 }
+
+# Whether the catalog needs no new listing, whose cost grows with the number of snapshots.
+is_catalog_enough() {
+  read_last_backup
+  [ "$kind" = files ] && [ -n "$label" ] && [ ! -s "$state/failed-repository" ] && ! grep -q '^good' "$state/catalog" &&
+    [ "$(saved_source)" = "$(volume_id)" ] && ! is_due "$began" "$period" "$offset" 0 &&
+    timeout -k 5 60 "$self" "$name" probe >/dev/null 2>&1
+}
+
+files_connected() { :; }
 
 files_create() { logged_restic 'the repository cannot be created' init; }
 
@@ -56,86 +82,96 @@ volume_id() { sed -n 's/^volume-id=//p' "/var/lib/glusterd/vols/$volume/info"; }
 
 files_source() { is_mounted && printf 'active\t%s\t-\t-\tno\n' "$(volume_id)"; }
 
-# Whether another node is backing up. `unlock` removes only the locks of programs that have ended.
-is_locked() { run_restic unlock >/dev/null && [ -n "$(run_restic list locks --no-lock --quiet)" ]; }
+locks() { run_restic list locks --no-lock --quiet; }
 
-files_backup() {
-  step 'backing up the files'
-  logged_restic 'the repository cannot be unlocked' unlock
-  # Another node may be restoring the volume.
-  status=0 exchange=$(last_exchange)
-  need_whole
+# restic takes the lock of another host for stale only after 30 minutes. But only one node has the volume of a service.
+remove_stale_locks() {
+  held=$(locks)
+  [ -n "$held" ] || return 0
+  all=--remove-all
+  for id in $held; do
+    holder=$(run_restic cat lock --no-lock --quiet "$id" | jq -r '.hostname | ascii_downcase | split(".")[0]')
+    case " $nodes " in *" ${holder:--} "*) ;; *) all='' ;; esac
+  done
+  locking_restic 'the repository cannot be unlocked' unlock ${all:+"$all"}
+}
+
+# Whether another node is backing up.
+is_locked() { remove_stale_locks && [ -n "$(locks)" ]; }
+
+# save_files OPTION...: makes a snapshot, and sets `snapshot` to its ID.
+save_files() {
   # If the path of the mount is a symbolic link, restic would save only that link.
-  real=$(readlink -f -- "$root")
-  # With its working directory on the volume, restic is ended before the volume is unmounted.
-  (cd "$root" && TZ=UTC run_restic backup --json --host "$name" --tag "volume=$(volume_id)" --ignore-inode \
+  real=$(readlink -f -- "$root") status=0
+  # The JSON of restic 0.14 lacks the reasons of errors.
+  (cd "$root" && run_restic backup --host "$name" --tag "volume=$(volume_id)" "$@" \
     --exclude "$real/${staging##*/}*" --exclude "$real/.trashcan" "$real") >"$run/log" 2>"$run/errors" || status=$?
-  # Exit status 3 means that the snapshot lacks files. That is fine for files that were deleted meanwhile.
-  if [ "$status" -eq 3 ] && is_mounted && ! grep '"message_type":"error"' "$run/errors" |
-    grep -qv '"Err":2}\|no such file or directory'; then status=0; fi
-  if [ "$status" -ne 0 ]; then
-    fail "restic has failed: $(head -n 1 "$run/errors" | sed 's/^Fatal: //; s/^{.*"item":"\(.*\)"}$/cannot read \1/')"
+  vanished='no such file or directory|stale (NFS )?file handle|not a directory|too many levels of symbolic links'
+  said=$(grep -a '^error: \|^Fatal: ' "$run/errors" | grep -avE ": ($vanished)\$| changed type, refusing" | head -n 1)
+  # Exit status 3 means that the snapshot lacks files. That is fine for files that were deleted or replaced meanwhile.
+  if [ "$status" -ne 0 ] && { [ "$status" -ne 3 ] || [ -n "$said" ] || ! is_mounted; }; then
+    said=${said#*: }
+    fail "restic has failed: ${said:-$(head -n 1 "$run/errors")}"
+  fi
+  snapshot=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$run/log")
+  [ -n "$snapshot" ] || fail 'restic has saved no snapshot'
+}
+
+# files_backup [full]: with `full`, it also reads the files whose size and times have not changed.
+files_backup() {
+  run_before
+  step 'backing up the files'
+  remove_stale_locks
+  keep_reserve
+  # Another node may be restoring the volume.
+  exchange=$(last_exchange) tags=complete
+  need_whole
+  read_last_backup
+  # Release f8dbaf4b recorded no size, and could keep old contents.
+  if [ "${1:-}" = full ] || [ "$used" = - ]; then save_files --force; else save_files; fi
+  # A file that was replaced just then still exists, and belongs in the backup.
+  for _ in 1 2; do
+    if grep -aq '^error: .*\(file handle\|changed type\)' "$run/errors"; then save_files --parent "$snapshot"; fi
+  done
+  if [ -n "$stop" ]; then
+    # The service is down only for the files that have changed since this first pass.
+    draft=$snapshot
+    stop_programs
+    step 'backing up the last changes'
+    start_if_stalled &
+    save_files --parent "$draft"
+    are_programs_held || fail 'the service has started during the backup'
+    start_programs
+    locking_restic 'the first pass cannot be removed' forget "$draft"
+    tags=$tags,service=stopped
   fi
   need_whole
   [ "$(last_exchange)" = "$exchange" ] || fail 'a restore has changed the volume during the backup'
-  # restic also saves an incomplete snapshot, so only one with this tag counts. It records only when a backup began.
-  logged_restic 'the snapshot cannot be tagged' tag --add "complete,ended=$(now)" \
-    "$(jq -r 'select(.message_type == "summary").snapshot_id' "$run/log")"
-  step 'removing expired backups'
-  # A restore to the oldest time that is kept needs the last backup before it.
-  needed=$(awk -v from="$(($(now) - keep_days * 86400))" '$1 == "backup" && $5 >= from { n++ } END { print n + 2 }' \
-    "$state/catalog")
-  logged_restic 'expired backups cannot be removed' forget --group-by '' --tag complete --keep-last "$needed"
-  logged_restic 'expired backups cannot be removed' forget --group-by '' --keep-tag complete --keep-within 1d --prune
+  # restic also saves an incomplete snapshot, so only one with a tag counts. It records only when a backup began, and
+  # does not know which files have holes.
+  used=$(($(stat -f -c '(%b - %f) * %S' "$root")))
+  locking_restic 'the snapshot cannot be tagged' tag --add "$tags,ended=$(now),used=$used" "$snapshot"
 }
 
-# extract FOLDER TIME [PATH]: restores the files of the volume to FOLDER/data, or only those below PATH.
-extract() {
-  choose_backup "$2"
-  step "restoring backup $label"
-  rm -rf -- "$1"
-  install -d -m 0700 -- "$1"
-  saved=$(run_restic snapshots --no-lock --json "$label" | jq -r '.[0].paths[0]')
-  only=${3:-}
-  # The volume may have had another path when it was saved.
-  case $only in "$saved"/*) ;; *) only=$saved/${only#"$root"/} ;; esac
-  only=$(printf '%s\n' "$only" | sed 's|//*|/|g; s|/$||')
-  size=$(run_restic ls --no-lock --json --recursive "$label" "$only" 2>"$run/log" |
-    jq -n 'reduce (inputs | select(.struct_type == "node")) as $file (null; . + ($file.size // 0))')
-  if [ -s "$run/log" ]; then fail "backup $label cannot be read: $(head -n 1 "$run/log")"; fi
-  [ "$size" != null ] || fail "backup $label does not contain $only"
-  need_space "$1" "$size"
-  logged_restic "backup $label cannot be restored" restore --target "$1/tree" \
-    --include "$(printf '%s\n' "$only" | sed 's/[][*?\\]/\\&/g')" "$label"
-  mv -T -- "$1/tree$saved" "$1/data"
+# restic has to write a lock and an index before it can delete anything.
+reserve=$location/bricklayer-reserve
+
+keep_reserve() {
+  if [ "$type" = s3 ] || [ -e "$reserve" ]; then return; fi
+  dd if=/dev/urandom of="$reserve" bs=1M count=32 conv=fsync status=none || rm -f -- "$reserve"
 }
 
-# A backup keeps running if its lines are deleted, so the planner does not know all repositories.
-need_no_repository() {
-  for other in "${folder%/*}"/*/backup.settings; do
-    grep -qx type=directory "$other" || continue
-    place=$(sed -n 's/^base=//p' "$other")$(sed -n 's/^below=//p' "$other")
-    case $place in "$root"/*) fail "the restore would delete the repository $place; restore with \`--beside\`" ;; esac
-  done
+files_expire() {
+  if [ "$1" = before ] && [ "$type" != s3 ]; then rm -f -- "$reserve"; fi
+  remove_stale_locks
+  failure='expired backups cannot be removed'
+  # shellcheck disable=SC2086 # a list of IDs
+  if [ -n "$expired" ]; then locking_restic "$failure" forget $expired; fi
+  if [ "$1" = before ]; then locking_restic "$failure" prune --max-repack-size 0; fi
+  # These are the incomplete snapshots. With `--prune`, restic prunes only if it has forgotten one.
+  locking_restic "$failure" forget --group-by '' --keep-tag complete --keep-within 1d --prune
+  if [ -n "$expired" ]; then locking_restic "$failure" prune; fi
 }
 
-files_stage() {
-  need_no_repository
-  extract "$1" "$2"
-  step 'syncing the files'
-  # A GlusterFS mount does not forward `syncfs` to the bricks.
-  find "$1/data" \( -type f -o -type d \) -print0 | xargs -0 -P 8 -n 64 -- sync --
-}
-
-# restic checks the hash of everything that it reads.
-files_verify() {
-  extract "$1" latest
-  step 'checking the repository'
-  logged_restic 'the repository is damaged' check
-  echo "backup $label restores, and the repository is consistent"
-}
-
-files_beside() {
-  extract "$@"
-  echo "$1/data"
-}
+# A new tag changes the ID of a snapshot, so only a failure and the next success get one.
+files_mark() { is_mounted && remove_stale_locks && locking_restic 'the result cannot be recorded' tag --add "$1" "$label"; }

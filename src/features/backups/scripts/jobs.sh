@@ -1,4 +1,4 @@
-# shellcheck disable=SC2154 # see settings.sh
+# shellcheck disable=SC2154,SC2034 # see settings.sh
 
 # After a failure, a scheduled job is tried again after this many seconds.
 retry_after=600
@@ -14,12 +14,26 @@ is_busy() { [ -e "$run/lock" ] && ! flock -n -s "$run/lock" true; }
 
 stop_jobs() { systemctl stop "$timer.servic[e]" "bricklayer-job-$name:*"; }
 
+# A restore does not wait for a backup, a verification or an earlier attempt, also not for those of another repository.
+interrupt_jobs() {
+  for peer in $(peers); do
+    other=${run%/*}/$peer
+    if running=$(cat "$other/interruptible" 2>/dev/null) && [ ! -e "$other/result.$running" ]; then
+      record "$other/result.$running" "failed${tab}a restore has interrupted the job"
+      stop_server "bricklayer-job-$peer:$running"
+    fi
+    systemctl stop "bricklayer-backup-$peer.servic[e]" "bricklayer-copy-$peer:recover[y]"
+    if is_mounted; then release_hold "$peer"; fi
+  done
+}
+
+stop_helpers() { stop_server "$recovery_unit" && stop_server "$snapshots_unit"; }
+
 # start_job ID TASK [ARGUMENT]...: runs a job in the background, so that it survives the connection.
 start_job() {
   if systemctl is-active --quiet "bricklayer-job-$name:$1"; then return; fi
-  # A restore cannot wait for a scheduled backup, which is repeated later.
   case $2 in
-    stage) systemctl stop "$timer.service" ;;
+    stage) interrupt_jobs ;;
     finish) stop_jobs ;;
   esac
   # systemd would expand variables in the arguments.
@@ -32,11 +46,13 @@ start_job() {
 
 # attempt TASK [ARGUMENT]...: runs a task, records its result, and sets `said` to its last line.
 attempt() {
-  stop_server "$recovery_unit"
+  stop_helpers
+  if is_mounted; then start_programs; fi
   step starting
   status=0
   "$self" "$name" task "$@" >"$run/said" 2>"$run/error" 9>&- || status=$?
-  stop_server "$recovery_unit"
+  if [ "$1" = backup ]; then start_programs || :; fi
+  stop_helpers
   rm -rf -- "$scratch/verify"
   if [ "$status" -eq 0 ]; then
     said=$(tail -n 1 "$run/said")
@@ -58,6 +74,7 @@ job() {
   id=$1
   shift
   lock
+  case $1 in backup | verify | stage) record "$run/interruptible" "$id" ;; esac
   if [ "$1" = stage ]; then set -- "$@" "$id"; fi
   result=failed
   if attempt "$@"; then result='done'; fi
@@ -74,13 +91,27 @@ task() {
       need_mount
       need_whole
       refresh_catalog
+      # If that fails, the new backup is still needed.
+      "$self" "$name" expire before || :
+      # Two backups of the same data would disturb each other's dump or hold. pgBackRest 2.45 refuses the second one.
+      step 'waiting for another backup'
+      exec 8>"${run%/*}/$volume:lock"
+      flock 8
       "${kind}_backup" "${2:-}"
+      flock -u 8
       refresh_catalog
-      awk '$1 == "backup" { label = $2 } END { print "backup " label " is complete" }' "$state/catalog"
+      # This reads the settings again, whose `keep` may be longer by now.
+      "$self" "$name" expire after
+      read_last_backup
+      need_sound_pages
+      echo "backup $label is complete"
       ;;
     verify)
+      is_test=yes
       "${kind}_verify" "$scratch/verify"
-      record "$state/verified" "$(now)"
+      refresh_catalog
+      record "$state/tested" "$(now)"
+      if ! is_live; then record "$state/verified" "$(now)"; fi
       ;;
     beside)
       clean_scratch
@@ -93,7 +124,12 @@ task() {
 }
 
 # is_due LAST PERIOD OFFSET DELAY: whether a scheduled time has passed since LAST, and DELAY seconds after it.
-is_due() { [ "$1" -lt $((($(now) - $4 - $3) / $2 * $2 + $3)) ]; }
+is_due() {
+  at=$(($(now) - $4 - $3))
+  # A period of 31 days stands for the months of the calendar.
+  if [ "$2" -eq 2678400 ]; then at=$(date -u -d "$(date -u -d "@$at" +%Y-%m-01)" +%s); else at=$((at / $2 * $2)); fi
+  [ "$1" -lt $((at + $3)) ]
+}
 
 has_just_failed() { [ -s "$state/failed-$1" ] && [ $(($(now) - $(cut -f 1 "$state/failed-$1"))) -lt "$retry_after" ]; }
 
@@ -105,9 +141,12 @@ tick() {
   if [ "$kind" = database ]; then wake_checkpointer; fi
   lock -n || exit 0
   step 'reading the repository'
+  if is_mounted; then start_programs; fi
   copy_phase
-  refresh_catalog
+  is_catalog_enough || refresh_catalog
   is_mounted && is_whole || exit 0
+  # A restore is about to stop the service itself.
+  if [ -n "$stop" ] && [ -e "$staging" ] && [ "$(age_of "$staging")" -lt "$retry_after" ]; then exit 0; fi
   grep -qx "repository${tab}ready" "$state/catalog" && active=$("${kind}_source") || exit 0
   IFS=$tab read -r _ source line lag has_gap <<ACTIVE
 $active
@@ -118,20 +157,22 @@ ACTIVE
   fi
   # New, empty machines must not bury the backups of the lost ones.
   if grep '^source' "$state/catalog" | grep -qvx "source$tab$source"; then exit 0; fi
-  if [ "$kind" = database ] && [ "$lag" = - ]; then exit 0; fi
-  last=$(awk '$1 == "backup" { it = $4 " " $7 } END { print it }' "$state/catalog")
-  if [ -z "$last" ]; then
+  if [ "$kind" = database ] && { [ "$lag" = - ] || ! is_archiving; }; then exit 0; fi
+  read_last_backup
+  if [ -z "$label" ]; then
     # The node that has created the repository makes the first backup.
     if [ "$kind" = database ] || ! is_locked; then scheduled backup full; fi
-  elif [ "$kind" = database ] && [ $((0x${last#* })) -gt $((0x$line)) ] && ! grep -qsxE 'cancelled|upgraded' "$gap"; then
+  elif [ "$kind" = database ] && [ $((0x$backup_line)) -gt $((0x$line)) ] &&
+    ! grep -qsxE 'cancelled|upgraded' "$gap" "$common_gap"; then
     said='a restored copy of the database writes to the repository; end its backup, then make one here'
     record "$state/failed-backup" "$(now)$tab$said"
-  elif [ "${last#* }" != "$line" ] || [ "$has_gap" = yes ]; then
+  elif [ "$backup_line" != "$line" ] || [ "$has_gap" = yes ]; then
     scheduled backup full
-  elif is_due "${last% *}" "$period" "$offset" "$delay"; then
+  elif is_due "$began" "$period" "$offset" "$delay"; then
     if [ "$kind" = database ] || ! is_locked; then scheduled backup; fi
-  elif [ -n "$verify_period" ] && [ "$delay" -eq 0 ] &&
-    is_due "$(grep -s . "$state/verified" || echo 0)" "$verify_period" "$verify_offset" 0; then
+  elif [ -n "$verify_period" ] && [ "$delay" -eq 0 ] && ! is_damaged && { grep -q '^good' "$state/catalog" ||
+    is_due "$(grep -s . "$state/tested" || grep -s . "$state/verified" || echo 0)" "$verify_period" "$verify_offset" 0; }
+  then
     scheduled verify
   fi
 }
@@ -169,7 +210,7 @@ query() {
   fi
   if [ -e "$scratch/beside" ]; then printf 'beside\t%s\n' "$scratch/beside"; fi
   if is_busy && [ -e "$run/step" ]; then
-    percent=$(tail -n 5 "$run/log" | sed -n 's/.*, \([0-9]*\)[.0-9]*%).*/\1/p; s/.*"percent_done":0\.\(..\).*/\1/p')
+    percent=$(tail -n 5 "$run/log" | sed -n 's/.*, \([0-9]*\)[.0-9]*%).*/\1/p; s/^\[[0-9:]*\] *\([0-9]*\)[.0-9]*%.*/\1/p')
     printf 'busy\t%s\t%s\n' "$(cat "$run/step")" "$(echo "${percent:--}" | tail -n 1)"
   fi
   if [ $# -eq 0 ]; then
@@ -192,12 +233,15 @@ case $command in
     config=${1:-$config}
     catalog
     ;;
-  configure | remove | query | tick | job | task | swap | fetch) "$command" "$@" ;;
+  configure | remove | query | tick | job | task | swap | fetch | deliver | expire | adopt) "$command" "$@" ;;
   create) create_repository ;;
   mount) mount_repository ;;
+  probe) run_restic cat config --no-lock --no-cache ;;
+  mount-snapshots) run_restic mount --no-lock "$snapshots" ;;
+  archive-rest) archive_rest ;;
   start) start_job "$@" ;;
   swap-back) swap_back ;;
   # pgBackRest checks that the `archive_command` contains its name.
-  pgbackrest-push) push "$1" ;;
+  pgbackrest-push) push "$@" ;;
   *) fail "$command is not a command" ;;
 esac

@@ -2,19 +2,11 @@
 
 recovery_unit=bricklayer-copy-$name:recovery beside_unit=bricklayer-copy-$name:beside
 
-# Prints the timeline that the database had at `limit`. Each restore starts a new one, and leaves the old one in the
-# archive, so a restore can be undone with another.
-timeline() {
-  histories=$(backrest repo-ls --output=json --filter='\.history$' "archive/$name/$archive")
-  printf %s "$histories" | jq -r --argjson from "$ended" --argjson to "$limit" '
-    [to_entries[] | select(.key != "." and .value.time >= $from and .value.time <= $to) | "0x" + .key[0:8]]
-    | max // "current"'
-}
-
 # start_server UNIT FOLDER SETTING...: starts a server on FOLDER/data that cannot disturb the service. It has no
-# network, archives nothing, and can write only to FOLDER, also if the archive has the path of a tablespace.
+# network, archives nothing, and can write only to FOLDER, also if the archive has the path of a tablespace. It sets
+# `problem` if the server ends early.
 start_server() {
-  unit=$1 place=$2
+  unit=$1 place=$2 problem=''
   shift 2
   bin=/usr/lib/postgresql/$(cat "$place/data/PG_VERSION")/bin
   if [ ! -d "$bin" ]; then bin=/usr/bin; fi
@@ -36,7 +28,7 @@ start_server() {
     -p "ReadWritePaths=$place $socket" -p KillMode=mixed -p KillSignal=SIGINT -p TimeoutStopSec=1h \
     -p "StandardOutput=truncate:$server_log" -- "$bin/postgres" -D "$place/data" "$@"
   until "$bin/pg_isready" -q -h "$socket" -p 5432 -U postgres; do
-    systemctl is-active --quiet "$unit" || fail "$(recovery_error)"
+    systemctl is-active --quiet "$unit" || { problem=$(recovery_error) && return; }
     # Nobody knows in advance how much the archive adds, and the running database may need the rest.
     if [ "$(df -m --output=avail -- "$place" | tail -n 1)" -lt 128 ]; then
       systemctl kill --signal=SIGQUIT "$unit"
@@ -46,10 +38,13 @@ start_server() {
   done
 }
 
+has_ended_early() { grep -q 'recovery ended before configured recovery target' "$server_log"; }
+
 recovery_error() {
-  if grep -q 'recovery ended before configured recovery target' "$server_log"; then
-    last=$(last_transaction)
-    echo "the archive ends before that time${last:+, with a transaction at $last}; \`--to latest\` restores all of it"
+  if has_ended_early; then
+    last=$(last_transaction) rest=latest
+    if has_gap; then rest=$label; fi
+    echo "the archive ends before that time${last:+, with a transaction at $last}; name an earlier one, or \`--to $rest\`"
   else
     said=$(grep -av 'the database system is' "$server_log" |
       sed -n 's/^.*\(ERROR: \[[0-9]*\]\|FATAL\|PANIC\): *//p' | head -n 1)
@@ -57,25 +52,63 @@ recovery_error() {
   fi
 }
 
-saved_source() { awk '$1 == "source" { print $2 }' "$state/catalog"; }
+# Sets `source` to the data directory, if that has the database of the backup. A restore reads the files that wait for
+# the archive from there.
+find_source() {
+  source=''
+  if is_mounted && grep -q "^archive$tab$archive$tab" "$state/catalog" &&
+    [ "$(identifier_in "$data" 2>/dev/null)" = "$(saved_source)" ]; then source=$data; fi
+}
 
-# Archives everything that the running database has written. A recovery to a time ends only at a later commit.
-flush_archive() {
-  if [ "$(database_source | cut -f 2)" != "$(saved_source)" ]; then return; fi
+# Completes the current WAL file of a running database. A recovery to a time ends only at a later commit.
+close_wal_file() {
+  if [ -z "$source" ] || [ ! -S "$sockets/.s.PGSQL.$port" ]; then return; fi
   step 'archiving the last changes'
-  ask 'select txid_current()' >/dev/null
-  logged_backrest 'the last changes cannot be archived' check
+  if [ "$limit" -eq $(($(now) + 1)) ]; then sleep 1; fi
+  # A database that needs a restore may be unable to do that.
+  { ask 'select txid_current()' 120 && ask 'select pg_switch_wal()' 120; } >/dev/null 2>&1 || return 0
+  if [ -n "${is_test:-}" ]; then queued_backrest 'the last changes cannot be archived' check; fi
 }
 
 # recover UNIT FOLDER TIME: restores the database to FOLDER/data, and leaves its server running.
 recover() {
   choose_backup "$3"
-  flush_archive
-  archive=$(awk '$1 == "archive" { print $2 }' "$state/catalog")
-  line=$(timeline)
-  last_line=${line#0x}
-  if [ "$line" = current ]; then last_line=$backup_line; fi
-  if [ "$3" = latest ]; then check_timeline; fi
+  if [ -n "${is_test:-}" ]; then need_sound_pages; fi
+  find_source
+  close_wal_file
+  find_timeline "$3"
+  usable=$(ancestors)
+  [ -n "$usable" ] || fail "no backup leads to timeline $line, which the database had then; name a listed backup"
+  read_backup "$usable"
+  starts=$label
+  # A verification must need nothing but the repository.
+  if [ -n "${is_test:-}" ]; then source=''; elif [ "$limit" -ne "$ended" ]; then starts=$(best_starts); fi
+  last_label=$label
+  for start in $starts; do
+    read_backup "$(echo "$usable" | grep -F "$tab$start$tab")"
+    stop_server "$1"
+    restore_and_replay "$@"
+    if [ -z "$problem" ]; then return; fi
+    if [ "$label" = "$last_label" ]; then reason=$problem; else continue; fi
+    # An earlier backup would need the same archive.
+    if grep -qs 'consistent recovery state reached' "$server_log"; then fail "$reason"; fi
+  done
+  echo "$reason" >&2
+  reject
+}
+
+# Prints the backups to try: the last good one, the last one, and the last one that shares no files with that.
+best_starts() {
+  { grep '^good' "$state/catalog" || :; echo "$usable"; } | awk '
+    $1 == "good" { good = $2; next }
+    $2 == good || (!sound && $8 != "damaged" && $8 != "failed") { sound = $2 }
+    !last { last = $2 }
+    !other && substr($2, 1, 16) != substr(last, 1, 16) { other = $2 }
+    END { print (sound == last ? "" : sound), last, (other == sound ? "" : other) }'
+}
+
+restore_and_replay() {
+  server_log=/dev/null problem=''
   step "restoring backup $label"
   install -d -o postgres -g postgres -m 0700 -- "$2"
   # pgBackRest continues an interrupted restore if it recognizes the directory.
@@ -87,34 +120,42 @@ recover() {
   rm -f -- "$2/data/postmaster.pid"
   restored=$(du -sb -- "$2" | cut -f 1)
   need_space "$2" $((size > restored ? size - restored : 0))
-  logged_backrest "backup $label cannot be restored" restore --set="$label" --type=none --delta \
-    --pg1-path="$2/data" --tablespace-map-all="$2/tablespaces"
-  step 'replaying the archive'
-  as_postgres touch -- "$2/data/recovery.signal"
-  target=''
-  if [ "$3" != latest ]; then target=$(date -u -d "$3" '+%F %T.%6N+00'); fi
-  backrest repo-ls --recurse "archive/$name/$archive" >"$run/archive"
+  # By default, pgBackRest 2.55 refuses a backup from which the highest timeline does not descend.
+  problem=$(logged_backrest "backup $label cannot be restored" restore --set="$label" --target-timeline=current \
+    --delta --pg1-path="$2/data" --tablespace-map-all="$2/tablespaces" 2>&1) ||
+    { : "${problem:=pgBackRest was ended}" && return; }
+  as_postgres sed -zi 's/\(.*\)# Recovery settings generated by pgBackRest.*/\1/' "$2/data/postgresql.auto.conf"
+  sync -- "$2/data/postgresql.auto.conf" "$2/data"
   if [ "$(cat "$2/data/PG_VERSION")" -lt 14 ]; then sync_method=''; fi
-  start_server "$1" "$2" "recovery_target_time=$target" "recovery_target_timeline=$line" \
-    recovery_target_action=promote ${sync_method:+"$sync_method"}
-  if [ "$3" = latest ]; then check_end; fi
+  replay "$@"
 }
 
-# The newest timeline can be that of a cancelled restore, or of a copy on other machines.
-check_timeline() {
-  running=$(database_source | awk -v id="$(saved_source)" '$2 "" == id { print $3 }')
-  if [ -n "$running" ] && [ "$running" != "$last_line" ]; then
-    fail "the repository ends with timeline $last_line, but the database has $running; make a backup first, or name a time"
+replay() {
+  step 'replaying the archive'
+  # In this order, a file that is archived meanwhile is in one of the lists.
+  waiting=$(if [ -n "$source" ]; then waiting_in "$source" | sed 's|.*|/&-|'; fi)
+  backrest repo-ls --recurse "archive/$name/$archive" >"$run/archive"
+  newest=$(echo "$waiting" | cat - "$run/archive" | grep -o "/${line}[0-9A-F]\{16\}-" | tr -d /- | sort | tail -n 1)
+  echo "${newest:-$line} $(highest_timeline) $source" >"$run/replay"
+  time=$3 target='' followed=0x$line
+  if [ "$time" != latest ]; then target=$(date -u -d "$time" '+%F %T.%6N+00'); fi
+  if [ "$line" = "$backup_line" ]; then followed=current; fi
+  set -- "$1" "$2" "recovery_target_timeline=$followed" recovery_target_action=promote ${sync_method:+"$sync_method"}
+  start_server "$@" "recovery_target_time=$target"
+  if [ "$time" = latest ] && [ -z "$problem" ] && has_gap; then
+    problem="the archive has a gap after its file $replayed; restore to a time before $(last_transaction)"
+  elif has_ended_early && { [ "$limit" -eq "$ended" ] || { [ -n "$line_end" ] && has_replayed "$line_end"; }; }; then
+    # No commit follows a backup whose archive has expired, or the end of a timeline.
+    start_server "$@" recovery_target_time=
   fi
 }
 
 # PostgreSQL takes a missing file for the end of the archive.
-check_end() {
+has_gap() { ! has_replayed "$newest"; }
+
+has_replayed() {
   replayed=$(sed -n 's/.*restored log file "\([0-9A-F]\{24\}\)".*/\1/p' "$server_log" | sort | tail -n 1)
-  newest=$(grep -o "/${last_line}[0-9A-F]\{16\}-" "$run/archive" | tr -d /- | sort | tail -n 1)
-  if [ "$(printf '%s\n' "$replayed" "$newest" | sort | tail -n 1)" != "$replayed" ]; then
-    fail "the archive has a gap after its file $replayed; restore to a time before $(last_transaction)"
-  fi
+  [ "$(greatest "$replayed" "$1")" = "$replayed" ]
 }
 
 last_transaction() { sed -n 's/.*last completed transaction was at log time //p' "$server_log" | tail -n 1; }
@@ -133,13 +174,36 @@ database_stage() {
   "$bin/pg_controldata" "$1/data" | grep -q 'state: *shut down$' || fail 'the restored database has not stopped cleanly'
 }
 
+# examine WHAT PROGRAM ARGUMENT...: checks the restored database.
+examine() {
+  what=$1 program=$bin/$2
+  shift 2
+  step "checking all $what"
+  output=$run/log
+  if [ "$what" = tables ]; then output=/dev/null; fi
+  options='-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off'
+  if as_postgres env PGHOST="$socket" PGPORT=5432 PGOPTIONS="$options" "$program" "$@" >>"$output" 2>>"$run/log"; then
+    return
+  fi
+  said=$(grep -v ': warning: \|^Checksum op\|^[A-Za-z ]*: *[0-9]*$' "$run/log" | head -n 2 | tr -s ' \n' ' ')
+  echo "backup $label has damaged $what: ${said% }" >&2
+  reject
+}
+
 database_verify() {
   recover "$recovery_unit" "$1" latest
-  step 'reading all tables'
-  # Reading a page checks its checksum.
-  as_postgres "$bin/pg_dumpall" -h "$socket" -p 5432 2>"$run/log" >/dev/null ||
-    fail "the restored database cannot be read: $(head -n 1 "$run/log")"
-  echo "backup $label and the archive restore, and all tables can be read"
+  examine tables pg_dumpall
+  verdict='all tables can be read'
+  # PostgreSQL 13 lacks this program.
+  if [ -x "$bin/pg_amcheck" ]; then
+    examine 'indexes or rows' pg_amcheck --all --install-missing --heapallindexed --jobs=2
+    verdict="$verdict and match their indexes"
+  fi
+  stop_server "$recovery_unit"
+  # This includes the kinds of indexes that pg_amcheck does not know.
+  if ! "$bin/pg_controldata" "$1/data" | grep -q 'checksum version: *0$'; then examine pages pg_checksums "$1/data"; fi
+  database_mark verified
+  echo "backup $label and the archive restore, and $verdict"
 }
 
 database_beside() {

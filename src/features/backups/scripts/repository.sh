@@ -50,7 +50,7 @@ configure_ssh() {
   # OpenSSH rejects a key with carriage returns, or without a line break at its end.
   { tr -d '\r' <"$folder/secrets/ssh-key" && echo; } | (put "$run/ssh-key" 0600)
   ssh_config "$run/ssh-key" "$run/known_hosts" >"$run/ssh_config"
-  if ! said=$(echo "cd $base" | sftp -F "$run/ssh_config" -b - repository 2>&1); then
+  if ! said=$(echo "cd \"$base\"" | sftp -F "$run/ssh_config" -b - repository 2>&1); then
     said=$(printf '%s\n' "$said" | tr -d '\r' | grep -v '^sftp>\|^Connection closed' | tail -n 1)
     fail "cannot open $base on $host as $user: $said"
   fi
@@ -133,7 +133,10 @@ configure() {
   mv -f -- "$config.new" "$config"
   sync -- "$live"
   if [ "$type" != ssh ]; then remove_mount; fi
+  "${kind}_connected"
   save_catalog "$(cat "$run/catalog")"
+  read_last_backup
+  if is_live; then rm -f -- "$state/verified"; fi
   configure_timer
   checksums | (put "$state/checksums" 0600)
 }
@@ -154,6 +157,9 @@ is_configured() {
 remove() {
   if is_mounted; then need_whole; fi
   stop_jobs
+  stop_helpers
+  start_programs
+  rm -rf -- "$pushed" "${run%/*}/$volume:lock"
   if [ -e "$units/$timer.timer" ]; then systemctl disable --quiet --now "$timer.timer"; fi
   clean_scratch
   remove_mount
@@ -166,40 +172,6 @@ remove() {
   # The settings go last, because they show that something is left.
   rm -rf -- "$state" "$run" "$live" "$folder/secrets"
   rm -rf -- "$folder"
-}
-
-catalog() {
-  case $type in
-    ssh) { is_repository_mounted && ls -- "$mount_point"; } >/dev/null 2>&1 || fail "$host cannot be reached" ;;
-    directory) [ -d "$base" ] || fail "the directory $base does not exist" ;;
-  esac
-  listing=$("${kind}_catalog")
-  # An unmounted directory looks like a new repository.
-  if [ "$listing" = "repository${tab}empty" ] && [ "$(cat "$state/found" 2>/dev/null)" = "$(identity)" ]; then
-    fail 'the repository is gone: mount it again, or give the backup another name to start a new one'
-  fi
-  printf 'now\t%s\n%s\n' "$(now)" "$listing"
-  if [ "$type" = directory ] && df -l -- "$base" >/dev/null 2>&1; then echo local; fi
-}
-
-identity() { echo "$kind $type $host $bucket $base$below"; }
-
-save_catalog() {
-  record "$state/catalog" "$1"
-  rm -f -- "$state/failed-repository"
-  case $1 in *"repository${tab}ready"*) record "$state/found" "$(identity)" ;; esac
-}
-
-refresh_catalog() {
-  if listing=$(timeout -k 5 120 "$self" "$name" catalog 2>"$run/catalog-error.$$"); then
-    rm -f -- "$run/catalog-error.$$"
-    save_catalog "$listing"
-  else
-    said=$(tail -n 1 "$run/catalog-error.$$" | tr '\t' ' ')
-    rm -f -- "$run/catalog-error.$$"
-    record "$state/failed-repository" "$(now)$tab${said:=the repository does not answer}"
-    fail "$said"
-  fi
 }
 
 create_repository() {

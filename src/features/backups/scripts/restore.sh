@@ -41,16 +41,35 @@ remove_staging() {
 stage() {
   need_mount
   case $(phase) in none | staging | staged | returned) ;; *) fail 'another restore is not finished' ;; esac
-  if [ "$1" = latest ] || [ "$(phase)" != staged ] || [ "$(cut -f 2 "$staging/phase")" != "$1" ]; then
+  if [ "$1" = latest ] || [ "$(phase)" != staged ] || [ "$(cut -f 2 "$staging/phase")" != "$1" ] ||
+    ! grep -qsxF "$name" "$staging/backup"; then
     install -d -m 0711 -- "$staging"
     enter staging "$1" "$2"
+    record "$staging/backup" "$name"
     "${kind}_stage" "$staging/new" "$1"
   fi
   enter staged "$1" "$2"
 }
 
+# attributes_of FOLDER: prints its ACLs and extended attributes, without those of GlusterFS and bricklayer.
+attributes_of() {
+  all=$(cd "$1" && getfattr -d -e hex -m '^(user\.|system\.posix_acl_|security\.NTACL$)' .)
+  printf '%s\n' "$all" | grep -v '^user\.bricklayer\.\|^#\|^$' || :
+}
+
+clear_attributes() {
+  attributes=$(attributes_of "$1")
+  printf '%s\n' "$attributes" | while IFS='=' read -r key _; do [ -z "$key" ] || setfattr -x "$key" -- "$1"; done
+}
+
 # copy_access FROM TO
-copy_access() { chown --reference="$1" -- "$2" && chmod --reference="$1" -- "$2"; }
+copy_access() {
+  clear_attributes "$2"
+  chown --reference="$1" -- "$2"
+  chmod --reference="$1" -- "$2"
+  attributes=$(attributes_of "$1")
+  if [ -n "$attributes" ]; then printf '# file: .\n%s\n' "$attributes" | (cd "$2" && setfattr --restore=-); fi
+}
 
 list_old() { if [ -e "$staging/old/data" ]; then ls -A -- "$staging/old/data"; fi; }
 
@@ -86,7 +105,7 @@ put_in() {
 
 prepare_move() {
   need_mount
-  systemctl stop "$timer.service"
+  interrupt_jobs
   lock
   if [ "$kind" = database ] && pg_isready -q -h "$sockets" -p "$port"; then fail 'the database is still running'; fi
 }
@@ -97,6 +116,8 @@ swap() {
     if [ "$kind" = files ]; then
       mkdir -p -- "$staging/old/data"
       copy_access "$root" "$staging/old/data"
+    else
+      stamp_timeline
     fi
     enter clearing
   fi
@@ -130,10 +151,8 @@ swap_back() {
   fi
   if [ "$(phase)" = unclearing ]; then
     put_in "$staging/old"
-    # The archive may have the abandoned timeline, which a restore follows until there is a later backup.
-    if [ "$kind" = database ] && [ -d "$data" ]; then
-      echo cancelled | as_postgres dd of="$gap" conv=fsync status=none
-    fi
+    # After the loss of all nodes, only a later backup shows that the restored timeline was abandoned.
+    if [ "$kind" = database ] && [ -d "$data" ]; then mark_gap "$common_gap" cancelled; fi
     enter returned
   fi
 }
@@ -144,13 +163,28 @@ finish() {
   need_whole
   # `status` must no longer suggest continuing, which would restore again.
   rm -f -- "$state/restore"
-  if [ "$kind" = database ] && [ "$(phase)" = swapped ]; then archive_rest "$staging/old/data"; fi
+  if [ "$kind" = database ] && [ "$(phase)" = swapped ]; then
+    archive_rest
+    # An unreachable second repository must not block the restore. It gets a full backup of the new timeline.
+    for peer in $(peers | grep -vxF "$name"); do timeout 300 "$self" "$peer" archive-rest || :; done
+  fi
   # From now on, the backups are those of this volume.
-  if [ "$kind" = files ] && [ "$(phase)" = swapped ] && ! grep -qx "source$tab$(volume_id)" "$state/catalog"; then
-    files_backup
-    refresh_catalog
+  if [ "$kind" = files ] && [ "$(phase)" = swapped ]; then
+    adopt
+    for peer in $(peers | grep -vxF "$name"); do timeout 300 "$self" "$peer" adopt || :; done
   fi
   remove_staging
+}
+
+# Gives the last backup of a lost volume the ID of this one. The lost nodes can have left locks.
+adopt() {
+  if [ "$(saved_source)" = "$(volume_id)" ]; then return; fi
+  refresh_catalog
+  read_last_backup
+  if [ -z "$label" ] || [ "$(saved_source)" = "$(volume_id)" ]; then return; fi
+  locking_restic 'the repository cannot be unlocked' unlock --remove-all
+  locking_restic 'the snapshot cannot be tagged' tag --remove "volume=$(saved_source)" --add "volume=$(volume_id)" "$label"
+  refresh_catalog
 }
 
 clean_scratch() {

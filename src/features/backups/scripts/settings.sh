@@ -2,8 +2,8 @@
 # bricklayer: backup NAME COMMAND [ARGUMENT]...
 #
 # Runs pgBackRest or restic for the backup NAME. It is installed on the nodes, so that backups do not depend on
-# bricklayer. The repository has only the files of these programs.
-# shellcheck disable=SC2034 # the other parts of the script use the variables
+# bricklayer. These programs can read the repository by themselves.
+# shellcheck disable=SC2034,SC2154 # the parts of the script share variables, and `eval` sets some
 set -eu
 LC_ALL=C
 export LC_ALL
@@ -29,17 +29,15 @@ if [ ! -f "$folder/backup.settings" ]; then
   echo "backup $name is not installed" >&2
   exit 127
 fi
-kind='' root='' volume='' data='' port='' server_config='' period='' offset='' delay='' keep_days='' verify_period=''
-verify_offset='' scratch='' type='' base='' below='' host='' host_port='' user='' host_key='' bucket='' region=''
+keys='kind root volume data port server_config period offset delay verify_period verify_offset scratch nodes'
+keys="$keys keep_days keep_hours keep_daily keep_weekly keep_monthly before stop has_database"
+keys="$keys type base below host host_port user host_key bucket region scheme uri_style"
+for key in $keys; do eval "$key=''"; done
 # With `IFS='='`, a value would lose the `=` at its end, as in a host key.
 while IFS= read -r entry; do
-  key=${entry%%=*} value=${entry#*=}
-  case $key in
-    kind | root | volume | data | port | server_config | period | offset | delay | keep_days | verify_period | \
-      verify_offset | scratch | type | base | below | host | host_port | user | host_key | bucket | region)
-      eval "$key=\$value"
-      ;;
-  esac
+  for key in $keys; do
+    if [ "$key" = "${entry%%=*}" ]; then eval "$key=\${entry#*=}"; fi
+  done
 done <"$folder/backup.settings"
 
 # The programs read only these files, which `configure` replaces after it has tried the new ones.
@@ -78,16 +76,5 @@ need_space() {
   if [ "$free" -lt "$needed" ]; then fail "the restore needs $needed MiB in $1, but only $((free)) MiB are free"; fi
 }
 
-# choose_backup TIME: sets `label`, `size`, `ended` and `backup_line`, its timeline, to those of the last backup that has
-# ended before TIME.
-choose_backup() {
-  refresh_catalog
-  grep -q '^backup' "$state/catalog" || fail 'the repository has no backup yet'
-  limit=9999999999
-  if [ "$1" != latest ]; then limit=$(date -d "$1" +%s); fi
-  chosen=$(awk -F "$tab" -v limit="$limit" '$1 == "backup" && $5 < limit { it = $0 } END { print it }' "$state/catalog")
-  [ -n "$chosen" ] || fail 'the repository has no backup from before that time'
-  IFS=$tab read -r _ label _ _ ended size backup_line <<CHOSEN
-$chosen
-CHOSEN
-}
+# Prints the names of all backups of the same data on this node, including this one.
+peers() { grep -lxF "root=$root" "${folder%/*}"/*/backup.settings | sed 's|/backup.settings$||; s|.*/||'; }

@@ -1,7 +1,10 @@
 //! Backs up a database with pgBackRest.
 
-use crate::desired::Spec;
+use std::net::IpAddr;
+
 use crate::desired::resources::postgresql::{Postgresql, program_for, settings_file};
+use crate::desired::sections::backups::{BackupRepository, S3Repository};
+use crate::desired::{Backup, Spec};
 use crate::features::backups::program;
 use crate::features::backups::role::{DatabaseBackup, ManualStep};
 use crate::features::backups::runbook::meta;
@@ -30,7 +33,10 @@ impl DatabaseBackup for Postgresql {
         ]
     }
 
-    fn check_backup(&self, path: &SpecPath, findings: &mut Findings) {
+    fn check_backup(&self, backup: &Backup, path: &SpecPath, findings: &mut Findings) {
+        if let BackupRepository::S3(s3) = &backup.repository {
+            check_s3(s3, &path.at("repository").at("s3"), findings);
+        }
         if let Some(version) = self.version.filter(|version| *version < OLDEST_POSTGRESQL) {
             let message = format!("PostgreSQL {version} does not report a restore that ends too early");
             findings.error(path.clone(), "backup-version", message, format!("upgrade to {OLDEST_POSTGRESQL} or later"));
@@ -49,7 +55,7 @@ impl DatabaseBackup for Postgresql {
     }
 
     fn archives(&self, settings: &str) -> bool {
-        archiving::backup_in(settings).is_some()
+        !archiving::backups_in(settings).is_empty()
     }
 
     fn restore_by_hand(&self, spec: &Spec, service: &ServiceName, name: &BackupName, list: String) -> Vec<ManualStep> {
@@ -74,13 +80,14 @@ impl DatabaseBackup for Postgresql {
             pg_ctl("stop"),
         ];
         let restore = "Restore to a TIME such as `2030-01-31 14:05:00+00`. For the latest state, leave out the last \
-                       three options.";
+                       three options. If a restore was between the backup and TIME, name its timeline.";
+        let target = "--target-timeline=current --type=time --target='TIME' --target-action=promote";
         let why = "Replay the archive. Do not leave that to Pacemaker, whose agent deletes `backup_label` and so \
                    corrupts the database. If the server ends early, ~postgres/recovery.log has the reason.";
         vec![
             (list, vec![format!("{tool} info")]),
             ("Stop the database, and keep its files.".to_owned(), stop),
-            (restore.to_owned(), vec![format!("{tool} restore --type=time --target='TIME' --target-action=promote")]),
+            (restore.to_owned(), vec![format!("{tool} restore {target}")]),
             (why.to_owned(), replay),
             ("Start the database.".to_owned(), vec![meta(id, "--delete-parameter target-role"), wait()]),
         ]
@@ -96,5 +103,23 @@ impl DatabaseBackup for Postgresql {
 
     fn dump_program(&self) -> &'static str {
         "pg_dump"
+    }
+}
+
+fn check_s3(s3: &S3Repository, path: &SpecPath, findings: &mut Findings) {
+    if s3.bucket.contains('.') {
+        let message = "pgBackRest refuses a bucket with a dot in its name";
+        findings.error(path.at("bucket"), "bad-repository", message, "use another bucket");
+    }
+    let Some(server) = s3.server() else { return };
+    let (at, hint) = (path.at("endpoint"), "write a host name that the server's certificate has");
+    match server.host.as_str().parse() {
+        _ if !server.has_tls => findings.error(at, "bad-repository", "pgBackRest needs HTTPS", "write `https://HOST`"),
+        Ok(IpAddr::V6(_)) => findings.error(at, "bad-repository", "pgBackRest cannot use this address", hint),
+        Ok(IpAddr::V4(_)) => {
+            let message = "pgBackRest before 2.53, as in Debian 12, ignores the IP addresses of a certificate";
+            findings.warn(at, "repository-by-address", message, hint);
+        }
+        Err(_) => {}
     }
 }

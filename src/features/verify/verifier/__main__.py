@@ -11,6 +11,8 @@ from .job import Job, load, store, stored_folder, volatile_folder
 
 PROGRAM = "/usr/local/lib/bricklayer/verify"
 UNITS = Path("/etc/systemd/system")
+# This period stands for the months of the calendar.
+MONTHLY = 31 * 86400
 
 
 def systemctl(*arguments: str) -> None:
@@ -56,6 +58,8 @@ def schedule(volume: str, settings: Sequence[str]) -> None:
 
 
 def is_due(period: int, offset: int, last: int, now: int) -> bool:
+    if period == MONTHLY:
+        return time.gmtime(last - offset)[:2] != time.gmtime(now - offset)[:2]
     return (last - offset) // period != (now - offset) // period
 
 

@@ -1,17 +1,16 @@
 //! Tests backups of files with restic.
 
 use super::commands_by_hand;
-use crate::lab::functional::backups::{BackedUp, NODES};
+use crate::lab::functional::backups::{BackedUp, NODES, SCHEDULED_WITHIN};
 use crate::lab::harness::Release;
 
 const LISTING: &str = "cd /shared && find . -path ./.trashcan -prune -o -printf '%p %u %m\\n' | sort && cat d/*";
 
 /// A volume that both nodes mount, with the backup `nightly`.
-fn deploy(release: Release, server: &str) -> BackedUp {
-    let mut cluster = BackedUp::boot(release, server);
+pub(super) fn deploy(mut cluster: BackedUp) -> BackedUp {
     let body = format!(
         "volumes: {{shared: {{replica: 2, bricks: [node01:/glvol00/brick, node02:/glvol00/brick]}}}}\n\
-         mounts: {{shared: {{volume: shared, path: /shared}}}}\n\
+         mounts: {{shared: {{volume: shared, path: /shared, options: [acl]}}}}\n\
          backups: {{nightly: {{volume: shared, password: {{file: ./password}}, repository: {}}}}}\n",
         cluster.repository
     );
@@ -36,7 +35,7 @@ fn during_a_backup_on_node02(cluster: &BackedUp, work: impl FnOnce()) -> String 
 }
 
 fn assert_restores(release: Release, server: &str) {
-    let cluster = deploy(release, server);
+    let cluster = deploy(BackedUp::boot(release, server));
     let lab = &cluster.lab;
     lab.sh("node01", "cd /shared && mkdir -m 750 d && echo 1 >'d/a $b*' && echo 2 >.hidden && chown -R nobody d");
     let before = lab.sh("node01", LISTING);
@@ -111,4 +110,29 @@ fn the_files_of_a_service_come_back_after_a_failover_while_its_program_is_stoppe
     cluster.restore("latest").exits(0);
     assert_eq!(lab.sh(standby, "cat /run/seen"), "good\nbad\ngood\n");
     cluster.settle();
+
+    cluster.edit("systemd: reader", "systemd: {unit: reader, database: true}");
+    cluster.run("apply --yes").exits(0);
+    cluster.run("backup verify nightly").exits(1).prints("is not verified");
+    cluster.edit("nightly: {", "nightly: {stop: true, before: 'cat page | gzip >dump.gz', ");
+    cluster.run("apply --yes").exits(0);
+    let (active, standby) = cluster.nodes();
+    lab.sh(active, "rm -f /run/seen; mv /gldata00/page /gldata00/away");
+    cluster.run("backup run nightly").exits(1).prints("cat: page: No such file");
+    lab.sh(active, "mv /gldata00/away /gldata00/page");
+    cluster.run("backup run nightly").exits(0);
+    lab.wait_until(active, "test $(grep -c good /run/seen) = 2 && zgrep good /gldata00/dump.gz");
+    cluster.run("backup verify nightly").exits(0);
+
+    // The other node has to start the service, and finds the lock of this one.
+    let locks = ". /etc/bricklayer/backups/nightly/live/restic.env && restic list locks --no-lock --quiet | grep .";
+    let hang = "#!/bin/sh\ncase $* in *--parent*) sleep 999 | /usr/bin/restic backup --stdin ;; esac\nexec /usr/bin/restic \"$@\"";
+    lab.sh(active, &format!("cd /usr/local && mkdir -p bin && echo '{hang}' >/run/restic && install /run/restic bin"));
+    lab.sh(active, "/usr/local/lib/bricklayer/backup nightly start 1 backup");
+    lab.wait_until(active, &format!("grep 'last changes' /run/bricklayer-backup/nightly/step && {locks}"));
+    lab.sh(active, "rm /usr/local/bin/restic && sync -f /usr/local");
+    lab.set_hypervisor_mode("only-off");
+    lab.run(&["cut", active]).exits(0);
+    lab.wait_until_within(SCHEDULED_WITHIN, standby, "systemctl is-active reader");
+    cluster.run("backup run nightly").exits(0);
 }

@@ -1,0 +1,45 @@
+//! Tests a database of 5 GiB, with the default timeouts.
+
+use std::time::Duration;
+
+use crate::lab::functional::backups::{BackedUp, text_of};
+use crate::lab::harness::{Client, Release, now};
+use crate::lab::timing::failover::VIP;
+
+const DIGEST: &str = "SELECT count(*), sum(hashtext(text)) FROM documents";
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn five_gib_are_backed_up_under_load_and_restored() {
+    let cluster = BackedUp::deploy(Release::Bookworm, "ssh");
+    let lab = &cluster.lab;
+    let client = |program: &str, args: &[&str]| {
+        let words = [&["admin", program, "-h", VIP, "-U", "postgres"], args].concat();
+        lab.run_within("3600", &words).exits(0).stdout.clone()
+    };
+    let psql = |database: &str, query: &str| client("psql", &["-At", "-c", query, database]);
+    // Copies of a database are written in large blocks, which is much faster than to load rows.
+    psql("postgres", "CREATE DATABASE copy0");
+    psql(
+        "copy0",
+        "CREATE TABLE documents AS SELECT repeat(md5(n::text), 60) AS text FROM generate_series(1, 262144) n",
+    );
+    for copy in 1..10 {
+        psql("postgres", &format!("CREATE DATABASE copy{copy} TEMPLATE copy0 STRATEGY file_copy"));
+    }
+    assert_eq!(psql("postgres", "SELECT sum(pg_database_size(oid)) > 5 * 2 ^ 30 FROM pg_database").trim(), "t");
+    let digest = psql("copy0", DIGEST);
+    client("pgbench", &["-iq", "postgres"]);
+    let writer = Client::start(lab, VIP);
+    let mut backup = lab.start(&cluster.words("backup run nightly"));
+    while !backup.has_ended() {
+        client("pgbench", &["-n", "-c", "4", "-T", "10", "postgres"]);
+    }
+    backup.end().exits(0);
+    let (log, before) = (writer.stop(), text_of(now()));
+    psql("copy9", "DROP TABLE documents");
+    let restore = format!("backup restore nightly --to {before} --allow destructive");
+    lab.start(&cluster.words(&restore)).end_within(Duration::from_secs(3600)).exits(0);
+    log.assert_no_rows_lost(lab, VIP);
+    assert_eq!(psql("copy9", DIGEST), digest);
+}
