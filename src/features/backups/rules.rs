@@ -106,6 +106,14 @@ fn check_job(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
         let hint = "remove it; the backup of a database is consistent without it";
         findings.error(path.at(key), "backup-source", format!("`{key}` is only for a backup of files"), hint);
     }
+    let is_twin = |other: &Job<'_>| {
+        let (own, its) = (job.desired, other.desired);
+        other.name < job.name && its.service == own.service && its.repository == own.repository
+    };
+    if let Some(other) = Job::all(job.spec).find(is_twin) {
+        let message = format!("backup {} is in the same place, so one failure can destroy both", other.name);
+        findings.warn(path.at("repository"), "second-backup", message, "use another host or bucket");
+    }
     database.check_backup(job.desired, path, findings);
 }
 

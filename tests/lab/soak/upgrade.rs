@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::lab::harness::{Client, Lab, Release, TUNED_SPEC, report};
+use crate::lab::functional::backups::{BackedUp, text_of};
+use crate::lab::harness::{Client, Lab, Release, TUNED_SPEC, now, report};
 use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered};
 use crate::lab::timing::lockstep::cluster::{Cluster, WITHOUT_LOCKSTEP};
 use crate::lab::timing::lockstep::faults::Fault;
@@ -86,6 +87,51 @@ fn a_daemon_of_a_release_resyncs_with_a_new_one_in_both_directions() {
     survive(&cluster, Fault::PowerCut, ("node02", "node01"));
     survive(&cluster, Fault::PowerCut, ("node01", "node02"));
     client.stop().assert_no_rows_lost(&cluster.lab, VIP);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_backups_of_a_release_restore_the_times_before_and_after_its_own_restore() {
+    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let (lab, program) = (&cluster.lab, in_release("target/debug/bricklayer"));
+    let files =
+        format!("files: {{volume: shared, password: {{file: ./password}}, repository: {}}}", cluster.repository);
+    for (section, entry) in [
+        ("volumes", "shared: {replica: 2, bricks: [node01:/glvol00/shared, node02:/glvol00/shared]}"),
+        ("mounts", "shared: {volume: shared, path: /shared}"),
+        ("backups", &files),
+    ] {
+        cluster.edit(&format!("\n{section}:\n"), &format!("\n{section}:\n  {entry}\n"));
+    }
+    let release = |args: &str| _ = lab.run(&[&["admin", &program], &cluster.words(args)[..]].concat()).exits(0);
+    let insert = |number| {
+        cluster.insert(number);
+        text_of(now())
+    };
+    release("apply --yes");
+    lab.sh("node01", "echo 1 >/shared/file");
+    release("backup run nightly");
+    release("backup run files");
+    let (first, abandoned) = (insert(1), insert(2));
+    release(&format!("backup restore nightly --to {first} --allow destructive"));
+    release("backup run nightly");
+    let last = insert(3);
+
+    let processes = NODES.map(|node| lab.sh(node, PROCESSES));
+    cluster.run("backup list").exits(0);
+    cluster.run("apply --yes").exits(0);
+    assert_eq!(NODES.map(|node| lab.sh(node, PROCESSES)), processes);
+    insert(4);
+    assert_eq!(cluster.numbers_beside("nightly", &abandoned), [1, 2].into());
+    assert_eq!(cluster.numbers_beside("nightly", &last), [1, 3].into());
+    lab.sh("node01", "echo 2 >/shared/file");
+    cluster.run("backup restore files --to latest --allow destructive").exits(0);
+    assert_eq!(lab.sh("node02", "cat /shared/file"), "1\n");
+    for name in ["nightly", "files"] {
+        cluster.run(&format!("backup verify {name}")).exits(0);
+        cluster.run(&format!("backup run {name}")).exits(0);
+    }
+    cluster.run("plan").exits(0);
 }
 
 /// The fault of `a_reset_connection_and_a_power_cut_of_the_active_node_lose_no_rows`. Without lockstep, it is a race

@@ -157,6 +157,9 @@ database_source() {
     from pg_control_system() where current_setting('data_directory') = '$data'" 2>/dev/null | grep .
 }
 
+# The output changes when the server begins to stop, but not when one of its processes crashes.
+server_state() { [ "$kind" != database ] || sed -n '1,3p; /^stopping/p' "$data/postmaster.pid" 2>/dev/null || :; }
+
 # Whether the server archives to this backup. It begins to do so some time after the backup is installed.
 is_archiving() {
   setting=$(ask 'show archive_command') || return

@@ -49,7 +49,7 @@ attempt() {
   stop_helpers
   if is_mounted; then start_programs; fi
   step starting
-  status=0
+  status=0 server=$(server_state)
   "$self" "$name" task "$@" >"$run/said" 2>"$run/error" 9>&- || status=$?
   if [ "$1" = backup ]; then start_programs || :; fi
   stop_helpers
@@ -62,7 +62,8 @@ attempt() {
   said=$(tail -n 1 "$run/error" | tr '\t' ' ')
   : "${said:=the job was ended}"
   case $1 in
-    backup | verify) record "$state/failed-$1" "$(now)$tab$said" ;;
+    # A job that a move or a restore has interrupted is repeated at the next tick.
+    backup | verify) [ "$server" != "$(server_state)" ] || record "$state/failed-$1" "$(now)$tab$said" ;;
     stage) if is_mounted && [ "$(phase)" = staging ]; then remove_staging; fi ;;
     beside) clean_scratch ;;
     finish) copy_phase ;;

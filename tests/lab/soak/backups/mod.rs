@@ -21,7 +21,7 @@ use crate::lab::functional::backups::{BackedUp, SCHEDULED_WITHIN};
 use crate::lab::timing::failover::{SERVICE, VIP};
 
 impl BackedUp {
-    fn edit(&self, from: &str, to: &str) {
+    pub(super) fn edit(&self, from: &str, to: &str) {
         let text = std::fs::read_to_string(&self.spec).unwrap();
         assert!(text.contains(from), "{from}");
         std::fs::write(&self.spec, text.replacen(from, to, 1)).unwrap();
@@ -49,7 +49,7 @@ impl BackedUp {
         backup["stored"].as_array().unwrap().iter().map(row).collect()
     }
 
-    fn insert(&self, number: u64) {
+    pub(super) fn insert(&self, number: u64) {
         self.lab
             .psql(VIP, &format!("CREATE TABLE IF NOT EXISTS t (n int PRIMARY KEY); INSERT INTO t VALUES ({number})"));
     }
@@ -58,7 +58,7 @@ impl BackedUp {
         self.lab.query_numbers(VIP, NUMBERS)
     }
 
-    fn numbers_beside(&self, name: &str, to: &str) -> BTreeSet<u64> {
+    pub(super) fn numbers_beside(&self, name: &str, to: &str) -> BTreeSet<u64> {
         self.run(&format!("backup restore {name} --to {to} --beside")).exits(0);
         let query = format!("runuser -u postgres -- psql -qAt -h /run/bricklayer-backup/{name}/beside -c '{NUMBERS}'");
         self.lab.sh(self.nodes().0, &query).lines().map(|line| line.parse().unwrap()).collect()
