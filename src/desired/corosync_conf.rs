@@ -60,7 +60,7 @@ impl QuorumDevice {
 
 impl Algorithm {
     /// The name of the algorithm in `corosync.conf`.
-    fn word(self) -> &'static str {
+    pub(crate) fn word(self) -> &'static str {
         match self {
             Self::Ffsplit => "ffsplit",
             Self::Lms => "lms",
@@ -70,7 +70,7 @@ impl Algorithm {
 
 impl Tls {
     /// The name of the TLS mode in `corosync.conf`.
-    fn word(self) -> &'static str {
+    pub(crate) fn word(self) -> &'static str {
         match self {
             Self::Off => "off",
             Self::On => "on",

@@ -231,6 +231,9 @@ impl Spec {
             removed.extend(is_unused.then(|| name.clone()));
             !is_unused
         });
+        if let Some(watchdog) = &mut self.watchdog {
+            watchdog.per_node.retain(|node, _| !retired.contains(node));
+        }
         for domain in self.failover_domains.values_mut() {
             domain.nodes.retain(|node, _| !retired.contains(node));
         }

@@ -26,7 +26,7 @@ pub(super) fn advice(
                                  the volume; `validate` refuses an unsafe value."
             .into(),
         PausePhase::Detection if scenario == DrillScenario::KillProcess => {
-            "Pacemaker finds a dead process at its next check. No key of the spec changes that interval; a systemd unit with `Restart=` does not wait for it.".into()
+            "Pacemaker finds a dead process at its next check. No key of the spec changes that interval.".into()
         }
         PausePhase::Detection if spec.token().duration() > SHORT_TOKEN => {
             format!("Lower `corosync.token` from {}, if your nodes never stall for that long.", spec.token())
@@ -51,6 +51,8 @@ pub(super) fn advice(
         PausePhase::Recovery => "The service reads its files, and a database replays its log. Faster disks and more \
                                  frequent checkpoints shorten it."
             .into(),
-        PausePhase::FirstWrite => "The service starts with empty caches. Faster disks for the bricks shorten it.".into(),
+        PausePhase::FirstWrite => {
+            "The service starts with empty caches. Faster disks for the bricks shorten it.".into()
+        }
     }
 }

@@ -122,7 +122,7 @@ static PLAN: PlanRoles = PlanRoles {
     transitions: &[&migration::planner::assess, &retire::assess, &tls::switch::assess],
     removal: &removal::assess,
     other_manager: rgmanager::replace_steps,
-    cluster_checks: &[&OcfAgents, &Ipv6, &Encryption, &Watchdogs, &StorageAddresses],
+    cluster_checks: &[&postgresql::Servers, &OcfAgents, &Ipv6, &Encryption, &Watchdogs, &StorageAddresses],
     node_checks: &[&postgresql::Servers, &Ipv6],
     install_order: &[&postgresql::Servers],
     service_requirements: &[&OcfAgents, &Lockstep],
@@ -147,6 +147,6 @@ static REPORT: ReportRoles = ReportRoles {
     removal: removal::add_status,
     other_manager: &rgmanager::RgmanagerStatus,
     lockstep: &Lockstep,
-    chapters: &[&Backups],
+    chapters: &[&VolumeAccess, &Encryption, &Watchdogs, &Backups],
     lockstep_runbook: &Lockstep,
 };

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::existing::{MountTables, Observations};
-use super::{Draft, ImportError, SecretFiles, from_sources};
+use super::{Draft, ImportError, SecretFiles, from_sources, installed};
 use crate::desired::{Addresses, Algorithm, Corosync, NetworkAddress, Node, QuorumDevice, SshSpec, Tls};
+use crate::features::watchdog::sbd::{self, Sbd};
 use crate::model::{Address, Command, Interval, NodeName, Outcome, Output, Program, Query, ReadError, Source};
 use crate::tools::corosync::{self, Cmap, Keys};
 use crate::tools::gluster::quota::{self, DirectoryLimits};
@@ -25,6 +26,8 @@ pub fn queries() -> Vec<Command> {
         gluster::volumes().command,
         node::text_of(mount::FSTAB).command,
         mount::gluster_mounts().command,
+        sbd::query().command,
+        installed::query(),
     ]
 }
 
@@ -40,6 +43,8 @@ pub struct Answers {
     pool: Option<Pool>,
     volumes: Option<String>,
     mounts: MountTables,
+    sbd: Option<Sbd>,
+    installed: Vec<(String, String)>,
     /// The limits of each volume with quota, or why they are unknown. They need a second round trip.
     quota: BTreeMap<String, Result<DirectoryLimits, String>>,
 }
@@ -52,7 +57,7 @@ impl Answers {
     pub fn read(address: &str, outcomes: &[Outcome]) -> Result<Self, ImportError> {
         let outputs: Result<Vec<&Output>, _> = outcomes.iter().map(Outcome::as_ref).collect();
         let outputs = outputs.map_err(|failure| error(address, failure.to_string(), REACH_EVERY_NODE))?;
-        let [name, cib, cmap, pool, volumes, fstab, mounted] = outputs[..] else {
+        let [name, cib, cmap, pool, volumes, fstab, mounted, watchdog, files] = outputs[..] else {
             return Err(error(address, "it did not answer every query", REACH_EVERY_NODE));
         };
         let existing = parse(address, &gluster::volumes(), volumes)?;
@@ -65,6 +70,8 @@ impl Answers {
             cmap: parse(address, &corosync::cmap(), cmap)?,
             pool: parse(address, &gluster::pool(), pool)?,
             volumes: existing.map(|_| volumes.stdout.clone()),
+            sbd: (sbd::query().read)(watchdog).ok(),
+            installed: files.stdout.lines().filter_map(installed::feature).collect(),
             mounts: MountTables {
                 fstab: parse(address, &node::text_of(mount::FSTAB), fstab)?.flatten().unwrap_or_default(),
                 mounted: parse(address, &mount::gluster_mounts(), mounted)?.unwrap_or_default().into_keys().collect(),
@@ -84,6 +91,14 @@ impl Answers {
             let read = |output| (quota::limits(volume, []).read)(output).map_err(|error| error.to_string());
             *limits = outcome.as_ref().map_err(ToString::to_string).and_then(read);
         }
+    }
+
+    /// The settings of this node that the spec lacks, each with the reason.
+    fn omitted(&self) -> impl Iterator<Item = (String, String)> {
+        let is_kept = |name| ["model", "votes", "net.host", "net.algorithm", "net.tls"].contains(&name);
+        let keys = self.cmap.iter().flat_map(|cmap| cmap.keys.keys());
+        let others = keys.filter(move |key| key.strip_prefix("quorum.device.").is_some_and(|name| !is_kept(name)));
+        others.map(|key| (key.clone(), "it stays in corosync.conf".to_owned())).chain(self.installed.clone())
     }
 
     /// The name of this node in the spec. `None` if there is a Pacemaker cluster, and the node is not a member.
@@ -231,6 +246,8 @@ pub fn from_nodes(all: &[Answers], transport: SshSpec, secrets: SecretFiles) -> 
         corosync: token.map(|token| Corosync { token: Some(token), ..Corosync::default() }),
         peers: named().filter_map(|(name, node)| Some((node.pool.as_ref()?.own.clone(), name))).collect(),
         mounts: named().map(|(name, node)| (name, node.mounts.clone())).collect(),
+        watchdogs: named().filter_map(|(name, node)| Some((name, node.sbd.clone()?))).collect(),
+        omitted: all.iter().flat_map(Answers::omitted).collect(),
         quota: all.iter().find(|node| node.volumes.is_some()).map(|node| node.quota.clone()).unwrap_or_default(),
     };
     from_sources(&sources, observed, secrets)
@@ -253,6 +270,8 @@ mod tests {
             read("22-started", "volume-info"),
             text(fstab),
             text(r#"{"filesystems": [{"target": "/mnt/vol", "source": "node01:/vol"}]}"#),
+            text("device\t/dev/watchdog\ntimeout\t5\n"),
+            text(""),
         ]
     }
 
@@ -284,6 +303,36 @@ mod tests {
         let lines = draft.elements.iter().filter(|element| element.file.as_deref() == Some("node01:/etc/fstab"));
         let reasons: Vec<_> = lines.map(|element| (element.line.unwrap(), element.reason.as_deref())).collect();
         assert_eq!(reasons, [(1, None), (2, Some("it is not mounted")), (3, Some("its volume is not in the spec"))]);
+    }
+
+    #[test]
+    fn the_settings_outside_of_the_cib_are_kept_or_reported() {
+        let (mut first, mut second) = (outputs("node01", "", ""), outputs("node02", "node02.", ""));
+        let wait = r#"<nvpair id="w" name="stonith-watchdog-timeout" value="90s"/></cluster_property_set>"#;
+        first[1].stdout = first[1].stdout.replacen("</cluster_property_set>", wait, 1);
+        first[2] = recorded_output::read("92-quorum-device/corosync-cmapctl.txt");
+        first[2].stdout += "quorum.device.net.port (str) = 5999\n";
+        first[7].stdout = "device\t/dev/watchdog\ntimeout\t35\n".to_owned();
+        second[7].stdout = "device\t/dev/watchdog1\ntimeout\t45\nmodule\thpwdt\n".to_owned();
+        second[8].stdout = "/etc/bricklayer/\n/etc/bricklayer/backups\n/etc/bricklayer/backups/nightly\n\
+                            /etc/bricklayer/tls/ca.pem\n/var/lib/glusterd/secure-access\n\
+                            /var/lib/bricklayer/verify/vol/schedule\n"
+            .to_owned();
+        let draft = import(first, second);
+        let own = serde_json::json!({"perNode": {"node02": {"device": "/dev/watchdog1", "module": "hpwdt"}}});
+        assert_eq!(serde_json::json!(draft.spec.watchdog), own);
+        let reported: Vec<&str> =
+            draft.elements.iter().filter(|it| it.file.is_none()).map(|it| it.element.as_str()).collect();
+        let expected = [
+            "TLS of glusterd",
+            "backup nightly",
+            "certificate authority",
+            "quorum.device.net.port",
+            "scheduled comparison of volume vol",
+            "wait for the watchdog",
+            "watchdog timeout of node02",
+        ];
+        assert_eq!(reported, expected);
     }
 
     #[test]

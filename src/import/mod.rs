@@ -7,6 +7,7 @@ pub(crate) mod draft;
 pub(crate) mod element_log;
 mod excerpt;
 mod existing;
+mod installed;
 pub mod live;
 pub(crate) mod names;
 pub(crate) mod password_files;

@@ -208,6 +208,15 @@ name!(
 );
 
 name!(
+    /// The name of a kernel module.
+    ModuleName,
+    "name of a kernel module",
+    "letters, digits, `-` and `_`, starting with a letter or digit, at most 55 characters",
+    "^[A-Za-z0-9][A-Za-z0-9_-]{0,54}$",
+    |s| is_word(s, b"-_", 55)
+);
+
+name!(
     /// The name of a package in the Debian or the Red Hat family.
     PackageName,
     "package name",

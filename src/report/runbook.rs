@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::roles::ReportRoles;
 use crate::desired::database::DatabaseFiles;
 use crate::desired::heal_gates::brick_parameter;
-use crate::desired::{Brick, Service, Spec, Volume, VolumeState, ipv6, lockstep, pacemaker_ids};
+use crate::desired::{Brick, QuorumDevice, Service, Spec, Volume, VolumeState, ipv6, lockstep, pacemaker_ids};
 use crate::model::{Chapter, Command, Instruction, NodeName, Runbook, ServiceName, VolumeName};
 use crate::tools::{corosync, gluster, heal_gate, node, pacemaker};
 
@@ -22,6 +22,7 @@ pub fn runbook(spec: &Spec) -> Runbook {
         chapters.push(drain_node(spec));
         chapters.push(return_node(spec));
         chapters.push(confirm_lost_node(spec));
+        chapters.extend(spec.quorum_device.as_ref().map(restore_vote));
         for (name, service) in spec.present_services() {
             chapters.push(control_service(name));
             chapters.extend(recover_service(spec, name, service));
@@ -64,6 +65,14 @@ fn overview(spec: &Spec) -> Chapter {
             ANY,
             commands.map(str::to_owned),
         ));
+    }
+    for (name, volume) in spec.present_volumes() {
+        let Some((verify, first)) = volume.verify.as_ref().zip(volume.bricks.first()) else { continue };
+        let says = format!(
+            "Volume {name} has `verify: {}`. Show the last comparison of its replicas.",
+            serde_json::json!(verify)
+        );
+        steps.push(step(says, first.node.as_str(), [format!("cat /var/lib/bricklayer/verify/{name}/result")]));
     }
     steps.extend(ReportRoles::of(spec).lockstep_runbook.assumptions(spec));
     Chapter { title: "Check the state of the cluster".to_owned(), steps }
@@ -160,7 +169,8 @@ fn return_node(spec: &Spec) -> Chapter {
     let mut steps = vec![step("Start its bricks first.", "the node", ["systemctl start glusterd".to_owned()])];
     // A lockstep volume resyncs only after the node has joined.
     steps.extend(check_replicas(spec, "Wait until nothing is left to heal.", "the node", false));
-    steps.push(step("Join the cluster.", "the node", ["systemctl start corosync pacemaker".to_owned()]));
+    let vote = if spec.quorum_device.is_some() { " corosync-qdevice" } else { "" };
+    steps.push(step("Join the cluster.", "the node", [format!("systemctl start corosync{vote} pacemaker")]));
     steps.push(step("If the node was taken out of service, allow services on it again.", "the node", free));
     Chapter { title: "Bring a node back".to_owned(), steps }
 }
@@ -203,6 +213,13 @@ fn replace_node(spec: &Spec) -> Option<Chapter> {
             fill,
         ),
     ];
+    let parts = [(spec.has_tls(), "TLS"), (spec.watchdog.is_some(), "the watchdog")];
+    for (_, part) in parts.into_iter().filter(|(is_used, _)| *is_used) {
+        steps.insert(
+            1,
+            step(format!("Set up {part} as described below. The node cannot join without it."), node.as_str(), []),
+        );
+    }
     steps.extend(ReportRoles::of(spec).lockstep_runbook.install(spec, node, other));
     Some(Chapter { title: "Replace a node that has lost its disks".to_owned(), steps })
 }
@@ -219,6 +236,20 @@ fn confirm_lost_node(spec: &Spec) -> Chapter {
             step(confirm, &format!("one of {}", each_node(spec)), [command_line(&pacemaker::confirm_off("NODE"))]),
         ],
     }
+}
+
+fn restore_vote(device: &QuorumDevice) -> Chapter {
+    let (host, algorithm, tls) = (device.host.as_str(), device.algorithm.word(), device.tls().word());
+    let connect = format!("Connect the nodes to {host}. They use the algorithm {algorithm}, and TLS is {tls}.");
+    let steps = vec![
+        step(
+            "Start its daemon, and list its clients.",
+            host,
+            ["systemctl start corosync-qnetd", "corosync-qnetd-tool -l"].map(str::to_owned),
+        ),
+        step(connect, "each node", ["systemctl start corosync-qdevice", "corosync-qdevice-tool -s"].map(str::to_owned)),
+    ];
+    Chapter { title: "The quorum device does not vote".to_owned(), steps }
 }
 
 fn control_service(name: &ServiceName) -> Chapter {
@@ -377,7 +408,7 @@ mod tests {
             "--parameter-value 'node01:/glvol00/brick,node02:/glvol00/brick'\n",
             "volume add-brick data00 replica 2 node02m:/glvol00/brick\n",
             "pg_controldata /glvol00/brick/pgsql\n",
-            "mount -t glusterfs localhost:/data00 /gldata00\n",
+            "mount -t glusterfs -o 'log-level=WARNING,log-file=/var/log/gluster.log' localhost:/data00 /gldata00\n",
             "crm_resource --clear --resource service01\n",
             "gluster volume reset-brick data00 node02m:/glvol00/brick node02m:/glvol00/brick commit force\n",
             "crm_attribute --node NODE --name standby --update on\n",

@@ -105,6 +105,7 @@ impl Reconciler<'_> {
             unconfirmed: BTreeMap::new(),
             done: Vec::new(),
             failed: Vec::new(),
+            failures_kept_since: BTreeMap::new(),
             wait_progress: BTreeMap::new(),
             unknown_retries: 0,
             waiting_time_left: self.max_wait,
@@ -149,6 +150,8 @@ struct Session<'a> {
     facts: Facts,
     /// When the last complete observation ended.
     observed_at: Instant,
+    /// For the timestamp of each failed answer, the time of the transport at which it was first kept.
+    failures_kept_since: BTreeMap<Timestamp, Instant>,
     tries: BTreeMap<StepId, StepAttempts>,
     /// Steps whose command has succeeded, until the next observation shows whether they are complete.
     unconfirmed: BTreeMap<StepId, Done>,
@@ -232,7 +235,13 @@ impl Session<'_> {
     /// while, because each new try takes as long as all other queries together.
     fn discard_observations(&mut self) {
         let now = self.reconciler.clock.now();
-        let is_recent = |at: Timestamp| now.duration_since(at).unsigned_abs() < UNREACHABLE_FOR;
+        // A simulated cluster skips its waits, which only the time of the transport shows.
+        let (instant, earlier) = (self.now(), std::mem::take(&mut self.failures_kept_since));
+        for (.., answer) in self.facts.iter().filter(|(.., answer)| answer.outcome.is_err()) {
+            self.failures_kept_since.insert(answer.at, earlier.get(&answer.at).copied().unwrap_or(instant));
+        }
+        let kept_for = |at| earlier.get(&at).map_or(Duration::ZERO, |since| instant - *since);
+        let is_recent = |at: Timestamp| now.duration_since(at).unsigned_abs().max(kept_for(at)) < UNREACHABLE_FOR;
         let is_valid = |answer: &Answer| matches!(answer.outcome, Err(Failure::Unreachable(_))) && is_recent(answer.at);
         self.facts.expire(is_valid);
     }

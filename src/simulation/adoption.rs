@@ -51,6 +51,7 @@ fn built_by_hand() -> Simulated {
 fn built_by_hand_like(spec: &str) -> Simulated {
     let spec = parse(spec);
     let sim = Simulated::new(cluster_gen::blank([&spec]));
+    sim.world().packages.insert("nginx".to_owned(), ["nginx.service".to_owned()].into());
     assert_eq!(harness::run(&sim, &spec, None).map(|report| report.verdict), Some(Verdict::UpToDate));
     let fstab = "node01:/data /srv/shared glusterfs defaults,_netdev,log-level=WARNING 0 0\n";
     for machine in sim.world().nodes.values_mut() {
@@ -135,6 +136,18 @@ fn an_adopted_cluster_keeps_the_timeout_of_its_watchdog() {
     let first = plan(&sim, &parse(&with("{}")));
     assert_eq!(differences(&first), [""; 0]);
     assert!(first.is_up_to_date(), "{:#?}", first.steps);
+}
+
+#[test]
+fn an_adopted_unit_keeps_its_suffix() {
+    let unit = "      - systemd: {id: web, unit: nginx.service, packages: [nginx]}\nexceptions:";
+    let text = EXISTING.replace("exceptions:", unit);
+    let sim = built_by_hand_like(&text);
+    edit_cib(&sim, |cib| cib.replace(r#"type="nginx""#, r#"type="nginx.service""#));
+    sim.advance(Duration::from_secs(60));
+    assert_eq!(differences(&plan(&sim, &parse(&text))), [""; 0]);
+    apply(&sim, &parse(&text));
+    assert!(cib(&sim).contains(r#"type="nginx.service""#));
 }
 
 #[test]

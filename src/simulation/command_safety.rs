@@ -52,7 +52,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         }
         ("systemctl", ["disable", "sbd.service"])
         | ("/usr/local/lib/bricklayer/backup", [_, "configure" | "create"] | [_, "start", _, "stage", _])
-        | ("sbd", ["configure", ..]) => Risk::Safe,
+        | ("sbd", ["configure" | "load", ..]) => Risk::Safe,
         ("systemctl", [verb, ..]) if ["stop", "restart", "disable", "kill"].contains(verb) => Risk::Disruptive,
         (
             "gluster" | "replace-mount" | "systemctl" | "crm_resource" | "crm_attribute" | "corosync-cfgtool"

@@ -2,6 +2,7 @@
 
 mod names;
 mod options;
+mod sections;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -78,4 +79,29 @@ fn the_help_lists_each_command_once_below_its_task() {
         assert!(help.contains("\nOperate:\n  service ") && help.contains("--state-dir"), "{help}");
         assert!(help.lines().all(|line| line.len() <= 80 && !line.contains('\x1b')), "{help}");
     }
+}
+
+#[test]
+fn every_example_in_the_help_is_a_valid_command_line() {
+    let (mut open, mut count) = (vec![bricklayer::cli::commands()], 0);
+    while let Some(command) = open.pop() {
+        open.extend(command.get_subcommands().cloned());
+        let help = command.get_after_long_help().map(ToString::to_string).unwrap_or_default().replace("\n    ", " ");
+        for example in help.lines().filter(|line| line.starts_with("  bricklayer ")) {
+            let parts = example.split(['>', '|']).next().unwrap().split('\'').zip([false, true].into_iter().cycle());
+            let words = parts
+                .flat_map(|(part, is_quoted)| if is_quoted { vec![part] } else { part.split_whitespace().collect() });
+            assert!(bricklayer::cli::commands().try_get_matches_from(words).is_ok(), "{example}");
+            count += 1;
+        }
+    }
+    assert!(count > 40, "{count}");
+}
+
+#[test]
+fn a_fence_test_names_the_test_of_the_watchdog() {
+    let folder = Folder::new();
+    folder.write("bricklayer.yaml", &format!("{SPEC}quorumDevice: {{host: qd1}}\nwatchdog: {{module: softdog}}\n"));
+    folder.run("apply --yes", 0);
+    assert!(String::from_utf8(folder.run("fence test --yes node02", 0).stderr).unwrap().contains("test-watchdog"));
 }

@@ -58,6 +58,17 @@ fn the_links_also_work_in_the_installed_manual() {
     check_links(pages_below(&machine.path().join("usr/share/doc/bricklayer")));
 }
 
+#[test]
+fn every_upgrade_with_apt_installs_a_new_kernel_and_asks_no_question() {
+    let text = ["src/cli/commands/node.rs", "docs/update-nodes.md", "docs/upgrade.md"].map(page).concat();
+    let upgrades: Vec<&str> = text.lines().filter(|line| line.contains("apt-get -y")).collect();
+    assert!(upgrades.len() >= 3);
+    for line in upgrades {
+        let adds_packages = line.contains("--with-new-pkgs") || line.contains("full-upgrade");
+        assert!(adds_packages && line.contains("--force-confold"), "{line}");
+    }
+}
+
 fn check_links(pages: Vec<PathBuf>) {
     let mut count = 0;
     for page in pages {

@@ -58,6 +58,11 @@ fn the_active_node_is_updated_last_and_only_after_a_confirmation() {
 }
 
 #[test]
+fn a_simulated_reboot_takes_only_simulated_time() {
+    run_quickstart(deployed().path(), 0, &["node", "reboot", "--yes", "--timeout", "90s"]);
+}
+
+#[test]
 fn an_interrupted_run_updates_and_reboots_each_node_once() {
     let folder = deployed();
     let mut output = String::new();

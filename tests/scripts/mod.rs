@@ -14,6 +14,7 @@ mod pg_ctl;
 mod postgresql;
 mod sandbox;
 mod tls;
+mod watchdog;
 
 use std::fs;
 use std::net::TcpListener;

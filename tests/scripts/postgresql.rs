@@ -195,3 +195,35 @@ fn roles_and_databases_are_created_without_logging_password_verifiers() {
     let log = server.sandbox.read("log");
     assert!(log.contains("create database shop") && !log.contains("GSMdL"), "{log}");
 }
+
+#[test]
+#[ignore = "needs root and PostgreSQL"]
+fn check_contents_finds_the_expressions_that_postgresql_17_cannot_evaluate() {
+    let server = Server::start();
+    let sql = |text: &str| server.run("psql", &["-X", "-h", &server.sandbox.path(SOCKETS), "-p", PORT, "-c", text]);
+    let check = |version| server.run_script(catalog::script("check-contents"), &[version], "");
+    sql("create role app; grant all on schema public to app; set role app;
+         create table t as select generate_series(1, 5000) n;
+         create function base(int) returns int immutable language sql as 'select $1';
+         create function late(int) returns int immutable language plpgsql as
+           'begin if $1 < 5000 then return 0; end if; return base($1); end';
+         create function sound(int) returns int immutable language plpgsql as
+           $$begin if current_user <> 'app' then perform missing(); end if; return public.base($1); end$$;
+         create index by_value on t (n, late(n), abs(n));
+         create index by_predicate on t (n) where late(n) > 0;
+         create index harmless on t (sound(n));
+         create index harmless_part on t (late(n)) where n < 10;
+         create statistics spread on (late(n)) from t");
+    sql("alter database postgres set default_transaction_read_only = on");
+    let (status, found) = check("17");
+    assert_eq!((status, found.lines().count()), (0, 3), "{found}");
+    for part in ["obstacle\tindex public.by_value", "by_predicate", "spread", "function base(integer) does not exist"] {
+        assert!(found.contains(part), "{found}");
+    }
+    assert_eq!(check("16"), (0, String::new()));
+    sql("set transaction read write; alter function late set search_path = public");
+    assert_eq!(check("17"), (0, String::new()));
+    sql("set transaction read write; create or replace function sound(int) returns int immutable language plpgsql as
+           'begin perform pg_sleep(600); return 0; end'");
+    assert_eq!(check("17"), (0, String::new()), "a slow function is no obstacle");
+}

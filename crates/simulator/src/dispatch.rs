@@ -65,6 +65,8 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "remove-file" => files::remove_file,
         "write-hosts" => files::write_hosts,
         "install-packages" => packages::install,
+        "apt-cache" => packages::apt_cache,
+        "modprobe" => crate::fencing::sbd_script::modprobe,
         "release-hold" => packages::release_hold,
         "hold-daemons" => host::maintenance::hold_daemons,
         "run-update" => host::maintenance::run_update,

@@ -10,6 +10,7 @@ use crate::cli::change::{ChangeArgs, declined};
 use crate::cli::cluster::outcome::{print_dry_run, print_result};
 use crate::cli::cluster::request::{find_by_name, run_procedure, run_request, with_cluster};
 use crate::cli::{CliError, Exit, GlobalOptions};
+use crate::features::watchdog::sbd;
 use crate::model::{NodeName, Report, Request, ServiceStatus, Verdict};
 use crate::run::procedure::Procedure;
 use crate::view::Ui;
@@ -89,6 +90,10 @@ pub async fn run(args: &FenceArgs, ui: &mut Ui, global: &GlobalOptions) -> Resul
             Some(took) => format!("{node} was fenced in {:.1} s and is back", took.as_secs_f64()),
             None => format!("{node} was fenced and is back, but this run did not fence it, so the duration is unknown"),
         };
+        if let Some(command) = sbd::test_command(cluster.spec(), &node) {
+            let drain = cluster.arguments().command(format_args!("node drain {node}"));
+            ui.warning(&format!("this does not test the watchdog: run `{drain}`, and then `{command}` on {node}"));
+        }
         print_result(options, ui, cluster, &report, &success)
     })
     .await

@@ -20,7 +20,8 @@ use crate::view::Ui;
 Examples:
   bricklayer node drain node02
   bricklayer node resume node02
-  bricklayer node update --run 'apt-get update; apt-get -y upgrade'
+  bricklayer node update --run 'apt-get update
+    apt-get -y --with-new-pkgs -o Dpkg::Options::=--force-confold upgrade'
   bricklayer node replace node02 clusters/db.yaml")]
 pub struct NodeArgs {
     #[command(subcommand)]

@@ -72,7 +72,8 @@ impl ResourceType for Ip {
     }
 
     fn manual_start(&self, _: StorageSections<'_>, _: &ServiceName) -> Option<String> {
-        Some(format!("ip address add {} dev INTERFACE", String::from(self.address)))
+        let interface = self.interface.as_ref().map_or("INTERFACE", AgentName::as_str);
+        Some(format!("ip address add {} dev {interface}", String::from(self.address)))
     }
 }
 

@@ -10,7 +10,7 @@ use super::resource_type::{
 };
 use crate::desired::ipv6::mount_option;
 use crate::desired::sections::volumes::Volume;
-use crate::model::{Agent, InvalidValue, MountName, NodeName, ResourceId, ServiceName, SpecPath};
+use crate::model::{Agent, InvalidValue, MountName, NodeName, ResourceId, ServiceName, SpecPath, single_quoted};
 use crate::tools::mount::{BACKUP_SERVERS, backup_servers};
 use crate::tools::node::helpers::{self, Helper};
 
@@ -121,6 +121,9 @@ impl ResourceType for MountResource {
 
     fn manual_start(&self, storage: StorageSections<'_>, _: &ServiceName) -> Option<String> {
         let mount = storage.mounts.get(&self.name)?;
-        Some(format!("mount -t glusterfs localhost:/{} {}", mount.volume, mount.path))
+        let options: Vec<String> = mount_option(storage.nodes).into_iter().chain(mount.options.clone()).collect();
+        let options =
+            if options.is_empty() { String::new() } else { format!(" -o {}", single_quoted(&options.join(","))) };
+        Some(format!("mount -t glusterfs{options} localhost:/{} {}", mount.volume, mount.path))
     }
 }

@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 use super::resource_type::{FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
 use crate::desired::format::options_schema;
 use crate::desired::rules::agent_options;
-use crate::model::{Agent, AgentName, Findings, PackageName, ResourceId, SecretRef, ServiceName, SpecPath};
+use crate::model::{
+    Agent, AgentName, Findings, PackageName, ResourceId, SecretRef, ServiceName, SpecPath, single_quoted,
+};
 use crate::tools::node::helpers::{self, Helper};
 use crate::tools::secrets::CIB_SECRET;
 
@@ -137,7 +139,11 @@ impl ResourceType for Ocf {
         (Agent::Ocf(provider.to_owned(), name.to_owned()), self.all_parameters())
     }
 
-    fn manual_start(&self, _: StorageSections<'_>, _: &ServiceName) -> Option<String> {
-        None
+    fn manual_start(&self, _: StorageSections<'_>, service: &ServiceName) -> Option<String> {
+        let id = self.id.as_ref().map_or_else(|| format!("{service}-{}", self.label()), ToString::to_string);
+        let mut words = vec![format!("env OCF_ROOT=/usr/lib/ocf OCF_RESOURCE_INSTANCE={id}")];
+        words.extend(self.parameters.iter().map(|(name, value)| format!("OCF_RESKEY_{name}={}", single_quoted(value))));
+        words.extend(self.secrets.keys().map(|name| format!("OCF_RESKEY_{name}=SECRET")));
+        Some(format!("{} /usr/lib/ocf/resource.d/{} start", words.join(" "), self.agent.as_str().replace(':', "/")))
     }
 }

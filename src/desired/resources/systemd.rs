@@ -22,7 +22,9 @@ const CLUSTER_UNITS: &[&str] = &["corosync", "pacemaker", "glusterd", "corosync-
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Systemd {
-    /// The name of the systemd unit without `.service`: `nginx`. Other types keep their suffix: `backup.timer`.
+    /// The name of the systemd unit: `nginx`. A socket, mount, timer or path needs its suffix, as in `backup.timer`.
+    /// Pacemaker manages no other types, such as targets. It does not stop a service that one of these units has started,
+    /// so give that service a `PartOf=` with the unit.
     pub unit: AgentName,
     /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the unit:
     /// `service01-nginx`.
@@ -40,12 +42,47 @@ pub struct Systemd {
     pub timeouts: Timeouts,
 }
 
+/// Pacemaker adds `.service` unless the name ends with one of these types (`systemd_unit_extension`).
+fn has_type(name: &str) -> bool {
+    matches!(name.rsplit_once('.'), Some((_, "mount" | "path" | "service" | "socket" | "timer")))
+}
+
 impl Systemd {
-    /// The full name of the unit. Pacemaker adds `.service` unless the name ends with one of these types
-    /// (`systemd_unit_extension`).
+    /// The name for Pacemaker. With `.service`, 2.1.5 and 3.0.0 write their drop-in to a folder that systemd ignores.
+    pub(crate) fn short_name(&self) -> &str {
+        let unit = self.unit.as_str();
+        unit.strip_suffix(".service").filter(|name| !has_type(name)).unwrap_or(unit)
+    }
+
+    /// The unit that Pacemaker starts (`systemd_service_name`).
     pub(crate) fn full_name(&self) -> String {
-        let has_type = [".mount", ".path", ".socket", ".timer"].iter().any(|kind| self.unit.as_str().ends_with(kind));
-        format!("{}{}", self.unit, if has_type { "" } else { ".service" })
+        let name = self.short_name();
+        match name.rsplit_once('.').filter(|_| has_type(name)) {
+            Some((template, kind)) if template.ends_with('@') => format!("{template}pacemaker.{kind}"),
+            Some(_) => name.to_owned(),
+            None => format!("{name}.service"),
+        }
+    }
+
+    /// Why Pacemaker cannot manage the unit, and a hint. Earlier releases accepted these names.
+    pub(crate) fn obstacle(&self) -> Option<(String, String)> {
+        let unit = self.unit.as_str();
+        if self.short_name() == "sbd" {
+            return Some((
+                "`sbd` starts only with Corosync".to_owned(),
+                "use the section `watchdog` instead".to_owned(),
+            ));
+        }
+        let (_, kind) = unit.rsplit_once('.')?;
+        ["automount", "device", "scope", "slice", "swap", "target"].contains(&kind).then(|| {
+            let because = format!("Pacemaker manages no {kind} units, and would look for `{unit}.service`");
+            (
+                because,
+                format!(
+                    "list services, sockets, mounts, timers or paths; if that service exists, write `{unit}.service`"
+                ),
+            )
+        })
     }
 }
 
@@ -60,7 +97,7 @@ impl FromWord for Systemd {
 
 impl ResourceType for Systemd {
     fn label(&self) -> &str {
-        self.unit.as_str()
+        self.short_name()
     }
 
     fn packages(&self) -> &[PackageName] {
@@ -92,25 +129,31 @@ impl ResourceType for Systemd {
     }
 
     fn check(&self, path: &SpecPath, findings: &mut Findings) {
-        let unit = self.unit.as_str();
+        let unit = self.short_name();
         let path = path.at("unit");
-        if let Some(name) = unit.strip_suffix(".service") {
-            let message = format!("`{unit}` must be written without `.service`");
-            findings.error(path, "unit-suffix", message, format!("write `{name}`"));
+        if let Some((message, hint)) = self.obstacle() {
+            if unit == "sbd" {
+                findings.warn(path, "unit-of-the-cluster", message, hint);
+            } else {
+                findings.warn(path, "unit-suffix", message, hint);
+            }
         } else if CLUSTER_UNITS.contains(&unit) {
             let message = format!("`{unit}` belongs to the cluster itself and runs on every node");
             findings.error(path, "unit-of-the-cluster", message, "remove it from the service");
         } else if unit.ends_with('@') {
             let message = format!("`{unit}` is a template, which needs the name of an instance");
             findings.error(path, "bad-unit", message, format!("write `{unit}NAME`"));
+        } else if !self.full_name().starts_with(unit) {
+            let message = format!("`{unit}` is a template, so Pacemaker starts `{}`", self.full_name());
+            findings.warn(path, "bad-unit", message, "write the name of an instance after `@`");
         }
     }
 
     fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
-        (Agent::Systemd(self.unit.to_string()), BTreeMap::new())
+        (Agent::Systemd(self.short_name().to_owned()), BTreeMap::new())
     }
 
     fn manual_start(&self, _: StorageSections<'_>, _: &ServiceName) -> Option<String> {
-        Some(format!("systemctl start {}", self.unit.as_str().replace('\\', r"\\")))
+        Some(format!("systemctl start {}", self.full_name().replace('\\', r"\\")))
     }
 }

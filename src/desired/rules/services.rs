@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::floating_addresses;
-use crate::desired::{
-    Lsb, MountResource, MountState, Recovery, Resource, Service, ServiceState, Spec, Systemd, VolumeState,
-};
+use crate::desired::{Lsb, MountResource, MountState, Recovery, Resource, Service, ServiceState, Spec, VolumeState};
 use crate::model::{DomainName, Findings, MountName, NodeName, ServiceName, SpecPath};
 
 /// A resource of a service, and its position in the spec.
@@ -116,7 +114,7 @@ fn check_units(spec: &Spec, findings: &mut Findings) {
     let mut taken: BTreeMap<(&str, &NodeName), &ServiceName> = BTreeMap::new();
     for entry in all_resources(spec) {
         let (unit, key) = match entry.resource {
-            Resource::Systemd(Systemd { unit, .. }) => (unit.as_str(), "unit"),
+            Resource::Systemd(systemd) => (systemd.short_name(), "unit"),
             Resource::Lsb(Lsb { script, .. }) => (script.as_str(), "script"),
             _ => continue,
         };

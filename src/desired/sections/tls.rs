@@ -22,8 +22,8 @@ pub enum TlsSpec {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct TlsSettings {
-    /// Your own certificate authority in PEM format: its key without a passphrase, its certificate, and then the
-    /// certificate of its root, if it has one. Every node stores this key, so use an authority for this cluster alone.
+    /// Your own certificate authority in PEM format: its key without a passphrase, its certificate, and those of
+    /// all authorities above it, in any order. Every node stores this key, so use an authority for this cluster alone.
     /// By default, bricklayer creates one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub authority: Option<SecretRef>,

@@ -2,6 +2,7 @@
 
 pub(crate) mod options;
 mod rules;
+mod runbook;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -10,12 +11,12 @@ use std::collections::BTreeMap;
 
 use crate::desired::Spec;
 use crate::desired::roles::SpecRules;
-use crate::model::{Findings, VolumeName};
+use crate::model::{Chapter, Findings, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
 use crate::plan::roles::AccessOptions;
-use crate::report::roles::Notices;
+use crate::report::roles::{Chapters, Notices};
 use crate::tools::gluster::VolumeInfo;
 
 pub(super) struct VolumeAccess;
@@ -49,5 +50,11 @@ impl AccessOptions for VolumeAccess {
 
     fn lockout(&self, new: &BTreeMap<String, String>, set: &BTreeMap<String, String>) -> Option<String> {
         options::lockout(new, set)
+    }
+}
+
+impl Chapters for VolumeAccess {
+    fn chapters(&self, spec: &Spec) -> Vec<Chapter> {
+        runbook::chapter(spec).into_iter().collect()
     }
 }

@@ -4,6 +4,7 @@ pub(crate) mod archiving;
 mod diagnosis;
 pub(crate) mod encryption;
 pub(crate) mod lookups;
+mod pgbackrest_version;
 mod planner;
 mod replicas;
 mod roles;
@@ -21,7 +22,7 @@ use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
 use crate::plan::planner::{Assessment, Planner};
-use crate::plan::roles::{InstallOrder, NodeCheck};
+use crate::plan::roles::{ClusterCheck, InstallOrder, NodeCheck};
 use crate::report::roles::{Notices, Problems};
 use crate::tools::node::NodeFacts;
 use crate::tools::node::host::HostSetup;
@@ -46,6 +47,13 @@ impl Daemons for Servers {
 impl NodeCheck for Servers {
     fn obstacle_on(&self, cx: &PlanContext<'_>, node: &NodeName, setup: &HostSetup) -> Option<Step> {
         planner::unlabelled_mount(cx, node, setup)
+    }
+}
+
+impl ClusterCheck for Servers {
+    fn obstacles(&self, cx: &PlanContext<'_>) -> Vec<Step> {
+        let databases = Database::all(cx).filter(|_| cx.intent.request.is_none());
+        databases.flat_map(|database| pgbackrest_version::obstacles(&database)).collect()
     }
 }
 
@@ -82,6 +90,11 @@ impl Problems for Servers {
 impl Notices for Servers {
     fn notices(&self, cx: &PlanContext<'_>) -> Vec<String> {
         let of_upgrades = Database::all(cx).flat_map(|database| upgrade::status::notices(&database));
-        Database::all(cx).filter_map(|database| database.suggested_settings()).chain(of_upgrades).collect()
+        let of_backups = Database::all(cx).filter_map(|database| pgbackrest_version::notice(&database));
+        Database::all(cx)
+            .filter_map(|database| database.suggested_settings())
+            .chain(of_upgrades)
+            .chain(of_backups)
+            .collect()
     }
 }

@@ -7,7 +7,7 @@ use super::program::{self, RENEWAL_DAYS};
 use super::report::{Generation, Purpose};
 use super::state::{ClusterTls, days_until};
 use super::{obstacles, steps};
-use crate::model::{Blocked, Cause, Command, Difference, NodeName, Request, Rotation, Step, Verb, Work};
+use crate::model::{Blocked, Cause, Command, Difference, NodeName, Request, Rotation, SpecPath, Step, Verb, Work};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 
@@ -61,6 +61,14 @@ pub(super) fn distribute(cx: &PlanContext<'_>, tls: &ClusterTls, found: &mut Ass
     sources.last().map(|(newest, _)| *newest)
 }
 
+pub(super) fn warn_of_limits(cx: &PlanContext<'_>, tls: &ClusterTls, found: &mut Assessment) {
+    let Some(secret) = cx.spec.own_authority() else { return };
+    if let Some(problem) = obstacles::check_authority(cx, tls, secret).ok().and_then(|it| it.problem) {
+        let (path, message) = (SpecPath::of(["tls", "authority"]), format!("{secret} is in use, but {problem}"));
+        found.findings.warn(path, "limited-authority", message, obstacles::VALID_AUTHORITY);
+    }
+}
+
 /// The step that puts a new authority on `node`, if the cluster needs one.
 fn create(
     cx: &PlanContext<'_>,
@@ -88,7 +96,7 @@ fn successor(cx: &PlanContext<'_>, tls: &ClusterTls, next: Generation) -> Result
     let all = tls.authorities();
     let newest = all.values().next_back();
     if let Some(secret) = cx.spec.own_authority() {
-        let fingerprint = obstacles::check_authority(cx, tls, secret)?;
+        let fingerprint = obstacles::check_authority(cx, tls, secret)?.fingerprint;
         let is_installed = newest.is_some_and(|(newest, _)| fingerprint.is_none_or(|it| it == newest.fingerprint));
         return Ok((!is_installed).then(|| (program::import_authority(secret, next), secret.to_string())));
     }

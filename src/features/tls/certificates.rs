@@ -25,6 +25,7 @@ impl Planner for Certificates {
         if !ClusterTls::has_certificates(cx) {
             return;
         }
+        authorities::warn_of_limits(cx, &tls, found);
         let Some(newest) = authorities::distribute(cx, &tls, found) else { return };
         let signer = choose_signer(cx, &tls, newest, found);
         for node in tls.nodes.keys() {

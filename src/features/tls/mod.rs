@@ -11,6 +11,7 @@ mod obstacles;
 pub(crate) mod program;
 pub(crate) mod report;
 mod rules;
+mod runbook;
 mod setup;
 pub(crate) mod state;
 mod status;
@@ -19,13 +20,13 @@ pub(crate) mod switch;
 
 use crate::desired::Spec;
 use crate::desired::roles::{Packages, SpecRules};
-use crate::model::{Findings, NodeName, Status, Step};
+use crate::model::{Chapter, Findings, NodeName, Status, Step};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
 use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::ClusterCheck;
-use crate::report::roles::StatusPart;
+use crate::report::roles::{Chapters, StatusPart};
 use crate::tools::node::NodeFacts;
 use crate::tools::node::helpers::OPENSSL;
 
@@ -68,5 +69,11 @@ impl TakeoverCheck for Encryption {
 impl StatusPart for Encryption {
     fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
         status::add(cx, status, degraded);
+    }
+}
+
+impl Chapters for Encryption {
+    fn chapters(&self, spec: &Spec) -> Vec<Chapter> {
+        runbook::chapter(spec).into_iter().collect()
     }
 }

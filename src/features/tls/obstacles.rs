@@ -1,8 +1,10 @@
 //! Why TLS cannot be set up, or cannot be turned on or off now.
 
-use super::program::{self, FOLDER};
+use std::collections::BTreeSet;
+
+use super::program::{self, CheckedAuthority, FOLDER};
 use super::state::ClusterTls;
-use super::steps;
+use super::{database, steps};
 use crate::desired::Volume;
 use crate::features::access::options::{self as access, ADDRESSES, NAMES};
 use crate::model::{Blocked, Cause, Failure, Next, NodeName, Observed, Risk, SecretRef, Step, UnknownReason, Verb};
@@ -12,6 +14,9 @@ use crate::observed::pool::TrustedPool;
 use crate::tools::mount;
 
 pub(super) const PAUSE: &str = "all services and mounts pause, and clients outside the cluster must mount again";
+
+pub(super) const VALID_AUTHORITY: &str = "it needs the key of the authority and all certificates up to its root; they must \
+                                          permit serverAuth, clientAuth and the names of the cluster";
 
 pub(super) fn before_first_change(cx: &PlanContext<'_>) -> Vec<Step> {
     let Some(tls) = ClusterTls::observed(cx).filter(|tls| tls.is_wanted) else { return Vec::new() };
@@ -42,20 +47,30 @@ fn other_authority(tls: &ClusterTls) -> Option<Blocked> {
     })
 }
 
-/// The fingerprint of the user's authority. `None` until a node has `openssl`.
+/// The result is empty until a node has `openssl`. It has a problem only if the cluster already uses this authority.
 pub(super) fn check_authority(
     cx: &PlanContext<'_>,
     tls: &ClusterTls,
     secret: &SecretRef,
-) -> Result<Option<String>, Blocked> {
-    let query = program::check_authority(secret);
+) -> Result<CheckedAuthority, Blocked> {
+    let mut hosts: BTreeSet<String> = cx.spec.nodes.keys().map(ToString::to_string).collect();
+    for purpose in database::purposes(cx.spec) {
+        hosts.extend(cx.spec.nodes.keys().filter_map(|node| database::names(cx.spec, purpose, node)).flatten());
+    }
+    let query = program::check_authority(secret, hosts.iter().map(String::as_str));
+    let newest = tls.authorities().pop_last().map(|(_, (authority, _))| &authority.fingerprint);
     let mut answers = tls.nodes.keys().map(|node| cx.query(node, &query));
     match answers.find(|answer| !matches!(answer, Observed::Pending(_))) {
-        None | Some(Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked)) => Ok(None),
-        Some(Observed::Known(result)) => (*result).clone().map(Some).map_err(|problem| {
-            let hint = "it needs the key of the authority, its certificate, and then that of its root, if it has one";
-            Blocked::new(Cause::Refused, format!("{secret} cannot be the authority: {problem}"), hint)
-        }),
+        None | Some(Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked)) => {
+            Ok(CheckedAuthority::default())
+        }
+        Some(Observed::Known(checked)) => match &checked.problem {
+            Some(problem) if newest.is_none() || newest != checked.fingerprint.as_ref() => {
+                let because = format!("{secret} cannot be the authority: {problem}");
+                Err(Blocked::new(Cause::Refused, because, VALID_AUTHORITY))
+            }
+            _ => Ok((*checked).clone()),
+        },
         Some(Observed::Unknown(UnknownReason::NoAnswer(_, Failure::Secret(error)))) => {
             let (because, hint) = error.message_and_hint();
             Err(Blocked::new(Cause::Refused, because, hint))

@@ -10,7 +10,7 @@ use crate::tools::{node, rows, succeeded};
 
 const QUERY_TLS: Script = script!("query-tls", "scripts/files.sh", "scripts/pem.sh", "scripts/query-tls.sh");
 const CHECK_AUTHORITY: Script =
-    script!("check-authority", "scripts/files.sh", "scripts/pem.sh", "scripts/check-authority.sh");
+    script!("check-authority", "scripts/files.sh", "scripts/pem.sh", "scripts/sign.sh", "scripts/check-authority.sh");
 const MAKE_AUTHORITY: Script = script!(
     "make-authority",
     "scripts/files.sh",
@@ -77,17 +77,27 @@ pub(super) fn state() -> Query<NodeTls> {
     Query { command: Command::reads(Program::Script(QUERY_TLS), [""; 0]), read: NodeTls::read }
 }
 
-/// The fingerprint of the user's authority, or why it cannot be used.
-pub(super) fn check_authority(secret: &SecretRef) -> Query<Result<String, String>> {
+#[derive(Clone, Default)]
+pub(super) struct CheckedAuthority {
+    pub(super) fingerprint: Option<String>,
+    pub(super) problem: Option<String>,
+}
+
+/// Checks that the user's authority can sign certificates for `hosts`.
+pub(super) fn check_authority<'a>(
+    secret: &SecretRef,
+    hosts: impl IntoIterator<Item = &'a str>,
+) -> Query<CheckedAuthority> {
     let read = |output: &Output| {
         succeeded(output, "openssl")?;
-        match rows(&output.stdout)?[..] {
-            [["fingerprint", fingerprint]] => Ok(Ok(fingerprint.to_owned())),
-            [["problem", problem]] => Ok(Err(problem.to_owned())),
-            _ => Err(ReadError::Garbled("expected a fingerprint or a problem".to_owned())),
+        let rows = rows::<2>(&output.stdout)?;
+        match ["fingerprint", "problem"].map(|kind| Some(rows.iter().find(|row| row[0] == kind)?[1].to_owned())) {
+            [None, None] => Err(ReadError::Garbled("expected a fingerprint or a problem".to_owned())),
+            [fingerprint, problem] => Ok(CheckedAuthority { fingerprint, problem }),
         }
     };
-    Query { command: Command::reads(Program::Script(CHECK_AUTHORITY), [""; 0]).with_secret(secret.clone()), read }
+    let command = Command::reads(Program::Script(CHECK_AUTHORITY), [alternative_names(hosts)]);
+    Query { command: command.with_secret(secret.clone()), read }
 }
 
 pub(super) fn make_authority(cluster: &ClusterName, generation: Generation) -> Command {
@@ -110,10 +120,13 @@ pub(super) fn keep_authorities(oldest: Generation) -> Command {
     Command::changes(Program::Script(KEEP_AUTHORITIES), [oldest.to_string()])
 }
 
-fn signing_arguments<'a>(signer: Generation, name: &str, hosts: impl IntoIterator<Item = &'a str>) -> [String; 4] {
+pub(super) fn alternative_names<'a>(hosts: impl IntoIterator<Item = &'a str>) -> String {
     let typed = |host: &str| format!("{}:{host}", if host.parse::<IpAddr>().is_ok() { "IP" } else { "DNS" });
-    let hosts: Vec<String> = hosts.into_iter().map(typed).collect();
-    [signer.to_string(), CERTIFICATE_DAYS.to_string(), name.to_owned(), hosts.join(",")]
+    hosts.into_iter().map(typed).collect::<Vec<_>>().join(",")
+}
+
+fn signing_arguments<'a>(signer: Generation, name: &str, hosts: impl IntoIterator<Item = &'a str>) -> [String; 4] {
+    [signer.to_string(), CERTIFICATE_DAYS.to_string(), name.to_owned(), alternative_names(hosts)]
 }
 
 pub(super) fn make_certificate<'a>(
@@ -121,11 +134,7 @@ pub(super) fn make_certificate<'a>(
     signer: Generation,
     hosts: impl IntoIterator<Item = &'a str>,
 ) -> Command {
-    // No node or client has a space in its name, so no list of a volume admits a database.
-    let name = match purpose {
-        Purpose::Gluster => node.to_string(),
-        Purpose::Database { product, .. } => format!("{product} server"),
-    };
+    let name = purpose.subject(node);
     let arguments = std::iter::once(purpose.word().to_owned()).chain(signing_arguments(signer, &name, hosts));
     Command::changes(Program::Script(MAKE_CERTIFICATE), arguments)
 }

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use jiff::Timestamp;
 
-use crate::model::{Output, ReadError, canonical_host};
+use crate::model::{NodeName, Output, ReadError, canonical_host};
 use crate::tools::{rows, succeeded};
 
 /// The number of an authority. Its successor has the next one.
@@ -23,6 +23,14 @@ pub(crate) enum Purpose {
 }
 
 impl Purpose {
+    /// No node or client has a space in its name, so no list of a volume admits a database.
+    pub(super) fn subject(self, node: &NodeName) -> String {
+        match self {
+            Self::Gluster => node.to_string(),
+            Self::Database { product, .. } => format!("{product} server"),
+        }
+    }
+
     pub(super) fn word(self) -> &'static str {
         match self {
             Self::Gluster => "glusterfs",

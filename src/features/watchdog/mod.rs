@@ -3,6 +3,7 @@
 pub(crate) mod obstacles;
 pub(crate) mod planner;
 pub(crate) mod rules;
+mod runbook;
 pub mod sbd;
 pub(crate) mod state;
 #[cfg(test)]
@@ -12,11 +13,11 @@ use std::time::Duration;
 
 use crate::desired::Spec;
 use crate::desired::roles::SpecRules;
-use crate::model::{Findings, Step};
+use crate::model::{Chapter, Findings, Step};
 use crate::observed::PlanContext;
 use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::{ClusterCheck, WatchdogWait};
-use crate::report::roles::Problems;
+use crate::report::roles::{Chapters, Problems};
 use state::WatchdogState;
 
 pub(super) struct Watchdogs;
@@ -52,5 +53,11 @@ impl WatchdogWait for Watchdogs {
 
     fn is_shortened(&self, cx: &PlanContext<'_>) -> bool {
         WatchdogState::observed(cx).is_some_and(|state| state.shortens_wait())
+    }
+}
+
+impl Chapters for Watchdogs {
+    fn chapters(&self, spec: &Spec) -> Vec<Chapter> {
+        runbook::chapter(spec).into_iter().collect()
     }
 }

@@ -1,5 +1,6 @@
 //! Checks that watchdog fencing can work on the nodes, and that a change of votes does not make it reset a healthy node.
 
+use super::sbd;
 use crate::desired::timing::Seconds;
 use crate::features::watchdog::state::{NodeWatchdog, WatchdogState};
 use crate::model::{Next, NodeName, Step};
@@ -12,7 +13,8 @@ pub(crate) fn obstacles(cx: &PlanContext<'_>) -> Vec<Step> {
     let Some(state) = WatchdogState::observed(cx) else { return removed_with_vote(cx).into_iter().collect() };
     let check = |(name, node): (&NodeName, &NodeWatchdog)| {
         let is_first_use = state.wait.is_none();
-        let (because, hint) = unusable(name, node, is_first_use).or_else(|| too_short_for_new_vote(cx, name, node))?;
+        let (because, hint) =
+            unusable(cx, name, node, is_first_use).or_else(|| too_short_for_new_vote(cx, name, node))?;
         Some(obstacle(name, "watchdog", because, hint))
     };
     state.known().filter_map(check).collect()
@@ -22,19 +24,30 @@ fn runs(cx: &PlanContext<'_>, node: &NodeName, unit: &str) -> bool {
     systemd_units::of_node(cx, node).known().is_some_and(|units| units.get(unit).is_some_and(Unit::active))
 }
 
-fn unusable(name: &NodeName, node: &NodeWatchdog, is_first_use: bool) -> Option<(String, String)> {
+fn unusable(
+    cx: &PlanContext<'_>,
+    name: &NodeName,
+    node: &NodeWatchdog,
+    is_first_use: bool,
+) -> Option<(String, String)> {
     if node.sbd.has_disk && is_first_use {
         let hint = "replace `watchdog` with a fence device that has `agent: fence_sbd`";
         return Some((format!("sbd on {name} is configured for a shared disk"), hint.to_owned()));
     }
+    if let Some(module) = &node.missing_module
+        && cx.query(name, &sbd::has_module(module)).known() == Some(&false)
+    {
+        let hint = format!("correct `module`, or install the package with that module and `kmod` on {name}");
+        return Some((format!("modprobe finds no kernel module {module} on {name}"), hint));
+    }
     let device = &node.desired.device;
     match node.sbd.watchdogs.iter().find(|(path, _)| path == device) {
+        None if node.missing_module.is_some() => None,
         None => Some((
             format!("{name} has no {device}"),
-            format!(
-                "load the driver of its hardware watchdog, or give the virtual machine one; as a last resort, run \
-                 `modprobe softdog && echo softdog > /etc/modules-load.d/softdog.conf` on {name}"
-            ),
+            "write the driver of its hardware watchdog as `module`, or give the virtual machine a watchdog; as a last \
+             resort, write `watchdog: {module: softdog}`"
+                .to_owned(),
         )),
         Some((_, Some(program))) if !node.unit.active() => Some((
             format!("{program} uses {device} on {name}, so sbd cannot"),

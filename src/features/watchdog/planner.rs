@@ -29,6 +29,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     for (name, node) in &state.nodes {
         match node {
             Observed::Known(node) => {
+                found.steps.extend(load(name, node));
                 configure(cx, &state, name, node, found);
                 run(cx, name, node, &mut previous, found);
             }
@@ -49,6 +50,18 @@ fn configured(node: &NodeName) -> Condition {
     subject(node).is(SubjectState::Configured)
 }
 
+fn loaded(node: &NodeName) -> Condition {
+    subject(node).is(SubjectState::Written)
+}
+
+fn load(name: &NodeName, node: &NodeWatchdog) -> Option<Step> {
+    let module = node.missing_module.as_ref()?;
+    let summary = Sentence::new(format!("load the kernel module {module}")).on(name);
+    let command = sbd::load(module, &node.desired.device);
+    let step = Step::run(&subject(name), Verb::Write, summary, Place::On(name.clone()), command);
+    Some(step.because(Difference::new("module", module.as_str())).provides(loaded(name)))
+}
+
 fn configure(
     cx: &PlanContext<'_>,
     state: &WatchdogState<'_>,
@@ -67,6 +80,7 @@ fn configure(
     let mut step = Step::run(&subject(name), Verb::Configure, summary, Place::On(name.clone()), command)
         .requires(conditions::package_installed(name, self_fencing::PACKAGE))
         .provides(configured(name));
+    step.requires.extend(node.missing_module.is_some().then(|| loaded(name)));
     if !unit.enabled {
         step = step
             .because(Difference::state(format!("{SBD} at boot"), "disabled", "enabled"))

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::sbd;
 use crate::desired::Spec;
 use crate::desired::timing::{self, Seconds};
-use crate::model::{Findings, SpecPath};
+use crate::model::{AbsPath, Findings, NodeName, SpecPath};
 use crate::tools::fencing::self_fencing;
 
 /// Few watchdogs can count longer.
@@ -20,9 +20,15 @@ pub(crate) fn check(spec: &Spec, findings: &mut Findings) {
         let hint = "add a third node or a `quorumDevice`, or use `fenceDevices` instead";
         findings.error(path.clone(), "watchdog-votes", message, hint);
     }
-    if watchdog.device.as_ref().is_some_and(|device| !sbd::is_watchdog_device(device.as_str())) {
-        let (message, hint) = ("this is not the path of a watchdog", "write `/dev/watchdog`, or `/dev/watchdog1`");
-        findings.error(path.at("device"), "watchdog-device", message, hint);
+    check_device(watchdog.device.as_ref(), &path, findings);
+    for (node, own) in &watchdog.per_node {
+        let path = path.at("perNode").at(node);
+        check_device(own.device.as_ref(), &path, findings);
+        if !spec.nodes.contains_key(node) {
+            let hint =
+                findings.did_you_mean(node.as_str(), spec.nodes.keys().map(NodeName::as_str), "add it to `nodes`");
+            findings.error(path, "unknown-node", format!("there is no node `{node}`"), hint);
+        }
     }
     let shortest = spec.shortest_watchdog_timeout();
     if !(shortest..=LONGEST_TIMEOUT).contains(&timeout) || timeout.subsec_nanos() != 0 {
@@ -45,5 +51,12 @@ pub(crate) fn check(spec: &Spec, findings: &mut Findings) {
             let message = format!("`pcmk_reboot_timeout` must be at least {} before a watchdog", Seconds(least));
             findings.error(path.at("options").at("pcmk_reboot_timeout"), "watchdog-timeout", message, "remove it");
         }
+    }
+}
+
+fn check_device(device: Option<&AbsPath>, path: &SpecPath, findings: &mut Findings) {
+    if device.is_some_and(|device| !sbd::is_watchdog_device(device.as_str())) {
+        let (message, hint) = ("this is not the path of a watchdog", "write `/dev/watchdog`, or `/dev/watchdog1`");
+        findings.error(path.at("device"), "watchdog-device", message, hint);
     }
 }

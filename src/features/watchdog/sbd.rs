@@ -4,7 +4,8 @@
 
 use std::time::Duration;
 
-use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
+use crate::desired::Spec;
+use crate::model::{Command, ModuleName, NodeName, Output, Program, Query, ReadError, Script, script};
 use crate::tools::{rows, succeeded};
 
 /// Reads and changes the settings of sbd, and restarts it together with the cluster.
@@ -37,6 +38,8 @@ pub struct Sbd {
     pub is_outdated: bool,
     /// The watchdogs of the node, each with the program that has opened it.
     pub watchdogs: Vec<(String, Option<String>)>,
+    /// The kernel module that is loaded before each start.
+    pub module: Option<ModuleName>,
 }
 
 #[must_use]
@@ -59,7 +62,8 @@ fn read(output: &Output) -> Result<Sbd, ReadError> {
         None => (text.to_owned(), None),
     };
     let (has_disk, is_outdated) = (all("disk").next().is_some(), all("outdated").next().is_some());
-    Ok(Sbd { settings, has_disk, is_outdated, watchdogs: all("watchdog").map(watchdog).collect() })
+    let module = all("module").find_map(|name| ModuleName::new(name).ok());
+    Ok(Sbd { settings, has_disk, is_outdated, watchdogs: all("watchdog").map(watchdog).collect(), module })
 }
 
 /// Writes the settings, and makes sbd start together with Corosync from now on.
@@ -68,8 +72,24 @@ pub fn configure(Settings { device, timeout }: &Settings) -> Command {
     Command::changes(Program::Script(SBD), ["configure", device, &timeout.as_secs().to_string()])
 }
 
+/// Whether the running kernel has the module.
+pub(super) fn has_module(module: &ModuleName) -> Query<bool> {
+    let command = Command::reads(Program::Tool("modprobe"), ["--dry-run", module.as_str()]);
+    Query { command, read: |output| Ok(output.status == 0) }
+}
+
+pub(super) fn load(module: &ModuleName, device: &str) -> Command {
+    Command::changes(Program::Script(SBD), ["load", module.as_str(), device])
+}
+
 /// Stops and starts the cluster on a node. Afterwards, sbd runs with its current settings if it is enabled.
 #[must_use]
 pub fn restart_cluster() -> Command {
     Command::changes(Program::Script(SBD), ["restart"]).within(RESTART_DEADLINE)
+}
+
+/// The command with which a person lets the watchdog reset a node. `None` if the spec has no watchdog.
+pub(crate) fn test_command(spec: &Spec, node: &NodeName) -> Option<String> {
+    let device = spec.watchdog.as_ref()?.device_of(node).map_or(DEFAULT_DEVICE, |path| path.as_str());
+    Some(format!("sbd -w {device} test-watchdog"))
 }

@@ -1,7 +1,9 @@
 # sbd query                     prints the settings of sbd, and the watchdogs of the node.
 # sbd configure DEVICE SECONDS  writes these settings, and enables sbd. All other lines of its file stay.
+# sbd load MODULE DEVICE        loads the kernel module of a watchdog, now and before each start of sbd.
 # sbd restart                   stops and starts Corosync, Pacemaker and the daemons that depend on them.
 set -eu
+drop_in=/etc/systemd/system/sbd.service.d/bricklayer.conf
 file=/etc/default/sbd
 if [ -e /etc/sysconfig/sbd ]; then file=/etc/sysconfig/sbd; fi
 
@@ -15,6 +17,7 @@ query() {
   printf 'device\t%s\ntimeout\t%s\n' "$(setting SBD_WATCHDOG_DEV /dev/watchdog)" "$(setting SBD_WATCHDOG_TIMEOUT 5)"
   if [ -n "$(setting SBD_DEVICE '')" ]; then printf 'disk\tyes\n'; fi
   if [ -n "$(find "$file" -newer /run/sbd.pid 2>/dev/null)" ]; then printf 'outdated\tyes\n'; fi
+  if [ -e "$drop_in" ]; then sed -n 's/^ExecStartPre=-modprobe /module\t/p' "$drop_in"; fi
   for device in /dev/watchdog*; do
     if [ ! -c "$device" ]; then continue; fi
     user=$(find /proc/[0-9]*/fd -maxdepth 1 -lname "$device" -printf '%h\n' 2>/dev/null | head -n 1)
@@ -32,6 +35,19 @@ configure() {
   systemctl --quiet enable sbd.service
 }
 
+# modules-load.d would skip a module on a blacklist, and Ubuntu has all watchdogs on one.
+load() {
+  modprobe -- "$1"
+  if [ ! -c "$2" ]; then
+    echo "the kernel module $1 does not provide $2" >&2
+    exit 1
+  fi
+  (umask 022 && mkdir -p -- "${drop_in%/*}")
+  sync -- "${drop_in%/*/*}"
+  printf '# bricklayer: the driver of the watchdog\n[Service]\nExecStartPre=-modprobe %s\n' "$1" | put "$drop_in" 0644
+  systemctl daemon-reload
+}
+
 # `systemctl restart` would start a running sbd again even if it is disabled.
 restart() {
   units='corosync.service pacemaker.service'
@@ -42,6 +58,6 @@ restart() {
 }
 
 case $#-${1-} in
-  1-query | 1-restart | 3-configure) "$@" ;;
+  1-query | 1-restart | 3-configure | 3-load) "$@" ;;
   *) exit 2 ;;
 esac

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::sbd::{self, Sbd, Settings};
-use crate::desired::Watchdog;
 use crate::desired::timing::Seconds;
-use crate::model::{Next, NodeName, Observed};
+use crate::model::{ModuleName, Next, NodeName, Observed};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
 use crate::observed::pacemaker::PacemakerState;
@@ -20,6 +19,8 @@ pub(crate) struct NodeWatchdog {
     pub(crate) runs_corosync: bool,
     /// The settings that the spec asks for.
     pub(crate) desired: Settings,
+    /// The kernel module of the spec, unless it is loaded now and after a boot.
+    pub(crate) missing_module: Option<ModuleName>,
 }
 
 impl NodeWatchdog {
@@ -46,22 +47,27 @@ pub(crate) struct WatchdogState<'a> {
 impl<'a> WatchdogState<'a> {
     /// `None` if the spec has no watchdog.
     pub(crate) fn observed(cx: &'a PlanContext<'a>) -> Option<Self> {
-        let (Watchdog { device, timeout }, derived) = (cx.spec.watchdog.as_ref()?, cx.spec.watchdog_timeout()?);
+        let (watchdog, derived) = (cx.spec.watchdog.as_ref()?, cx.spec.watchdog_timeout()?);
         let is_adopted = CorosyncState::observed(cx).is_some_and(|state| state.is_adopted());
-        let desired = |now: &Settings, unit: &Unit| {
+        let desired = |node, now: &Settings, unit: &Unit| {
             let kept = (is_adopted && unit.enabled).then_some(now);
             let default = kept.map_or(sbd::DEFAULT_DEVICE, |now| now.device.as_str());
             Settings {
-                device: device.as_ref().map_or(default, |path| path.as_str()).to_owned(),
-                timeout: kept.filter(|_| timeout.is_none()).map_or(derived, |now| now.timeout),
+                device: watchdog.device_of(node).map_or(default, |path| path.as_str()).to_owned(),
+                timeout: kept.filter(|_| watchdog.timeout.is_none()).map_or(derived, |now| now.timeout),
             }
         };
         let of_node = |node| match (systemd_units::of_node(cx, node), cx.query(node, &sbd::query())) {
             (Observed::Known(units), Observed::Known(sbd)) => {
                 let unit = units.get(SBD).cloned().unwrap_or_default();
                 let (desired, runs_corosync) =
-                    (desired(&sbd.settings, &unit), units.get(COROSYNC).is_some_and(Unit::active));
-                Observed::Known(NodeWatchdog { sbd: Sbd::clone(&sbd), unit, runs_corosync, desired }.into())
+                    (desired(node, &sbd.settings, &unit), units.get(COROSYNC).is_some_and(Unit::active));
+                let has_device = sbd.watchdogs.iter().any(|(path, _)| *path == desired.device);
+                let missing_module =
+                    watchdog.module_of(node).filter(|it| !has_device || sbd.module.as_ref() != Some(it)).cloned();
+                Observed::Known(
+                    NodeWatchdog { sbd: Sbd::clone(&sbd), unit, runs_corosync, desired, missing_module }.into(),
+                )
             }
             (Observed::Unknown(why), _) | (_, Observed::Unknown(why)) => Observed::Unknown(why),
             (Observed::Pending(condition), _) | (_, Observed::Pending(condition)) => Observed::Pending(condition),
@@ -72,7 +78,7 @@ impl<'a> WatchdogState<'a> {
                 .known()
                 .and_then(|pacemaker| self_fencing::configured_wait(&pacemaker.cib)),
             timeout: derived,
-            keeps_timeout: is_adopted && timeout.is_none(),
+            keeps_timeout: is_adopted && watchdog.timeout.is_none(),
         })
     }
 
@@ -99,6 +105,8 @@ pub(super) fn problems_at_boot(cx: &PlanContext<'_>) -> Vec<String> {
         let (Settings { device, timeout }, wait) = (&node.sbd.settings, state.wait?);
         let cause = if !node.sbd.watchdogs.iter().any(|(path, _)| path == device) && *device != node.desired.device {
             format!("the missing watchdog {device}")
+        } else if let Some(module) = node.missing_module.as_ref().filter(|_| node.sbd.module.is_none()) {
+            format!("no kernel module {module}")
         } else if *timeout >= wait {
             format!("a timeout of {}, but Pacemaker waits only {}", Seconds(*timeout), Seconds(wait))
         } else if *timeout < node.desired.timeout.min(cx.spec.shortest_watchdog_timeout()) {

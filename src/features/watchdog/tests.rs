@@ -134,10 +134,37 @@ fn what_would_reset_a_healthy_node_or_none_is_refused_before_the_first_change() 
         ([two_nodes.as_str(), "watchdog: {}", ""], "watchdog-votes"),
         ([WITH_VOTE, "watchdog: {timeout: 10s}", ""], "watchdog-timeout"),
         ([THREE_NODES, "watchdog: {device: /dev/null}", ""], "watchdog-device"),
+        ([THREE_NODES, "watchdog: {perNode: {node01: {device: /dev/null}}}", ""], "watchdog-device"),
+        ([THREE_NODES, "watchdog: {perNode: {node09: {}}}", ""], "unknown-node"),
         ([THREE_NODES, "watchdog: {}", &short], "watchdog-timeout"),
     ];
     for (lines, code) in invalid {
         let loaded = load(&lines);
         assert!(loaded.spec.is_none() && format!("{:?}", loaded.findings).contains(code), "{lines:?}");
+    }
+}
+
+#[test]
+fn each_node_gets_its_own_module_and_device() {
+    let own = "watchdog: {module: iTCO_wdt, perNode: {node02: {module: softdog}, node03: {device: /dev/watchdog1}}}";
+    let (mistyped, spec) = (spec(&[THREE_NODES, "watchdog: {module: softdgo}"]), spec(&[THREE_NODES, own]));
+    let sim = simulate(cluster_gen::blank([&spec]));
+    sim.world().node_mut(&node("node02")).lacks_watchdog = true;
+    assert!(describe(&plan(&sim, &mistyped, None)).ends_with("no kernel module softdgo on node03"));
+    change(&sim, &spec);
+    assert!(sim.by_hand(&node("node03"), "cat", &["/etc/default/sbd"]).stdout.contains("=/dev/watchdog1"));
+
+    sim.world().node_mut(&node("node01")).files.remove("/etc/systemd/system/sbd.service.d/bricklayer.conf");
+    assert!(format!("{:?}", status(&sim, &spec)).contains("no kernel module iTCO_wdt"));
+    assert!(!describe(&plan(&sim, &spec, None)).contains("restart"));
+    change(&sim, &spec);
+    assert_survives_pulled_plug(&sim, &spec);
+}
+
+#[test]
+fn a_mistake_in_the_section_is_one_error() {
+    for line in ["watchdog: {driver: softdog}", "watchdog: {module: 'a b'}", "watchdog: true", "wachdog: {}"] {
+        let findings = format!("{:?}", load(&[THREE_NODES, line]).findings);
+        assert_eq!(findings.matches("severity: Error").count(), 1, "{findings}");
     }
 }

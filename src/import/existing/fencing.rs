@@ -43,14 +43,13 @@ impl SpecBuilder<'_> {
 
     /// Whether Pacemaker relies on the watchdog as the section `watchdog` does: as the last resort for every node.
     fn has_watchdog_last(&self) -> bool {
-        let wait = self.property("fencing-watchdog-timeout").or_else(|| self.property(self_fencing::WAIT));
         let has_no_device = !self.section("resources").iter().any(is_fence_device);
         let is_last = |node: &NodeName| {
             let own = self.section("fencing-topology").iter().filter(|it| it.get("target") == Some(node.as_str()));
             let last = own.max_by_key(|level| level.get("index").and_then(|index| index.parse::<u32>().ok()));
             last.map_or(has_no_device, |level| level.get("devices") == Some(self_fencing::FENCE_DEVICE))
         };
-        wait.is_some_and(|wait| self_fencing::parse_wait(&wait).is_some())
+        self.watchdog_wait().is_some()
             && !self.spec.fence_devices.contains_key(self_fencing::FENCE_DEVICE)
             && self.spec.nodes.keys().all(is_last)
     }

@@ -19,6 +19,7 @@ mod tests;
 mod validity;
 mod volume_report;
 mod volumes;
+mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -31,6 +32,7 @@ use super::{Draft, ImportError, SecretFiles};
 use crate::desired::resources::mount::LOCKSTEP_AGENT;
 use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
 use crate::features;
+use crate::features::watchdog::sbd::Sbd;
 use crate::model::{ClusterName, ImportResult, ImportedElement, NodeName, canonical_host};
 use crate::tools::gluster::quota::DirectoryLimits;
 use crate::tools::pacemaker;
@@ -54,6 +56,9 @@ pub struct Observations {
     pub mounts: BTreeMap<NodeName, MountTables>,
     /// The limits of each volume with quota, or why they could not be read.
     pub quota: BTreeMap<String, Result<DirectoryLimits, String>>,
+    pub watchdogs: BTreeMap<NodeName, Sbd>,
+    /// The features and settings that the spec lacks, each with the reason.
+    pub omitted: BTreeMap<String, String>,
 }
 
 /// The volumes that a node should mount, and those that it has mounted.
@@ -120,12 +125,14 @@ pub(super) fn import(
     import.services();
     import.fstab(&observed.mounts);
     import.keep_valid()?;
+    let mut omitted = observed.omitted;
+    omitted.extend(import.watchdog(&observed.watchdogs));
     let (mut elements, mut suggestions) = (Vec::new(), Vec::new());
     for report in cib.map(|it| import.report_cib(it)).into_iter().chain(volumes.map(|it| import.report_volumes(it))) {
         elements.extend(report.elements);
         suggestions.extend(report.suggestions);
     }
-    elements.extend(import.report_corosync());
+    elements.extend(import.report_nodes(omitted));
     elements.extend(import.report_fstab(&observed.mounts));
     suggestions.extend(import.suggestions());
     let SpecBuilder { spec, secrets, .. } = import;
@@ -205,11 +212,16 @@ impl<'a> SpecBuilder<'a> {
         }
     }
 
-    /// The settings of a running Corosync that were left out.
-    fn report_corosync(&self) -> impl Iterator<Item = ImportedElement> {
-        [TOKEN, QUORUM_DEVICE].into_iter().filter_map(|id| {
-            let (element, reason) = (id.to_owned(), Some(self.unmanaged.get(id)?.clone()));
-            Some(ImportedElement { file: None, line: None, element, result: ImportResult::Unmanaged, reason })
+    /// The settings outside of the sources that were left out.
+    fn report_nodes(&self, omitted: BTreeMap<String, String>) -> impl Iterator<Item = ImportedElement> {
+        let of_corosync =
+            [TOKEN, QUORUM_DEVICE].into_iter().filter_map(|id| Some((id.to_owned(), self.unmanaged.get(id)?.clone())));
+        of_corosync.chain(omitted).map(|(element, reason)| ImportedElement {
+            file: None,
+            line: None,
+            element,
+            result: ImportResult::Unmanaged,
+            reason: Some(reason),
         })
     }
 }

@@ -10,6 +10,7 @@ pub(crate) mod obstacle;
 mod ports;
 mod stopped;
 mod tls;
+mod units;
 
 use super::corosync::link_obstacle;
 use super::planner::Assessment;
@@ -41,6 +42,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
             obstacles.extend(corosync.as_ref().and_then(link_obstacle));
             obstacles.extend(fencing::obstacles(cx));
             obstacles.extend(tls::obstacles(cx));
+            obstacles.extend(units::obstacles(cx));
         }
     }
     if !obstacles.is_empty() {

@@ -22,4 +22,5 @@ pub(crate) mod shapes;
 mod supervisor;
 mod time_limit;
 mod tls;
+mod units;
 mod upgrade;

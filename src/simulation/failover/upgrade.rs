@@ -283,3 +283,24 @@ fn peers_that_reject_each_other_are_repaired_and_the_op_version_is_raised_at_the
     cluster.converge();
     assert!(!reboot_twice(&cluster) && !cluster.status_text().contains("op-version"));
 }
+
+#[test]
+fn a_version_that_pgbackrest_does_not_support_is_refused_unless_it_is_deployed() {
+    let backup = "\nbackups: {nightly: {service: db, password: {file: ./password}, repository: {directory: /backups}}}";
+    let newer = PAIR.text().replace("/data/pgsql}", "/data/pgsql, version: 17}");
+    let reason = ["needs pgBackRest 2.53.1 for PostgreSQL 17", "is 2.45-1"];
+    Cluster::blank(&(newer.clone() + backup)).assert_refused(&reason);
+
+    let mut cluster = Cluster::deployed(&(PAIR.text() + backup));
+    for line in ["", backup] {
+        cluster.set_spec(&(newer.clone() + line));
+        cluster.assert_refused(&reason);
+    }
+
+    let cluster = Cluster::blank(&(newer + backup));
+    cluster.change_nodes(Node::upgrade_to_trixie);
+    cluster.converge();
+    cluster.change_nodes(|node| _ = node.packages.insert("pgbackrest".to_owned(), "2.45-1".to_owned()));
+    assert!(cluster.plan().is_empty(), "{}", cluster.plan_text());
+    assert_shows(&cluster.status_text(), &reason);
+}

@@ -51,6 +51,10 @@ fn existing<'a>(live: &'a Element, id: &str) -> Option<&'a Element> {
 pub(super) fn with_agent(mut resource: Element, agent: &Agent, parameters: &BTreeMap<String, String>) -> Element {
     let agent = match agent {
         Agent::Ocf(provider, name) => [("class", "ocf"), ("provider", provider), ("type", name)].to_vec(),
+        // Another spelling of the same unit would restart it.
+        Agent::Systemd(unit) if resource.get("type") == Some(&format!("{unit}.service")) => {
+            [("class", "systemd")].to_vec()
+        }
         Agent::Systemd(unit) => [("class", "systemd"), ("type", unit.as_str())].to_vec(),
         Agent::Lsb(script) => [("class", "lsb"), ("type", script.as_str())].to_vec(),
     };

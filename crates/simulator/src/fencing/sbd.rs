@@ -8,6 +8,8 @@ use crate::{NodeName, World};
 
 pub const UNIT: &str = "sbd.service";
 pub(super) const FILE: &str = "/etc/default/sbd";
+pub(super) const DROP_IN: &str = "/etc/systemd/system/sbd.service.d/bricklayer.conf";
+pub(super) const DEVICES: [&str; 3] = ["/dev/watchdog", "/dev/watchdog0", "/dev/watchdog1"];
 /// The cluster property with the time after which a lost node counts as reset.
 const WAIT: &str = "stonith-watchdog-timeout";
 
@@ -27,8 +29,12 @@ pub(super) fn timeout_ms(text: &str) -> u64 {
     setting(text, "SBD_WATCHDOG_TIMEOUT").and_then(|seconds| seconds.parse().ok()).unwrap_or(5) * 1000
 }
 
+pub(super) fn module(node: &Node) -> Option<&str> {
+    setting(&node.files.get(DROP_IN)?.text, "ExecStartPre")?.strip_prefix("-modprobe ")
+}
+
 pub(super) fn has_watchdog(node: &Node, device: &str) -> bool {
-    !node.lacks_watchdog && ["/dev/watchdog", "/dev/watchdog0"].contains(&device)
+    (!node.lacks_watchdog || module(node) == Some("softdog")) && DEVICES.contains(&device)
 }
 
 /// How long Pacemaker waits for a reset. `None` if it does not rely on watchdogs.

@@ -8,7 +8,7 @@ use crate::systemd::state::Active;
 use crate::world::node::Node;
 use crate::{NodeName, Output, World};
 
-/// Simulates `sbd query`, `sbd configure DEVICE SECONDS` and `sbd restart`.
+/// Simulates `sbd query`, `sbd configure DEVICE SECONDS`, `sbd load MODULE DEVICE` and `sbd restart`.
 pub fn script(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     match call.args {
         ["query"] => printed(query(&world.nodes[at])),
@@ -24,6 +24,13 @@ pub fn script(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
             }
             silent()
         }
+        ["load", module, device] => {
+            if (world.nodes[at].lacks_watchdog && *module != "softdog") || !sbd::DEVICES.contains(device) {
+                return failed(1, format!("the kernel module {module} does not provide {device}\n"));
+            }
+            world.node_mut(at).put(sbd::DROP_IN, &format!("[Service]\nExecStartPre=-modprobe {module}\n"), "644");
+            silent()
+        }
         ["restart"] => {
             let has_vote = world.nodes[at].units.get(QDEVICE).is_some_and(|unit| unit.active == Active::Active);
             let starts = [COROSYNC, PACEMAKER].into_iter().chain(has_vote.then_some(QDEVICE));
@@ -36,6 +43,15 @@ pub fn script(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
 }
 
+/// Simulates `modprobe --dry-run MODULE`. The kernel has every module whose name looks like that of a watchdog.
+pub fn modprobe(_: &mut World, _: &NodeName, call: &Call<'_>) -> Output {
+    let module = call.args.last().copied().unwrap_or_default();
+    if ["dog", "wd", "tco", "esb"].iter().any(|part| module.contains(part)) {
+        return silent();
+    }
+    failed(1, format!("modprobe: FATAL: Module {module} not found\n"))
+}
+
 fn query(node: &Node) -> String {
     let text = file(node);
     let mut lines = format!("device\t{}\ntimeout\t{}\n", device(text), timeout_ms(text) / 1000);
@@ -45,7 +61,8 @@ fn query(node: &Node) -> String {
     if node.sbd.as_ref().is_some_and(|sbd| sbd.settings != text) {
         lines += "outdated\tyes\n";
     }
-    for path in ["/dev/watchdog", "/dev/watchdog0"].into_iter().filter(|path| has_watchdog(node, path)) {
+    lines.extend(sbd::module(node).map(|module| format!("module\t{module}\n")));
+    for path in sbd::DEVICES.into_iter().filter(|path| has_watchdog(node, path)) {
         let is_open = node.sbd.as_ref().is_some_and(|sbd| device(&sbd.settings) == path);
         lines.extend(["watchdog\t", path, if is_open { " sbd\n" } else { "\n" }]);
     }

@@ -62,6 +62,17 @@ pub fn install(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(format!("{} newly installed\n", packages.len()))
 }
 
+/// Simulates the first lines of `apt-cache policy PACKAGE`.
+pub fn apt_cache(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let node = &world.nodes[at];
+    let ("debian", ["policy", package]) = (node.family.as_str(), call.args) else { return not_found("apt-cache") };
+    let Some((_, candidate, _)) = apt_repository(node).into_iter().find(|(name, ..)| name == package) else {
+        return silent();
+    };
+    let installed = node.version_of(package).unwrap_or("(none)");
+    printed(format!("{package}:\n  Installed: {installed}\n  Candidate: {candidate}\n"))
+}
+
 /// Simulates `release-hold`: removes bricklayer's `policy-rc.d`, so that packages can start their services again.
 pub fn release_hold(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let node = world.node_mut(at);

@@ -42,6 +42,7 @@ pub(super) const TRIXIE: &[Package] = &[
     ("fence-agents", "4.16.0-3", &["fence-agents-ipmilan", "fence-agents-virsh"]),
     ("fence-agents-ipmilan", "4.16.0-3", &[]),
     ("fence-agents-virsh", "4.16.0-3", &[]),
+    ("pgbackrest", "2.55.1-1", &["postgresql-common"]),
     ("postgresql-17", "17.12-0+deb13u1", &["postgresql-common"]),
 ];
 /// The packages in which Ubuntu 24.04 differs from Debian 12.
@@ -51,6 +52,7 @@ const UBUNTU: &[Package] = &[
     ("pacemaker", "2.1.6-5ubuntu2", &["corosync", "pacemaker-cli-utils"]),
     ("resource-agents-base", "1:4.13.0-1ubuntu4", &[]),
     ("resource-agents-extra", "1:4.13.0-1ubuntu4", &["resource-agents-base"]),
+    ("pgbackrest", "2.50-1build2", &["postgresql-common"]),
     ("postgresql-16", "16.2-1ubuntu4", &["postgresql-common"]),
 ];
 /// The packages of Debian 12 that Ubuntu 24.04 lacks.

@@ -39,6 +39,11 @@ pub fn check_secret(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
 
 /// Decodes base64. Simulated files contain only text, so other data becomes one character for each byte.
 pub(crate) fn decoded(text: &str) -> Option<String> {
+    let text = String::from_utf8(decoded_bytes(text)?);
+    Some(text.unwrap_or_else(|error| error.into_bytes().iter().map(|b| char::from(*b)).collect()))
+}
+
+pub(crate) fn decoded_bytes(text: &str) -> Option<Vec<u8>> {
     let digit = |b: u8| match b {
         b'A'..=b'Z' => Some(b - b'A'),
         b'a'..=b'z' => Some(b - b'a' + 26),
@@ -57,5 +62,5 @@ pub(crate) fn decoded(text: &str) -> Option<String> {
         bits <<= 6 * (4 - u32::try_from(chunk.len()).ok()?);
         bytes.extend(bits.to_be_bytes().iter().skip(1).take(chunk.len() - 1));
     }
-    Some(String::from_utf8(bytes).unwrap_or_else(|error| error.into_bytes().iter().map(|b| char::from(*b)).collect()))
+    Some(bytes)
 }

@@ -19,11 +19,12 @@ const FOLDERS: [&str; 7] = [
     "/usr/lib/ocf/resource.d/bricklayer",
     "/usr/local/lib/bricklayer",
 ];
-const PREFIXES: [&str; 7] = [
+const PREFIXES: [&str; 8] = [
     "/etc/apt/apt.conf.d/60bricklayer",
     "/etc/systemd/system/pacemaker.service.d/bricklayer.conf",
     "/etc/systemd/system/bricklayer-",
     "/etc/systemd/system/glusterd.service.d/bricklayer.conf",
+    "/etc/systemd/system/sbd.service.d/bricklayer.conf",
     "/etc/needrestart/conf.d/bricklayer.conf",
     "/run/bricklayer-",
     "/run/bricklayer/",

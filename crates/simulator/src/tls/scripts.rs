@@ -1,5 +1,6 @@
 //! Simulates bricklayer's scripts for TLS. `src/features/tls/scripts/README.md` describes their output.
 
+use super::authority;
 use super::files::{self, FakeCertificate, LINK, LINKS, SECURE_ACCESS, TRUSTED, authorities, has_folder, path};
 use crate::gluster::guard::UNIT;
 use crate::gluster::state::{Volume, is_true};
@@ -58,19 +59,11 @@ pub(crate) fn query_tls(world: &mut World, at: &NodeName, _: &Call<'_>) -> Outpu
     printed(text)
 }
 
-/// The simulator does not parse PEM, so it finds only missing parts.
-fn problem_of(text: &str) -> Option<&'static str> {
-    let problems = [
-        ("-BEGIN CERTIFICATE-", "it has no certificate in PEM format"),
-        ("PRIVATE KEY-", "it has no private key, or the key needs a passphrase"),
-    ];
-    problems.into_iter().find(|(part, _)| !text.contains(part)).map(|(_, problem)| problem)
-}
-
 pub(crate) fn check_authority(_: &mut World, _: &NodeName, call: &Call<'_>) -> Output {
-    printed(match problem_of(call.stdin) {
-        Some(problem) => format!("problem\t{problem}\n"),
-        None => format!("fingerprint\t{}\n", hash::digest(call.stdin)),
+    let row = |problem| format!("problem\t{problem}\n");
+    printed(match authority::check(call.stdin) {
+        Err(problem) => row(problem),
+        Ok(limit) => format!("fingerprint\t{}\n{}", hash::digest(call.stdin), limit.map(row).unwrap_or_default()),
     })
 }
 
@@ -108,7 +101,7 @@ pub(crate) fn make_authority(world: &mut World, at: &NodeName, call: &Call<'_>) 
 pub(crate) fn add_authority(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let authority = match call.args {
         [_, "base64"] => decoded(call.stdin).as_deref().and_then(FakeCertificate::parse),
-        [_] => problem_of(call.stdin).is_none().then(|| certificate(world, at, call.stdin, "3650")),
+        [_] => authority::check(call.stdin).is_ok().then(|| certificate(world, at, call.stdin, "3650")),
         _ => return failed(2, "add-authority: GENERATION [base64]\n"),
     };
     let Some(authority) = authority else {

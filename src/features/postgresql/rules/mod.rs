@@ -45,6 +45,13 @@ pub(crate) fn check(spec: &Spec, findings: &mut Findings) {
     let mut dirs: Vec<(&AbsPath, &ServiceName)> = Vec::new();
     for entry in all_resources(spec) {
         let Resource::Postgresql(server) = entry.resource else { continue };
+        if dirs.iter().any(|(_, service)| *service == entry.service_name) {
+            let message =
+                format!("service {} already has a PostgreSQL server, and can have only one", entry.service_name);
+            let hint = "use two services, each with its own mount; or list several `databases` in one server";
+            findings.error(entry.path, "second-database", message, hint);
+            continue;
+        }
         check_data_dir(spec, &entry, server, findings);
         if let Some(version) = server.version.filter(|version| *version < OLDEST_VERSION) {
             let message = format!("PostgreSQL {version} is not a supported major version");

@@ -1,4 +1,4 @@
-//! The checks before a database stops for its conversion. They only read, so `plan` shows their result.
+//! The checks before a database stops for its conversion. They change nothing, so `plan` shows their result.
 
 use super::platform::{self, Platform, StoredDatabase};
 use super::program;

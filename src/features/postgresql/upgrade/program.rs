@@ -10,8 +10,13 @@ use crate::tools::{field, rows, succeeded};
 
 const QUERY: Script = script!("query-upgrade", "scripts/query-upgrade.sh");
 const RECORD_LIBC: Script = script!("record-libc", "../../../tools/node/put.sh", "scripts/record-libc.sh");
-const CHECK_CONTENTS: Script =
-    script!("check-contents", "../scripts/sql.sh", "scripts/databases.sh", "scripts/check-contents.sh");
+const CHECK_CONTENTS: Script = script!(
+    "check-contents",
+    "../scripts/sql.sh",
+    "scripts/databases.sh",
+    "scripts/expressions.sh",
+    "scripts/check-contents.sh"
+);
 const CHECK_SPACE: Script = script!("check-space", "scripts/check-space.sh");
 const CONVERT: Script = script!("convert-database", "scripts/databases.sh", "scripts/convert-database.sh");
 

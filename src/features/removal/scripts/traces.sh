@@ -2,7 +2,7 @@
 # shellcheck disable=SC2034 # the scripts use the variables
 units=/etc/systemd/system
 folders="/etc/bricklayer/secrets /etc/bricklayer /var/lib/bricklayer/backups /var/lib/bricklayer /run/bricklayer-backup
-$units/glusterd.service.d $units/pacemaker.service.d"
+$units/glusterd.service.d $units/pacemaker.service.d $units/sbd.service.d"
 
 # own_files DEVICES: prints bricklayer's files and folders. DEVICES has the names of the fence devices.
 own_files() {
@@ -15,7 +15,7 @@ own_files() {
   done
   if grep -qsx '# bricklayer: hold' /usr/sbin/policy-rc.d; then set -- "$@" /usr/sbin/policy-rc.d; fi
   for path in "$@" "$units/glusterd.service.d/bricklayer.conf" /etc/needrestart/conf.d/bricklayer.conf \
-    "$units/pacemaker.service.d/bricklayer.conf" /etc/apt/apt.conf.d/60bricklayer \
+    "$units/pacemaker.service.d/bricklayer.conf" "$units/sbd.service.d/bricklayer.conf" /etc/apt/apt.conf.d/60bricklayer \
     /etc/bricklayer/postgresql /etc/bricklayer/backups /usr/lib/ocf/resource.d/bricklayer /usr/local/lib/bricklayer \
     /var/lib/bricklayer/drill /var/lib/bricklayer/lockstep /var/lib/bricklayer/update /var/lib/bricklayer/upgrade \
     /var/lib/bricklayer/verify /run/bricklayer/* /run/bricklayer-lockstep-*.version /run/bricklayer-fence-checks; do

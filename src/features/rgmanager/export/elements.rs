@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use crate::desired::resources::Postgresql;
 use crate::desired::{Ip, MountResource, Ocf, Resource, Spec};
 use crate::features::postgresql::USER;
-use crate::model::AgentName;
 use crate::tools::rgmanager::mappings::counterpart_of_agent;
 use crate::tools::xml::Element;
 
@@ -18,10 +17,10 @@ pub(super) fn of(spec: &Spec, resource: &Resource, id: &str, warnings: &mut Vec<
         Resource::Mount(mount) => of_mount(spec, mount, id),
         Resource::Postgresql(server) => Some(of_postgresql(server, id, warnings)),
         Resource::Systemd(systemd) => {
-            warnings.push(format!("rgmanager needs an init script: /etc/init.d/{}", systemd.unit));
-            Some(init_script(&systemd.unit))
+            warnings.push(format!("rgmanager needs an init script: /etc/init.d/{}", systemd.short_name()));
+            Some(init_script(systemd.short_name()))
         }
-        Resource::Lsb(lsb) => Some(init_script(&lsb.script)),
+        Resource::Lsb(lsb) => Some(init_script(lsb.script.as_str())),
         Resource::Ocf(ocf) => of_ocf(ocf, id, warnings),
         other => {
             warnings.push(format!("rgmanager has no agent for `{}`, so the resource is missing", other.key()));
@@ -62,8 +61,8 @@ fn of_postgresql(server: &Postgresql, id: &str, warnings: &mut Vec<String>) -> E
 }
 
 /// The rgmanager `script` element for the init script `name`. Both `lsb` and `systemd` resources are exported this way.
-fn init_script(name: &AgentName) -> Element {
-    Element::new("script").with("name", name.as_str()).with("file", format!("/etc/init.d/{name}"))
+fn init_script(name: &str) -> Element {
+    Element::new("script").with("name", name).with("file", format!("/etc/init.d/{name}"))
 }
 
 fn of_ocf(ocf: &Ocf, id: &str, warnings: &mut Vec<String>) -> Option<Element> {

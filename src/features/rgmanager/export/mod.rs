@@ -11,7 +11,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use crate::desired::{FailoverDomain, Hosts, Recovery, Service, ServiceState, Spec, Start};
+use crate::desired::{ClusterState, FailoverDomain, Hosts, Recovery, Service, ServiceState, Spec, Start};
 use crate::model::{Findings, NodeName, SecretError, SecretRef, ServiceName, SpecPath};
 use crate::tools::xml::Element;
 use previous::PreviousNames;
@@ -54,6 +54,7 @@ pub fn cluster_conf(
             resource_manager(spec, &names, previous, &mut findings),
         ]);
     report_missing_sections(spec, &mut findings);
+    report_missing_objects(spec, &mut findings);
     Ok(RenderedClusterConf { text: format!("<?xml version=\"1.0\"?>\n{cluster}"), findings })
 }
 
@@ -168,4 +169,29 @@ fn report_missing_sections(spec: &Spec, findings: &mut Findings) {
     missing("corosync", starts_after_heal, "cman starts at boot, and does not wait until the bricks are healed");
     let message = "rgmanager always waits until a lost node was fenced; confirm that with `fence_ack_manual`";
     missing("fencing", spec.fencing.is_some(), message);
+    missing("tls", spec.has_tls(), "cluster.conf has no certificates, and does not turn on TLS");
+    missing(
+        "poolOptions",
+        !spec.pool_options.is_empty(),
+        "cluster.conf has no options of GlusterFS; set them with `gluster`",
+    );
+    missing("state", spec.state == ClusterState::Absent, "cluster.conf cannot remove a cluster");
+}
+
+/// Reports the backups, and the keys of a volume that creating it with `gluster` does not replace.
+fn report_missing_objects(spec: &Spec, findings: &mut Findings) {
+    for name in spec.backups.keys() {
+        findings.warn(SpecPath::of(["backups"]).at(name), "not-in-rgmanager", "rgmanager makes no backups", "");
+    }
+    for (name, volume) in spec.present_volumes() {
+        let keys = [
+            ("clients", volume.clients.is_some(), "cluster.conf does not restrict the clients of a volume"),
+            ("quota", !volume.quota.is_empty(), "cluster.conf has no quota"),
+            ("lockstep", volume.lockstep == Some(true), "lockstep needs Pacemaker"),
+            ("verify", volume.verify.is_some(), "rgmanager does not compare replicas"),
+        ];
+        for (key, _, message) in keys.into_iter().filter(|(_, is_used, _)| *is_used) {
+            findings.warn(SpecPath::of(["volumes", name.as_str(), key]), "not-in-rgmanager", message, "");
+        }
+    }
 }

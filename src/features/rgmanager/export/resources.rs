@@ -29,6 +29,9 @@ pub(super) fn tree(
         for warning in warnings {
             findings.warn(path.at(resource.key()), "not-in-rgmanager", warning, "");
         }
+        if !resource.settings().packages().is_empty() {
+            findings.warn(path.at("packages"), "not-in-rgmanager", "rgmanager installs no packages", "");
+        }
         if *resource.timeouts() != Timeouts::default() {
             findings.warn(path.at("timeouts"), "not-in-rgmanager", "rgmanager does not enforce timeouts", "");
         }

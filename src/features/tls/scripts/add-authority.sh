@@ -2,4 +2,4 @@
 set -eu
 need_openssl
 if [ "${2-}" = base64 ]; then text=$(base64 -d); else text=$(cat); fi
-install_authority "$1" "$(printf '%s\n' "$text" | private_key && printf '%s\n' "$text" | certificates)"
+install_authority "$1" "$(in_order "$text")"

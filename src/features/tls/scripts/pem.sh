@@ -28,16 +28,40 @@ describe() {
   names=$(echo "$fields" | sed -n '/^ /{s/DNS://g; s/IP Address://g; s/ //g; p}')
 }
 
-# describe_authority FILE: the same for an authority together with its root, which can expire first.
+# positions FILE: prints the numbers of its certificates.
+positions() { seq "$(grep -c 'BEGIN CERTIFICATE' "$1")"; }
+
+# certificate_at NUMBER: prints this certificate of standard input.
+certificate_at() { certificates | awk -v wanted="$1" '/-BEGIN/ { count++ } count == wanted'; }
+
+# is_deep FILE: whether more than one authority is below the root.
+is_deep() { [ "$(grep -c 'BEGIN CERTIFICATE' "$1")" -gt 2 ]; }
+
+# in_order TEXT: prints the key, its certificate, and then the other certificates. It fails if none belongs to the key.
+in_order() (
+  key=$(printf '%s\n' "$1" | private_key) || exit
+  all=$(printf '%s\n' "$1" | certificates)
+  for position in $(echo "$all" | positions -); do
+    pair=$(echo "$key" && echo "$all" | certificate_at "$position")
+    has_own_key "$pair" || continue
+    echo "$pair"
+    echo "$all" | awk -v own="$position" '/-BEGIN/ { count++ } count != own'
+    exit
+  done
+  exit 1
+)
+
+# describe_authority FILE: like `describe`, for an authority together with those above it, which can expire first.
 describe_authority() {
   describe <"$1" || return
-  root=$(certificates "$1" | sed '1,/-END CERTIFICATE-/d')
-  [ -n "$root" ] || return 0
-  own_fingerprint=$fingerprint own_expiry=$expiry
-  describe <<ROOT || return
-$root
-ROOT
-  fingerprint=$own_fingerprint$fingerprint expiry=$((own_expiry < expiry ? own_expiry : expiry))
+  own_fingerprint=$fingerprint first_expiry=$expiry others=
+  for position in $(positions "$1" | sed 1d); do
+    describe <<ABOVE || return
+$(certificate_at "$position" <"$1")
+ABOVE
+    others="$others $fingerprint" first_expiry=$((first_expiry < expiry ? first_expiry : expiry))
+  done
+  fingerprint=$own_fingerprint$(echo "$others" | tr ' ' '\n' | sort | tr -d '\n') expiry=$first_expiry
 }
 
 # generations: prints the number of each authority on this node.
@@ -48,7 +72,12 @@ generations() {
   done
 }
 
+# By default, GlusterFS follows a chain through only one authority below the root, and a greater depth needs a restart of
+# all processes and clients. OpenSSL ends a chain at a certificate that is marked as trusted, so any depth works this way.
 trusted_certificates() {
-  for generation in $(generations); do certificates "$tls_folder/authority-$generation.pem"; done
+  for generation in $(generations); do
+    file=$tls_folder/authority-$generation.pem
+    if is_deep "$file"; then openssl x509 -in "$file" -addtrust anyExtendedKeyUsage; else certificates "$file"; fi
+  done
 }
 

@@ -38,10 +38,11 @@ sign() (
   cat key certificate
 )
 
-# sign_leaf GENERATION DAYS NAME ALTERNATIVE_NAMES: the authority follows, for clients that have only the root above it.
+# sign_leaf GENERATION DAYS NAME ALTERNATIVE_NAMES: the authorities follow, for clients that have only the root.
 sign_leaf() {
   sign "$1" "$2" "$3" 'basicConstraints = critical, CA:FALSE' 'keyUsage = critical, digitalSignature' \
-    'extendedKeyUsage = serverAuth, clientAuth' "subjectAltName = $4" &&
-    openssl x509 -in "$tls_folder/authority-$1.pem"
+    'extendedKeyUsage = serverAuth, clientAuth' "subjectAltName = $4" || return
+  set -- "$tls_folder/authority-$1.pem"
+  if is_deep "$1"; then certificates "$1"; else openssl x509 -in "$1"; fi
 }
 

@@ -223,10 +223,15 @@ fn roles_need_password_references_and_databases_need_existing_owners() {
 #[test]
 fn units_and_agents_need_valid_names() {
     let more = |resource: &str| format!("{MOUNT}\n      - {resource}");
-    for good in ["systemd: nginx", "systemd: app@1", "lsb: glmount", "ocf: {agent: 'heartbeat:apache'}"] {
+    for good in [
+        "systemd: nginx",
+        "systemd: nginx.service",
+        "systemd: app@1",
+        "lsb: glmount",
+        "ocf: {agent: 'heartbeat:apache'}",
+    ] {
         assert_findings_after(MOUNT, &more(good), &[]);
     }
-    assert_findings_after(MOUNT, &more("systemd: nginx.service"), &["unit-suffix @ systemd: nginx.service"]);
     assert_findings_after(MOUNT, &more("systemd: {unit: app@}"), &["bad-unit @ unit: app@"]);
     assert_findings_after(MOUNT, &more("systemd: pacemaker"), &["unit-of-the-cluster @ systemd: pacemaker"]);
     assert!(is_rejected(MOUNT, &more("systemd: '../x'")) && is_rejected(MOUNT, &more("lsb: -x")));

@@ -150,7 +150,7 @@ pub fn is_running(world: &World, at: &NodeName, primitive: &CibPrimitive) -> boo
 /// The unit of a resource of the class `systemd`.
 fn unit_name(kind: &str) -> String {
     match kind.rsplit_once('.') {
-        Some((_, "service" | "socket" | "mount" | "timer" | "path")) => kind.to_owned(),
+        Some((_, "service" | "socket" | "mount" | "timer" | "path")) => kind.replace("@.", "@pacemaker."),
         _ => format!("{kind}.service"),
     }
 }

@@ -10,6 +10,8 @@ select 'obstacle', format('its database %s accepts no connections', to_json(datn
 from pg_database where datname <> 'template0' and (not datallowconn or datconnlimit = -2);
 SQL
 databases=$(printf '%s and datconnlimit <> -2\n' "$all_databases" | sql "$1" "$2" "$3")
+# Many databases must not make the whole check time out.
+expressions_until=$(($(date +%s) + 30))
 for database in $databases; do
   sql "$1" "$2" "$3" database="$database" to="$4" <<'SQL'
 \connect -reuse-previous=on :database
@@ -23,4 +25,7 @@ where c.oid >= 16384 and c.relkind in ('r', 'm') and c.relpersistence <> 't' and
     or type = 'aclitem' and old < 16 and :to >= 16)
 limit 1;
 SQL
+  if [ "$4" -ge 17 ] && [ "$(date +%s)" -lt "$expressions_until" ]; then
+    check_expressions "$1" "$2" "$3" database="$database"
+  fi
 done
