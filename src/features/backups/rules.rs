@@ -157,7 +157,7 @@ fn check_s3(s3: &S3Repository, path: &SpecPath, findings: &mut Findings) {
     let mut error = |key, message: &str, hint| findings.error(path.at(key), "bad-repository", message, hint);
     match s3.server() {
         None => {
-            error("endpoint", "this is not a server", "write `https://HOST` or `https://HOST:PORT`, without a path")
+            error("endpoint", "this is not a server", "write `https://HOST` or `https://HOST:PORT`, without a path");
         }
         Some(server) if s3.uri_style == Some(UriStyle::Host) && server.host.as_str().parse::<IpAddr>().is_ok() => {
             error("uriStyle", "a bucket cannot be part of an IP address", "write `path`, or a host name in `endpoint`");

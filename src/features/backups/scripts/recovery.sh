@@ -135,6 +135,8 @@ replay() {
   # In this order, a file that is archived meanwhile is in one of the lists.
   waiting=$(if [ -n "$source" ]; then waiting_in "$source" | sed 's|.*|/&-|'; fi)
   backrest repo-ls --recurse "archive/$name/$archive" >"$run/archive"
+  # A failed upload leaves such a file.
+  sed -i '/\.tmp$/d' "$run/archive"
   newest=$(echo "$waiting" | cat - "$run/archive" | grep -o "/${line}[0-9A-F]\{16\}-" | tr -d /- | sort | tail -n 1)
   echo "${newest:-$line} $(highest_timeline) $source" >"$run/replay"
   time=$3 target='' followed=0x$line
