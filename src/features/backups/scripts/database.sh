@@ -194,6 +194,8 @@ database_backup() {
   fi
   set -- --exclude="${common_gap##*/}"
   for peer in $(peers); do set -- "$@" --exclude="${common_gap##*/}.$peer"; done
+  # Every pgBackRest that supports this version can restore a backup of changed blocks.
+  if [ "$(cat "$data/PG_VERSION")" -ge 17 ]; then set -- "$@" --repo1-block; fi
   discarded=$(cat "$gap" 2>/dev/null) || :
   queued_backrest 'pgBackRest has failed' backup --type="$backup_type" --no-expire-auto "$@"
   if [ "$(cat "$gap" 2>/dev/null)" = "$discarded" ]; then rm -f -- "$gap"; fi

@@ -48,7 +48,8 @@ fn assert_gives_back(release: Release) {
     cluster.lab.sh("node02", &format!("systemd-run --unit churn bash -c '{churn}'"));
     let errors: String =
         (0..5).map(|_| sh(&format!("{SCHEDULED} && cat /run/bricklayer-backup/nightly/errors"))).collect();
-    assert!(errors.contains("error: "), "no file has vanished");
+    // restic 0.18 skips most of these files without a message.
+    assert!(matches!(release, Release::Trixie) || errors.contains("error: "), "no file has vanished");
     cluster.lab.sh("node02", "systemctl stop churn");
 
     sh(&format!("head -c 50M /dev/urandom >old; {SCHEDULED}; rm old; {SCHEDULED}; head -c 30M /dev/urandom >new"));

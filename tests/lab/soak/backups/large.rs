@@ -1,4 +1,4 @@
-//! Tests a database of 5 GiB, with the default timeouts.
+//! Tests large tables, and a database of 5 GiB with the default timeouts.
 
 use std::time::Duration;
 
@@ -42,4 +42,19 @@ fn five_gib_are_backed_up_under_load_and_restored() {
     lab.start(&cluster.words(&restore)).end_within(Duration::from_secs(3600)).exits(0);
     log.assert_no_rows_lost(lab, VIP);
     assert_eq!(psql("copy9", DIGEST), digest);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn on_debian_13_a_differential_backup_has_only_the_changed_blocks() {
+    let cluster = BackedUp::deploy(Release::Trixie, "ssh");
+    let (lab, script) = (&cluster.lab, "/usr/local/lib/bricklayer/backup nightly");
+    lab.psql(VIP, "CREATE TABLE t AS SELECT 1 AS n, gen_random_uuid() FROM generate_series(1, 300000)");
+    lab.psql(VIP, "VACUUM (FREEZE, ANALYZE) t");
+    cluster.run("backup run nightly").exits(0);
+    cluster.insert(2);
+    lab.sh(cluster.nodes().0, &format!("{script} job 1 backup"));
+    let (label, _) = cluster.listed("nightly").pop().unwrap();
+    cluster.in_repository(&format!("test $(du -sk */nightly/backup/nightly/{label} | cut -f 1) -lt 2000"));
+    assert_eq!(cluster.numbers_beside("nightly", &label), [1, 2].into());
 }

@@ -84,7 +84,7 @@ impl BackedUp {
     }
 }
 
-const NUMBERS: &str = "CREATE TABLE IF NOT EXISTS t (n int PRIMARY KEY); SELECT n FROM t";
+const NUMBERS: &str = "CREATE TABLE IF NOT EXISTS t (n int PRIMARY KEY); SELECT DISTINCT n FROM t";
 
 /// The commands of the runbook's chapter about a restore, without those for an interrupted one.
 fn commands_by_hand(cluster: &BackedUp) -> Vec<String> {
