@@ -127,7 +127,7 @@ fn interrupt_checkpoint(cluster: &Cluster, number: u64, dice: &mut Dice) -> u64 
     let (node, other) = (dice.pick(&NODES), dice.pick(&NODES));
     announce(number, &format!("{other} loses power while {node} waits for the confirmation of a checkpoint"));
     wait_for_failback(cluster);
-    let proposal = "$(attrd_updater -Q -n generation-data00 | cut -d , -f 2 | cut -d . -f 1)";
+    let proposal = format!("$(attrd_updater -QA -n generation-data00 | grep {node} | cut -d , -f 2 | cut -d . -f 1)");
     cluster.wait_until(node, &format!("read -r time _ <{VOLATILE}/checkpoint && [ {proposal} -gt $time ]"));
     dice.wait_up_to(3000);
     Fault::PowerCut.cause(&cluster.lab, other);
