@@ -149,7 +149,7 @@ fn a_limited_authority_that_an_earlier_release_has_installed_gets_only_a_warning
     files.simulate("own.key own root", &["apply", "--yes"], 0);
     let (cluster, text) =
         (Simulated::in_file(files.0.path("state/quickstart/world.json").into()), files.joined(limited));
-    cluster.change(|world| world.run(&"node01".into(), "add-authority", &["2"], text.trim_end())).unwrap();
+    cluster.change(|world| world.run(&"node01".into(), "add-authority", &["2"], &text)).unwrap();
     files.simulate(limited, &["apply", "--yes", "--allow", "disruptive"], 0);
     let plan = files.simulate(limited, &["plan"], 0);
     assert!(plan.contains("is in use, but its certificates are not valid for a TLS client"), "{plan}");

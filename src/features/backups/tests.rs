@@ -25,7 +25,8 @@ fn each_mistake_in_a_backup_has_one_finding() {
         ["/", ".", "~/my backups", "Büro/db/"].map(|path| with(&SSH.replace("path: /b", &format!("path: {path}"))));
     let keys = ["verify: never", "keep: 1y", "keep: {daily: 7, monthly: 12}"].map(|key| format!("{VALID}, {key}"));
     let bucket = with(&S3.replace("bucket: b", "bucket: b, path: prod/db, uriStyle: host"));
-    let second = format!("{VALID}}}\n  other: {{{VALID}");
+    assert_eq!(codes(SPEC, &format!("{VALID}}}\n  other: {{{VALID}")), ["second-backup"]);
+    let second = format!("{VALID}}}\n  other: {{{}", with(SSH));
     for valid in [VALID.to_owned(), with(SSH), with(S3), bucket, second].into_iter().chain(paths).chain(keys) {
         assert_eq!(codes(SPEC, &valid), [""; 0], "{valid}");
     }

@@ -87,7 +87,7 @@ pub fn systemctl(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 }
 
 fn full_name(unit: &str) -> String {
-    let suffixes = [".service", ".mount", ".target", ".timer", ".socket"];
+    let suffixes = [".service", ".mount", ".target", ".timer", ".socket", ".path"];
     if suffixes.iter().any(|suffix| unit.ends_with(suffix)) { unit.to_owned() } else { format!("{unit}.service") }
 }
 

@@ -18,7 +18,7 @@ extract() {
   only=$(printf '%s\n' "$only" | sed 's|//*|/|g; s|/$||')
   read -r small_bytes large_bytes <<SIZES
 $(saved_files | jq -nr --argjson large "$large" '
-    reduce (inputs.size // 0) as $size (null; .[if $size < $large then 0 else 1 end] += $size)
+    reduce (inputs | .size // 0) as $size (null; .[if $size < $large then 0 else 1 end] += $size)
     | select(.) | "\(.[0] // 0) \(.[1] // 0)"')
 SIZES
   if [ -s "$run/log" ]; then (fail "backup $label cannot be read: $(head -n 1 "$run/log")") || reject; fi
