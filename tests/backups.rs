@@ -298,6 +298,53 @@ fn a_change_shows_the_backups_that_expire_or_stay_behind() {
 }
 
 #[test]
+fn a_repository_that_is_new_to_the_nodes_keeps_its_backups_until_a_shorter_keep_is_allowed() {
+    let cluster = Quickstart::deploy(&BACKUP.replace("db,", "db, keep: 1y,"));
+    let now = cluster.repository()["backups"][0][0].as_u64().unwrap();
+    let backups = json!([60, 40, 20, 0].map(|days| (now - days * 86_400, true)));
+    cluster.change(|world| world["backups"]["repositories"][REPOSITORY]["backups"] = backups);
+    cluster.write("backups: {nightly: {state: absent}}").run("apply --yes", 0, &[]);
+    cluster.write(BACKUP).run("apply --yes", 3, &["2 of the backups", "--allow destructive"]);
+    cluster.run("backup run nightly", 0, &[]);
+    cluster.run("status", 0, &["so none expires"]);
+    assert_eq!(cluster.backups(), 5);
+    cluster.run("apply --yes --allow destructive", 0, &[]);
+    cluster.run("backup run nightly", 0, &[]);
+    assert_eq!(cluster.backups(), 4);
+}
+
+#[test]
+fn a_backup_with_a_new_name_replaces_the_omitted_one() {
+    let cluster = Quickstart::deploy(BACKUP);
+    let expected = format!("offsite replaces it; the backups in {REPOSITORY} stay behind");
+    cluster.write(&BACKUP.replace("nightly", "offsite")).run("plan", 2, &[&expected]);
+    cluster.run("apply --yes", 0, &[&expected]);
+}
+
+#[test]
+fn a_further_service_on_the_volume_must_be_disabled_for_a_restore_and_rules_out_stop() {
+    let cluster = Quickstart(tempfile::tempdir().unwrap());
+    cluster.set_password("first");
+    let write = |stop: bool| {
+        let (start, _) = include_str!("../specs/quickstart.yaml").split_once("- postgresql:").unwrap();
+        let start = start.replace("mounts:\n", "mounts:\n  other: {volume: data, path: /other}\n");
+        let second = "shop: {resources: [{mount: other}, {ocf: {agent: heartbeat:Dummy, database: true}}]}";
+        let backup = BACKUP.replace("service: db", &format!("volume: data, stop: {stop}"));
+        let spec = format!("{start}- systemd: {{unit: nginx, packages: [nginx]}}\n  {second}\n{backup}");
+        fs::write(cluster.0.path().join("c.yaml"), spec).unwrap();
+    };
+    write(true);
+    cluster.run("validate", 1, &["service shop also uses volume data"]);
+    write(false);
+    cluster.run("apply --yes", 0, &[]);
+    cluster.run("backup run nightly", 0, &[]);
+    cluster.run("backup verify nightly", 1, &["is not verified", "only on a dump"]);
+    cluster.run(RESTORE, 3, &["service shop also uses volume data", "service disable shop"]);
+    cluster.run("service disable shop", 0, &[]);
+    cluster.run(RESTORE, 0, &[]);
+}
+
+#[test]
 fn a_database_gets_and_loses_a_second_repository_without_a_restart() {
     let cluster = Quickstart::deploy(BACKUP);
     let archives_to = |end: &str| cluster.world()["nodes"]["node02"].to_string().contains(&format!("push %p{end}'"));

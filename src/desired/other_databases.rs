@@ -1,7 +1,10 @@
 //! Recognises the databases among the `ocf`, `systemd` and `lsb` resources.
 
+use std::path::Path;
+
 use super::rules::services::{ServiceResource, all_resources};
-use super::{Lsb, Ocf, Resource, Spec, Systemd};
+use super::{Lsb, Mount, Ocf, Resource, Spec, Systemd};
+use crate::model::VolumeName;
 
 /// The names of their resource agents, units and init scripts, without a version or an instance.
 const WELL_KNOWN: &str = "cassandra clickhouse couchdb db2 elasticsearch etcd firebird galera ids influxdb mariadb mariadbd \
@@ -10,13 +13,34 @@ const WELL_KNOWN: &str = "cassandra clickhouse couchdb db2 elasticsearch etcd fi
 
 /// The resources beside a volume that are declared as databases, or that look like one.
 pub(crate) fn other_databases(spec: &Spec) -> impl Iterator<Item = ServiceResource<'_>> {
-    let is_database = |resource: &Resource| match resource {
+    all_resources(spec).filter(|entry| is_database(entry.resource) && entry.service.volumes(spec).next().is_some())
+}
+
+/// The databases whose files can be on `volume`: in a mount of their service, or in one that the nodes always have.
+pub(crate) fn databases_on<'a>(spec: &'a Spec, volume: &'a VolumeName) -> impl Iterator<Item = ServiceResource<'a>> {
+    all_resources(spec).filter(|entry| is_database(entry.resource)).filter(move |entry| {
+        let mut permanent = spec.mounts.iter().filter(|(name, it)| it.volume == *volume && !spec.is_managed(name));
+        entry.service.volumes(spec).any(|(name, _)| name == volume)
+            || permanent.any(|(_, mount)| may_use(spec, entry, mount))
+    })
+}
+
+fn may_use(spec: &Spec, entry: &ServiceResource<'_>, mount: &Mount) -> bool {
+    let is_named = matches!(entry.resource, Resource::Ocf(ocf)
+        if ocf.parameters.values().any(|value| Path::new(value).starts_with(mount.path.as_str())));
+    let has_no_volume = entry.service.volumes(spec).next().is_none();
+    is_named
+        || (has_no_volume && entry.resource.settings().is_database())
+        || mount.path.as_str().split('/').any(is_well_known)
+}
+
+fn is_database(resource: &Resource) -> bool {
+    match resource {
         Resource::Ocf(Ocf { database, .. })
         | Resource::Systemd(Systemd { database, .. })
         | Resource::Lsb(Lsb { database, .. }) => database.unwrap_or_else(|| is_well_known(resource.settings().label())),
         _ => false,
-    };
-    all_resources(spec).filter(move |entry| is_database(entry.resource) && entry.service.volumes(spec).next().is_some())
+    }
 }
 
 fn is_well_known(name: &str) -> bool {

@@ -1,7 +1,7 @@
 //! Databases that a service runs as an `ocf`, `systemd` or `lsb` resource. Their files can be on any of its volumes.
 
 use super::backups::Job;
-use crate::desired::other_databases::other_databases;
+use crate::desired::other_databases::{databases_on, other_databases};
 use crate::desired::roles::SpecRules;
 use crate::desired::rules::database_volume;
 use crate::desired::rules::services::ServiceResource;
@@ -12,8 +12,6 @@ use crate::report::roles::Notices;
 
 /// Every command prints these warnings, because an ordinary one can do the harm.
 pub(crate) const WARNINGS: [&str; 2] = ["undeclared-database", "live-database-files"];
-
-const DUMP: &str = "add `stop: true` to the backup, or rely only on a dump that its `before` writes";
 
 pub(super) struct OtherDatabases;
 
@@ -28,9 +26,9 @@ impl SpecRules for OtherDatabases {
                 let (message, hint) = undeclared(&entry);
                 findings.warn(entry.path.clone(), "undeclared-database", message, hint);
             }
-            for (backup, message) in live_copies(spec, &entry) {
-                findings.warn(SpecPath::of(["backups"]).at(backup), "live-database-files", message, DUMP);
-            }
+        }
+        for (backup, message, hint) in live_copies(spec) {
+            findings.warn(SpecPath::of(["backups"]).at(backup), "live-database-files", message, hint);
         }
     }
 }
@@ -44,8 +42,8 @@ impl Notices for OtherDatabases {
                 let (message, hint) = undeclared(&entry);
                 notices.push(format!("{message}; {hint}"));
             }
-            notices.extend(live_copies(cx.spec, &entry).map(|(_, message)| format!("{message}; {DUMP}")));
         }
+        notices.extend(live_copies(cx.spec).map(|(_, message, hint)| format!("{message}; {hint}")));
         notices
     }
 }
@@ -63,12 +61,16 @@ fn undeclared(ServiceResource { service_name, resource, .. }: &ServiceResource<'
     (message, format!("add `database: true` to the resource{edit}, or `database: false` if it is none"))
 }
 
-/// The backups that copy the files of the database while it runs, each with a message.
-fn live_copies<'a>(spec: &'a Spec, entry: &ServiceResource<'_>) -> impl Iterator<Item = (&'a BackupName, String)> {
-    let is_its_volume = |job: &Job<'_>| entry.service.volumes(spec).any(|(name, _)| *name == job.mount.volume);
-    Job::all(spec).filter(move |job| job.copies_live_database() && is_its_volume(job)).map(|Job { name, .. }| {
-        let program = entry.resource.settings().label();
-        (name, format!("backup {name} copies the files of {program} while it runs, so a restore can be corrupt"))
+/// The backups that copy the files of a database while it runs, each with a message and a hint.
+fn live_copies(spec: &Spec) -> impl Iterator<Item = (&BackupName, String, &'static str)> {
+    Job::all(spec).filter(Job::copies_live_database).flat_map(move |job| {
+        let (name, hint) = (job.name, job.advice_for_database());
+        databases_on(spec, &job.mount.volume).map(move |entry| {
+            let program = entry.resource.settings().label();
+            let message =
+                format!("backup {name} copies the files of {program} while it runs, so a restore can be corrupt");
+            (name, message, hint)
+        })
     })
 }
 
@@ -91,5 +93,20 @@ mod tests {
         let declared = findings("systemd: {unit: ledger, database: true}");
         assert_shows(&declared, &["copies the files of ledger", "its clients cache and reorder"]);
         assert!(!declared.contains("looks like"));
+    }
+
+    #[test]
+    fn a_database_can_have_its_files_in_a_mount_of_all_nodes() {
+        for (resource, path, is_copied) in [
+            ("ocf: {agent: heartbeat:mysql, parameters: {datadir: /srv/data/shop}}", "/srv/data", true),
+            ("systemd: {unit: ledger, database: true}", "/srv/data", true),
+            ("systemd: mariadb", "/var/lib/mysql", true),
+            ("systemd: redis", "/srv/data", false),
+        ] {
+            let spec = spec("replica: 3 | 1a 2a 3a", &format!("{{{resource}}}"))
+                .replace("path: /data", &format!("path: {path}"));
+            let backup = "backups: {nightly: {volume: data, password: {env: PW}, repository: {directory: /nas}}}";
+            assert_eq!(validate(&(spec + backup)).contains("copies the files of"), is_copied, "{resource}");
+        }
     }
 }

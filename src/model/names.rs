@@ -161,7 +161,7 @@ name!(
     /// A folder for backups, in its shortest form. It can be relative. `sftp` would expand patterns in it.
     RepositoryPath,
     "path",
-    "letters, digits, spaces, `_ - . + @ = : , ( )` and `/`, without `..` parts",
+    "letters, digits, spaces, `_ - . + @ = : , ( ) $ & # % '` and `/`, without `..` parts",
     "^[^*?\"]+$",
     is_repository_path,
     as_typed
@@ -279,7 +279,7 @@ fn is_abs_path(s: &str) -> bool {
 fn is_repository_path(s: &str) -> bool {
     (1..=1024).contains(&s.len())
         && !s.starts_with('-')
-        && s.chars().all(|c| c.is_alphanumeric() || " _-.+@=:,()/".contains(c))
+        && s.chars().all(|c| c.is_alphanumeric() || " _-.+@=:,()/$&#%'".contains(c))
         && s.split('/').all(|part| part != ".." && part == part.trim())
 }
 

@@ -221,6 +221,9 @@ fn replace_node(spec: &Spec) -> Option<Chapter> {
         );
     }
     steps.extend(ReportRoles::of(spec).lockstep_runbook.install(spec, node, other));
+    if !spec.backups.is_empty() {
+        steps.push(step("Before a service moves there, set up its backups as described below.", node.as_str(), []));
+    }
     Some(Chapter { title: "Replace a node that has lost its disks".to_owned(), steps })
 }
 

@@ -140,6 +140,57 @@ fn the_last_good_backup_outlasts_damaged_ones() {
 }
 
 #[test]
+fn only_a_requested_backup_frees_a_repository_in_which_no_backup_has_succeeded_for_long() {
+    let node = node("kind=files\nkeep_days=1", &(backup(9, "-").replace("label", "old") + &backup(9, "-")));
+    let expire = |now: &str| {
+        let lines = r#"sha256sum "$folder/backup.settings" >"$state/checksums"; files_expire() { echo $expired; }"#;
+        printed(&node, &format!("{lines}; expire before {now}"))
+    };
+    assert_eq!([expire("0"), expire(&NOW.to_string())], ["", "old\n"]);
+    assert_eq!(printed(&node, "attempt() { echo \"$@\"; said=; }; job 1 backup full"), format!("backup full {NOW}\n"));
+    printed(&node, "mkdir \"$staging\"; enter staging latest 1");
+    assert_eq!(expire(&NOW.to_string()), "");
+}
+
+#[test]
+fn a_repository_that_is_new_to_the_node_expires_nothing_that_is_already_beyond_keep() {
+    let listing = [40, 20, 0].map(|days_ago| backup(days_ago, "-")).concat();
+    for (keep_days, found, expected) in [(1, "other", "surplus\t1\n"), (99, "other", ""), (1, "$identity", "expires\n")]
+    {
+        let node = node(&format!("kind=files\nkeep_days={keep_days}"), &listing);
+        let lines = format!(
+            r#"echo "{found}" >"$state/found"; list() {{ cat "$state/catalog"; }}; self=list
+               files_config() {{ :; }}; put() {{ cat >"$1"; }}; files_expire() {{ echo expires; }}
+               checksums() {{ sha256sum "$folder/backup.settings"; }}; volume_id() {{ :; }}
+               configure; expire before 0; query | grep surplus || :"#
+        );
+        assert_eq!(printed(&node, &lines), expected, "{keep_days} {found}");
+    }
+}
+
+#[test]
+fn a_snapshot_does_not_count_without_the_volume_or_with_a_file_that_stays_unreadable() {
+    let error = r#"echo "error: lstat $root/a: b: stale file handle" >&2; return 3"#;
+    for (before, meanwhile, expected) in [
+        (":", "touch \"$run/unmounted\"", "is not mounted"),
+        (":", error, ""),
+        ("touch \"$root/a: b\"", error, ""),
+        ("ls() { echo 'a: b'; }", error, "/a: b cannot be read: stale file handle"),
+    ] {
+        let node = node("kind=files", "");
+        node.fake_program("sleep", "");
+        let lines = format!(
+            r#"{before}; is_mounted() {{ [ ! -e "$run/unmounted" ]; }}; volume_id() {{ :; }}
+               run_restic() {{ case $1 in backup) {SAVED}; {meanwhile} ;; tag) touch "$root/tagged" ;; esac; }}
+               files_backup"#
+        );
+        let output = call(&node, &lines);
+        assert!(stderr(&output).contains(expected), "{}", stderr(&output));
+        assert_eq!(in_use(&node).contains("tagged"), expected.is_empty(), "{before}: {}", stderr(&output));
+    }
+}
+
+#[test]
 fn a_monthly_backup_is_due_on_the_first_of_each_month() {
     let node = node("kind=files", "");
     std::fs::remove_file(node.path("bin/date")).unwrap();

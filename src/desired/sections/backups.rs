@@ -104,7 +104,7 @@ pub struct S3Repository {
     /// A folder in the bucket: `/production`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<RepositoryPath>,
-    /// Where requests have the name of the bucket: `host`. The default is `path`, unless restic knows the server.
+    /// Where requests have the name of the bucket: `host`. The default is `path`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uri_style: Option<UriStyle>,
     /// A reference to the ID of the access key: `{file: ./s3.key}`.
@@ -183,13 +183,20 @@ impl S3Repository {
     }
 
     /// Amazon refuses a request that is signed for another region than this one.
-    pub(crate) fn region_of_endpoint(&self) -> Option<&str> {
-        let (front, _) = self.endpoint.split_once(".amazonaws.com")?;
-        front.rsplit_once('.').map(|(_, last)| last).filter(|last| last.contains('-') && !last.starts_with("s3"))
+    pub(crate) fn region_of_endpoint(&self) -> Option<String> {
+        let host = self.server()?.host.as_str().to_ascii_lowercase();
+        let front = host.trim_end_matches(".cn").strip_suffix(".amazonaws.com")?;
+        // Amazon also has names for the servers of its customers.
+        let labels = front.split('.').skip_while(|label| *label != "s3" && !label.starts_with("s3-"));
+        let mut names = labels.map(|label| label.trim_start_matches("s3-").trim_start_matches("fips-"));
+        names
+            .find(|name| name.matches('-').count() >= 2 && name.ends_with(|c: char| c.is_ascii_digit()))
+            .filter(|_| !front.contains(".elb"))
+            .map(str::to_owned)
     }
 
-    pub(crate) fn region(&self) -> &str {
-        self.region.as_deref().or_else(|| self.region_of_endpoint()).unwrap_or("us-east-1")
+    pub(crate) fn region(&self) -> String {
+        self.region.clone().or_else(|| self.region_of_endpoint()).unwrap_or_else(|| "us-east-1".to_owned())
     }
 
     /// `path` with a slash in front, or nothing for the whole bucket.

@@ -34,7 +34,7 @@ impl TryFrom<String> for BackupSchedule {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        let Some((period, offset)) = period_and_offset(&text.to_ascii_lowercase()) else {
+        let Some((period, offset)) = period_and_offset(&text) else {
             return Err(format!(
                 "`{text}` is not a schedule: write `hourly`, `daily 02:30`, `saturday 23:00` or `monthly`, with \
                  times in UTC, or an interval from `5m` to `4w`"
@@ -45,7 +45,18 @@ impl TryFrom<String> for BackupSchedule {
 }
 
 fn period_and_offset(text: &str) -> Option<(u32, u32)> {
-    let words: Vec<&str> = text.split_whitespace().filter(|word| !["every", "at", "utc"].contains(word)).collect();
+    // `6M` can mean months as well as minutes.
+    if text.split(|c: char| !c.is_alphabetic()).any(|unit| unit == "M") {
+        return None;
+    }
+    let text = text.trim_start_matches('@').to_ascii_lowercase();
+    let is_filler = |word: &&str| ["every", "at", "on", "utc"].contains(word);
+    let words: Vec<&str> = text.split_whitespace().filter(|word| !is_filler(word)).collect();
+    let is_weekday = |day: &str| days(day).is_some_and(|(period, _)| period == 7 * DAY);
+    let words = match &words[..] {
+        ["weekly" | "week", day, ..] if is_weekday(day) => &words[1..],
+        all => all,
+    };
     let on = |day: &str, time: &str| {
         let (period, first_day) = days(day)?;
         Some((period, first_day * DAY + time_of_day(time)?))
@@ -56,6 +67,8 @@ fn period_and_offset(text: &str) -> Option<(u32, u32)> {
         [time] if time.contains(':') => on("daily", time).filter(|_| !text.contains("every")),
         [day, time] if time.contains(':') => on(day, time),
         [day] if days(day).is_some() => on(day, "0:00"),
+        // In a span, a time of day would count as further hours.
+        _ if text.contains(':') => None,
         _ => Some((interval(&words.join(" "))?, 0)),
     }
 }
@@ -113,6 +126,8 @@ mod tests {
             ("02:30", 1, "Thursday 02:30"),
             ("every 2 days", 2, "Thursday 00:00"),
             ("Sun 02:00", 7, "Sunday 02:00"),
+            ("weekly on tuesday at 02:00", 7, "Tuesday 02:00"),
+            ("@daily", 1, "Thursday 00:00"),
             ("mondays", 7, "Monday 00:00"),
             ("monthly 04:00", 31, "Thursday 04:00"),
             ("weekly", 7, "Sunday 00:00"),
@@ -122,9 +137,8 @@ mod tests {
             let at = Timestamp::from_second(offset.into()).unwrap().strftime("%A %R").to_string();
             assert_eq!((period, at.as_str()), (days * DAY, first));
         }
-        for wrong in
-            ["", "0 2 * * *", "hourly 00:30", "daily 24:00", "daily 2", "daily 2:30 CET", "daily 2:30 pm", "1m", "31d"]
-        {
+        let times = ["hourly 00:30", "daily 24:00", "daily 2", "daily 2:30 CET", "daily 2:30 pm"];
+        for wrong in times.into_iter().chain(["", "0 2 * * *", "1m", "31d", "6M", "every 2 days 02:30:00"]) {
             assert!(BackupSchedule::try_from(wrong.to_owned()).is_err(), "{wrong}");
         }
     }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::role::DatabaseBackup;
-use crate::desired::other_databases::other_databases;
+use crate::desired::other_databases::databases_on;
 use crate::desired::sections::backups::{Backup, BackupRepository};
 use crate::desired::{Mount, MountState, Service, Spec, pacemaker_ids};
 use crate::model::{BackupName, MountName, NodeName, ServiceName, Subject, SubjectKind};
@@ -76,8 +76,24 @@ impl<'a> Job<'a> {
 
     /// Whether the files include those of a database that is not of a type with its own backups.
     pub(super) fn has_database_files(&self) -> bool {
-        let is_on_volume = |it: &Service| it.volumes(self.spec).any(|(name, _)| *name == self.mount.volume);
-        self.database.is_none() && other_databases(self.spec).any(|entry| is_on_volume(entry.service))
+        self.database.is_none() && databases_on(self.spec, &self.mount.volume).next().is_some()
+    }
+
+    /// The further services that use the files. Neither `stop` nor a restore stops them.
+    pub(super) fn other_services(&self) -> impl Iterator<Item = &'a ServiceName> {
+        let (spec, volume) = (self.spec, &self.mount.volume);
+        let mounting = spec.present_services().filter(move |(_, it)| it.volumes(spec).any(|(name, _)| name == volume));
+        let all = mounting.map(|(name, _)| name).chain(databases_on(spec, volume).map(|entry| entry.service_name));
+        all.filter(|name| self.database.is_none() && self.service.is_none_or(|(own, _)| own != *name))
+    }
+
+    /// How to get a backup from which the database on the volume can be restored.
+    pub(crate) fn advice_for_database(&self) -> &'static str {
+        if self.first_program().is_some() && self.other_services().next().is_none() {
+            "add `stop: true` to the backup, or rely only on a dump that its `before` writes"
+        } else {
+            "rely only on a dump that `before` of the backup writes"
+        }
     }
 
     pub(crate) fn copies_live_database(&self) -> bool {

@@ -3,13 +3,14 @@
 use jiff::Timestamp;
 
 use super::lookups::Job;
-use super::{report, settings};
+use super::{program, report, settings};
 use crate::desired::sections::retention::{Retention, RetentionRules};
 use crate::model::{
-    Command, Difference, Findings, Output, Program, Query, ReadError, Risk, Script, SpecPath, Step, script,
+    BackupName, Command, Difference, Findings, NodeName, Output, Place, Program, Query, ReadError, Risk, Script,
+    Sentence, SpecPath, Step, Subject, SubjectKind, Verb, script,
 };
 use crate::observed::PlanContext;
-use crate::tools::succeeded;
+use crate::tools::{node, succeeded};
 
 const QUERY: Script = script!("query-expiry", "scripts/retention.sh", "scripts/query-expiry.sh");
 
@@ -35,7 +36,7 @@ pub(super) fn explain(
         let message =
             format!("the backups in {from} stay behind: backup {} no longer lists, restores or expires them", job.name);
         if !findings.0.iter().any(|it| it.message == message) {
-            let hint = "copy that folder to the new repository first, or add the new one as a second backup";
+            let hint = "if the new place is another folder, copy the old one there first, or add it as a second backup";
             findings.warn(SpecPath::of(["backups"]).at(job.name).at("repository"), "repository-changed", message, hint);
         }
         step = step.because(Difference::changed("repository", from, to));
@@ -48,13 +49,44 @@ pub(super) fn explain(
     loss(cx, job, kept).into_iter().fold(step, |step, impact| step.at_risk(Risk::Destructive, impact))
 }
 
+/// A node cannot know with which `keep` another cluster or an earlier backup of this name has written a repository.
+pub(super) fn accept_keep(job: &Job<'_>, node: &NodeName, count: u64) -> Step {
+    let subject = Subject::on(SubjectKind::Backup, job.name, node);
+    let summary = Sentence::new(format!("let the old backups of {} expire", job.name)).on(node);
+    Step::run(&subject, Verb::Remove, summary, Place::On(node.clone()), program::run(job.name, &["accept-keep"]))
+        .because(Difference::changed("keep", "unknown", job.desired.keep.to_string()))
+        .at_risk(
+            Risk::Destructive,
+            format!("{count} of the backups in {} will expire, unless you raise `keep`", job.location()),
+        )
+}
+
+/// Warns about a backup that is installed on `nodes`, and is not in the spec.
+pub(super) fn warn_omitted(cx: &PlanContext<'_>, (name, nodes): (&BackupName, &[&NodeName]), findings: &mut Findings) {
+    let text_of = |path: &str| nodes.iter().find_map(|node| cx.query(node, &node::text_of(path)).known()?.clone());
+    let text = text_of(&settings::path(name)).unwrap_or_default();
+    let replaces = |job: &Job<'_>| {
+        job.database.zip(job.service).is_some_and(|(database, (service, _))| {
+            database.data_dir().as_str() == settings::value(&text, "data")
+                && text_of(&database.settings_file(service))
+                    .is_some_and(|config| !database.archives_to(cx.spec, service, &config).contains(name))
+        })
+    };
+    let fate = Job::all(cx.spec).find(replaces).map_or_else(
+        || "keeps running".to_owned(),
+        |job| format!("{} replaces it; the backups in {} stay behind", job.name, place(&text)),
+    );
+    let hint = format!("to end it, write `backups: {{{name}: {{state: absent}}}}`");
+    findings.warn(SpecPath::default(), "omitted", format!("backup {name} is not in the spec, and {fate}"), hint);
+}
+
 fn place(text: &str) -> String {
-    let [kind, host, bucket, base, below] =
-        ["type", "host", "bucket", "base", "below"].map(|it| settings::value(text, it));
+    let [kind, user, host, port, bucket, base, below] =
+        ["type", "user", "host", "host_port", "bucket", "base", "below"].map(|it| settings::value(text, it));
     let folder = [base.trim_end_matches('/'), below].concat();
     match kind {
-        "ssh" => format!("{host}:{folder}"),
-        "s3" => format!("{host}/{bucket}{folder}"),
+        "ssh" => format!("{user}@{host}:{folder} (port {port})"),
+        "s3" => format!("{host}:{port}/{bucket}{folder}"),
         _ => folder,
     }
 }

@@ -64,6 +64,6 @@ impl StatusPart for Backups {
 
 impl Chapters for Backups {
     fn chapters(&self, spec: &Spec) -> Vec<Chapter> {
-        Job::all(spec).map(|job| runbook::restore_by_hand(&job)).collect()
+        Job::all(spec).flat_map(|job| [runbook::restore_by_hand(&job), runbook::set_up_by_hand(&job)]).collect()
     }
 }

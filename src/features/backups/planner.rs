@@ -5,8 +5,8 @@ use super::state::{self, BackupState};
 use super::{losses, program, settings};
 use crate::desired::{conditions, database};
 use crate::model::{
-    BackupName, Cause, Condition, Difference, Findings, Next, NodeName, Observed, Place, RestoreTarget, Sentence,
-    SpecPath, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
+    BackupName, Cause, Condition, Difference, Next, NodeName, Observed, Place, RestoreTarget, Sentence, Step, Subject,
+    SubjectKind, SubjectState, UnknownReason, Verb,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -26,7 +26,10 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
             let inputs = install(cx, job, node, found);
             let is_current = inputs.iter().all(|input| found.met.contains(input));
             match report {
-                Observed::Known(report) if is_current && report.is_configured => found.met(configured(job, node)),
+                Observed::Known(report) if is_current && report.is_configured => {
+                    found.met(configured(job, node));
+                    found.steps.extend(report.surplus.map(|count| losses::accept_keep(job, node, count)));
+                }
                 Observed::Unknown(UnknownReason::NotAsked) => {}
                 Observed::Unknown(why) if is_current || why.missing_node().is_some() => {
                     found.unknown(configured(job, node), why);
@@ -40,15 +43,9 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         if cx.spec.absent.backups.contains(&name) {
             found.steps.extend(nodes.into_iter().map(|node| remove(cx, &name, node)));
         } else {
-            warn_omitted(&name, &mut found.findings);
+            losses::warn_omitted(cx, (&name, &nodes), &mut found.findings);
         }
     }
-}
-
-pub(super) fn warn_omitted(name: &BackupName, findings: &mut Findings) {
-    let message = format!("backup {name} is not in the spec, and keeps running");
-    let hint = format!("to end it, write `backups: {{{name}: {{state: absent}}}}`");
-    findings.warn(SpecPath::default(), "omitted", message, hint);
 }
 
 fn configured(job: &Job<'_>, node: &NodeName) -> Condition {
@@ -62,7 +59,7 @@ fn install(cx: &PlanContext<'_>, job: &Job<'_>, node: &NodeName, found: &mut Ass
         files::ensure_text(cx, (&path, node), &text, node::write, found);
         inputs.push(conditions::file_written(&path, node));
     }
-    let (path, text) = (settings::path(job), settings::text(job, node));
+    let (path, text) = (settings::path(job.name), settings::text(job, node));
     let seen = cx.query(node, &node::text_of(&path));
     if let Some(mut step) = files::compare((&path, node), &seen, &text, node::write, found) {
         if let Some(old) = seen.known().and_then(Option::as_deref) {

@@ -22,6 +22,8 @@ pub(crate) struct NodeReport {
     /// Oldest first.
     pub(crate) backups: Vec<StoredBackup>,
     pub(crate) damage: Option<BackupDamage>,
+    /// The backups that a new repository has beyond `keep`.
+    pub(crate) surplus: Option<u64>,
     pub(crate) repository_failure: Option<JobFailure>,
     pub(crate) backup_failure: Option<JobFailure>,
     pub(crate) verify_failure: Option<JobFailure>,
@@ -133,6 +135,7 @@ fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
                 _ => None,
             },
         }),
+        ["surplus", count] => report.surplus = field(count)?,
         ["good", label] => report.damage = Some(BackupDamage { last_good: field(label)? }),
         ["failed-repository", at, message] => report.repository_failure = failure(at, message)?,
         ["failed-backup", at, message] => report.backup_failure = failure(at, message)?,

@@ -9,8 +9,9 @@ use super::program;
 use super::report::{NodeReport, RestorePhase, RestoreState};
 use super::request::{Requested, goal};
 use super::service_hold::ServiceHold;
-use crate::model::{Blocked, Cause, Next, NodeName, Place, RestoreTarget, Risk, Sentence, Step, Verb};
+use crate::model::{Blocked, Cause, Next, NodeName, Place, RestoreTarget, Risk, Sentence, ServiceName, Step, Verb};
 use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
 
 pub(super) fn stage(requested: &Requested<'_>, to: RestoreTarget, found: &mut Assessment) {
@@ -20,6 +21,9 @@ pub(super) fn stage(requested: &Requested<'_>, to: RestoreTarget, found: &mut As
             format!("the restore would delete the repository of backup {}, which is on {}", other.name, job.source());
         let hint = "restore with `--beside`, and copy the files that you need";
         return found.add_step(requested.blocked(Blocked::new(Cause::Refused, because, hint)));
+    }
+    if let Some(step) = other_user(requested) {
+        return found.add_step(step);
     }
     let Some(on @ (_, report)) = mounted(requested, found) else { return };
     match &report.restore {
@@ -107,6 +111,21 @@ fn mounted<'r>(requested: &'r Requested<'_>, found: &mut Assessment) -> Option<(
     on
 }
 
+/// Blocks the restore while a service may run whose files it would replace without stopping it.
+fn other_user(requested: &Requested<'_>) -> Option<Step> {
+    let Requested { cx, job, .. } = requested;
+    let is_stopped = |name: &&ServiceName| {
+        let pacemaker = PacemakerState::observed(cx);
+        let name = name.as_str();
+        pacemaker.known().is_some_and(|it| it.cib.is_disabled(name) && !it.state.group(name).any(|it| it.active))
+    };
+    let service = job.other_services().find(|name| !is_stopped(name))?;
+    let because = format!("service {service} also uses {}", job.source());
+    let disable = cx.intent.arguments.command(format_args!("service disable {service}"));
+    let hint = format!("run `{disable}` first, or restore with `--beside`");
+    Some(requested.blocked(Blocked::new(Cause::Refused, because, hint)))
+}
+
 /// Stops the programs of the service, and then renames the data with `command`.
 fn exchange(
     requested: &Requested<'_>,
@@ -115,7 +134,9 @@ fn exchange(
     impact: String,
     found: &mut Assessment,
 ) {
-    if hold(requested.cx, &requested.job).is_none_or(|hold| hold.stop_programs(found)) {
+    if let Some(step) = other_user(requested) {
+        found.add_step(step);
+    } else if hold(requested.cx, &requested.job).is_none_or(|hold| hold.stop_programs(found)) {
         let (job, summary) = (&requested.job, Sentence::new(summary).on(node));
         let command = program::run(job.name, &[command]);
         let step = Step::run(&job.subject(), Verb::Replace, summary, Place::On(node.clone()), command);

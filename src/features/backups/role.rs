@@ -1,5 +1,7 @@
 //! What a backup needs from a database. The script on the nodes needs a part for each `kind`.
 
+use std::collections::BTreeSet;
+
 use crate::desired::database::DatabaseFiles;
 use crate::desired::{Backup, Spec};
 use crate::model::{BackupName, Findings, ServiceName, SpecPath};
@@ -20,10 +22,10 @@ pub(crate) trait DatabaseBackup: DatabaseFiles + DatabaseState {
     fn script_settings(&self, service: &ServiceName) -> Vec<(&'static str, String)>;
 
     /// Reports the settings with which the backup at `path` cannot work.
-    fn check_backup(&self, backup: &Backup, path: &SpecPath, findings: &mut Findings);
+    fn check_backup(&self, backup: (&BackupName, &Backup), path: &SpecPath, findings: &mut Findings);
 
-    /// Whether a server with this text in its settings file sends its changes to a backup.
-    fn archives(&self, settings: &str) -> bool;
+    /// The backups to which a server with this text in its settings file sends its changes, once the spec is applied.
+    fn archives_to(&self, spec: &Spec, service: &ServiceName, settings: &str) -> BTreeSet<BackupName>;
 
     /// The restore without bricklayer, for the runbook. `list` is the text of its first step, which lists the backups.
     fn restore_by_hand(&self, spec: &Spec, service: &ServiceName, backup: &BackupName, list: String)

@@ -114,18 +114,34 @@ fn check_job(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
         let message = format!("backup {} is in the same place, so one failure can destroy both", other.name);
         findings.warn(path.at("repository"), "second-backup", message, "use another host or bucket");
     }
-    database.check_backup(job.desired, path, findings);
+    database.check_backup((job.name, job.desired), path, findings);
 }
 
 fn check_files(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
-    if job.desired.stop && job.first_program().is_none() {
+    if let Some(service) = job.other_services().next().filter(|_| job.desired.stop) {
+        let message = format!("service {service} also uses volume {}, and would not be stopped", job.mount.volume);
+        findings.error(path.at("stop"), "backup-source", message, "remove `stop`, or give the service its own volume");
+    } else if job.desired.stop && job.first_program().is_none() {
         let message = format!("no service has a program behind its mount of volume {}", job.mount.volume);
         findings.error(path.at("stop"), "backup-source", message, "remove `stop`");
     }
-    if matches!(&job.desired.repository, BackupRepository::S3(s3) if !(3..=63).contains(&s3.bucket.len())) {
-        let (at, hint) = (path.at("repository").at("s3").at("bucket"), "use a name with 3 to 63 characters");
-        findings.error(at, "bad-repository", "restic refuses this bucket", hint);
+    if matches!(&job.desired.repository, BackupRepository::S3(s3) if !restic_accepts(&s3.bucket)) {
+        let hint = "use 3 to 63 characters, with a letter or a digit at each end and around each dot";
+        findings.error(
+            path.at("repository").at("s3").at("bucket"),
+            "bad-repository",
+            "restic refuses this bucket",
+            hint,
+        );
     }
+}
+
+/// As `CheckValidBucketName` of its library minio-go.
+fn restic_accepts(bucket: &str) -> bool {
+    (3..=63).contains(&bucket.len())
+        && bucket.trim_matches(['-', '_', '.', ':']) == bucket
+        && !["..", ".-", "-."].iter().any(|pair| bucket.contains(pair))
+        && bucket.parse::<IpAddr>().is_err()
 }
 
 fn is_word(text: &str, others: &str) -> bool {
@@ -149,7 +165,8 @@ fn check_ssh(ssh: &SshRepository, path: &SpecPath, findings: &mut Findings) {
 /// The type and the value of the host's key, from a line of a `.pub` file or of `known_hosts`.
 pub(super) fn host_key(ssh: &SshRepository) -> Option<String> {
     let words: Vec<&str> = ssh.host_key.split_whitespace().collect();
-    let is_key = |pair: &&[&str]| is_word(pair[0], "-.@") && pair[1].starts_with("AAAA") && is_word(pair[1], "+/=");
+    let is_type = |word: &str| is_word(word, "-.@") && ["ssh-", "ecdsa-", "sk-"].iter().any(|it| word.starts_with(it));
+    let is_key = |pair: &&[&str]| is_type(pair[0]) && pair[1].starts_with("AAAA") && is_word(pair[1], "+/=");
     words.windows(2).find(is_key).map(|pair| pair.join(" "))
 }
 
@@ -167,7 +184,7 @@ fn check_s3(s3: &S3Repository, path: &SpecPath, findings: &mut Findings) {
     if s3.region_of_endpoint().is_some_and(|region| region != s3.region()) {
         error("region", "the endpoint is in another region", "write the endpoint of the bucket's region");
     }
-    if !is_word(&s3.bucket, "-_.") {
+    if !is_word(&s3.bucket, "-_.:") {
         error("bucket", "this is not the name of a bucket", "write only the name; a folder belongs in `path`");
     }
     if s3.region.as_ref().is_some_and(|region| !is_word(region, "-_.")) {

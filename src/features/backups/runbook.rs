@@ -1,10 +1,11 @@
-//! The commands for a restore without bricklayer.
+//! The commands for a restore, and for a new node, without bricklayer.
 
 use super::lookups::Job;
 use super::role::ManualStep;
 use super::{program, rules, settings};
-use crate::desired::sections::backups::{BackupRepository, UriStyle};
+use crate::desired::sections::backups::{Backup, BackupRepository, UriStyle};
 use crate::model::{Chapter, Instruction};
+use crate::report::runbook::step;
 use crate::tools::pacemaker::HoldReason;
 
 pub(super) fn restore_by_hand(job: &Job<'_>) -> Chapter {
@@ -31,6 +32,23 @@ pub(super) fn restore_by_hand(job: &Job<'_>) -> Chapter {
     let on = format!("the node that has mounted {}", job.mount.path);
     let steps = steps.into_iter().map(|(says, commands)| Instruction { says, on: on.clone(), commands }).collect();
     Chapter { title: format!("Restore {} from backup {}", job.source(), job.name), steps }
+}
+
+pub(super) fn set_up_by_hand(job: &Job<'_>) -> Chapter {
+    let Backup { schedule, keep, verify, stop, .. } = job.desired;
+    let verify = verify.clone().map_or_else(|| "never".to_owned(), String::from);
+    let says = format!(
+        "The backup has `schedule: {}`, `keep: {keep}`, `verify: {verify}`, `stop: {stop}` and `scratch: {}`. Pack its \
+         files, which include the secrets, and bring them to the new node.",
+        String::from(schedule.clone()),
+        settings::scratch(job)
+    );
+    let pack = format!("(umask 077; tar -cPf backup.tar {} {})", program::FILE, program::folder(job.name));
+    let packages: Vec<_> = job.helpers().into_iter().filter_map(|it| it.candidates().next()).collect();
+    let install = format!("Install {}, and schedule the backup. Then delete both archives.", packages.join(", "));
+    let unpack = ["tar -xPf backup.tar".to_owned(), format!("{} {} configure", program::FILE, job.name)];
+    let steps = vec![step(says, "a working node", [pack]), step(install, "the new node", unpack)];
+    Chapter { title: format!("Set up backup {} on a new node", job.name), steps }
 }
 
 /// All that another machine needs to reach the repository, apart from the secrets.

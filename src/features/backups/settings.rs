@@ -6,15 +6,15 @@ use super::role::DatabaseBackup;
 use super::rules::host_key;
 use crate::desired::sections::backups::{BackupRepository, S3Server};
 use crate::desired::sections::retention::{Retention, RetentionPeriod, RetentionRules};
-use crate::model::NodeName;
+use crate::model::{BackupName, NodeName};
 use crate::tools::MARK;
 
 /// If several nodes mount a volume, each waits this many seconds longer for a due backup than the one before it.
 const TURN: usize = 600;
 const COUNTS: [&str; 3] = ["keep_daily", "keep_weekly", "keep_monthly"];
 
-pub(super) fn path(job: &Job<'_>) -> String {
-    format!("{}/backup.settings", folder(job.name))
+pub(super) fn path(name: &BackupName) -> String {
+    format!("{}/backup.settings", folder(name))
 }
 
 pub(super) fn text(job: &Job<'_>, node: &NodeName) -> String {
@@ -108,7 +108,7 @@ fn of_repository(repository: &BackupRepository) -> Vec<(&'static str, String)> {
                 ("host", host.to_string()),
                 ("host_port", port.to_string()),
                 ("bucket", s3.bucket.clone()),
-                ("region", s3.region().to_owned()),
+                ("region", s3.region()),
             ];
             values.extend((!has_tls).then(|| ("scheme", "http".to_owned())));
             values.extend(s3.uri_style.map(|style| ("uri_style", style.word().to_owned())));

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::lookups::Job;
-use super::planner;
 use super::report::{BackupDamage, JobFailure, NodeReport, RestorePhase, RestoreState};
 use super::role::DatabaseBackup;
 use super::state::{self, BackupState};
+use super::{losses, planner};
 use crate::desired::Exception;
 use crate::model::{BackupStatus, Findings, Next, NodeName, Observed, ServiceName, Status};
 use crate::observed::PlanContext;
@@ -52,8 +52,8 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         status.notices.extend(notices.into_iter().map(named));
     }
     let mut omitted = Findings::default();
-    for name in state::not_in_spec(cx).keys().filter(|name| !cx.spec.absent.backups.contains(*name)) {
-        planner::warn_omitted(name, &mut omitted);
+    for (name, nodes) in state::not_in_spec(cx).iter().filter(|(name, _)| !cx.spec.absent.backups.contains(*name)) {
+        losses::warn_omitted(cx, (name, nodes), &mut omitted);
     }
     if !cx.spec.exceptions.contains_key(&Exception::NoBackup) {
         let mut uncovered = databases_without_backup(cx);
@@ -92,7 +92,10 @@ fn databases_without_backup(cx: &PlanContext<'_>) -> Vec<String> {
     let has_none = |name: &ServiceName, database: &dyn DatabaseBackup| {
         let config = node::text_of(&database.settings_file(name));
         let archives = |node: &&NodeName| {
-            cx.query(node, &config).known().and_then(Option::as_deref).is_some_and(|text| database.archives(text))
+            let text = cx.query(node, &config);
+            text.known()
+                .and_then(Option::as_deref)
+                .is_some_and(|it| !database.archives_to(cx.spec, name, it).is_empty())
         };
         !cx.spec.backups.values().any(|backup| backup.service.as_ref() == Some(name))
             && !cx.spec.eligible_nodes(&cx.spec.services[name]).iter().any(archives)
@@ -171,6 +174,10 @@ fn notices(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> Vec<
     let mut notices = Vec::new();
     if let Some((node, _)) = state.reports().find(|(_, report)| report.is_local) {
         notices.push(format!("its repository is on a disk of {node}, and would be lost with it"));
+    }
+    if state.reports().any(|(_, report)| report.surplus > Some(0)) {
+        let plan = cx.suggest(Next::Plan);
+        notices.push(format!("its repository has backups beyond `keep`, so none expires; run {plan}"));
     }
     for (node, report) in state.reports() {
         if let Some(folder) = &report.beside {

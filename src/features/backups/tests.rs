@@ -21,8 +21,8 @@ fn codes(spec: &str, backup: &str) -> Vec<&'static str> {
 #[test]
 fn each_mistake_in_a_backup_has_one_finding() {
     let with = |repository: &str| VALID.replace("directory: /mnt/nas", repository);
-    let paths =
-        ["/", ".", "~/my backups", "Büro/db/"].map(|path| with(&SSH.replace("path: /b", &format!("path: {path}"))));
+    let paths = ["/", ".", "~/my backups", "Büro/db/", "R&D/backup$"]
+        .map(|path| with(&SSH.replace("path: /b", &format!("path: {path}"))));
     let keys = ["verify: never", "keep: 1y", "keep: {daily: 7, monthly: 12}"].map(|key| format!("{VALID}, {key}"));
     let bucket = with(&S3.replace("bucket: b", "bucket: b, path: prod/db, uriStyle: host"));
     assert_eq!(codes(SPEC, &format!("{VALID}}}\n  other: {{{VALID}")), ["second-backup"]);
@@ -46,6 +46,7 @@ fn each_mistake_in_a_backup_has_one_finding() {
         (with(&SSH.replace("host: nas", "host: node02")), "repository-in-cluster"),
         (with(&SSH.replace("user: u", "user: \"u\\nProxyCommand x\"")), "bad-repository"),
         (with(&SSH.replace("AAAA", "SHA256:")), "bad-repository"),
+        (with(&SSH.replace("ssh-ed25519", "ed25519")), "bad-repository"),
         (with(&S3.replace("https", "http")), "bad-repository"),
         (with(&S3.replace("bucket: b", "bucket: b/folder")), "bad-repository"),
         (with(&S3.replace("bucket: b", "bucket: b, region: '$(id)'")), "bad-repository"),
@@ -55,6 +56,25 @@ fn each_mistake_in_a_backup_has_one_finding() {
     for setting in ["archive_command: 'true'", "wal_level: minimal"] {
         let spec = SPEC.replace("/data/pgsql}", &format!("/data/pgsql, settings: {{{setting}}}}}"));
         assert_eq!(codes(&spec, VALID), ["archive-setting"]);
+    }
+}
+
+#[test]
+fn only_an_endpoint_of_amazons_s3_has_a_region() {
+    for (host, region) in [
+        ("s3.eu-west-1", "eu-west-1"),
+        ("S3.EU-WEST-1", "eu-west-1"),
+        ("s3-eu-west-1", "eu-west-1"),
+        ("s3-fips.dualstack.us-gov-west-1", "us-gov-west-1"),
+        ("bucket.vpce-1a2b-5e61.s3.eu-west-1.vpce", "eu-west-1"),
+        ("s3-external-1", "us-east-1"),
+        ("ec2-192-0-2-1.compute-1", "us-east-1"),
+        ("s3-server-123.elb.eu-west-1", "us-east-1"),
+    ] {
+        let repository = S3.replace("s3.example.com", &format!("{host}.amazonaws.com"));
+        let spec = load(SPEC, &VALID.replace("directory: /mnt/nas", &repository)).spec.unwrap();
+        let BackupRepository::S3(s3) = &spec.backups["nightly"].repository else { panic!("it has `s3`") };
+        assert_eq!(s3.region(), region, "{host}");
     }
 }
 

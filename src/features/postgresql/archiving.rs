@@ -19,6 +19,18 @@ pub(super) fn backups_in(config: &str) -> Vec<BackupName> {
     first.split(' ').chain(further.split(' ')).filter_map(|name| BackupName::new(name).ok()).collect()
 }
 
+/// The backups that a server should archive to, if it now archives to `running`.
+pub(super) fn desired_backups(spec: &Spec, service: &ServiceName, running: &[BackupName]) -> BTreeSet<BackupName> {
+    let own = spec.backups.iter().filter(|(_, backup)| backup.service.as_ref() == Some(service));
+    let mut names: BTreeSet<BackupName> = own.map(|(name, _)| name.clone()).collect();
+    let is_omitted = |name: &&BackupName| !spec.absent.backups.contains(*name) && !spec.backups.contains_key(*name);
+    // A backup with a new name replaces the omitted ones, whose repositories may be gone.
+    if names.iter().all(|name| running.contains(name)) {
+        names.extend(running.iter().filter(is_omitted).cloned());
+    }
+    names
+}
+
 fn command_in(config: &str) -> Option<&str> {
     config.lines().find_map(|line| line.strip_prefix("archive_command = '")?.strip_suffix('\''))
 }
@@ -30,18 +42,14 @@ pub(crate) fn settings(
     (service, database): (&ServiceName, &Postgresql),
     current: Option<&str>,
 ) -> BTreeMap<String, String> {
-    let own = spec.backups.iter().filter(|(_, backup)| backup.service.as_ref() == Some(service));
-    let mut names: BTreeSet<&str> = own.map(|(name, _)| name.as_str()).collect();
-    if names.is_empty() && ["archive_mode", "archive_command"].iter().any(|it| database.sets(it)) {
+    let has_backup = spec.backups.values().any(|backup| backup.service.as_ref() == Some(service));
+    if !has_backup && ["archive_mode", "archive_command"].iter().any(|it| database.sets(it)) {
         return BTreeMap::new();
     }
     let running = current.map(backups_in).unwrap_or_default();
-    let is_omitted = |name: &&BackupName| !spec.absent.backups.contains(*name) && !spec.backups.contains_key(*name);
-    // A backup with a new name replaces the omitted ones, whose repositories may be gone.
-    if names.iter().all(|name| running.iter().any(|it| it.as_str() == *name)) {
-        names.extend(running.iter().filter(is_omitted).map(BackupName::as_str));
-    }
-    let command = match names.pop_first() {
+    let backups = desired_backups(spec, service, &running);
+    let mut names = backups.iter().map(BackupName::as_str);
+    let command = match names.next() {
         Some(first) => [FILE, first, PUSH].into_iter().chain(names).collect::<Vec<_>>().join(" "),
         None if !running.is_empty() || current.and_then(command_in) == Some(DISCARD) => DISCARD.to_owned(),
         None => return BTreeMap::new(),

@@ -10,9 +10,10 @@ use crate::plan::preflight::obstacle::obstacle;
 use crate::tools::{node, succeeded};
 
 const PACKAGE: &str = "pgbackrest";
-/// The first release of pgBackRest that reads the control file of each PostgreSQL, by its release notes.
+/// The first release of pgBackRest that reads the control file of each PostgreSQL, by its release notes. The script
+/// of the backups needs 2.41 anyway, for `annotate`.
 const FIRST_RELEASES: [(u32, &str); 6] =
-    [(13, "2.30"), (14, "2.34"), (15, "2.39"), (16, "2.46"), (17, "2.53.1"), (18, "2.55")];
+    [(13, "2.41"), (14, "2.41"), (15, "2.41"), (16, "2.46"), (17, "2.53.1"), (18, "2.55")];
 const HINT: &str = "add a source with a newer one, such as apt.postgresql.org, and run \
                     `apt-get update && apt-get install pgbackrest` there";
 
@@ -48,8 +49,7 @@ fn unsupported(database: &Database<'_>, node: &NodeName) -> Option<(u32, String)
     let facts = facts.known()?;
     let version = ServerPrograms::of(facts, desired.version)?.version?;
     let has_backup = || cx.spec.backups.values().any(|it| it.service.as_ref() == Some(name)) || is_archiving(database);
-    // The packages of one distribution fit each other.
-    if desired.version.is_none() || !has_backup() || platform::awaits_release(cx, (name, desired), facts) {
+    if !has_backup() || platform::awaits_release(cx, (name, desired), facts) {
         return None;
     }
     let release = facts.packages.get(PACKAGE).cloned().or_else(|| cx.query(node, &available()).known()?.clone())?;

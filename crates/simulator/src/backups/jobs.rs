@@ -68,15 +68,27 @@ impl Installation<'_> {
         }
     }
 
+    fn keep(&self) -> [u64; 4] {
+        let number = |key| self.setting(key).parse::<u64>().ok();
+        let mut keep = ["keep_hours", "keep_daily", "keep_weekly", "keep_monthly"].map(|key| number(key).unwrap_or(0));
+        keep[0] = number("keep_hours").unwrap_or(24 * number("keep_days").unwrap_or(14));
+        keep
+    }
+
+    /// The backups that were already too old when the last one was made.
+    pub(super) fn count_expired(&self) -> usize {
+        let backups = self.open().ok().flatten().map_or(&[][..], |repository| &repository.backups);
+        let last = backups.last().map_or(0, |(at, _)| *at);
+        fates(backups, self.keep(), last).into_iter().filter(|fate| *fate == "expired").count()
+    }
+
     fn back_up(&mut self, is_forced: bool) -> JobResult {
         if self.archives() == Some(false) {
             return Err("pgBackRest has failed: archive_mode must be enabled".to_owned());
         }
         self.archive();
         let (now, source) = (self.now(), self.source());
-        let number = |key| self.setting(key).parse::<u64>().ok();
-        let mut keep = ["keep_hours", "keep_daily", "keep_weekly", "keep_monthly"].map(|key| number(key).unwrap_or(0));
-        keep[0] = number("keep_hours").unwrap_or(24 * number("keep_days").unwrap_or(14));
+        let (keep, keeps_all) = (self.keep(), self.recorded("surplus").is_some());
         let (is_forced, stops) = (is_forced || !self.is_database(), !self.setting("stop").is_empty());
         let repository = self.repository_mut()?;
         // A real backup takes more than a second.
@@ -85,7 +97,7 @@ impl Installation<'_> {
         repository.backups.push((now, is_full));
         repository.stopped.extend(stops.then_some(now));
         let mut fates = fates(&repository.backups, keep, now).into_iter();
-        repository.backups.retain(|_| fates.next() != Some("expired"));
+        repository.backups.retain(|_| keeps_all || fates.next() != Some("expired"));
         (repository.source, repository.is_damaged) = (source, repository.is_damaged && !is_full);
         Ok(format!("backup {} is complete", self.label((now, is_full))))
     }

@@ -28,6 +28,10 @@ pub(crate) fn script(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
         ["query", ref id @ ..] => Ok(backup.query(id.first().copied())),
         ["catalog"] => backup.open().map(|found| format!("now\t{}\n{}", backup.now(), backup.listing(found, 0))),
         ["configure"] => backup.configure(),
+        ["accept-keep"] => {
+            backup.record("surplus", None);
+            Ok(String::new())
+        }
         ["create"] => backup.create(),
         ["remove"] => Ok(backup.remove()),
         ["swap"] => backup.swap("staged", "swapped"),
@@ -87,7 +91,12 @@ impl Installation<'_> {
         }
         let (password, timer) = (self.new_password(), self.timer_file());
         self.open_with(&password)?;
+        // Release f8dbaf4b recorded only the password.
+        let is_known = self.recorded("found").map_or(self.recorded("password").is_some(), |it| it == self.location());
         self.record("password", Some(&password));
+        self.record("found", Some(&self.location()));
+        let has_surplus = (!is_known || self.recorded("surplus").is_some()) && self.count_expired() > 0;
+        self.record("surplus", has_surplus.then_some(""));
         self.world.node_mut(self.at).put(&timer, "[Timer]\nOnUnitInactiveSec=1min\n", "644");
         self.record("failed-repository", None);
         self.record("since", Some(&self.now().to_string()));
@@ -146,6 +155,8 @@ impl Installation<'_> {
         for file in ["failed-repository", "failed-backup", "failed-verify", "verified", "beside"] {
             lines.extend(self.recorded(file).map(|text| format!("{file}\t{text}")));
         }
+        let surplus = self.recorded("surplus").map(|_| self.count_expired()).filter(|count| *count > 0);
+        lines.extend(surplus.map(|count| format!("surplus\t{count}")));
         let result = self.recorded("result").zip(id).and_then(|(text, id)| text.strip_prefix(id)?.strip_prefix('\t'));
         lines.extend(result.map(|result| format!("job\t{result}")));
         if let Some(volume) = self.mounted_volume() {

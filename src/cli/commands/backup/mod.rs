@@ -121,7 +121,7 @@ async fn verify(command: &mut BackupCommand<'_>) -> Result<Ending, CliError> {
     let (exit, hint) = match (job.desired.stop, &job.desired.before) {
         (true, _) => (Exit::Error, "make a new backup, which stops the service"),
         (false, Some(_)) => (Exit::Success, "after a restore, load the dump that `before` has written"),
-        (false, None) => (Exit::Error, "add `stop: true` to the backup, or write a dump with `before`"),
+        (false, None) => (Exit::Error, job.advice_for_database()),
     };
     Ok(Ending { exit, message, hint: Some(hint.to_owned()), ..ending })
 }

@@ -23,17 +23,8 @@ push() {
   file=${1##*/} status=0 pushers='' further=$(($# - 1))
   shift
   set -- "$name" "$@"
-  # After a restore or an upgrade, another file can have the same name.
-  server=$(head -n 3 "$data/postmaster.pid") is_everywhere=true
-  for backup; do
-    marks=${pushed%/*}/$backup
-    if [ "$(cat "$marks/server" 2>/dev/null)" != "$server" ]; then
-      rm -rf -- "$marks"
-      mkdir -p -- "$marks"
-      echo "$server" >"$marks/server"
-    fi
-    [ -e "$marks/$file" ] || is_everywhere=false
-  done
+  is_everywhere=true
+  for backup; do [ -e "${pushed%/*}/$backup/$file" ] || is_everywhere=false; done
   if ! "$is_everywhere"; then
     for backup; do
       "$self" "$backup" deliver "$file" "$further" &
@@ -76,7 +67,7 @@ upload() {
     done
     kill -KILL "$pusher"
   ) >/dev/null 2>&1 &
-  if wait "$pusher"; then : >"$pushed/$1"; fi
+  if wait "$pusher" && mkdir -p -- "$pushed"; then : >"$pushed/$1"; fi
   kill "$!" 2>/dev/null || :
   [ -e "$pushed/$1" ]
 }
@@ -101,9 +92,9 @@ identifier_in() { od -An -t u8 -N 8 -- "$1/global/pg_control" | tr -d ' '; }
 # would silently stop at a damaged file.
 fetch() {
   cd "$OLDPWD" || exit 200
-  read -r newest highest source <"$run/replay" || exit 200
+  read -r last highest source <"$run/replay" || exit 200
   # The replay would otherwise follow a busy database for good.
-  if [ "${#1}" -eq 24 ] && [ "$(greatest "$1" "$newest")" != "$newest" ]; then exit 1; fi
+  if [ "${#1}" -eq 24 ] && [ "$(greatest "$1" "$last")" != "$last" ]; then exit 1; fi
   # PostgreSQL renames a file before it reuses it.
   if [ -n "$source" ] && ! grep -q "/$1-" "$run/archive" && cp -- "$source/pg_wal/$1" "$2" 2>/dev/null &&
     [ -e "$source/pg_wal/$1" ]; then exit 0; fi

@@ -16,13 +16,18 @@ catalog() {
   if [ "$type" = directory ] && df -l -- "$base" >/dev/null 2>&1; then echo local; fi
 }
 
-identity() { echo "$kind $type $host $bucket $base$below"; }
-is_known() { [ "$(cat "$state/found" 2>/dev/null)" = "$(identity)" ]; }
+identity="$kind $type $host $bucket $base$below|$user:$host_port"
+# Release f8dbaf4b recorded neither the user nor the port.
+is_known() { case $(cat "$state/found" 2>/dev/null) in "$identity" | "${identity%|*}") ;; *) return 1 ;; esac; }
+
+# A repository that is new to this node can have been written with a longer `keep`. Nothing expires while this file exists.
+surplus=$state/surplus
 
 save_catalog() {
   record "$state/catalog" "$1"
   rm -f -- "$state/failed-repository"
-  case $1 in *"repository${tab}ready"*) record "$state/found" "$(identity)" ;; esac
+  case $1 in *"repository${tab}ready"*) record "$state/found" "$identity" ;; esac
+  if [ -e "$surplus" ] && [ -z "$(expired_at 0)" ]; then rm -f -- "$surplus"; fi
 }
 
 refresh_catalog() {
@@ -64,25 +69,32 @@ choose_backup() {
 # Ends a task that has found its backup unusable. The repository records that, so that no node expires the good ones.
 reject() {
   if [ -n "${is_test:-}" ] && ! grep -qsi 'no space left on device' "$run/log" "${server_log:-}"; then
-    ("${kind}_mark" failed && refresh_catalog) >/dev/null 2>&1 || :
+    # If the list has changed, another node may have removed or repacked what the test has missed.
+    (refresh_catalog && [ "$(grep '^backup' "$state/catalog" | tac)" = "$candidates" ] &&
+      "${kind}_mark" failed && refresh_catalog) >/dev/null 2>&1 || :
   fi
   exit 1
 }
 
+# fates [NOW]
 fates() {
   classify "${keep_hours:-$((${keep_days:-14} * 24))}" "${keep_daily:-0}" "${keep_weekly:-0}" "${keep_monthly:-0}" \
-    "${verify_period:-0}" 0
+    "${verify_period:-0}" "${1:-0}"
 }
 
-# expire before|after: removes the expired backups. Before a backup, that frees a full repository.
+expired_at() { fates "$1" <"$state/catalog" | awk '$1 == "expired" { print $2 }'; }
+
+# expire before|after NOW: removes the expired backups. Before a backup, that frees a full repository.
 expire() {
   # A new `keep` may be meant for another repository, which `configure` has not accepted yet.
   grep -qsxF "$(sha256sum "$folder/backup.settings")" "$state/checksums" || return 0
-  expired=$(fates <"$state/catalog" | awk '$1 == "expired" { print $2 }')
+  # Another node may be restoring one of them.
+  if [ -e "$surplus" ] || [ "$(phase)" = staging ]; then return; fi
+  expired=$(expired_at "$2")
   if [ "$1" = before ] && [ -z "$expired" ] && [ ! -e "$state/expiring" ]; then return; fi
   step 'removing expired backups'
   record "$state/expiring" "$(now)"
-  "${kind}_expire" "$1"
+  "${kind}_expire" "$@"
   rm -f -- "$state/expiring"
   if [ -n "$expired" ]; then refresh_catalog; fi
 }

@@ -5,8 +5,9 @@ sockets=/var/run/postgresql
 # the backups of the database writes the common one.
 common_gap=$data/bricklayer-archive-gap
 gap=$common_gap.$name
-# It has an empty file for each WAL file that this repository has, and that PostgreSQL still takes for waiting.
-pushed=$sockets/bricklayer-archive/$name
+# It has an empty file for each WAL file that this repository has, and that PostgreSQL still takes for waiting. In this
+# folder, it moves with the database, but no backup or conversion copies it to one whose files have the same names.
+pushed=$data/pg_wal/archive_status/bricklayer/$name
 
 backrest() { as_postgres pgbackrest --config="$config" --stanza="$name" "$@"; }
 
@@ -135,9 +136,9 @@ database_create() { logged_backrest 'the repository cannot be created' stanza-cr
 
 # A repository that this node has not been using can lack a part of the archive.
 database_connected() {
-  if is_known; then return; fi
+  if is_known || ! is_mounted || [ ! -d "$data" ]; then return; fi
   as_postgres rm -rf -- "$pushed"
-  if grep -q '^backup' "$run/catalog" && is_mounted && [ -d "$data" ]; then mark_gap "$gap" connected; fi
+  if grep -q '^backup' "$run/catalog"; then mark_gap "$gap" connected; fi
 }
 
 # mark_gap FILE REASON
@@ -217,7 +218,7 @@ database_expire() {
     logged_backrest "backup $label cannot be removed" repo-rm "backup/$name/$label/backup.manifest"
     logged_backrest "backup $label cannot be removed" repo-rm --recurse "backup/$name/$label"
   done
-  recent=$(fates <"$state/catalog" | awk '$1 == "recent" && $3 == "full" { n++ } END { print n ? n : 1 }')
+  recent=$(fates "$2" <"$state/catalog" | awk '$1 == "recent" && $3 == "full" { n++ } END { print n ? n : 1 }')
   logged_backrest 'expired backups cannot be removed' expire --repo1-retention-archive="$recent" \
     --repo1-retention-full-type=count --repo1-retention-full=9999999
 }

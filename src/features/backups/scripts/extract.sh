@@ -16,12 +16,13 @@ extract() {
   # The volume may have had another path when it was saved.
   case $only in "$saved"/*) ;; *) only=$saved/${only#"$root"/} ;; esac
   only=$(printf '%s\n' "$only" | sed 's|//*|/|g; s|/$||')
+  rm -f -- "$run/unreadable"
   read -r small_bytes large_bytes <<SIZES
 $(saved_files | jq -nr --argjson large "$large" '
     reduce (inputs | .size // 0) as $size (null; .[if $size < $large then 0 else 1 end] += $size)
     | select(.) | "\(.[0] // 0) \(.[1] // 0)"')
 SIZES
-  if [ -s "$run/log" ]; then (fail "backup $label cannot be read: $(head -n 1 "$run/log")") || reject; fi
+  if [ -e "$run/unreadable" ]; then (fail "backup $label cannot be read: $(tail -n 1 "$run/log")") || reject; fi
   [ -n "$small_bytes" ] || fail "backup $label does not contain $only"
   is_thin=false
   if [ "$used" != - ] && [ "$large_bytes" -gt "$used" ]; then is_thin=true large_bytes=$used; fi
@@ -37,7 +38,11 @@ SIZES
   mv -T -- "$1/tree$saved" "$1/data"
 }
 
-saved_files() { run_restic ls --no-lock --json --recursive "$label" "$only" 2>"$run/log" | grep '"struct_type":"node"'; }
+saved_files() {
+  { run_restic ls --no-lock --json --recursive "$label" "$only" 2>"$run/log" || : >"$run/unreadable"; } |
+    grep '"struct_type":"node"'
+}
+
 as_pattern() { printf '%s\n' "$1" | sed 's/[][*?\\]/\\&/g'; }
 
 # restore_files FOLDER OPTION...: a lock would only keep others from removing the backup, and a stale one would block this.
@@ -76,7 +81,8 @@ restore_thin_files() {
   dig_holes "$1"
   step 'restoring sparse files'
   while IFS= read -r file; do
-    cp -a --sparse=always -- "$snapshots/ids/$label$file" "$1/thin/file"
+    cp -a --sparse=always -- "$snapshots/ids/$label$file" "$1/thin/file" 2>"$run/log" ||
+      (fail "backup $label cannot be restored: $(head -n 1 "$run/log")") || reject
     mkdir -p -- "$1/tree${file%/*}"
     mv -T -- "$1/thin/file" "$1/tree$file"
     touch -r "$snapshots/ids/$label${file%/*}" -- "$1/tree${file%/*}"

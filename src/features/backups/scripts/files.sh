@@ -104,17 +104,38 @@ save_files() {
   # If the path of the mount is a symbolic link, restic would save only that link.
   real=$(readlink -f -- "$root") status=0
   # The JSON of restic 0.14 lacks the reasons of errors.
-  (cd "$root" && run_restic backup --host "$name" --tag "volume=$(volume_id)" "$@" \
+  (cd "$root" && need_mount && run_restic backup --host "$name" --tag "volume=$(volume_id)" "$@" \
     --exclude "$real/${staging##*/}*" --exclude "$real/.trashcan" "$real") >"$run/log" 2>"$run/errors" || status=$?
+  # Otherwise, restic may have saved the empty mount point.
+  need_mount
   vanished='no such file or directory|stale (NFS )?file handle|not a directory|too many levels of symbolic links'
   said=$(grep -a '^error: \|^Fatal: ' "$run/errors" | grep -avE ": ($vanished)\$| changed type, refusing" | head -n 1)
   # Exit status 3 means that the snapshot lacks files. That is fine for files that were deleted or replaced meanwhile.
-  if [ "$status" -ne 0 ] && { [ "$status" -ne 3 ] || [ -n "$said" ] || ! is_mounted; }; then
+  if [ "$status" -ne 0 ] && { [ "$status" -ne 3 ] || [ -n "$said" ]; }; then
     said=${said#*: }
     fail "restic has failed: ${said:-$(head -n 1 "$run/errors")}"
   fi
   snapshot=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$run/log")
   [ -n "$snapshot" ] || fail 'restic has saved no snapshot'
+}
+
+# is_unreadable PATH: whether its folder lists a name that cannot be opened, again and again. A damaged file on GlusterFS
+# has the same errors as a deleted one.
+is_unreadable() {
+  for _ in 1 2 3; do
+    # shellcheck disable=SC2010 # unlike `find`, this needs nothing but the names
+    ls -f -- "${1%/*}" | grep -qxF -- "${1##*/}" || return 1
+    if [ -f "$1" ] || [ -d "$1" ]; then (: <"$1"); else stat -- "$1" >/dev/null; fi && return 1
+    sleep 1
+  done
+} 2>/dev/null
+
+need_all_files() {
+  grep -a '^error: ' "$run/errors" | sort -u | while IFS= read -r error; do
+    path=$real/${error##*" $real/"}
+    path=${path%: *}
+    if is_unreadable "$path"; then fail "$path cannot be read: ${error##*: }"; fi
+  done
 }
 
 # files_backup [full]: with `full`, it also reads the files whose size and times have not changed.
@@ -147,6 +168,7 @@ files_backup() {
   fi
   need_whole
   [ "$(last_exchange)" = "$exchange" ] || fail 'a restore has changed the volume during the backup'
+  need_all_files
   # restic also saves an incomplete snapshot, so only one with a tag counts. It records only when a backup began, and
   # does not know which files have holes.
   used=$(($(stat -f -c '(%b - %f) * %S' "$root")))

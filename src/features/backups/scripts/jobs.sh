@@ -76,7 +76,11 @@ job() {
   shift
   lock
   case $1 in backup | verify | stage) record "$run/interruptible" "$id" ;; esac
-  if [ "$1" = stage ]; then set -- "$@" "$id"; fi
+  case $1 in
+    stage) set -- "$@" "$id" ;;
+    # A user who asks for a backup may have to free the repository, in which no new backup can age the old ones.
+    backup) set -- backup "${2:-}" "$(now)" ;;
+  esac
   result=failed
   if attempt "$@"; then result='done'; fi
   record "$run/result.$id" "$result$tab${said:--}"
@@ -93,16 +97,17 @@ task() {
       need_whole
       refresh_catalog
       # If that fails, the new backup is still needed.
-      "$self" "$name" expire before || :
+      "$self" "$name" expire before "${3:-0}" || :
       # Two backups of the same data would disturb each other's dump or hold. pgBackRest 2.45 refuses the second one.
       step 'waiting for another backup'
       exec 8>"${run%/*}/$volume:lock"
       flock 8
+      need_mount
       "${kind}_backup" "${2:-}"
       flock -u 8
       refresh_catalog
       # This reads the settings again, whose `keep` may be longer by now.
-      "$self" "$name" expire after
+      "$self" "$name" expire after 0
       read_last_backup
       need_sound_pages
       echo "backup $label is complete"
@@ -209,6 +214,7 @@ query() {
       *) if "${kind}_source" && [ "$kind" = database ]; then database_predecessors || :; fi ;;
     esac
   fi
+  if [ -e "$surplus" ]; then printf 'surplus\t%s\n' "$(expired_at 0 | wc -l)"; fi
   if [ -e "$scratch/beside" ]; then printf 'beside\t%s\n' "$scratch/beside"; fi
   if is_busy && [ -e "$run/step" ]; then
     percent=$(tail -n 5 "$run/log" | sed -n 's/.*, \([0-9]*\)[.0-9]*%).*/\1/p; s/^\[[0-9:]*\] *\([0-9]*\)[.0-9]*%.*/\1/p')
@@ -236,6 +242,7 @@ case $command in
     ;;
   configure | remove | query | tick | job | task | swap | fetch | deliver | expire | adopt) "$command" "$@" ;;
   create) create_repository ;;
+  accept-keep) rm -f -- "$surplus" ;;
   mount) mount_repository ;;
   probe) run_restic cat config --no-lock --no-cache ;;
   mount-snapshots) run_restic mount --no-lock "$snapshots" ;;

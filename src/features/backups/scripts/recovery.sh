@@ -24,7 +24,7 @@ start_server() {
     set -- "$@" -c "$setting"
     shift
   done
-  systemd-run --quiet --collect --unit "$unit" --uid postgres -p ProtectSystem=strict -p PrivateTmp=yes \
+  systemd-run --quiet --collect --unit "$unit" --uid postgres -p ProtectSystem=strict -E "TMPDIR=$socket" \
     -p "ReadWritePaths=$place $socket" -p KillMode=mixed -p KillSignal=SIGINT -p TimeoutStopSec=1h \
     -p "StandardOutput=truncate:$server_log" -- "$bin/postgres" -D "$place/data" "$@"
   until "$bin/pg_isready" -q -h "$socket" -p 5432 -U postgres; do
@@ -62,11 +62,13 @@ find_source() {
 
 # Completes the current WAL file of a running database. A recovery to a time ends only at a later commit.
 close_wal_file() {
+  has_open_file=${source:+yes}
   if [ -z "$source" ] || [ ! -S "$sockets/.s.PGSQL.$port" ]; then return; fi
   step 'archiving the last changes'
   if [ "$limit" -eq $(($(now) + 1)) ]; then sleep 1; fi
   # A database that needs a restore may be unable to do that.
   { ask 'select txid_current()' 120 && ask 'select pg_switch_wal()' 120; } >/dev/null 2>&1 || return 0
+  has_open_file=''
   if [ -n "${is_test:-}" ]; then queued_backrest 'the last changes cannot be archived' check; fi
 }
 
@@ -138,7 +140,9 @@ replay() {
   # A failed upload leaves such a file.
   sed -i '/\.tmp$/d' "$run/archive"
   newest=$(echo "$waiting" | cat - "$run/archive" | grep -o "/${line}[0-9A-F]\{16\}-" | tr -d /- | sort | tail -n 1)
-  echo "${newest:-$line} $(highest_timeline) $source" >"$run/replay"
+  # A database that has crashed has its last commits in a file that was never offered to the archive.
+  open=$(if [ -n "$source" ] && [ -n "$has_open_file" ]; then last_file_in "$source"; fi)
+  echo "$(greatest "$line" "$newest" "$open") $(highest_timeline) $source" >"$run/replay"
   time=$3 target='' followed=0x$line
   if [ "$time" != latest ]; then target=$(date -u -d "$time" '+%F %T.%6N+00'); fi
   if [ "$line" = "$backup_line" ]; then followed=current; fi
@@ -151,6 +155,8 @@ replay() {
     start_server "$@" recovery_target_time=
   fi
 }
+
+last_file_in() { find "$1/pg_wal" -maxdepth 1 -regextype egrep -regex ".*/${line}[0-9A-F]{16}" -printf '%f\n' | sort | tail -n 1; }
 
 # PostgreSQL takes a missing file for the end of the archive.
 has_gap() { ! has_replayed "$newest"; }

@@ -134,6 +134,7 @@ configure() {
   sync -- "$live"
   if [ "$type" != ssh ]; then remove_mount; fi
   "${kind}_connected"
+  is_known || record "$surplus" "$(now)"
   save_catalog "$(cat "$run/catalog")"
   read_last_backup
   if is_live; then rm -f -- "$state/verified"; fi
@@ -159,7 +160,8 @@ remove() {
   stop_jobs
   stop_helpers
   start_programs
-  rm -rf -- "$pushed" "${run%/*}/$volume:lock"
+  if [ "$kind" = database ] && is_mounted; then rm -rf -- "$pushed"; fi
+  rm -f -- "${run%/*}/$volume:lock"
   if [ -e "$units/$timer.timer" ]; then systemctl disable --quiet --now "$timer.timer"; fi
   clean_scratch
   remove_mount

@@ -46,7 +46,8 @@ classify() {
       keep_last_of_each(day, daily, 0)
       keep_last_of_each(week, weekly, 1)
       keep_last_of_each(month, monthly, 1)
-      if (verifies && verified) keep(verified)
+      # Of the snapshots, only the first verified one after a failure gets a tag, so it would stay for good.
+      if (verifies && verified && type[verified] != "snapshot") keep(verified)
       for (at = 1; at <= n; at++) {
         # With the archive, one differential backup a day restores the same times as many.
         is_spare = type[at] == "diff" && type[at + 1] == "diff" && day[at] == day[at + 1] && at < good &&

@@ -1,5 +1,6 @@
 //! Backs up a database with pgBackRest.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use crate::desired::resources::postgresql::{Postgresql, program_for, settings_file};
@@ -33,7 +34,10 @@ impl DatabaseBackup for Postgresql {
         ]
     }
 
-    fn check_backup(&self, backup: &Backup, path: &SpecPath, findings: &mut Findings) {
+    fn check_backup(&self, (name, backup): (&BackupName, &Backup), path: &SpecPath, findings: &mut Findings) {
+        if name.as_str() == "global" {
+            findings.error(path.clone(), "bad-value", "pgBackRest reserves this name", "give the backup another name");
+        }
         if let BackupRepository::S3(s3) = &backup.repository {
             check_s3(s3, &path.at("repository").at("s3"), findings);
         }
@@ -54,8 +58,8 @@ impl DatabaseBackup for Postgresql {
         }
     }
 
-    fn archives(&self, settings: &str) -> bool {
-        !archiving::backups_in(settings).is_empty()
+    fn archives_to(&self, spec: &Spec, service: &ServiceName, settings: &str) -> BTreeSet<BackupName> {
+        archiving::desired_backups(spec, service, &archiving::backups_in(settings))
     }
 
     fn restore_by_hand(&self, spec: &Spec, service: &ServiceName, name: &BackupName, list: String) -> Vec<ManualStep> {

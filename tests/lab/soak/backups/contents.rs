@@ -55,9 +55,9 @@ fn assert_gives_back(release: Release) {
     sh(&format!("head -c 50M /dev/urandom >old; {SCHEDULED}; rm old; {SCHEDULED}; head -c 30M /dev/urandom >new"));
     cluster.in_repository("cat /dev/zero >filler || :");
     cluster.run("backup run nightly").exits(1);
-    cluster.skip_weeks("node01");
+    cluster.fail_for_weeks("node01");
     cluster.run("backup run nightly").exits(0);
-    assert_eq!(cluster.listed("nightly").len(), 1);
+    assert_eq!(cluster.listed("nightly").len(), 2);
     cluster.run("backup verify nightly").exits(0);
 
     // An idle node reads no snapshots.

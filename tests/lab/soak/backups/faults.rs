@@ -3,7 +3,7 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::lab::functional::backups::{BackedUp, SCHEDULED_WITHIN, text_of};
+use crate::lab::functional::backups::{BackedUp, NODES, SCHEDULED_WITHIN, text_of};
 use crate::lab::harness::{Client, Release, now};
 use crate::lab::timing::failover::{STEADY_TIME, VIP};
 
@@ -84,6 +84,24 @@ fn a_wrong_password_a_time_outside_the_archive_and_damage_leave_the_service_alon
     cluster.run("backup run nightly").exits(0);
     cluster.run("backup verify nightly").exits(0);
     cluster.run("status").exits(0);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_database_that_cannot_start_after_a_crash_is_restored_with_its_last_commits() {
+    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    cluster.edit("nightly: {", "nightly: {scratch: /var/tmp, ");
+    cluster.run("apply --yes").exits(0);
+    cluster.wait_for_backups(1);
+    cluster.run("backup verify nightly").exits(0);
+    cluster.insert(1);
+    let crash = "cd /gldata00/pgsql && echo damage >>postgresql.auto.conf && kill -QUIT $(head -n 1 postmaster.pid)";
+    cluster.lab.sh(cluster.nodes().0, crash);
+    for node in NODES {
+        cluster.lab.wait_until_within(SCHEDULED_WITHIN, node, "crm_failcount -G -r service01 | grep INFINITY");
+    }
+    cluster.restore("latest").exits(0);
+    assert_eq!(cluster.numbers(), [1].into());
 }
 
 #[test]

@@ -77,10 +77,21 @@ impl BackedUp {
         self.in_repository("mount -t tmpfs -o size=200m repository \"$PWD\"");
     }
 
+    /// Lets `backup run` on `node` begin long after the last backup.
+    fn fail_for_weeks(&self, node: &str) {
+        self.patch_script(node, r#"s/"${2:-}" "$(now)"/"${2:-}" 4000000000/"#);
+    }
+
     /// Lets all older backups of `nightly` on `node` expire, as if its last one were made after more than `keep`.
     fn skip_weeks(&self, node: &str) {
+        self.patch_script(node, r#"s/:-0}" "${1:-0}"$/:-0}" 4000000000/"#);
+    }
+
+    /// The nodes have the clock of this machine, so only the script can take a later time.
+    fn patch_script(&self, node: &str, change: &str) {
         let script = "/usr/local/lib/bricklayer/backup";
-        self.lab.sh(node, &format!("sed -i 's/:-0}}\" 0$/:-0}}\" 4000000000/' {script} && {script} nightly configure"));
+        self.lab
+            .sh(node, &format!("sed -i '{change}' {script} && grep 4000000000 {script} && {script} nightly configure"));
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::lab::functional::backups::{BackedUp, SCHEDULED_WITHIN, text_of};
 use crate::lab::harness::{Release, now};
-use crate::lab::timing::failover::VIP;
+use crate::lab::timing::failover::{SERVICE, VIP};
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
@@ -11,7 +11,7 @@ fn a_far_repository_that_is_down_does_not_hold_up_the_near_one_and_a_full_one_is
     let lab = &cluster.lab;
     cluster.limit_repository();
     cluster.deploy_with_offsite(lab.run(&["repository", "s3"]).exits(0).stdout.trim());
-    let node = cluster.nodes().0;
+    let node = cluster.nodes().1;
     let insert = |number| {
         cluster.insert(number);
         lab.psql(VIP, "SELECT pg_switch_wal()");
@@ -19,6 +19,9 @@ fn a_far_repository_that_is_down_does_not_hold_up_the_near_one_and_a_full_one_is
     lab.run(&["repository", "s3", "off"]).exits(0);
     (1..=3).for_each(insert);
     cluster.run("backup run nightly").exits(0);
+    // The next node continues where the near archive ends.
+    cluster.run(&format!("service relocate {SERVICE} --to {node}")).exits(0);
+    lab.sh(node, "ls /gldata00/pgsql/pg_wal/archive_status/bricklayer/nightly/*");
     lab.run(&["repository", "s3"]).exits(0);
     cluster.run("backup run nightly").exits(0);
     cluster.run("backup verify offsite").exits(0);
@@ -30,9 +33,9 @@ fn a_far_repository_that_is_down_does_not_hold_up_the_near_one_and_a_full_one_is
     insert(6);
     assert_eq!(cluster.numbers_beside("nightly", &time), (1..=5).collect());
     cluster.run("backup run nightly").exits(1);
-    cluster.skip_weeks(node);
+    cluster.fail_for_weeks(node);
     cluster.run("backup run nightly").exits(0);
-    assert_eq!(cluster.listed("nightly").len(), 1);
+    assert_eq!(cluster.listed("nightly").len(), 2);
     lab.wait_until_within(SCHEDULED_WITHIN, node, "! ls /gldata00/pgsql/pg_wal/archive_status/*.ready");
     cluster.run("backup verify nightly").exits(0);
 }
