@@ -1,4 +1,7 @@
 //! Checkpoints and clean stops keep the replicas equal and avoid full comparisons. The checks notice weaker ones.
+//!
+//! Four conditions have no counterexample, because they only save work: `agree` and the state of the brick for
+//! `checkpoints`, `steady` for `resumable`, and `blamed` for `compares`.
 
 use lockstep_model::Event::{BrickIsReplaced, ClockIsSet, DiskLosesCache, LosesPower, Reboots, ReturnsToSnapshot};
 use lockstep_model::{Event, Model, Operation, RULES, Safeguard, Scenario, check, check_safety};
@@ -73,6 +76,11 @@ fn the_checks_notice_needless_comparisons() {
 fn a_cluster_without_checkpoints_does_not_count_as_recovered() {
     let counterexample = check(&mut changed("checkpoints=true", ":"), Scenario::Checkpoints(0)).unwrap_err();
     assert!(counterexample.problem.contains("never recovers"));
+}
+
+#[test]
+fn checkpoints_on_one_replica_keep_the_service_down() {
+    assert!(check(&mut weakened("checkpoints=true", "are_both_current"), Scenario::Checkpoints(1)).is_err());
 }
 
 #[test]
