@@ -434,6 +434,18 @@ fn a_file_is_found_by_its_saved_its_current_and_its_relative_path() {
 }
 
 #[test]
+fn a_restore_waits_until_new_files_inherit_no_acl() {
+    let node = node("kind=files", "");
+    node.fake_program("sleep", "");
+    node.fake_program(
+        "getfattr",
+        &format!("[ $(grep -c ^sleep {}) = 2 ] || echo system.posix_acl_default=0x02", node.path("calls")),
+    );
+    assert_eq!(printed(&node, "make_tree \"$staging\"; ls \"$staging\""), "tree\n");
+    assert_eq!(node.read("calls").matches("\nsleep ").count(), 2);
+}
+
+#[test]
 fn ending_a_backup_spares_a_repository_below_its_scratch_folder() {
     let lines = r#"mkdir -p "$scratch/cache" "$scratch/nightly"; remove; ls "$scratch""#;
     assert_eq!(printed(&node("kind=files", ""), lines), "nightly\n");

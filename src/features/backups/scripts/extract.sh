@@ -7,10 +7,7 @@ large=16777216
 extract() {
   choose_backup "$2"
   step "restoring backup $label"
-  rm -rf -- "$1"
-  install -d -m 0700 -- "$1"
-  # New files would inherit the default ACL of the volume.
-  clear_attributes "$1"
+  make_tree "$1"
   saved=$(run_restic snapshots --no-lock --json "$label" | jq -r '.[0].paths[0]')
   only=${3:-}
   # The volume may have had another path when it was saved.
@@ -36,6 +33,22 @@ SIZES
     dig_holes "$1"
   fi
   mv -T -- "$1/tree$saved" "$1/data"
+}
+
+# make_tree FOLDER: makes FOLDER/tree, in which new files do not inherit the default ACL of the volume. GlusterFS applies
+# a removed ACL until it looks up the folder again, which its cache can delay for ten minutes.
+make_tree() {
+  rm -rf -- "$1"
+  install -d -m 0700 -- "$1"
+  clear_attributes "$1"
+  for _ in $(seq 660); do
+    mkdir -- "$1/tree"
+    attributes=$(attributes_of "$1/tree")
+    [ -n "$attributes" ] || return 0
+    rmdir -- "$1/tree"
+    sleep 1
+  done
+  fail "the default ACL of $1 cannot be removed"
 }
 
 saved_files() {
@@ -77,7 +90,6 @@ restore_thin_files() {
     sort -rn | head -n 1000 | sed "s|^[0-9]* $snapshots/ids/$label||" >"$run/thin"
   while IFS= read -r file; do set -- "$@" --include "!$(as_pattern "$file")"; done <"$run/thin"
   restore_files "$@"
-  mkdir -p -- "$1/tree"
   dig_holes "$1"
   step 'restoring sparse files'
   while IFS= read -r file; do

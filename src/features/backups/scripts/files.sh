@@ -142,8 +142,8 @@ need_all_files() {
 files_backup() {
   run_before
   step 'backing up the files'
+  need_room
   remove_stale_locks
-  keep_reserve
   # Another node may be restoring the volume.
   exchange=$(last_exchange) tags=complete
   need_whole
@@ -178,9 +178,19 @@ files_backup() {
 # restic has to write a lock and an index before it can delete anything.
 reserve=$location/bricklayer-reserve
 
-keep_reserve() {
-  if [ "$type" = s3 ] || [ -e "$reserve" ]; then return; fi
-  dd if=/dev/urandom of="$reserve" bs=1M count=32 conv=fsync status=none || rm -f -- "$reserve"
+# A backup must not use up the reserve. sshfs hides why a write fails, and restic 0.18 then tries for 15 minutes.
+need_room() {
+  if [ "$type" = s3 ]; then return; fi
+  if [ ! -e "$reserve" ]; then fill "$reserve" 32; fi
+  fill "$reserve.probe" 1
+  rm -f -- "$reserve.probe"
+}
+
+# fill FILE MIB
+fill() {
+  if said=$(dd if=/dev/urandom of="$1" bs=1M count="$2" conv=fsync status=none 2>&1); then return; fi
+  rm -f -- "$1"
+  fail "the repository is full, or cannot be written: ${said##*: }"
 }
 
 files_expire() {

@@ -54,7 +54,7 @@ fn assert_gives_back(release: Release) {
 
     sh(&format!("head -c 50M /dev/urandom >old; {SCHEDULED}; rm old; {SCHEDULED}; head -c 30M /dev/urandom >new"));
     cluster.in_repository("cat /dev/zero >filler || :");
-    cluster.run("backup run nightly").exits(1);
+    cluster.run("backup run nightly").exits(1).prints("the repository is full");
     cluster.fail_for_weeks("node01");
     cluster.run("backup run nightly").exits(0);
     assert_eq!(cluster.listed("nightly").len(), 2);

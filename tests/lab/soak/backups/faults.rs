@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::lab::functional::backups::{BackedUp, NODES, SCHEDULED_WITHIN, text_of};
 use crate::lab::harness::{Client, Release, now};
-use crate::lab::timing::failover::{STEADY_TIME, VIP};
+use crate::lab::timing::failover::{SERVICE, STEADY_TIME, VIP};
 
 const PHASE: &str = "/gldata00/.bricklayer-restore/phase";
 
@@ -97,8 +97,9 @@ fn a_database_that_cannot_start_after_a_crash_is_restored_with_its_last_commits(
     cluster.insert(1);
     let crash = "cd /gldata00/pgsql && echo damage >>postgresql.auto.conf && kill -QUIT $(head -n 1 postmaster.pid)";
     cluster.lab.sh(cluster.nodes().0, crash);
+    let has_failed = format!("attrd_updater -Q -n 'fail-count-{SERVICE}-postgresql#start_0' | grep INFINITY");
     for node in NODES {
-        cluster.lab.wait_until_within(SCHEDULED_WITHIN, node, "crm_failcount -G -r service01 | grep INFINITY");
+        cluster.lab.wait_until_within(SCHEDULED_WITHIN, node, &has_failed);
     }
     cluster.restore("latest").exits(0);
     assert_eq!(cluster.numbers(), [1].into());
