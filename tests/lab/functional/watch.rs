@@ -8,20 +8,20 @@ use crate::lab::harness::{Lab, PAIR, Running, report};
 const NODES: [&str; 2] = ["node01", "node02"];
 
 /// Deploys [`PAIR`] and returns its lab and spec.
-fn deploy() -> (Lab, String) {
+pub fn deploy() -> (Lab, String) {
     let lab = Lab::up(&NODES);
     let spec = lab.spec(&NODES, PAIR);
     lab.apply(&spec).exits(0);
     (lab, spec)
 }
 
-fn watch(lab: &Lab, spec: &str) -> Running {
+pub fn watch(lab: &Lab, spec: &str) -> Running {
     lab.start(&["watch", "--interval", "3s", spec])
 }
 
 /// A node, a command that causes drift there, and a command that succeeds once it is repaired. glusterd refuses a
 /// command while `watch` runs one, so these commands are repeated.
-const DRIFTS: [(&str, &str, &str); 3] = [
+pub const DRIFTS: [(&str, &str, &str); 3] = [
     (
         "node01",
         "until gluster --mode=script volume set data00 network.ping-timeout 30; do sleep 0.2; done",
@@ -79,26 +79,4 @@ fn watch_repairs_drift_applies_spec_edits_and_is_otherwise_read_only() {
     watch.signal("TERM");
     watch.end().exits(0).prints("lab.yaml");
     lab.assert_no_lease();
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_watch_that_is_killed_and_restarted_still_repairs_the_drift() {
-    let (lab, spec) = deploy();
-    for (round, drift) in DRIFTS.into_iter().enumerate() {
-        lab.sh(drift.0, drift.1);
-        let first = watch(&lab, &spec);
-        // At a different point of the run in each round.
-        sleep(Duration::from_millis(300 + 450 * round as u64));
-        first.signal("KILL");
-        first.end().exits(137);
-        let second = watch(&lab, &spec);
-        lab.wait_until(drift.0, drift.2);
-        // When `watch` reports that the cluster is up to date, `plan` finds nothing to change.
-        lab.wait_until("node01", "gluster volume heal data00 info | grep -c 'Number of entries: 0' | grep -qx 2");
-        second.signal("TERM");
-        second.end().exits(0);
-        lab.bricklayer(&["plan", &spec]).exits(0);
-    }
-    lab.assert_pair_is_up();
 }

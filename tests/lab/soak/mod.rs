@@ -31,6 +31,7 @@ mod shapes;
 mod supervisor;
 mod update;
 mod upgrade;
+mod variations;
 mod verify;
 mod volume_features;
 mod walkthrough;

@@ -1,0 +1,7 @@
+//! Variations of what the gate tests on real nodes: an installation, a node that is off, its return, and `watch`.
+
+mod install_glusterfs;
+mod join;
+mod killed_watch;
+mod lost_files;
+mod node_off;
