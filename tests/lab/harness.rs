@@ -30,8 +30,9 @@ pub use failover_phases::Phases;
 pub use seed::{random_number, seed};
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/lab");
-/// The time limit for a lab command, in seconds. The longest is an `apply` that installs the packages of bare nodes.
-const COMMAND_TIMEOUT: &str = "600";
+/// The time limit for a lab command, in seconds. It only ends a hang. The longest command is an `apply` that installs
+/// the packages of bare nodes, which can take ten minutes beside other labs.
+const COMMAND_TIMEOUT: &str = "1200";
 /// How long [`Lab::wait_until`] waits.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 /// The shortest and the longest pause between two checks while a test waits.
