@@ -52,7 +52,7 @@ root_mount() {
 
 disks_create() {
   local dir=$1
-  mkdir -p "$dir/disk" "$dir/root" "$dir/journal"
+  mkdir -p "$dir/disk" "$dir/root" "$dir/journal" "$dir/loops"
   truncate -s "$ROOT_SIZE" "$dir/vda.img"
   truncate -s "$LAB_BRICK_SIZE" "$dir/vdb.img"
   truncate -s "$LAB_SPARE_SIZE" "$dir/vdc.img"

@@ -5,6 +5,7 @@
 #   disk root                 mount points for the root disk and the overlay, which only the node sees
 #   lower prepared            the path of its system, and whether its creation is complete
 #   journal                   its systemd journal, which a power cut leaves complete
+#   loops                     the files of its loop devices
 #   addresses                 the commands for `ip` that set its addresses when it boots
 #   pid console.log           the PID of its keeper, and its console output
 
@@ -115,6 +116,7 @@ node_start() {
       --register=no --keep-unit --settings=no --link-journal=no --resolv-conf=off --timezone=off \
       --network-namespace-path="/run/netns/$(node_ns "$node")" --capability=all --system-call-filter=pidfd_getfd \
       --bind="$dir/journal:/var/log/journal" \
+      --bind="$dir/loops:/dev/bricklayer" --bind=/dev/loop-control \
       --bind=/dev/fuse --bind="$brick:/dev/vdb" --bind="$spare:/dev/vdc" --console=pipe
   ) </dev/null >>"$dir/console.log" 2>&1 &
   until node_is_running "$node"; do
@@ -126,6 +128,7 @@ node_start() {
 # The keeper runs this in a private mount namespace. The arguments after the node are those of systemd-nspawn.
 lab_spawn() {
   local devices=()
+  loops_release "$(node_dir "$1")"
   root_disk_mount "$(node_dir "$1")"
   root_mount "$(node_dir "$1")"
   watchdog_stop "$1"
@@ -176,6 +179,7 @@ node_cut() {
   node_link "$node" down
   disks_lose_unsynced "$(node_dir "$node")"
   node_kill "$node"
+  loops_release "$(node_dir "$node")"
   watchdog_stop "$node"
 }
 
@@ -232,5 +236,6 @@ node_remove() {
     end_processes "$(find "$group" -name cgroup.procs -exec cat {} + 2>/dev/null)" || return 1
     find "$group" -depth -type d -exec rmdir {} +
   done
+  loops_release "$dir"
   node_network_remove "$node" && disks_detach "$dir"
 }

@@ -7,7 +7,7 @@ readonly NODE_PACKAGES=(
   corosync corosync-qdevice corosync-qnetd pacemaker pacemaker-cli-utils fence-agents
   resource-agents kmod postgresql-15
   systemd systemd-sysv systemd-container dbus openssh-server openssh-client
-  iproute2 iputils-arping iputils-ping nftables psmisc procps
+  iproute2 iputils-arping iputils-ping nftables psmisc procps rsync
 )
 readonly PACKAGES=("${NODE_PACKAGES[@]}" dpkg-dev mmdebstrap openipmi python3 python3-psycopg2 snmpd tcpdump)
 # Units that these packages would start when this machine boots.

@@ -35,6 +35,7 @@ lab_setup() {
   node_brick_mount "$root"
   node_limit_memory "$root"
   node_hide_load "$root"
+  loops_allow_settings "$root"
   node_units "$root"
   node_limit_corosync "$root"
   node_limit_sbd "$root"
