@@ -15,7 +15,7 @@ lab_ipv6() {
   local node keeps_ipv4=false
   [[ ${1-} != --dual ]] || { keeps_ipv4=true && shift; }
   (($#)) || die "specify at least one node, for example: lab ipv6 node01"
-  for node in "$@"; do need_made "$node"; done
+  for node in "$@"; do need_made "$node" && need_container "$node" ipv6; done
   admin_ipv6_addresses | ip -n "$(admin_ns)" -batch -
   hypervisor_add_address "$(ipv6_prefix "${SUBNET[management]}")1"
   for node in "$@"; do

@@ -102,6 +102,7 @@ own_pids() {
 
 node_network() {
   local node=$1 ns network
+  if node_is_machine "$node"; then machine_network "$node"; return; fi
   ns=$(node_ns "$node")
   [[ -e /run/netns/$ns ]] && return
   ip netns add "$ns"
@@ -143,6 +144,7 @@ node_link() {
   for network in "${networks[@]}"; do
     [[ -n ${SUBNET[$network]-} ]] || die "unknown network '$network'; use one of: ${NETWORKS[*]}"
     ip -n "$(admin_ns)" link set "$(port_of "$node" "$network")" "$state"
+    ! node_is_machine "$node" || machine_carrier "$node" "$network" "$state"
   done
 }
 

@@ -32,19 +32,20 @@ node_up() {
 }
 
 node_is_running() {
-  local pid words
+  local pid words dir=$LAB_DIR/nodes/$1
   # The PID may have been reused for another process.
-  { read -r pid <"$LAB_DIR/nodes/$1/pid" && mapfile -d '' -t words <"/proc/$pid/cmdline"; } 2>/dev/null &&
-    [[ " ${words[*]} " == *" --directory=$LAB_DIR/nodes/$1/root "* ]]
+  { read -r pid <"$dir/pid" && mapfile -d '' -t words <"/proc/$pid/cmdline"; } 2>/dev/null &&
+    [[ " ${words[*]} " == *" --directory=$dir/root "* || " ${words[*]} " == *" -name $dir/machine "* ]]
 }
 
 node_is_off() { ! node_is_running "$1"; }
 
 # Prints the PID of the node's init process, which is a child of systemd-nspawn, which is a child of the keeper. It is
-# read again each time, because it changes when the node reboots itself.
+# read again each time, because it changes when the node reboots itself. A virtual machine has only QEMU.
 node_leader() {
   local pid _ children
   read -r pid <"$LAB_DIR/nodes/$1/pid"
+  if node_is_machine "$1"; then printf '%d' "$pid" && return; fi
   # Tests call this several times per second, and pgrep would read all of /proc each time.
   for _ in nspawn leader; do
     read -ra children -d '' <"/proc/$pid/task/$pid/children" || true
@@ -63,7 +64,8 @@ node_lock() {
 
 # Booting mounts nothing outside of the node, so it also works inside 'lab admin', where fence devices run it.
 node_boot() {
-  local node=$1 dir started=${EPOCHREALTIME/./}
+  local node=$1 dir started=${EPOCHREALTIME/./} seconds=60
+  ! node_is_machine "$node" || seconds=600
   dir=$(node_dir "$node")
   node_lock "$node"
   node_is_running "$node" && return
@@ -73,8 +75,8 @@ node_boot() {
   node_start "$node" "$dir"
   until node_answers "$node"; do
     node_is_running "$node" || die "$node stopped while it was booting; see $dir/console.log"
-    ((${EPOCHREALTIME/./} - started < 60000000)) ||
-      die "$node does not accept SSH connections after 60 s; see $dir/console.log"
+    ((${EPOCHREALTIME/./} - started < seconds * 1000000)) ||
+      die "$node does not accept SSH connections after $seconds s; see $dir/console.log"
     sleep 0.1
   done
   say "$node is up after $(((${EPOCHREALTIME/./} - started) / 100000))00 ms"
@@ -101,6 +103,7 @@ readonly KEEPER='ns=$1 addresses=$2 && shift 2
 # A separate control group separates the services of the nodes and lists all processes of the node.
 node_start() {
   local node=$1 dir=$2 brick spare group
+  if node_is_machine "$node"; then machine_start "$@"; return; fi
   brick=$(disk_device "$dir/vdb.img")
   spare=$(disk_device "$dir/vdc.img")
   (
@@ -156,6 +159,7 @@ node_groups() {
 
 # sshd starts after the local file systems are mounted, so a reply means that both are available.
 node_answers() {
+  if node_is_machine "$1"; then machine_answers "$1"; return; fi
   # shellcheck disable=SC2016 # expanded by the inner shell
   nsenter --net="/run/netns/$(node_ns "$1")" bash -c \
     'read -r -t 2 banner </dev/tcp/127.0.0.1/22 && [[ $banner == SSH-* ]]' 2>/dev/null
@@ -166,6 +170,7 @@ node_in() {
   shift
   (($#)) || set -- bash -l
   node_is_running "$node" || die "$node is off; run 'lab boot $node' first"
+  ! node_is_machine "$node" || machine_in "$node" "$@"
   leader=$(node_leader "$node") || die "$node is powering on or off; try again"
   exec nsenter --target "$leader" --all -- env -i \
     HOME=/root TERM="${TERM:-dumb}" LANG=C.UTF-8 \

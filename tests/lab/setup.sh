@@ -25,6 +25,7 @@ readonly KEY_EXCHANGE='KexAlgorithms curve25519-sha256'
 # `lab up` runs this in a private mount namespace.
 lab_setup() {
   local node=$1 dir root
+  if node_is_machine "$node"; then machine_setup "$node"; return; fi
   dir=$(node_dir "$node")
   root=$dir/root
   root_disk_mount "$dir"
@@ -36,6 +37,7 @@ lab_setup() {
   node_limit_memory "$root"
   node_hide_load "$root"
   loops_allow_settings "$root"
+  node_remove_unused_units "$root"
   node_units "$root"
   node_limit_corosync "$root"
   node_limit_sbd "$root"
@@ -123,7 +125,6 @@ node_units() {
     SYSTEMCTL_SKIP_SYSV=1 systemctl --root="$root" --quiet disable "$unit.service" 2>/dev/null || true
   done
   systemctl --root="$root" --quiet mask "${MASKED_UNITS[@]}" 2>/dev/null
-  node_remove_unused_units "$root"
   node_keep_postgresql_loaded "$root"
   sed -i '/pam_systemd\|pam_motd/d' "$root/etc/pam.d/"{common-session,runuser-l,sshd}
   mkdir -p "$root/etc/systemd/system-generators"
@@ -134,11 +135,11 @@ node_units() {
   systemctl --root="$root" --quiet set-default multi-user.target 2>/dev/null
 }
 
-# Unlike a masked unit, a removed unit is not loaded at all.
+# Unlike a masked unit, a removed unit is not loaded at all. Further arguments are conditions for `find`.
 node_remove_unused_units() {
   local root=$1 pattern names=(-false)
   for pattern in "${UNUSED_UNITS[@]}"; do names+=(-o -name "$pattern"); done
-  find "$root"/{etc,usr/lib}/systemd/system ! -type d \( "${names[@]}" \) -delete
+  find "$root"/{etc,usr/lib}/systemd/system ! -type d "${@:2}" \( "${names[@]}" \) -delete
 }
 
 # systemd unloads a stopped unit that no other unit refers to. It would then load this one for each observation, which

@@ -10,6 +10,7 @@ watchdog_runs() { admin_daemon_runs "$(watchdog_dir "$1")" && [[ -c $(watchdog_d
 # A node gets its devices when it boots, so a running node is shut down and booted again.
 node_watchdog() {
   local node=$1 dir
+  need_container "$node" watchdog
   dir=$(watchdog_dir "$node")
   watchdog_runs "$node" && return
   rm -rf --one-file-system "$dir"
