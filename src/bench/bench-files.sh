@@ -5,7 +5,7 @@ mount=$1 local_folder=$2/bricklayer-bench volume_folder=$1/.bricklayer-bench act
 shift 3
 files=1000
 
-is_mounted() { findmnt -t fuse.glusterfs -M "$mount" >/dev/null; }
+is_mounted() { has_service_files -M "$mount"; }
 
 # enter SIDE: changes to the folder of a side. Users of the service may be able to replace it with a link.
 enter() {

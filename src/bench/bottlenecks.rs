@@ -56,6 +56,10 @@ pub(super) fn advice(setup: &BenchSetup, volume: &Volume, results: &[Comparison]
     let is_limit = |limit| results.iter().any(|result| result.limit == limit);
     let mut advice: Vec<String> =
         setup.suggested_settings.iter().cloned().chain(profile_advice(setup, volume)).collect();
+    let can_have_image = volume.replica.is_some_and(|count| count <= 3 && volume.bricks.len() == volume.set_size());
+    if let Some(mount) = setup.plain_mount.as_ref().filter(|_| can_have_image && is_limit(Bottleneck::Fuse)) {
+        advice.push(format!("add `image: {{size: ...}}` to mount {mount}, which avoids most requests to FUSE"));
+    }
     let cache = setup.testbed.capacity.cache_size;
     let is_slow = |result: &Comparison| result.workload == Workload::ReadAfterWrites && result.ratio < AS_FAST_AS_LOCAL;
     if let Some(setting) = setup.testbed.server.as_ref().map(|server| server.cache_setting)
@@ -76,6 +80,8 @@ pub(super) fn advice(setup: &BenchSetup, volume: &Volume, results: &[Comparison]
 }
 
 fn profile_advice(setup: &BenchSetup, volume: &Volume) -> Option<String> {
+    // The client of an image ignores the options of a profile.
+    setup.plain_mount.as_ref()?;
     let (name, options) = (&setup.volume, volume.configured_options());
     let has = |(option, value): &(&str, &str)| {
         options.get(*option).is_some_and(|configured| gluster_options::same(option, configured, value))

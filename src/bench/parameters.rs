@@ -7,7 +7,7 @@ use super::error::BenchError;
 use super::role::DatabaseBench;
 use super::testbed::{self, Testbed};
 use crate::desired::{Mount, Resource, Spec};
-use crate::model::{Effort, NodeName, Observed, ServiceName, UnknownReason, VolumeName, Workload};
+use crate::model::{Effort, MountName, NodeName, Observed, ServiceName, UnknownReason, VolumeName, Workload};
 use crate::observed::PlanContext;
 
 /// The benchmark options from the command line.
@@ -23,6 +23,8 @@ pub(crate) struct BenchOptions {
 /// The resolved parameters of a benchmark: its service, node, data size and workloads.
 #[derive(Clone, Debug)]
 pub(crate) struct BenchSetup {
+    /// The name of the measured mount, unless it has an image.
+    pub(super) plain_mount: Option<MountName>,
     pub(crate) service: ServiceName,
     pub(crate) volume: VolumeName,
     pub(crate) node: NodeName,
@@ -58,6 +60,7 @@ impl BenchSetup {
         Ok(Self {
             service: service.clone(),
             volume: measured_mount(cx.spec, service)?.volume.clone(),
+            plain_mount: plain_mount(cx.spec, measured_mount(cx.spec, service)?),
             node: node.clone(),
             size_mib,
             effort: options.effort,
@@ -93,6 +96,10 @@ fn known<T>(observed: &Observed<T>) -> Result<&T, BenchError> {
         Observed::Pending(condition) => Err(BenchError::Unknown(UnknownReason::Unavailable(condition.to_string()))),
         Observed::Unknown(why) => Err(BenchError::Unknown(why.clone())),
     }
+}
+
+fn plain_mount(spec: &Spec, mount: &Mount) -> Option<MountName> {
+    spec.mounts.iter().find(|(_, it)| *it == mount && it.image.is_none()).map(|(name, _)| name.clone())
 }
 
 /// The mount to benchmark: the one that holds the service's database, or else the service's first mount.

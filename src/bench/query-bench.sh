@@ -15,5 +15,5 @@ if is_on_brick_disk "$parent"; then printf 'brick-disk\tyes\n'; fi
 if command -v fio >/dev/null; then printf 'fio\tyes\n'; fi
 awk '$1 == "MemAvailable:" { printf "memory\t%d\n", $2 / 1024 }' /proc/meminfo
 
-findmnt -t fuse.glusterfs -M "$mount" >/dev/null || exit 0
+has_service_files -M "$mount" || exit 0
 printf 'volume\t%s\n' "$(room "$mount")"

@@ -11,8 +11,8 @@ use crate::model::{
 use crate::tools::{field, rows, succeeded};
 
 /// Reports how much space and memory a benchmark may use.
-const QUERY_BENCH: Script = script!("query-bench", "query-bench.sh");
-const BENCH_FILES: Script = script!("bench-files", "measure.sh", "bench-files.sh");
+const QUERY_BENCH: Script = script!("query-bench", "../tools/mount/service-files.sh", "query-bench.sh");
+const BENCH_FILES: Script = script!("bench-files", "../tools/mount/service-files.sh", "measure.sh", "bench-files.sh");
 
 /// The time limit of a benchmark command, excluding the measurement itself. It covers a checkpoint or dropping a large
 /// database.

@@ -122,3 +122,8 @@ pub(crate) fn sbd_ready(node: &NodeName) -> Condition {
 pub(crate) fn bans_placed(node: &NodeName) -> Condition {
     subjects::node(node).is(SubjectState::Placed)
 }
+
+/// The image on the volume has a file system, and no job is changing it.
+pub(crate) fn image_ready(volume: &VolumeName) -> Condition {
+    crate::model::Subject::new(crate::model::SubjectKind::Image, volume).is(SubjectState::Ready)
+}

@@ -16,6 +16,9 @@ pub(crate) trait DatabaseFiles {
     /// The files without which a node cannot start the server.
     fn files(&self, service: &ServiceName) -> Vec<String>;
 
+    /// The patterns of the small files that bricklayer reads from the bricks, if the data directory is `below` a mount.
+    fn outline(&self, below: &str) -> Vec<String>;
+
     /// The packages whose versions it reads.
     fn package_candidates(&self) -> Vec<&'static str>;
 

@@ -37,13 +37,13 @@ pub(crate) fn of_service(spec: &Spec, service: &Service) -> BTreeMap<String, Gat
 }
 
 /// The Pacemaker resources that mount a volume, each with its mount point.
-pub(crate) fn mounts<'a>(spec: &'a Spec, volume: &'a VolumeName) -> impl Iterator<Item = (String, &'a AbsPath)> {
+pub(crate) fn mounts<'a>(spec: &'a Spec, volume: &'a VolumeName) -> impl Iterator<Item = (String, AbsPath)> {
     spec.present_services().flat_map(|(service_name, service)| {
         let ids = pacemaker_ids::members(service_name, service).into_iter().zip(&service.resources);
         ids.filter_map(|(id, resource)| match resource {
             Resource::Mount(mount) => {
                 let mount = spec.mounts.get(&mount.name).filter(|mount| mount.volume == *volume)?;
-                Some((id, &mount.path))
+                Some((id, mount.volume_path()))
             }
             _ => None,
         })

@@ -20,6 +20,12 @@ impl Volume {
         set_size(self.shape())
     }
 
+    /// All bricks but the arbiters.
+    pub(crate) fn data_bricks(&self) -> impl Iterator<Item = &super::Brick> {
+        let with_data = self.set_size() - usize::from(self.shape().arbiter > 0);
+        self.bricks.chunks(self.set_size()).flat_map(move |set| set.iter().take(with_data))
+    }
+
     /// How many bricks of a set a client must reach; none if clients can continue with any single brick.
     pub(crate) fn client_quorum(&self) -> Option<usize> {
         if self.may_diverge() || self.uses_lockstep() {

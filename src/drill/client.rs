@@ -11,7 +11,8 @@ use crate::tools::{rows, succeeded};
 
 const DRILL: Script = script!("drill", "../tools/node/put.sh", "scripts/drill.sh");
 const QUERY_DRILL: Script = script!("query-drill", "scripts/query-drill.sh");
-const DRILL_FILES: Script = script!("drill-files", "scripts/client.sh", "scripts/files.sh");
+const DRILL_FILES: Script =
+    script!("drill-files", "../tools/mount/service-files.sh", "scripts/client.sh", "scripts/files.sh");
 
 /// The client of a service on one node.
 pub(super) struct NodeClient {

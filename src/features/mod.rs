@@ -9,6 +9,7 @@
 pub mod access;
 pub(crate) mod addresses;
 pub mod backups;
+pub mod images;
 pub mod ipv6;
 pub(crate) mod key_rotation;
 pub(crate) mod lockstep;
@@ -43,6 +44,7 @@ use access::VolumeAccess;
 use addresses::StorageAddresses;
 use backups::Backups;
 use backups::role::DatabaseBackup;
+use images::Images;
 use ipv6::Ipv6;
 use lockstep::roles::Lockstep;
 use migration::Migrations;
@@ -93,21 +95,24 @@ static SPEC: SpecRoles = SpecRoles {
         &Verifications,
         &Migrations,
         &Lockstep,
+        &Images,
     ],
     set_defaults: lockstep::defaults::set_defaults,
-    packages: &[&Encryption, &Backups],
+    packages: &[&Encryption, &Backups, &Images],
     daemons: &[&postgresql::Servers, &Supervisor],
 };
 
 static STATE: StateRoles = StateRoles {
-    takeover_checks: &[&postgresql::Servers, &VolumeAccess, &Encryption],
+    takeover_checks: &[&postgresql::Servers, &VolumeAccess, &Encryption, &Images],
     lockstep: &Lockstep,
     stage_volumes: migration::stage::apply,
+    stage_mounts: images::state::stage,
 };
 
 static PLAN: PlanRoles = PlanRoles {
     before_storage: &[&tls::certificates::Certificates],
     before_manager: &[
+        &Images,
         &postgresql::Servers,
         &OcfAgents,
         &Ipv6,
@@ -122,10 +127,10 @@ static PLAN: PlanRoles = PlanRoles {
     transitions: &[&migration::planner::assess, &retire::assess, &tls::switch::assess],
     removal: &removal::assess,
     other_manager: rgmanager::replace_steps,
-    cluster_checks: &[&postgresql::Servers, &OcfAgents, &Ipv6, &Encryption, &Watchdogs, &StorageAddresses],
+    cluster_checks: &[&postgresql::Servers, &OcfAgents, &Ipv6, &Encryption, &Watchdogs, &StorageAddresses, &Images],
     node_checks: &[&postgresql::Servers, &Ipv6],
     install_order: &[&postgresql::Servers],
-    service_requirements: &[&OcfAgents, &Lockstep],
+    service_requirements: &[&OcfAgents, &Lockstep, &Images],
     glusterd_awaits_restart: ipv6::planner::awaits_restart,
     access: &VolumeAccess,
     watchdog_wait: &Watchdogs,
@@ -143,10 +148,10 @@ static REQUESTS: RequestRoles = RequestRoles {
 static REPORT: ReportRoles = ReportRoles {
     problems: &[&postgresql::Servers, &Ipv6, &Watchdogs, &Migrations],
     notices: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess, &Supervisor, &Migrations],
-    parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade],
+    parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images],
     removal: removal::add_status,
     other_manager: &rgmanager::RgmanagerStatus,
     lockstep: &Lockstep,
-    chapters: &[&VolumeAccess, &Encryption, &Watchdogs, &Backups],
+    chapters: &[&VolumeAccess, &Encryption, &Watchdogs, &Backups, &Images],
     lockstep_runbook: &Lockstep,
 };

@@ -65,9 +65,9 @@ pub use reports::resync::{ResyncPhase, ResyncStatus};
 pub use reports::run::{Done, Failed, Report, RunEvent, Verdict};
 pub use reports::runbook::{Chapter, Instruction, Runbook};
 pub use reports::status::{
-    BrickStatus, CertificateStatus, FencedStatus, FencingStatus, Health, Installed, LockstepStatus, ManagerStatus,
-    MemberStatus, MountStatus, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus, ServiceList,
-    ServiceStatus, Status, VolumeStatus, fencing_time,
+    BrickStatus, CertificateStatus, FencedStatus, FencingStatus, Health, ImageStatus, Installed, LockstepStatus,
+    ManagerStatus, MemberStatus, MountStatus, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus,
+    ServiceList, ServiceStatus, Status, VolumeStatus, fencing_time,
 };
 pub use reports::verification::{ReplicaDifference, ReplicaDifferenceKind, Verification, VerifyReport};
 pub use secret_ref::{SecretError, SecretRef};

@@ -67,6 +67,8 @@ pub enum SubjectKind {
     Retirement,
     /// The removal of the whole cluster.
     Removal,
+    /// The file system in a file on a volume.
+    Image,
 }
 
 /// A state that an object can be in.

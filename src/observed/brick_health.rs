@@ -25,11 +25,11 @@ pub(crate) fn full_message(node: &NodeName, path: &str, dir: &BrickDir) -> Optio
     (dir.free_kib < dir.size_kib / FULL).then(|| format!("brick {node}:{path} is full ({free} free)"))
 }
 
-/// The message that a brick has little space left.
+/// The message that a brick has little space left. An image has reserved all that it needs.
 pub(crate) fn nearly_full_message(node: &NodeName, path: &str, dir: &BrickDir) -> Option<String> {
     let [free, size] = [dir.free_kib, dir.size_kib].map(|kib| human_size(kib * 1024));
     let is_low = (dir.size_kib / FULL..dir.size_kib / NEARLY_FULL).contains(&dir.free_kib);
-    is_low.then(|| format!("brick {node}:{path} is nearly full ({free} of {size} free)"))
+    (is_low && !dir.has_image).then(|| format!("brick {node}:{path} is nearly full ({free} of {size} free)"))
 }
 
 /// Whether the process of a brick runs but does not answer. This is queried only for volumes with entries to heal:

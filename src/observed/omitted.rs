@@ -70,6 +70,7 @@ impl<'a> OmittedObjects<'a> {
         completion.volumes(cx);
         completion.peers(cx);
         (StateRoles::of(cx).stage_volumes)(cx, &mut completion.spec);
+        (StateRoles::of(cx).stage_mounts)(cx, &mut completion.spec);
         let CompletedSpec { spec, findings } = completion;
         Self { findings, spec: conflict.map_or(Ok(spec), Err), without_lockstep }
     }
@@ -240,7 +241,8 @@ impl CompletedSpec<'_> {
             let volume = what.rsplit_once('/').and_then(|(_, volume)| VolumeName::new(volume).ok());
             let (Some(name), Some(volume), Ok(path)) = (name, volume, AbsPath::new(&path)) else { continue };
             if cx.spec.absent.mounts.contains(&name) {
-                let mount = Mount { volume, path, options: Vec::new(), nodes: Some(nodes), state: MountState::Absent };
+                let mount =
+                    Mount { nodes: Some(nodes), state: MountState::Absent, ..Mount::new(volume, path, Vec::new()) };
                 self.spec.to_mut().mounts.entry(name).or_insert(mount);
             } else if !self.spec.mounts.contains_key(&name) {
                 let unit = systemd::mount_unit_file(&path);

@@ -17,6 +17,8 @@ pub(crate) struct StateRoles {
     pub(crate) lockstep: &'static dyn LockstepState,
     /// Replaces each volume of a spec that still has old bricks by the volume as it is now.
     pub(crate) stage_volumes: fn(&PlanContext<'_>, &mut Cow<'_, Spec>),
+    /// Marks each mount of a spec whose files have yet to move into an image, or out of one.
+    pub(crate) stage_mounts: fn(&PlanContext<'_>, &mut Cow<'_, Spec>),
 }
 
 impl StateRoles {

@@ -91,11 +91,12 @@ fn agent(
 ) -> Primitive {
     let spec = cx.spec;
     let with_bricks: BTreeSet<&NodeName> = volume.bricks.iter().map(|brick| &brick.node).collect();
+    let mounts: Vec<_> = heal_gates::mounts(spec, name).collect();
     let watch = HealGateConfig {
         volume: name.as_str(),
         sets: sets(cx, gluster, name, volume),
         hosts: with_bricks.into_iter().map(|node| (node.as_str(), spec.storage_of(node))).collect(),
-        mounts: heal_gates::mounts(spec, name).map(|(id, path)| (id, path.as_str())).collect(),
+        mounts: mounts.iter().map(|(id, path)| (id.clone(), path.as_str())).collect(),
         quorum: volume.client_quorum(),
         fencing_deadline: fencing_deadline(cx, gluster, times, (name, volume)),
     };
@@ -161,7 +162,10 @@ struct MountedClients {
 
 impl MountedClients {
     fn queries(spec: &Spec) -> BTreeMap<VolumeName, Query<BTreeMap<String, Option<Duration>>>> {
-        let query = |volume| clients(heal_gates::mounts(spec, volume).map(|(_, path)| (volume, path)));
+        let query = |volume| {
+            let mounts: Vec<_> = heal_gates::mounts(spec, volume).collect();
+            clients(mounts.iter().map(|(_, path)| (volume, path)))
+        };
         spec.volumes.keys().map(|volume| (volume.clone(), query(volume))).collect()
     }
 

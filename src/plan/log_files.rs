@@ -34,7 +34,9 @@ fn by_node<'a>(cx: &PlanContext<'a>) -> BTreeMap<&'a NodeName, BTreeSet<LogFile>
         for (_, mount) in service.mounts(&cx.spec.mounts).filter(|(mount, _)| !adopted.contains(mount)) {
             for node in cx.spec.eligible_nodes(service).into_iter().filter(|node| cx.answers(node)) {
                 let of_database = database::of(cx, name).and_then(|it| it.log_file(cx, name, node)).into_iter();
-                all.entry(node).or_default().extend(of_database.chain(LogFile::of_mount(&mount.path, &mount.options)));
+                all.entry(node)
+                    .or_default()
+                    .extend(of_database.chain(LogFile::of_mount(&mount.volume_path(), &mount.options)));
             }
         }
     }

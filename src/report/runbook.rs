@@ -124,8 +124,9 @@ fn heal_volume(spec: &Spec, name: &VolumeName, volume: &Volume) -> Chapter {
 fn age_commands(spec: &Spec, name: &VolumeName, volume: &Volume) -> BTreeSet<String> {
     let mut commands = BTreeSet::new();
     for (_, database) in spec.databases::<dyn DatabaseFiles>() {
-        if let Some((_, below)) = spec.data_mount(database.data_dir()).filter(|(mount, _)| mount.volume == *name) {
-            commands.extend(volume.bricks.iter().map(|brick| database.age_command(&format!("{}/{below}", brick.path))));
+        if let Some((mount, below)) = spec.data_mount(database.data_dir()).filter(|(mount, _)| mount.volume == *name) {
+            commands
+                .extend(volume.bricks.iter().map(|brick| database.age_command(&mount.on_brick(&brick.path, below))));
         }
     }
     commands

@@ -232,6 +232,8 @@ impl StateNormalizer<'_> {
                 databases,
                 written_ms: _,
                 indexed_ms: _,
+                image: _,
+                syncs_shards: _,
             } = directory;
             let volume = volume_id.as_ref().map_or("none", |id| self.volume_name(id));
             format!(

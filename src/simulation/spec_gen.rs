@@ -192,7 +192,7 @@ fn mount(rng: &mut Rng, spec: &Spec, name: &VolumeName, volume: &Volume) -> (Mou
     let options = if rng.chance(40) { vec!["log-level=WARNING".to_owned()] } else { Vec::new() };
     let path = AbsPath::new(format!("/gl/{name}")).unwrap();
     let nodes = Some(subset).filter(|subset| !subset.is_empty());
-    (MountName::new(format!("gl-{name}")).unwrap(), Mount { volume: name.clone(), path, options, nodes, state })
+    (MountName::new(format!("gl-{name}")).unwrap(), Mount { nodes, state, ..Mount::new(name.clone(), path, options) })
 }
 
 /// Whether the volume is started and has enough bricks that a test can create it smaller and have it expanded.

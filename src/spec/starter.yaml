@@ -50,6 +50,7 @@ mounts:
     path: /data
     # options: [log-level=WARNING]
     # nodes: [node01]           # default: all nodes
+    # image: {size: 50GiB}      # nearly the speed of a local disk, if one service lists the mount
 
 # If you remove an entry from this file, bricklayer leaves the object as it is. To remove the object, write
 # `state: absent` in its entry.

@@ -257,6 +257,10 @@ impl<'a> Families<'a> {
         self.of_volumes("volume_heal_pending_entries", help, |volume| volume.heal_pending);
         let help = "Entries in split-brain, which no heal resolves";
         self.of_volumes("volume_split_brain_entries", help, |volume| volume.split_brain);
+        let help = "The size of the file system in the image on the volume";
+        self.of_volumes("image_size_bytes", help, |volume| Some(volume.image.as_ref()?.size));
+        let help = "The free space in the image, while it is mounted";
+        self.of_volumes("image_free_bytes", help, |volume| volume.image.as_ref()?.free);
         let help = "Since when only one replica of the lockstep volume is current";
         self.of_volumes("volume_alone_since_timestamp_seconds", help, |volume| {
             seconds(volume.lockstep.as_ref()?.alone_since?)

@@ -62,6 +62,7 @@ pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String 
     write_table(&mut page, ["VOLUME", "TYPE", "STATE", "TO HEAL"], volumes.iter().map(volume_row));
     write_table(&mut page, ["REPLICA", "VOLUME", "CURRENT", "ALONE SINCE"], volumes.iter().flat_map(replica_rows));
     write_table(&mut page, ["VOLUME", "VERIFIED", "CONTENTS", "RESULT"], volumes.iter().filter_map(verification_row));
+    write_table(&mut page, ["IMAGE", "VOLUME", "SIZE", "FREE"], volumes.iter().filter_map(image_row));
     write_table(&mut page, ["BRICK", "VOLUME", "ONLINE", "PID", "PENDING", "FREE"], bricks.iter().map(brick_row));
     write_table(&mut page, ["MOUNT", "VOLUME", "PATH", "NODE", "MOUNTED"], mounts.iter().map(mount_row));
     write_table(&mut page, ["CERTIFICATE", "NODE", "EXPIRES", "DAYS LEFT"], certificates.iter().map(certificate_row));
@@ -191,7 +192,7 @@ fn peer_rows(pool: &PoolView) -> Vec<[Cell; 4]> {
 }
 
 fn volume_row(volume: &VolumeStatus) -> [Cell; 4] {
-    let VolumeStatus { name, shape, state, heal_pending, split_brain: _, lockstep: _, verification: _ } = volume;
+    let VolumeStatus { name, shape, state, heal_pending, split_brain: _, .. } = volume;
     let state = state.map_or_else(unknown, |state| {
         (if state == VolumePhase::Started { Paint::Good } else { Paint::Warn }, state.to_string())
     });
@@ -202,6 +203,12 @@ fn verification_row(volume: &VolumeStatus) -> Option<[Cell; 4]> {
     let last = volume.verification.as_ref()?;
     let contents = plain(if last.contents { "yes" } else { "no" });
     Some([plain(&volume.name), plain(last.ended), contents, verification::verdict(last)])
+}
+
+fn image_row(volume: &VolumeStatus) -> Option<[Cell; 4]> {
+    let image = volume.image.as_ref()?;
+    let free = image.free.map_or_else(unknown, |bytes| plain(human_size(bytes)));
+    Some([plain(&image.path), plain(&volume.name), plain(human_size(image.size)), free])
 }
 
 fn replica_rows(volume: &VolumeStatus) -> Vec<[Cell; 4]> {
@@ -395,6 +402,7 @@ pub(crate) mod tests {
             ],
             volumes: vec![VolumeStatus {
                 verification: None,
+                image: None,
                 lockstep: None,
                 name: data.clone(),
                 shape: "replica 2".into(),

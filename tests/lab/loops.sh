@@ -4,13 +4,16 @@
 
 readonly LOOP_CTL_REMOVE=0x4C81
 
-# A container sees all of /sys read-only.
+# A container sees all of /sys read-only. Only the settings of block devices become writable.
 loops_allow_settings() {
-  local root=$1 folder
-  for folder in block bdi; do
-    node_mount_at_boot "$root" "sys-devices-virtual-$folder.mount" "What=/sys/devices/virtual/$folder" \
-      "Where=/sys/devices/virtual/$folder" Options=bind,rw
-  done
+  local root=$1
+  printf '%s\n' '[Unit]' DefaultDependencies=no Before=sysinit.target '[Service]' Type=oneshot \
+    'ExecStart=mount -o remount,rw /sys' \
+    'ExecStart=mount --bind /sys/devices/virtual/block /sys/devices/virtual/block' \
+    'ExecStart=mount --bind /sys/devices/virtual/bdi /sys/devices/virtual/bdi' \
+    'ExecStart=mount -o remount,bind,ro /sys' '[Install]' WantedBy=sysinit.target \
+    >"$root/etc/systemd/system/loop-settings.service"
+  systemctl --root="$root" --quiet enable loop-settings.service 2>/dev/null
 }
 
 # The node's processes must have ended. Its file systems then get errors, because their GlusterFS clients are gone.

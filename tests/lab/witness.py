@@ -223,7 +223,7 @@ class Worker:
         enter = []
         if node != "local":
             enter = [str(Path(__file__).absolute().with_name("lab")), "in", node]
-            script = '{ [ -z "$2" ] || pidof -q "$2"; } && grep -q " $1 fuse.glusterfs " /proc/mounts && ' + script
+            script = '{ [ -z "$2" ] || pidof -q "$2"; } && grep -qE " $1 (fuse|xfs)" /proc/mounts && ' + script
         # nsenter stops for good if a resync stops its child, so the worker must not be that child.
         command = [*enter, "setsid", "--fork", *(["unshare", "--mount"] if in_container else []), "sh", "-c", script]
         command += [Path(__file__).read_text(), options.mount, options.beside]

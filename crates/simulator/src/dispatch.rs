@@ -11,7 +11,7 @@ use crate::postgresql::{catalog, data_directory, upgrade};
 use crate::program::{self, Call};
 use crate::systemd::systemctl;
 use crate::tls::scripts as tls;
-use crate::{NodeName, Output, World, backups, drill, rgmanager, verify};
+use crate::{NodeName, Output, World, backups, drill, image, rgmanager, verify};
 
 /// A fake program. It changes the simulated cluster and prints the same as the real program.
 type Fake = fn(&mut World, &NodeName, &Call<'_>) -> Output;
@@ -101,6 +101,9 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         lockstep::unit::PROGRAM if world.nodes[node].files.contains_key(name) => lockstep::commands::run_command,
         backups::PROGRAM if world.nodes[node].files.contains_key(name) => backups::script,
         verify::PROGRAM if world.nodes[node].files.contains_key(name) => verify::program,
+        image::PROGRAM if world.nodes[node].files.contains_key(name) => image::jobs::start,
+        "query-image" => image::query,
+        "sync-shards" if has("e2fsprogs") => image::sync_shards,
         "query-expiry" => backups::query_expiry,
         "query-verify" => verify::query,
         "remove-verify" => verify::remove,

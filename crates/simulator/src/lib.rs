@@ -21,6 +21,7 @@ mod fencing;
 mod gluster;
 mod heal_gate;
 mod host;
+mod image;
 mod lockstep;
 mod pacemaker;
 mod postgresql;

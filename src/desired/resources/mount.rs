@@ -9,6 +9,7 @@ use super::resource_type::{
     FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, heartbeat,
 };
 use crate::desired::ipv6::mount_option;
+use crate::desired::sections::mounts::Mount;
 use crate::desired::sections::volumes::Volume;
 use crate::model::{Agent, InvalidValue, MountName, NodeName, ResourceId, ServiceName, SpecPath, single_quoted};
 use crate::tools::mount::{BACKUP_SERVERS, backup_servers};
@@ -16,6 +17,10 @@ use crate::tools::node::helpers::{self, Helper};
 
 /// The provider and the type of the resource agent that mounts a volume in lockstep.
 pub(crate) const LOCKSTEP_AGENT: (&str, &str) = ("bricklayer", "lockstep");
+
+/// The same for the agent that mounts the image on a volume, and the program that it runs.
+pub(crate) const IMAGE_AGENT: (&str, &str) = ("bricklayer", "image");
+pub(crate) const IMAGE_PROGRAM: &str = "/usr/local/lib/bricklayer/image";
 
 pub(crate) fn lockstep_agent() -> Agent {
     Agent::Ocf(LOCKSTEP_AGENT.0.to_owned(), LOCKSTEP_AGENT.1.to_owned())
@@ -65,6 +70,9 @@ impl MountResource {
     ) -> (Agent, BTreeMap<String, String>) {
         let mut agent = heartbeat("Filesystem");
         let Some(mount) = storage.mounts.get(&self.name) else { return (agent, BTreeMap::new()) };
+        if mount.uses_image() {
+            return image_agent(mount, in_lockstep);
+        }
         let mut options = mount.options.clone();
         if in_lockstep {
             agent = lockstep_agent();
@@ -78,14 +86,25 @@ impl MountResource {
             // GlusterFS 10 uses only the last `xlator-option`, which must be that of the spec.
             options.insert(0, family);
         }
-        let parameters = BTreeMap::from([
-            ("device".to_owned(), format!("localhost:/{}", mount.volume)),
-            ("directory".to_owned(), mount.path.to_string()),
-            ("fstype".to_owned(), "glusterfs".to_owned()),
-            ("options".to_owned(), options.join(",")),
-        ]);
-        (agent, parameters)
+        (agent, parameters(mount, &options))
     }
+}
+
+fn parameters(mount: &Mount, options: &[String]) -> BTreeMap<String, String> {
+    BTreeMap::from([
+        ("device".to_owned(), format!("localhost:/{}", mount.volume)),
+        ("directory".to_owned(), mount.path.to_string()),
+        ("fstype".to_owned(), "glusterfs".to_owned()),
+        ("options".to_owned(), options.join(",")),
+    ])
+}
+
+/// Only the options for the log apply to the client of an image. The others are about files.
+fn image_agent(mount: &Mount, in_lockstep: bool) -> (Agent, BTreeMap<String, String>) {
+    let options = mount.options.iter().flat_map(|it| it.split(',')).filter(|it| it.starts_with("log-"));
+    let mut parameters = parameters(mount, &options.map(str::to_owned).collect::<Vec<_>>());
+    parameters.insert("lockstep".to_owned(), in_lockstep.to_string());
+    (Agent::Ocf(IMAGE_AGENT.0.to_owned(), IMAGE_AGENT.1.to_owned()), parameters)
 }
 
 impl ResourceType for MountResource {
@@ -121,6 +140,9 @@ impl ResourceType for MountResource {
 
     fn manual_start(&self, storage: StorageSections<'_>, _: &ServiceName) -> Option<String> {
         let mount = storage.mounts.get(&self.name)?;
+        if mount.uses_image() {
+            return Some(format!("{IMAGE_PROGRAM} mount {} {}", mount.volume, mount.path));
+        }
         let options: Vec<String> = mount_option(storage.nodes).into_iter().chain(mount.options.clone()).collect();
         let options =
             if options.is_empty() { String::new() } else { format!(" -o {}", single_quoted(&options.join(","))) };

@@ -112,7 +112,7 @@ pub struct Operations {
 }
 
 impl Operations {
-    pub(super) const fn seconds(start: u64, stop: u64, monitor: u64, interval: u64) -> Self {
+    pub(in crate::desired) const fn seconds(start: u64, stop: u64, monitor: u64, interval: u64) -> Self {
         Self {
             start: Duration::from_secs(start),
             stop: Duration::from_secs(stop),

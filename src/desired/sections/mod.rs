@@ -9,6 +9,7 @@ pub(crate) mod exceptions;
 pub(crate) mod failover_domains;
 pub(crate) mod fencing;
 pub(crate) mod hosts;
+pub(crate) mod images;
 pub(crate) mod mounts;
 pub(crate) mod nodes;
 pub(crate) mod retention;

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::images::Image;
 use crate::model::{AbsPath, NodeName, VolumeName};
+use crate::tools::mount::below_image;
 
 /// A mount of a volume. If a service lists the mount, Pacemaker mounts it, and only on the node on which the service
 /// runs. Otherwise, systemd mounts it on all its nodes at every boot.
@@ -34,6 +36,12 @@ pub struct Mount {
     /// Whether the volume is mounted. The default is `mounted`.
     #[serde(default)]
     pub state: MountState,
+    /// Keeps the files in an image on the volume, which makes small files and commits much faster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub image: Option<Image>,
+    /// Whether the files are still on the other side than `image` says.
+    #[serde(skip)]
+    pub(crate) awaits_move: bool,
 }
 
 /// Whether a volume is mounted.
@@ -48,6 +56,30 @@ pub enum MountState {
 }
 
 impl Mount {
+    /// A mount of the volume itself, on all nodes.
+    #[must_use]
+    pub fn new(volume: VolumeName, path: AbsPath, options: Vec<String>) -> Self {
+        Self { volume, path, options, nodes: None, state: MountState::Mounted, image: None, awaits_move: false }
+    }
+
+    /// Whether the files are in an image now.
+    #[must_use]
+    pub fn uses_image(&self) -> bool {
+        self.image.is_some() != self.awaits_move
+    }
+
+    /// Where the volume itself is mounted.
+    #[must_use]
+    pub fn volume_path(&self) -> AbsPath {
+        if self.uses_image() { below_image(&self.volume) } else { self.path.clone() }
+    }
+
+    /// The path in a brick that shows the file or folder `below` this mount. Of an image, it has only the outline.
+    #[must_use]
+    pub fn on_brick(&self, brick: &AbsPath, below: &str) -> String {
+        format!("{brick}/{}{below}", if self.uses_image() { ".bricklayer-image/outline/" } else { "" })
+    }
+
     /// Whether `node` can mount the volume.
     #[must_use]
     pub fn is_on(&self, node: &NodeName) -> bool {

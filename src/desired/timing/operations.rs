@@ -7,11 +7,14 @@
 use std::time::Duration;
 
 use super::{FenceTimes, ping_timeout};
-use crate::desired::{FileAccess, Operations, Resource, Service, Spec, Timeouts, Volume};
+use crate::desired::{FileAccess, Mount, Operations, Resource, Service, Spec, Timeouts, Volume};
 use crate::model::Interval;
 
 /// The default time after which Pacemaker forgets a failure of a service (`failure-timeout`).
 const DEFAULT_RESTART_WINDOW: Duration = Duration::from_secs(600);
+
+/// A start can check the file system, and the other operations write all that it has cached.
+const OF_IMAGE: Operations = Operations::seconds(1200, 600, 600, 20);
 
 /// The time that an operation needs for its own work.
 const OWN_WORK: Duration = Duration::from_secs(20);
@@ -46,7 +49,9 @@ pub(super) fn longest_tolerated_stall(spec: &Spec, volume: &Volume) -> Option<Du
 /// resource and its volume.
 #[must_use]
 pub fn operations(spec: &Spec, service: &Service, resource: &Resource, times: &FenceTimes) -> Operations {
-    let (defaults, Timeouts { start, stop, monitor }) = (resource.settings().default_operations(), resource.timeouts());
+    let is_image = matches!(resource, Resource::Mount(it) if spec.mounts.get(&it.name).is_some_and(Mount::uses_image));
+    let defaults = if is_image { OF_IMAGE } else { resource.settings().default_operations() };
+    let Timeouts { start, stop, monitor } = resource.timeouts();
     let minimum = match resource.settings().file_access() {
         FileAccess::Never => Duration::ZERO,
         FileAccess::Possible | FileAccess::Always => min_io_timeout(spec, service, times).unwrap_or_default(),

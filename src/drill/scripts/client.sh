@@ -6,7 +6,7 @@ folder=/var/lib/bricklayer/drill
 interval=0.05
 
 has_service() {
-  findmnt -t fuse.glusterfs -M "$mount" >/dev/null &&
+  has_service_files -M "$mount" &&
     { [ "$address" = - ] || [ -n "$(ip -o address show to "$address")" ]; }
 }
 

@@ -11,6 +11,7 @@ const FOLDERS: &str = "/etc/bricklayer/backups";
 pub(super) const SCRIPT: Script = script!(
     "backup",
     "scripts/settings.sh",
+    "../../tools/mount/service-files.sh",
     "../../tools/node/put.sh",
     "scripts/repository.sh",
     "scripts/retention.sh",

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::program::{self, CurrentReplicas, DaemonReport};
-use crate::desired::resources::mount::LOCKSTEP_AGENT;
+use crate::desired::resources::mount::{IMAGE_AGENT, LOCKSTEP_AGENT};
 use crate::desired::{Spec, Volume, lockstep as desired};
 use crate::model::{Next, NodeName, Observed, ResyncStatus, VolumeName};
 use crate::observed::gluster::{GlusterState, was_served};
@@ -39,7 +39,10 @@ impl MountAgent {
 
     pub(crate) fn in_cib(cib: &Cib, volume: &VolumeName) -> Self {
         let mounts = cib.mounts_of(volume.as_str());
-        let is_lockstep = |mount: &&Element| mount.get("provider").zip(mount.get("type")) == Some(LOCKSTEP_AGENT);
+        let is_lockstep = |mount: &&Element| match mount.get("provider").zip(mount.get("type")) {
+            Some(IMAGE_AGENT) => cib.parameter(mount.id(), "lockstep") == Some("true"),
+            agent => agent == Some(LOCKSTEP_AGENT),
+        };
         if mounts.iter().any(is_lockstep) {
             Self::Lockstep
         } else if mounts.is_empty() {

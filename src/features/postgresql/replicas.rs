@@ -6,8 +6,8 @@ use crate::desired::Brick;
 use crate::model::VolumeName;
 
 pub(super) fn age(database: &Database<'_>, volume: &VolumeName, brick: &Brick) -> Option<String> {
-    let (_, below) = database.mount().filter(|(mount, _)| mount.volume == *volume)?;
-    let (programs, path) = (database.programs(&brick.node)?, format!("{}/{below}", brick.path));
+    let (mount, below) = database.mount().filter(|(mount, _)| mount.volume == *volume)?;
+    let (programs, path) = (database.programs(&brick.node)?, mount.on_brick(&brick.path, below));
     let seen = database.cx.query(&brick.node, &replica_age::query(&programs, [path.clone()]));
     Some(match seen.known().and_then(|copies| describe_age(copies.get(&path)?)) {
         Some(age) => format!("the database of service {} on {}: {age}", database.name, brick.node),

@@ -7,7 +7,7 @@ use super::lookups::{self, access_file, settings_file};
 use super::server::{self, Catalog, PortOwner, ServerPrograms, ServerState, Tuning};
 use super::upgrade::platform::{self, StoredDatabase};
 use crate::desired::resources::postgresql::Postgresql;
-use crate::desired::{Brick, Mount, Resource, Service, Spec, Volume, pacemaker_ids};
+use crate::desired::{Mount, Resource, Service, Spec, pacemaker_ids};
 use crate::model::{Difference, Next, NodeName, Observed, Query, Risk, ServiceName, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -85,7 +85,8 @@ impl<'a> Database<'a> {
         let replica = self.mount().and_then(|(mount, below)| {
             // Without redundancy, a file can be on any brick.
             let volume = self.cx.spec.volumes.get(&mount.volume).filter(|it| it.bricks.len() == it.set_size())?;
-            Some(path(volume.bricks.iter().find(|brick| brick.node == *node)?, below))
+            let brick = volume.bricks.iter().find(|brick| brick.node == *node && !mount.uses_image())?;
+            Some(mount.on_brick(&brick.path, below))
         });
         self.cx.query(node, &server::settings_error(programs, text, replica.as_deref()))
     }
@@ -157,16 +158,16 @@ pub(crate) struct DataOnBricks {
     pub(crate) unknown: Option<UnknownReason>,
 }
 
-/// Inspects the data directory at the relative path `below` on each brick of `volume`. `None` while queries are
+/// Inspects the data directory at the relative path `below` on each brick of `mount`. `None` while queries are
 /// pending.
-pub(crate) fn data_on_bricks(cx: &PlanContext<'_>, volume: &Volume, below: &str) -> Option<DataOnBricks> {
+pub(crate) fn data_on_bricks(cx: &PlanContext<'_>, mount: &Mount, below: &str) -> Option<DataOnBricks> {
     let mut dirs = Vec::new();
     let mut unknown = None;
     let mut is_queried = false;
     let queries = cx.of_spec(queries);
-    for brick in &volume.bricks {
+    for brick in &cx.spec.volumes.get(&mount.volume)?.bricks {
         match cx.query(&brick.node, &queries[&brick.node]) {
-            Observed::Known(seen) => match seen.get(&path(brick, below)) {
+            Observed::Known(seen) => match seen.get(&mount.on_brick(&brick.path, below)) {
                 Some(dir) => dirs.push((brick.node.clone(), dir.clone())),
                 None => {
                     unknown = Some(UnknownReason::Unreadable(
@@ -183,17 +184,13 @@ pub(crate) fn data_on_bricks(cx: &PlanContext<'_>, volume: &Volume, below: &str)
     (!is_queried).then_some(DataOnBricks { dirs, unknown })
 }
 
-fn path(brick: &Brick, below: &str) -> String {
-    format!("{}/{below}", brick.path)
-}
-
 /// For each node, the query that inspects all `PostgreSQL` data directories on its bricks.
 fn queries(spec: &Spec) -> BTreeMap<NodeName, Query<BTreeMap<String, server::DataDir>>> {
     let mut paths: BTreeMap<NodeName, BTreeSet<String>> = BTreeMap::new();
     for (.., database) in lookups::all(spec) {
         let Some((mount, below)) = spec.data_mount(&database.data_dir) else { continue };
         for brick in spec.volumes.get(&mount.volume).into_iter().flat_map(|volume| &volume.bricks) {
-            paths.entry(brick.node.clone()).or_default().insert(path(brick, below));
+            paths.entry(brick.node.clone()).or_default().insert(mount.on_brick(&brick.path, below));
         }
     }
     paths.into_iter().map(|(node, paths)| (node, server::databases(paths))).collect()
@@ -207,7 +204,7 @@ pub(crate) fn identifier(cx: &PlanContext<'_>, service: &ServiceName) -> Option<
         return Some(saved);
     }
     let (mount, below) = database.mount()?;
-    let data = data_on_bricks(cx, cx.spec.volumes.get(&mount.volume)?, below)?;
+    let data = data_on_bricks(cx, mount, below)?;
     let mut identifiers = data.dirs.into_iter().filter_map(|(_, dir)| dir.identifier);
     let first = identifiers.next()?;
     identifiers.all(|identifier| identifier == first).then_some(first)

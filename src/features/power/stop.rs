@@ -119,7 +119,7 @@ impl Shutdown<'_, '_> {
         }
         // A Pacemaker that has crashed leaves its services running.
         for (_, mount) in spec.mounts.iter().filter(|(name, _)| spec.is_managed(name)) {
-            if let Some(node) = self.nodes.iter().find(|node| node.has_mounted(&mount.path)) {
+            if let Some(node) = self.nodes.iter().find(|node| node.has_mounted(&mount.volume_path())) {
                 let because = format!("{} is mounted on {}, but not by Pacemaker", mount.path, node.name);
                 return Err(Blocked::new(Cause::Unknown, because, "stop the programs that use it, and unmount it"));
             }

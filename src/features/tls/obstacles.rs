@@ -111,7 +111,8 @@ pub(super) fn missing_node(cx: &PlanContext<'_>, tls: &ClusterTls) -> Option<Blo
 
 fn other_mount(cx: &PlanContext<'_>, tls: &ClusterTls) -> Option<Blocked> {
     let on_node = |node: &NodeName| {
-        let is_listed = |path: &str| cx.spec.mounts.values().any(|it| it.path.as_str() == path && it.is_on(node));
+        let is_listed =
+            |path: &str| cx.spec.mounts.values().any(|it| it.volume_path().as_str() == path && it.is_on(node));
         let path = cx.query(node, &mount::gluster_mounts()).known()?.keys().find(|path| !is_listed(path))?.clone();
         let because = format!("the mount {path} on {node} is not in the spec, and would lose its connections");
         Some(Blocked::new(Cause::Refused, because, "unmount it, or add it to `mounts`"))

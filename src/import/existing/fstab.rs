@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{MountTables, SpecBuilder};
-use crate::desired::{Mount, MountState};
+use crate::desired::Mount;
 use crate::model::{AbsPath, ImportResult, ImportedElement, NodeName, VolumeName};
 use crate::tools::mount::{self, FSTAB, FstabMount};
 
@@ -22,7 +22,7 @@ impl SpecBuilder<'_> {
             let (Ok(volume), Ok(path)) = (VolumeName::new(mount.volume), AbsPath::new(mount.path)) else { continue };
             let options = mount.options.into_iter().collect();
             let nodes = (nodes.len() < self.spec.nodes.len()).then_some(nodes);
-            self.add_mount(Mount { volume, path, options, nodes, state: MountState::Mounted });
+            self.add_mount(Mount { nodes, ..Mount::new(volume, path, options) });
         }
     }
 

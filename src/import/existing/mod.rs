@@ -29,7 +29,7 @@ use roxmltree::{Node as XmlNode, NodeId};
 use super::names::free_name;
 use super::source::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
-use crate::desired::resources::mount::LOCKSTEP_AGENT;
+use crate::desired::resources::mount::{IMAGE_AGENT, LOCKSTEP_AGENT};
 use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
 use crate::features;
 use crate::features::watchdog::sbd::Sbd;
@@ -97,7 +97,7 @@ pub(super) fn import(
         Some(cib) => configuration(cib)?,
         None => Element::new("configuration"),
     };
-    if let Some(cib) = cib.filter(|_| pacemaker::has_created_resources(&configuration) || uses_lockstep(&configuration))
+    if let Some(cib) = cib.filter(|_| pacemaker::has_created_resources(&configuration) || has_own_agent(&configuration))
     {
         // An import has no heal gates, so applying it would remove those that protect the services.
         let hint = "use the spec that it was built from";
@@ -146,10 +146,10 @@ fn configuration(cib: &SourceFile<'_>) -> Result<Element, ImportError> {
     found.map(Element::of).ok_or_else(|| cib.error(root, "the CIB has no element `configuration`", hint))
 }
 
-/// A service that bricklayer has only adopted can run in lockstep, too.
-fn uses_lockstep(element: &Element) -> bool {
-    element.get("provider").zip(element.get("type")) == Some(LOCKSTEP_AGENT)
-        || element.children.iter().any(uses_lockstep)
+/// A service that bricklayer has only adopted can run in lockstep or in an image, too.
+fn has_own_agent(element: &Element) -> bool {
+    element.get("provider").zip(element.get("type")).is_some_and(|it| [LOCKSTEP_AGENT, IMAGE_AGENT].contains(&it))
+        || element.children.iter().any(has_own_agent)
 }
 
 fn empty_spec(transport: SshSpec) -> Spec {

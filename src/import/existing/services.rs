@@ -6,7 +6,7 @@ use super::SpecBuilder;
 use super::groups::{Locations, is_stopped};
 use super::parameters::CibParameters;
 use crate::desired::{
-    Cidr, HealGate, Ip, Lsb, Mount, MountResource, MountState, Ocf, Recovery, Resource, Service, Systemd, Timeouts,
+    Cidr, HealGate, Ip, Lsb, Mount, MountResource, Ocf, Recovery, Resource, Service, Systemd, Timeouts,
 };
 use crate::import::password_files::may_have_secret;
 use crate::model::{AbsPath, AgentName, Interval, ResourceId, ServiceName, VolumeName};
@@ -147,7 +147,7 @@ impl SpecBuilder<'_> {
         let options = client_options(get("options").unwrap_or_default());
         let options = options.into_iter().filter(|option| !option.starts_with(BACKUP_SERVERS)).collect();
         self.spec.volumes.get(&volume)?;
-        let name = self.add_mount(Mount { volume, path, options, nodes: None, state: MountState::Mounted });
+        let name = self.add_mount(Mount::new(volume, path, options));
         Some(Resource::Mount(MountResource { name, id, timeouts }))
     }
 }

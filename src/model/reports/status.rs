@@ -258,6 +258,21 @@ pub struct VolumeStatus {
     /// The last comparison of the replicas. Omitted if there was none, or if its node does not answer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub verification: Option<Verification>,
+    /// The image with the files of the service. Omitted if there is none, or if no brick answers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub image: Option<ImageStatus>,
+}
+
+/// The file system in the image on a volume.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ImageStatus {
+    /// Its mount point.
+    pub path: AbsPath,
+    /// Its size in bytes.
+    pub size: u64,
+    /// The free space in bytes. Null unless a node has it mounted.
+    pub free: Option<u64>,
 }
 
 impl VolumeStatus {

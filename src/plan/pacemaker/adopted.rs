@@ -86,7 +86,7 @@ fn reduce_address(cib: &Cib, ip: &Ip, member: &mut Primitive) {
 /// lockstep, another server is not harmless.
 fn reduce_mount(spec: &Spec, cib: &Cib, resource: &MountResource, member: &mut Primitive) {
     let Some(mount) = spec.mounts.get(&resource.name) else { return };
-    if member.agent == lockstep_agent() {
+    if member.agent == lockstep_agent() || mount.uses_image() {
         return;
     }
     let now = |name: &str| cib.parameter(&member.id, name).unwrap_or_default();

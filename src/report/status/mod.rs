@@ -178,6 +178,7 @@ fn volume_status(
         split_brain: checked.and_then(|pending| brick_health::split_brain_entries(cx, gluster, name, pending)),
         lockstep: ReportRoles::of(cx.spec).lockstep.replicas(cx, name, desired),
         verification: None,
+        image: None,
     }
 }
 

@@ -8,6 +8,7 @@ mod distributions;
 mod fence_devices;
 mod filesystems;
 mod gaps;
+mod images;
 mod links;
 mod lost_files;
 mod new_servers;

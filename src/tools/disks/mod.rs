@@ -40,6 +40,8 @@ pub struct BrickDir {
     pub free_kib: u64,
     /// Whether the directory has no content. An empty `.glusterfs` does not count.
     pub empty: bool,
+    /// Whether it has the folder of an image.
+    pub has_image: bool,
 }
 
 /// The type of file at the path of a brick.
@@ -99,7 +101,8 @@ fn read_bricks(output: &Output) -> Result<BTreeMap<String, BrickDir>, ReadError>
             process: field(process)?,
             size_kib: kib(size)?,
             free_kib: kib(free)?,
-            empty: empty != "no",
+            empty: !["no", "image"].contains(&empty),
+            has_image: empty == "image",
         };
         Ok((path.to_owned(), dir))
     };

@@ -99,6 +99,7 @@ ROOM
     # If glusterd rejects a new volume, it leaves an empty .glusterfs behind. This does not count as content.
     first=$(find "$1" -mindepth 1 ! \( -path "$1/.glusterfs" -type d \) -print -quit) || return 1
     if [ -z "$first" ]; then empty=yes; else empty=no; fi
+    if [ -d "$1/.bricklayer-image" ]; then empty=image; fi
   fi
   server "$1"
   printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n' \

@@ -30,6 +30,13 @@ struct FindmntEntry {
     children: Vec<FindmntEntry>,
 }
 
+/// The parts of the path, around the name of the volume, on which the resource agent of an image mounts its volume.
+const BELOW_IMAGE: (&str, &str) = ("/run/bricklayer/image-", "/volume");
+
+pub(crate) fn below_image(volume: &VolumeName) -> AbsPath {
+    AbsPath::new(format!("{}{volume}{}", BELOW_IMAGE.0, BELOW_IMAGE.1)).expect("a volume's name is valid in a path")
+}
+
 /// The source of each `GlusterFS` mount, by mount point.
 #[must_use]
 pub fn gluster_mounts() -> Query<BTreeMap<String, String>> {
@@ -51,7 +58,11 @@ fn read_mounts(output: &Output) -> Result<BTreeMap<String, String>, ReadError> {
     let mut remaining = parsed.filesystems;
     while let Some(FindmntEntry { target, source, children }) = remaining.pop() {
         // `transport=unix` adds this to the name of the volume, which itself has no dot.
-        mounts.insert(target, source.strip_suffix(".unix").unwrap_or(&source).to_owned());
+        let source = source.strip_suffix(".unix").unwrap_or(&source);
+        // Without lockstep, the source below an image is a volfile.
+        let of_image = target.strip_prefix(BELOW_IMAGE.0).and_then(|rest| rest.strip_suffix(BELOW_IMAGE.1));
+        let source = of_image.map_or_else(|| source.to_owned(), |volume| format!("localhost:/{volume}"));
+        mounts.insert(target, source);
         remaining.extend(children);
     }
     Ok(mounts)

@@ -32,6 +32,10 @@ pub const NOVA: Helper = Helper { debian: &["python3-novaclient"], red_hat: &[] 
 pub const KEYSTONE: Helper = Helper { debian: &["python3-keystoneclient"], red_hat: &[] };
 pub const OPENSHIFT: Helper = Helper { debian: &["python3-openshift"], red_hat: &[] };
 pub const OPENSSL: Helper = Helper { debian: &["openssl"], red_hat: &["openssl"] };
+/// `chattr` and `lsattr`.
+pub const CHATTR: Helper = Helper { debian: &["e2fsprogs"], red_hat: &["e2fsprogs"] };
+pub const RSYNC: Helper = Helper { debian: &["rsync"], red_hat: &["rsync"] };
+pub const XFS: Helper = Helper { debian: &["xfsprogs"], red_hat: &["xfsprogs"] };
 pub const JQ: Helper = Helper { debian: &["jq"], red_hat: &["jq"] };
 /// The Red Hat family has this and the next two in EPEL.
 pub const PGBACKREST: Helper = Helper { debian: &["pgbackrest"], red_hat: &["pgbackrest"] };

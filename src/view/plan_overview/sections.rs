@@ -74,7 +74,9 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
         | SubjectKind::Replace => OverviewSection::Nodes,
         SubjectKind::Certificate | SubjectKind::Tls => OverviewSection::Tls,
         SubjectKind::Peer | SubjectKind::Option => OverviewSection::Pool,
-        SubjectKind::Volume | SubjectKind::Gate | SubjectKind::Recovery => OverviewSection::Volume(name.clone()),
+        SubjectKind::Volume | SubjectKind::Gate | SubjectKind::Recovery | SubjectKind::Image => {
+            OverviewSection::Volume(name.clone())
+        }
         SubjectKind::Brick => {
             let volume = volumes_of_bricks.get(subject);
             volume.map_or(OverviewSection::Nodes, |volume| OverviewSection::Volume((*volume).to_owned()))

@@ -35,6 +35,10 @@ impl Lab {
             assert!(text.contains(from), "{file} has no `{from}`");
             text = text.replace(from, to);
         }
+        if let Ok(size) = std::env::var("BRICKLAYER_LAB_IMAGE") {
+            text =
+                text.replace("    path: /gldata00\n", &format!("    path: /gldata00\n    image: {{size: {size}}}\n"));
+        }
         // Clients in the lab log in without a password. Its network is isolated.
         text.replace("scram-sha-256", "trust")
     }

@@ -24,6 +24,10 @@ impl Lab {
         let memory = std::env::var("LAB_MEMORY_MIB").unwrap_or_default();
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("saved-volume{memory}"));
         let lab = Self::up(&NODES);
+        // The database must be created in the image.
+        if std::env::var_os("BRICKLAYER_LAB_IMAGE").is_some() {
+            return lab;
+        }
         fs::create_dir_all(&folder).expect("the target folder is writable");
         // Tests in other processes use the same archives.
         let lock = File::open(&folder).expect("the folder exists");

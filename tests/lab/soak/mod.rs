@@ -12,6 +12,7 @@ mod drain;
 mod drill;
 mod failover;
 mod heal_gate;
+mod images;
 mod incidents;
 mod ipv6;
 mod killed_applies;

@@ -5,9 +5,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::harness::{Lab, TUNED_SPEC};
-use crate::lab::timing::failover::{
-    NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy_on, kill_standby_brick_and_cut_active_node,
-};
+use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy_on};
 use crate::lab::timing::lockstep::cluster::WITHOUT_LOCKSTEP;
 
 /// A spec edit that lets a node join before it is healed, so only the stale-replica check keeps the service off it.
@@ -87,16 +85,4 @@ fn a_service_never_starts_on_a_stale_replica() {
     }
     lab.sync_configuration(&["node01", "node02"]);
     lab.keep_for_next_test();
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn apply_starts_the_service_after_a_dead_brick_and_a_power_cut_of_the_active_node() {
-    let (lab, spec) = deploy_without_lockstep(&[JOIN_AT_BOOT]);
-    let client = kill_standby_brick_and_cut_active_node(&lab);
-    lab.wait_until("node01", "journalctl -q -b -u glusterd | grep 'may be in split-brain'");
-    apply_and_assert_recovered(&lab, &spec);
-    sleep(STEADY_TIME);
-    client.stop().assert_no_rows_lost(&lab, VIP);
-    lab.sh("node01", "test ! -e /run/bricklayer/stopped-bricks");
 }

@@ -75,7 +75,7 @@ fn reached_bricks(world: &World, at: &NodeName, data: &DrillData) -> Option<(Vol
     if !has_service(node, data) || !node.files.contains_key(UNIT_FILE) || until <= world.clock_ms {
         return None;
     }
-    let mount = &node.mounts[&data.mount];
+    let mount = &node.mounts[node.mount_of(&crate::image::on_volume(node, &data.mount))];
     let volume = node.volume(mount.source.rsplit_once(":/")?.1)?;
     let bricks = match client_access(world, at, &volume.name) {
         Some(_) => acknowledging_bricks(world, at, &volume.name)?,

@@ -120,7 +120,7 @@ pub fn kill_resource(world: &mut World, at: &NodeName, id: &str) {
     if let Some(directory) = resource
         .parameters
         .get("directory")
-        .filter(|_| ["Filesystem", lockstep::agent::AGENT].contains(&&*resource.agent))
+        .filter(|_| ["Filesystem", lockstep::agent::AGENT, crate::image::AGENT].contains(&&*resource.agent))
     {
         node.mounts.remove(directory);
     }

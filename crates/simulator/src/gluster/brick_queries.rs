@@ -34,6 +34,9 @@ fn query_brick(world: &World, at: &NodeName, path: &str) -> Result<String, Strin
         }
         let directory = node.directory(path).cloned().unwrap_or_default();
         empty = if is_empty(world, at, path) && !directory.is_used() { "yes" } else { "no" };
+        if directory.image.is_some() {
+            empty = "image";
+        }
         if directory.indexed {
             pending = directory.pending().to_string();
         }

@@ -4,6 +4,7 @@ use super::bricks::{heals_now, on_brick};
 use super::state::{BrickRef, Volume};
 use crate::host::disk::Directory;
 use crate::host::logs;
+use crate::image;
 use crate::{World, lockstep};
 
 /// How many entries a self-heal daemon heals in a second. Measured with small files: 40 to 80.
@@ -94,6 +95,7 @@ fn heal_pair(
     });
     if remaining == 0 {
         let databases = world.brick(&source.uuid, &source.path).map(|(_, directory)| directory.databases.clone());
+        image::heal(world, source, target);
         on_brick(world, target, |directory| {
             // The lockstep daemon has cleared the marks of the target, so its own changes are lost.
             directory.files = if volume.has_self_heal_daemon() { directory.files.max(files) } else { files };

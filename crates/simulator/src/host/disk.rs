@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::image::StoredImage;
 use crate::postgresql::state::DataDirectory;
 use crate::world::shared::Shared;
 
@@ -90,6 +91,12 @@ pub struct Directory {
     /// `PostgreSQL` databases by path relative to the brick.
     #[serde(default)]
     pub databases: BTreeMap<String, DataDirectory>,
+    /// The header of the image on the brick.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub image: Option<StoredImage>,
+    /// Whether the shards on the brick have the flag for synced writes, or will inherit it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub syncs_shards: bool,
 }
 
 impl Directory {

@@ -7,7 +7,7 @@ use crate::pacemaker::cib::config::CibPrimitive;
 use crate::pacemaker::cib::state::OperationKind;
 use crate::pacemaker::state::Job;
 use crate::pacemaker::{self, partition};
-use crate::{NodeName, World};
+use crate::{NodeName, World, image};
 
 /// The type of the resource agent.
 pub const AGENT: &str = "lockstep";
@@ -16,11 +16,16 @@ const ATTEMPTS: u64 = 10;
 const CLOSED_GATE_MS: u64 = 8000;
 
 fn volume_of(primitive: &CibPrimitive) -> Option<&str> {
-    primitive.parameters.get("device")?.strip_prefix("localhost:/").filter(|_| primitive.kind == AGENT)
+    let is_below_image = primitive.parameters.get("lockstep").is_some_and(|it| it == "true");
+    primitive
+        .parameters
+        .get("device")?
+        .strip_prefix("localhost:/")
+        .filter(|_| primitive.kind == AGENT || is_below_image)
 }
 
-fn directory_of(primitive: &CibPrimitive) -> &str {
-    primitive.parameters.get("directory").map_or("", String::as_str)
+fn directory_of(primitive: &CibPrimitive) -> String {
+    image::agent::of_volume(primitive).parameters.get("directory").cloned().unwrap_or_default()
 }
 
 impl LockstepState {
@@ -49,14 +54,15 @@ pub(crate) fn delays(world: &mut World, at: &NodeName, primitive: &CibPrimitive,
     }
     match volume_of(primitive) {
         Some(volume) if job.task == OperationKind::Start => {
-            !world.nodes[at].mounts.contains_key(directory_of(primitive)) && awaits_mount(world, at, primitive, volume)
+            !world.nodes[at].mounts.contains_key(&directory_of(primitive)) && awaits_mount(world, at, primitive, volume)
         }
-        Some(_) => hangs(world, at, directory_of(primitive)),
+        Some(_) => hangs(world, at, &directory_of(primitive)),
         None => primitive.parameters.get("pgdata").is_some_and(|path| hangs(world, at, path)),
     }
 }
 
 pub(crate) fn hangs(world: &World, at: &NodeName, path: &str) -> bool {
+    let path = &image::on_volume(&world.nodes[at], path);
     world.nodes[at].lockstep.iter().any(|(volume, state)| {
         state.volatile.client.as_ref().is_some_and(|client| is_below(&client.mount_point, path))
             && client_access(world, at, volume) == Some(Access::Waits)
@@ -66,7 +72,7 @@ pub(crate) fn hangs(world: &World, at: &NodeName, path: &str) -> bool {
 fn awaits_mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive, volume: &str) -> bool {
     let now = world.clock_ms;
     let Some(state) = world.nodes[at].lockstep.get(volume) else { return true };
-    let can_mount = state.new_client(world, directory_of(primitive)).is_some();
+    let can_mount = state.new_client(world, &directory_of(primitive)).is_some();
     let is_gate_closed = pacemaker::daemon::attribute_of(world, at, &state.setup.gate_attribute) == Some("0");
     let Some(state) = world.node_mut(at).lockstep.get_mut(volume).map(|state| &mut state.volatile) else { return true };
     let Some(request) = &mut state.request else { return true };
@@ -96,7 +102,7 @@ pub(crate) fn start_client(world: &mut World, at: &NodeName, primitive: &CibPrim
     let Some(volume) = volume_of(primitive) else { return true };
     let is_granted = |state: &&LockstepState| state.volatile.request.as_ref().is_some_and(|request| request.granted);
     let state = world.nodes[at].lockstep.get(volume).filter(is_granted);
-    let Some(client) = state.and_then(|state| state.new_client(world, directory_of(primitive))) else { return false };
+    let Some(client) = state.and_then(|state| state.new_client(world, &directory_of(primitive))) else { return false };
     if let Some(state) = world.node_mut(at).lockstep.get_mut(volume) {
         (state.volatile.client, state.volatile.request) = (Some(client), None);
     }

@@ -9,7 +9,7 @@ use crate::pacemaker::state::StartedResource;
 use crate::program::{Call, failed, printed, silent};
 use crate::systemd::state::Active;
 use crate::world::timestamps;
-use crate::{NodeName, Output, World, lockstep};
+use crate::{NodeName, Output, World, image, lockstep};
 
 /// How long `make-database` takes. Measured: 7.8 s, including the sync to disk.
 const MAKE_MS: u64 = 7800;
@@ -23,6 +23,7 @@ const FILES: u64 = 966;
 #[must_use]
 pub(crate) fn volume_at(world: &World, at: &NodeName, path: &str) -> Option<(String, String)> {
     let node = &world.nodes[at];
+    let path = &image::on_volume(node, path);
     let point = node.mount_of(path);
     let mount = node.mounts.get(point).filter(|mount| mount.fstype == "fuse.glusterfs")?;
     let name = mount.source.split_once(':')?.1.trim_start_matches('/').to_owned();
@@ -119,9 +120,15 @@ pub fn query_control(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     printed(call.args.iter().skip(1).map(|path| line(path)).collect::<String>())
 }
 
-/// Simulates `make-database VOLUME PATH BIN USER`.
+/// Simulates `make-database VOLUME PATH BIN USER [image]`.
 pub fn make_database(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let [volume, path, bin, user] = call.args else { return failed(2, "make-database: VOLUME PATH BIN USER\n") };
+    let [volume, path, bin, user, in_image @ ..] = call.args else {
+        return failed(2, "make-database: VOLUME PATH BIN USER\n");
+    };
+    if let Some(Err(reason)) = in_image.first().map(|_| image::open(world, at, volume)) {
+        return failed(1, reason + "\n");
+    }
+    let path = &format!("{}{path}", if in_image.is_empty() { "" } else { image::INSIDE });
     let named = bin.split('/').find(|part| world.nodes[at].has_postgresql(part)).map(str::to_owned);
     let Some(version) = named.or_else(|| postgresql(world, at)) else {
         return failed(127, format!("{bin}/initdb: No such file or directory\n"));

@@ -82,7 +82,8 @@ take_out() {
   mkdir -p -- "$1"
   if [ "$kind" = files ]; then
     mark_exchange
-    find -H "$root" -mindepth 1 -maxdepth 1 ! -name "${staging##*/}*" ! -name .trashcan -exec mv -t "$1/data" -- {} +
+    find -H "$root" -mindepth 1 -maxdepth 1 ! -name "${staging##*/}*" ! -name .trashcan ! -name .shard \
+      ! -name .bricklayer-image -exec mv -t "$1/data" -- {} +
     sync -- "$1/data"
   elif [ -e "$data" ]; then
     mv -T -- "$data" "$1/data"
@@ -131,6 +132,7 @@ swap() {
     put_in "$staging/new"
     enter swapped
   fi
+  update_outline
 }
 
 swap_back() {
@@ -155,6 +157,7 @@ swap_back() {
     if [ "$kind" = database ] && [ -d "$data" ]; then mark_gap "$common_gap" cancelled; fi
     enter returned
   fi
+  update_outline
 }
 
 finish() {

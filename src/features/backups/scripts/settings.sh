@@ -53,7 +53,7 @@ staging=$root/.bricklayer-restore
 now() { date +%s; }
 as_postgres() { setpriv --reuid postgres --regid postgres --init-groups -- "$@"; }
 # Does not access the volume, which could hang.
-is_mounted() { findmnt -n -t fuse.glusterfs -M "$root" >/dev/null; }
+is_mounted() { has_service_files -M "$root"; }
 need_mount() { is_mounted || fail "volume $volume is not mounted on this node"; }
 
 # restic would create these folders so that only root can enter them.

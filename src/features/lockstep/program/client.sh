@@ -3,14 +3,16 @@
 
 is_mounted() { grep -qF " $mount_point fuse.glusterfs " /proc/mounts; }
 
-# find_clients: sets clients, to the process ids. There is one, unless an earlier client has not ended yet.
+# find_clients: sets mount_point, and clients, to the process ids. There is one, unless an earlier one has not ended.
 find_clients() {
-  clients='' in_group=false
+  clients='' in_group=false mount_point=$unit_mount_point
   while read -r pid; do
     in_group=true name=
     { read -r name <"/proc/$pid/comm"; } 2>/dev/null
     if [ "$name" = glusterfs ]; then clients="$clients $pid"; fi
   done <"$cgroups/$group/cgroup.procs"
+  # The resource agent says where it has started the client.
+  if $in_group && [ -s "$volatile/mount-point" ]; then read -r mount_point <"$volatile/mount-point"; fi
 }
 
 # print_client_graph: prints the volume's volfile with the count. Only options may change in it: after a change of the
@@ -30,7 +32,7 @@ print_client_graph() {
     $1 == "subvolumes" && ($2 in is_current || $3 in is_current) {
       print "    option choose-local off\n    option read-subvolume " ($2 in is_current ? $2 : $3)
     }
-  ' "$volfile"
+  ' "$volfile" | if [ -e "$volatile/filter.awk" ]; then awk -f "$volatile/filter.awk"; else cat; fi
 }
 
 # update_volfile: SIGHUP makes a client fetch its volfile again. The root disk has only a link, because it may be full.

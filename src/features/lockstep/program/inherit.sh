@@ -22,6 +22,7 @@ find_plain_client() {
 inherit_client() {
   find_clients
   if ! $in_group && find_plain_client; then
+    rm -f -- "$volatile/filter.awk" "$volatile/mount-point"
     echo "$pid" >"$volatile/inherited" && echo "$pid" >"$cgroups/$group/cgroup.procs" || return
     find_clients
   fi

@@ -99,13 +99,19 @@ mount_in_group() (
   echo 0 >"$group/cgroup.procs" && exec timeout --foreground -s KILL 20 "$filesystem" start
 )
 
+# describe_client: the agent of an image mounts the volume elsewhere than the daemon's unit says, and changes its graph.
+describe_client() {
+  mkdir -p -- "$volatile" && printf '%s\n' "${BRICKLAYER_GRAPH_FILTER:-1}" >"$volatile/filter.new" &&
+    mv -f -- "$volatile/filter.new" "$volatile/filter.awk" && printf '%s\n' "$directory" >"$volatile/mount-point"
+}
+
 # A mount fails or hangs if a brick or glusterd has failed since the permission. The daemon then decides again.
 start() {
   rm -f -- "$volatile/unmounted"
   for attempt in 1 2 3 4 5 6 7 8 9 10; do
     end_clients
     if is_mounted; then umount -l -c -- "$directory"; fi
-    await_permission "$$.$attempt" || return "$ERROR"
+    describe_client && await_permission "$$.$attempt" || return "$ERROR"
     mount_in_group
     status=$?
     if [ "$status" -gt 127 ]; then status=$ERROR; fi

@@ -6,6 +6,7 @@ use super::versions;
 use crate::desired::{Brick, Mount, Volume, conditions, subjects};
 use crate::features::postgresql::server::{self, DataDirContent, PortOwner, ServerPrograms, TunedSetting};
 use crate::features::postgresql::state::{DataOnBricks, Database, data_on_bricks};
+use crate::features::postgresql::upgrade::platform::owner;
 use crate::model::{Cause, Difference, Hazard, NodeName, Observed, Place, Sentence, Step, UnknownReason, Verb};
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
@@ -16,7 +17,7 @@ pub(super) fn assess(database: &Database<'_>, found: &mut Assessment) {
     let Some((mount, below)) = database.mount() else { return refuse_path(database, found) };
     let Some(volume) = database.cx.spec.volumes.get(&mount.volume) else { return };
     // All queries first, so that they need one round trip.
-    let (data, saved) = (data_on_bricks(database.cx, volume, below), database.saved_identifier());
+    let (data, saved) = (data_on_bricks(database.cx, mount, below), database.saved_identifier());
     let difference = versions::difference(database);
     let (data, saved) = match (data, saved) {
         (Some(data), Ok(saved)) => (data, saved),
@@ -164,7 +165,7 @@ fn make(
     let gluster = GlusterState::observed(database.cx);
     let there = gluster.volume(&mount.volume);
     let started = there.is_some_and(|there| there.started);
-    let command = server::make(&mount.volume, below, &programs, &settings);
+    let command = server::make(mount, below, &programs, &settings);
     let version = programs.version.map_or_else(|| programs.package.to_owned(), |version| version.to_string());
     let mut step = Step::run(&subject, Verb::Make, summary, Place::On(node.clone()), command)
         .because(Difference::new("database", format!("PostgreSQL {version}")))
@@ -173,6 +174,9 @@ fn make(
         .provisional_if(!started);
     let in_force = settings.iter().filter(|setting| !database.desired.sets(setting.name));
     step.why.extend(in_force.map(TunedSetting::difference));
+    if mount.uses_image() {
+        step = step.requires(conditions::image_ready(&mount.volume));
+    }
     if started {
         step = step.endangers(Hazard::Once(mount.volume.clone()));
     }
@@ -196,9 +200,10 @@ fn has_pacemaker_run(database: &Database<'_>) -> bool {
 }
 
 /// The node that creates the database, with a brick if possible. It is always the same node, so that it notices an
-/// earlier run that is still in progress.
+/// earlier run that is still in progress. But an image that the service has mounted is only on its node.
 fn maker<'a>(database: &Database<'a>, volume: &Volume) -> Option<(&'a NodeName, ServerPrograms)> {
     let with_brick = database.nodes.iter().find(|node| volume.bricks.iter().any(|brick| brick.node == ***node));
-    let node = *with_brick.or_else(|| database.nodes.first())?;
+    let holder = database.mount().filter(|(it, _)| it.uses_image()).and_then(|_| owner(database.cx, database.name));
+    let node = *holder.as_ref().or(with_brick).or_else(|| database.nodes.first())?;
     Some((node, database.programs(node)?))
 }

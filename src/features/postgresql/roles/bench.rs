@@ -8,8 +8,13 @@ use crate::model::{LoadTool, NodeName, Script, ServiceName, script};
 use crate::observed::PlanContext;
 use crate::tools::gluster_options;
 
-const QUERY: Script =
-    script!("query-bench-database", "../scripts/sql.sh", "../../../bench/query-bench.sh", "../scripts/query-bench.sh");
+const QUERY: Script = script!(
+    "query-bench-database",
+    "../scripts/sql.sh",
+    "../../../tools/mount/service-files.sh",
+    "../../../bench/query-bench.sh",
+    "../scripts/query-bench.sh"
+);
 const MEASURE: Script = script!(
     "bench-database",
     "../scripts/sql.sh",

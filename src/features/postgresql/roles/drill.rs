@@ -7,8 +7,13 @@ use crate::features::postgresql::state::Database;
 use crate::model::{NodeName, Script, ServiceName, script};
 use crate::observed::PlanContext;
 
-const DRILL_ROWS: Script =
-    script!("drill-rows", "../../../drill/scripts/client.sh", "../scripts/sql.sh", "../scripts/drill-rows.sh");
+const DRILL_ROWS: Script = script!(
+    "drill-rows",
+    "../../../tools/mount/service-files.sh",
+    "../../../drill/scripts/client.sh",
+    "../scripts/sql.sh",
+    "../scripts/drill-rows.sh"
+);
 
 impl DatabaseDrill for Postgresql {
     fn client(&self, cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<DrillClient> {

@@ -26,6 +26,11 @@ impl DatabaseFiles for Postgresql {
         vec![server::CONTROL_FILE.to_owned(), settings_file(service), access_file(service)]
     }
 
+    fn outline(&self, below: &str) -> Vec<String> {
+        let files = ["/PG_VERSION", "/global/pg_control", "/bricklayer-libc", ".upgrade/[1-9][0-9]/PG_VERSION"];
+        files.map(|file| format!("{below}{file}")).into()
+    }
+
     fn package_candidates(&self) -> Vec<&'static str> {
         server::packages().chain(server::ORDERING_PACKAGES.iter().copied()).collect()
     }

@@ -163,6 +163,9 @@ sync_each() (
   { print_unsynced || printf '%s\0' unlisted/.; } | timeout 120 xargs -0 -n 64 -P 8 sync --
 )
 
+# is_in_image: in that file system, the `syncfs` of the server reaches the bricks.
+is_in_image() { case $(findmnt -n -c -o SOURCE -T "$data") in /dev/bricklayer/*) ;; *) return 1 ;; esac; }
+
 # was_shut_down: whether the server was shut down cleanly. Then it does not sync its files.
 was_shut_down() {
   case $(print_control 'Database cluster state') in 'shut down'*) ;; *) return 1 ;; esac
@@ -171,5 +174,5 @@ was_shut_down() {
 # makes_durable: syncs all files. Fails if the server must do it, or if it is not necessary.
 makes_durable() {
   control=$("${real%pg_ctl}pg_controldata" -D "$data" 2>/dev/null) || control=
-  all_is_in_one_place && ! was_shut_down && { sync_copies || sync_each; } 2>/dev/null
+  all_is_in_one_place && ! was_shut_down && { is_in_image || sync_copies || sync_each; } 2>/dev/null
 }

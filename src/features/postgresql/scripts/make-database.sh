@@ -1,5 +1,5 @@
-# make-database VOLUME PATH BIN USER: creates a database for USER with the programs in BIN, unless it exists. PATH is
-# its directory, relative to the root of the volume VOLUME. Standard input is appended to its postgresql.conf.
+# make-database VOLUME PATH BIN USER [image]: creates a database for USER with the programs in BIN, unless it exists.
+# PATH is relative to the root of the volume, or of its image. Standard input is appended to its postgresql.conf.
 #
 # initdb runs in memory on this node, which takes half a second. The files are then copied to PATH.new and synced in
 # parallel, and the directory is renamed. initdb on the volume would take twice as long, and an interruption would leave
@@ -17,7 +17,7 @@ if [ "${bricklayer_inside:-}" != yes ]; then
   # Run in separate mount and process namespaces, which the kernel cleans up however the script ends. No other process
   # sees the mounts, and no files can be left in the mount point, because it is removed too.
   export bricklayer_inside=yes
-  unshare --mount --pid --fork --kill-child=KILL -- sh "$0" "$@" 9>&-
+  ${5:+/usr/local/lib/bricklayer/image run "$1"} unshare --mount --pid --fork --kill-child=KILL -- sh "$0" "$@" 9>&-
   exit
 fi
 trap 'exit 143' HUP INT TERM
@@ -27,32 +27,38 @@ settings=$(cat)
 mount -t proc proc /proc
 mount -t tmpfs -o mode=0755,size=1g tmpfs "$place"
 mkdir -- "$place/volume" "$place/new"
-log=/var/log/glusterfs/bricklayer-make-database.log
-# By default, a client marks a written file as clean after a delay of one second. This client exits sooner, so the last
-# files would be listed as pending heal.
-no_delay='xlator-option=*replicate*.post-op-delay-secs=0'
-mount -t glusterfs -o "log-level=WARNING,log-file=$log,$no_delay" "localhost:/$volume" "$place/volume"
-mounted=$(findmnt -rno FSTYPE,SOURCE -M "$place/volume") || mounted=nothing
-case $mounted in
-  "fuse.glusterfs localhost:/$volume" | "fuse.glusterfs localhost:$volume") ;;
-  *)
-    echo "volume $volume could not be mounted: $mounted is there" >&2
-    exit 1
-    ;;
-esac
 
-# A client starts with the first brick that answers. Everything that it writes before it is connected to the others must
-# be healed later, and with a thousand files, a service would have to wait for that. So wait up to 10 s for all bricks.
 reaches_all() {
   for client in "$place/volume/.meta/graphs/active/$volume-client-"*/private; do
     if [ -e "$client" ] && ! grep -qx 'connected = 1' "$client"; then return 1; fi
   done
 }
-left=50
-until reaches_all || [ "$left" -eq 0 ]; do
-  left=$((left - 1))
-  sleep 0.2
-done
+
+mount_volume() {
+  log=/var/log/glusterfs/bricklayer-make-database.log
+  # By default, a client marks a written file as clean after a delay of one second. This client exits sooner, so the last
+  # files would be listed as pending heal.
+  no_delay='xlator-option=*replicate*.post-op-delay-secs=0'
+  mount -t glusterfs -o "log-level=WARNING,log-file=$log,$no_delay" "localhost:/$volume" "$place/volume"
+  mounted=$(findmnt -rno FSTYPE,SOURCE -M "$place/volume") || mounted=nothing
+  case $mounted in
+    "fuse.glusterfs localhost:/$volume" | "fuse.glusterfs localhost:$volume") ;;
+    *)
+      echo "volume $volume could not be mounted: $mounted is there" >&2
+      exit 1
+      ;;
+  esac
+
+  # Everything that a client writes before it is connected to all bricks must be healed later. With a thousand files, a
+  # service would have to wait for that. So wait up to 10 s for all bricks.
+  left=50
+  until reaches_all || [ "$left" -eq 0 ]; do
+    left=$((left - 1))
+    sleep 0.2
+  done
+}
+
+if [ -n "${BRICKLAYER_IMAGE-}" ]; then mount --bind -- "$BRICKLAYER_IMAGE" "$place/volume"; else mount_volume; fi
 
 data=$place/volume/$path new=$place/volume/$path.new
 if [ -e "$data/PG_VERSION" ]; then exit 0; fi

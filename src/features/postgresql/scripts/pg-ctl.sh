@@ -18,9 +18,9 @@ version=
 real=/usr/lib/postgresql/$version/bin/pg_ctl
 if [ ! -x "$real" ]; then real=pg_ctl; fi
 
-# Only a volume in lockstep has the socket of glusterd as its source.
-is_in_lockstep() {
-  case $(findmnt -n -c -o SOURCE -T "$data" 2>/dev/null) in *.unix) ;; *) return 1 ;; esac
+# has_own_agent: whether the mount is a volume in lockstep, whose source is the socket of glusterd, or an image.
+has_own_agent() {
+  case $(findmnt -n -c -o SOURCE -T "$data" 2>/dev/null) in *.unix | /dev/bricklayer/*) ;; *) return 1 ;; esac
 }
 
 # checkpoint: writes the changed pages while clients can still work, which leaves little for the shutdown.
@@ -31,11 +31,11 @@ checkpoint() {
   PGCONNECT_TIMEOUT=2 timeout 60 "${real%pg_ctl}psql" -Xqw -c CHECKPOINT -c CHECKPOINT template1
 }
 
-# The agent checks only once a second whether the server has exited. A volume without lockstep needs that second to
-# clear its dirty marks before it is unmounted, and cannot afford the delay of a checkpoint.
+# The agent checks only once a second whether the server has exited. With the agent `Filesystem`, a volume needs that
+# second to clear its dirty marks, and cannot afford the delay of a checkpoint.
 case $* in
   *' stop -m fast')
-    is_in_lockstep || exec "$real" "$@"
+    has_own_agent || exec "$real" "$@"
     checkpoint 2>/dev/null
     { read -r server <"$data/postmaster.pid"; } 2>/dev/null
     "$real" "$@" || exit

@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::time::Duration;
 
+use crate::desired::Mount;
 pub use crate::desired::resources::postgresql::{CONTROL_FILE, SOCKETS, USER, program_for};
 use crate::model::secret_masking::{MASK, is_secret};
-use crate::model::{AbsPath, Command, Difference, Output, Program, Query, ReadError, Script, VolumeName, script};
+use crate::model::{AbsPath, Command, Difference, Output, Program, Query, ReadError, Script, script};
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::{field, rows, succeeded};
 
@@ -193,10 +194,11 @@ fn read_databases(output: &Output) -> Result<BTreeMap<String, DataDir>, ReadErro
 /// `settings` go into the `postgresql.conf` of the data directory. There they stay as they are when nodes or other
 /// databases are added, so they never cause a restart.
 #[must_use]
-pub fn make(volume: &VolumeName, below: &str, programs: &ServerPrograms, settings: &[TunedSetting]) -> Command {
+pub fn make(mount: &Mount, below: &str, programs: &ServerPrograms, settings: &[TunedSetting]) -> Command {
     let lines: Vec<String> =
         settings.iter().map(|setting| format!("{} = {}\n", setting.name, quoted(&setting.value))).collect();
-    let args = [volume.as_str(), below, &programs.bin, USER];
+    let args =
+        [mount.volume.as_str(), below, &programs.bin, USER].into_iter().chain(mount.uses_image().then_some("image"));
     Command::changes(Program::Script(MAKE_DATABASE), args).with_input(lines.concat()).within(MAKE_DEADLINE)
 }
 

@@ -123,8 +123,10 @@ impl<'a> Conversion<'a> {
         let Self { database: database @ Database { cx, name, desired, .. }, pacemaker, node, to, .. } = self;
         let query = program::report(name, Some(desired.data_dir.as_str()));
         let (mounts, report) = (cx.query(node, &mount::gluster_mounts()), cx.query(node, &query));
-        let path = database.mount().map(|(mount, _)| mount.path.as_str());
-        let is_mounted = mounts.known().is_some_and(|all| all.iter().any(|(at, _)| Some(at.as_str()) == path));
+        let path = database.mount().map(|(mount, _)| mount.volume_path());
+        let is_mounted = mounts
+            .known()
+            .is_some_and(|all| all.iter().any(|(at, _)| path.as_ref().is_some_and(|it| it.as_str() == at)));
         let server = database.resource_id();
         // Pacemaker would not start the server where it has refused the old database.
         if pacemaker.state.failures_of(name.as_str()).next().is_some() && !self.has_run(Verb::Cleanup) {
@@ -178,7 +180,7 @@ impl<'a> Conversion<'a> {
             self.end_later(self.wait(Verb::Stop, format!("service {name} to stop on {node}")), found);
             return Ok(());
         }
-        let data = database.mount().and_then(|(it, below)| data_on_bricks(cx, cx.spec.volumes.get(&it.volume)?, below));
+        let data = database.mount().and_then(|(it, below)| data_on_bricks(cx, it, below));
         let identifier = data.and_then(|data| data.dirs.into_iter().find_map(|(_, dir)| dir.identifier));
         let Some((stored, identifier)) = StoredDatabase::observed(cx, name).zip(identifier) else {
             let because = format!("{node} was lost while it put the converted database in place");

@@ -71,10 +71,10 @@ impl Platform {
 pub(super) fn replicas<'a>(spec: &'a Spec, desired: &'a Postgresql) -> Vec<(&'a NodeName, String)> {
     let Some((mount, below)) = spec.data_mount(&desired.data_dir) else { return Vec::new() };
     let bricks = spec.volumes.get(&mount.volume).into_iter().flat_map(|volume| &volume.bricks);
-    bricks.map(|brick| (&brick.node, format!("{}/{below}", brick.path))).collect()
+    bricks.map(|brick| (&brick.node, mount.on_brick(&brick.path, below))).collect()
 }
 
-pub(super) fn owner<'a>(cx: &PlanContext<'a>, service: &ServiceName) -> Option<&'a NodeName> {
+pub(crate) fn owner<'a>(cx: &PlanContext<'a>, service: &ServiceName) -> Option<&'a NodeName> {
     let pacemaker = PacemakerState::observed(cx);
     let owner = pacemaker.known()?.state.owner(service.as_str())?;
     cx.spec.nodes.keys().find(|node| node.as_str() == owner)

@@ -9,7 +9,12 @@ use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, 
 use crate::tools::{field, rows, succeeded};
 
 const QUERY: Script = script!("query-upgrade", "scripts/query-upgrade.sh");
-const RECORD_LIBC: Script = script!("record-libc", "../../../tools/node/put.sh", "scripts/record-libc.sh");
+const RECORD_LIBC: Script = script!(
+    "record-libc",
+    "../../../tools/node/put.sh",
+    "../../../tools/mount/service-files.sh",
+    "scripts/record-libc.sh"
+);
 const CHECK_CONTENTS: Script = script!(
     "check-contents",
     "../scripts/sql.sh",
@@ -18,7 +23,12 @@ const CHECK_CONTENTS: Script = script!(
     "scripts/check-contents.sh"
 );
 const CHECK_SPACE: Script = script!("check-space", "scripts/check-space.sh");
-const CONVERT: Script = script!("convert-database", "scripts/databases.sh", "scripts/convert-database.sh");
+const CONVERT: Script = script!(
+    "convert-database",
+    "../../../tools/mount/service-files.sh",
+    "scripts/databases.sh",
+    "scripts/convert-database.sh"
+);
 
 /// The checks connect to every database, and list all files.
 const CHECK_DEADLINE: Duration = Duration::from_secs(120);

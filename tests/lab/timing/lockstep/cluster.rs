@@ -3,6 +3,7 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use super::with_image::PROGRAM;
 use crate::lab::harness::{Client, Lab, Log};
 use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
 
@@ -134,8 +135,8 @@ impl Cluster {
         NODES.map(|node| self.lab.try_sh(node, command).stdout).concat()
     }
 
-    /// Asserts that the client and the witness lost nothing, that `PostgreSQL` finds no damage, and that the bricks are
-    /// equal. Returns how many sessions the client needed.
+    /// Asserts that the client and the witness lost nothing, that no database or image is damaged, and that the bricks
+    /// are equal. Returns how many sessions the client needed.
     #[track_caller]
     pub fn assert_intact(&self, client: Client) -> u64 {
         self.stop_and_check(client).sessions()
@@ -164,6 +165,7 @@ impl Cluster {
         // A busy machine can have started another resync, and the promise is about replicas that count as current.
         self.wait_until_resynced();
         self.report_protocol();
+        self.lab.sh(active, &format!("[ ! -e /glvol00/brick/.bricklayer-image ] || {PROGRAM} check data00"));
         self.lab.bricklayer(&["service", "enable", SERVICE, &self.spec]).exits(0);
 
         self.lab.apply(&self.spec).exits(0);

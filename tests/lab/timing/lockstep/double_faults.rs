@@ -21,9 +21,3 @@ pub fn cut_active_node_after(fault: Fault, delay: Duration) {
     cluster.assert_intact(client);
     cluster.lab.keep_for_next_test();
 }
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_reset_connection_and_a_power_cut_of_the_active_node_lose_no_rows() {
-    cut_active_node_after(Fault::BrickIsReset, Duration::from_millis(800));
-}

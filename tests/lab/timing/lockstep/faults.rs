@@ -5,10 +5,11 @@ use crate::lab::timing::failover::NODES;
 
 const BRICK: &str = "$(cat /var/run/gluster/vols/data00/*.pid)";
 const SIGNAL_DAEMON: &str = "systemctl kill --kill-whom=main bricklayer-lockstep-data00 --signal";
-const IS_MOUNTED: &str = "grep -q ' /gldata00 fuse' /proc/mounts";
+const IS_MOUNTED: &str = "grep -qE ' /gldata00 (fuse|xfs)' /proc/mounts";
 /// A brick checks its free space only every 5 s.
 const FILL_VOLUME: &str = "\
-fallocate -l $(($(df -k --output=avail /glvol00 | tail -n 1) - 8192))k /gldata00/filler
+grep -q ' /gldata00 xfs' /proc/mounts && disk=/gldata00 || disk=/glvol00
+fallocate -l $(($(df -k --output=avail $disk | tail -n 1) - 8192))k /gldata00/filler
 head -c 100M /dev/zero >>/gldata00/filler; sleep 8";
 /// A node that has booted with a full disk can have units that gave up.
 const FREE_ROOT: &str = "\
@@ -43,7 +44,7 @@ pub enum Fault {
     /// The disk of the brick completes no write.
     DiskStalls,
     RootIsFull,
-    /// A file that is written through the node's mount fills all bricks.
+    /// A file that is written through the node's mount fills all bricks, or the image.
     VolumeIsFull,
 }
 

@@ -7,3 +7,4 @@ pub mod faults;
 pub mod sessions;
 mod synced_names;
 pub mod takeover;
+pub mod with_image;

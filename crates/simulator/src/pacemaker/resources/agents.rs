@@ -10,7 +10,7 @@ use crate::postgresql::{self, data_directory};
 use crate::systemd::activation;
 use crate::systemd::state::Active;
 use crate::world::node::Node;
-use crate::{NodeName, World, gluster, lockstep};
+use crate::{NodeName, World, gluster, image, lockstep};
 
 /// The common types of file systems for which the agent `Filesystem` does not look for a block device.
 const WITHOUT_BLOCK_DEVICE: [&str; 6] = ["cifs", "glusterfs", "nfs", "nfs4", "none", "tmpfs"];
@@ -21,8 +21,8 @@ const WITHOUT_BLOCK_DEVICE: [&str; 6] = ["cifs", "glusterfs", "nfs", "nfs4", "no
 pub fn operation_ms(kind: &str, task: OperationKind) -> u64 {
     match (kind, task) {
         ("IPaddr2", _) => 200,
-        ("Filesystem" | lockstep::agent::AGENT, OperationKind::Start) => 1000,
-        ("Filesystem" | lockstep::agent::AGENT, _) => 300,
+        ("Filesystem" | lockstep::agent::AGENT | image::AGENT, OperationKind::Start) => 1000,
+        ("Filesystem" | lockstep::agent::AGENT | image::AGENT, _) => 300,
         ("pgsql", OperationKind::Start) => 4000,
         ("pgsql", OperationKind::Stop) => 1200,
         (_, OperationKind::Start) => 700,
@@ -33,8 +33,8 @@ pub fn operation_ms(kind: &str, task: OperationKind) -> u64 {
 /// Why the probe of a resource ends with "not installed", if it does.
 #[must_use]
 pub fn missing_program(node: &Node, primitive: &CibPrimitive) -> Option<String> {
-    if primitive.kind == lockstep::agent::AGENT
-        && !node.files.contains_key("/usr/lib/ocf/resource.d/bricklayer/lockstep")
+    if [lockstep::agent::AGENT, image::AGENT].contains(&primitive.kind.as_str())
+        && !node.files.contains_key(&format!("/usr/lib/ocf/resource.d/bricklayer/{}", primitive.kind))
     {
         return Some(format!("Execution of the agent failed{NO_SUCH_FILE}"));
     }
@@ -61,6 +61,10 @@ pub fn start(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agen
             (rc::CONFIGURED, "Unable to load CIB secrets".to_owned())
         }
         ("ocf", "Filesystem" | lockstep::agent::AGENT) => mount(world, at, primitive),
+        ("ocf", image::AGENT) => match mount(world, at, &image::agent::of_volume(primitive)) {
+            (rc::OK, _) => image::agent::mount(world, at, primitive),
+            failure => failure,
+        },
         ("ocf", "pgsql") => postgresql::agent::database(world, at, primitive),
         ("ocf", "IPaddr2") if !primitive.parameters.contains_key("ip") => {
             (rc::CONFIGURED, "IP address (the ip parameter) is mandatory".to_owned())
@@ -101,8 +105,9 @@ pub fn stop(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agent
     }
     let started = world.node_mut(at).resources.remove(&primitive.id);
     match (primitive.class.as_str(), primitive.kind.as_str()) {
-        ("ocf", "Filesystem" | lockstep::agent::AGENT) => {
+        ("ocf", "Filesystem" | lockstep::agent::AGENT | image::AGENT) => {
             lockstep::agent::end_client(world, at, primitive);
+            image::agent::unmount_volume(world.node_mut(at), primitive);
             // The configuration may have changed since the start: unmount the directory that was mounted.
             let parameters = started.map_or_else(|| primitive.parameters.clone(), |started| started.parameters);
             if let Some(directory) = parameters.get("directory") {
@@ -129,7 +134,7 @@ pub fn stop(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> Agent
 pub fn is_running(world: &World, at: &NodeName, primitive: &CibPrimitive) -> bool {
     let node = &world.nodes[at];
     match (primitive.class.as_str(), primitive.kind.as_str()) {
-        ("ocf", "Filesystem" | lockstep::agent::AGENT) => {
+        ("ocf", "Filesystem" | lockstep::agent::AGENT | image::AGENT) => {
             let directory = primitive.parameters.get("directory").map_or("", String::as_str);
             node.mounts.contains_key(directory)
         }

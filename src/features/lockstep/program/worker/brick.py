@@ -50,12 +50,14 @@ class Op(IntEnum):
     REMOVEXATTR = 19
     OPENDIR = 20
     LOOKUP = 27
+    READDIR = 28
     ENTRYLK = 31
     XATTROP = 33
     RCHECKSUM = 37
     SETATTR = 38
     READDIRP = 40
     RELEASEDIR = 42
+    FALLOCATE = 44
 
 
 class Name(NamedTuple):
@@ -158,6 +160,17 @@ class Brick:
                     yield Name(directory, text), file
         self.call(Op.RELEASEDIR, directory, descriptor)
 
+    def names(self, directory: UUID) -> Iterator[bytes]:
+        """Unlike `entries`, this works for the indices of the brick."""
+        descriptor, offset, has_more = self.call(Op.OPENDIR, directory).take(8), 0, True
+        while has_more:
+            reply, has_more = self.call(Op.READDIR, directory, descriptor + pack(">QI", offset, 65536)), False
+            while reply.number():
+                (offset,), text, has_more = reply.numbers(">8xQ8x"), reply.opaque(), True
+                if text not in (b".", b".."):
+                    yield text
+        self.call(Op.RELEASEDIR, directory, descriptor)
+
     def path_of(self, directory: UUID) -> list[Name]:
         key = b"glusterfs.ancestry.path"
         path = decode(self.call(Op.GETXATTR, directory, pack(">I", 1) + opaque(key)))[key]
@@ -226,6 +239,13 @@ class Brick:
 
     def truncate(self, file: UUID, size: int) -> None:
         self.call(Op.TRUNCATE, file, pack(">Q", size))
+
+    def allocate(self, file: UUID, size: int) -> None:
+        try:
+            self.call(Op.FALLOCATE, file, pack(">qIQQ", ANONYMOUS_DESCRIPTOR, 0, 0, size))
+        except OSError as error:
+            if error.errno != errno.EOPNOTSUPP:
+                raise
 
     def set_status(self, like: File, fields: int) -> None:
         self.call(Op.SETATTR, like.id, like.encoded + pack(">I", fields))

@@ -39,6 +39,9 @@ def copy(replica: Replica, file: UUID, progress: Progress) -> File:
     if status.st_size != old_size and not is_one_write:
         replica.peer.truncate(file, status.st_size)
     step = SPARSE_BLOCK if status.st_blocks * 512 < status.st_size else BLOCK
+    # Zeros are not sent, but the space that a file has reserved must be reserved for its copy too.
+    if step == BLOCK and status.st_size - old_size > BLOCK:
+        replica.peer.allocate(file, status.st_size)
     for offset, data in blocks(replica, file, status.st_size, step, progress):
         is_equal = replica.peer.has_data(file, offset, data) if offset < old_size else data == bytes(len(data))
         if is_one_write or not is_equal:

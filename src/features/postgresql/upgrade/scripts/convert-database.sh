@@ -22,7 +22,7 @@ fail() {
 }
 step() { echo "$1" >"$state/step.new" && mv -f -- "$state/step.new" "$state/step"; }
 as_user() { setpriv --reuid "$user" --regid "$user" --init-groups -- "$@"; }
-is_mounted() { findmnt -n -t fuse.glusterfs -T "${data%/*}" >/dev/null; }
+is_mounted() { has_service_files -T "${data%/*}"; }
 
 # run VERSION PROGRAM ARGUMENT...
 run() {
@@ -167,6 +167,7 @@ convert() {
   mv -T -- "$work/ready" "$data"
   sync -- "$work" "${data%/*}"
   discard "$work/$to"
+  update_outline
 }
 
 case ${6:-start} in

@@ -2,3 +2,4 @@
 set -eu
 [ -f "$2/PG_VERSION" ] || exit 75
 if [ ! -s "$2/bricklayer-libc" ]; then getconf GNU_LIBC_VERSION | put "$2/bricklayer-libc" 0600 "$1:"; fi
+update_outline

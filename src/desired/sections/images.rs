@@ -1,0 +1,134 @@
+//! The key `image` of a mount.
+
+use std::fmt;
+use std::str::FromStr;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::{self, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::model::InvalidValue;
+
+/// A file system in one preallocated file on the volume, for a mount that a service lists. It is nearly as fast as a
+/// local disk. If you add or remove this key, `apply --allow disruptive` moves the existing files in or out.
+///
+/// ```yaml
+/// mounts:
+///   gldata00:
+///     volume: data00
+///     path: /gldata00
+///     image: {size: 50GiB}
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Image {
+    /// The size of the file system, which each brick reserves. It can rise while the service runs, but never fall.
+    pub size: ImageSize,
+}
+
+/// The size of an image, rounded up to whole shards.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(into = "String")]
+pub struct ImageSize {
+    mib: u64,
+}
+
+const SHARD_MIB: u64 = 16;
+/// XFS needs 300 MiB.
+const LEAST_MIB: u64 = 512;
+const MOST_MIB: u64 = 64 << 20;
+const UNITS: [(&str, u64); 3] = [("TiB", 1 << 20), ("GiB", 1 << 10), ("MiB", 1)];
+
+impl ImageSize {
+    #[must_use]
+    pub fn bytes(self) -> u64 {
+        self.mib << 20
+    }
+
+    /// The smallest size with at least `bytes`.
+    #[must_use]
+    pub fn of_bytes(bytes: u64) -> Self {
+        Self { mib: bytes.div_ceil(1 << 20).next_multiple_of(SHARD_MIB) }
+    }
+}
+
+impl FromStr for ImageSize {
+    type Err = InvalidValue;
+
+    fn from_str(text: &str) -> Result<Self, InvalidValue> {
+        let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
+        let is_unit = |(name, _): &(&str, u64)| {
+            let spellings = [name, &name[..2], &name[..1], &name.replace('i', "")];
+            spellings.iter().any(|it| it.eq_ignore_ascii_case(unit.trim()))
+        };
+        let mib = number.parse::<u64>().ok().zip(UNITS.into_iter().find(is_unit));
+        match mib.map(|(number, (_, mib))| number.saturating_mul(mib)) {
+            Some(mib @ LEAST_MIB..=MOST_MIB) => Ok(Self::of_bytes(mib << 20)),
+            Some(_) => Err(InvalidValue::new(format!("an image cannot have {text}"), "write 512MiB to 64TiB")),
+            None => {
+                let hint = "write a whole number with a unit, such as `1500MiB`, `50GiB` or `2TiB`";
+                Err(InvalidValue::new(format!("`{text}` is not a size"), hint))
+            }
+        }
+    }
+}
+
+impl fmt::Display for ImageSize {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (unit, mib) = UNITS.into_iter().find(|(_, mib)| self.mib.is_multiple_of(*mib)).unwrap_or(("MiB", 1));
+        write!(f, "{}{unit}", self.mib / mib)
+    }
+}
+
+impl From<ImageSize> for String {
+    fn from(size: ImageSize) -> Self {
+        size.to_string()
+    }
+}
+
+impl<'de> Deserialize<'de> for ImageSize {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Text;
+        impl Visitor<'_> for Text {
+            type Value = ImageSize;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a size with a unit, such as `50GiB`")
+            }
+
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<ImageSize, E> {
+                text.parse().map_err(InvalidValue::into_error)
+            }
+        }
+        deserializer.deserialize_str(Text)
+    }
+}
+
+impl JsonSchema for ImageSize {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "ImageSize".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "description": "A size such as `512MiB`, `50GiB` or `2TiB`. `GB` means the same as `GiB`.",
+            "type": "string",
+            "pattern": "^[0-9]+ *[MGTmgt][iI]?[bB]?$"
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_size_is_read_with_any_usual_unit_and_rounded_up_to_shards() {
+        for (text, read) in [("50GiB", "50GiB"), ("50 gb", "50GiB"), ("2T", "2TiB"), ("1000Mi", "1008MiB")] {
+            assert_eq!(text.parse::<ImageSize>().unwrap().to_string(), read);
+        }
+        for text in ["50", "1.5TiB", "-1GiB", "511MiB", "65TiB", "99999999999999999999G", "GiB", "5ü"] {
+            assert!(text.parse::<ImageSize>().is_err(), "{text}");
+        }
+    }
+}

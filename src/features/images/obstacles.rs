@@ -1,0 +1,159 @@
+//! Why an image cannot be created, grown or left. All of it is checked before the first change.
+
+use super::program::ImagePhase;
+use super::state::ImageMount;
+use crate::desired::Brick;
+use crate::desired::sections::images::ImageSize;
+use crate::features::lockstep::program::switch::{self, ClientProblem};
+use crate::features::lockstep::state::MountAgent;
+use crate::model::{Blocked, Cause, Next, Request, Step, Subject, SubjectKind, Verb, human_size};
+use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
+use crate::tools::disks::BrickDir;
+use crate::tools::gluster::transfer;
+
+/// A brick refuses writes with less than 1 % free. Its index and a resync need a little more.
+const RESERVE_PERCENT: u64 = 2;
+/// The share of an image that files may fill when they move in. The rest is for the log, the inodes and the service.
+const FILL_PERCENT: u64 = 85;
+
+pub(super) fn all(cx: &PlanContext<'_>) -> Vec<Step> {
+    let blocked = |image: &ImageMount<'_>| {
+        // `node replace` needs only the space.
+        let blocked = if cx.intent.request.is_some() { no_room_on_new_node(image) } else { find(image) };
+        Some(step(image, blocked?))
+    };
+    ImageMount::all(cx).iter().filter_map(blocked).collect()
+}
+
+pub(super) fn step(image: &ImageMount<'_>, blocked: Blocked) -> Step {
+    let volume = &image.mount.volume;
+    blocked.step(&Subject::new(SubjectKind::Image, volume), Verb::Check, format!("check the image on volume {volume}"))
+}
+
+fn refusal(because: String, hint: impl Into<String>) -> Blocked {
+    Blocked::new(Cause::Refused, because, hint)
+}
+
+pub(super) fn find(image: &ImageMount<'_>) -> Option<Blocked> {
+    if image.mount.image.is_none() && !image.mount.awaits_move && image.in_cib().is_none() {
+        return None;
+    }
+    changed_bricks(image)
+        .or_else(|| smaller(image))
+        .or_else(|| image.missing_report().is_none().then(|| needs_all_reports(image))?)
+}
+
+fn needs_all_reports(image: &ImageMount<'_>) -> Option<Blocked> {
+    wrong_side(image)
+        .or_else(|| without_lockstep(image))
+        .or_else(|| other_client(image))
+        .or_else(|| too_small(image))
+        .or_else(|| no_room(image))
+}
+
+/// A change of the bricks goes through shapes that an image cannot have.
+fn changed_bricks(image: &ImageMount<'_>) -> Option<Blocked> {
+    let (name, gluster) = (&image.mount.volume, GlusterState::observed(image.cx));
+    let there = gluster.volume(name).filter(|_| image.mount.image.is_some() || image.mount.uses_image())?;
+    if there.bricks.len() == image.volume.bricks.len() && image.volume.migration.is_none() {
+        return None;
+    }
+    Some(refusal(
+        format!("the bricks of volume {name} cannot change while it has an image, or gets one"),
+        "change them in an apply of their own, without `image`; for a new disk or node, use `node replace`",
+    ))
+}
+
+fn smaller(image: &ImageMount<'_>) -> Option<Blocked> {
+    let (desired, size) = (image.mount.image?.size, ImageSize::of_bytes(image.header()?.size));
+    let hint = format!("write `size: {size}`; to shrink it, move the files out by removing `image`, and then in again");
+    Some(refusal(format!("it has {size}, and cannot shrink to {desired}"), hint)).filter(|_| desired < size)
+}
+
+fn wrong_side(image: &ImageMount<'_>) -> Option<Blocked> {
+    let (service, phase) = (image.service, image.header().map(|header| header.state));
+    match (image.in_cib()?, phase) {
+        (true, None) => Some(refusal(
+            format!("service {service} has its files in an image, but no brick has it"),
+            "bring a brick with the image back; to start with an empty one, remove the service (`state: absent`) first",
+        )),
+        (false, Some(ImagePhase::Live)) => Some(refusal(
+            format!("service {service} mounts the volume itself, but the image has files that may be newer"),
+            "remove the service (`state: absent`) and add it again, which makes it use the image",
+        )),
+        _ => None,
+    }
+}
+
+/// The daemon cannot take over the client of an image, as it does with a plain one.
+fn without_lockstep(image: &ImageMount<'_>) -> Option<Blocked> {
+    image.mount.image.filter(|_| image.volume.replica == Some(2))?;
+    let because = "an image on two replicas needs lockstep, and the volume does not run in lockstep yet".to_owned();
+    let hint = format!(
+        "apply the spec with `lockstep: true` and without `image` first; {} shows the state",
+        image.cx.suggest(Next::Status)
+    );
+    Some(refusal(because, hint)).filter(|_| !image.volume.uses_lockstep() || image.agent() == MountAgent::Plain)
+}
+
+/// Its later changes would not reach the image, and would be removed with the old files.
+fn other_client(image: &ImageMount<'_>) -> Option<Blocked> {
+    let (cx, mount) = (image.cx, Some(image.mount).filter(|it| it.image.is_some() && it.awaits_move)?);
+    let hosts: Vec<&str> = cx.spec.nodes.keys().map(|node| cx.spec.storage_of(node)).collect();
+    let query = switch::client_problems(mount.volume.as_str(), mount.path.as_str(), &hosts);
+    let answers: Vec<_> = cx.spec.nodes.keys().map(|node| (node, cx.query(node, &query))).collect();
+    let client = answers.iter().find_map(|(node, answer)| {
+        answer.known()?.iter().find_map(|problem| match problem {
+            ClientProblem::OtherMount(path) => Some(format!("{node} also mounts the volume on {path}")),
+            ClientProblem::OtherMachine(address) => Some(format!("the volume has a client at {address}")),
+            ClientProblem::Disconnected => None,
+        })
+    })?;
+    Some(refusal(format!("{client}, which cannot use the files in an image"), "unmount it there for good"))
+}
+
+/// The directory of a brick, once it is on the file system on which it will stay.
+fn with_dir<T>(image: &ImageMount<'_>, brick: &Brick, read: impl FnOnce(&BrickDir) -> T) -> Option<T> {
+    let gluster = GlusterState::observed(image.cx);
+    gluster.brick_dir(&brick.node, brick.path.as_str()).filter(|dir| brick.device.is_none() || !dir.on_root).map(read)
+}
+
+fn too_small(image: &ImageMount<'_>) -> Option<Blocked> {
+    let (size, brick) = (image.mount.image.filter(|_| image.mount.awaits_move)?.size, image.data_bricks().next()?);
+    let room = size.bytes() / 100 * FILL_PERCENT;
+    // Counting the files is slow, and needless if their whole disk has less.
+    with_dir(image, brick, |dir| dir.size_kib.saturating_sub(dir.free_kib) * 1024)
+        .filter(|used| *used > room && !image.exists())?;
+    let bytes = image.cx.query(&brick.node, &transfer::contents(&brick.path)).known()?.kib * 1024;
+    let hint = format!("write at least `size: {}`", ImageSize::of_bytes(bytes / FILL_PERCENT * 100 + (1 << 20)));
+    Some(refusal(format!("the files of the volume have {}, too much for {size}", human_size(bytes)), hint))
+        .filter(|_| bytes > room)
+}
+
+fn no_room(image: &ImageMount<'_>) -> Option<Blocked> {
+    let size = image.header().map_or(0, |header| header.size);
+    let needed = match image.mount.image {
+        // An interrupted job has reserved a part already, and the next one finds out whether the rest fits.
+        Some(_) if image.job().is_some() || (image.exists() && size == 0) => return None,
+        Some(desired) => desired.size.bytes().saturating_sub(size),
+        None if image.header()?.has_copy => return None,
+        None => size.saturating_sub(image.free()?),
+    };
+    image.data_bricks().find_map(|brick| lacks(image, brick, needed))
+}
+
+fn no_room_on_new_node(image: &ImageMount<'_>) -> Option<Blocked> {
+    let Some(Request::Replace(node)) = &image.cx.intent.request else { return None };
+    let brick = image.data_bricks().find(|brick| brick.node == *node)?;
+    with_dir(image, brick, |dir| !dir.has_image && !dir.on_root).filter(|is_new| *is_new)?;
+    lacks(image, brick, image.header()?.size)
+}
+
+fn lacks(image: &ImageMount<'_>, brick: &Brick, needed: u64) -> Option<Blocked> {
+    let room = with_dir(image, brick, |dir| dir.free_kib.saturating_sub(dir.size_kib / 100 * RESERVE_PERCENT) * 1024)?;
+    let [needs, has] = [needed, room].map(human_size);
+    let because = format!("brick {}:{} needs {needs} more, but has room for {has}", brick.node, brick.path);
+    let smaller = if image.mount.image.is_some() { ", or write a smaller `size`" } else { "" };
+    Some(refusal(because, format!("free or add space on its disk{smaller}"))).filter(|_| needed > room)
+}

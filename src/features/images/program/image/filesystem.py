@@ -1,0 +1,116 @@
+"""Mounts and unmounts the file system in an image, on a volume that is mounted already.
+
+It is XFS, because that sends the device nothing but reads, writes and flushes. ext4 also has it zero ranges, which
+GlusterFS neither syncs nor keeps allocated. XFS also has no fixed number of files, and stops at an error in its log.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+from contextlib import suppress
+from pathlib import Path
+
+from .claim import Holder, abandoned, lock_disk, take_claim
+from .client import require_shards
+from .crash import check_file_system, has_announced_failure, settle_replicas
+from .header import changed_header
+from .loop import attach, detach, is_in_use, settings_of
+from .system import Places, mounts, run, within
+
+# Pacemaker limits the wait of the service. A crashed node keeps its lock until the bricks notice the loss.
+LOCK_SECONDS = {Holder.SERVICE: 86400, Holder.JOB: 5, Holder.HAND: 0}
+
+
+def take_image(places: Places, holder: Holder) -> int:
+    """Attaches the image, and returns a descriptor of the device."""
+    require_shards(places)
+    disk = lock_disk(places, LOCK_SECONDS[holder])
+    try:
+        with changed_header(places) as header:
+            leftover = header.claim
+            take_claim(places, header, holder)
+            header.needs_check |= bool(leftover) and has_announced_failure(places, leftover)
+        (places.run / "claim").write_text(header.claim)
+        if leftover:
+            settle_replicas(places, disk)
+        return attach(places, disk, detaches_itself=holder is Holder.JOB)
+    finally:
+        os.close(disk)
+
+
+def mount_files(places: Places, files: Path, *, needs_check: bool) -> None:
+    # The kernel may still have the file system from before a failed unmount.
+    options = "nouuid"
+    # With this context, the service needs the same permissions as on a plain volume.
+    if Path("/sys/fs/selinux/enforce").exists():
+        options += ",context=system_u:object_r:fusefs_t:s0"
+    mount = ["mount", "--no-canonicalize", "-t", "xfs", "-o", options, str(places.device), str(files)]
+    if needs_check:
+        run(*mount)
+        run("umount", "--no-canonicalize", files)
+        within(5, lambda: not is_in_use(places))
+        check_file_system(places)
+        with changed_header(places) as header:
+            header.needs_check = False
+    run(*mount)
+
+
+def mount_points(places: Places) -> list[str]:
+    return [mount.path for mount in mounts() if mount.source == str(places.device)]
+
+
+def uses_files(process: str, source: str) -> bool:
+    """Sends no request to the file system, which may have shut down. A process can have other mounts than this one."""
+    folder = Path("/proc", process)
+    own = [mount for mount in mounts(process) if mount.source == source]
+    if not own:
+        return False
+    major, minor = map(int, own[0].device.split(":"))
+    if any(f"{os.readlink(folder / link)}/".startswith(f"{it.path}/") for link in ("cwd", "root") for it in own):
+        return True
+    if b" %02x:%02x " % (major, minor) in (folder / "maps").read_bytes():
+        return True
+    for descriptor in (folder / "fdinfo").iterdir():
+        with suppress(OSError):
+            if any(f"\nmnt_id:\t{it.id}\n" in descriptor.read_text() for it in own):
+                return True
+    return False
+
+
+def signal_users(places: Places, number: signal.Signals) -> None:
+    for process in filter(str.isdigit, os.listdir("/proc")):
+        with suppress(OSError):
+            if int(process) not in (1, os.getpid()) and uses_files(process, str(places.device)):
+                os.kill(int(process), number)
+
+
+def try_to_unmount(places: Places, *options: str) -> bool:
+    for path in reversed(mount_points(places)):
+        os.spawnlp(os.P_WAIT, "umount", "umount", "--quiet", "--recursive", "--no-canonicalize", *options, path)
+    return not mount_points(places) and not is_in_use(places)
+
+
+def unmount_files(places: Places) -> bool:
+    """Ends the programs that use the files. Returns False if the kernel keeps the file system nevertheless."""
+    if not settings_of(places) or try_to_unmount(places):
+        return True
+    for number, seconds in ((signal.SIGTERM, 3), (signal.SIGKILL, 3), (signal.SIGKILL, 20)):
+        signal_users(places, number)
+        if within(seconds, lambda: try_to_unmount(places)):
+            return True
+    return try_to_unmount(places, "--lazy")
+
+
+def release_image(places: Places, *, needs_check: bool = False) -> None:
+    """The file system must be unmounted. The claim ends while the device still has the lock."""
+    note = places.run / "claim"
+    try:
+        if note.exists():
+            with changed_header(places) as header:
+                header.needs_check |= needs_check
+                if header.claim == note.read_text():
+                    header.claim = "" if settings_of(places) else abandoned(header.claim)
+    finally:
+        detach(places)
+    note.unlink(missing_ok=True)

@@ -1,0 +1,116 @@
+"""The actions of the resource agent ocf:bricklayer:image, and the same for a person who works without Pacemaker."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import subprocess
+import sys
+from contextlib import suppress
+from pathlib import Path
+
+from .claim import Holder
+from .client import CLIENT_OPTIONS, GRAPH_FILTER, brick_paths, clear_marks, protect_clients, unmount_volume, write_graph
+from .crash import announce_failure
+from .filesystem import mount_files, mount_points, release_image, take_image, unmount_files
+from .header import changed_header, read_header
+from .loop import detach, settings_of, tune
+from .outline import update_outline
+from .system import FOLDER, SHARDS, ImageError, Places, RefusedError, is_mounted, opened, run, sync_file_system
+
+NOT_RUNNING = 7
+FS_IOC_GETFLAGS, FS_SYNC_FL = 0x80086601, 0x8
+
+
+class ServiceMount:
+    def __init__(self, volume: str, directory: str, options: str, *, in_lockstep: bool) -> None:
+        self.places, self.files = Places.of_service(volume), Path(os.path.realpath(directory))
+        self.options = ",".join(filter(None, [options, *CLIENT_OPTIONS]))
+        self.in_lockstep = in_lockstep
+
+    def lockstep(self, action: str) -> int:
+        """Runs the agent of lockstep for the volume below the image."""
+        agent = Path(os.environ.get("OCF_ROOT", "/usr/lib/ocf"), "resource.d/bricklayer/lockstep")
+        own = {"OCF_RESKEY_directory": str(self.places.sharded), "OCF_RESKEY_options": self.options}
+        return subprocess.call([agent, action], env={**os.environ, **own, "BRICKLAYER_GRAPH_FILTER": GRAPH_FILTER})
+
+    def is_present(self) -> bool:
+        return bool(settings_of(self.places) or mount_points(self.places)) or is_mounted(self.places.sharded)
+
+    def start(self, holder: Holder = Holder.SERVICE) -> int:
+        if self.is_present():
+            if str(self.files) in mount_points(self.places):
+                return 0
+            self.stop()
+        self.places.sharded.mkdir(parents=True, exist_ok=True)
+        protect_clients()
+        if not self.in_lockstep:
+            run("mount", "-t", "glusterfs", "-o", self.options, write_graph(self.places), self.places.sharded)
+        elif status := self.lockstep("start"):
+            return status
+        header = read_header(self.places)
+        if header.state != "live" and not header.equal_at:
+            raise RefusedError(f"the image on volume {self.places.volume} does not have the files of the service yet")
+        os.close(take_image(self.places, holder))
+        with changed_header(self.places) as header:
+            header.state, header.equal_at = "live", ""
+        tune(self.places, writes_through=holder is Holder.SERVICE and do_bricks_sync(self.places.volume))
+        mount_files(self.places, self.files, needs_check=header.needs_check)
+        return 0
+
+    def has_failed(self) -> bool:
+        """Whether the file system has stopped, or has lost a write. The kernel reports a lost write only once."""
+        try:
+            for path in mount_points(self.places)[:1]:
+                sync_file_system(path)
+        except OSError:
+            (self.places.run / "failed").touch()
+        return (self.places.run / "failed").exists()
+
+    def monitor(self) -> int:
+        if not self.is_present():
+            # A probe also tells the lockstep daemon the name of the resource.
+            return (self.lockstep("monitor") if self.in_lockstep else 0) or NOT_RUNNING
+        if str(self.files) not in mount_points(self.places):
+            raise ImageError(f"the image is not mounted on {self.files}")
+        if self.has_failed():
+            raise ImageError(f"the file system on {self.files} has had an I/O error")
+        if self.in_lockstep and (status := self.lockstep("monitor")):
+            return status
+        # This fails if the client has ended.
+        (self.places.sharded / ".meta/version").read_bytes()
+        # A full brick or a file that has just vanished is no reason for a restart.
+        with suppress(ImageError, OSError):
+            update_outline(self.places, self.files)
+        return 0
+
+    def stop(self) -> int:
+        """Works after any failure, because Pacemaker would otherwise fence the node."""
+        places, has_failed = self.places, self.has_failed()
+        is_unmounted = unmount_files(places)
+        try:
+            if not is_unmounted:
+                raise ImageError(f"{self.files} is still in use")
+            release_image(places, needs_check=has_failed)
+            if is_mounted(places.sharded):
+                clear_marks(places)
+        except (ImageError, OSError) as error:
+            print(f"the image will be checked at its next start: {error}", file=sys.stderr)
+            with suppress(FileNotFoundError):
+                announce_failure(places, (places.run / "claim").read_text().split(" ")[-1])
+            detach(places)
+        for name in ("claim", "failed"):
+            (places.run / name).unlink(missing_ok=True)
+        if self.in_lockstep:
+            return self.lockstep("stop")
+        unmount_volume(places.sharded)
+        return 0
+
+
+def do_bricks_sync(volume: str) -> bool:
+    """`apply` sets this flag on all bricks, and `status` checks it. A node can check only its own."""
+    for folder in (brick / name for brick in brick_paths(volume) for name in (SHARDS, FOLDER)):
+        with suppress(FileNotFoundError), opened(folder) as descriptor:
+            if not int.from_bytes(fcntl.ioctl(descriptor, FS_IOC_GETFLAGS, bytes(4)), sys.byteorder) & FS_SYNC_FL:
+                return False
+    return True

@@ -1,0 +1,195 @@
+//! The program on the nodes, its resource agent, and the commands and queries for them. `README.md` describes them.
+
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use serde::Deserialize;
+
+use crate::desired::resources::mount::IMAGE_PROGRAM;
+use crate::desired::sections::images::ImageSize;
+use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, VolumeName, script};
+use crate::tools::{field, rows, succeeded};
+
+const QUERY_IMAGE: Script = script!("query-image", "../scripts/sync-flag.sh", "../scripts/query-image.sh");
+const SYNC_SHARDS: Script = script!("sync-shards", "../scripts/sync-flag.sh", "../scripts/sync-shards.sh");
+/// The version of the header that this release reads.
+const HEADER_FORMAT: u32 = 1;
+
+macro_rules! modules {
+    ($($module:ident)*) => { [$(include_str!(concat!("image/", stringify!($module), ".py"))),*] };
+}
+
+/// The modules as one file, which can be replaced atomically. Each follows those that it imports.
+static TEXT: LazyLock<String> = LazyLock::new(|| {
+    let modules = modules!(
+        drain rpc volfile brick system header client loop claim crash outline filesystem service session jobs create move
+        __main__
+    );
+    let lines = modules.iter().flat_map(|module| ["\n\n"].into_iter().chain(module.split_inclusive('\n')));
+    let lines = lines.filter(|line| !line.starts_with("from .") && !line.starts_with("from __future__"));
+    ["#!/usr/bin/python3 -IS\n", include_str!("image/__init__.py")].into_iter().chain(lines).collect()
+});
+
+/// The paths and texts of the programs that each node needs, because Pacemaker probes the mount on all of them.
+#[must_use]
+pub fn files() -> [(&'static str, &'static str); 2] {
+    [(IMAGE_PROGRAM, &TEXT), ("/usr/lib/ocf/resource.d/bricklayer/image", include_str!("agent.sh"))]
+}
+
+/// The state of an image, as its file begins with it.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub(crate) struct ImageHeader {
+    format: u32,
+    /// The replica with the highest one has the newest header.
+    pub(super) serial: u64,
+    pub(super) state: ImagePhase,
+    pub(super) size: u64,
+    /// Whether the plain files on the volume are a copy that a move has read or written.
+    pub(super) has_copy: bool,
+    /// The version of the CIB at which the image and the plain files were equal, while the service was stopped.
+    pub(super) equal_at: String,
+    /// The patterns of the files that have a copy beside the image.
+    #[serde(skip)]
+    pub(super) outline: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum ImagePhase {
+    /// It has no file system.
+    New,
+    /// It has the service's files.
+    Live,
+    /// It has at most a copy of them.
+    Spare,
+}
+
+/// What one node has of an image.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ImageReport {
+    /// The progress of the running job.
+    pub(super) job: Option<String>,
+    /// Why the last job has failed.
+    pub(super) failure: Option<String>,
+    /// The free bytes in the file system, if the service has it mounted here.
+    pub(super) free: Option<u64>,
+    pub(super) header: Option<ImageHeader>,
+    /// Whether the brick has other files than the image.
+    pub(super) has_files: bool,
+    pub(super) synced: SyncedFiles,
+}
+
+/// The files for which a brick syncs each write.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum SyncedFiles {
+    #[default]
+    None,
+    Shards,
+    /// Also all new files, as on a brick that was empty.
+    All,
+}
+
+pub(crate) fn report(volume: &VolumeName, brick: Option<&AbsPath>) -> Query<ImageReport> {
+    let args = [volume.as_str(), brick.map_or("-", AbsPath::as_str)];
+    Query { command: Command::reads(Program::Script(QUERY_IMAGE), args), read: read_report }
+}
+
+fn read_report(output: &Output) -> Result<ImageReport, ReadError> {
+    succeeded(output, "coreutils")?;
+    let mut report = ImageReport::default();
+    for [kind, value] in rows(&output.stdout)? {
+        match kind {
+            "job" => report.job = Some(value.to_owned()),
+            "failure" => report.failure = Some(value.to_owned()),
+            "free" => report.free = field(value)?,
+            // A heal sets the size of a file before it copies the contents.
+            "header" if value.is_empty() => {}
+            "header" => report.header = Some(read_header(value)?),
+            "outline" => {
+                if let Some(header) = &mut report.header {
+                    header.outline = value.split_whitespace().map(str::to_owned).collect();
+                }
+            }
+            "files" => report.has_files = true,
+            "synced" => report.synced = if value == "all" { SyncedFiles::All } else { SyncedFiles::Shards },
+            other => return Err(ReadError::Garbled(format!("unknown kind `{other}`"))),
+        }
+    }
+    Ok(report)
+}
+
+fn read_header(text: &str) -> Result<ImageHeader, ReadError> {
+    let header = serde_json::from_str(text).ok().filter(|header: &ImageHeader| header.format == HEADER_FORMAT);
+    header.ok_or_else(|| ReadError::Garbled("the header of the image is damaged, or is from a newer bricklayer".into()))
+}
+
+pub(super) fn sync_shards(brick: &AbsPath) -> Command {
+    Command::changes(Program::Script(SYNC_SHARDS), [brick.as_str()]).within(Duration::from_secs(600))
+}
+
+/// Slow work, which runs in the background on one node.
+pub(super) enum ImageTask<'a> {
+    Create {
+        is_live: bool,
+        size: ImageSize,
+        outline: &'a [String],
+    },
+    /// Grows the image, and sets the files of its outline.
+    Adjust {
+        size: ImageSize,
+        outline: &'a [String],
+    },
+    /// Without a version of the CIB, the service goes on running.
+    Copy {
+        into_image: bool,
+        cib_version: Option<&'a str>,
+    },
+    RemoveFiles,
+    RemoveImage,
+}
+
+impl ImageTask<'_> {
+    pub(super) fn start(&self, volume: &VolumeName) -> Command {
+        let sized = |task: &[&str], size: &ImageSize, outline: &[String]| {
+            let words = task.iter().map(ToString::to_string).chain([size.bytes().to_string()]);
+            words.chain(outline.iter().cloned()).collect::<Vec<_>>()
+        };
+        let task = match self {
+            Self::Create { is_live, size, outline } => {
+                sized(&["create", if *is_live { "live" } else { "spare" }], size, outline)
+            }
+            Self::Adjust { size, outline } => sized(&["adjust"], size, outline),
+            Self::Copy { into_image, cib_version } => {
+                ["move", if *into_image { "in" } else { "out" }, cib_version.unwrap_or("-")].map(str::to_owned).into()
+            }
+            Self::RemoveFiles => vec!["remove-files".to_owned()],
+            Self::RemoveImage => vec!["remove-image".to_owned()],
+        };
+        let args = ["start", volume.as_str()].into_iter().chain(task.iter().map(String::as_str));
+        Command::changes(Program::Tool(IMAGE_PROGRAM), args)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn the_modules_fit_into_one_file() {
+        let mut names = BTreeSet::new();
+        for line in TEXT.lines().filter_map(|line| line.strip_prefix("def ").or(line.strip_prefix("class "))) {
+            assert!(names.insert(line.split(['(', ':']).next()), "two modules define {line}");
+        }
+    }
+
+    #[test]
+    fn a_damaged_or_newer_header_is_unknown_and_an_empty_one_is_missing() {
+        let read = |header: &str| read_report(&Output { stdout: format!("header\t{header}\n"), ..Output::default() });
+        let header = r#"{"format": 1, "serial": 3, "state": "live", "size": 9, "has_copy": false, "equal_at": ""}"#;
+        assert_eq!(read(header).unwrap().header.map(|it| it.state), Some(ImagePhase::Live));
+        assert_eq!(read("").unwrap().header, None);
+        assert!(read(&header.replace("1,", "2,")).is_err() && read(&header[..40]).is_err());
+    }
+}

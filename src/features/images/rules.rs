@@ -1,0 +1,56 @@
+//! Checks that a mount and its volume can have an image.
+
+use crate::desired::{Mount, MountState, Resource, Spec, Volume};
+use crate::features::lockstep::defaults::why_not_by_default;
+use crate::model::{Findings, MountName, SpecPath};
+use crate::tools::gluster_options;
+
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
+    for (name, mount) in spec.mounts.iter().filter(|(_, it)| it.image.is_some() && it.state == MountState::Mounted) {
+        let volume = spec.volumes.get(&mount.volume);
+        let problem = other_user(spec, name, mount).or_else(|| unsuitable(spec, mount, volume?));
+        if let Some((message, hint)) = problem {
+            findings.error(SpecPath::of(["mounts"]).at(name).at("image"), "image", message, hint);
+        }
+    }
+}
+
+fn other_user(spec: &Spec, name: &MountName, mount: &Mount) -> Option<(String, String)> {
+    // A removed service still shows what the mount was for.
+    let resources = spec.services.values().flat_map(|service| &service.resources);
+    if resources.filter(|resource| matches!(resource, Resource::Mount(it) if it.name == *name)).count() != 1 {
+        let message = format!("only one node can mount an image, so exactly one service must list mount {name}");
+        return Some((message, "list it in the `resources` of one service, or remove `image`".to_owned()));
+    }
+    let is_other = |(other, it): &(&MountName, &Mount)| {
+        *other != name && it.volume == mount.volume && it.state == MountState::Mounted
+    };
+    let (other, _) = spec.mounts.iter().find(is_other)?;
+    let message = format!("mount {other} would not show the files in the image on volume {}", mount.volume);
+    Some((message, format!("use another volume for mount {other}, or remove it")))
+}
+
+fn unsuitable(spec: &Spec, mount: &Mount, volume: &Volume) -> Option<(String, String)> {
+    let name = &mount.volume;
+    if !matches!(volume.replica, Some(2 | 3)) || volume.bricks.len() != volume.set_size() {
+        let message = format!("an image needs one set of two or three replicas, which volume {name} is not");
+        return Some((message, "use a volume with `replica: 2` or `replica: 3`, and as many bricks".to_owned()));
+    }
+    let is_used = spec.present_services().any(|(_, service)| service.volumes(spec).any(|(used, _)| used == name));
+    if volume.replica == Some(2) && volume.lockstep != Some(true) && is_used {
+        let reason = volume.lockstep.map(|_| "the volume has `lockstep: false`".to_owned());
+        if let Some(reason) = reason.or_else(|| why_not_by_default(spec, name, volume)) {
+            let message = format!("an image on two replicas needs lockstep, but {reason}");
+            return Some((message, "change that, add an arbiter, or remove `image`".to_owned()));
+        }
+    }
+    let options = volume.configured_options();
+    let feature = if gluster_options::is_on(&options, "features.shard") {
+        "`features.shard`, because an image has shards of its own"
+    } else if volume.quota.is_empty() {
+        return None;
+    } else {
+        "`quota`, because an image has a size of its own"
+    };
+    Some((format!("volume {name} cannot have {feature}"), "remove it from the volume, or remove `image`".to_owned()))
+}

@@ -1,0 +1,173 @@
+//! The image of each mount, and whether its service uses it.
+//!
+//! The CIB decides which side has the service's files, because Pacemaker starts the service from it. So a move ends with
+//! one transaction, and that is planned only for the very version of the CIB at which the last copy was made. Any start
+//! of the service changes that version.
+
+use std::borrow::Cow;
+
+use super::program::{self, ImageHeader, ImagePhase, ImageReport};
+use crate::desired::database::DatabaseFiles;
+use crate::desired::resources::mount::IMAGE_AGENT;
+use crate::desired::{Brick, Mount, Spec, Volume};
+use crate::features::lockstep::state::MountAgent;
+use crate::model::{MountName, NodeName, Observed, Query, ServiceName, UnknownReason};
+use crate::observed::PlanContext;
+use crate::observed::gluster::GlusterState;
+use crate::observed::pacemaker::PacemakerState;
+use crate::tools::pacemaker::{Cib, Hold, HoldReason};
+
+/// A mount of a service that has an image, or is to get one.
+pub(super) struct ImageMount<'a> {
+    pub(super) cx: &'a PlanContext<'a>,
+    pub(super) name: &'a MountName,
+    pub(super) mount: &'a Mount,
+    pub(super) volume: &'a Volume,
+    pub(super) service: &'a ServiceName,
+    pub(super) reports: Vec<(&'a NodeName, Observed<ImageReport>)>,
+}
+
+impl<'a> ImageMount<'a> {
+    pub(super) fn all(cx: &'a PlanContext<'a>) -> Vec<Self> {
+        Self::all_of(cx, cx.spec)
+    }
+
+    fn all_of(cx: &'a PlanContext<'a>, spec: &'a Spec) -> Vec<Self> {
+        let mut all = Vec::new();
+        for (service, settings) in spec.present_services() {
+            for (name, mount) in settings.mounts(&spec.mounts) {
+                let Some(volume) = spec.volumes.get(&mount.volume) else { continue };
+                let mut image = Self { cx, name, mount, volume, service, reports: Vec::new() };
+                if mount.image.is_some() || image.in_cib() == Some(true) || image.is_on_bricks() {
+                    image.reports = spec.nodes.keys().map(|node| (node, cx.query(node, &image.query(node)))).collect();
+                    all.push(image);
+                }
+            }
+        }
+        all
+    }
+
+    fn is_on_bricks(&self) -> bool {
+        let gluster = GlusterState::observed(self.cx);
+        self.data_bricks().filter_map(|it| gluster.brick_dir(&it.node, it.path.as_str())).any(|dir| dir.has_image)
+    }
+
+    pub(super) fn query(&self, node: &NodeName) -> Query<ImageReport> {
+        program::report(&self.mount.volume, self.data_bricks().find(|it| it.node == *node).map(|it| &it.path))
+    }
+
+    pub(super) fn data_bricks(&self) -> impl Iterator<Item = &'a Brick> + use<'a> {
+        self.volume.data_bricks()
+    }
+
+    pub(super) fn report(&self, node: &NodeName) -> Option<&ImageReport> {
+        self.reports.iter().find(|(name, _)| *name == node)?.1.known()
+    }
+
+    fn known(&self) -> impl Iterator<Item = (&'a NodeName, &ImageReport)> {
+        self.reports.iter().filter_map(|(node, report)| Some((*node, report.known()?)))
+    }
+
+    /// Why a brick with data has not reported. Its replica may be the newest one.
+    pub(super) fn missing_report(&self) -> Option<UnknownReason> {
+        let mut of_bricks = self.reports.iter().filter(|(node, _)| self.data_bricks().any(|it| it.node == **node));
+        of_bricks.find_map(|(_, report)| match report {
+            Observed::Known(_) => None,
+            Observed::Pending(condition) => Some(UnknownReason::Unavailable(format!("not yet: {condition}"))),
+            Observed::Unknown(why) => Some(why.clone()),
+        })
+    }
+
+    /// The newest header, also that of an image without a file system.
+    fn any_header(&self) -> Option<&ImageHeader> {
+        self.known().filter_map(|(_, report)| report.header.as_ref()).max_by_key(|header| header.serial)
+    }
+
+    /// `None` unless the image has a file system.
+    pub(super) fn header(&self) -> Option<&ImageHeader> {
+        self.any_header().filter(|header| header.state != ImagePhase::New)
+    }
+
+    /// Whether a brick has anything of an image.
+    pub(super) fn exists(&self) -> bool {
+        self.any_header().is_some() || self.is_on_bricks()
+    }
+
+    pub(super) fn has_plain_files(&self) -> bool {
+        self.known().any(|(_, report)| report.has_files)
+    }
+
+    /// The node on which a job runs, and its progress.
+    pub(super) fn job(&self) -> Option<(&'a NodeName, &str)> {
+        self.known().find_map(|(node, report)| Some((node, report.job.as_deref()?)))
+    }
+
+    pub(super) fn free(&self) -> Option<u64> {
+        self.known().find_map(|(_, report)| report.free)
+    }
+
+    pub(super) fn pacemaker(&self) -> Option<PacemakerState> {
+        PacemakerState::observed(self.cx).known().cloned()
+    }
+
+    /// Whether Pacemaker mounts the image, rather than the volume. `None` if it mounts neither, or does not answer.
+    pub(super) fn in_cib(&self) -> Option<bool> {
+        let pacemaker = self.cx.spec.has_manager().then(|| self.pacemaker())??;
+        let mounts = pacemaker.cib.mounts_of(self.mount.volume.as_str());
+        Some(mounts.first().map(|it| it.get("provider").zip(it.get("type")))? == Some(IMAGE_AGENT))
+    }
+
+    pub(super) fn agent(&self) -> MountAgent {
+        MountAgent::observed(self.cx, &self.mount.volume)
+    }
+
+    /// The version of the CIB, if a hold keeps the service stopped in it.
+    pub(super) fn held_version(&self) -> Option<String> {
+        let pacemaker = self.pacemaker()?;
+        let Cib { admin_epoch, epoch, .. } = &*pacemaker.cib;
+        Hold::find(&pacemaker.cib, self.service.as_str(), HoldReason::VolumeChange)
+            .map(|_| format!("{admin_epoch}.{epoch}"))
+    }
+
+    /// The node on which all resources of the service run.
+    pub(super) fn owner(&self) -> Option<&'a NodeName> {
+        let pacemaker = self.pacemaker()?;
+        let owner = pacemaker.state.owner(self.service.as_str())?;
+        self.reports.iter().map(|(node, _)| *node).find(|node| node.as_str() == owner)
+    }
+
+    /// The node on which the service has the image mounted.
+    pub(super) fn holder(&self) -> Option<&'a NodeName> {
+        self.known().find(|(_, report)| report.free.is_some()).map(|(node, _)| node)
+    }
+
+    /// The patterns of the files by which bricklayer knows the databases in the image.
+    pub(super) fn outline(&self) -> Vec<String> {
+        let spec = self.cx.spec;
+        let of_database = |(_, database): (_, &(dyn DatabaseFiles + 'static))| {
+            let (_, below) = spec.data_mount(database.data_dir()).filter(|(it, _)| it.path == self.mount.path)?;
+            Some(database.outline(below))
+        };
+        spec.databases::<dyn DatabaseFiles>().filter_map(of_database).flatten().collect()
+    }
+
+    /// Whether the service is to use the image now.
+    fn has_files_of_service(&self) -> bool {
+        let is_desired = self.mount.image.is_some();
+        let (header, is_equal) = (self.header(), |(header, now): (&ImageHeader, String)| header.equal_at == now);
+        match self.in_cib() {
+            Some(_) if self.job().is_none() && header.zip(self.held_version()).is_some_and(is_equal) => is_desired,
+            Some(in_cib) => in_cib,
+            None => header.map_or(is_desired && !self.has_plain_files(), |it| it.state == ImagePhase::Live),
+        }
+    }
+}
+
+/// Makes each mount of `spec` use the side that has the files of its service.
+pub(crate) fn stage(cx: &PlanContext<'_>, spec: &mut Cow<'_, Spec>) {
+    let moving = ImageMount::all_of(cx, spec).into_iter();
+    let moving = moving.filter(|image| image.has_files_of_service() != image.mount.image.is_some());
+    for name in moving.map(|image| image.name.clone()).collect::<Vec<_>>() {
+        spec.to_mut().mounts.entry(name).and_modify(|mount| mount.awaits_move = true);
+    }
+}

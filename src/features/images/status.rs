@@ -1,0 +1,79 @@
+//! The size and the free space of each image in `status`, and what needs attention.
+
+use super::program::{self, SyncedFiles};
+use super::state::ImageMount;
+use crate::desired::sections::images::ImageSize;
+use crate::model::{ImageStatus, Next, Risk, Status, human_size};
+use crate::observed::PlanContext;
+use crate::observed::failover::takeover::{Gaps, Takeover};
+use crate::tools::node;
+
+/// An image counts as full with less than this share free, and as nearly full with less than the second.
+const FULL_PERCENT: u64 = 1;
+const NEARLY_FULL_PERCENT: u64 = 10;
+
+pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    for image in ImageMount::all(cx) {
+        status.notices.extend(unfinished(&image));
+        let volume = &image.mount.volume;
+        let Some(header) = image.header().filter(|_| image.mount.uses_image()) else { continue };
+        for shown in status.volumes.iter_mut().filter(|shown| shown.name == *volume) {
+            shown.image = Some(ImageStatus { path: image.mount.path.clone(), size: header.size, free: image.free() });
+        }
+        let is_unsynced =
+            |node: &_| image.report(node).is_some_and(|it| it.synced == SyncedFiles::None && it.header.is_some());
+        degraded.extend(image.data_bricks().filter(|brick| is_unsynced(&brick.node)).map(|brick| {
+            let apply = cx.suggest(Next::Apply);
+            format!("a power cut can undo writes to the image on brick {}:{}: run {apply}", brick.node, brick.path)
+        }));
+        let Some(free) = image.free() else { continue };
+        let message = |state| {
+            let (free, size, name) = (human_size(free), ImageSize::of_bytes(header.size), image.name);
+            format!("the image on volume {volume} is {state} ({free} of {size} free): raise `size` in mount {name}")
+        };
+        if free < header.size / 100 * FULL_PERCENT {
+            degraded.push(message("full"));
+        } else if free < header.size / 100 * NEARLY_FULL_PERCENT {
+            status.notices.push(message("nearly full"));
+        }
+    }
+}
+
+fn unfinished(image: &ImageMount<'_>) -> Option<String> {
+    let (volume, suggest) = (&image.mount.volume, |next| image.cx.suggest(next));
+    if let Some((node, progress)) = image.job() {
+        return Some(format!("a job for the image on volume {volume} runs on {node}: {progress}"));
+    }
+    if image.mount.awaits_move {
+        let (side, apply) = (
+            if image.mount.uses_image() { "still" } else { "not yet" },
+            suggest(Next::ApplyAllowing(&[Risk::Disruptive])),
+        );
+        return Some(format!("the files of volume {volume} are {side} in an image: {apply} moves them"));
+    }
+    let has_old_side = if image.mount.uses_image() { image.header()?.has_copy } else { image.exists() };
+    let apply = suggest(Next::Apply);
+    has_old_side
+        .then(|| format!("volume {volume} has an unused copy of its files: {apply} removes it while the service runs"))
+}
+
+pub(super) fn check_takeover(&Takeover { cx, name, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
+    if !ImageMount::all(cx).iter().any(|image| image.service == name && image.in_cib() == Some(true)) {
+        return;
+    }
+    let (facts, files) = (cx.node_facts(to), program::files().map(|(path, _)| path));
+    let packages = facts
+        .known()
+        .into_iter()
+        .flat_map(|it| super::packages(cx.spec, it).into_iter().filter(|name| !it.packages.contains_key(*name)));
+    let mut missing: Vec<String> = packages.map(|package| format!("the package {package}")).collect();
+    missing.extend(
+        files
+            .into_iter()
+            .filter(|path| gaps.need(&cx.query(to, &node::text_of(path))) == Some(&None))
+            .map(str::to_owned),
+    );
+    if !missing.is_empty() {
+        gaps.on_node.push(format!("{to} lacks {}: run {}", missing.join(", "), cx.suggest(Next::Apply)));
+    }
+}
