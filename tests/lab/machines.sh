@@ -57,7 +57,7 @@ machine_setup() {
   node_identity "$node" "$root"
   node_forget "$root"
   node_brick_mount "$root"
-  node_remove_unused_units "$root" ! -name '*udev*' ! -name '*modules-load*' ! -name 'kmod-*'
+  node_remove_unused_units "$root" ! -name '*udev*' ! -name '*modules-load*' ! -name 'kmod-*' ! -name '*logind*'
   node_units "$root"
   machine_addresses "$node" "$root"
   umount "$root"
@@ -116,6 +116,9 @@ machine_devices() {
   done
 }
 
+# A machine reads this machine's time stamp counter. If it measured the rate itself under load, its clock would drift.
+tsc_khz() { awk '$1 == "bogomips" { printf "%d", $3 * 500; exit }' /proc/cpuinfo; }
+
 # The default processor is the fastest to emulate. With `rdrand`, the first SSH login does not wait for entropy.
 machine_start() {
   local node=$1 dir=$2 devices qemu libraries kernels=("$(machine_system)"/boot/vmlinuz-*)
@@ -133,7 +136,8 @@ machine_start() {
       "$qemu/usr/bin/qemu-system-x86_64" -L "$qemu/usr/share/qemu" -L "$qemu/usr/share/seabios" \
       -name "$dir/machine" -nodefaults -no-user-config -display none -serial stdio -monitor "pipe:$dir/monitor" \
       -accel tcg -cpu qemu64,+rdrand -smp 1 -m "$MACHINE_MEMORY_MIB" "${devices[@]}" \
-      -kernel "${kernels[0]}" -initrd "$(machine_system).initrd" -append "${MACHINE_KERNEL_OPTIONS[*]}"
+      -kernel "${kernels[0]}" -initrd "$(machine_system).initrd" \
+      -append "${MACHINE_KERNEL_OPTIONS[*]} tsc_early_khz=$(tsc_khz)"
   ) </dev/null >>"$dir/console.log" 2>&1 &
   await 10 node_is_running "$node" || die "$node did not start; see $dir/console.log"
 }
