@@ -22,6 +22,8 @@ tests:
       - {series: 'bricklayer_brick_up{cluster="c1", volume="v", node="n1", brick_path="/b"}', values: "0x180"}
       - {series: 'bricklayer_brick_free_bytes{cluster="c1", volume="v", node="n1", brick_path="/b"}', values: "5x180"}
       - {series: 'bricklayer_brick_size_bytes{cluster="c1", volume="v", node="n1", brick_path="/b"}', values: "100x180"}
+      - {series: 'bricklayer_image_free_bytes{cluster="c1", volume="i"}', values: "5x180"}
+      - {series: 'bricklayer_image_size_bytes{cluster="c1", volume="i"}', values: "100x180"}
       - {series: 'bricklayer_volume_heal_pending_entries{cluster="c1", volume="v"}', values: "12x180"}
       - {series: 'bricklayer_replica_current{cluster="c1", volume="v", node="n1"}', values: "1x180"}
       - {series: 'bricklayer_replica_current{cluster="c1", volume="v", node="n2"}', values: "0x180"}
@@ -50,6 +52,7 @@ tests:
           - {labels: '{alertname="BricklayerNodeUnreachable"}', value: 1}
           - {labels: '{alertname="BricklayerBrickDown"}', value: 1}
           - {labels: '{alertname="BricklayerBrickFillingUp"}', value: 1}
+          - {labels: '{alertname="BricklayerImageFillingUp"}', value: 1}
           - {labels: '{alertname="BricklayerHealStalled"}', value: 1}
           - {labels: '{alertname="BricklayerReplicaOutdated"}', value: 1}
           - {labels: '{alertname="BricklayerChangesBlocked"}', value: 1}

@@ -74,8 +74,10 @@ groups:
           runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-brick-is-offline
 
       - alert: BricklayerBrickFillingUp
-        # GlusterFS refuses writes below 1 %.
-        expr: bricklayer_brick_free_bytes / bricklayer_brick_size_bytes < 0.1
+        # GlusterFS refuses writes below 1 %. An image has reserved its space.
+        expr: >-
+          bricklayer_brick_free_bytes / bricklayer_brick_size_bytes < 0.1
+          unless on (cluster, volume) bricklayer_image_size_bytes
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -83,6 +85,16 @@ groups:
             Brick {{ $labels.node }}:{{ $labels.brick_path }} of {{ $labels.cluster }} has only
             {{ $value | humanizePercentage }} of free space
           runbook_url: file:///usr/share/doc/bricklayer/docs/failures.md#a-brick-is-full
+
+      - alert: BricklayerImageFillingUp
+        expr: bricklayer_image_free_bytes / bricklayer_image_size_bytes < 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The image on volume {{ $labels.volume }} of {{ $labels.cluster }} has only
+            {{ $value | humanizePercentage }} of free space
+          runbook_url: file:///usr/share/doc/bricklayer/docs/images.md#grow-it
 
       - alert: BricklayerHealStalled
         expr: >-

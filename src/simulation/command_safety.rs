@@ -94,6 +94,9 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 "make-mount-point",
                 "make-database",
                 "record-libc",
+                // It refuses to change the side that has the files of the service.
+                "/usr/local/lib/bricklayer/image",
+                "sync-shards",
                 "convert-database",
                 "drop-nfs-option",
                 "set-role-password",
@@ -106,7 +109,8 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
 }
 
 fn has_lockstep_mount(world: &World) -> bool {
-    world.nodes.values().flat_map(|node| node.resources.values()).any(|it| it.agent == LOCKSTEP_AGENT.1)
+    let mut resources = world.nodes.values().flat_map(|node| node.resources.values());
+    resources.any(|it| it.agent == LOCKSTEP_AGENT.1 || it.parameters.get("lockstep").is_some_and(|it| it == "true"))
 }
 
 fn is_active(world: &World, node: &Machine, unit: &str) -> bool {
@@ -119,7 +123,7 @@ pub fn unsafe_state(world: &World) -> Option<String> {
     let mut running_on: BTreeMap<&str, &Machine> = BTreeMap::new();
     for (name, node) in world.nodes.iter().filter(|(_, node)| node.is_on()) {
         for (id, resource) in &node.resources {
-            if !["IPaddr2", "Filesystem", "lockstep", "pgsql"].contains(&resource.agent.as_str()) {
+            if !["IPaddr2", "Filesystem", "lockstep", "image", "pgsql"].contains(&resource.agent.as_str()) {
                 continue;
             }
             if let Some(other) = running_on.insert(id, name) {

@@ -210,8 +210,13 @@ node_release_disks() {
   disks_await_unmount "$(node_dir "$1")"
 }
 
-node_kill() {
+# The last process of a node would unmount its image while it exits. If that is the image's own client, it would wait for
+# itself. So this keeps the node's mounts until all its processes have ended.
+node_kill() (
   local node=$1 leader _
+  if node_is_running "$node" && leader=$(node_leader "$node"); then
+    { exec 7<"/proc/$leader/ns/mnt"; } 2>/dev/null || true
+  fi
   for _ in {1..100}; do
     node_is_running "$node" || return 0
     # The process may have ended in between, which is fine.
@@ -220,7 +225,7 @@ node_kill() {
   done
   say "$node is still running after SIGKILL"
   return 1
-}
+)
 
 # This must also work for incomplete nodes, so each step allows that there is nothing to remove.
 # The kernel would remove the cables only some time after the namespace, and the next node could not get its own.

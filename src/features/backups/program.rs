@@ -21,6 +21,7 @@ pub(super) const SCRIPT: Script = script!(
     "scripts/timeline.sh",
     "scripts/recovery.sh",
     "scripts/files.sh",
+    "scripts/room.sh",
     "scripts/quiesce.sh",
     "scripts/extract.sh",
     "scripts/restore.sh",

@@ -121,8 +121,7 @@ fn other_user(requested: &Requested<'_>) -> Option<Step> {
     };
     let service = job.other_services().find(|name| !is_stopped(name))?;
     let because = format!("service {service} also uses {}", job.source());
-    let disable = cx.intent.arguments.command(format_args!("service disable {service}"));
-    let hint = format!("run `{disable}` first, or restore with `--beside`");
+    let hint = format!("run {} first, or restore with `--beside`", cx.suggest(Next::Disable(service)));
     Some(requested.blocked(Blocked::new(Cause::Refused, because, hint)))
 }
 

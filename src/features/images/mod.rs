@@ -4,6 +4,7 @@
 //! users, and `program/README.md` the part on the nodes.
 
 mod obstacles;
+mod packages;
 mod planner;
 pub mod program;
 mod rules;
@@ -21,18 +22,8 @@ use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::{ClusterCheck, ServiceRequirements};
 use crate::report::roles::{Chapters, StatusPart};
 use crate::tools::node::NodeFacts;
-use crate::tools::node::helpers::{self, Helper};
 
 pub(super) struct Images;
-
-fn helpers_used(spec: &Spec) -> impl Iterator<Item = Helper> + use<> {
-    let is_used = spec.mounts.values().any(|mount| mount.image.is_some() || mount.uses_image());
-    [helpers::CHATTR, helpers::RSYNC, helpers::XFS].into_iter().filter(move |_| is_used)
-}
-
-fn packages(spec: &Spec, facts: &NodeFacts) -> Vec<&'static str> {
-    helpers_used(spec).filter_map(|helper| helper.package(facts)).collect()
-}
 
 impl SpecRules for Images {
     fn check(&self, spec: &Spec, findings: &mut Findings) {
@@ -42,11 +33,11 @@ impl SpecRules for Images {
 
 impl Packages for Images {
     fn package_candidates(&self, spec: &Spec) -> Vec<&'static str> {
-        helpers_used(spec).flat_map(Helper::candidates).collect()
+        packages::candidates(spec)
     }
 
     fn packages(&self, spec: &Spec, _: &NodeName, facts: &NodeFacts) -> Vec<&'static str> {
-        packages(spec, facts)
+        packages::needed(spec, facts)
     }
 }
 

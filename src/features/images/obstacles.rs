@@ -3,10 +3,11 @@
 use super::program::ImagePhase;
 use super::state::ImageMount;
 use crate::desired::Brick;
+use crate::desired::migration::BrickOperation;
 use crate::desired::sections::images::ImageSize;
 use crate::features::lockstep::program::switch::{self, ClientProblem};
 use crate::features::lockstep::state::MountAgent;
-use crate::model::{Blocked, Cause, Next, Request, Step, Subject, SubjectKind, Verb, human_size};
+use crate::model::{Blocked, Cause, Next, Step, Subject, SubjectKind, Verb, human_size};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::tools::disks::BrickDir;
@@ -18,12 +19,9 @@ const RESERVE_PERCENT: u64 = 2;
 const FILL_PERCENT: u64 = 85;
 
 pub(super) fn all(cx: &PlanContext<'_>) -> Vec<Step> {
-    let blocked = |image: &ImageMount<'_>| {
-        // `node replace` needs only the space.
-        let blocked = if cx.intent.request.is_some() { no_room_on_new_node(image) } else { find(image) };
-        Some(step(image, blocked?))
-    };
-    ImageMount::all(cx).iter().filter_map(blocked).collect()
+    // `node replace` needs only the space.
+    let check = if cx.intent.request.is_some() { no_room } else { find };
+    ImageMount::all(cx).iter().filter_map(|image| Some(step(image, check(image)?))).collect()
 }
 
 pub(super) fn step(image: &ImageMount<'_>, blocked: Blocked) -> Step {
@@ -52,17 +50,18 @@ fn needs_all_reports(image: &ImageMount<'_>) -> Option<Blocked> {
         .or_else(|| no_room(image))
 }
 
-/// A change of the bricks goes through shapes that an image cannot have.
+/// The client of an image knows one replica set, and no job may run while its bricks change.
 fn changed_bricks(image: &ImageMount<'_>) -> Option<Blocked> {
     let (name, gluster) = (&image.mount.volume, GlusterState::observed(image.cx));
-    let there = gluster.volume(name).filter(|_| image.mount.image.is_some() || image.mount.uses_image())?;
-    if there.bricks.len() == image.volume.bricks.len() && image.volume.migration.is_none() {
-        return None;
+    let (there, migration) = (gluster.volume(name)?, image.volume.migration.as_ref());
+    let mut route = migration.iter().flat_map(|it| it.route.iter().flatten());
+    if image.mount.awaits_move && (migration.is_some() || there.bricks.len() != image.volume.bricks.len()) {
+        let because = format!("the bricks of volume {name} cannot change while its files move into or out of an image");
+        return Some(refusal(because, "apply one of the two changes first"));
     }
-    Some(refusal(
-        format!("the bricks of volume {name} cannot change while it has an image, or gets one"),
-        "change them in an apply of their own, without `image`; for a new disk or node, use `node replace`",
-    ))
+    let has_two_sets = image.mount.uses_image() && route.any(|it| matches!(it, BrickOperation::Evacuate(_)));
+    let because = format!("this change needs a second replica set, which volume {name} cannot have with an image");
+    has_two_sets.then(|| refusal(because, "move one brick at a time"))
 }
 
 fn smaller(image: &ImageMount<'_>) -> Option<Blocked> {
@@ -86,9 +85,9 @@ fn wrong_side(image: &ImageMount<'_>) -> Option<Blocked> {
     }
 }
 
-/// The daemon cannot take over the client of an image, as it does with a plain one.
+/// Without lockstep, two replicas can each miss writes of the other, and no file system survives a mix of both.
 fn without_lockstep(image: &ImageMount<'_>) -> Option<Blocked> {
-    image.mount.image.filter(|_| image.volume.replica == Some(2))?;
+    image.mount.image.filter(|_| image.volume.replica == Some(2) && image.in_cib() != Some(true))?;
     let because = "an image on two replicas needs lockstep, and the volume does not run in lockstep yet".to_owned();
     let hint = format!(
         "apply the spec with `lockstep: true` and without `image` first; {} shows the state",
@@ -133,21 +132,15 @@ fn too_small(image: &ImageMount<'_>) -> Option<Blocked> {
 
 fn no_room(image: &ImageMount<'_>) -> Option<Blocked> {
     let size = image.header().map_or(0, |header| header.size);
-    let needed = match image.mount.image {
+    let more = match image.mount.image {
         // An interrupted job has reserved a part already, and the next one finds out whether the rest fits.
         Some(_) if image.job().is_some() || (image.exists() && size == 0) => return None,
         Some(desired) => desired.size.bytes().saturating_sub(size),
         None if image.header()?.has_copy => return None,
         None => size.saturating_sub(image.free()?),
     };
-    image.data_bricks().find_map(|brick| lacks(image, brick, needed))
-}
-
-fn no_room_on_new_node(image: &ImageMount<'_>) -> Option<Blocked> {
-    let Some(Request::Replace(node)) = &image.cx.intent.request else { return None };
-    let brick = image.data_bricks().find(|brick| brick.node == *node)?;
-    with_dir(image, brick, |dir| !dir.has_image && !dir.on_root).filter(|is_new| *is_new)?;
-    lacks(image, brick, image.header()?.size)
+    let is_new = |brick| with_dir(image, brick, |dir| !dir.has_image && !dir.on_root) == Some(true);
+    image.data_bricks().find_map(|brick| lacks(image, brick, more + if is_new(brick) { size } else { 0 }))
 }
 
 fn lacks(image: &ImageMount<'_>, brick: &Brick, needed: u64) -> Option<Blocked> {

@@ -62,10 +62,9 @@ pub(super) fn check_takeover(&Takeover { cx, name, to, .. }: &Takeover<'_>, gaps
         return;
     }
     let (facts, files) = (cx.node_facts(to), program::files().map(|(path, _)| path));
-    let packages = facts
-        .known()
-        .into_iter()
-        .flat_map(|it| super::packages(cx.spec, it).into_iter().filter(|name| !it.packages.contains_key(*name)));
+    let packages = facts.known().into_iter().flat_map(|it| {
+        super::packages::needed(cx.spec, it).into_iter().filter(|name| !it.packages.contains_key(*name))
+    });
     let mut missing: Vec<String> = packages.map(|package| format!("the package {package}")).collect();
     missing.extend(
         files

@@ -93,9 +93,12 @@ fn plans_pauses(cx: &PlanContext<'_>) -> bool {
 
 /// The volume of `service` that `step` must not change while the service runs.
 fn disturbed_volume<'a>(cx: &PlanContext<'_>, service: &Service, step: &'a Step) -> Option<&'a VolumeName> {
+    // The client of an image keeps the bricks with which it has started.
+    let has_image =
+        |volume: &VolumeName| service.mounts(&cx.spec.mounts).any(|(_, it)| it.volume == *volume && it.uses_image());
     let mut volumes = step.hazards.iter().filter_map(|hazard| match hazard {
         Hazard::Clients(volume) => Some(volume),
-        Hazard::OpenFiles(volume) if service.has_database() => Some(volume),
+        Hazard::OpenFiles(volume) if service.has_database() || has_image(volume) => Some(volume),
         _ => None,
     });
     volumes.find(|volume| service.volumes(cx.spec).any(|(used, _)| used == *volume))

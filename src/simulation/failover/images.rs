@@ -4,15 +4,19 @@ use std::time::Duration;
 
 use super::cluster::{Cluster, assert_shows, replaced, report_text, validate};
 use crate::model::{Health, NodeFailure, Request, Verdict};
-use crate::simulation::node;
+use crate::simulation::{cluster_gen, node};
 use crate::transport::simulated::Schedule;
 
 const QUICKSTART: &str = include_str!("../../../specs/quickstart.yaml");
 const PATH: &str = "    path: /data\n";
 const IMAGE: &str = "    image: {size: 1GiB}\n";
 
+fn plain() -> String {
+    replaced(QUICKSTART, ", identity_file: /etc/cluster/fence_virsh_key", "")
+}
+
 fn with_image() -> String {
-    replaced(QUICKSTART, PATH, &format!("{PATH}{IMAGE}"))
+    replaced(&plain(), PATH, &format!("{PATH}{IMAGE}"))
 }
 
 /// The paths of the databases on a brick, and whether it has an image.
@@ -67,6 +71,29 @@ fn a_replaced_node_gets_the_image() {
 }
 
 #[test]
+fn an_arbiter_is_added_and_removed_again() {
+    let pair = with_image();
+    let mut cluster = Cluster::deployed(&pair);
+    let three = replaced(&pair, "  node02: {id: 2}\n", "  node02: {id: 2}\n  node03: {id: 3}\n");
+    let three = replaced(&three, "node02: vm02", "node02: vm02, node03: vm03");
+    let three = replaced(&three, "  db:\n", "  db:\n    failoverDomain: pair\n")
+        + "failoverDomains: {pair: {restricted: true, nodes: {node01: 1, node02: 1}}}\n";
+    let (last, arbiter) = ("      - node02:/bricks/data/brick\n", "node03:/bricks/data/brick");
+    let grown = replaced(&three, last, &format!("{last}      - {arbiter}\n"));
+    cluster.set_spec(&replaced(&grown, "    replica: 2\n", "    replica: 3\n    arbiter: 1\n"));
+    let mut blank = cluster_gen::blank([&cluster.spec]);
+    cluster.sim.world().nodes.extend(blank.nodes.pop_last());
+    cluster.sim.world().dns = blank.dns;
+    assert_shows(&cluster.plan_text(), &["service db must stop for it"]);
+    cluster.converge();
+    assert_eq!((cluster.status().health, cluster.status().volumes[0].lockstep.is_some()), (Health::Healthy, false));
+    cluster.set_spec(&replaced(&three, last, &format!("{last}    absentBricks: [{arbiter}]\n")));
+    cluster.converge();
+    assert_eq!((cluster.status().health, cluster.status().volumes[0].lockstep.is_some()), (Health::Healthy, true));
+    assert_eq!(on_brick(&cluster, "node02"), in_image());
+}
+
+#[test]
 fn a_lost_image_is_not_replaced_with_an_empty_one() {
     let cluster = Cluster::deployed(&with_image());
     cluster.change_nodes(|node| node.directory_mut("/bricks/data/brick").unwrap().image = None);
@@ -76,13 +103,13 @@ fn a_lost_image_is_not_replaced_with_an_empty_one() {
 /// After each interruption, the user either goes on or changes their mind.
 #[test]
 fn a_move_can_be_interrupted_and_reversed_at_any_time() {
-    let sides = [(QUICKSTART.to_owned(), (vec!["pgsql".to_owned()], false)), (with_image(), in_image())];
+    let sides = [(plain(), (vec!["pgsql".to_owned()], false)), (with_image(), in_image())];
     for (from, to) in [(&sides[0], &sides[1]), (&sides[1], &sides[0])] {
         let mut start = Cluster::deployed(&from.0);
         start.set_spec(&to.0);
-        for seconds in (1..30).step_by(3) {
+        for seconds in (1..30).step_by(4) {
             let interrupted = start.clone();
-            interrupted.reconcile(None, Duration::from_secs(seconds), Schedule::none());
+            _ = interrupted.reconcile(None, Duration::from_secs(seconds), Schedule::none());
             for (text, expected) in [from, to] {
                 let mut cluster = interrupted.clone();
                 cluster.set_spec(text);

@@ -32,7 +32,7 @@ impl ImageJob {
     ) -> Self {
         let (command, place) = (task.start(&image.mount.volume), Place::On(node.clone()));
         let start = Step::run(&subject(image), verb, summary, place, command);
-        let mut required = super::installed(image, node);
+        let mut required = super::nodes::installed(image, node);
         // The client of a job needs all bricks.
         required.extend(image.volume.bricks.iter().map(conditions::brick_served));
         required.push(conditions::volume_healed(&image.mount.volume));

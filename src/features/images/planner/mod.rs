@@ -1,24 +1,23 @@
 //! Plans the image of each mount: the programs, its creation and growth, and the bricks' flag for synced writes.
 
+mod bricks;
 mod jobs;
 mod moves;
+mod nodes;
 
 use super::obstacles;
-use super::program::{self, ImageHeader, ImageTask, SyncedFiles};
+use super::program::{self, ImageHeader, ImageTask};
 use super::state::ImageMount;
 use crate::desired::sections::images::ImageSize;
 use crate::desired::{conditions, lockstep};
 use crate::features::lockstep::state::MountAgent;
-use crate::model::{
-    Condition, Difference, NodeName, Place, Sentence, ServiceName, Step, Subject, SubjectKind, SubjectState,
-    UnknownReason, Verb,
-};
+use crate::model::{Condition, Difference, ServiceName, Step, SubjectState, UnknownReason, Verb};
 use crate::observed::PlanContext;
-use crate::observed::gluster::GlusterState;
 use crate::plan::files;
 use crate::plan::planner::Assessment;
 use crate::tools::node;
 use jobs::{ImageJob, POLL, subject};
+use nodes::{mountable, worker};
 
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     let images = ImageMount::all(cx);
@@ -28,7 +27,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         }
     }
     for image in &images {
-        sync_bricks(image, found);
+        bricks::assess(image, found);
         assess_image(image, found);
     }
 }
@@ -91,71 +90,6 @@ fn prepare(image: &ImageMount<'_>, outline: &[String]) -> Option<ImageJob> {
         (format!("{action} the image on volume {volume}"), "the image to be up to date".to_owned());
     let job = ImageJob::new(image, (Verb::Grow, node), &ImageTask::Adjust { size, outline }, summary, outcome);
     Some(job.with(|step| step.because(difference)))
-}
-
-/// The node for a job. Without a mount of the service, it is always the same, so that it reads the same replica.
-fn worker<'a>(image: &ImageMount<'a>) -> Option<&'a NodeName> {
-    image.holder().or_else(|| image.data_bricks().map(|brick| &brick.node).next())
-}
-
-/// The conditions that `node` can run the program.
-fn installed(image: &ImageMount<'_>, node: &NodeName) -> Vec<Condition> {
-    let facts = image.cx.node_facts(node);
-    let packages = facts.known().into_iter().flat_map(|facts| super::packages(image.cx.spec, facts));
-    let files = program::files().map(|(path, _)| conditions::file_written(path, node));
-    packages.map(|package| conditions::package_installed(node, package)).chain(files).collect()
-}
-
-fn synced(image: &ImageMount<'_>, node: &NodeName) -> Condition {
-    Subject::on(SubjectKind::Image, &image.mount.volume, node).is(SubjectState::Marked)
-}
-
-/// Sets the flag on each brick. A new brick gets it before it joins the volume, so that all its shards inherit it.
-fn sync_bricks(image: &ImageMount<'_>, found: &mut Assessment) {
-    let (is_leaving, is_created) = (image.mount.image.is_none(), image.header().is_some());
-    if is_leaving && !image.mount.uses_image() {
-        return;
-    }
-    let gluster = GlusterState::observed(image.cx);
-    for brick in image.data_bricks() {
-        let (node, condition) = (&brick.node, synced(image, &brick.node));
-        let Some(report) = image.report(node) else { continue };
-        let (action, from) = match report.synced {
-            SyncedFiles::None => ("sync each write to the image", "buffered"),
-            SyncedFiles::All if is_leaving && report.header.is_some() => ("sync only the image", "all files"),
-            SyncedFiles::All | SyncedFiles::Shards => {
-                found.met(condition);
-                continue;
-            }
-        };
-        let summary = Sentence::new(format!("make brick {} {action}", brick.path)).on(node);
-        let step = Step::run(
-            &condition.subject,
-            Verb::Mark,
-            summary,
-            Place::On(node.clone()),
-            program::sync_shards(&brick.path),
-        );
-        let step = step.because(Difference::state("writes", from, "synced")).provides(condition.clone());
-        let (step, ready) =
-            (installed(image, node).into_iter().fold(step, Step::requires), conditions::brick_ready(brick));
-        let is_blank = gluster.brick_dir(node, brick.path.as_str()).is_some_and(|dir| dir.volume_id.is_none());
-        let step = if !is_created {
-            step.requires(conditions::image_ready(&image.mount.volume)).provisional_if(true)
-        } else if is_blank && found.met.remove(&ready) {
-            step.provides(ready)
-        } else {
-            step.requires(ready)
-        };
-        found.add_step(step);
-    }
-}
-
-/// The conditions that Pacemaker can mount the image on every node.
-fn mountable(image: &ImageMount<'_>) -> Vec<Condition> {
-    let programs = image.cx.spec.nodes.keys().flat_map(|node| installed(image, node));
-    let flags = image.data_bricks().filter(|_| image.mount.image.is_some()).map(|brick| synced(image, &brick.node));
-    programs.chain(flags).collect()
 }
 
 /// What must hold before Pacemaker begins to mount the images of `service`.

@@ -21,7 +21,7 @@ pub(super) fn as_part(image: &ImageMount<'_>, job: ImageJob) -> ImageJob {
 }
 
 pub(super) fn copy(image: &ImageMount<'_>) -> Vec<ImageJob> {
-    let Some(node) = super::worker(image) else { return Vec::new() };
+    let Some(node) = super::nodes::worker(image) else { return Vec::new() };
     let (volume, into_image, held) = (&image.mount.volume, image.mount.image.is_some(), image.held_version());
     let (place, sides) =
         if into_image { ("into its image", ("volume", "image")) } else { ("out of its image", ("image", "volume")) };
@@ -33,7 +33,7 @@ pub(super) fn copy(image: &ImageMount<'_>) -> Vec<ImageJob> {
     let configured = conditions::pacemaker_configured(image.cx.spec);
     // Another transaction would interrupt the service a second time, or void the last copy.
     let mut required = vec![configured, conditions::has_dc(image.cx.spec)];
-    required.extend(super::mountable(image));
+    required.extend(super::nodes::mountable(image));
     let first = as_part(image, job(Verb::Copy, "the files", None));
     let first = first.with(|step| required.iter().cloned().fold(step, Step::requires));
     let last = job(Verb::Move, "the last changes", Some(held.as_deref().unwrap_or("?")));

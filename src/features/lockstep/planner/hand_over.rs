@@ -16,8 +16,9 @@ use crate::plan::planner::{Assessment, POLL};
 use crate::tools::pacemaker;
 
 /// Whether a transaction must leave this mount with the `Filesystem` agent, because it has not been handed over yet.
+/// The daemon cannot take over the client of an image, so a transaction restarts that one.
 pub(crate) fn keeps_plain_agent(cx: &PlanContext<'_>, mount: &MountResource) -> bool {
-    let volume = cx.spec.mounts.get(&mount.name).map(|mount| &mount.volume);
+    let volume = cx.spec.mounts.get(&mount.name).filter(|it| !it.uses_image()).map(|mount| &mount.volume);
     let mut volumes = desired::volumes(cx.spec).filter(|(name, _)| Some(*name) == volume);
     volumes.any(|(name, _)| MountAgent::observed(cx, name) == MountAgent::Plain)
 }
@@ -39,6 +40,9 @@ pub(super) fn assess(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, f
     let configured = conditions::pacemaker_configured(cx.spec);
     for step in found.steps.iter_mut().filter(|step| step.provides.contains(&configured)) {
         step.requires.push(recorded.clone());
+    }
+    if !keeps_plain_agent(cx, mount) && !is_interrupted {
+        return;
     }
     let Some(step) = step(cx, pacemaker, (service, name), &id, mount) else { return };
     let agents = cx.spec.nodes.keys().map(|node| conditions::file_written(program::AGENT_FILE, node));

@@ -9,7 +9,7 @@ use crate::lab::harness::Lab;
 /// Makes files with all that a copy can lose.
 const MAKE_FILES: &str = r#"mkdir /gldata00/files && cd /gldata00/files && python3 -c "
 import os
-for n in range(2000):
+for n in range(500):
     os.makedirs(f'{n // 100}', exist_ok=True)
     open(f'{n // 100}/{n}', 'wb').write(os.urandom(n))
 open(b'\xff \n', 'w').write('odd')

@@ -37,15 +37,21 @@ fn files_move_in_and_out_under_load_despite_a_killed_run_and_a_power_cut() {
     lab.apply(&cluster.spec).exits(3).prints("--allow disruptive");
     assert_eq!(names_on_brick(lab, "node01"), "files pgsql witness\n");
 
-    // The copy goes on without bricklayer. The next one loses its node.
+    // The first copy goes on without bricklayer. The second one is killed, and the third one loses its node.
     let run = lab.start(&apply);
-    lab.wait_until("node01", IS_COPYING);
+    cluster.wait_until("node01", IS_COPYING);
     run.signal("KILL");
-    lab.wait_until("node01", "! systemctl is-active --quiet bricklayer-image-data00");
+    cluster.wait_until("node01", "! systemctl is-active --quiet bricklayer-image-data00");
     lab.sh(cluster.active_and_standby().0, CHANGE_QUIETLY);
     let files = digest(lab, cluster.active_and_standby().0, "/gldata00");
-    lab.sh("node01", "systemd-run /usr/local/lib/bricklayer/image start data00 move in -");
-    lab.wait_until("node01", "pidof -q rsync || grep -q listing /run/bricklayer/image-data00/progress");
+    let start_copy = || {
+        lab.sh("node01", "/usr/local/lib/bricklayer/image start data00 move in -");
+        cluster.wait_until("node01", "grep -qv starting /run/bricklayer/image-data00/progress");
+    };
+    start_copy();
+    lab.sh("node01", "systemctl kill --signal=KILL bricklayer-image-data00");
+    cluster.wait_until("node01", "systemctl is-active bricklayer-image-data00 | grep -x inactive");
+    start_copy();
     lab.run(&["cut", "node01"]).exits(0);
     lab.wait_until_fenced("node02", "node01");
     cluster.wait_until_resynced();

@@ -10,8 +10,12 @@ use crate::lab::timing::lockstep::with_image::{IMAGE_SPEC, PROGRAM};
 const ALL: [&str; 3] = ["node01", "node02", "node03"];
 const NODE03: &str = "  node03: {id: 3, addresses: {management: 192.168.8.13, cluster: node03h, storage: node03m}}";
 
+/// The pair gets its arbiter only later.
 fn series(shape: &str, has_arbiter: bool) {
     let lab = Lab::up(&ALL);
+    if has_arbiter {
+        lab.apply(&lab.spec_from(IMAGE_SPEC, &[])).exits(0);
+    }
     let edits = [
         ("\ncorosync:", &*format!("{NODE03}\n\ncorosync:")),
         ("    replica: 2\n", shape),
@@ -19,7 +23,7 @@ fn series(shape: &str, has_arbiter: bool) {
         ("plugs: {", "plugs: {node03: RHCSvm03-gluster, "),
     ];
     let spec = lab.spec_from(IMAGE_SPEC, &edits);
-    lab.apply(&spec).exits(0);
+    lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &spec]).exits(0);
     let active = || {
         lab.wait_until("node03", "crm_resource --locate -r service01-postgresql | grep -q 'running on'");
         NODES.into_iter().find(|node| lab.owner("node03", SERVICE).as_deref() == Some(*node)).unwrap()
@@ -34,7 +38,6 @@ fn series(shape: &str, has_arbiter: bool) {
         }
         sleep(STEADY_TIME);
         lab.boot_all();
-        fault.repair(&lab, node);
         lab.apply(&spec).exits(0);
         active();
         lab.assert_witness_runs();

@@ -111,7 +111,7 @@ class Copy:
 def move(volume: str, direction: str, equal_at: str) -> None:
     """`equal_at` is `-` while the service runs. Otherwise, it is the version of the CIB that keeps it stopped."""
     is_in, is_last = direction == "in", equal_at != "-"
-    with image_files(volume) as (places, files), plain_volume(Places.of_job(volume)) as plain:
+    with plain_volume(Places.of_job(volume)) as plain, image_files(volume) as (places, files):
         if is_last and places != Places.of_job(volume):
             raise ImageError("the service still has the image mounted")
         with changed_header(places) as header:
@@ -138,7 +138,7 @@ def move(volume: str, direction: str, equal_at: str) -> None:
 
 def remove_plain_copy(volume: str) -> None:
     """Runs on the node of the service, which shows that the image has its files."""
-    with image_files(volume) as (places, _), plain_volume(Places.of_job(volume)) as plain:
+    with plain_volume(Places.of_job(volume)) as plain, image_files(volume) as (places, _):
         header = read_header(places)
         if places != Places.of_service(volume) or header.state != "live" or not header.has_copy:
             raise RefusedError("the service does not use its image on this node")

@@ -65,6 +65,8 @@ def plain_volume(places: Places) -> Iterator[Path]:
 
 @contextmanager
 def attached_image(places: Places) -> Iterator[None]:
+    """No client may start from here on. If it were the last process with the file system, it would wait for itself."""
+    hide_mounts()
     device = take_image(places, Holder.JOB)
     try:
         yield

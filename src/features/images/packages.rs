@@ -1,0 +1,18 @@
+//! The packages that the program for images needs on every node.
+
+use crate::desired::Spec;
+use crate::tools::node::NodeFacts;
+use crate::tools::node::helpers::{self, Helper};
+
+fn helpers_used(spec: &Spec) -> impl Iterator<Item = Helper> + use<> {
+    let is_used = spec.mounts.values().any(|mount| mount.image.is_some() || mount.uses_image());
+    [helpers::CHATTR, helpers::RSYNC, helpers::XFS].into_iter().filter(move |_| is_used)
+}
+
+pub(super) fn needed(spec: &Spec, facts: &NodeFacts) -> Vec<&'static str> {
+    helpers_used(spec).filter_map(|helper| helper.package(facts)).collect()
+}
+
+pub(super) fn candidates(spec: &Spec) -> Vec<&'static str> {
+    helpers_used(spec).flat_map(Helper::candidates).collect()
+}
