@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Lets a node attach loop devices, and frees them when it loses power. They belong to this machine's kernel, and would
-# outlast the node. bricklayer makes their files in /dev/bricklayer, which is the folder "loops" of the node's directory.
+# outlast the node. bricklayer makes their files in /dev/bricklayer, which is "loops" in the node's directory.
 
 readonly LOOP_CTL_REMOVE=0x4C81
 

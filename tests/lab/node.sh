@@ -210,8 +210,8 @@ node_release_disks() {
   disks_await_unmount "$(node_dir "$1")"
 }
 
-# The last process of a node would unmount its image while it exits. If that is the image's own client, it would wait for
-# itself. So this keeps the node's mounts until all its processes have ended.
+# The last process of a node would unmount its image while it exits. If that is the image's own client, it would wait
+# for itself. So this keeps the node's mounts until all its processes have ended.
 node_kill() (
   local node=$1 leader _
   if node_is_running "$node" && leader=$(node_leader "$node"); then

@@ -1,13 +1,14 @@
 //! Why an image cannot be created, grown or left. All of it is checked before the first change.
 
 use super::program::ImagePhase;
+use super::rules;
 use super::state::ImageMount;
-use crate::desired::Brick;
 use crate::desired::migration::BrickOperation;
 use crate::desired::sections::images::ImageSize;
+use crate::desired::{Brick, MountState, Volume};
 use crate::features::lockstep::program::switch::{self, ClientProblem};
 use crate::features::lockstep::state::MountAgent;
-use crate::model::{Blocked, Cause, Next, Step, Subject, SubjectKind, Verb, human_size};
+use crate::model::{Blocked, Cause, Next, Step, Subject, SubjectKind, Verb, VolumeName, human_size};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::tools::disks::BrickDir;
@@ -21,11 +22,27 @@ const FILL_PERCENT: u64 = 85;
 pub(super) fn all(cx: &PlanContext<'_>) -> Vec<Step> {
     // `node replace` needs only the space.
     let check = if cx.intent.request.is_some() { no_room } else { find };
-    ImageMount::all(cx).iter().filter_map(|image| Some(step(image, check(image)?))).collect()
+    let images = ImageMount::all(cx);
+    images.iter().filter_map(|image| Some(step(&image.mount.volume, check(image)?))).chain(hidden(cx)).collect()
 }
 
-pub(super) fn step(image: &ImageMount<'_>, blocked: Blocked) -> Step {
-    let volume = &image.mount.volume;
+/// A mount outside of a service would show a volume without the files that are in its image.
+fn hidden(cx: &PlanContext<'_>) -> Option<Step> {
+    let has_image = |volume: &Volume| {
+        let gluster = GlusterState::observed(cx);
+        volume.bricks.iter().filter_map(|it| gluster.brick_dir(&it.node, it.path.as_str())).any(|dir| dir.has_image)
+    };
+    let (name, mount) = cx.spec.mounts.iter().find(|(name, mount)| {
+        let is_mounted = cx.intent.request.is_none() && mount.state == MountState::Mounted && !cx.spec.is_managed(name);
+        is_mounted && cx.spec.volumes.get(&mount.volume).is_some_and(has_image)
+    })?;
+    let because = format!("no service lists mount {name}, so it would not show the files in the image");
+    let hint =
+        "write `state: absent` in the mount; or let a service list it until its files have moved out of the image";
+    Some(step(&mount.volume, refusal(because, hint)))
+}
+
+pub(super) fn step(volume: &VolumeName, blocked: Blocked) -> Step {
     blocked.step(&Subject::new(SubjectKind::Image, volume), Verb::Check, format!("check the image on volume {volume}"))
 }
 
@@ -37,7 +54,8 @@ pub(super) fn find(image: &ImageMount<'_>) -> Option<Blocked> {
     if image.mount.image.is_none() && !image.mount.awaits_move && image.in_cib().is_none() {
         return None;
     }
-    changed_bricks(image)
+    shared(image)
+        .or_else(|| changed_bricks(image))
         .or_else(|| smaller(image))
         .or_else(|| image.missing_report().is_none().then(|| needs_all_reports(image))?)
 }
@@ -48,6 +66,12 @@ fn needs_all_reports(image: &ImageMount<'_>) -> Option<Blocked> {
         .or_else(|| other_client(image))
         .or_else(|| too_small(image))
         .or_else(|| no_room(image))
+}
+
+/// The rules of the spec apply only while it has the key `image`.
+fn shared(image: &ImageMount<'_>) -> Option<Blocked> {
+    let (because, _) = rules::other_user(image.cx.spec, image.name, image.mount).filter(|_| image.mount.awaits_move)?;
+    Some(refusal(because, "move the files out of the image in an apply of its own first"))
 }
 
 /// The client of an image knows one replica set, and no job may run while its bricks change.
@@ -96,9 +120,9 @@ fn without_lockstep(image: &ImageMount<'_>) -> Option<Blocked> {
     Some(refusal(because, hint)).filter(|_| !image.volume.uses_lockstep() || image.agent() == MountAgent::Plain)
 }
 
-/// Its later changes would not reach the image, and would be removed with the old files.
+/// A move would remove what it writes.
 fn other_client(image: &ImageMount<'_>) -> Option<Blocked> {
-    let (cx, mount) = (image.cx, Some(image.mount).filter(|it| it.image.is_some() && it.awaits_move)?);
+    let (cx, mount) = (image.cx, Some(image.mount).filter(|it| it.awaits_move)?);
     let hosts: Vec<&str> = cx.spec.nodes.keys().map(|node| cx.spec.storage_of(node)).collect();
     let query = switch::client_problems(mount.volume.as_str(), mount.path.as_str(), &hosts);
     let answers: Vec<_> = cx.spec.nodes.keys().map(|node| (node, cx.query(node, &query))).collect();
@@ -109,7 +133,7 @@ fn other_client(image: &ImageMount<'_>) -> Option<Blocked> {
             ClientProblem::Disconnected => None,
         })
     })?;
-    Some(refusal(format!("{client}, which cannot use the files in an image"), "unmount it there for good"))
+    Some(refusal(format!("{client}, and a move would lose its changes"), "unmount it there"))
 }
 
 /// The directory of a brick, once it is on the file system on which it will stay.

@@ -15,7 +15,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     }
 }
 
-fn other_user(spec: &Spec, name: &MountName, mount: &Mount) -> Option<(String, String)> {
+pub(super) fn other_user(spec: &Spec, name: &MountName, mount: &Mount) -> Option<(String, String)> {
     // A removed service still shows what the mount was for.
     let resources = spec.services.values().flat_map(|service| &service.resources);
     if resources.filter(|resource| matches!(resource, Resource::Mount(it) if it.name == *name)).count() != 1 {

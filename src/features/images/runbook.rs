@@ -24,17 +24,19 @@ fn on_bricks(spec: &Spec, mount: &Mount, command: impl Fn(&str) -> String) -> Ve
 fn rescue(spec: &Spec, mount: &Mount) -> Chapter {
     let (volume, copy) = (&mount.volume, format!("/var/tmp/{}.img", mount.volume));
     let join = |brick: &str| {
-        format!(
-            "for shard in {brick}/.shard/*.*; do dd if=$shard of={copy} bs=16M seek=$((${{shard##*.}} - 1)) conv=notrunc status=none; done"
-        )
+        let place = "bs=16M seek=$((${shard##*.} - 1)) conv=notrunc status=none";
+        format!("for shard in {brick}/.shard/*.*; do dd if=$shard of={copy} {place}; done")
     };
+    let mut commands = vec![format!("install -m 600 /dev/null {copy}")];
+    commands.extend(on_bricks(spec, mount, join));
     let size = mount.image.map(|image| image.size.to_string()).unwrap_or_default();
     let says = format!(
-        "Join the shards of a current replica into a copy. The service must not run, and the copy needs {size}; put it elsewhere if /var/tmp is smaller. This needs neither GlusterFS nor bricklayer."
+        "Join the shards of a current replica into a copy. The service must not run, and the copy needs {size}; put it \
+         elsewhere if /var/tmp is smaller. This needs neither GlusterFS nor bricklayer."
     );
     let open = [format!("mkdir -p /mnt/{volume}"), format!("mount -t xfs -o loop,nouuid {copy} /mnt/{volume}")];
     let steps = vec![
-        step(says, "a node with a brick", on_bricks(spec, mount, join)),
+        step(says, "a node with a brick", commands),
         step("Mount the copy. It has the files as after a power cut.", "the same node", open),
     ];
     Chapter { title: format!("Get the files of volume {volume} out of one brick"), steps }
@@ -42,7 +44,8 @@ fn rescue(spec: &Spec, mount: &Mount) -> Chapter {
 
 fn repair(mount: &Mount) -> Chapter {
     let volume = &mount.volume;
-    let says = "Stop the service, and make a copy as described above, because a repair can discard files. Then check and repair the image. Both commands refuse while any node has it mounted.";
+    let says = "Stop the service, and make a copy as described above, because a repair can discard files. Then \
+                check and repair the image. Both commands refuse while any node has it mounted.";
     let commands = ["check", "repair"].map(|action| format!("{IMAGE_PROGRAM} {action} {volume}"));
     Chapter {
         title: format!("The file system on volume {volume} is damaged"),
@@ -53,7 +56,8 @@ fn repair(mount: &Mount) -> Chapter {
 fn new_node(spec: &Spec, mount: &Mount) -> Chapter {
     let [(program, _), (agent, _)] = program::files();
     let says = format!(
-        "Install xfsprogs and e2fsprogs, and copy {program} and {agent} from another node. Before the empty brick joins the volume, make it sync each write. Otherwise, a power cut can undo writes to the image."
+        "Install xfsprogs and e2fsprogs, and copy {program} and {agent} from another node. Before the empty \
+         brick joins the volume, make it sync each write. Otherwise, a power cut can undo writes to the image."
     );
     let steps = vec![step(says, "the new node", on_bricks(spec, mount, |brick| format!("chattr +S {brick}")))];
     Chapter { title: format!("Prepare a new node for the image on volume {}", mount.volume), steps }

@@ -1,8 +1,8 @@
 //! The image of each mount, and whether its service uses it.
 //!
-//! The CIB decides which side has the service's files, because Pacemaker starts the service from it. So a move ends with
-//! one transaction, and that is planned only for the very version of the CIB at which the last copy was made. Any start
-//! of the service changes that version.
+//! The CIB decides which side has the service's files, because Pacemaker starts the service from it. So a move ends
+//! with one transaction, which is planned only for the very version of the CIB at which the last copy was made. Any
+//! start of the service changes that version.
 
 use std::borrow::Cow;
 

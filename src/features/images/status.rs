@@ -3,7 +3,7 @@
 use super::program::{self, SyncedFiles};
 use super::state::ImageMount;
 use crate::desired::sections::images::ImageSize;
-use crate::model::{ImageStatus, Next, Risk, Status, human_size};
+use crate::model::{ImageStatus, Next, Risk, Status, UnknownReason, human_size};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::tools::node;
@@ -16,12 +16,15 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
     for image in ImageMount::all(cx) {
         status.notices.extend(unfinished(&image));
         let volume = &image.mount.volume;
-        let Some(header) = image.header().filter(|_| image.mount.uses_image()) else { continue };
+        if !image.mount.uses_image() {
+            continue;
+        }
+        degraded.extend(unreadable(&image));
+        let Some(header) = image.header() else { continue };
         for shown in status.volumes.iter_mut().filter(|shown| shown.name == *volume) {
             shown.image = Some(ImageStatus { path: image.mount.path.clone(), size: header.size, free: image.free() });
         }
-        let is_unsynced =
-            |node: &_| image.report(node).is_some_and(|it| it.synced == SyncedFiles::None && it.header.is_some());
+        let is_unsynced = |node: &_| image.report(node).is_some_and(|it| it.synced == SyncedFiles::None);
         degraded.extend(image.data_bricks().filter(|brick| is_unsynced(&brick.node)).map(|brick| {
             let apply = cx.suggest(Next::Apply);
             format!("a power cut can undo writes to the image on brick {}:{}: run {apply}", brick.node, brick.path)
@@ -36,6 +39,16 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         } else if free < header.size / 100 * NEARLY_FULL_PERCENT {
             status.notices.push(message("nearly full"));
         }
+    }
+}
+
+/// A running service does not need the header, but its next start does.
+fn unreadable(image: &ImageMount<'_>) -> Option<String> {
+    let volume = image.in_cib()?.then_some(&image.mount.volume)?;
+    match image.missing_report() {
+        Some(why @ UnknownReason::Unreadable(..)) => Some(format!("the image on volume {volume} is unknown: {why}")),
+        Some(_) => None,
+        None => image.header().is_none().then(|| format!("no brick of volume {volume} has the header of its image")),
     }
 }
 

@@ -98,6 +98,14 @@ fn a_lost_image_is_not_replaced_with_an_empty_one() {
     let cluster = Cluster::deployed(&with_image());
     cluster.change_nodes(|node| node.directory_mut("/bricks/data/brick").unwrap().image = None);
     cluster.assert_refused(&["no brick has it"]);
+    assert_shows(&cluster.status_text(), &["degraded", "has the header of its image"]);
+}
+
+#[test]
+fn nobody_else_mounts_the_volume_before_the_files_have_left_its_image() {
+    let mut cluster = Cluster::deployed(&with_image());
+    cluster.set_spec(&replaced(&plain(), "      - mount: data\n      - postgresql: {dataDir: /data/pgsql}\n", ""));
+    cluster.assert_refused(&["no service lists mount data"]);
 }
 
 /// After each interruption, the user either goes on or changes their mind.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::image::StoredImage;
+use crate::image::state::StoredImage;
 use crate::postgresql::state::DataDirectory;
 use crate::world::shared::Shared;
 

@@ -29,7 +29,7 @@ pub(crate) fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) 
     let image = match open(world, at, volume) {
         Ok(image) if image.is_live || !image.equal_at.is_empty() => image,
         Ok(_) => {
-            return (rc::ERROR, format!("the image on volume {volume} does not have the files of the service yet"));
+            return (rc::ERROR, format!("the image on volume {volume} does not have the files of the service"));
         }
         Err(reason) => return (rc::ERROR, reason),
     };

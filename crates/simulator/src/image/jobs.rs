@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::{INSIDE, StoredImage, has_mounted, has_plain_files, open, reached_bricks, read, write};
 use crate::gluster::bricks::on_brick;
 use crate::gluster::client::can_mount;
+use crate::gluster::state::BrickRef;
 use crate::postgresql::state::DataDirectory;
 use crate::program::{Call, failed, silent};
 use crate::{NodeName, Output, World};
@@ -80,9 +81,7 @@ fn adjust(
     outline: &[&str],
 ) -> Result<StoredImage, String> {
     let size = size.parse::<u64>().map_err(|error| error.to_string())?.max(image.size);
-    let free_kb = |brick: &crate::gluster::state::BrickRef| {
-        Some(world.nodes[world.node_with(&brick.uuid)?].filesystem(&brick.path)?.free_kb)
-    };
+    let free_kb = |brick: &BrickRef| Some(world.nodes[world.node_with(&brick.uuid)?].filesystem(&brick.path)?.free_kb);
     if reached_bricks(world, at, volume).iter().filter_map(free_kb).any(|kb| kb * 1024 < size - image.size) {
         return Err("[Errno 28] No space left on device".to_owned());
     }

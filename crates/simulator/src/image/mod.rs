@@ -1,20 +1,19 @@
-//! Simulates the image on a volume: its header on each brick, and the scripts that read and prepare a brick.
+//! Simulates the image on a volume, and how a client reads and writes its header.
 //!
 //! The databases in an image are stored with those of the volume, at the path of their outline.
 
 pub(crate) mod agent;
 pub(crate) mod jobs;
-
-use serde::{Deserialize, Serialize};
-use serde_json::json;
+pub(crate) mod scripts;
+pub(crate) mod state;
 
 use crate::gluster::bricks::on_brick;
 use crate::gluster::client::brick_answers;
-use crate::gluster::state::BrickRef;
+use crate::gluster::state::{BrickRef, Volume};
 use crate::host::disk::Directory;
-use crate::program::{Call, failed, printed, silent};
 use crate::world::node::Node;
-use crate::{NodeName, Output, World, lockstep};
+use crate::{NodeName, World, lockstep};
+use state::StoredImage;
 
 pub(crate) const PROGRAM: &str = "/usr/local/lib/bricklayer/image";
 /// The type of the resource agent.
@@ -24,17 +23,6 @@ pub(crate) const INSIDE: &str = ".bricklayer-image/outline/";
 const DEVICES: &str = "/dev/bricklayer/";
 /// Measured: a new XFS with its log.
 const OVERHEAD_KB: u64 = 105_000;
-
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct StoredImage {
-    pub serial: u64,
-    pub is_live: bool,
-    pub size: u64,
-    pub has_copy: bool,
-    pub equal_at: String,
-    pub outline: Vec<String>,
-}
 
 fn volume_path(volume: &str) -> String {
     format!("/run/bricklayer/image-{volume}/volume")
@@ -70,6 +58,13 @@ fn read(world: &World, at: &NodeName, volume: &str) -> Option<StoredImage> {
     all.max_by_key(|image| image.serial)
 }
 
+/// `None` unless the service has the image mounted on `at`.
+pub(crate) fn free_bytes(world: &World, at: &NodeName, volume: &str) -> Option<u64> {
+    let image = read(world, at, volume).filter(|_| has_mounted(&world.nodes[at], volume))?;
+    let brick = world.volume(volume).and_then(|it| world.brick(&it.bricks[0].uuid, &it.bricks[0].path));
+    Some(image.size.saturating_sub((OVERHEAD_KB + brick.map_or(0, |(_, directory)| directory.files * 4)) * 1024))
+}
+
 /// The header of an image that no other node has mounted.
 pub(crate) fn open(world: &World, at: &NodeName, volume: &str) -> Result<StoredImage, String> {
     if world.nodes.iter().any(|(name, node)| name != at && has_mounted(node, volume)) {
@@ -100,9 +95,8 @@ fn store(world: &mut World, brick: &BrickRef, image: Option<StoredImage>) {
 }
 
 pub(crate) fn heal(world: &mut World, source: &BrickRef, target: &BrickRef) {
-    let is_arbiter =
-        |volume: &&crate::gluster::state::Volume| volume.arbiter > 0 && volume.bricks.last() == Some(target);
-    let has_no_data = world.nodes.values().any(|node| node.glusterd.volumes.iter().any(|it| is_arbiter(&it)));
+    let is_arbiter = |volume: &Volume| volume.arbiter > 0 && volume.bricks.last() == Some(target);
+    let has_no_data = world.nodes.values().any(|node| node.glusterd.volumes.iter().any(is_arbiter));
     if let Some(image) =
         world.brick(&source.uuid, &source.path).and_then(|(_, it)| it.image.clone()).filter(|_| !has_no_data)
     {
@@ -114,36 +108,4 @@ pub(crate) fn heal(world: &mut World, source: &BrickRef, target: &BrickRef) {
 fn has_plain_files(brick: &Directory) -> bool {
     let in_image = brick.image.as_ref().is_some_and(|image| image.is_live && !image.has_copy);
     brick.databases.keys().any(|path| !path.starts_with(INSIDE)) || (brick.files > 0 && !in_image)
-}
-
-/// Simulates the script `query-image VOLUME BRICK`.
-pub(crate) fn query(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let [volume, brick] = call.args else { return failed(2, "query-image: VOLUME BRICK\n") };
-    let (node, mut lines) = (&world.nodes[at], Vec::from_iter(jobs::line(world, at, volume)));
-    if let Some(image) = read(world, at, volume).filter(|_| has_mounted(node, volume)) {
-        let files = world.volume(volume).and_then(|it| world.brick(&it.bricks[0].uuid, &it.bricks[0].path));
-        let used_kb = OVERHEAD_KB + files.map_or(0, |(_, directory)| directory.files * 4);
-        lines.push(format!("free\t{}", image.size.saturating_sub(used_kb * 1024)));
-    }
-    if let Some(directory) = node.directory(brick) {
-        if let Some(StoredImage { serial, is_live, size, has_copy, equal_at, outline }) = &directory.image {
-            let header = json!({
-                "format": 1, "serial": serial, "state": if *is_live { "live" } else { "spare" }, "size": size,
-                "has_copy": has_copy, "equal_at": equal_at, "claim": "", "needs_check": false
-            });
-            lines.extend([format!("header\t{header} "), format!("outline\t{} ", outline.join(" "))]);
-        }
-        lines.extend(has_plain_files(directory).then(|| "files\t-".to_owned()));
-        lines.extend(directory.syncs_shards.then(|| "synced\tshards".to_owned()));
-    }
-    printed(lines.into_iter().map(|line| line + "\n").collect::<String>())
-}
-
-/// Simulates the script `sync-shards BRICK`.
-pub(crate) fn sync_shards(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let Some(directory) = call.args.first().and_then(|path| world.node_mut(at).directory_mut(path)) else {
-        return failed(1, "chattr: No such file or directory while trying to stat the brick\n");
-    };
-    directory.syncs_shards = true;
-    silent()
 }

@@ -67,9 +67,10 @@ pub fn check_contents(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outp
 
 /// Simulates `check-space DIR`.
 pub fn check_space(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let filesystem = call.args.first().and_then(|path| world.nodes[at].filesystem(path));
-    filesystem
-        .map_or_else(|| failed(1, "df: no such file\n"), |it| printed(format!("{NEEDED_MIB}\t{}\n", it.free_kb / 1024)))
+    let path = call.args.first().copied().unwrap_or_default();
+    let in_image = || crate::image::free_bytes(world, at, &volume_at(world, at, path)?.0);
+    let free = world.nodes[at].filesystem(path).map(|it| it.free_kb * 1024).or_else(in_image);
+    free.map_or_else(|| failed(1, "df: no such file\n"), |bytes| printed(format!("{NEEDED_MIB}\t{}\n", bytes >> 20)))
 }
 
 /// Simulates `convert-database SERVICE USER DATADIR CONFIG VERSION`.

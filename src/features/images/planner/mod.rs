@@ -55,7 +55,7 @@ fn assess_image(image: &ImageMount<'_>, found: &mut Assessment) {
         return;
     }
     if let Some(blocked) = obstacles::find(image) {
-        return found.add_step(obstacles::step(image, blocked).provides(ready));
+        return found.add_step(obstacles::step(&image.mount.volume, blocked).provides(ready));
     }
     let mut all = Vec::from_iter(prepare(image, &outline).map(|job| job.with(|step| step.provides(ready))));
     all.extend(if image.mount.awaits_move { moves::copy(image) } else { moves::clean_up(image) });

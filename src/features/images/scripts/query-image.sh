@@ -1,4 +1,4 @@
-# query-image VOLUME BRICK: prints what this node has of the image on a volume. BRICK is `-` if it has no brick with data.
+# query-image VOLUME BRICK: prints what this node has of an image. BRICK is `-` if it has no brick with data.
 set -eu
 volume=$1 brick=$2
 run=/run/bricklayer/image-$volume disk=$brick/.bricklayer-image/disk

@@ -106,7 +106,8 @@ round() {
 }
 
 run_protocol() {
-  me=$1 own_host=$2 peer_name=$3 peer_host=$4 first=$5 unit_mount_point=$(readlink -m -- "$6")
+  me=$1 own_host=$2 peer_name=$3 peer_host=$4 first=$5 mount_point=$(readlink -m -- "$6")
+  unit_mount_point=$mount_point
   own_addresses='' peer_addresses='' started='' controller='' firewall='' client=none asks=false last_action=''
   next_check=0 quick_until=0 woken=false inherited=false permanent_for='' next_beat=0 asking_since=0 trim_at=0
   probed_at=0 probed_for='' announce_at=0 rewound=false has_lost_disk=false was_member=false old_fencing=''

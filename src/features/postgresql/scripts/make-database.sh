@@ -36,7 +36,7 @@ reaches_all() {
 
 mount_volume() {
   log=/var/log/glusterfs/bricklayer-make-database.log
-  # By default, a client marks a written file as clean after a delay of one second. This client exits sooner, so the last
+  # By default, a client marks a written file as clean after one second. This client exits sooner, so the last
   # files would be listed as pending heal.
   no_delay='xlator-option=*replicate*.post-op-delay-secs=0'
   mount -t glusterfs -o "log-level=WARNING,log-file=$log,$no_delay" "localhost:/$volume" "$place/volume"

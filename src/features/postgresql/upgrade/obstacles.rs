@@ -100,12 +100,18 @@ impl<'a> UpgradeCheck<'a> {
     }
 
     fn space(&self) -> Result<(), Blocked> {
-        let Database { cx, desired, .. } = self.database;
-        for (node, path) in platform::replicas(cx.spec, desired).into_iter().filter(|(node, _)| cx.answers(node)) {
+        let Database { cx, name, desired, .. } = self.database;
+        let (places, hint) = if self.database.mount().is_some_and(|(mount, _)| mount.uses_image()) {
+            let on_owner = platform::owner(cx, name).map(|node| (node, desired.data_dir.to_string()));
+            (Vec::from_iter(on_owner), "raise the `size` of the image in an apply of its own")
+        } else {
+            (platform::replicas(cx.spec, desired), "enlarge the file system of the brick")
+        };
+        for (node, path) in places.into_iter().filter(|(node, _)| cx.answers(node)) {
             let (needed, free) = *known(&cx.query(node, &program::space(&path)))?;
             if free < needed {
                 let because = format!("a copy of the database needs {needed} MiB on {node}, but {free} MiB are free");
-                return refuse(because, "enlarge the file system of the brick");
+                return refuse(because, hint);
             }
         }
         Ok(())

@@ -35,6 +35,7 @@ fn stalls_resyncs_and_a_growth_only_pause_the_service() {
     survive(&cluster, Fault::BrickDies, (active, standby));
     // Both bricks have now forgotten the lock.
     lab.try_sh(standby, &format!("{PROGRAM} mount data00 /mnt")).exits(3).prints("has not unmounted the image");
+    lab.try_sh(active, &format!("{PROGRAM} check data00")).exits(75).prints("is mounted on this node");
     cluster.assert_undisturbed(client);
 }
 
@@ -53,7 +54,14 @@ fn an_io_error_restarts_the_service_on_a_checked_file_system_and_damage_keeps_it
     await_check();
     lab.sh(cluster.active_and_standby().0, "xfs_io -x -c shutdown /gldata00");
     await_check();
+    // Another mount namespace keeps the file system, which must not get the node fenced.
+    let (node, _) = cluster.active_and_standby();
+    lab.sh(node, "systemd-run --unit=holder unshare --mount --propagation private sleep 1000");
+    lab.bricklayer(&["service", "restart", SERVICE, &cluster.spec]).exits(0);
+    await_check();
+    lab.sh(node, "systemctl stop holder");
     cluster.assert_intact(client);
+    lab.bricklayer(&["status", &cluster.spec]).exits(0);
 
     lab.bricklayer(&["service", "disable", SERVICE, &cluster.spec]).exits(0);
     for node in [active, standby] {
@@ -77,14 +85,12 @@ fn the_runbook_gets_the_synced_files_out_of_one_brick_after_a_blackout() {
     Fault::Blackout.cause(lab, active);
     lab.run(&["boot", standby]).exits(0);
 
-    let runbook = lab.bricklayer(&["runbook", "-o", "json", &cluster.spec]).exits(0).stdout.clone();
-    let runbook: serde_json::Value = serde_json::from_str(&runbook).unwrap();
-    let mut chapters = runbook["chapters"].as_array().unwrap().iter();
-    let chapter = chapters.find(|it| it["title"] == "Get the files of volume data00 out of one brick").unwrap();
+    let runbook = lab.bricklayer(&["runbook", &cluster.spec]).exits(0).stdout.clone();
+    let (_, chapter) = runbook.split_once("\n## Get the files of volume data00 out of one brick").unwrap();
     // A container has no files for the kernel's loop devices.
     lab.sh(standby, "for n in $(seq 0 255); do mknod /dev/loop$n b 7 $n; done");
-    for command in chapter["steps"].as_array().unwrap().iter().flat_map(|step| step["commands"].as_array().unwrap()) {
-        lab.sh(standby, command.as_str().unwrap());
+    for command in chapter.lines().take_while(|it| !it.starts_with("## ")).filter_map(|it| it.strip_prefix("    ")) {
+        lab.sh(standby, command);
     }
     assert_eq!(digest(lab, standby, "/mnt/data00"), files);
     lab.sh(standby, "umount /mnt/data00 && xfs_repair -n -f /var/tmp/data00.img");

@@ -1,4 +1,4 @@
-//! Variations of what the gate tests on real nodes: an installation, a node that is off, its return, two faults, and `watch`.
+//! Variations of what the gate tests on real nodes: an installation, a node that is off, two faults, and `watch`.
 
 mod install_glusterfs;
 mod join;

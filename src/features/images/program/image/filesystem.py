@@ -1,7 +1,7 @@
 """Mounts and unmounts the file system in an image, on a volume that is mounted already.
 
-It is XFS, because that sends the device nothing but reads, writes and flushes. ext4 also has it zero ranges, which
-GlusterFS neither syncs nor keeps allocated. XFS also has no fixed number of files, and stops at an error in its log.
+It is XFS, because that, once mounted, sends the device nothing but reads, writes and flushes. ext4 also has it zero
+ranges, which GlusterFS neither syncs nor keeps allocated. XFS also has no fixed number of files.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from .client import require_shards
 from .crash import check_file_system, has_announced_failure, settle_replicas
 from .header import changed_header
 from .loop import attach, detach, is_in_use, settings_of
-from .system import Places, mounts, run, within
+from .system import FOLDER, BusyError, Places, mounts, run, within
 
 # Pacemaker limits the wait of the service. A crashed node keeps its lock until the bricks notice the loss.
 LOCK_SECONDS = {Holder.SERVICE: 86400, Holder.JOB: 5, Holder.HAND: 0}
@@ -25,6 +25,8 @@ LOCK_SECONDS = {Holder.SERVICE: 86400, Holder.JOB: 5, Holder.HAND: 0}
 def take_image(places: Places, holder: Holder) -> int:
     """Attaches the image, and returns a descriptor of the device."""
     require_shards(places)
+    if holder is Holder.JOB and settings_of(Places.of_service(places.volume)):
+        raise BusyError(f"the image on volume {places.volume} is mounted on this node")
     disk = lock_disk(places, LOCK_SECONDS[holder])
     try:
         with changed_header(places) as header:
@@ -34,6 +36,8 @@ def take_image(places: Places, holder: Holder) -> int:
         (places.run / "claim").write_text(header.claim)
         if leftover:
             settle_replicas(places, disk)
+            # A copy into the image can have left files with the right size and time, but without their contents.
+            (places.sharded / FOLDER / "listing-in").unlink(missing_ok=True)
         return attach(places, disk, detaches_itself=holder is Holder.JOB)
     finally:
         os.close(disk)

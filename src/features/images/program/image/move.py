@@ -87,6 +87,8 @@ class Copy:
             now.tofile(listing)
             listing.flush()
             os.fsync(listing)
+        # A write to a mapped page changes the ctime only if the page is clean.
+        sync_file_system(self.source)
         # A write in the same tick of the clock keeps the ctime. It has ended before rsync reads the file.
         time.sleep(0.1)
         return changed
@@ -94,9 +96,10 @@ class Copy:
     def run_pass(self, *, is_last: bool) -> None:
         report(self.volume, "listing the files")
         total = self.drop_outdated()
-        command = ["rsync", "-aHAXS", "--numeric-ids", "--delete", "--modify-window=-1", "--info=progress2", "--no-h"]
+        command = ["rsync", "-aS", "--numeric-ids", "--delete", "--modify-window=-1", "--info=progress2", "--no-h"]
         command += [f"--exclude=/{name}" for name in INTERNAL] + [f"--filter=-x {name}" for name in OWN_ATTRIBUTES]
-        command += ["--fsync"] * self.syncs_each_file + [f"{self.source}/", f"{self.target}/"]
+        # With hard links and attributes, rsync can hang or give up if files vanish while it runs.
+        command += ["-HAX"] * is_last + ["--fsync"] * self.syncs_each_file + [f"{self.source}/", f"{self.target}/"]
         error = ""
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace") as rsync:
             for line in rsync.stdout or ():

@@ -49,8 +49,9 @@ class ServiceMount:
         elif status := self.lockstep("start"):
             return status
         header = read_header(self.places)
-        if header.state != "live" and not header.equal_at:
-            raise RefusedError(f"the image on volume {self.places.volume} does not have the files of the service yet")
+        # Only the CIB shows whether the plain files have changed since both sides were equal.
+        if header.state != "live" and not (header.equal_at and holder is Holder.SERVICE):
+            raise RefusedError(f"the image on volume {self.places.volume} does not have the files of the service")
         os.close(take_image(self.places, holder))
         with changed_header(self.places) as header:
             header.state, header.equal_at = "live", ""
@@ -99,12 +100,17 @@ class ServiceMount:
             with suppress(FileNotFoundError):
                 announce_failure(places, (places.run / "claim").read_text().split(" ")[-1])
             detach(places)
+            has_failed = True
+        if has_failed and self.in_lockstep:
+            # Pacemaker may have tried to restart a program on the failed file system. The daemon clears that failure.
+            with suppress(OSError):
+                Path(f"/run/bricklayer/lockstep-{places.volume}/disturbed").touch()
         for name in ("claim", "failed"):
             (places.run / name).unlink(missing_ok=True)
-        if self.in_lockstep:
-            return self.lockstep("stop")
-        unmount_volume(places.sharded)
-        return 0
+        # The agent of lockstep cannot unmount a volume on which the kernel still has the image open.
+        if not (self.in_lockstep and is_unmounted):
+            unmount_volume(places.sharded)
+        return self.lockstep("stop") if self.in_lockstep else 0
 
 
 def do_bricks_sync(volume: str) -> bool:

@@ -1,0 +1,35 @@
+//! Simulates the scripts that read and prepare a brick with an image.
+
+use serde_json::json;
+
+use super::{StoredImage, free_bytes, has_plain_files, jobs};
+use crate::program::{Call, failed, printed, silent};
+use crate::{NodeName, Output, World};
+
+/// Simulates the script `query-image VOLUME BRICK`.
+pub(crate) fn query(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [volume, brick] = call.args else { return failed(2, "query-image: VOLUME BRICK\n") };
+    let (node, mut lines) = (&world.nodes[at], Vec::from_iter(jobs::line(world, at, volume)));
+    lines.extend(free_bytes(world, at, volume).map(|bytes| format!("free\t{bytes}")));
+    if let Some(directory) = node.directory(brick) {
+        if let Some(StoredImage { serial, is_live, size, has_copy, equal_at, outline }) = &directory.image {
+            let header = json!({
+                "format": 1, "serial": serial, "state": if *is_live { "live" } else { "spare" }, "size": size,
+                "has_copy": has_copy, "equal_at": equal_at, "claim": "", "needs_check": false
+            });
+            lines.extend([format!("header\t{header} "), format!("outline\t{} ", outline.join(" "))]);
+        }
+        lines.extend(has_plain_files(directory).then(|| "files\t-".to_owned()));
+        lines.extend(directory.syncs_shards.then(|| "synced\tshards".to_owned()));
+    }
+    printed(lines.into_iter().map(|line| line + "\n").collect::<String>())
+}
+
+/// Simulates the script `sync-shards BRICK`.
+pub(crate) fn sync_shards(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let Some(directory) = call.args.first().and_then(|path| world.node_mut(at).directory_mut(path)) else {
+        return failed(1, "chattr: No such file or directory while trying to stat the brick\n");
+    };
+    directory.syncs_shards = true;
+    silent()
+}
