@@ -98,10 +98,19 @@ disks_await_unmount() {
   die "the disks of ${1##*/} are still mounted 30 s after it has stopped"
 }
 
+# `losetup --associated` would ask the files of all loop devices, and hang while the image of any node stalls.
+disk_loops() {
+  local file device
+  while read -r file; do
+    device=/dev/$(basename "${file%/loop/backing_file}")
+    [[ $(losetup --noheadings --raw --output BACK-INO "$device" 2>/dev/null) != "$(stat -c %i "$1")" ]] || echo "$device"
+  done < <(grep -slF "/${1#"${1%/*/*}"/}" /sys/block/loop*/loop/backing_file)
+}
+
 # Prints the loop device of a disk image and attaches the image if necessary.
 disk_device() {
   local device
-  device=$(losetup --noheadings --output NAME --associated "$1")
+  device=$(disk_loops "$1")
   [[ -n $device ]] || device=$(losetup --find --show "$1")
   printf '%s' "$device"
 }
@@ -109,7 +118,7 @@ disk_device() {
 disks_attached() {
   local image
   for image in "$1"/vd?.img; do
-    [[ ! -e $image ]] || losetup --noheadings --output NAME --associated "$image"
+    [[ ! -e $image ]] || disk_loops "$image"
   done
 }
 
