@@ -134,6 +134,7 @@ pub fn lockstep_metrics() -> String {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let spec = folder.path().join("lockstep.yaml");
     let text = std::fs::read_to_string(QUICKSTART).unwrap().replace("replica: 2", "replica: 2\n    lockstep: true");
+    let text = text.replace("path: /data\n", "path: /data\n    image: {size: 1GiB}\n");
     let backup = "backups: {b: {service: db, repository: {directory: /nas}, password: {file: ./password}}}\n";
     std::fs::write(&spec, text + backup + "tls: true\n").unwrap();
     let password = folder.path().join("password");
@@ -160,7 +161,9 @@ pub fn lockstep_metrics() -> String {
 fn watch_serves_the_documented_metrics_and_they_show_a_lost_node() {
     let (metrics, with_lockstep) = (metrics_after_node_loss(), lockstep_metrics());
     let of_lockstep = with_lockstep.lines().filter(|line| {
-        ["_replica_", "_alone_", "_resync_", "_backup_", "_drill_", "_certificate_"].iter().any(|it| line.contains(it))
+        ["_replica_", "_alone_", "_resync_", "_backup_", "_drill_", "_certificate_", "_image_"]
+            .iter()
+            .any(|it| line.contains(it))
     });
     let types = metrics.lines().chain(of_lockstep).filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/metrics.md")).unwrap();

@@ -19,8 +19,8 @@ impl SpecRules for OtherDatabases {
     fn check(&self, spec: &Spec, findings: &mut Findings) {
         for entry in other_databases(spec) {
             if entry.resource.settings().is_database() {
-                for (name, volume) in entry.service.volumes(spec) {
-                    database_volume::check(name, volume, "db-workload", "a database can read old file sizes", findings);
+                for (name, _) in entry.service.volumes(spec) {
+                    database_volume::check(spec, name, "db-workload", "a database can read old file sizes", findings);
                 }
             } else {
                 let (message, hint) = undeclared(&entry);

@@ -166,6 +166,9 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // The same holds for these. `tests/soak/verify` runs them.
     "query-verify",
     "remove-verify",
+    // They need an image. The lab's tests of images run them.
+    "query-image",
+    "sync-shards",
     // They need a stopped pool. `tests/scripts` tests them, and the lab's test of new storage addresses runs them.
     "query-store",
     "rewrite-store",

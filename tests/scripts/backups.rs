@@ -22,7 +22,7 @@ fn node(settings: &str, listing: &str) -> Sandbox {
     let common = format!("root={root}\ndata={root}/data\nscratch={scratch}\ntype=s3\nperiod={DAY}\noffset=0\ndelay=0");
     node.write(&format!("{FOLDER}/backup.settings"), &format!("{common}\n{settings}\n"));
     node.write(&format!("{STATE}/catalog"), &format!("repository\tready\nsource\t7\n{listing}"));
-    node.fake_program("findmnt", "");
+    node.fake_program("findmnt", "echo fuse.glusterfs localhost:/data");
     node.fake_program("systemctl", "");
     let attribute = node.write("attribute", "");
     node.fake_program("setfattr", &format!("echo \"$@\" >{attribute}"));

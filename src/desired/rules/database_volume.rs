@@ -1,6 +1,6 @@
 //! Checks that a volume with database files has the options that a database needs.
 
-use crate::desired::Volume;
+use crate::desired::Spec;
 use crate::model::{Findings, SpecPath, VolumeName};
 use crate::tools::gluster_options;
 
@@ -12,7 +12,8 @@ const FAVORITE_CHILD: &str = "cluster.favorite-child-policy";
 const STALE_SIZE_OPTIONS: [&str; 2] = ["performance.write-behind", "performance.stat-prefetch"];
 
 /// `profile` is the one to suggest. `stale_sizes` says what old file sizes do to this database.
-pub(crate) fn check(name: &VolumeName, volume: &Volume, profile: &str, stale_sizes: &str, findings: &mut Findings) {
+pub(crate) fn check(spec: &Spec, name: &VolumeName, profile: &str, stale_sizes: &str, findings: &mut Findings) {
+    let Some(volume) = spec.volumes.get(name) else { return };
     let path = SpecPath::of(["volumes"]).at(name);
     let options = volume.configured_options();
     if options.get(FAVORITE_CHILD).is_some_and(|policy| !policy.eq_ignore_ascii_case("none")) {
@@ -24,7 +25,8 @@ pub(crate) fn check(name: &VolumeName, volume: &Volume, profile: &str, stale_siz
         !options.get(*option).is_some_and(|configured| gluster_options::same(option, configured, value))
     };
     let missing: Vec<&str> = gluster_options::DB_WORKLOAD.iter().filter(differs).map(|(option, _)| *option).collect();
-    if missing.is_empty() {
+    // The client of an image has no caches.
+    if missing.is_empty() || spec.mounts.values().any(|mount| mount.volume == *name && mount.image.is_some()) {
         return;
     }
     let message = match missing.as_slice() {

@@ -11,18 +11,12 @@ use crate::model::InvalidValue;
 
 /// A file system in one preallocated file on the volume, for a mount that a service lists. It is nearly as fast as a
 /// local disk. If you add or remove this key, `apply --allow disruptive` moves the existing files in or out.
-///
-/// ```yaml
-/// mounts:
-///   gldata00:
-///     volume: data00
-///     path: /gldata00
-///     image: {size: 50GiB}
-/// ```
+/// For example: `image: {size: 50GiB}`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Image {
     /// The size of the file system, which each brick reserves. It can rise while the service runs, but never fall.
+    /// For example: `50GiB`.
     pub size: ImageSize,
 }
 

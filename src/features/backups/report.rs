@@ -135,7 +135,7 @@ fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
                 _ => None,
             },
         }),
-        ["surplus", count] => report.surplus = field(count)?,
+        ["surplus", count] => report.surplus = field(count)?.filter(|count| *count > 0),
         ["good", label] => report.damage = Some(BackupDamage { last_good: field(label)? }),
         ["failed-repository", at, message] => report.repository_failure = failure(at, message)?,
         ["failed-backup", at, message] => report.backup_failure = failure(at, message)?,

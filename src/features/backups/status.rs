@@ -175,7 +175,7 @@ fn notices(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> Vec<
     if let Some((node, _)) = state.reports().find(|(_, report)| report.is_local) {
         notices.push(format!("its repository is on a disk of {node}, and would be lost with it"));
     }
-    if state.reports().any(|(_, report)| report.surplus > Some(0)) {
+    if state.reports().any(|(_, report)| report.surplus.is_some()) {
         let plan = cx.suggest(Next::Plan);
         notices.push(format!("its repository has backups beyond `keep`, so none expires; run {plan}"));
     }

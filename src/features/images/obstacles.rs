@@ -124,7 +124,7 @@ fn without_lockstep(image: &ImageMount<'_>) -> Option<Blocked> {
 fn other_client(image: &ImageMount<'_>) -> Option<Blocked> {
     let (cx, mount) = (image.cx, Some(image.mount).filter(|it| it.awaits_move)?);
     let hosts: Vec<&str> = cx.spec.nodes.keys().map(|node| cx.spec.storage_of(node)).collect();
-    let query = switch::client_problems(mount.volume.as_str(), mount.path.as_str(), &hosts);
+    let query = switch::client_problems(mount.volume.as_str(), mount.volume_path().as_str(), &hosts);
     let answers: Vec<_> = cx.spec.nodes.keys().map(|node| (node, cx.query(node, &query))).collect();
     let client = answers.iter().find_map(|(node, answer)| {
         answer.known()?.iter().find_map(|problem| match problem {

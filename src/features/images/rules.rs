@@ -44,6 +44,11 @@ fn unsuitable(spec: &Spec, mount: &Mount, volume: &Volume) -> Option<(String, St
             return Some((message, "change that, add an arbiter, or remove `image`".to_owned()));
         }
     }
+    if volume.replica == Some(3) && volume.may_diverge() {
+        let message =
+            format!("an image needs a quorum of bricks, but the options of volume {name} let one write alone");
+        return Some((message, "remove `cluster.quorum-type` from the volume, or remove `image`".to_owned()));
+    }
     let options = volume.configured_options();
     let feature = if gluster_options::is_on(&options, "features.shard") {
         "`features.shard`, because an image has shards of its own"

@@ -2,7 +2,7 @@
 
 use super::program;
 use crate::desired::resources::mount::IMAGE_PROGRAM;
-use crate::desired::{Mount, Spec};
+use crate::desired::{Mount, Spec, Volume};
 use crate::model::Chapter;
 use crate::report::runbook::step;
 
@@ -15,7 +15,7 @@ pub(super) fn chapters(spec: &Spec) -> Vec<Chapter> {
 fn on_bricks(spec: &Spec, mount: &Mount, command: impl Fn(&str) -> String) -> Vec<String> {
     let volume = spec.volumes.get(&mount.volume);
     let mut all: Vec<String> =
-        volume.into_iter().flat_map(|it| it.data_bricks()).map(|it| command(it.path.as_str())).collect();
+        volume.into_iter().flat_map(Volume::data_bricks).map(|it| command(it.path.as_str())).collect();
     all.dedup();
     all
 }

@@ -104,7 +104,7 @@ fn client_problems<'a>(
 ) -> Vec<(&'a NodeName, Observed<Vec<ClientProblem>>)> {
     let Some(mount) = desired::mount(cx.spec, name) else { return Vec::new() };
     let hosts: Vec<&str> = desired::nodes(volume).map(|node| cx.spec.storage_of(node)).collect();
-    let query = switch::client_problems(name.as_str(), mount.path.as_str(), &hosts);
+    let query = switch::client_problems(name.as_str(), mount.volume_path().as_str(), &hosts);
     cx.spec.nodes.keys().map(|node| (node, cx.query(node, &query))).collect()
 }
 

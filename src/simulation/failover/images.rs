@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::cluster::{Cluster, assert_shows, replaced, report_text, validate};
 use crate::model::{Health, NodeFailure, Request, Verdict};
-use crate::simulation::{cluster_gen, node};
+use crate::simulation::{cluster_gen, migration, node};
 use crate::transport::simulated::Schedule;
 
 const QUICKSTART: &str = include_str!("../../../specs/quickstart.yaml");
@@ -141,4 +141,7 @@ fn an_unsuitable_mount_or_volume_is_an_error_in_the_spec() {
     ] {
         assert_shows(&validate(&replaced(&with_image(), from, to)), &[message]);
     }
+    let alone = migration::spec("replica: 3, options: {cluster.quorum-type: none} | 1a 2a 3a", "{mount: data}");
+    let alone = replaced(&alone, "path: /data", "path: /data, image: {size: 1GiB}");
+    assert_shows(&validate(&alone), &["an image needs a quorum of bricks"]);
 }

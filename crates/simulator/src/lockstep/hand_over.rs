@@ -47,7 +47,8 @@ pub fn query_clients(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     let node = &world.nodes[at];
     let bricks = node.volume(volume).map_or(&[][..], |volume| &volume.bricks);
     let is_connected = bricks.iter().all(|brick| brick_answers(world, at, &brick.uuid, &brick.path));
-    let mounts = node.mounts.iter().filter(|(_, mount)| mount.source.rsplit([':', '/']).next() == Some(volume));
+    let clients = node.mounts.iter().filter(|(_, mount)| mount.fstype == "fuse.glusterfs");
+    let mounts = clients.filter(|(_, mount)| mount.source.rsplit([':', '/']).next() == Some(volume));
     let line = |(path, _): (&String, _)| match (path == own, is_connected) {
         (false, _) => format!("mount {path}\n"),
         (true, false) => "disconnected\n".to_owned(),

@@ -105,8 +105,8 @@ save_files() {
   real=$(readlink -f -- "$root") status=0
   # The JSON of restic 0.14 lacks the reasons of errors.
   (cd "$root" && need_mount && run_restic backup --host "$name" --tag "volume=$(volume_id)" "$@" \
-    --exclude "$real/${staging##*/}*" --exclude "$real/.trashcan" --exclude "$real/.shard" \
-    --exclude "$real/.bricklayer-image" "$real") >"$run/log" 2>"$run/errors" || status=$?
+    --exclude "$real/${staging##*/}*" --exclude "$real/.bricklayer-image" --exclude "$real/.shard" \
+    --exclude "$real/.trashcan" "$real") >"$run/log" 2>"$run/errors" || status=$?
   # Otherwise, restic may have saved the empty mount point.
   need_mount
   vanished='no such file or directory|stale (NFS )?file handle|not a directory|too many levels of symbolic links'

@@ -101,8 +101,8 @@ mount_in_group() (
 
 # describe_client: the agent of an image mounts the volume elsewhere than the daemon's unit says, and changes its graph.
 describe_client() {
-  mkdir -p -- "$volatile" && printf '%s\n' "${BRICKLAYER_GRAPH_FILTER:-1}" >"$volatile/filter.new" &&
-    mv -f -- "$volatile/filter.new" "$volatile/filter.awk" && printf '%s\n' "$directory" >"$volatile/mount-point"
+  mkdir -p -- "$volatile" && printf '%s\n' "${BRICKLAYER_GRAPH_FILTER:-1}" >"$volatile/filter.awk" &&
+    printf '%s\n' "$directory" >"$volatile/mount-point"
 }
 
 # A mount fails or hangs if a brick or glusterd has failed since the permission. The daemon then decides again.

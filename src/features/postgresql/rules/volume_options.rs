@@ -23,9 +23,7 @@ pub(crate) fn check(spec: &Spec, service: &Service, findings: &mut Findings) {
     let with_database = mounts.filter(|mount| dirs.iter().any(|dir| mount.path.contains(dir)));
     let names: BTreeSet<&VolumeName> = with_database.map(|mount| &mount.volume).collect();
     for name in names {
-        if let Some(volume) = spec.volumes.get(name) {
-            let stale_sizes = "PostgreSQL reads old file sizes and fails with \"unexpected data beyond EOF\"";
-            database_volume::check(name, volume, "postgresql", stale_sizes, findings);
-        }
+        let stale_sizes = "PostgreSQL reads old file sizes and fails with \"unexpected data beyond EOF\"";
+        database_volume::check(spec, name, "postgresql", stale_sizes, findings);
     }
 }

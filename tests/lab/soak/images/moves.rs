@@ -1,7 +1,7 @@
 //! Moves the files of a running service into an image and out again, with interruptions.
 
 use super::{MAKE_FILES, digest};
-use crate::lab::harness::{Lab, report, wait_for};
+use crate::lab::harness::{Lab, report};
 use crate::lab::timing::failover::{NODES, SERVICE, VIP};
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::with_image::IMAGE_SPEC;
@@ -66,7 +66,7 @@ fn files_move_in_and_out_under_load_despite_a_killed_run_and_a_power_cut() {
     // This run is killed while the service is stopped.
     set_image(lab, "");
     let run = lab.start(&apply);
-    wait_for("the service is held", || lab.succeeds(active, "cibadmin -Q | grep -q bricklayer-hold"));
+    cluster.wait_until(active, "cibadmin -Q | grep -q bricklayer-hold");
     run.signal("KILL");
     lab.bricklayer(&apply).exits(0);
     let (active, _) = cluster.active_and_standby();

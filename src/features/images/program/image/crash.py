@@ -65,8 +65,10 @@ def announce_failure(places: Places, token: str) -> None:
 
 
 def has_announced_failure(places: Places, claim: str) -> bool:
+    # With this variable of an agent, Pacemaker 2.1.5 answers only for the local node (ClusterLabs/pacemaker#3027).
+    query = ["env", "--unset=OCF_RESKEY_CRM_meta_on_node", *failure_attribute(places), "--query", "--all"]
     with suppress(ImageError):
-        return f'value="{claim.split(" ")[-1]}"' in run(*failure_attribute(places), "--query", "--all")
+        return f'value="{claim.split(" ")[-1]}"' in run(*query)
     return False
 
 
