@@ -40,7 +40,8 @@ impl<'a> DirectCommands<'a> {
     pub(crate) async fn lease(&mut self, nodes: impl IntoIterator<Item = &NodeName>) -> Result<(), DirectError> {
         let transport = self.reconciler.transport;
         let due = nodes.into_iter().filter(|node| !self.leases.is_fresh(node, transport.now())).cloned().collect();
-        Ok(self.leases.take(transport, &due).await?)
+        self.leases.take(transport, &due).await?;
+        Ok(())
     }
 
     /// Notes that the lease of `node` has ended, by a reboot or by a run of the reconcile loop.

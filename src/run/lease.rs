@@ -41,6 +41,14 @@ pub enum LeaseError {
     Failed { node: NodeName, why: String },
 }
 
+/// Whether another run may have changed a node before this run took its lease.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Tenure {
+    /// This run was also the last owner, so its observations are still valid.
+    Kept,
+    New,
+}
+
 impl Leases {
     /// Creates the leases of the run `owner`, none of which is taken yet.
     ///
@@ -79,27 +87,30 @@ impl Leases {
     ///
     /// # Errors
     /// At the first node whose lease cannot be taken. The run keeps the leases that it has taken before.
-    pub async fn take(&mut self, transport: &dyn Transport, nodes: &BTreeSet<NodeName>) -> Result<(), LeaseError> {
+    pub async fn take(&mut self, transport: &dyn Transport, nodes: &BTreeSet<NodeName>) -> Result<Tenure, LeaseError> {
+        let mut tenure = Tenure::Kept;
         for node in nodes {
             let since = transport.now();
-            match self.take_one(transport, node).await {
+            let on_node = match self.take_one(transport, node).await {
                 Err(LeaseError::Taken { holder, .. }) if (self.is_gone)(&holder) => {
                     tracing::info!(%node, %holder, "taking over the lease of a run that has ended");
                     self.release_one(transport, node, &holder).await;
-                    self.take_one(transport, node).await?;
+                    self.take_one(transport, node).await?
                 }
                 taken => taken?,
-            }
-            self.renewed.insert(node.clone(), since);
+            };
+            // A command whose reply was lost may have taken the lease at any time.
+            let was_confirmed = self.renewed.insert(node.clone(), since).is_some();
+            tenure = tenure.max(if was_confirmed { on_node } else { Tenure::New });
         }
-        Ok(())
+        Ok(tenure)
     }
 
-    async fn take_one(&self, transport: &dyn Transport, node: &NodeName) -> Result<(), LeaseError> {
+    async fn take_one(&self, transport: &dyn Transport, node: &NodeName) -> Result<Tenure, LeaseError> {
         let ttl = self.lease.ttl.as_secs().to_string();
         let failed = |why: String| LeaseError::Failed { node: node.clone(), why };
         match run_script(transport, node, ["take", &self.lease.owner, &ttl]).await {
-            Ok(output) if output.success() => Ok(()),
+            Ok(output) if output.success() => Ok(if output.stdout == "kept\n" { Tenure::Kept } else { Tenure::New }),
             Ok(output) if output.status == NOT_AVAILABLE => {
                 Err(LeaseError::Taken { node: node.clone(), holder: output.stderr.trim().to_owned() })
             }
@@ -124,7 +135,7 @@ impl Leases {
     async fn renew(&mut self, transport: &dyn Transport) {
         let since = transport.now();
         let renewed = join_all(self.renewed.keys().map(async |node| match self.take_one(transport, node).await {
-            Ok(()) => Some(node.clone()),
+            Ok(_) => Some(node.clone()),
             Err(error) => {
                 tracing::warn!(%node, %error, "the lease could not be renewed");
                 None

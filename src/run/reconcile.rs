@@ -15,7 +15,7 @@ use super::backoff::Jitter;
 use super::deadline::{Deadline, TimeLimit};
 use super::execute::{self, Executor, FinishedTask, Task, TaskResult};
 use super::journal::Journal;
-use super::lease::Leases;
+use super::lease::{Leases, Tenure};
 use super::observe::{Clock, observe, send_queries};
 use crate::desired::Spec;
 use crate::model::{
@@ -369,7 +369,7 @@ impl Session<'_> {
         self.failed.push(Failed { id: id.clone(), summary: summary.clone(), why });
     }
 
-    /// Returns whether this run already has the lease of every node that answers. If it does not, tries to take them.
+    /// Takes or renews the lease of every node that answers. Returns whether this run had them all while it observed.
     async fn ensure_leases(&mut self, plan: &Plan, events: &mut EventHandler<'_>) -> bool {
         let mut answering: BTreeSet<NodeName> =
             self.facts.iter().filter(|(_, _, answer)| answer.outcome.is_ok()).map(|(node, ..)| node.clone()).collect();
@@ -382,16 +382,18 @@ impl Session<'_> {
         if answering.iter().all(|node| self.leases.is_fresh(node, now)) {
             return true;
         }
-        if let Err(error) = self.leases.take(self.reconciler.transport, &answering).await {
-            let on = plan.ready().map(|step| (step.id.clone(), error.to_string())).collect();
-            events(RunEvent::Waiting { on });
-            let pause = self.jitter.randomize(LEASE_RETRY_PAUSE);
-            if self.spend_waiting_time(pause) {
-                // The other run needs real time, even if the cluster is simulated.
-                self.unless_stopped(sleep(pause)).await;
-            } else {
-                self.deadline = Deadline::new(TimeLimit::Fixed(Duration::ZERO), now);
-            }
+        let error = match self.leases.take(self.reconciler.transport, &answering).await {
+            Ok(tenure) => return tenure == Tenure::Kept,
+            Err(error) => error,
+        };
+        let on = plan.ready().map(|step| (step.id.clone(), error.to_string())).collect();
+        events(RunEvent::Waiting { on });
+        let pause = self.jitter.randomize(LEASE_RETRY_PAUSE);
+        if self.spend_waiting_time(pause) {
+            // The other run needs real time, even if the cluster is simulated.
+            self.unless_stopped(sleep(pause)).await;
+        } else {
+            self.deadline = Deadline::new(TimeLimit::Fixed(Duration::ZERO), now);
         }
         false
     }

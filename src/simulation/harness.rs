@@ -80,6 +80,8 @@ pub enum Interference {
     RejectEverywhere(Command),
     /// Corrupts the output of this query on all simulated nodes, so that it cannot be parsed.
     GarbleReplies(Command),
+    /// Delays the reply to each batch of queries.
+    DelayReplies(Duration),
 }
 
 impl<'a> RecordingTransport<'a> {
@@ -106,7 +108,10 @@ impl<'a> RecordingTransport<'a> {
             Interference::RejectNth(number) => log.changes.len() == *number,
             Interference::RejectOnOneNode(rejected) => rejected == command,
             Interference::RejectEverywhere(rejected) => return rejected == command,
-            Interference::None | Interference::RunTwice | Interference::GarbleReplies(_) => false,
+            Interference::None
+            | Interference::RunTwice
+            | Interference::GarbleReplies(_)
+            | Interference::DelayReplies(_) => false,
         };
         if log.rejected.is_none() && is_target {
             log.rejected = Some((node.clone(), command.clone()));
@@ -119,6 +124,9 @@ impl<'a> RecordingTransport<'a> {
         let with_secrets: Cow<'_, [Command]> =
             if queries.iter().any(reads_secret) { queries.iter().map(with_secret).collect() } else { queries.into() };
         let mut outcomes = self.sim.run(node, &with_secrets, lease).await;
+        if let Interference::DelayReplies(delay) = self.interference {
+            tokio::time::sleep(delay).await;
+        }
         if let Interference::GarbleReplies(garbled) = &self.interference {
             let garbled = queries.iter().zip(&mut outcomes).filter(|(query, _)| *query == garbled);
             for output in garbled.filter_map(|(_, outcome)| outcome.as_mut().ok()) {

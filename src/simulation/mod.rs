@@ -43,6 +43,7 @@ mod safety_rules;
 mod scenario;
 mod seeds;
 mod similar_resources;
+mod slow_nodes;
 mod spec_gen;
 
 use harness::Interference;

@@ -123,8 +123,8 @@ fn write_hosts_changes_only_its_own_block() {
 fn a_lease_has_one_owner_until_it_is_released_or_expires() {
     let sandbox = Sandbox::new();
     let lease = |args: &[&str]| sandbox.run(catalog::script("lease"), args, "");
-    assert!(lease(&["take", "a", "100"]).status.success());
-    assert!(lease(&["take", "a", "100"]).status.success());
+    assert_eq!(lease(&["take", "a", "0"]).stdout, b"");
+    assert_eq!(lease(&["take", "a", "100"]).stdout, b"kept\n");
     let refused = lease(&["take", "b", "100"]);
     assert_eq!((refused.status.code(), stderr(&refused).as_str()), (Some(75), "a\n"));
     assert!(lease(&["release", "b"]).status.success());

@@ -1,6 +1,6 @@
 //! Simulates the script `lease`, with which one bricklayer process reserves a node for its changes.
 
-use crate::program::{Call, failed, silent};
+use crate::program::{Call, failed, printed, silent};
 use crate::{NodeName, Output, World};
 
 const FILE: &str = "/run/bricklayer/lease";
@@ -10,6 +10,7 @@ pub fn lease(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let holder = lease_holder(world, at);
     let now = uptime_seconds(world, at);
     let node = world.node_mut(at);
+    let is_last_owner = node.files.get(FILE).and_then(|file| file.text.split('\t').next()) == call.args.get(1).copied();
     match call.args {
         ["take", _, _] if node.host.user.is_some() => {
             failed(1, "mkdir: cannot create directory '/run/bricklayer': Permission denied\n")
@@ -20,11 +21,10 @@ pub fn lease(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
                 return failed(75, format!("{other}\n"));
             }
             node.put(FILE, &format!("{owner}\t{}\n", now + ttl), "644");
-            silent()
+            if is_last_owner { printed("kept\n") } else { silent() }
         }
-        ["release", owner] => {
-            let is_owner = node.files.get(FILE).is_some_and(|file| file.text.split('\t').next() == Some(owner));
-            if is_owner {
+        ["release", _] => {
+            if is_last_owner {
                 node.files.remove(FILE);
             }
             silent()
