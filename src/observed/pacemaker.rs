@@ -25,7 +25,7 @@ impl PacemakerState {
     /// The id of each resource that mounts `volume`, and where. An image has its volume on a path of its own.
     pub(crate) fn mount_points_of(&self, volume: &str) -> impl Iterator<Item = (&str, String)> {
         self.cib.mounts_of(volume).into_iter().filter_map(move |it| {
-            let path = if it.get("provider").zip(it.get("type")) == Some(IMAGE_AGENT) {
+            let path = if mounts_image(it) {
                 mount::below_image(&VolumeName::new(volume).ok()?).to_string()
             } else {
                 self.cib.parameter(it.id(), "directory")?.to_owned()
@@ -134,6 +134,11 @@ impl PacemakerState {
         };
         measured.filter_map(time).collect()
     }
+}
+
+/// Whether a mount in the CIB is that of an image, rather than of a volume.
+pub(crate) fn mounts_image(mount: &Element) -> bool {
+    mount.get("provider").zip(mount.get("type")) == Some(IMAGE_AGENT)
 }
 
 /// Whether `node` is known to be in standby.

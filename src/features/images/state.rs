@@ -8,13 +8,12 @@ use std::borrow::Cow;
 
 use super::program::{self, ImageHeader, ImagePhase, ImageReport};
 use crate::desired::database::DatabaseFiles;
-use crate::desired::resources::mount::IMAGE_AGENT;
 use crate::desired::{Brick, Mount, Spec, Volume};
 use crate::features::lockstep::state::MountAgent;
 use crate::model::{MountName, NodeName, Observed, Query, ServiceName, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::observed::pacemaker::PacemakerState;
+use crate::observed::pacemaker::{PacemakerState, mounts_image};
 use crate::tools::pacemaker::{Cib, Hold, HoldReason};
 
 /// A mount of a service that has an image, or is to get one.
@@ -113,8 +112,7 @@ impl<'a> ImageMount<'a> {
     /// Whether Pacemaker mounts the image, rather than the volume. `None` if it mounts neither, or does not answer.
     pub(super) fn in_cib(&self) -> Option<bool> {
         let pacemaker = self.cx.spec.has_manager().then(|| self.pacemaker())??;
-        let mounts = pacemaker.cib.mounts_of(self.mount.volume.as_str());
-        Some(mounts.first().map(|it| it.get("provider").zip(it.get("type")))? == Some(IMAGE_AGENT))
+        pacemaker.cib.mounts_of(self.mount.volume.as_str()).first().copied().map(mounts_image)
     }
 
     pub(super) fn agent(&self) -> MountAgent {

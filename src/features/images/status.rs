@@ -28,6 +28,9 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         for shown in status.volumes.iter_mut().filter(|shown| shown.name == *volume) {
             shown.image = Some(ImageStatus { path: image.mount.path.clone(), size: header.size, free: image.free() });
         }
+        if header.needs_check {
+            degraded.push(format!("the image on volume {volume} has had an I/O error; its next mount checks it"));
+        }
         let is_unsynced = |node: &_| image.report(node).is_some_and(|it| it.synced == SyncedFiles::None);
         degraded.extend(image.data_bricks().filter(|brick| is_unsynced(&brick.node)).map(|brick| {
             let apply = cx.suggest(Next::Apply);

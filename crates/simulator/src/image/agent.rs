@@ -33,7 +33,12 @@ pub(crate) fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) 
         }
         Err(reason) => return (rc::ERROR, reason),
     };
-    write(world, at, volume, Some(&StoredImage { is_live: true, equal_at: String::new(), ..image }));
+    write(
+        world,
+        at,
+        volume,
+        Some(&StoredImage { is_live: true, equal_at: String::new(), needs_check: false, ..image }),
+    );
     let (source, fstype) = (format!("{DEVICES}{volume}"), "xfs".to_owned());
     world
         .node_mut(at)

@@ -12,10 +12,11 @@ pub(crate) fn query(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     let (node, mut lines) = (&world.nodes[at], Vec::from_iter(jobs::line(world, at, volume)));
     lines.extend(free_bytes(world, at, volume).map(|bytes| format!("free\t{bytes}")));
     if let Some(directory) = node.directory(brick) {
-        if let Some(StoredImage { serial, is_live, size, has_copy, equal_at, outline }) = &directory.image {
+        if let Some(StoredImage { serial, is_live, size, has_copy, equal_at, needs_check, outline }) = &directory.image
+        {
             let header = json!({
                 "format": 1, "serial": serial, "state": if *is_live { "live" } else { "spare" }, "size": size,
-                "has_copy": has_copy, "equal_at": equal_at, "claim": "", "needs_check": false
+                "has_copy": has_copy, "equal_at": equal_at, "claim": "", "needs_check": needs_check
             });
             lines.extend([format!("header\t{header} "), format!("outline\t{} ", outline.join(" "))]);
         }

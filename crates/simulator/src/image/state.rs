@@ -10,5 +10,7 @@ pub struct StoredImage {
     pub size: u64,
     pub has_copy: bool,
     pub equal_at: String,
+    #[serde(default)]
+    pub needs_check: bool,
     pub outline: Vec<String>,
 }

@@ -60,7 +60,9 @@ fn assess_image(image: &ImageMount<'_>, images: &[ImageMount<'_>], found: &mut A
     let mut all = Vec::from_iter(prepare(image, &outline).map(|job| job.with(|step| step.provides(ready))));
     all.extend(if image.mount.awaits_move { moves::copy(image, images) } else { moves::clean_up(image) });
     if let Some(wait) = moves::await_mount(image) {
-        all[0].start.requires.extend(wait.provides.iter().cloned());
+        for job in &mut all {
+            job.start.requires.extend(wait.provides.iter().cloned());
+        }
         found.add_step(wait);
     }
     found.steps.extend(jobs::steps(image, all));

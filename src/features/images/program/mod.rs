@@ -48,6 +48,9 @@ pub(crate) struct ImageHeader {
     pub(super) has_copy: bool,
     /// The version of the CIB at which the image and the plain files were equal, while the service was stopped.
     pub(super) equal_at: String,
+    /// Whether the file system has had an I/O error since its last check.
+    #[serde(default)]
+    pub(super) needs_check: bool,
     /// The patterns of the files that have a copy beside the image.
     #[serde(skip)]
     pub(super) outline: Vec<String>,
