@@ -22,8 +22,8 @@ macro_rules! modules {
 /// The modules as one file, which can be replaced atomically. Each follows those that it imports.
 static TEXT: LazyLock<String> = LazyLock::new(|| {
     let modules = modules!(
-        drain rpc volfile brick system header client loop claim crash outline filesystem service session jobs create
-        move __main__
+        drain rpc volfile brick system header client loop claim crash outline filesystem errors service session jobs
+        create move __main__
     );
     let lines = modules.iter().flat_map(|module| ["\n\n"].into_iter().chain(module.split_inclusive('\n')));
     let lines = lines.filter(|line| !line.starts_with("from .") && !line.starts_with("from __future__"));

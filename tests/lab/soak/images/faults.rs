@@ -41,6 +41,23 @@ fn stalls_resyncs_and_a_growth_only_pause_the_service() {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_program_that_never_stops_writing_does_not_prevent_a_move() {
+    let cluster = deploy_with_image(&[]);
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    let client = cluster.start_client();
+    lab.sh(
+        active,
+        "systemd-run -u copy -p WorkingDirectory=/gldata00 sh -c 'while :; do head -c 600M /dev/zero >big; done'",
+    );
+    sleep(STEADY_TIME);
+    lab.bricklayer(&["service", "relocate", SERVICE, "--to", standby, &cluster.spec]).exits(0);
+    lab.sh(active, "! systemctl is-active copy");
+    lab.sh(standby, &format!("test ! -e {CHECK_LOG}"));
+    cluster.assert_intact(client);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn an_io_error_restarts_the_service_on_a_checked_file_system_and_damage_keeps_it_stopped() {
     let cluster = deploy_with_image(&[]);
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());

@@ -12,11 +12,12 @@ from pathlib import Path
 from .claim import Holder
 from .client import CLIENT_OPTIONS, GRAPH_FILTER, brick_paths, clear_marks, protect_clients, unmount_volume, write_graph
 from .crash import announce_failure
+from .errors import has_failed_in_the_end, has_failed_so_far
 from .filesystem import mount_files, mount_points, release_image, take_image, unmount_files
 from .header import changed_header, read_header
 from .loop import detach, settings_of, tune
 from .outline import update_outline
-from .system import FOLDER, SHARDS, ImageError, Places, RefusedError, is_mounted, opened, run, sync_file_system
+from .system import FOLDER, SHARDS, ImageError, Places, RefusedError, is_mounted, opened, run
 
 NOT_RUNNING = 7
 FS_IOC_GETFLAGS, FS_SYNC_FL = 0x80086601, 0x8
@@ -65,15 +66,6 @@ class ServiceMount:
         mount_files(self.places, self.files, needs_check=header.needs_check)
         return 0
 
-    def has_failed(self) -> bool:
-        """Whether the file system has stopped, or has lost a write. The kernel reports a lost write only once."""
-        try:
-            for path in mount_points(self.places)[:1]:
-                sync_file_system(path)
-        except OSError:
-            (self.places.run / "failed").touch()
-        return (self.places.run / "failed").exists()
-
     def monitor(self) -> int:
         if not self.is_present():
             # A probe also tells the lockstep daemon the name of the resource.
@@ -83,7 +75,7 @@ class ServiceMount:
         # No other node could take its claim over.
         if self.is_by_hand():
             raise ImageError(f"the image was mounted on {self.files} without Pacemaker")
-        if self.has_failed():
+        if has_failed_so_far(self.places):
             raise ImageError(f"the file system on {self.files} has had an I/O error")
         if self.in_lockstep and (status := self.lockstep("monitor")):
             return status
@@ -96,7 +88,7 @@ class ServiceMount:
 
     def stop(self) -> int:
         """Works after any failure, because Pacemaker would otherwise fence the node."""
-        places, has_failed = self.places, self.has_failed()
+        places, has_failed = self.places, has_failed_in_the_end(self.places)
         is_unmounted = unmount_files(places)
         try:
             if not is_unmounted:
