@@ -67,6 +67,12 @@ beat() {
   systemd-notify WATCHDOG=1 2>/dev/null
 }
 
+# keep_alive: on an overloaded node, a round can outlast the watchdog. A restart would only begin it again.
+keep_alive() {
+  read -r seconds_up _ </proc/uptime
+  [ "${seconds_up%.*}000" -lt "$((next_beat + 2500))" ] || systemd-notify WATCHDOG=1 2>/dev/null
+}
+
 write_heartbeat() { echo "${now%.*}" 1<>"$volatile/heartbeat"; }
 
 # round: sets acted, to whether an action has succeeded, and calm, to whether the next round can wait for an event.
@@ -79,7 +85,9 @@ round() {
   check_rarely
   note_suspicion
   inherit_client || return
+  keep_alive
   gather_facts
+  keep_alive
   if [ -z "$replica" ]; then return; fi
   keep_firewall
   keep_own_glusterd
@@ -89,9 +97,11 @@ round() {
   decide
   drop_stale_job
   keep_healer
+  keep_alive
   publish
   keep_checkpoints
   keep_generation
+  keep_alive
   if is_calm; then calm=true; fi
   if [ "$action" = wait ]; then return; fi
   if [ "$action" != "$last_action" ]; then
