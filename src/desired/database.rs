@@ -10,6 +10,12 @@ use crate::tools::node::NodeFacts;
 pub(crate) trait DatabaseFiles {
     fn data_dir(&self) -> &AbsPath;
 
+    /// The user that owns them.
+    fn user(&self) -> &'static str;
+
+    /// The home directory and the shell that its package gives that user.
+    fn login(&self, node: &NodeFacts) -> (&'static str, &'static str);
+
     /// The file on each node with the settings of the server.
     fn settings_file(&self, service: &ServiceName) -> String;
 

@@ -35,8 +35,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::model::{
-    BackupName, ClusterName, DomainName, Features, FenceDeviceName, Findings, MountName, NodeName, ServiceName,
-    VolumeName,
+    AccountName, BackupName, ClusterName, DomainName, Features, FenceDeviceName, Findings, MountName, NodeName,
+    ServiceName, VolumeName,
 };
 use format::reader::SectionReader;
 use sections::absent::OrAbsent;
@@ -44,6 +44,7 @@ use sections::absent::OrAbsent;
 pub use rules::check_all;
 pub(crate) use rules::{check_fence_options, check_measured, is_mitigated, secrets};
 pub use sections::absent::Absent;
+pub use sections::accounts::Account;
 pub use sections::api_version::ApiVersion;
 pub use sections::backups::Backup;
 pub use sections::corosync::{Algorithm, Corosync, QuorumDevice, Start, Tls};
@@ -137,6 +138,9 @@ pub struct Spec {
     #[serde(default)]
     #[schemars(with = "BTreeMap<DomainName, OrAbsent<FailoverDomain>>")]
     pub failover_domains: BTreeMap<DomainName, FailoverDomain>,
+    /// The users and groups that have the same ids on all nodes, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub accounts: BTreeMap<AccountName, Account>,
     /// The services, by name. Pacemaker runs each service on one node at a time and moves it if that node fails.
     #[serde(default)]
     pub services: BTreeMap<ServiceName, Service>,
@@ -179,6 +183,7 @@ impl Spec {
             watchdog: None,
             fencing: None,
             failover_domains: BTreeMap::new(),
+            accounts: BTreeMap::new(),
             services: BTreeMap::new(),
             backups: BTreeMap::new(),
             exceptions: BTreeMap::new(),
@@ -208,6 +213,7 @@ impl Spec {
             watchdog: reader.optional("watchdog"),
             fencing: reader.optional("fencing"),
             failover_domains: reader.objects("failoverDomains", None),
+            accounts: reader.optional("accounts").unwrap_or_default(),
             services: reader.objects("services", None),
             backups: reader.objects("backups", None),
             exceptions: reader.optional("exceptions").unwrap_or_default(),

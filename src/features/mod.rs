@@ -7,8 +7,10 @@
 //! in which a plan or a report shows its results.
 
 pub mod access;
+mod accounts;
 pub(crate) mod addresses;
 pub mod backups;
+mod directories;
 pub mod images;
 pub mod ipv6;
 pub(crate) mod key_rotation;
@@ -16,9 +18,11 @@ pub(crate) mod lockstep;
 pub mod migration;
 mod ocf_parameters;
 pub(crate) mod other_databases;
+mod package_scratch;
 mod pool_upgrade;
 pub mod postgresql;
 pub(crate) mod power;
+mod program_files;
 pub(crate) mod removal;
 pub(crate) mod retire;
 pub mod rgmanager;
@@ -41,9 +45,11 @@ use crate::plan::roles::PlanRoles;
 use crate::plan::volumes::FollowsShapes;
 use crate::report::roles::ReportRoles;
 use access::VolumeAccess;
+use accounts::Accounts;
 use addresses::StorageAddresses;
 use backups::Backups;
 use backups::role::DatabaseBackup;
+use directories::Directories;
 use images::Images;
 use ipv6::Ipv6;
 use lockstep::roles::Lockstep;
@@ -51,7 +57,9 @@ use migration::Migrations;
 use ocf_parameters::OcfAgents;
 use other_databases::OtherDatabases;
 use pool_upgrade::PoolUpgrade;
+use program_files::FilesOfPrograms;
 use supervisor::Supervisor;
+use supervisor::checks::HealthChecks;
 use tls::Encryption;
 use tls::database::DatabaseTls;
 use verify::Verifications;
@@ -79,7 +87,12 @@ impl DatabaseRole for Postgresql {}
 fn database(resource: &Resource) -> Option<&(dyn DatabaseRole + 'static)> {
     match resource {
         Resource::Postgresql(server) => Some(server),
-        Resource::Ip(_) | Resource::Mount(_) | Resource::Systemd(_) | Resource::Lsb(_) | Resource::Ocf(_) => None,
+        Resource::Ip(_)
+        | Resource::Mount(_)
+        | Resource::Directory(_)
+        | Resource::Systemd(_)
+        | Resource::Lsb(_)
+        | Resource::Ocf(_) => None,
     }
 }
 
@@ -96,6 +109,10 @@ static SPEC: SpecRoles = SpecRoles {
         &Migrations,
         &Lockstep,
         &Images,
+        &Accounts,
+        &Directories,
+        &FilesOfPrograms,
+        &HealthChecks,
     ],
     set_defaults: lockstep::defaults::set_defaults,
     packages: &[&Encryption, &Backups, &Images],
@@ -103,17 +120,27 @@ static SPEC: SpecRoles = SpecRoles {
 };
 
 static STATE: StateRoles = StateRoles {
-    takeover_checks: &[&postgresql::Servers, &VolumeAccess, &Encryption, &Images],
+    takeover_checks: &[
+        &postgresql::Servers,
+        &VolumeAccess,
+        &Encryption,
+        &Images,
+        &Accounts,
+        &Directories,
+        &FilesOfPrograms,
+    ],
     lockstep: &Lockstep,
     stage_volumes: migration::stage::apply,
     stage_mounts: images::state::stage,
 };
 
 static PLAN: PlanRoles = PlanRoles {
-    before_storage: &[&tls::certificates::Certificates],
+    before_storage: &[&Accounts, &package_scratch::assess, &tls::certificates::Certificates],
     before_manager: &[
         &Images,
         &postgresql::Servers,
+        &Directories,
+        &FilesOfPrograms,
         &OcfAgents,
         &Ipv6,
         &Encryption,
@@ -123,14 +150,29 @@ static PLAN: PlanRoles = PlanRoles {
         &PoolUpgrade,
         &StorageAddresses,
     ],
-    after_manager: &[&FollowsShapes(Lockstep), &verify::planner::VerifyTimers],
+    after_manager: &[
+        &FollowsShapes(Lockstep),
+        &verify::planner::VerifyTimers,
+        &program_files::activation::assess,
+        &HealthChecks,
+    ],
     transitions: &[&migration::planner::assess, &retire::assess, &tls::switch::assess],
     removal: &removal::assess,
     other_manager: rgmanager::replace_steps,
-    cluster_checks: &[&postgresql::Servers, &OcfAgents, &Ipv6, &Encryption, &Watchdogs, &StorageAddresses, &Images],
+    cluster_checks: &[
+        &postgresql::Servers,
+        &OcfAgents,
+        &Ipv6,
+        &Encryption,
+        &Watchdogs,
+        &StorageAddresses,
+        &Images,
+        &Accounts,
+        &FilesOfPrograms,
+    ],
     node_checks: &[&postgresql::Servers, &Ipv6],
     install_order: &[&postgresql::Servers],
-    service_requirements: &[&OcfAgents, &Lockstep, &Images],
+    service_requirements: &[&OcfAgents, &Lockstep, &Images, &Accounts, &Directories, &FilesOfPrograms],
     glusterd_awaits_restart: ipv6::planner::awaits_restart,
     access: &VolumeAccess,
     watchdog_wait: &Watchdogs,
@@ -146,7 +188,7 @@ static REQUESTS: RequestRoles = RequestRoles {
 };
 
 static REPORT: ReportRoles = ReportRoles {
-    problems: &[&postgresql::Servers, &Ipv6, &Watchdogs, &Migrations],
+    problems: &[&postgresql::Servers, &Ipv6, &Watchdogs, &Migrations, &FilesOfPrograms, &HealthChecks],
     notices: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess, &Supervisor, &Migrations],
     parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images],
     removal: removal::add_status,

@@ -234,6 +234,15 @@ name!(
     |s| is_name(s, b"-_.@$+", 63)
 );
 
+name!(
+    /// The name of a user or a group on the nodes. `chown` would take a number for an id.
+    AccountName,
+    "name of a user or group",
+    "letters, digits, `-`, `_` and `.`, starting with a letter or `_`, at most 32 characters",
+    "^[A-Za-z_][A-Za-z0-9_.-]{0,31}$",
+    |s| is_id(s, 32)
+);
+
 /// Whether `s` can be an id in Pacemaker. Such an id is an XML `NCName`, which starts with a letter or `_`.
 fn is_id(s: &str, max_len: usize) -> bool {
     !s.starts_with(|c: char| c.is_ascii_digit()) && is_name(s, b"-_.", max_len)

@@ -69,6 +69,10 @@ pub enum SubjectKind {
     Removal,
     /// The file system in a file on a volume.
     Image,
+    /// A user or a group on a node.
+    Account,
+    /// One resource of a service.
+    Resource,
 }
 
 /// A state that an object can be in.

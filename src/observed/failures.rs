@@ -3,8 +3,10 @@
 use super::PlanContext;
 use super::database::DatabaseState;
 use super::pacemaker::PacemakerState;
+use crate::desired::rules::services::all_resources;
 use crate::desired::{Spec, subjects};
 use crate::model::{NodeName, ServiceName, Verb};
+use crate::tools::logs::failure;
 use crate::tools::pacemaker::{FailedOperation, MemberState, ResourceState};
 
 /// The failure that keeps a service down until the user acts: it failed to start on every available node, or one of its
@@ -45,6 +47,18 @@ pub(crate) fn describe_failure(cx: &PlanContext<'_>, pacemaker: &PacemakerState,
     let FailedOperation { resource, task, node, status, reason, .. } = failure;
     let own_message =
         cx.spec.databases::<dyn DatabaseState>().find_map(|(_, it)| it.own_message(cx, &pacemaker.cib, failure));
+    let own_message = own_message.or_else(|| logged_message(cx, failure));
+    let task = if task == failure::REPORTED && own_message.is_some() { "check" } else { task };
     let reason = own_message.as_ref().unwrap_or(if reason.is_empty() { status } else { reason });
     format!("{task} of {resource} failed on {node}: {reason}")
+}
+
+fn logged_message(cx: &PlanContext<'_>, failed: &FailedOperation) -> Option<String> {
+    let FailedOperation { resource, task, node, reason, .. } = failed;
+    let (node, _) = cx.spec.nodes.get_key_value(node.as_str())?;
+    let unit = all_resources(cx.spec).find(|entry| entry.id() == *resource)?.resource.settings().unit();
+    // For a unit, Pacemaker records its state, or the result of systemd's job. A longer reason says more than the log.
+    let is_vague = reason.is_empty() || (unit.is_some() && (!reason.contains(' ') || reason.contains(" job ")));
+    let is_logged = task == failure::REPORTED || (task == "start" && is_vague);
+    is_logged.then(|| cx.query(node, &failure::message(resource, task, unit.as_deref())))?.known()?.clone()
 }

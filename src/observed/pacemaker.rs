@@ -87,6 +87,12 @@ impl PacemakerState {
         }
     }
 
+    /// The node on which Pacemaker has started the resource `id`.
+    pub(crate) fn node_running<'a>(&self, spec: &'a Spec, id: &str) -> Option<&'a NodeName> {
+        let resource = self.state.resources.iter().find(|it| it.id == id && it.role == "Started" && !it.failed)?;
+        spec.nodes.keys().find(|node| resource.on == [node.as_str()])
+    }
+
     /// Whether there is a DC with quorum.
     pub(crate) fn has_dc_with_quorum(&self) -> bool {
         self.state.dc.is_some() && self.state.quorate

@@ -19,6 +19,15 @@ pub(crate) fn ensure_text(
     found.steps.extend(step);
 }
 
+/// Adds a step that removes `path` from `node`, if it is known to exist.
+pub(crate) fn ensure_absent(cx: &PlanContext<'_>, (path, node): (&str, &NodeName), found: &mut Assessment) {
+    if cx.query(node, &tools::node::text_of(path)).known().is_some_and(Option::is_some) {
+        let (summary, command) = (Sentence::new(format!("remove {path}")).on(node), tools::node::remove(path));
+        let step = Step::run(&subjects::file(path, node), Verb::Remove, summary, Place::On(node.clone()), command);
+        found.add_step(step.because(Difference::ended(path, "unused")));
+    }
+}
+
 /// Returns the step that runs `write` if the observed file content differs from `text`. Otherwise records in `found`
 /// that the file is up to date or unknown.
 pub(crate) fn compare(

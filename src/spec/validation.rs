@@ -50,7 +50,7 @@ fn follows_from(finding: &Finding, invalid: &BTreeSet<SpecPath>) -> bool {
     let is_uncertain = match finding.code {
         "unknown-node" | "lockstep-nodes" => is_invalid("nodes"),
         "unknown-volume" => is_invalid("volumes"),
-        "unknown-mount" | "data-dir-not-on-mount" => has_invalid("mounts"),
+        "unknown-mount" | "data-dir-not-on-mount" | "directory-not-on-mount" => has_invalid("mounts"),
         "unknown-domain" => has_invalid("failoverDomains"),
         "unknown-fence-device" => has_invalid("fenceDevices"),
         "no-fencing" | "unfenced-node" | "lockstep-fencing" | "controller-only" => {

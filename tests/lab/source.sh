@@ -3,7 +3,7 @@
 
 readonly SOURCE_PORT=3142
 # The source has these in addition to the packages of a prepared node.
-readonly HELPER_PACKAGES=(ca-certificates e2fsprogs ipmitool jq pgbackrest restic sbd snmp sshfs)
+readonly HELPER_PACKAGES=(ca-certificates e2fsprogs ipmitool jq mariadb-server nginx pgbackrest restic sbd snmp sshfs)
 
 source_dir() { printf '%s/%s-packages' "$SYSTEMS" "$(release)"; }
 source_url() { printf 'http://%s.1:%d/%s-packages' "${SUBNET[management]}" "$SOURCE_PORT" "$(release)"; }

@@ -11,7 +11,7 @@ use crate::postgresql::{catalog, data_directory, upgrade};
 use crate::program::{self, Call};
 use crate::systemd::systemctl;
 use crate::tls::scripts as tls;
-use crate::{NodeName, Output, World, backups, drill, image, rgmanager, verify};
+use crate::{NodeName, Output, World, backups, drill, image, programs, rgmanager, verify};
 
 /// A fake program. It changes the simulated cluster and prints the same as the real program.
 type Fake = fn(&mut World, &NodeName, &Call<'_>) -> Output;
@@ -113,9 +113,26 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "drill-rows" | "drill-files" => drill::scripts::client,
         "switch-off" => drill::scripts::switch_off,
         _ => {
-            let (fake, package) = cluster_fake(name)?;
+            let (fake, package) = cluster_fake(name).or_else(|| Some((program_fake(name)?, None)))?;
             return package.is_none_or(has).then_some(fake);
         }
+    })
+}
+
+/// The fakes for what any program of a service needs.
+fn program_fake(name: &str) -> Option<Fake> {
+    Some(match name {
+        "query-accounts" => programs::accounts::query,
+        "make-account" => programs::accounts::make,
+        "usermod" => programs::accounts::usermod,
+        "check-program-file" => programs::files::check,
+        "change-program-file" => programs::files::change,
+        "query-changes" => programs::files::query_changes,
+        "reload-program" => programs::files::reload,
+        "/usr/bin/python3" => programs::checks::probe,
+        // Simulated programs log nothing, and their agents pass their messages on.
+        "query-failure" => |_, _, _| program::silent(),
+        _ => return None,
     })
 }
 

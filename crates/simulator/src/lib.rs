@@ -26,6 +26,7 @@ mod lockstep;
 mod pacemaker;
 mod postgresql;
 mod program;
+mod programs;
 mod rgmanager;
 mod store;
 mod systemd;

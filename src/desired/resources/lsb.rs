@@ -5,7 +5,11 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::resource_type::{FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
+use super::files::ProgramFiles;
+use super::health_check::HealthCheck;
+use super::resource_type::{
+    FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, secrets_in,
+};
 use crate::model::{Agent, AgentName, InvalidValue, PackageName, ResourceId, ServiceName, SpecPath};
 
 /// An init script: `lsb: glmount`. To set timeouts, write a map instead of the name.
@@ -21,6 +25,12 @@ pub struct Lsb {
     /// The packages with the script: `[nginx]`. bricklayer installs them on every node that may run the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub packages: Vec<PackageName>,
+    /// The configuration files and secrets of the program, by path: `{/etc/app.conf: {content: "port = 80"}}`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub files: ProgramFiles,
+    /// A check that the program answers: `{tcp: 80}`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check: Option<HealthCheck>,
     /// `true` if the program is a database. bricklayer then stops the service while bricks are added or files move, and
     /// checks its heal gate, its volumes and their backups. `false` ends the warning about a well-known database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -35,7 +45,15 @@ impl FromWord for Lsb {
     const EXPECTED: &'static str = "the name of an init script, or a map with `script`";
     fn from_word(word: &str) -> Result<Self, InvalidValue> {
         let script = AgentName::new(word)?;
-        Ok(Self { script, id: None, packages: Vec::new(), database: None, timeouts: Timeouts::default() })
+        Ok(Self {
+            script,
+            id: None,
+            packages: Vec::new(),
+            files: BTreeMap::new(),
+            check: None,
+            database: None,
+            timeouts: Timeouts::default(),
+        })
     }
 }
 
@@ -48,6 +66,14 @@ impl ResourceType for Lsb {
         &self.packages
     }
 
+    fn files(&self) -> &ProgramFiles {
+        &self.files
+    }
+
+    fn health_check(&self) -> Option<&HealthCheck> {
+        self.check.as_ref()
+    }
+
     /// Long default timeouts, because rgmanager had no timeout for init scripts. It also checked them every 30 s.
     fn default_operations(&self) -> Operations {
         Operations::seconds(300, 300, 60, 30)
@@ -57,11 +83,13 @@ impl ResourceType for Lsb {
         self.database == Some(true)
     }
 
-    fn secrets(&self, _: &SpecPath) -> Vec<LocatedSecret<'_>> {
-        Vec::new()
+    fn secrets(&self, path: &SpecPath) -> Vec<LocatedSecret<'_>> {
+        secrets_in(&self.files, path)
     }
 
-    fn forget_secrets(&mut self) {}
+    fn forget_secrets(&mut self) {
+        self.files.clear();
+    }
 
     fn file_access(&self) -> FileAccess {
         FileAccess::Possible

@@ -1,9 +1,13 @@
 //! The types of resources that a service can list. Each implements `ResourceType`, and has a line in `resource_types!`.
 
+pub(crate) mod directory;
+pub(crate) mod files;
+pub(crate) mod health_check;
 pub(crate) mod ip;
 pub(crate) mod lsb;
 pub(crate) mod mount;
 pub(crate) mod ocf;
+pub(crate) mod permissions;
 pub(crate) mod postgresql;
 pub(crate) mod resource_type;
 pub(crate) mod systemd;
@@ -15,6 +19,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::model::{InvalidValue, ResourceId};
 
+pub use directory::DirectoryResource;
 pub use ip::{Cidr, Ip};
 pub use lsb::Lsb;
 pub use mount::MountResource;
@@ -94,6 +99,7 @@ macro_rules! resource_types {
 resource_types! {
     "ip" => Ip(Ip) read as Ip,
     "mount" => Mount(MountResource) read as WordOr<MountResource>,
+    "directory" => Directory(DirectoryResource) read as DirectoryResource,
     "postgresql" => Postgresql(Postgresql) read as Postgresql,
     "systemd" => Systemd(Systemd) read as WordOr<Systemd>,
     "lsb" => Lsb(Lsb) read as WordOr<Lsb>,

@@ -5,7 +5,11 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::resource_type::{FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
+use super::files::ProgramFiles;
+use super::health_check::HealthCheck;
+use super::resource_type::{
+    FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, secrets_in,
+};
 use crate::desired::format::options_schema;
 use crate::desired::rules::agent_options;
 use crate::model::{
@@ -42,6 +46,12 @@ pub struct Ocf {
     /// The packages with the program: `[nginx]`. bricklayer installs them on every node that may run the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub packages: Vec<PackageName>,
+    /// The configuration files and secrets of the program, by path: `{/etc/app.conf: {content: "port = 80"}}`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub files: ProgramFiles,
+    /// A check that the program answers: `{tcp: 80}`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check: Option<HealthCheck>,
     /// `true` if the program is a database. bricklayer then stops the service while bricks are added or files move, and
     /// checks its heal gate, its volumes and their backups. `false` ends the warning about a well-known database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -73,6 +83,14 @@ impl ResourceType for Ocf {
         &self.packages
     }
 
+    fn files(&self) -> &ProgramFiles {
+        &self.files
+    }
+
+    fn health_check(&self) -> Option<&HealthCheck> {
+        self.check.as_ref()
+    }
+
     fn helpers(&self) -> &'static [Helper] {
         let is_for_cloud =
             ["aliyun-", "aws", "azure-events", "gcp-"].iter().any(|cloud| self.label().starts_with(cloud));
@@ -95,11 +113,12 @@ impl ResourceType for Ocf {
             is_password: false,
             is_by_value: true,
         };
-        self.secrets.iter().map(locate).collect()
+        self.secrets.iter().map(locate).chain(secrets_in(&self.files, path)).collect()
     }
 
     fn forget_secrets(&mut self) {
         (self.parameters, self.secrets) = (self.all_parameters(), BTreeMap::new());
+        self.files.clear();
     }
 
     fn file_access(&self) -> FileAccess {

@@ -8,6 +8,8 @@ use serde::de::MapAccess;
 use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::files::ProgramFiles;
+use super::health_check::HealthCheck;
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::desired::{Mount, Node, Volume};
 use crate::model::{
@@ -29,6 +31,21 @@ pub(crate) trait ResourceType {
     /// The programs that its agents run. Every node needs them, because Pacemaker probes a resource on all nodes.
     fn helpers(&self) -> &'static [Helper] {
         &[]
+    }
+
+    /// The files that the spec lists for the resource.
+    fn files(&self) -> &ProgramFiles {
+        static NONE: ProgramFiles = ProgramFiles::new();
+        &NONE
+    }
+
+    fn health_check(&self) -> Option<&HealthCheck> {
+        None
+    }
+
+    /// The full name of the systemd unit that Pacemaker starts.
+    fn unit(&self) -> Option<String> {
+        None
     }
 
     /// The TCP port for its clients.
@@ -83,6 +100,15 @@ pub(crate) struct LocatedSecret<'a> {
     pub(crate) is_password: bool,
     /// Whether Pacemaker reads the secret, and passes it to an agent as a value.
     pub(crate) is_by_value: bool,
+}
+
+/// The secrets in the `files` of the resource at `path`.
+pub(super) fn secrets_in<'a>(files: &'a ProgramFiles, path: &SpecPath) -> Vec<LocatedSecret<'a>> {
+    let located = files.iter().filter_map(|(name, file)| {
+        let (path, reference) = (path.at("files").at(name).at("secret"), file.secret.as_ref()?);
+        Some(LocatedSecret { path, reference, is_password: false, is_by_value: false })
+    });
+    located.collect()
 }
 
 /// The sections of the spec that a resource can refer to.

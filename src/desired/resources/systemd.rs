@@ -6,7 +6,11 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::resource_type::{FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
+use super::files::ProgramFiles;
+use super::health_check::HealthCheck;
+use super::resource_type::{
+    FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, secrets_in,
+};
 use crate::model::{Agent, AgentName, Findings, InvalidValue, PackageName, ResourceId, ServiceName, SpecPath};
 
 /// The systemd units of the cluster itself. They run on every node, so a service must not list them.
@@ -33,6 +37,12 @@ pub struct Systemd {
     /// The packages with the unit: `[nginx]`. bricklayer installs them on every node that may run the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub packages: Vec<PackageName>,
+    /// The configuration files and secrets of the program, by path: `{/etc/app.conf: {content: "port = 80"}}`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub files: ProgramFiles,
+    /// A check that the program answers: `{tcp: 80}`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check: Option<HealthCheck>,
     /// `true` if the program is a database. bricklayer then stops the service while bricks are added or files move, and
     /// checks its heal gate, its volumes and their backups. `false` ends the warning about a well-known database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -91,7 +101,15 @@ impl FromWord for Systemd {
     const EXPECTED: &'static str = "the name of a unit, or a map with `unit`";
     fn from_word(word: &str) -> Result<Self, InvalidValue> {
         let unit = AgentName::new(word)?;
-        Ok(Self { unit, id: None, packages: Vec::new(), database: None, timeouts: Timeouts::default() })
+        Ok(Self {
+            unit,
+            id: None,
+            packages: Vec::new(),
+            files: BTreeMap::new(),
+            check: None,
+            database: None,
+            timeouts: Timeouts::default(),
+        })
     }
 }
 
@@ -104,6 +122,18 @@ impl ResourceType for Systemd {
         &self.packages
     }
 
+    fn files(&self) -> &ProgramFiles {
+        &self.files
+    }
+
+    fn health_check(&self) -> Option<&HealthCheck> {
+        self.check.as_ref()
+    }
+
+    fn unit(&self) -> Option<String> {
+        Some(self.full_name())
+    }
+
     /// The default timeouts of a unit. A stop may take longer than the 90 s after which systemd kills a unit that does
     /// not stop (`DefaultTimeoutStopSec`, systemd-system.conf(5)), so that Pacemaker does not fence the node first.
     fn default_operations(&self) -> Operations {
@@ -114,11 +144,13 @@ impl ResourceType for Systemd {
         self.database == Some(true)
     }
 
-    fn secrets(&self, _: &SpecPath) -> Vec<LocatedSecret<'_>> {
-        Vec::new()
+    fn secrets(&self, path: &SpecPath) -> Vec<LocatedSecret<'_>> {
+        secrets_in(&self.files, path)
     }
 
-    fn forget_secrets(&mut self) {}
+    fn forget_secrets(&mut self) {
+        self.files.clear();
+    }
 
     fn file_access(&self) -> FileAccess {
         FileAccess::Possible

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::floating_addresses;
-use crate::desired::{Lsb, MountResource, MountState, Recovery, Resource, Service, ServiceState, Spec, VolumeState};
+use crate::desired::{
+    Lsb, MountResource, MountState, Recovery, Resource, Service, ServiceState, Spec, VolumeState, pacemaker_ids,
+};
 use crate::model::{DomainName, Findings, MountName, NodeName, ServiceName, SpecPath};
 
 /// A resource of a service, and its position in the spec.
@@ -14,6 +16,13 @@ pub(crate) struct ServiceResource<'a> {
     pub(crate) index: usize,
     pub(crate) resource: &'a Resource,
     pub(crate) path: SpecPath,
+}
+
+impl ServiceResource<'_> {
+    /// Its id in Pacemaker.
+    pub(crate) fn id(&self) -> String {
+        pacemaker_ids::members(self.service_name, self.service).swap_remove(self.index)
+    }
 }
 
 /// All resources of all services without `state: absent`.

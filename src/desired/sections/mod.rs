@@ -1,6 +1,7 @@
 //! The types of a spec, with one file for each section.
 
 pub(crate) mod absent;
+pub(crate) mod accounts;
 pub(crate) mod api_version;
 pub(crate) mod backups;
 pub(crate) mod clients;

@@ -3,7 +3,10 @@
 //! Pacemaker's timeouts must outlast a slow fencing, so they find a hang only after minutes. A daemon beside Pacemaker
 //! finds it sooner. It is no part of a resource agent, because another agent or parameter would restart the service.
 
+pub(super) mod checks;
 pub(crate) mod files;
+
+use std::collections::BTreeSet;
 
 use super::postgresql::lookups;
 use crate::desired::roles::Daemons;
@@ -47,17 +50,22 @@ impl Notices for Supervisor {
         };
         let notice = |name| {
             let apply = cx.suggest(Next::Apply);
-            format!("the supervisor does not run on {name}, so a database can hang there for minutes: run {apply}")
+            format!("the supervisor does not run on {name}, so a service can hang there for minutes: run {apply}")
         };
-        lookups::nodes(cx.spec).into_iter().filter(is_unsupervised).map(notice).collect()
+        supervised_nodes(cx.spec).into_iter().filter(is_unsupervised).map(notice).collect()
     }
 }
 
-/// An adopted cluster keeps its settings, except on the nodes of a `postgresql` resource.
+/// The nodes that may run a `postgresql` resource, or one with a check.
+fn supervised_nodes(spec: &Spec) -> BTreeSet<&NodeName> {
+    lookups::nodes(spec).into_iter().chain(checks::nodes(spec)).collect()
+}
+
+/// An adopted cluster keeps its settings, except on the nodes whose services need the supervisor.
 fn nodes<'a>(cx: &'a PlanContext<'a>) -> Vec<&'a NodeName> {
     match CorosyncState::observed(cx) {
         None => Vec::new(),
-        Some(state) if state.is_adopted() => lookups::nodes(cx.spec).into_iter().collect(),
+        Some(state) if state.is_adopted() => supervised_nodes(cx.spec).into_iter().collect(),
         Some(state) => state.nodes.iter().filter(|(_, it)| it.conf.known().is_some()).map(|(name, _)| *name).collect(),
     }
 }

@@ -81,6 +81,8 @@ pub(super) fn ocf(
         secrets: BTreeMap::new(),
         id: None,
         packages: Vec::new(),
+        files: BTreeMap::new(),
+        check: None,
         database: None,
         timeouts: Timeouts::default(),
     }))
@@ -115,7 +117,15 @@ fn script(member: &ResourceElement<'_>, path: &SpecPath, log: &mut ElementLog<'_
         log.changed(member.definition, path, reason);
     }
     check_attributes(member, path, &["file"], log);
-    Some(Resource::Lsb(Lsb { script, id: None, packages: Vec::new(), database: None, timeouts: Timeouts::default() }))
+    Some(Resource::Lsb(Lsb {
+        script,
+        id: None,
+        packages: Vec::new(),
+        files: BTreeMap::new(),
+        check: None,
+        database: None,
+        timeouts: Timeouts::default(),
+    }))
 }
 
 fn filesystem(member: &ResourceElement<'_>, path: &SpecPath, log: &mut ElementLog<'_>) -> Option<Resource> {

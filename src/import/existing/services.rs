@@ -87,13 +87,21 @@ impl SpecBuilder<'_> {
             "systemd" => Ok(Resource::Systemd(Systemd {
                 unit: agent(kind)?,
                 packages: Vec::new(),
+                files: BTreeMap::new(),
+                check: None,
                 database: None,
                 id,
                 timeouts,
             })),
-            "lsb" => {
-                Ok(Resource::Lsb(Lsb { script: agent(kind)?, packages: Vec::new(), database: None, id, timeouts }))
-            }
+            "lsb" => Ok(Resource::Lsb(Lsb {
+                script: agent(kind)?,
+                packages: Vec::new(),
+                files: BTreeMap::new(),
+                check: None,
+                database: None,
+                id,
+                timeouts,
+            })),
             "ocf" => {
                 let provider = member.get("provider").unwrap_or("heartbeat");
                 let CibParameters { fixed: mut parameters, varying } = CibParameters::of(member);
@@ -110,6 +118,8 @@ impl SpecBuilder<'_> {
                     parameters,
                     secrets: BTreeMap::new(),
                     packages: Vec::new(),
+                    files: BTreeMap::new(),
+                    check: None,
                     database: None,
                     id,
                     timeouts,

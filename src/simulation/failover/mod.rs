@@ -14,6 +14,7 @@ mod lost_files;
 mod new_servers;
 mod next_boot;
 pub(super) mod power;
+mod programs;
 mod promise;
 mod removal;
 mod retire;

@@ -1,6 +1,7 @@
 //! Reads past failures and recoveries from a node's logs: the systemd journal and the log of the `GlusterFS` self-heal
 //! daemon. The logs also cover times when bricklayer was not running.
 
+pub(crate) mod failure;
 pub mod files;
 
 use jiff::{SignedDuration, Timestamp};

@@ -10,7 +10,8 @@ fi
 for unit in bricklayer-join bricklayer-supervisor pacemaker corosync-qdevice sbd corosync; do disable "$unit.service"; done
 if systemctl is-active --quiet bricklayer-supervisor.service; then systemctl stop bricklayer-supervisor.service; fi
 rm -f -- /etc/systemd/system/bricklayer-supervisor.service /etc/systemd/system/pacemaker.service.d/bricklayer.conf \
-  /etc/apt/apt.conf.d/60bricklayer /usr/local/lib/bricklayer/supervisor
+  /etc/apt/apt.conf.d/60bricklayer /usr/local/lib/bricklayer/supervisor /etc/bricklayer/checks.json \
+  /etc/apt/apt.conf.d/61bricklayer /usr/local/lib/bricklayer/dpkg
 systemctl stop 'bricklayer-verify-*' 'bricklayer-compare-*'
 rm -rf -- /etc/systemd/system/timers.target.wants/bricklayer-verify-* /etc/systemd/system/bricklayer-verify-* \
   /var/lib/bricklayer/verify /usr/local/lib/bricklayer/verify

@@ -61,6 +61,7 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
     let Subject { kind, name, node: _ } = subject;
     match kind {
         SubjectKind::Node
+        | SubjectKind::Account
         | SubjectKind::Hosts
         | SubjectKind::Package
         | SubjectKind::Unit
@@ -96,6 +97,7 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
         | SubjectKind::QuorumDeviceDaemon
         | SubjectKind::FailoverDomain
         | SubjectKind::LinkMonitor
+        | SubjectKind::Resource
         | SubjectKind::Section
         | SubjectKind::Fencing
         | SubjectKind::FenceDevice => OverviewSection::Cluster,

@@ -22,6 +22,7 @@ mod lockstep;
 mod migration;
 mod power;
 mod power_cuts;
+mod programs;
 mod random_faults;
 mod readiness;
 mod removal;

@@ -31,6 +31,9 @@ pub fn retire_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
         "/etc/systemd/system/bricklayer-supervisor.service",
         "/etc/systemd/system/pacemaker.service.d/bricklayer.conf",
         "/etc/apt/apt.conf.d/60bricklayer",
+        "/etc/apt/apt.conf.d/61bricklayer",
+        "/etc/bricklayer/checks.json",
+        "/usr/local/lib/bricklayer/dpkg",
         "/usr/local/lib/bricklayer/supervisor",
     ] {
         node.files.remove(path);

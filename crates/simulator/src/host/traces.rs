@@ -19,8 +19,10 @@ const FOLDERS: [&str; 7] = [
     "/usr/lib/ocf/resource.d/bricklayer",
     "/usr/local/lib/bricklayer",
 ];
-const PREFIXES: [&str; 8] = [
+const PREFIXES: [&str; 10] = [
     "/etc/apt/apt.conf.d/60bricklayer",
+    "/etc/apt/apt.conf.d/61bricklayer",
+    "/etc/bricklayer/checks.json",
     "/etc/systemd/system/pacemaker.service.d/bricklayer.conf",
     "/etc/systemd/system/bricklayer-",
     "/etc/systemd/system/glusterd.service.d/bricklayer.conf",

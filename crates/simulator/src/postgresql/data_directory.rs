@@ -165,7 +165,7 @@ pub fn query_server(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     let parameter = |resource: &StartedResource, name: &str, default: &str| {
         resource.parameters.get(name).map_or(default, String::as_str).to_owned()
     };
-    let ids = if *user == "postgres" && postgresql(world, at).is_some() { "104:112" } else { "-" };
+    let ids = crate::programs::accounts::find(node, "passwd", user).map_or("-".to_owned(), |it| it[2..4].join(":"));
     let server = node.resources.values().find(|resource| {
         resource.agent == "pgsql" && resource.parameters.get("pgdata").is_some_and(|pgdata| pgdata == data)
     });

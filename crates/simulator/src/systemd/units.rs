@@ -20,7 +20,7 @@ pub enum UnitError {
 }
 
 /// The value of a setting in a unit file.
-pub(super) fn setting<'a>(text: &'a str, key: &str) -> Option<&'a str> {
+pub(crate) fn setting<'a>(text: &'a str, key: &str) -> Option<&'a str> {
     text.lines()
         .rev()
         .find_map(|line| line.trim().strip_prefix(key)?.strip_prefix('='))
@@ -47,7 +47,7 @@ pub(super) fn text_on_disk<'w>(world: &'w World, at: &NodeName, unit: &str) -> O
 }
 
 /// The unit file as systemd uses it. While the unit is in use, this is the text that systemd last read.
-pub(super) fn unit_text<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w str> {
+pub(crate) fn unit_text<'w>(world: &'w World, at: &NodeName, unit: &str) -> Option<&'w str> {
     let in_use = unit_state(world, at, unit).filter(|unit| unit.active != Active::Inactive);
     in_use.and_then(|unit| unit.read.as_deref()).or_else(|| text_on_disk(world, at, unit))
 }

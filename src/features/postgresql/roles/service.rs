@@ -2,6 +2,7 @@
 
 use crate::desired::Brick;
 use crate::desired::database::DatabaseFiles;
+use crate::desired::resources::postgresql::USER;
 use crate::desired::resources::postgresql::{Postgresql, access_file, settings_file};
 use crate::features::postgresql::server::{self, ServerPrograms};
 use crate::features::postgresql::state::{self, Database};
@@ -10,12 +11,20 @@ use crate::model::{AbsPath, Condition, NodeName, ServiceName, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::database::DatabaseState;
 use crate::tools::logs::files::LogFile;
-use crate::tools::node::NodeFacts;
+use crate::tools::node::{Family, NodeFacts};
 use crate::tools::pacemaker::{Cib, FailedOperation};
 
 impl DatabaseFiles for Postgresql {
     fn data_dir(&self) -> &AbsPath {
         &self.data_dir
+    }
+
+    fn user(&self) -> &'static str {
+        USER
+    }
+
+    fn login(&self, node: &NodeFacts) -> (&'static str, &'static str) {
+        (if node.family == Family::RedHat { "/var/lib/pgsql" } else { "/var/lib/postgresql" }, "/bin/bash")
     }
 
     fn settings_file(&self, service: &ServiceName) -> String {

@@ -11,6 +11,9 @@ use crate::tools::xml::Element;
 /// The element with the name `id`. `None` if rgmanager has no agent for the resource. Adds a warning for everything that
 /// rgmanager does not support.
 pub(super) fn of(spec: &Spec, resource: &Resource, id: &str, warnings: &mut Vec<String>) -> Option<Element> {
+    let keys =
+        [("files", !resource.settings().files().is_empty()), ("check", resource.settings().health_check().is_some())];
+    warnings.extend(keys.iter().filter(|(_, is_used)| *is_used).map(|(key, _)| format!("cluster.conf has no `{key}`")));
     #[allow(unreachable_patterns, reason = "a new type of resource needs no element")]
     match resource {
         Resource::Ip(ip) => Some(of_ip(ip)),

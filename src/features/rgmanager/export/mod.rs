@@ -175,6 +175,7 @@ fn report_missing_sections(spec: &Spec, findings: &mut Findings) {
         !spec.pool_options.is_empty(),
         "cluster.conf has no options of GlusterFS; set them with `gluster`",
     );
+    missing("accounts", !spec.accounts.is_empty(), "cluster.conf has no users or groups");
     missing("state", spec.state == ClusterState::Absent, "cluster.conf cannot remove a cluster");
 }
 

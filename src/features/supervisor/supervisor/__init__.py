@@ -1,4 +1,4 @@
-"""bricklayer: the supervisor kills a database that hangs, and protects daemons from the OOM killer.
+"""bricklayer: the supervisor restarts programs that hang, and protects daemons from the OOM killer.
 
 The modules of this package are installed as one file, without their imports of each other.
 """

@@ -1,14 +1,20 @@
-"""`supervisor run` is the daemon. Pacemaker's unit runs `supervisor delay-shutdown` after its stop."""
+"""`supervisor run` is the daemon. Pacemaker's unit runs `supervisor delay-shutdown` after its stop.
+
+`supervisor probe RESOURCE` runs the check of a resource once.
+"""
 
 import itertools
 import sys
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+from .checks import Checks
 from .cluster import delay_shutdown, is_managed
 from .memory import protect, protect_daemons
 from .postgresql import Server, postmasters
+from .probes import probe
 from .process import Process, kill_tree
 
 
@@ -30,6 +36,7 @@ def run() -> None:
     program = Path(sys.argv[0])
     installed = program.stat().st_mtime_ns
     servers: dict[tuple[int, int], Server] = {}
+    checks = Checks()
     for second in itertools.count():
         if program.stat().st_mtime_ns != installed:
             return
@@ -42,8 +49,10 @@ def run() -> None:
                 key = (process.pid, process.start_time)
                 servers[key] = known.get(key) or Server(process, address)
                 supervise(servers[key], process)
+        checks.tick(second)
         time.sleep(1)
 
 
 if __name__ == "__main__":
-    {"run": run, "delay-shutdown": delay_shutdown}[sys.argv[1]]()
+    commands: dict[str, Callable[..., None]] = {"run": run, "delay-shutdown": delay_shutdown, "probe": probe}
+    commands[sys.argv[1]](*sys.argv[2:])

@@ -1,5 +1,7 @@
 """Queries Pacemaker and Corosync."""
 
+from __future__ import annotations
+
 import re
 import subprocess
 import time
@@ -16,13 +18,25 @@ def output_of(*command: str) -> str:
         return ""
 
 
+def resource_states() -> list[ElementTree.Element]:
+    """Empty if Pacemaker does not answer."""
+    try:
+        return list(ElementTree.fromstring(output_of("crm_mon", "--inactive", "--output-as=xml")).iter("resource"))
+    except ElementTree.ParseError:
+        return []
+
+
 def is_managed(resource: str) -> bool:
     """Whether Pacemaker would restart the resource. It does not in maintenance mode, or if the service is frozen."""
-    try:
-        state = ElementTree.fromstring(output_of("crm_mon", "--output-as=xml"))
-    except ElementTree.ParseError:
-        return False
-    return any(it.get("id") == resource and it.get("managed") == "true" for it in state.iter("resource"))
+    return any(it.get("id") == resource and it.get("managed") == "true" for it in resource_states())
+
+
+def started_resources() -> dict[tuple[str, str], bool] | None:
+    """Whether each started resource is managed, by its id and node. `None` if that is unknown."""
+    if not (states := resource_states()):
+        return None
+    started = [it for it in states if it.get("role") == "Started" and it.get("failed") == "false"]
+    return {(it.get("id", ""), on.get("name", "")): it.get("managed") == "true" for it in started for on in it}
 
 
 def count_pacemaker_nodes() -> int:

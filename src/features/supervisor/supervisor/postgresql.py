@@ -39,7 +39,7 @@ class Server:
         # Otherwise, every query would inherit the protection.
         self.can_be_protected = "PG_OOM_ADJUST_FILE" in environment
         path = environment["OCF_RESKEY_pgdata"] + "/PG_VERSION"
-        self.clock = StorageClock(path, process.status("Uid"), process.status("Gid"))
+        self.clock = StorageClock(lambda: [path], process.status("Uid"), process.status("Gid"))
         self.progress = (0, 0)
         self.progress_time = time.monotonic()
         self.cpu_ticks = process.cpu_ticks

@@ -6,20 +6,21 @@ import glob
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 
 # The lockstep daemon has stopped the programs of a volume for the pause of a resync.
 PAUSES = "/run/bricklayer/lockstep-*/stopped"
 # GlusterFS handles an fsync like a write: it needs every connected brick, and a quorum. But it changes no file.
-SYNC = "import os, sys; os.fsync(os.open(sys.argv[1], os.O_RDONLY))"
+SYNC = "import os, sys; [os.fsync(os.open(path, os.O_RDONLY)) for path in sys.argv[1:]]"
 # A sync that takes longer shows a stall.
 SLOWEST_SYNC = 5.0
 
 
 class StorageClock:
-    """Syncs a file of a service, one request at a time. It sends nothing unless `tick` is called."""
+    """Syncs files of a service, one request at a time. It sends nothing unless `tick` is called."""
 
-    def __init__(self, path: str, user: int, group: int) -> None:
-        self.path, self.user, self.group = path, user, group
+    def __init__(self, paths: Callable[[], list[str]], user: int, group: int) -> None:
+        self.paths, self.user, self.group = paths, user, group
         self.seconds = 0.0
         self.sync: subprocess.Popen[bytes] | None = None
         self.sync_began = 0.0
@@ -41,7 +42,7 @@ class StorageClock:
             self.sync = None
         if not self.sync and not is_paused:
             # Only a child may wait for the volume, or be stopped for having a file open on it.
-            command = [sys.executable, "-ISc", SYNC, self.path]
+            command = [sys.executable, "-ISc", SYNC, *self.paths()]
             self.sync = subprocess.Popen(command, user=self.user, group=self.group, stderr=subprocess.DEVNULL)
             self.sync_began = now
         return self.seconds

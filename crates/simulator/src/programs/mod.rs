@@ -1,0 +1,5 @@
+//! Simulates what any program of a service needs: accounts, files and a check.
+
+pub(crate) mod accounts;
+pub(crate) mod checks;
+pub(crate) mod files;

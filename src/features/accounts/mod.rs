@@ -1,0 +1,54 @@
+//! Keeps the ids of users and groups the same on all nodes, because the files on a volume belong to ids.
+
+mod commands;
+mod conflicts;
+mod lookups;
+pub(super) mod planner;
+mod rules;
+
+use crate::desired::Spec;
+use crate::desired::roles::SpecRules;
+use crate::model::{Condition, Findings, ServiceName, Step};
+use crate::observed::PlanContext;
+use crate::observed::failover::takeover::{Gaps, Takeover};
+use crate::observed::roles::TakeoverCheck;
+use crate::plan::planner::{Assessment, Planner};
+use crate::plan::roles::{ClusterCheck, ServiceRequirements};
+
+pub(super) struct Accounts;
+
+impl SpecRules for Accounts {
+    fn check(&self, spec: &Spec, findings: &mut Findings) {
+        rules::check(spec, findings);
+    }
+}
+
+impl Planner for Accounts {
+    fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        planner::assess(cx, found);
+    }
+}
+
+impl ClusterCheck for Accounts {
+    fn obstacles(&self, cx: &PlanContext<'_>) -> Vec<Step> {
+        planner::obstacles(cx)
+    }
+}
+
+impl ServiceRequirements for Accounts {
+    fn requirements(&self, cx: &PlanContext<'_>, service: &ServiceName) -> Vec<Condition> {
+        let nodes = cx.spec.eligible_nodes(&cx.spec.services[service]).into_iter().filter(|node| cx.answers(node));
+        let refused = cx.cached(|cx| RefusedAccounts(planner::obstacles(cx)));
+        let refused = refused.0.iter().flat_map(|step| step.provides.clone());
+        nodes.flat_map(|node| planner::in_place(cx, node)).chain(refused).collect()
+    }
+}
+
+/// An owner can turn out to be missing only after the packages are installed.
+struct RefusedAccounts(Vec<Step>);
+
+impl TakeoverCheck for Accounts {
+    fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps) {
+        conflicts::check_takeover(takeover, gaps);
+    }
+}

@@ -1,0 +1,86 @@
+//! Finds mistakes in the `files` of resources.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use crate::desired::resources::files::{FilePresence, OnChange, ProgramFile};
+use crate::desired::rules::services::all_resources;
+use crate::desired::{Spec, Volume};
+use crate::model::{AbsPath, Findings, SpecPath};
+
+/// A boot empties these.
+const VOLATILE: [&str; 6] = ["/dev", "/proc", "/run", "/sys", "/tmp", "/var/run"];
+const OF_CLUSTER: [&str; 12] = [
+    "/etc/bricklayer",
+    "/etc/corosync",
+    "/etc/fstab",
+    "/etc/glusterfs",
+    "/etc/group",
+    "/etc/hosts",
+    "/etc/passwd",
+    "/usr/lib/ocf/resource.d/bricklayer",
+    "/usr/local/lib/bricklayer",
+    "/var/lib/bricklayer",
+    "/var/lib/glusterd",
+    "/var/lib/pacemaker",
+];
+
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
+    let mut taken = BTreeMap::new();
+    for entry in all_resources(spec) {
+        for (path, file) in entry.resource.settings().files() {
+            let at = entry.path.at("files").at(path);
+            check_text(file, &at, findings);
+            if file.on_change == OnChange::Reload && entry.resource.settings().unit().is_none() {
+                let message = "only a `systemd` resource can be reloaded";
+                findings.error(at.at("onChange"), "bad-value", message, "write `restart` or `nothing`");
+            }
+            if let Some((reason, hint)) = why_unsuitable(spec, path) {
+                findings.error(at, "file-path", format!("{path} {reason}"), hint);
+            } else if let Some(other) = taken.insert(path, entry.id()) {
+                findings.error(
+                    at,
+                    "duplicate-file",
+                    format!("{other} also lists {path}"),
+                    "keep it in only one resource",
+                );
+            }
+        }
+    }
+}
+
+fn check_text(file: &ProgramFile, at: &SpecPath, findings: &mut Findings) {
+    match (&file.content, &file.secret) {
+        (Some(_), Some(_)) => {
+            findings.error(at.at("secret"), "file-text", "the file also has `content`", "remove one of them");
+        }
+        (None, None) if file.state == FilePresence::Present => {
+            findings.error(
+                at.clone(),
+                "file-text",
+                "the file has no text",
+                "add `content`, `secret` or `state: absent`",
+            );
+        }
+        (Some(text), _) if text.contains('\0') => {
+            findings.error(at.at("content"), "file-text", "the text contains NUL", "put binary files into a package");
+        }
+        (_, Some(_)) if file.mode().0 & 0o006 != 0 => {
+            let hint = "set `owner` or `group`, and remove `mode`";
+            findings.error(at.at("mode"), "open-secret", "every user of the nodes could open this secret", hint);
+        }
+        _ => {}
+    }
+}
+
+fn why_unsuitable(spec: &Spec, path: &AbsPath) -> Option<(&'static str, &'static str)> {
+    let is_below = |folder: &&str| Path::new(path.as_str()).starts_with(folder);
+    let bricks = spec.volumes.values().flat_map(Volume::all_bricks).map(|brick| &brick.path);
+    if spec.mounts.values().map(|mount| &mount.path).chain(bricks).any(|folder| folder.contains(path)) {
+        Some(("is on a volume, but `files` are on the disk of each node", "choose a path below /etc"))
+    } else if VOLATILE.iter().any(is_below) {
+        Some(("would be missing after a boot", "choose a path below /etc"))
+    } else {
+        OF_CLUSTER.iter().any(is_below).then_some(("belongs to the cluster or to the system", "choose another path"))
+    }
+}

@@ -1,0 +1,62 @@
+//! The files of one resource on the nodes, and whether its program has read them.
+
+use super::commands::{self, FileOnNode, FileReader};
+use crate::desired::conditions;
+use crate::desired::resources::files::{OnChange, ProgramFile};
+use crate::desired::rules::services::{ServiceResource, all_resources};
+use crate::model::{AbsPath, Condition, NodeName, Observed, Step};
+use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+
+pub(super) struct ResourceFiles<'a> {
+    pub(super) cx: &'a PlanContext<'a>,
+    pub(super) entry: ServiceResource<'a>,
+    pub(super) reader: FileReader,
+}
+
+impl<'a> ResourceFiles<'a> {
+    pub(super) fn all(cx: &'a PlanContext<'a>) -> impl Iterator<Item = Self> {
+        all_resources(cx.spec).filter(|entry| !entry.resource.settings().files().is_empty()).map(move |entry| {
+            let reader = FileReader { id: entry.id(), unit: entry.resource.settings().unit() };
+            Self { cx, entry, reader }
+        })
+    }
+
+    /// Makes `step` a step of the service, which runs once `first` holds.
+    pub(super) fn step(&self, step: Step, first: Vec<Condition>) -> Step {
+        first.into_iter().fold(Step { service: Some(self.entry.service_name.clone()), ..step }, Step::requires)
+    }
+
+    pub(super) fn nodes(&self) -> Vec<&'a NodeName> {
+        self.cx.spec.eligible_nodes(self.entry.service)
+    }
+
+    pub(super) fn on(&self, node: &NodeName) -> Vec<(&'a AbsPath, &'a ProgramFile, Observed<FileOnNode>)> {
+        let files = self.entry.resource.settings().files().iter();
+        files.map(|(path, file)| (path, file, self.cx.query(node, &commands::compare(path, file)))).collect()
+    }
+
+    pub(super) fn outdated_on(&self, node: &NodeName) -> impl Iterator<Item = (&'a AbsPath, &'a ProgramFile)> {
+        let all = self.on(node).into_iter();
+        all.filter_map(|(path, file, seen)| (!seen.known()?.matches(file)).then_some((path, file)))
+    }
+
+    /// The conditions that all nodes that answer have the files.
+    pub(super) fn written(&self) -> Vec<Condition> {
+        let paths = || self.entry.resource.settings().files().keys();
+        let nodes = self.nodes().into_iter().filter(|node| self.cx.answers(node));
+        nodes.flat_map(|node| paths().map(move |path| conditions::file_written(path.as_str(), node))).collect()
+    }
+
+    /// The node that runs the program, and what the program needs in order to use the files there.
+    pub(super) fn running(&self) -> Option<(&'a NodeName, Observed<OnChange>)> {
+        let node = PacemakerState::observed(self.cx).known()?.node_running(self.cx.spec, &self.reader.id)?;
+        self.cx.answers(node).then(|| (node, self.cx.query(node, &self.reader.needed_action())))
+    }
+
+    pub(super) fn has_failed_to_start(&self) -> bool {
+        let pacemaker = PacemakerState::observed(self.cx);
+        let mut failures = pacemaker.known().into_iter().flat_map(|it| &it.state.failures);
+        failures.any(|failure| failure.resource == self.reader.id && failure.task == "start")
+    }
+}

@@ -1,0 +1,57 @@
+//! Runs the check of each started resource once. A node runs only the checks that `apply` has installed on it.
+
+use super::settings;
+use crate::features::supervisor::files::{PROGRAM, PROGRAM_FILE};
+use crate::model::{Command, NodeName, NodeQuery, Observed, Output, Program, Query, ReadError, ServiceName};
+use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+use crate::tools::{node, rows, succeeded};
+
+pub(super) enum ProbeResult {
+    Passed,
+    Failed(String),
+    /// It has failed for longer than the spec allows.
+    Overdue(String),
+}
+
+pub(super) struct CheckedResource<'a> {
+    pub(super) service: &'a ServiceName,
+    pub(super) id: String,
+    pub(super) node: &'a NodeName,
+    /// `None` unless the node is known to have the check of the spec.
+    pub(super) result: Option<Observed<ProbeResult>>,
+}
+
+impl<'a> CheckedResource<'a> {
+    pub(super) fn all(cx: &'a PlanContext<'a>) -> impl Iterator<Item = Self> {
+        settings::all(cx.spec).filter_map(move |(_, entry)| {
+            let id = entry.id();
+            let node = PacemakerState::observed(cx).known()?.node_running(cx.spec, &id).filter(|it| cx.answers(it))?;
+            let has = |path, text: &str| {
+                cx.query(node, &node::text_of(path)).known().is_some_and(|it| it.as_deref() == Some(text))
+            };
+            let is_installed = has(settings::FILE, &settings::text(cx.spec, node)?) && has(PROGRAM_FILE, &PROGRAM);
+            let result = is_installed.then(|| cx.query(node, &probe(&id)));
+            Some(Self { service: entry.service_name, id, node, result })
+        })
+    }
+
+    pub(super) fn query(&self) -> NodeQuery {
+        NodeQuery { node: self.node.clone(), command: probe(&self.id).command }
+    }
+}
+
+fn probe(resource: &str) -> Query<ProbeResult> {
+    let command = Command::reads(Program::Tool("/usr/bin/python3"), ["-IS", PROGRAM_FILE, "probe", resource]);
+    Query { command, read }
+}
+
+fn read(output: &Output) -> Result<ProbeResult, ReadError> {
+    succeeded(output, "python3")?;
+    match rows(&output.stdout)?[..] {
+        [["passed", _]] => Ok(ProbeResult::Passed),
+        [["failed", reason]] => Ok(ProbeResult::Failed(reason.to_owned())),
+        [["overdue", reason]] => Ok(ProbeResult::Overdue(reason.to_owned())),
+        _ => Err(ReadError::Garbled("expected the result of a check".to_owned())),
+    }
+}

@@ -1,0 +1,18 @@
+//! Finds the message of a program that has failed. Pacemaker often records only "failed" or "error".
+
+use crate::model::{Command, Program, Query, Script, script};
+use crate::tools::succeeded;
+
+const QUERY_FAILURE: Script = script!("query-failure", "cause.sh", "query-failure.sh");
+
+/// The operation that `crm_resource --fail` records.
+pub(crate) const REPORTED: &str = "asyncmon";
+
+pub(crate) fn message(resource: &str, task: &str, unit: Option<&str>) -> Query<Option<String>> {
+    Query {
+        command: Command::reads(Program::Script(QUERY_FAILURE), [resource, task, unit.unwrap_or("-")]),
+        read: |output| {
+            succeeded(output, "systemd").map(|()| output.stdout.lines().next().map(|it| it.trim().to_owned()))
+        },
+    }
+}
