@@ -322,6 +322,28 @@ fn a_backup_with_a_new_name_replaces_the_omitted_one() {
 }
 
 #[test]
+fn a_restore_stops_the_services_that_need_a_mount_of_its_volume() {
+    let cluster = Quickstart(tempfile::tempdir().unwrap());
+    cluster.set_password("first");
+    let (start, _) = include_str!("../specs/quickstart.yaml").split_once("  db:").unwrap();
+    let app = "  app: {needsMounts: [data], resources: [{ocf: {agent: heartbeat:Dummy}}]}\n";
+    fs::write(cluster.0.path().join("c.yaml"), [start, app, &BACKUP.replace("service: db", "volume: data")].concat())
+        .unwrap();
+    for command in ["apply --yes", "backup run nightly", "service freeze app"] {
+        cluster.run(command, 0, &[]);
+    }
+    cluster.run(RESTORE, 3, &["service unfreeze app"]);
+    cluster.run("service unfreeze app", 0, &[]);
+    let printed = cluster.run(RESTORE, 0, &["Service app runs until the data is restored"]);
+    let (before, after) = printed.split_once("put the restored data in place").unwrap();
+    assert!(before.contains("configure app-") && after.contains("configure app-"), "{printed}");
+    cluster.run("service list", 0, &["started"]);
+    cluster.run("service disable app", 0, &[]);
+    cluster.run(RESTORE, 0, &[]);
+    cluster.run("service list", 0, &["stopped"]);
+}
+
+#[test]
 fn a_further_service_on_the_volume_must_be_disabled_for_a_restore_and_rules_out_stop() {
     let cluster = Quickstart(tempfile::tempdir().unwrap());
     cluster.set_password("first");

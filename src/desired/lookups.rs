@@ -107,6 +107,11 @@ impl Spec {
         self.present_services().flat_map(|(_, service)| &service.resources).any(is_listed)
     }
 
+    /// The mounts that any service has in `needsMounts`.
+    pub(crate) fn needed_mounts(&self) -> BTreeSet<&MountName> {
+        self.present_services().flat_map(|(_, service)| &service.needs_mounts).collect()
+    }
+
     pub(crate) fn storage(&self) -> StorageSections<'_> {
         StorageSections { nodes: &self.nodes, volumes: &self.volumes, mounts: &self.mounts }
     }

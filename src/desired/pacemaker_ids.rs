@@ -1,6 +1,7 @@
 //! The ids of the objects that bricklayer creates in Pacemaker, where every id must be unique.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use super::{Resource, Service, Spec};
 use crate::model::{FenceDeviceName, MountName, NodeName, ServiceName, VolumeName};
@@ -72,4 +73,14 @@ pub(crate) fn link(interface: &str) -> String {
 /// The Pacemaker id of a volume's heal gate, the resource that keeps services off nodes with a stale replica.
 pub(crate) fn gate(volume: &VolumeName) -> String {
     format!("healgate-{volume}")
+}
+
+/// The id of the resource that pings a gateway, and the name of the node attribute with the result.
+pub(crate) fn gateway(address: IpAddr) -> String {
+    format!("gateway-{address}").replace(':', "-")
+}
+
+/// The id of the resource that checks a mount of all nodes, and the name of the node attribute with the result.
+pub(crate) fn mounted(mount: &MountName) -> String {
+    format!("mounted-{mount}")
 }

@@ -65,8 +65,10 @@ impl SavedSpec {
         };
         for (name, service) in spec.present_services() {
             let kept = |volume: &Volume| Volume { absent_bricks: Vec::new(), ..volume.clone() };
-            saved.volumes.extend(service.volumes(spec).map(|(name, volume)| (name.clone(), kept(volume))));
-            saved.mounts.extend(service.mounts(&spec.mounts).map(cloned));
+            let volumes =
+                service.used_mounts(&spec.mounts).filter_map(|(_, it)| spec.volumes.get_key_value(&it.volume));
+            saved.volumes.extend(volumes.map(|(name, volume)| (name.clone(), kept(volume))));
+            saved.mounts.extend(service.used_mounts(&spec.mounts).map(cloned));
             saved.failover_domains.extend(domain(service, &spec.failover_domains).map(cloned));
             saved.services.insert(name.clone(), without_references(service.clone()));
         }
@@ -85,10 +87,13 @@ impl SavedSpec {
     /// Removes a service from the saved spec, and the objects that only this service used.
     pub(crate) fn forget(&mut self, service: &ServiceName) {
         self.services.remove(service);
+        for other in self.services.values_mut() {
+            other.apart_from.remove(service);
+        }
         let used: BTreeSet<MountName> = self
             .services
             .values()
-            .flat_map(|service| service.mounts(&self.mounts))
+            .flat_map(|service| service.used_mounts(&self.mounts))
             .map(|(name, _)| name.clone())
             .collect();
         self.mounts.retain(|name, _| used.contains(name));
@@ -101,7 +106,7 @@ impl SavedSpec {
 
     /// Adds a saved service to `spec`, and the objects that it refers to unless `spec` has them.
     pub(crate) fn add_service(&self, name: &ServiceName, service: &Service, spec: &mut Spec) {
-        for (name, mount) in service.mounts(&self.mounts) {
+        for (name, mount) in service.used_mounts(&self.mounts) {
             let state = if spec.absent.mounts.contains(name) { MountState::Absent } else { mount.state };
             spec.mounts.entry(name.clone()).or_insert_with(|| Mount { state, ..mount.clone() });
             if let Some(volume) = self.volumes.get(&mount.volume) {

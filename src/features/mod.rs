@@ -9,6 +9,7 @@
 pub mod access;
 pub(crate) mod addresses;
 pub mod backups;
+mod dependencies;
 pub mod images;
 pub mod ipv6;
 pub(crate) mod key_rotation;
@@ -44,6 +45,7 @@ use access::VolumeAccess;
 use addresses::StorageAddresses;
 use backups::Backups;
 use backups::role::DatabaseBackup;
+use dependencies::Dependencies;
 use images::Images;
 use ipv6::Ipv6;
 use lockstep::roles::Lockstep;
@@ -88,6 +90,7 @@ static SPEC: SpecRoles = SpecRoles {
         &postgresql::Servers,
         &OtherDatabases,
         &Ipv6,
+        &Dependencies,
         &VolumeAccess,
         &Encryption,
         &Watchdogs,
@@ -98,13 +101,14 @@ static SPEC: SpecRoles = SpecRoles {
         &Images,
     ],
     set_defaults: lockstep::defaults::set_defaults,
-    packages: &[&Encryption, &Backups, &Images],
+    packages: &[&Encryption, &Backups, &Images, &Dependencies],
     daemons: &[&postgresql::Servers, &Supervisor],
 };
 
 static STATE: StateRoles = StateRoles {
-    takeover_checks: &[&postgresql::Servers, &VolumeAccess, &Encryption, &Images],
+    takeover_checks: &[&postgresql::Servers, &VolumeAccess, &Encryption, &Images, &Dependencies],
     lockstep: &Lockstep,
+    dependencies: &Dependencies,
     stage_volumes: migration::stage::apply,
     stage_mounts: images::state::stage,
 };
@@ -119,6 +123,7 @@ static PLAN: PlanRoles = PlanRoles {
         &Encryption,
         &Watchdogs,
         &Supervisor,
+        &Dependencies,
         &Backups,
         &PoolUpgrade,
         &StorageAddresses,
@@ -130,9 +135,10 @@ static PLAN: PlanRoles = PlanRoles {
     cluster_checks: &[&postgresql::Servers, &OcfAgents, &Ipv6, &Encryption, &Watchdogs, &StorageAddresses, &Images],
     node_checks: &[&postgresql::Servers, &Ipv6],
     install_order: &[&postgresql::Servers],
-    service_requirements: &[&OcfAgents, &Lockstep, &Images],
+    service_requirements: &[&OcfAgents, &Lockstep, &Images, &Dependencies],
     glusterd_awaits_restart: ipv6::planner::awaits_restart,
     access: &VolumeAccess,
+    dependencies: &Dependencies,
     watchdog_wait: &Watchdogs,
     lockstep: &Lockstep,
 };
@@ -146,12 +152,12 @@ static REQUESTS: RequestRoles = RequestRoles {
 };
 
 static REPORT: ReportRoles = ReportRoles {
-    problems: &[&postgresql::Servers, &Ipv6, &Watchdogs, &Migrations],
+    problems: &[&postgresql::Servers, &Ipv6, &Watchdogs, &Migrations, &Dependencies],
     notices: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess, &Supervisor, &Migrations],
     parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images],
     removal: removal::add_status,
     other_manager: &rgmanager::RgmanagerStatus,
     lockstep: &Lockstep,
-    chapters: &[&VolumeAccess, &Encryption, &Watchdogs, &Backups, &Images],
+    chapters: &[&VolumeAccess, &Encryption, &Watchdogs, &Backups, &Images, &Dependencies],
     lockstep_runbook: &Lockstep,
 };

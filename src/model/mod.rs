@@ -44,7 +44,7 @@ pub use names::{
     MountName, NodeName, PackageName, RepositoryPath, ResourceId, ServiceName, SqlName, VolumeName, canonical_host,
 };
 pub use pacemaker_config::{
-    Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Role, Score,
+    Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Relation, Role, Score,
 };
 pub use plan::{Allow, Intent, NodeTurn, Plan, PlannedStep, Request, Rotation, StepState};
 pub use reports::backups::{BackupCheck, BackupList, BackupOutcome, BackupStatus, RepositoryContents, StoredBackup};

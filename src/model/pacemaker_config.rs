@@ -63,8 +63,37 @@ pub struct DesiredGroup {
     pub node_scores: BTreeMap<NodeName, Score>,
     /// The service's location rules for replica and network link health, by the node attribute that each one reads.
     pub gates: BTreeMap<String, Gate>,
+    pub relations: BTreeSet<(Relation, ServiceName)>,
+    /// The id of the constraint with which an adopted service already follows its gateway.
+    pub adopted_gateway_rule: Option<String>,
     /// The meta attributes that the current request sets. They replace earlier values.
     pub requested: BTreeMap<&'static str, &'static str>,
+}
+
+/// How a service depends on another one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Relation {
+    After,
+    With,
+    ApartFrom,
+}
+
+impl Relation {
+    /// The key of a service in the spec.
+    #[must_use]
+    pub fn key(self) -> &'static str {
+        match self {
+            Self::After => "after",
+            Self::With => "with",
+            Self::ApartFrom => "apartFrom",
+        }
+    }
+
+    /// Whether the service runs only while the other one does.
+    #[must_use]
+    pub fn needs_other(self) -> bool {
+        self != Self::ApartFrom
+    }
 }
 
 /// A location rule that places a service by a node attribute for replica or network link health. The gate is open if

@@ -9,6 +9,7 @@ use super::pacemaker::PacemakerState;
 use super::roles::StateRoles;
 use super::{PlanContext, systemd_units};
 use crate::desired::lockstep::{self, AGENT_FILE, SCRIPT_FILE, unit_file, unit_name};
+use crate::desired::sections::mounts::MOUNT_MONITOR_FILE;
 use crate::desired::{Hosts, heal_gates, pacemaker_ids};
 use crate::model::NodeName;
 use crate::tools::corosync::join_unit;
@@ -82,6 +83,9 @@ fn agents(cx: &PlanContext<'_>) -> Vec<(String, &'static str)> {
     }
     if lockstep::volumes(cx.spec).any(|(volume, _)| StateRoles::of(cx).lockstep.has_agent(cib, volume)) {
         files.push((AGENT_FILE.to_owned(), "it could not mount a volume in lockstep"));
+    }
+    if cx.spec.needed_mounts().into_iter().any(|mount| cib.resource(&pacemaker_ids::mounted(mount)).is_some()) {
+        files.push((MOUNT_MONITOR_FILE.to_owned(), "it would run no service with `needsMounts`"));
     }
     files
 }

@@ -142,16 +142,26 @@ impl CompletedSpec<'_> {
         for (name, domain) in &saved.failover_domains {
             self.domain(saved, name, domain)?;
         }
+        self.services(cx, saved, cib)
+    }
+
+    fn services(&mut self, cx: &PlanContext<'_>, saved: &SavedSpec, cib: &Cib) -> Result<(), OmissionConflict> {
         let there: BTreeSet<&str> = cib.services().collect();
-        for (name, service) in saved.services.iter().filter(|(name, _)| there.contains(name.as_str())) {
-            if !self.spec.services.contains_key(name) {
-                let hint = format!(
-                    "to remove it, write `{name}: {{state: absent}}` below `services`; to keep it without \
-                     bricklayer, run {}",
-                    cx.suggest(Next::Forget(name))
-                );
-                self.put((SubjectKind::Service, name), &hint, |spec| saved.add_service(name, service, spec))?;
-            }
+        let mut omitted: Vec<_> = saved.services.iter().collect();
+        omitted.retain(|(name, _)| there.contains(name.as_str()) && !self.spec.services.contains_key(*name));
+        // These can refer to each other, so the spec is valid only with all of them.
+        let has_relations = omitted.iter().any(|(_, service)| service.relations().next().is_some());
+        for (name, service) in omitted.iter().filter(|_| has_relations) {
+            saved.add_service(name, service, self.spec.to_mut());
+        }
+        // A conflict is reported for the first service.
+        omitted.sort_by_key(|(_, service)| service.relations().next().is_none());
+        for (name, service) in omitted {
+            let hint = format!(
+                "to remove it, write `{name}: {{state: absent}}` below `services`; to keep it without bricklayer, run {}",
+                cx.suggest(Next::Forget(name))
+            );
+            self.put((SubjectKind::Service, name), &hint, |spec| saved.add_service(name, service, spec))?;
         }
         Ok(())
     }

@@ -9,6 +9,7 @@ use crate::desired::resources::mount::IMAGE_AGENT;
 use crate::desired::{ServiceState, Spec};
 use crate::model::{DrillRecord, MountName, NodeName, NodeQuery, Observed, ServiceName, UnknownReason, VolumeName};
 use crate::tools::mount;
+use crate::tools::pacemaker::grouping::{self, NewGroups};
 use crate::tools::pacemaker::{self, Cib, MEASURED, PartitionState, ResourceState};
 use crate::tools::xml::Element;
 
@@ -77,7 +78,7 @@ impl PacemakerState {
     fn of_member(cx: &PlanContext<'_>, node: &NodeName) -> Observed<Self> {
         match (cx.query(node, &pacemaker::cib()), cx.query(node, &pacemaker::state())) {
             (Observed::Known(cib), Observed::Known(state)) => {
-                Observed::Known(Arc::new(Self { node: node.clone(), cib, state }))
+                Observed::Known(Arc::new(Self { node: node.clone(), cib, state }.with_groups(cx.spec)))
             }
             (Observed::Unknown(UnknownReason::NotAsked), _) | (_, Observed::Unknown(UnknownReason::NotAsked)) => {
                 Observed::Unknown(UnknownReason::NotAsked)
@@ -85,6 +86,30 @@ impl PacemakerState {
             (Observed::Pending(condition), _) | (_, Observed::Pending(condition)) => Observed::Pending(condition),
             (Observed::Unknown(why), _) | (_, Observed::Unknown(why)) => Observed::Unknown(why),
         }
+    }
+
+    /// Shows the resources of an imported service as a group, also if only constraints join them so far. So all planners
+    /// treat the service as adopted, and the next transaction creates its group.
+    fn with_groups(mut self, spec: &Spec) -> Self {
+        let is_ungrouped = |id: &String| {
+            self.cib.top_level(id).is_some_and(|it| it.name == "primitive" && !pacemaker::is_fence_device(it))
+        };
+        let mut groups = NewGroups::new();
+        for (name, service) in spec.present_services() {
+            let ids = service.resources.iter().filter_map(|it| it.id().map(ToString::to_string));
+            let members: Vec<String> = ids.filter(is_ungrouped).collect();
+            if !members.is_empty() && self.cib.resource(name.as_str()).is_none() {
+                groups.insert(name.to_string(), members);
+            }
+        }
+        if !groups.is_empty() {
+            Arc::make_mut(&mut self.cib).configuration = grouping::grouped(&self.cib.configuration, &groups).into();
+        }
+        for (id, members) in &groups {
+            let resources = Arc::make_mut(&mut self.state).resources.iter_mut();
+            resources.filter(|it| members.contains(&it.id)).for_each(|it| it.group = Some(id.clone()));
+        }
+        self
     }
 
     /// Whether there is a DC with quorum.

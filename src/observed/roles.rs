@@ -5,16 +5,17 @@ use std::collections::BTreeMap;
 
 use super::PlanContext;
 use super::closed_gate::ClosedGate;
-use super::failover::takeover::{Gaps, Takeover};
+use super::failover::takeover::{Gaps, Readiness, Takeover};
 use super::gluster::GlusterState;
 use super::pacemaker::PacemakerState;
 use crate::desired::{Spec, Volume};
-use crate::model::{NodeName, ResyncStatus, ServiceName, VolumeName};
+use crate::model::{Blocked, NodeName, ResyncStatus, ServiceName, VolumeName};
 use crate::tools::pacemaker::Cib;
 
 pub(crate) struct StateRoles {
     pub(crate) takeover_checks: &'static [&'static dyn TakeoverCheck],
     pub(crate) lockstep: &'static dyn LockstepState,
+    pub(crate) dependencies: &'static dyn DependencyState,
     /// Replaces each volume of a spec that still has old bricks by the volume as it is now.
     pub(crate) stage_volumes: fn(&PlanContext<'_>, &mut Cow<'_, Spec>),
     /// Marks each mount of a spec whose files have yet to move into an image, or out of one.
@@ -30,6 +31,27 @@ impl StateRoles {
 pub(crate) trait TakeoverCheck: Sync {
     /// Adds what would prevent a takeover.
     fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps);
+}
+
+/// What the dependencies of a service allow now.
+pub(crate) trait DependencyState: Sync {
+    /// Why they keep `service` from starting until a user acts.
+    fn obstacle(&self, cx: &PlanContext<'_>, pacemaker: &PacemakerState, service: &ServiceName) -> Option<Blocked>;
+
+    /// Whether `service` needs a service that is disabled.
+    fn needs_disabled(&self, cib: &Cib, service: &ServiceName) -> bool;
+
+    /// Why the mounts that `service` needs keep it off `node`.
+    fn missing_mount(
+        &self,
+        cx: &PlanContext<'_>,
+        pacemaker: &PacemakerState,
+        service: &ServiceName,
+        node: &NodeName,
+    ) -> Option<Blocked>;
+
+    /// Lets a service fail over only if the services that it needs do.
+    fn limit_failovers(&self, pacemaker: &PacemakerState, all: &mut Vec<Readiness<'_>>);
 }
 
 /// The state of the volumes in lockstep.

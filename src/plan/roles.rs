@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::planner::{Assessment, Planner};
 use crate::desired::{MountResource, Spec, Volume};
-use crate::model::{Condition, NodeName, ServiceName, Step, VolumeName};
+use crate::model::{Blocked, Condition, NodeName, PacemakerConfig, ServiceName, Step, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::tools::gluster::VolumeInfo;
@@ -35,6 +35,7 @@ pub(crate) struct PlanRoles {
     pub(crate) access: &'static dyn AccessOptions,
     pub(crate) watchdog_wait: &'static dyn WatchdogWait,
     pub(crate) lockstep: &'static dyn LockstepSteps,
+    pub(crate) dependencies: &'static dyn DependencySteps,
 }
 
 impl PlanRoles {
@@ -85,6 +86,27 @@ pub(crate) trait WatchdogWait: Sync {
 
     /// Whether Pacemaker is to begin to rely on watchdogs, or to wait for them less long.
     fn is_shortened(&self, cx: &PlanContext<'_>) -> bool;
+}
+
+/// What other planners need for the dependencies of services.
+pub(crate) trait DependencySteps: Sync {
+    /// Adds the monitors of gateways and mounts, and the rules that follow them.
+    fn add_monitors(&self, cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, config: &mut PacemakerConfig);
+
+    /// The step for a service that its dependencies leave no node.
+    fn without_node(&self, cx: &PlanContext<'_>, pacemaker: &PacemakerState, service: &ServiceName) -> Option<Step>;
+
+    /// The wait for the services that `service` needs, or why these or its mounts stay unavailable.
+    fn await_needed(&self, cx: &PlanContext<'_>, pacemaker: &PacemakerState, service: &ServiceName) -> Option<Step>;
+
+    /// Why `service` cannot move to a node, would not stay there, or would leave another service behind.
+    fn relocation_obstacle(
+        &self,
+        cx: &PlanContext<'_>,
+        pacemaker: &PacemakerState,
+        service: &ServiceName,
+        to: &NodeName,
+    ) -> Option<Blocked>;
 }
 
 /// The steps that other planners need for a volume in lockstep.

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::desired::pacemaker_ids::{fencer, gate, link, members};
+use crate::desired::pacemaker_ids::{fencer, gate, gateway, link, members, mounted};
 use crate::desired::{FenceDevice, Ip, Resource, Spec};
 use crate::model::{FenceDeviceName, Findings, SpecPath};
-use crate::tools::pacemaker::level_id;
+use crate::tools::pacemaker::{level_id, relations};
 
 /// Ids that bricklayer and Pacemaker use for their own objects.
 const RESERVED_IDS: &[&str] = &["bricklayer", "cib-bootstrap-options"];
@@ -43,6 +43,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
         take(gate(name), format!("the heal gate of volume {name}"), SpecPath::of(["volumes"]).at(name));
     }
     let mut links = BTreeSet::new();
+    let mut monitors = BTreeSet::new();
     for (name, service) in &spec.services {
         let path = SpecPath::of(["services"]).at(name);
         take(name.to_string(), format!("service {name}"), path.clone());
@@ -53,6 +54,18 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
             {
                 let path = path.at("resources").at(index).at("ip").at("interface");
                 take(link(interface.as_str()), format!("the link monitor of {interface}"), path);
+            }
+        }
+        for (relation, other) in service.relations() {
+            take(
+                relations::id(name, relation, other),
+                format!("a dependency of service {name}"),
+                path.at(relation.key()),
+            );
+        }
+        for id in service.needs_mounts.iter().map(mounted).chain(service.gateway.map(gateway)) {
+            if monitors.insert(id.clone()) {
+                take(id, format!("a monitor of service {name}"), path.clone());
             }
         }
         for node in spec.nodes.keys() {

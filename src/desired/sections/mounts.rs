@@ -9,6 +9,9 @@ use super::images::Image;
 use crate::model::{AbsPath, NodeName, VolumeName};
 use crate::tools::mount::below_image;
 
+/// The resource agent that reports whether a node has a mount in `needsMounts`.
+pub(crate) const MOUNT_MONITOR_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/mounted";
+
 /// A mount of a volume. If a service lists the mount, Pacemaker mounts it, and only on the node on which the service
 /// runs. Otherwise, systemd mounts it on all its nodes at every boot.
 ///

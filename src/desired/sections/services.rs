@@ -1,12 +1,13 @@
 //! The section `services` of a spec.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::desired::Mount;
-use crate::model::{DomainName, Interval, MountName};
+use crate::model::{DomainName, Interval, MountName, Relation, ServiceName};
 
 pub use crate::desired::resources::{Cidr, Ip, Lsb, MountResource, Ocf, Operations, Resource, Systemd, Timeouts};
 pub(crate) use crate::desired::resources::{FileAccess, StorageSections};
@@ -59,6 +60,26 @@ pub struct Service {
     /// `off` and the service has a database on a volume without client quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accept_data_loss: Option<String>,
+    /// The services that must run before this one starts: `[db]`. It stops before them, and restarts whenever one of
+    /// them restarts or moves.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub after: BTreeSet<ServiceName>,
+    /// The service on whose node this one runs: `db`. It moves and stops with that service. If it cannot run on that
+    /// node, it stops, and the other service stays. This sets no order; add `after` for that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub with: Option<ServiceName>,
+    /// The services whose nodes this one avoids: `[db]`. It shares a node with them while no other node can run it,
+    /// and moves away as soon as one can.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub apart_from: BTreeSet<ServiceName>,
+    /// The mounts of all nodes that the service uses: `[shared]`. It runs only where they are mounted, and bricklayer
+    /// stops it before it unmounts them or restores their files.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub needs_mounts: BTreeSet<MountName>,
+    /// An address that each node pings: `192.168.7.1`. The service leaves a node that gets no answer for a node that
+    /// gets one. If no node gets an answer, the service stays where it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gateway: Option<IpAddr>,
     /// The resources of the service, in the order in which they start. Required unless `state` is `absent`.
     #[serde(default)]
     pub resources: Vec<Resource>,
@@ -69,7 +90,22 @@ impl Service {
         self.resources.iter().any(|resource| resource.settings().is_database())
     }
 
-    /// The mounts in `all` that the service uses.
+    /// The services in `after`, `with` and `apartFrom`.
+    pub(crate) fn relations(&self) -> impl Iterator<Item = (Relation, &ServiceName)> {
+        let after = self.after.iter().map(|other| (Relation::After, other));
+        let with = self.with.iter().map(|other| (Relation::With, other));
+        after.chain(with).chain(self.apart_from.iter().map(|other| (Relation::ApartFrom, other)))
+    }
+
+    /// The mounts in `all` that the service has as resources or in `needsMounts`.
+    pub(crate) fn used_mounts<'a>(
+        &'a self,
+        all: &'a BTreeMap<MountName, Mount>,
+    ) -> impl Iterator<Item = (&'a MountName, &'a Mount)> {
+        self.mounts(all).chain(self.needs_mounts.iter().filter_map(|name| all.get_key_value(name)))
+    }
+
+    /// The mounts in `all` that are resources of the service.
     pub fn mounts<'a>(
         &'a self,
         all: &'a BTreeMap<MountName, Mount>,

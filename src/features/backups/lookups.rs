@@ -79,12 +79,23 @@ impl<'a> Job<'a> {
         self.database.is_none() && databases_on(self.spec, &self.mount.volume).next().is_some()
     }
 
-    /// The further services that use the files. Neither `stop` nor a restore stops them.
+    /// The further services that use the files. `stop` does not stop them.
     pub(super) fn other_services(&self) -> impl Iterator<Item = &'a ServiceName> {
         let (spec, volume) = (self.spec, &self.mount.volume);
         let mounting = spec.present_services().filter(move |(_, it)| it.volumes(spec).any(|(name, _)| name == volume));
         let all = mounting.map(|(name, _)| name).chain(databases_on(spec, volume).map(|entry| entry.service_name));
-        all.filter(|name| self.database.is_none() && self.service.is_none_or(|(own, _)| own != *name))
+        all.chain(self.mount_users()).filter(|name| self.is_other_user(name))
+    }
+
+    /// The further services that have a mount of the files in `needsMounts`. A restore stops them.
+    pub(crate) fn mount_users(&self) -> impl Iterator<Item = &'a ServiceName> {
+        let has_files = |name: &MountName| self.spec.mounts.get(name).is_some_and(|it| it.volume == self.mount.volume);
+        let users = self.spec.present_services().filter(move |(_, it)| it.needs_mounts.iter().any(has_files));
+        users.map(|(name, _)| name).filter(|name| self.is_other_user(name))
+    }
+
+    fn is_other_user(&self, name: &ServiceName) -> bool {
+        self.database.is_none() && self.service.is_none_or(|(own, _)| own != name)
     }
 
     /// How to get a backup from which the database on the volume can be restored.

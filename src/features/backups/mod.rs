@@ -5,6 +5,7 @@
 
 mod lookups;
 mod losses;
+mod mount_users;
 mod planner;
 pub(crate) mod program;
 pub(crate) mod report;

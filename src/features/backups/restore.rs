@@ -5,10 +5,10 @@
 //! restore that has not begun.
 
 use super::lookups::Job;
-use super::program;
 use super::report::{NodeReport, RestorePhase, RestoreState};
 use super::request::{Requested, goal};
 use super::service_hold::ServiceHold;
+use super::{mount_users, program};
 use crate::model::{Blocked, Cause, Next, NodeName, Place, RestoreTarget, Risk, Sentence, ServiceName, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -119,7 +119,10 @@ fn other_user(requested: &Requested<'_>) -> Option<Step> {
         let name = name.as_str();
         pacemaker.known().is_some_and(|it| it.cib.is_disabled(name) && !it.state.group(name).any(|it| it.active))
     };
-    let service = job.other_services().find(|name| !is_stopped(name))?;
+    if let Some(step) = mount_users::obstacle(cx, job) {
+        return Some(step);
+    }
+    let service = job.other_services().find(|name| !is_stopped(name) && job.mount_users().all(|it| it != *name))?;
     let because = format!("service {service} also uses {}", job.source());
     let hint = format!("run {} first, or restore with `--beside`", cx.suggest(Next::Disable(service)));
     Some(requested.blocked(Blocked::new(Cause::Refused, because, hint)))
@@ -135,7 +138,9 @@ fn exchange(
 ) {
     if let Some(step) = other_user(requested) {
         found.add_step(step);
-    } else if hold(requested.cx, &requested.job).is_none_or(|hold| hold.stop_programs(found)) {
+    } else if mount_users::stop(requested.cx, &requested.job, found)
+        && hold(requested.cx, &requested.job).is_none_or(|hold| hold.stop_programs(found))
+    {
         let (job, summary) = (&requested.job, Sentence::new(summary).on(node));
         let command = program::run(job.name, &[command]);
         let step = Step::run(&job.subject(), Verb::Replace, summary, Place::On(node.clone()), command);
@@ -150,10 +155,16 @@ fn resume(requested: &Requested<'_>, on: (&NodeName, &NodeReport), summary: &str
         .restore
         .as_ref()
         .is_some_and(|restore| matches!(restore.phase, RestorePhase::Swapped | RestorePhase::Returned));
+    if !mount_users::release(requested.cx, &requested.job, found) {
+        return;
+    }
     if hold(requested.cx, &requested.job).is_some_and(|hold| {
         // A restore that has not touched the service leaves it alone.
         (was_exchanged || hold.is_held()) && !hold.start_programs(report.identifier.as_deref(), found)
     }) {
+        return;
+    }
+    if was_exchanged && !mount_users::await_start(requested.cx, &requested.job, found) {
         return;
     }
     if report.has_leftovers {

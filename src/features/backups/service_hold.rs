@@ -11,6 +11,7 @@ use crate::plan::holds;
 use crate::plan::pause::rebalance;
 use crate::plan::planner::Assessment;
 use crate::plan::requests::service;
+use crate::plan::roles::PlanRoles;
 use crate::tools::pacemaker::{self, DATABASE, Hold, HoldReason};
 use crate::tools::xml::Element;
 
@@ -92,6 +93,11 @@ impl ServiceHold<'_> {
             && configure(&cluster, released, found)
             && let Some(group) = service::group(&cluster, name, found)
         {
+            if let Some(step) = PlanRoles::of(self.cx).dependencies.await_needed(self.cx, pacemaker, name) {
+                found.add_step(step);
+                return false;
+            }
+            service::await_dependents(&cluster, &group, found);
             starts::assess_service(&cluster, &DesiredGroup { role: Some(Role::Started), ..group }, true, found);
         }
         found.steps.len() == steps && pacemaker.state.owner(name.as_str()).is_some()
@@ -120,7 +126,7 @@ impl ServiceHold<'_> {
             let blocked = held.or_else(rebalancing)?;
             Some(blocked.step(&subjects::service(name), Verb::Mount, format!("mount the volume of service {name}")))
         };
-        if let Some(step) = service::frozen(cluster, name).or_else(in_use) {
+        if let Some(step) = service::not_startable(cluster, name).or_else(in_use) {
             found.add_step(step);
             return false;
         }
@@ -145,7 +151,7 @@ impl ServiceHold<'_> {
 }
 
 /// Adds the change of the configuration. Returns whether Pacemaker already has it.
-fn configure(cluster: &RunningCluster<'_>, desired: Element, found: &mut Assessment) -> bool {
+pub(super) fn configure(cluster: &RunningCluster<'_>, desired: Element, found: &mut Assessment) -> bool {
     if cluster.pacemaker.has_dc_with_quorum() {
         found.met(conditions::has_dc(cluster.cx.spec));
     }

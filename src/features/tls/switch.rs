@@ -169,7 +169,11 @@ impl<'a> ModeSwitch<'a> {
                 }
             }
         }
-        self.phases.then(SubjectState::Mounted, steps);
+        if self.cx.spec.needed_mounts().is_empty() {
+            self.phases.then(SubjectState::Mounted, steps);
+        } else {
+            self.while_paused(SubjectState::Mounted, steps);
+        }
     }
 
     fn unmarks(&self) -> Vec<Step> {

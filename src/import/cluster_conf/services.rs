@@ -196,6 +196,11 @@ fn settings(
         restart_window: window,
         heal_gate: HealGate::default(),
         accept_data_loss: None,
+        after: BTreeSet::new(),
+        with: None,
+        apart_from: BTreeSet::new(),
+        needs_mounts: BTreeSet::new(),
+        gateway: None,
         resources,
     }
 }

@@ -3,6 +3,8 @@
 //! The spec has the settings that the cluster has, so that adopting it changes nothing. What the spec cannot express is
 //! left out of it, and stays as it is. The report is made last, from the sources and the finished spec.
 
+mod chains;
+mod dependencies;
 mod failover_domains;
 mod fencing;
 mod file_report;
@@ -36,6 +38,7 @@ use crate::features::watchdog::sbd::Sbd;
 use crate::model::{ClusterName, ImportResult, ImportedElement, NodeName, canonical_host};
 use crate::tools::gluster::quota::DirectoryLimits;
 use crate::tools::pacemaker;
+use crate::tools::pacemaker::grouping;
 use crate::tools::xml::Element;
 
 /// The ids of the settings of Corosync in the import report.
@@ -82,6 +85,10 @@ struct SpecBuilder<'a> {
     brick_nodes: HashMap<NodeId, NodeName>,
     /// The `<configuration>` element of the CIB to import. Empty if only volumes are imported.
     configuration: &'a Element,
+    /// The group in `configuration` for each resource that only constraints join in the CIB.
+    new_group_of: BTreeMap<&'a str, &'a str>,
+    /// The id of the constraint and the gateway, by resource.
+    gateway_rules: BTreeMap<&'a str, (&'a str, IpAddr)>,
     cib: Option<&'a SourceFile<'a>>,
     volumes: Option<&'a SourceFile<'a>>,
 }
@@ -103,7 +110,14 @@ pub(super) fn import(
         let hint = "use the spec that it was built from";
         return Err(cib.error(cib.document.root_element(), "bricklayer has built this cluster", hint));
     }
+    let new_groups = chains::find(&configuration);
+    let configuration = grouping::grouped(&configuration, &new_groups);
     let mut import = SpecBuilder {
+        new_group_of: new_groups
+            .iter()
+            .flat_map(|(id, members)| members.iter().map(move |it| (&**it, &**id)))
+            .collect(),
+        gateway_rules: pacemaker::gateway_rules::by_resource(&configuration),
         spec: empty_spec(observed.transport),
         secrets,
         unmanaged: BTreeMap::new(),
@@ -125,6 +139,7 @@ pub(super) fn import(
     import.services();
     import.fstab(&observed.mounts);
     import.keep_valid()?;
+    import.dependencies()?;
     let mut omitted = observed.omitted;
     omitted.extend(import.watchdog(&observed.watchdogs));
     let (mut elements, mut suggestions) = (Vec::new(), Vec::new());

@@ -77,6 +77,7 @@ impl SpecBuilder<'_> {
         let id = object.attribute("id").unwrap_or_default();
         match (section, object.tag_name().name()) {
             ("resources", _) => self.report_resource(object, report),
+            ("constraints", _) if self.report_dependency(object, report) => {}
             ("constraints", _) => {
                 if report.list(object, self.constraint_reason(object)) {
                     report.other_parts(object, &["id", "rsc", "node", "score"]);
@@ -104,8 +105,13 @@ impl SpecBuilder<'_> {
             self.report_service(resource, name, service, report);
         } else if let Some(device) = self.spec.fence_devices.get(id).filter(|_| resource.has_tag_name("primitive")) {
             self.report_device(resource, device, report);
+        } else if let Some((name, service)) = self.spec.services.get_key_value(self.top_level_id(id))
+            && let Some(member) = service.resources.iter().find(|it| it.id().is_some_and(|it| it.as_str() == id))
+        {
+            self.report_member(resource, (name, service), member, report);
         } else {
-            report.list(resource, Some(self.unmanaged.get(id).map_or(NO_EQUIVALENT, String::as_str).to_owned()));
+            let reason = self.unmanaged.get(self.top_level_id(id)).map_or(NO_EQUIVALENT, String::as_str);
+            report.list(resource, Some(reason.to_owned()));
             for nested in resource.descendants().skip(1).filter(|it| RESOURCES.contains(&it.tag_name().name())) {
                 report.list(nested, Some(format!("{id} is not in the spec")));
             }
@@ -158,7 +164,7 @@ impl SpecBuilder<'_> {
 
     fn constraint_reason(&self, node: XmlNode<'_, '_>) -> OmissionReason {
         let constraint = Element::of(node);
-        let service = constraint.get("rsc").and_then(|id| self.spec.services.get(id));
+        let service = constraint.get("rsc").and_then(|id| self.spec.services.get(self.top_level_id(id)));
         if is_preference(&constraint) && service.is_some_and(|service| service.failover_domain.is_some()) {
             return None;
         }
@@ -167,7 +173,8 @@ impl SpecBuilder<'_> {
             "rsc_location" if constraint.child("rule").is_some() => "the spec has no rules",
             "rsc_location" if service.is_some() => "a failover domain cannot express the constraints of its service",
             "rsc_location" => "only services have a failover domain",
-            "rsc_order" => "the spec orders only the resources of a service",
+            "rsc_order" => "`after` is only for a mandatory order of two starts",
+            "rsc_colocation" => "`with` is always mandatory, `apartFrom` never, and neither has roles or sets",
             _ => "the spec has no such constraints",
         };
         Some(reason.to_owned())

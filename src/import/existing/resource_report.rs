@@ -66,7 +66,7 @@ impl SpecBuilder<'_> {
         }
     }
 
-    fn report_member(
+    pub(super) fn report_member(
         &self,
         member: XmlNode<'_, '_>,
         (name, service): (&ServiceName, &Service),

@@ -1,10 +1,10 @@
 //! Imports each resource group of a CIB as a service.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::SpecBuilder;
 use super::groups::{Locations, is_stopped};
 use super::parameters::CibParameters;
+use super::{SpecBuilder, chains};
 use crate::desired::{
     Cidr, HealGate, Ip, Lsb, Mount, MountResource, Ocf, Recovery, Resource, Service, Systemd, Timeouts,
 };
@@ -21,7 +21,11 @@ impl SpecBuilder<'_> {
             match resource.name.as_str() {
                 "group" => self.service(resource, &locations),
                 "primitive" if is_fence_device(resource) => {}
-                "primitive" => self.leave(resource.id(), "it is not in a group"),
+                "primitive" => {
+                    let reason = chains::obstacle(resource)
+                        .unwrap_or("it is not in a group, and no constraint joins it to a service");
+                    self.leave(resource.id(), reason);
+                }
                 "clone" | "master" => self.leave(resource.id(), "the spec has no clones"),
                 other => self.leave(resource.id(), format!("the spec has no {other}s")),
             }
@@ -73,6 +77,11 @@ impl SpecBuilder<'_> {
             restart_window: window,
             heal_gate: if has_mount { HealGate::Off } else { HealGate::Strict },
             accept_data_loss: None,
+            after: BTreeSet::new(),
+            with: None,
+            apart_from: BTreeSet::new(),
+            needs_mounts: BTreeSet::new(),
+            gateway: None,
             resources,
         };
         self.spec.services.insert(name, service);

@@ -4,7 +4,7 @@
 //! breaks it is left out of the spec.
 
 use super::volumes::{option_id, volume_id};
-use super::{ImportError, QUORUM_DEVICE, SpecBuilder, TOKEN, fencing};
+use super::{ImportError, QUORUM_DEVICE, SpecBuilder, TOKEN, dependencies, fencing};
 use crate::desired::{Exception, Resource, check_all};
 use crate::model::{Finding, Severity};
 use crate::spec;
@@ -93,6 +93,10 @@ impl SpecBuilder<'_> {
                     service.failover_domain.take_if(|domain| domain.as_str() == name);
                 });
                 self.spec.failover_domains.remove(name).is_some()
+            }
+            ["services", name, key @ ("after" | "with" | "apartFrom" | "gateway")] => {
+                self.leave(&dependencies::key_id(name, key), reason);
+                self.spec.services.get_mut(name).is_some_and(|service| dependencies::remove(service, key))
             }
             ["services", name, ..] => {
                 self.leave(name, reason);

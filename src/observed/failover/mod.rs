@@ -8,23 +8,15 @@ pub(crate) mod takeover;
 
 use super::corosync::quorate_without;
 use super::pacemaker::PacemakerState;
+use super::roles::StateRoles;
 use super::{PlanContext, database, systemd_units};
-use crate::model::{NodeFailure, NodeName, ServiceName};
+use crate::model::NodeName;
 use crate::tools::systemd::Unit;
 use takeover::Takeover;
 
+pub(crate) use placement::has_failed_on;
 pub(crate) use programs::{managed_units, missing_on_owners, started_at_boot};
-pub(crate) use takeover::Gaps;
-
-/// The result for one service and one node.
-pub(crate) struct Readiness<'a> {
-    pub(crate) service: &'a ServiceName,
-    pub(crate) node: &'a NodeName,
-    /// The failures that end in a takeover, if there are no gaps.
-    pub(crate) covers: Vec<NodeFailure>,
-    pub(crate) gaps: Gaps,
-    pub(crate) awaits_upgrade: bool,
-}
+pub(crate) use takeover::{Gaps, Readiness};
 
 /// Checks each running service on each other node that may run it.
 pub(crate) fn of_all_services<'a>(cx: &'a PlanContext<'a>, pacemaker: &'a PacemakerState) -> Vec<Readiness<'a>> {
@@ -37,6 +29,7 @@ pub(crate) fn of_all_services<'a>(cx: &'a PlanContext<'a>, pacemaker: &'a Pacema
         let others = cx.spec.eligible_nodes(service).into_iter().filter(|node| *node != from);
         all.extend(others.map(|to| Takeover { cx, pacemaker, name, service, from, to }.check()));
     }
+    StateRoles::of(cx).dependencies.limit_failovers(pacemaker, &mut all);
     all
 }
 

@@ -4,7 +4,8 @@ use std::cmp::Ordering;
 
 use super::takeover::{Gaps, Takeover};
 use crate::desired::pacemaker_ids;
-use crate::model::Next;
+use crate::model::{Next, NodeName, ServiceName};
+use crate::tools::pacemaker::Cib;
 use crate::tools::xml::Element;
 
 /// Pacemaker's highest score, and the fail count of a resource after a failed start.
@@ -87,13 +88,14 @@ fn failure(Takeover { cx, pacemaker, name, to, .. }: &Takeover<'_>, members: &[S
     if let Some(probe) = probe {
         return Some(format!("{} is not installed on {to} ({}); {hint}", probe.resource, probe.reason));
     }
-    let threshold = cib.meta(name.as_str(), "migration-threshold").or(cib.resource_default("migration-threshold"));
+    members.iter().find(|id| has_failed_on(cib, name, id, to)).map(|id| format!("{id} has failed on {to}; {hint}"))
+}
+
+/// Whether the resource `id` of a service has failed so often on `node` that Pacemaker no longer starts it there.
+pub(crate) fn has_failed_on(cib: &Cib, service: &ServiceName, id: &str, node: &NodeName) -> bool {
+    let threshold = cib.meta(service.as_str(), "migration-threshold").or(cib.resource_default("migration-threshold"));
     let threshold = threshold.and_then(score).filter(|count| *count > 0).unwrap_or(INFINITY);
-    let failures = |id: &String| -> i64 {
-        let prefix = format!("fail-count-{id}#");
-        let counts =
-            cib.attributes.get(to.as_str()).into_iter().flatten().filter(|(name, _)| name.starts_with(&prefix));
-        counts.map(|(_, count)| score(count).unwrap_or(INFINITY)).sum()
-    };
-    members.iter().find(|id| failures(id) >= threshold).map(|id| format!("{id} has failed on {to}; {hint}"))
+    let prefix = format!("fail-count-{id}#");
+    let counts = cib.attributes.get(node.as_str()).into_iter().flatten().filter(|(name, _)| name.starts_with(&prefix));
+    counts.map(|(_, count)| score(count).unwrap_or(INFINITY)).sum::<i64>() >= threshold
 }

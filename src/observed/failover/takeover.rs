@@ -1,7 +1,7 @@
 //! One possible takeover of a service, and what it lacks.
 
 use crate::desired::Service;
-use crate::model::{NodeName, Observed, ServiceName};
+use crate::model::{NodeFailure, NodeName, Observed, ServiceName};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 
@@ -36,4 +36,14 @@ impl Gaps {
         }
         None
     }
+}
+
+/// The result for one service and one node.
+pub(crate) struct Readiness<'a> {
+    pub(crate) service: &'a ServiceName,
+    pub(crate) node: &'a NodeName,
+    /// The failures that end in a takeover, if there are no gaps.
+    pub(crate) covers: Vec<NodeFailure>,
+    pub(crate) gaps: Gaps,
+    pub(crate) awaits_upgrade: bool,
 }

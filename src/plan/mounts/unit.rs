@@ -2,8 +2,8 @@
 
 use crate::desired::{Mount, conditions, mount_unit};
 use crate::model::{
-    Cause, Condition, Difference, MountName, NodeName, Observed, Place, Risk, Sentence, Step, Subject, SubjectKind,
-    SubjectState, Verb,
+    Cause, Condition, Difference, Hazard, MountName, NodeName, Observed, Place, Risk, Sentence, Step, Subject,
+    SubjectKind, SubjectState, Verb,
 };
 use crate::observed::PlanContext;
 use crate::observed::boot_mounts::{self, MountGap};
@@ -141,6 +141,9 @@ impl MountPlanner<'_> {
         step.why = self.why(now, as_written);
         if now.mounted && !as_written {
             step = step.at_risk(Risk::Disruptive, format!("{} is briefly unmounted", self.mount.path));
+            if self.cx.spec.needed_mounts().contains(self.name) {
+                step = step.endangers(Hazard::Clients(self.mount.volume.clone()));
+            }
         }
         if was_of_service {
             let impact = format!(

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use crate::desired::{Spec, conditions, subjects};
-use crate::model::{Place, Step, Subject, Verb};
+use crate::model::{Place, Risk, Sentence, ServiceName, Step, Subject, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
+use crate::tools::pacemaker::relations::DependencyGraph;
 
 /// The polling interval of steps that wait for Pacemaker.
 pub(crate) const POLL: Duration = Duration::from_secs(1);
@@ -25,6 +26,24 @@ impl RunningCluster<'_> {
     /// A wait for a change of Pacemaker's members or resources.
     pub(crate) fn wait(&self, subject: &Subject, verb: Verb, summary: String) -> Step {
         Step::wait(subject, verb, summary, POLL).polling(self.pacemaker.state_query())
+    }
+
+    /// The services that do not run without `name`, except the frozen ones, which Pacemaker leaves alone.
+    pub(crate) fn dependents(&self, name: &ServiceName) -> impl Iterator<Item = &ServiceName> {
+        let cib = &self.pacemaker.cib;
+        let ids = DependencyGraph::of(cib).dependents(name.as_str()).into_iter().filter(|id| !cib.is_frozen(id));
+        ids.filter_map(|id| self.cx.spec.services.get_key_value(id)).map(|(name, _)| name)
+    }
+
+    /// Adds the running dependents of `name` to the impact of a step that interrupts that service.
+    pub(crate) fn interrupting_dependents(&self, name: &ServiceName, step: Step) -> Step {
+        let running = self.dependents(name).filter(|it| !self.pacemaker.state.is_group_stopped(it.as_str()));
+        running.fold(step, |step, it| {
+            step.at_risk(
+                Risk::Disruptive,
+                Sentence::about(it).words(format!("is interrupted, because it needs {name}")),
+            )
+        })
     }
 
     /// Adds a step to the plan, unless it already succeeded in this run of the reconcile loop.

@@ -51,6 +51,7 @@ pub(super) fn add(
     }
     config.watchers.extend(gate_agent::agents(cx, &times));
     config.watchers.extend(interfaces.iter().map(|interface| link_monitors::resource(interface)));
+    PlanRoles::of(cx).dependencies.add_monitors(cx, pacemaker, config);
 }
 
 pub(crate) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, service: &Service) -> DesiredGroup {
@@ -90,6 +91,8 @@ pub(crate) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName
         members: resources(cx, times, name, service),
         node_scores,
         gates: BTreeMap::new(),
+        relations: service.relations().map(|(relation, other)| (relation, other.clone())).collect(),
+        adopted_gateway_rule: None,
         requested: BTreeMap::new(),
     }
 }

@@ -5,6 +5,7 @@ use super::{desired_services, starts};
 use crate::model::{NodeName, ServiceName};
 use crate::observed::failures::describe_failure;
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::roles::StateRoles;
 use crate::observed::{PlanContext, database, gates};
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker::MemberState;
@@ -28,6 +29,8 @@ pub(crate) fn why_only_on(
             reasons.push(why);
         } else if let Some(volume) = gates::volume_with_closed_gate(pacemaker, cx.spec, service, other.as_str()) {
             reasons.push(format!("the replica of volume {volume} on {other} may be stale"));
+        } else if let Some(missing) = StateRoles::of(cx).dependencies.missing_mount(cx, pacemaker, name, other) {
+            reasons.push(missing.because);
         } else if let Some(failure) = pacemaker.state.failures_of(name.as_str()).find(|f| f.node == other.as_str()) {
             reasons.push(describe_failure(cx, pacemaker, failure));
         } else {

@@ -86,6 +86,9 @@ impl Stage {
         }
         let mut config = PacemakerConfig::clone(config);
         config.services.retain(|group| !later.contains(&group.id));
+        for group in &mut config.services {
+            group.relations.retain(|(_, other)| !later.contains(other));
+        }
         if *awaits_fencing {
             config.frozen.extend(config.services.iter().map(|group| group.id.clone()));
             config.properties.clear();
@@ -118,8 +121,8 @@ impl Stage {
     }
 }
 
-/// The new services whose volume or database is not ready. Services already in the CIB are never postponed, because a
-/// transaction without them would remove them.
+/// The new services whose volume or database is not ready, and the new ones that depend on them. Services already in
+/// the CIB are never postponed, because a transaction without them would remove them.
 fn later_services(
     cx: &PlanContext<'_>,
     pacemaker: Option<&PacemakerState>,
@@ -133,8 +136,15 @@ fn later_services(
             && database::of(cx, name).is_none_or(|it| it.exists(cx, name))
             && !must_wait
     };
-    let names = cx.spec.present_services().map(|(name, _)| name);
-    names.filter(|name| !is_there(name) && !is_ready(*name)).cloned().collect()
+    let new: Vec<_> = cx.spec.present_services().filter(|(name, _)| !is_there(name)).collect();
+    let mut later: BTreeSet<ServiceName> =
+        new.iter().map(|(name, _)| *name).filter(|name| !is_ready(*name)).cloned().collect();
+    while let Some(&(name, _)) =
+        new.iter().find(|(name, it)| !later.contains(*name) && it.relations().any(|(_, other)| later.contains(other)))
+    {
+        later.insert(name.clone());
+    }
+    later
 }
 
 /// A "volume is usable" condition for each volume of `service` that the plan has yet to make usable, or whose state is

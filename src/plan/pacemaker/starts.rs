@@ -13,7 +13,9 @@ use crate::observed::closed_gate::ClosedGate;
 use crate::observed::failures::{describe_failure, final_failure, start_failure_of_this_run};
 use crate::observed::{database, gates};
 use crate::plan::planner::Assessment;
+use crate::plan::roles::PlanRoles;
 use crate::plan::{gate_agent, holds};
+use crate::tools::pacemaker::relations::DependencyGraph;
 use crate::tools::pacemaker::{self, ActionKind, FailedOperation, Hold, HoldReason, PredictedAction};
 
 /// Three monitors of a heal gate.
@@ -110,8 +112,11 @@ fn next_step(cluster: &RunningCluster<'_>, group: &DesiredGroup) -> Option<Step>
     }
     let owner = pacemaker.state.owner(name.as_str());
     let target = group.node_scores.iter().find(|(_, score)| **score == Score::Always).map(|(node, _)| node.as_str());
+    let is_down = |other| pacemaker.state.owner(other).is_none();
     match (should_run, owner) {
         (true, Some(owner)) if target.is_none_or(|node| node == owner) => None,
+        // The step of the needed service stands for both. A disabled service has none.
+        (true, _) if DependencyGraph::of(&pacemaker.cib).needed_by(name.as_str()).into_iter().any(is_down) => None,
         (true, _) => Some(wait_for_start(cluster, group, target)),
         (false, _) if exists && !pacemaker.state.is_group_stopped(name.as_str()) => {
             Some(cluster.wait(&subjects::service(name), Verb::Stop, format!("service {name} to stop")))
@@ -135,6 +140,9 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
     {
         let closed = ClosedGate { hint: closed.hint.filter(|_| !may_have_enabled_fencing(cluster)), ..closed };
         return gate_rules::wait_for_service(name, closed).polling(cluster.pacemaker.cib_query());
+    }
+    if let Some(step) = PlanRoles::of(cluster.cx).dependencies.without_node(cluster.cx, cluster.pacemaker, name) {
+        return step;
     }
     let missing = state.group(name.as_str()).filter(|member| !(member.active && member.role == "Started")).count();
     let where_to = target.map(|node| format!(" on {node}")).unwrap_or_default();

@@ -6,6 +6,7 @@
 
 pub(crate) mod rebalance;
 
+use super::pacemaker::context::RunningCluster;
 use super::planner::{Assessment, POLL};
 use super::{gate_agent, holds};
 use crate::desired::{Service, conditions, pacemaker_ids, subjects};
@@ -101,7 +102,7 @@ fn disturbed_volume<'a>(cx: &PlanContext<'_>, service: &Service, step: &'a Step)
         Hazard::OpenFiles(volume) if service.has_database() || has_image(volume) => Some(volume),
         _ => None,
     });
-    volumes.find(|volume| service.volumes(cx.spec).any(|(used, _)| used == *volume))
+    volumes.find(|volume| service.used_mounts(&cx.spec.mounts).any(|(_, used)| used.volume == **volume))
 }
 
 struct ServicePause<'a> {
@@ -198,7 +199,7 @@ impl ServicePause<'_> {
             let because = "the change could not be made while the service was stopped, so it was started again";
             step.work = Work::Blocked(Blocked::new(Cause::Failed, because, ""));
         }
-        found.add_step(step);
+        found.add_step(RunningCluster { cx: self.cx, pacemaker: self.pacemaker }.interrupting_dependents(name, step));
         self.await_stop_after(Some(self.is(SubjectState::Marked)), found);
         self.end_later(hold, found);
         // A new brick can change the options of the mount. If that happens during the pause, it interrupts nothing.

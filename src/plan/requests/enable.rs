@@ -11,7 +11,7 @@ pub(super) struct Enable<'a>(pub(super) &'a ServiceName);
 
 impl RequestPlanner for Enable<'_> {
     fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
-        if let Some(step) = service::frozen(cluster, self.0) {
+        if let Some(step) = service::not_startable(cluster, self.0) {
             return found.add_step(step);
         }
         starts::clear_failures(cluster, self.0, found);

@@ -43,6 +43,14 @@ fn forget(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessme
         let hint = "add it to the spec again, or remove it with `state: absent`";
         return found.add_step(Step::blocked(&subject, Verb::Forget, step.summary, Cause::Refused, because, hint));
     }
+    let mut services = cluster.cx.spec.present_services();
+    if let Some((other, _)) =
+        services.find(|(_, it)| it.relations().any(|(relation, other)| relation.needs_other() && other == name))
+    {
+        let because = format!("service {other} depends on service {name}");
+        let hint = format!("run {} first", cluster.cx.suggest(Next::Forget(other)));
+        return found.add_step(Step::blocked(&subject, Verb::Forget, step.summary, Cause::Refused, because, hint));
+    }
     if cib.services().any(|id| id == name.as_str()) {
         let step = step.because(Difference::removed("managed by", "bricklayer"));
         let step = step.in_lane(Lane::Cib).endangers(Hazard::Cluster);

@@ -10,6 +10,7 @@ use crate::observed::{PlanContext, database, gates};
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::{gate_rules, starts};
 use crate::plan::planner::Assessment;
+use crate::plan::roles::PlanRoles;
 use crate::tools::pacemaker::{self, MemberState};
 
 pub(super) struct Relocate<'a>(pub(super) &'a ServiceName, pub(super) &'a NodeName);
@@ -17,8 +18,13 @@ pub(super) struct Relocate<'a>(pub(super) &'a ServiceName, pub(super) &'a NodeNa
 impl RequestPlanner for Relocate<'_> {
     fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
         let Self(name, to) = *self;
-        if let Some(step) = service::frozen(cluster, name) {
+        if let Some(step) = service::not_startable(cluster, name) {
             return found.add_step(step);
+        }
+        let RunningCluster { cx, pacemaker } = *cluster;
+        let (subject, summary) = (subjects::service(name), format!("relocate service {name} to {to}"));
+        if let Some(blocked) = PlanRoles::of(cx).dependencies.relocation_obstacle(cx, pacemaker, name, to) {
+            return found.add_step(blocked.step(&subject, Verb::Relocate, summary));
         }
         match starts::failed_relocation(cluster, name, to) {
             Some(blocked) => found.add_step(blocked),
@@ -31,7 +37,6 @@ impl RequestPlanner for Relocate<'_> {
             return found.add_step(wait);
         }
         if let Some((because, hint)) = why_not_relocated(cluster, name, to) {
-            let (subject, summary) = (subjects::service(name), format!("relocate service {name} to {to}"));
             return found.add_step(Step::blocked(&subject, Verb::Relocate, summary, Cause::Refused, because, hint));
         }
         bind(cluster, &mut group, to);

@@ -14,7 +14,7 @@ pub(super) struct Restart<'a>(pub(super) &'a ServiceName);
 
 impl RequestPlanner for Restart<'_> {
     fn in_pacemaker(&self, cluster: &RunningCluster<'_>, found: &mut Assessment) {
-        if let Some(step) = service::frozen(cluster, self.0) {
+        if let Some(step) = service::not_startable(cluster, self.0) {
             return found.add_step(step);
         }
         let Some(mut group) = service::group(cluster, self.0, found) else { return };
@@ -24,16 +24,22 @@ impl RequestPlanner for Restart<'_> {
             let owner = cluster.pacemaker.state.owner(self.0.as_str()).and_then(|owner| NodeName::new(owner).ok());
             group.node_scores.extend(owner.map(|owner| (owner, Score::Always)));
         }
-        service::configure(cluster, &group, found);
-        cluster.add_once(step, found);
+        if service::configure(cluster, &group, found) && cluster.cx.intent.ran.contains(&step.id) {
+            service::await_dependents(cluster, &group, found);
+        }
+        cluster.add_once(cluster.interrupting_dependents(self.0, step), found);
     }
 }
 
 fn restart(cluster: &RunningCluster<'_>, name: &ServiceName) -> Step {
-    let service = &cluster.cx.spec.services[name];
-    let longest = timing::longest_operation(cluster.cx.spec, service, &cluster.pacemaker.fence_times());
-    let resources = u32::try_from(service.resources.len()).unwrap_or(1).max(1);
-    let within = longest.saturating_mul(2 * resources).min(Duration::from_secs(3600));
+    let restart_time = |name: &ServiceName| {
+        let service = &cluster.cx.spec.services[name];
+        let longest = timing::longest_operation(cluster.cx.spec, service, &cluster.pacemaker.fence_times());
+        let resources = u32::try_from(service.resources.len()).unwrap_or(1).max(1);
+        longest.saturating_mul(2 * resources)
+    };
+    let within = cluster.dependents(name).map(restart_time).fold(restart_time(name), Duration::saturating_add);
+    let within = within.min(Duration::from_secs(3600));
     let subject = subjects::service(name);
     let command = pacemaker::restart(name.as_str(), within);
     let step = Step::run(&subject, Verb::Restart, format!("restart service {name}"), cluster.place(), command);

@@ -3,6 +3,7 @@
 mod addresses;
 pub(crate) mod cluster;
 mod damage;
+mod dependencies;
 mod device_names;
 mod distributions;
 mod fence_devices;

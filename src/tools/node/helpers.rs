@@ -13,6 +13,7 @@ pub struct Helper {
 pub const IPROUTE: Helper = Helper { debian: &["iproute2"], red_hat: &["iproute"] };
 /// Debian's two packages conflict, so installing the first would remove the second.
 pub const ARPING: Helper = Helper { debian: &["iputils-arping", "arping"], red_hat: &["iputils"] };
+pub const PING: Helper = Helper { debian: &["iputils-ping", "inetutils-ping"], red_hat: &["iputils"] };
 /// `nft`.
 pub const NFTABLES: Helper = Helper { debian: &["nftables"], red_hat: &["nftables"] };
 /// `getfattr` and `setfattr`.

@@ -130,8 +130,13 @@ impl Cib {
     /// Whether a node attribute that services require, such as `healgate-VOLUME`, lets them run on `node` (1 or more).
     #[must_use]
     pub fn is_open(&self, node: &str, attribute: &str) -> bool {
-        let value = self.attributes.get(node).and_then(|attributes| attributes.get(attribute));
-        value.and_then(|value| value.parse::<i64>().ok()).is_some_and(|value| value >= 1)
+        self.number(node, attribute).is_some_and(|value| value >= 1)
+    }
+
+    /// The value of a numeric node attribute.
+    #[must_use]
+    pub fn number(&self, node: &str, attribute: &str) -> Option<i64> {
+        self.attributes.get(node)?.get(attribute)?.parse().ok()
     }
 
     /// Whether the node is in permanent standby mode, in which it runs no resources, also after a reboot.
@@ -308,6 +313,10 @@ impl Cib {
 /// The IDs of all objects that bricklayer manages.
 pub(super) fn owned(configuration: &Element) -> BTreeSet<&str> {
     tagged(configuration, OWNED)
+}
+
+pub(super) fn constraints(configuration: &Element) -> impl Iterator<Item = &Element> {
+    configuration.child("constraints").into_iter().flat_map(|all| &all.children)
 }
 
 /// The IDs of the objects in a tag.

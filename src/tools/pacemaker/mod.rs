@@ -12,9 +12,12 @@ mod compare;
 mod crm_mon;
 mod fence_levels;
 mod first_cib;
+pub mod gateway_rules;
+pub mod grouping;
 mod hold;
 mod meta;
 mod push;
+pub mod relations;
 mod render;
 #[cfg(test)]
 mod tests;

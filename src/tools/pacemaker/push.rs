@@ -87,7 +87,8 @@ fn actions(simulation: &str) -> Result<Vec<PredictedAction>, ReadError> {
         match node.tag_name().name() {
             "rsc_action" => {
                 let verb = match node.attribute("action") {
-                    Some("start") => ActionKind::Start,
+                    // A start is blocked while a resource that must start first is stopped.
+                    Some("start") if node.attribute("blocked") != Some("true") => ActionKind::Start,
                     Some("stop") => ActionKind::Stop,
                     Some("move" | "migrate") => ActionKind::Move,
                     Some("restart" | "reload" | "demote" | "re-promote") => ActionKind::Restart,

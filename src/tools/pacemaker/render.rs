@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use super::cib::{self, ADOPTED, MEASURED, OWNED};
 use super::meta::{pair, set_meta};
-use super::{adopted, bans, fence_levels, hold};
+use super::{adopted, bans, fence_levels, hold, relations};
 use crate::model::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score,
 };
@@ -115,6 +115,7 @@ fn replace_constraints(
         .iter()
         .flat_map(|group| gates(group))
         .chain(placing.iter().flat_map(|group| constraints(group)))
+        .chain(unfrozen_services(config).flat_map(|group| relations::constraints(live, group)))
         .chain(locations.chain(kept).cloned())
         .collect();
     // The node scores of the spec replace other preferences of an adopted service.
@@ -326,8 +327,7 @@ fn fencer(fencer: &Fencer) -> Element {
 
 /// Renders the `group` element of a service. The [`USER_CONTROLLED`] attributes of an `existing` group stay.
 fn group(group: &DesiredGroup, existing: Option<&Element>) -> Element {
-    let DesiredGroup { id, adopted: _, meta, initial_role, role, members, node_scores: _, gates: _, requested: _ } =
-        group;
+    let DesiredGroup { id, meta, initial_role, role, members, .. } = group;
     let is_new = existing.is_none();
     let mut all: BTreeMap<&str, &str> = meta.iter().map(|(name, value)| (*name, value.as_str())).collect();
     all.extend(USER_CONTROLLED.into_iter().filter_map(|name| Some((name, cib::meta(existing?, name)?))));

@@ -34,6 +34,8 @@ fn config() -> PacemakerConfig {
         operations: vec![operation("start", None), operation("monitor", Some(Duration::from_secs(10)))],
     };
     let service = DesiredGroup {
+        relations: [].into(),
+        adopted_gateway_rule: None,
         id: ServiceName::new("service01").unwrap(),
         adopted: false,
         meta: [("resource-stickiness", "2000".to_owned())].into(),

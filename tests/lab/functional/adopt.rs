@@ -2,7 +2,7 @@
 
 use crate::lab::harness::Lab;
 
-const COROSYNC_CONF: &str = "\
+pub const COROSYNC_CONF: &str = "\
 totem {
   version: 2
   cluster_name: shop

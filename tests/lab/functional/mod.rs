@@ -1,7 +1,7 @@
 //! Tests whose result does not depend on timing. They run in parallel, each with its own lab.
 
 pub mod add_bricks;
-mod adopt;
+pub mod adopt;
 pub mod backups;
 pub mod blackout;
 mod brick_devices;

@@ -6,6 +6,7 @@ mod backups;
 mod bench;
 mod database_benchmarks;
 mod debian_upgrade;
+mod dependencies;
 mod disk_names;
 mod disks;
 mod drain;

@@ -22,6 +22,7 @@ const DEBIAN: &[Package] = &[
     ("psmisc", "23.6-1", &[]),
     ("sbd", "1.5.2-1", &[]),
     ("iputils-arping", "3:20221126-1+deb12u1", &[]),
+    ("iputils-ping", "3:20221126-1+deb12u1", &[]),
     ("ipmitool", "1.8.19-4+deb12u2", &[]),
     ("inetutils-telnet", "2:2.4-2+deb12u1", &[]),
     ("telnet", "0.17+2.4-2+deb12u1", &["inetutils-telnet"]),

@@ -70,6 +70,9 @@ pub struct Node {
     /// Network interfaces without a link, such as `eth3`.
     #[serde(default)]
     pub unplugged: BTreeSet<String>,
+    /// Addresses that do not answer the pings of this node.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub lost_gateways: BTreeSet<String>,
     /// Immutable directories (`chattr +i`).
     #[serde(default)]
     pub sealed: BTreeSet<String>,
@@ -148,6 +151,7 @@ impl Node {
             lockstep: BTreeMap::new(),
             guard_retry_ms: None,
             unplugged: BTreeSet::new(),
+            lost_gateways: BTreeSet::new(),
             sealed: BTreeSet::new(),
             broken: BTreeMap::new(),
             unstoppable: BTreeMap::new(),

@@ -158,10 +158,17 @@ fn announce(command: &mut BackupCommand<'_>, to: RestoreTarget, backup: &StoredB
     let job = command.job();
     let what =
         format!("This restores {} to {}, from backup {}.", job.source(), state_of(&job, to, backup), backup.label);
-    let pause = match job.service {
-        Some((name, _)) => format!("Service {name} runs until the data is restored and checked, and then restarts."),
-        None => "Stop the programs that use the volume first.".to_owned(),
-    };
+    let services = job.service.map(|(name, _)| name).into_iter().chain(job.mount_users());
+    let mut pause: Vec<String> = services
+        .map(|name| format!("Service {name} runs until the data is restored and checked, and then restarts."))
+        .collect();
+    if job.service.is_none() {
+        pause.push(format!(
+            "Stop {} programs that use the volume first.",
+            if pause.is_empty() { "the" } else { "other" }
+        ));
+    }
+    let pause = pause.join(" ");
     let mut page = WrappedText::new(command.ui.message_style());
     page.paragraph(
         0,

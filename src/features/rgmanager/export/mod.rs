@@ -144,6 +144,14 @@ fn cluster_service(spec: &Spec, name: &ServiceName, service: &Service, findings:
         }
         None => {}
     }
+    let mut keys: Vec<&str> = service.relations().map(|(relation, _)| relation.key()).collect();
+    keys.dedup();
+    keys.extend(
+        service.needs_mounts.first().map(|_| "needsMounts").into_iter().chain(service.gateway.map(|_| "gateway")),
+    );
+    for key in keys {
+        findings.warn(path.at(key), "not-in-rgmanager", format!("cluster.conf lacks `{key}` of this service"), "");
+    }
     if service.redundant_volumes(spec).next().is_some() {
         let message = "rgmanager does not check whether a replica is up to date before it starts the service";
         findings.warn(path.at("healGate"), "not-in-rgmanager", message, "");

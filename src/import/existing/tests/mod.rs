@@ -1,5 +1,6 @@
 //! Tests of importing a typical hand-built CIB and its volumes.
 
+mod dependencies;
 mod machines;
 mod omissions;
 

@@ -20,6 +20,7 @@ use crate::model::{
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::roles::StateRoles;
 use crate::observed::{PlanContext, systemd_units};
+use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::wait_for_services;
 use crate::plan::planner::Assessment;
 use crate::plan::volumes::heal_now;
@@ -132,7 +133,9 @@ impl Drain<'_> {
             .endangers(Hazard::Cluster)
             .requires(self.is(SubjectState::Marked))
             .provides(self.is(SubjectState::Standby));
+        let cluster = RunningCluster { cx: self.state.cx, pacemaker };
         self.state.services_here().fold(step, |step, name| {
+            let step = cluster.interrupting_dependents(name, step);
             step.at_risk(Risk::Disruptive, Sentence::about(name).words(format!("moves away from {}", self.node)))
         })
     }

@@ -1,4 +1,4 @@
-//! Parses the CIB's configuration section as Pacemaker does: options, nodes, resources and location constraints.
+//! Parses the CIB's configuration section as Pacemaker does: options, nodes, resources and constraints.
 
 use std::collections::BTreeMap;
 
@@ -17,6 +17,9 @@ pub struct Config {
     /// The resources, sorted by priority, then in the order of the document.
     pub resources: Vec<CibResource>,
     pub locations: Vec<Location>,
+    pub colocations: Vec<Colocation>,
+    /// The mandatory orders of starts, as indices in `resources`: first, then.
+    pub orders: Vec<(usize, usize)>,
     /// The IDs of the devices in each fence level, by node and index.
     pub levels: BTreeMap<(NodeName, u32), Vec<String>>,
 }
@@ -81,6 +84,16 @@ pub struct Location {
     pub score: i64,
 }
 
+/// How much a resource prefers or avoids the node of another one. Both are indices in [`Config::resources`].
+#[derive(Clone, Debug)]
+pub struct Colocation {
+    pub dependent: usize,
+    pub primary: usize,
+    pub score: i64,
+    /// Whether the dependent can move a primary that is running.
+    pub influence: bool,
+}
+
 impl Config {
     #[must_use]
     pub fn from_xml(configuration: &Element) -> Self {
@@ -105,7 +118,13 @@ impl Config {
             Some((key, level.get("devices")?.split(',').map(str::to_owned).collect()))
         };
         let levels = section("fencing-topology").children_named("fencing-level").filter_map(level).collect();
-        Self { options, nodes, resources, locations, levels }
+        let colocations = section("constraints")
+            .children_named("rsc_colocation")
+            .filter_map(|it| colocation(&resources, it))
+            .collect();
+        let orders =
+            section("constraints").children_named("rsc_order").filter_map(|it| order(&resources, it)).collect();
+        Self { options, nodes, resources, locations, colocations, orders, levels }
     }
 
     /// Whether an option is on; `default` if it is not set.
@@ -306,6 +325,26 @@ fn location(element: &Element) -> Option<Location> {
         rule: element.child("rule").cloned(),
         score: parse_score(element.get("score").unwrap_or("0")),
     })
+}
+
+/// Constraints on clones and on members of groups are not simulated.
+fn index_of(resources: &[CibResource], id: &str) -> Option<usize> {
+    resources.iter().position(|resource| resource.id == id && !resource.clone)
+}
+
+fn colocation(resources: &[CibResource], element: &Element) -> Option<Colocation> {
+    Some(Colocation {
+        dependent: index_of(resources, element.get("rsc")?)?,
+        primary: index_of(resources, element.get("with-rsc")?)?,
+        score: parse_score(element.get("score")?),
+        influence: element.get("influence").is_none_or(is_true),
+    })
+}
+
+fn order(resources: &[CibResource], element: &Element) -> Option<(usize, usize)> {
+    let defaults = [("kind", "Mandatory"), ("score", "INFINITY"), ("first-action", "start"), ("then-action", "start")];
+    let is_simulated = defaults.iter().all(|(name, default)| element.get(name).is_none_or(|it| it == *default));
+    index_of(resources, element.get("first").filter(|_| is_simulated)?).zip(index_of(resources, element.get("then")?))
 }
 
 /// Whether a location rule matches a node.

@@ -33,7 +33,7 @@ pub fn operation_ms(kind: &str, task: OperationKind) -> u64 {
 /// Why the probe of a resource ends with "not installed", if it does.
 #[must_use]
 pub fn missing_program(node: &Node, primitive: &CibPrimitive) -> Option<String> {
-    if [lockstep::agent::AGENT, image::AGENT].contains(&primitive.kind.as_str())
+    if [lockstep::agent::AGENT, image::AGENT, "mounted"].contains(&primitive.kind.as_str())
         && !node.files.contains_key(&format!("/usr/lib/ocf/resource.d/bricklayer/{}", primitive.kind))
     {
         return Some(format!("Execution of the agent failed{NO_SUCH_FILE}"));

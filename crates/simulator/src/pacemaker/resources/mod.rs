@@ -5,4 +5,5 @@ pub(crate) mod cleanup;
 pub(crate) mod metadata;
 pub(crate) mod operations;
 pub(crate) mod probes;
+mod reports;
 pub(crate) mod scheduler;

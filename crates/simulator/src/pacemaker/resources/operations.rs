@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::agents;
 use super::scheduler::{self, ScheduledAction};
+use super::{agents, reports};
 use crate::corosync::quorum;
 use crate::fencing::fencer;
 use crate::host::logs;
@@ -50,7 +50,7 @@ fn finish_operation(world: &mut World, dc: &NodeName, config: &Config, name: &No
     let call = next_call_id(world, name);
     let op = Op { call, task: job.task, interval_ms: 0, rc: Some(rc), reason, at_ms: job.since_ms, took_ms };
     record_operation(world, dc, name, &primitive, op.clone());
-    update_link_attribute(world, dc, name, &primitive);
+    reports::update_attribute(world, dc, name, &primitive);
     let interval_ms = primitive.operations.get("monitor").map_or(0, |monitor| monitor.interval_ms);
     if job.task == OperationKind::Start && rc == rc::OK && interval_ms > 0 {
         let call = next_call_id(world, name);
@@ -144,7 +144,7 @@ pub(crate) fn run_monitors(world: &mut World, dc: &NodeName) {
                 monitor_found_resource(world, dc, &name, primitive, found);
                 continue;
             };
-            update_link_attribute(world, dc, &name, primitive);
+            reports::update_attribute(world, dc, &name, primitive);
             heal_gate::agent::run_gate_monitor(world, dc, &name, primitive);
             let due = monitor.rc == Some(rc::OK) && now >= monitor.at_ms + monitor.interval_ms;
             if !due || busy || agents::is_running(world, &name, primitive) {
@@ -172,28 +172,6 @@ fn monitor_found_resource(
         let monitor = Op { call, task: OperationKind::Monitor, interval_ms, at_ms, took_ms: 100, ..found };
         record_operation(world, dc, name, primitive, monitor);
     }
-}
-
-/// Updates the node attribute in which an `ethmonitor` resource reports the link of its interface.
-fn update_link_attribute(world: &mut World, dc: &NodeName, name: &NodeName, primitive: &CibPrimitive) {
-    if primitive.kind != "ethmonitor" {
-        return;
-    }
-    let attribute = primitive.parameters.get("name");
-    let (Some(attribute), Some(interface)) = (attribute, primitive.parameters.get("interface")) else { return };
-    let node = &world.nodes[name];
-    let link = u8::from(!node.unplugged.contains(interface)).to_string();
-    let value = node.resources.contains_key(&primitive.id).then_some(link);
-    let Some(cib) = &mut world.node_mut(dc).pacemaker.cib else { return };
-    let attributes = &mut cib.status.entry(name.clone()).or_default().attributes;
-    if attributes.get(attribute) == value.as_ref() {
-        return;
-    }
-    match value {
-        Some(value) => attributes.insert(attribute.clone(), value),
-        None => attributes.remove(attribute),
-    };
-    cib.record_status_change();
 }
 
 /// Starts the operations that are possible now.

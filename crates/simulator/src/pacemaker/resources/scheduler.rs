@@ -1,8 +1,8 @@
 //! The simulated scheduler: which nodes must be fenced, where each resource should run, and what to start and stop
 //! next.
 //!
-//! It supports groups, simple clones, scores, rules, stickiness, failures, `target-role`, standby and maintenance.
-//! bricklayer does not use the other features of Pacemaker, such as utilization and tickets.
+//! It supports groups, simple clones, scores, rules, stickiness, failures, `target-role`, standby, maintenance,
+//! orders and colocations. bricklayer does not use the other features of Pacemaker, such as utilization.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +11,24 @@ use crate::pacemaker::cib::config::{CibPrimitive, CibResource, Config, INFINITY,
 use crate::pacemaker::cib::status::ClusterState;
 
 /// The nodes on which the primitives of a Pacemaker resource, such as a group, should run.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Placement {
     /// Where each primitive of the resource should run, in start order.
     pub members: Vec<MemberPlacement>,
+    /// Whether the resource must stop, because a resource that starts before it stops or has yet to start.
+    pub restarts: bool,
+}
+
+impl Placement {
+    fn is_complete(&self) -> bool {
+        self.members.iter().all(|member| !member.nodes.is_empty())
+    }
+
+    /// Whether all primitives run where they should, and keep running.
+    fn is_settled(&self, cluster: &ClusterState) -> bool {
+        let runs = |it: &MemberPlacement| cluster.running(&it.id).any(|it| !it.stuck) && !cluster.is_busy(&it.id);
+        self.members.iter().all(runs) && required_stops(cluster, self).is_empty()
+    }
 }
 
 /// Where a primitive should run.
@@ -71,12 +85,13 @@ fn can_manage(config: &Config, primitive: &CibPrimitive) -> bool {
 #[must_use]
 pub fn place_resources(config: &Config, cluster: &ClusterState) -> Vec<Placement> {
     let mut load: BTreeMap<NodeName, usize> = BTreeMap::new();
-    let mut placements = Vec::new();
-    for resource in &config.resources {
+    let mut placements = vec![Placement::default(); config.resources.len()];
+    for index in primaries_first(config) {
+        let resource = &config.resources[index];
         let best_nodes = if resource.clone {
             clone_nodes(config, cluster, resource).map(|node| (node, 1)).collect()
         } else {
-            best_node(config, cluster, resource, &load).into_iter().collect::<Vec<_>>()
+            best_node(config, cluster, index, &placements, &load).into_iter().collect::<Vec<_>>()
         };
         let members = resource.members.iter().enumerate().map(|(number, primitive)| {
             let managed = can_manage(config, primitive) && !in_maintenance(cluster, &primitive.id);
@@ -90,20 +105,53 @@ pub fn place_resources(config: &Config, cluster: &ClusterState) -> Vec<Placement
                 digest: primitive.digest.clone(),
             }
         });
-        let placement = Placement { members: members.collect() };
+        let placement = Placement { members: members.collect(), restarts: false };
         for node in placement.members.iter().flat_map(|member| &member.nodes) {
             *load.entry(node.clone()).or_default() += 1;
         }
-        placements.push(placement);
+        placements[index] = placement;
     }
+    follow_orders(config, cluster, &mut placements);
     placements.extend(cluster.orphans_by_node().into_iter().map(|(id, _)| {
         let managed = !config.is_on("maintenance-mode", false) && !in_maintenance(cluster, id);
         let nodes = if managed { Vec::new() } else { running_nodes(cluster, id) };
         Placement {
             members: vec![MemberPlacement { id: id.clone(), nodes, clone: false, managed, digest: String::new() }],
+            restarts: false,
         }
     }));
     placements
+}
+
+/// The indices of the resources, each after those by whose node it is placed.
+fn primaries_first(config: &Config) -> Vec<usize> {
+    fn visit(config: &Config, index: usize, seen: &mut [bool], order: &mut Vec<usize>) {
+        if !std::mem::replace(&mut seen[index], true) {
+            for colocation in config.colocations.iter().filter(|it| it.dependent == index) {
+                visit(config, colocation.primary, seen, order);
+            }
+            order.push(index);
+        }
+    }
+    let (mut seen, mut order) = (vec![false; config.resources.len()], Vec::new());
+    (0..config.resources.len()).for_each(|index| visit(config, index, &mut seen, &mut order));
+    order
+}
+
+/// Stops or restarts each resource with those that start before it. Each round passes that on by one constraint.
+fn follow_orders(config: &Config, cluster: &ClusterState, placements: &mut [Placement]) {
+    let mandatory = config.colocations.iter().filter(|it| it.score >= INFINITY).map(|it| (it.primary, it.dependent));
+    let needs: Vec<(usize, usize)> = config.orders.iter().copied().chain(mandatory).collect();
+    for _ in &needs {
+        for &(needed, dependent) in &needs {
+            if !placements[needed].is_complete() {
+                placements[dependent].members.iter_mut().filter(|it| it.managed).for_each(|it| it.nodes.clear());
+            }
+        }
+        for &(first, then) in &config.orders {
+            placements[then].restarts |= !placements[first].is_settled(cluster);
+        }
+    }
 }
 
 fn running_nodes(cluster: &ClusterState, id: &str) -> Vec<NodeName> {
@@ -137,9 +185,11 @@ fn in_maintenance(cluster: &ClusterState, resource: &str) -> bool {
 fn best_node(
     config: &Config,
     cluster: &ClusterState,
-    resource: &CibResource,
+    index: usize,
+    placed: &[Placement],
     load: &BTreeMap<NodeName, usize>,
 ) -> Option<(NodeName, usize)> {
+    let resource = &config.resources[index];
     if stops_everything(config, cluster) {
         return None;
     }
@@ -147,6 +197,7 @@ fn best_node(
     for count in (1..=most).rev() {
         let usable = cluster.nodes.iter().filter(|(_, node)| node.can_run_resources() && !node.maintenance);
         let scored = usable.filter_map(|(name, _)| Some((name, node_score(config, cluster, resource, count, name)?)));
+        let scored = colocate(config, cluster, index, placed, scored.collect()).into_iter();
         let least_loaded = |name: &NodeName| std::cmp::Reverse(load.get(name).copied().unwrap_or(0));
         let first = &resource.members[0].id;
         let runs_there = |name: &NodeName| cluster.running(first).any(|instance| instance.node == *name);
@@ -158,6 +209,39 @@ fn best_node(
         }
     }
     None
+}
+
+/// Applies the colocations of a resource to the scores of its nodes. Only a mandatory one can leave it without a node.
+fn colocate<'a>(
+    config: &Config,
+    cluster: &ClusterState,
+    index: usize,
+    placed: &[Placement],
+    mut scores: Vec<(&'a NodeName, i64)>,
+) -> Vec<(&'a NodeName, i64)> {
+    let mut add = |is_mandatory: bool, points: &dyn Fn(&NodeName) -> i64| {
+        let sums = scores.iter().map(|(node, score)| (*node, add_scores(*score, points(node))));
+        let allowed: Vec<_> = sums.filter(|(_, score)| *score >= 0).collect();
+        if is_mandatory || !allowed.is_empty() {
+            scores = allowed;
+        }
+    };
+    for colocation in config.colocations.iter().filter(|it| it.dependent == index) {
+        let Some(primary) = placed[colocation.primary].members.first() else { continue };
+        let elsewhere = if colocation.score >= INFINITY { -INFINITY } else { 0 };
+        add(colocation.score.abs() >= INFINITY, &|node| {
+            if primary.nodes.contains(node) { colocation.score } else { elsewhere }
+        });
+    }
+    let is_stopped = || cluster.running(&config.resources[index].members[0].id).next().is_none();
+    for colocation in config.colocations.iter().filter(|it| it.primary == index && (it.influence || is_stopped())) {
+        let dependent = &config.resources[colocation.dependent];
+        add(false, &|node| match node_score(config, cluster, dependent, dependent.members.len(), node) {
+            Some(score) => score * colocation.score / INFINITY,
+            None => -colocation.score.max(0),
+        });
+    }
+    scores
 }
 
 /// A node's placement score for the first `count` primitives of a resource; `None` if they must not run there.
@@ -204,19 +288,22 @@ pub fn next_steps(config: &Config, cluster: &ClusterState, placements: &[Placeme
     let mut steps = Vec::new();
     let nothing_to_fence = to_fence(config, cluster).is_empty();
     let startable = nothing_to_fence && (!config.is_on("stonith-enabled", true) || config.can_fence());
-    for placement in placements {
+    for (index, placement) in placements.iter().enumerate() {
         let to_stop = required_stops(cluster, placement);
         if placement.members.iter().any(|member| cluster.is_busy(&member.id)) {
             continue;
         }
         let Some((resource, node)) = to_stop.last() else {
-            if startable {
+            let mut earlier = config.orders.iter().filter(|(_, then)| *then == index);
+            if startable && earlier.all(|(first, _)| placements[*first].is_settled(cluster)) {
                 steps.extend(next_start(cluster, placement));
             }
             continue;
         };
         let can_stop = cluster.nodes.get(node).is_some_and(|node| node.online && !node.unclean);
-        if can_stop {
+        let later = config.orders.iter().filter(|(first, _)| *first == index);
+        let is_active = |it: &MemberPlacement| it.managed && cluster.running(&it.id).next().is_some();
+        if can_stop && !later.flat_map(|(_, then)| &placements[*then].members).any(is_active) {
             steps.push(ScheduledAction::Stop(resource.clone(), node.clone()));
         }
     }
@@ -227,7 +314,7 @@ pub fn next_steps(config: &Config, cluster: &ClusterState, placements: &[Placeme
 #[must_use]
 pub fn required_stops(cluster: &ClusterState, placement: &Placement) -> Vec<(String, NodeName)> {
     let mut list = Vec::new();
-    let mut stops_any = false;
+    let mut stops_any = placement.restarts;
     for member in &placement.members {
         if !member.managed {
             continue;

@@ -58,7 +58,7 @@ fn split_clone(cluster: &ClusterState, placement: &Placement) -> Vec<(Placement,
         let nodes = member.nodes.iter().filter(|target| target == node).cloned().collect();
         let mut cluster_on_node = cluster.clone();
         cluster_on_node.instances.entry(member.id.clone()).or_default().retain(|instance| instance.node == **node);
-        (Placement { members: vec![MemberPlacement { nodes, ..member.clone() }] }, cluster_on_node)
+        (Placement { members: vec![MemberPlacement { nodes, ..member.clone() }], restarts: false }, cluster_on_node)
     };
     nodes.iter().map(for_node).collect()
 }
