@@ -158,7 +158,8 @@ impl CompletedSpec<'_> {
         omitted.sort_by_key(|(_, service)| service.relations().next().is_none());
         for (name, service) in omitted {
             let hint = format!(
-                "to remove it, write `{name}: {{state: absent}}` below `services`; to keep it without bricklayer, run {}",
+                "to remove it, write `{name}: {{state: absent}}` below `services`; to keep it without \
+                 bricklayer, run {}",
                 cx.suggest(Next::Forget(name))
             );
             self.put((SubjectKind::Service, name), &hint, |spec| saved.add_service(name, service, spec))?;

@@ -88,8 +88,8 @@ impl PacemakerState {
         }
     }
 
-    /// Shows the resources of an imported service as a group, also if only constraints join them so far. So all planners
-    /// treat the service as adopted, and the next transaction creates its group.
+    /// Shows the resources of an imported service as a group, also if only constraints join them so far. All planners
+    /// then treat the service as adopted, and the next transaction creates its group.
     fn with_groups(mut self, spec: &Spec) -> Self {
         let is_ungrouped = |id: &String| {
             self.cib.top_level(id).is_some_and(|it| it.name == "primitive" && !pacemaker::is_fence_device(it))

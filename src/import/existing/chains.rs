@@ -52,7 +52,7 @@ pub(super) fn find(configuration: &Element) -> NewGroups {
     joined.intersection(&singles).filter(|id| !later.contains(*id)).filter_map(chain).collect()
 }
 
-/// The resource that follows each one as in a group. At a branch, a group would add dependencies, so a chain ends there.
+/// The resource that follows each one as in a group. A chain ends at a branch, where a group would add dependencies.
 fn links<'a>(dependencies: &BTreeSet<Dependency<'a>>) -> BTreeMap<&'a str, &'a str> {
     let (mut as_dependent, mut as_other) = (BTreeMap::<_, usize>::new(), BTreeMap::<_, usize>::new());
     for dependency in dependencies {

@@ -47,10 +47,8 @@ impl SpecBuilder<'_> {
             && self.spec.services.get(name).is_some_and(|it| it.gateway.is_some());
         if is_gateway {
             report.list(node, None);
-            let text = format!(
-                "remove {} after the adoption: it stops {name} if no node reaches the gateway",
-                constraint.id()
-            );
+            let text =
+                format!("check {}: unlike a new `gateway`, it stops {name} if no node gets an answer", constraint.id());
             report.suggest(node, text);
         }
         is_gateway

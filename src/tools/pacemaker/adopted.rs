@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::cib::{meta, nvpair};
+use super::cib::{meta, nvpair, score};
 use super::meta::{pair, set_meta};
 use super::render::{duration, primitive};
 use crate::model::{Agent, DesiredGroup, Fencer, Operation, Primitive, Role, Score};
@@ -197,20 +197,6 @@ pub fn preferences<'a>(configuration: &'a Element, resource: &str) -> BTreeMap<&
     let constraints = configuration.child("constraints").into_iter().flat_map(|all| &all.children);
     let own = constraints.filter(|constraint| constraint.get("rsc") == Some(resource) && is_preference(constraint));
     own.filter_map(|constraint| Some((constraint.get("node")?, score(constraint.get("score")?)?))).collect()
-}
-
-/// Parses a score. INFINITY is 1,000,000 (Pacemaker Explained, "Scores").
-#[must_use]
-pub fn score(text: &str) -> Option<Score> {
-    match text {
-        "-INFINITY" => Some(Score::Never),
-        "INFINITY" | "+INFINITY" => Some(Score::Always),
-        number => match number.parse::<i32>().ok()? {
-            ..=-1_000_000 => Some(Score::Never),
-            1_000_000.. => Some(Score::Always),
-            points => Some(Score::Points(points)),
-        },
-    }
 }
 
 /// Whether an adopted service keeps its location constraints: they already rank the nodes as the spec does, or the

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use roxmltree::{Document, Node};
 
 use super::{DEADLINE, document};
-use crate::model::{Command, Output, PacemakerConfig, Program, Query, ReadError};
+use crate::model::{Command, Output, PacemakerConfig, Program, Query, ReadError, Score};
 use crate::tools::xml::Element;
 
 /// The tag in the CIB that lists the IDs of all objects that bricklayer manages.
@@ -370,6 +370,20 @@ pub(super) fn nvpair<'a>(set: &'a Element, name: &str) -> Option<&'a str> {
 #[must_use]
 pub fn is_fence_device(resource: &Element) -> bool {
     resource.get("class") == Some("stonith")
+}
+
+/// Parses a score. INFINITY is 1,000,000 (Pacemaker Explained, "Scores").
+#[must_use]
+pub fn score(text: &str) -> Option<Score> {
+    match text {
+        "-INFINITY" => Some(Score::Never),
+        "INFINITY" | "+INFINITY" => Some(Score::Always),
+        number => match number.parse::<i32>().ok()? {
+            ..=-1_000_000 => Some(Score::Never),
+            1_000_000.. => Some(Score::Always),
+            points => Some(Score::Points(points)),
+        },
+    }
 }
 
 /// Parses a boolean as Pacemaker does (`crm_str_to_boolean`).

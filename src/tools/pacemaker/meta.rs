@@ -1,5 +1,6 @@
 //! Changes the meta attributes of resources.
 
+use crate::model::Role;
 use crate::tools::xml::Element;
 
 /// The configuration `live` with other meta attributes for a group or for a member of one. An empty value removes one.
@@ -37,4 +38,25 @@ pub(super) fn set_meta(resource: &mut Element, new_set_id: &str, meta: &[(&str, 
 
 pub(super) fn pair(set: &str, name: &str, value: &str) -> Element {
     Element::new("nvpair").with("id", format!("{set}-{name}")).with("name", name).with("value", value)
+}
+
+/// A set of `nvpair` elements, or `None` if there are no `pairs`.
+pub(super) fn pairs<'a>(
+    element: &str,
+    id: &str,
+    pairs: impl IntoIterator<Item = (&'a str, &'a str)>,
+) -> Option<Element> {
+    let pairs: Vec<Element> = pairs.into_iter().map(|(name, value)| pair(id, name, value)).collect();
+    (!pairs.is_empty()).then(|| Element::new(element).with("id", id).with_children(pairs))
+}
+
+impl Role {
+    /// The value of `target-role` in the CIB.
+    #[must_use]
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Started => "Started",
+            Self::Stopped => "Stopped",
+        }
+    }
 }

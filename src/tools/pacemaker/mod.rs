@@ -24,12 +24,12 @@ mod tests;
 
 pub use adopted::{
     has_failback, host_map, is_preference, needed_stickiness, pacemaker_duration, parse_plugs, plugs, preferences,
-    preferred_to, score, stops_after_failures, timeout,
+    preferred_to, stops_after_failures, timeout,
 };
 pub use agent_metadata::{Metadata, metadata, ocf_metadata};
 pub use cib::{
     ADOPTED, Cib, DATABASE, MEASURED, OWNED, STOP_ALL, boolean, cib, excluded, has_created_resources, is_fence_device,
-    meta, owned_resources,
+    meta, owned_resources, score,
 };
 pub use compare::{ObjectChange, changes};
 pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, ResourceState, state};

@@ -1,7 +1,6 @@
 //! Reads and writes the constraints between two services: `after`, `with` and `apartFrom`.
 
-use super::adopted::score;
-use super::cib::{self, Cib, boolean};
+use super::cib::{self, Cib, boolean, score};
 use crate::model::{DesiredGroup, Relation, Score, ServiceName};
 use crate::tools::xml::Element;
 

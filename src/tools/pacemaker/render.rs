@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::cib::{self, ADOPTED, MEASURED, OWNED};
-use super::meta::{pair, set_meta};
+use super::meta::{pair, pairs, set_meta};
 use super::{adopted, bans, fence_levels, hold, relations};
 use crate::model::{
-    Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score,
+    Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Score,
 };
 use crate::tools::xml::Element;
 
@@ -306,12 +306,6 @@ fn set_tag(configuration: &mut Element, id: &str, objects: &BTreeSet<String>) {
     }
 }
 
-/// A set of `nvpair` elements, or `None` if there are no `pairs`.
-fn pairs<'a>(element: &str, id: &str, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Option<Element> {
-    let pairs: Vec<Element> = pairs.into_iter().map(|(name, value)| pair(id, name, value)).collect();
-    (!pairs.is_empty()).then(|| Element::new(element).with("id", id).with_children(pairs))
-}
-
 fn fencer(fencer: &Fencer) -> Element {
     let Fencer { id, adopted: _, agent, parameters, meta, operations } = fencer;
     let parameters = parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -350,17 +344,6 @@ fn with_hold(mut member: Element, group: Option<&Element>) -> Element {
         hold::keep(current, &mut member);
     }
     member
-}
-
-impl Role {
-    /// The value of `target-role` in the CIB.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Started => "Started",
-            Self::Stopped => "Stopped",
-        }
-    }
 }
 
 /// The `current` resource with another agent and its parameters, exactly as [`candidate`] would write them.
