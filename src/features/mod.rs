@@ -10,6 +10,7 @@ pub mod access;
 mod accounts;
 pub(crate) mod addresses;
 pub mod backups;
+mod dependencies;
 mod directories;
 pub mod images;
 pub mod ipv6;
@@ -49,6 +50,7 @@ use accounts::Accounts;
 use addresses::StorageAddresses;
 use backups::Backups;
 use backups::role::DatabaseBackup;
+use dependencies::Dependencies;
 use directories::Directories;
 use images::Images;
 use ipv6::Ipv6;
@@ -101,6 +103,7 @@ static SPEC: SpecRoles = SpecRoles {
         &postgresql::Servers,
         &OtherDatabases,
         &Ipv6,
+        &Dependencies,
         &VolumeAccess,
         &Encryption,
         &Watchdogs,
@@ -115,7 +118,7 @@ static SPEC: SpecRoles = SpecRoles {
         &HealthChecks,
     ],
     set_defaults: lockstep::defaults::set_defaults,
-    packages: &[&Encryption, &Backups, &Images],
+    packages: &[&Encryption, &Backups, &Images, &Dependencies],
     daemons: &[&postgresql::Servers, &Supervisor],
 };
 
@@ -128,8 +131,10 @@ static STATE: StateRoles = StateRoles {
         &Accounts,
         &Directories,
         &FilesOfPrograms,
+        &Dependencies,
     ],
     lockstep: &Lockstep,
+    dependencies: &Dependencies,
     stage_volumes: migration::stage::apply,
     stage_mounts: images::state::stage,
 };
@@ -146,6 +151,7 @@ static PLAN: PlanRoles = PlanRoles {
         &Encryption,
         &Watchdogs,
         &Supervisor,
+        &Dependencies,
         &Backups,
         &PoolUpgrade,
         &StorageAddresses,
@@ -172,9 +178,10 @@ static PLAN: PlanRoles = PlanRoles {
     ],
     node_checks: &[&postgresql::Servers, &Ipv6],
     install_order: &[&postgresql::Servers],
-    service_requirements: &[&OcfAgents, &Lockstep, &Images, &Accounts, &Directories, &FilesOfPrograms],
+    service_requirements: &[&OcfAgents, &Lockstep, &Images, &Accounts, &Directories, &FilesOfPrograms, &Dependencies],
     glusterd_awaits_restart: ipv6::planner::awaits_restart,
     access: &VolumeAccess,
+    dependencies: &Dependencies,
     watchdog_wait: &Watchdogs,
     lockstep: &Lockstep,
 };
@@ -188,12 +195,12 @@ static REQUESTS: RequestRoles = RequestRoles {
 };
 
 static REPORT: ReportRoles = ReportRoles {
-    problems: &[&postgresql::Servers, &Ipv6, &Watchdogs, &Migrations, &FilesOfPrograms, &HealthChecks],
+    problems: &[&postgresql::Servers, &Ipv6, &Watchdogs, &Migrations, &FilesOfPrograms, &HealthChecks, &Dependencies],
     notices: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess, &Supervisor, &Migrations],
     parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images],
     removal: removal::add_status,
     other_manager: &rgmanager::RgmanagerStatus,
     lockstep: &Lockstep,
-    chapters: &[&VolumeAccess, &Encryption, &Watchdogs, &Backups, &Images],
+    chapters: &[&VolumeAccess, &Encryption, &Watchdogs, &Backups, &Images, &Dependencies],
     lockstep_runbook: &Lockstep,
 };

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use roxmltree::{Document, Node};
 
 use super::{DEADLINE, document};
-use crate::model::{Command, Output, PacemakerConfig, Program, Query, ReadError};
+use crate::model::{Command, Output, PacemakerConfig, Program, Query, ReadError, Score};
 use crate::tools::xml::Element;
 
 /// The tag in the CIB that lists the IDs of all objects that bricklayer manages.
@@ -130,8 +130,13 @@ impl Cib {
     /// Whether a node attribute that services require, such as `healgate-VOLUME`, lets them run on `node` (1 or more).
     #[must_use]
     pub fn is_open(&self, node: &str, attribute: &str) -> bool {
-        let value = self.attributes.get(node).and_then(|attributes| attributes.get(attribute));
-        value.and_then(|value| value.parse::<i64>().ok()).is_some_and(|value| value >= 1)
+        self.number(node, attribute).is_some_and(|value| value >= 1)
+    }
+
+    /// The value of a numeric node attribute.
+    #[must_use]
+    pub fn number(&self, node: &str, attribute: &str) -> Option<i64> {
+        self.attributes.get(node)?.get(attribute)?.parse().ok()
     }
 
     /// Whether the node is in permanent standby mode, in which it runs no resources, also after a reboot.
@@ -310,6 +315,10 @@ pub(super) fn owned(configuration: &Element) -> BTreeSet<&str> {
     tagged(configuration, OWNED)
 }
 
+pub(super) fn constraints(configuration: &Element) -> impl Iterator<Item = &Element> {
+    configuration.child("constraints").into_iter().flat_map(|all| &all.children)
+}
+
 /// The IDs of the objects in a tag.
 pub(super) fn tagged<'a>(configuration: &'a Element, tag: &str) -> BTreeSet<&'a str> {
     let tags = configuration.child("tags").into_iter().flat_map(|tags| tags.each("tag"));
@@ -361,6 +370,20 @@ pub(super) fn nvpair<'a>(set: &'a Element, name: &str) -> Option<&'a str> {
 #[must_use]
 pub fn is_fence_device(resource: &Element) -> bool {
     resource.get("class") == Some("stonith")
+}
+
+/// Parses a score. INFINITY is 1,000,000 (Pacemaker Explained, "Scores").
+#[must_use]
+pub fn score(text: &str) -> Option<Score> {
+    match text {
+        "-INFINITY" => Some(Score::Never),
+        "INFINITY" | "+INFINITY" => Some(Score::Always),
+        number => match number.parse::<i32>().ok()? {
+            ..=-1_000_000 => Some(Score::Never),
+            1_000_000.. => Some(Score::Always),
+            points => Some(Score::Points(points)),
+        },
+    }
 }
 
 /// Parses a boolean as Pacemaker does (`crm_str_to_boolean`).

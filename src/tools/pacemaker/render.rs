@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::cib::{self, ADOPTED, MEASURED, OWNED};
-use super::meta::{pair, set_meta};
-use super::{adopted, bans, fence_levels, hold};
+use super::meta::{pair, pairs, set_meta};
+use super::{adopted, bans, fence_levels, hold, relations};
 use crate::model::{
-    Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Role, Score,
+    Agent, DesiredGroup, Fencer, Gate, GateStrength, NodeName, Operation, PacemakerConfig, Primitive, Score,
 };
 use crate::tools::xml::Element;
 
@@ -115,6 +115,7 @@ fn replace_constraints(
         .iter()
         .flat_map(|group| gates(group))
         .chain(placing.iter().flat_map(|group| constraints(group)))
+        .chain(unfrozen_services(config).flat_map(|group| relations::constraints(live, group)))
         .chain(locations.chain(kept).cloned())
         .collect();
     // The node scores of the spec replace other preferences of an adopted service.
@@ -305,12 +306,6 @@ fn set_tag(configuration: &mut Element, id: &str, objects: &BTreeSet<String>) {
     }
 }
 
-/// A set of `nvpair` elements, or `None` if there are no `pairs`.
-fn pairs<'a>(element: &str, id: &str, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Option<Element> {
-    let pairs: Vec<Element> = pairs.into_iter().map(|(name, value)| pair(id, name, value)).collect();
-    (!pairs.is_empty()).then(|| Element::new(element).with("id", id).with_children(pairs))
-}
-
 fn fencer(fencer: &Fencer) -> Element {
     let Fencer { id, adopted: _, agent, parameters, meta, operations } = fencer;
     let parameters = parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -326,8 +321,7 @@ fn fencer(fencer: &Fencer) -> Element {
 
 /// Renders the `group` element of a service. The [`USER_CONTROLLED`] attributes of an `existing` group stay.
 fn group(group: &DesiredGroup, existing: Option<&Element>) -> Element {
-    let DesiredGroup { id, adopted: _, meta, initial_role, role, members, node_scores: _, gates: _, requested: _ } =
-        group;
+    let DesiredGroup { id, meta, initial_role, role, members, .. } = group;
     let is_new = existing.is_none();
     let mut all: BTreeMap<&str, &str> = meta.iter().map(|(name, value)| (*name, value.as_str())).collect();
     all.extend(USER_CONTROLLED.into_iter().filter_map(|name| Some((name, cib::meta(existing?, name)?))));
@@ -350,17 +344,6 @@ fn with_hold(mut member: Element, group: Option<&Element>) -> Element {
         hold::keep(current, &mut member);
     }
     member
-}
-
-impl Role {
-    /// The value of `target-role` in the CIB.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Started => "Started",
-            Self::Stopped => "Stopped",
-        }
-    }
 }
 
 /// The `current` resource with another agent and its parameters, exactly as [`candidate`] would write them.
