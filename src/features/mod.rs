@@ -135,6 +135,7 @@ static STATE: StateRoles = StateRoles {
     ],
     lockstep: &Lockstep,
     dependencies: &Dependencies,
+    unusable_files: program_files::status::unusable,
     stage_volumes: migration::stage::apply,
     stage_mounts: images::state::stage,
 };

@@ -3,6 +3,7 @@
 use super::PlanContext;
 use super::database::DatabaseState;
 use super::pacemaker::PacemakerState;
+use crate::desired::resources::files::secret_paths;
 use crate::desired::rules::services::all_resources;
 use crate::desired::{Spec, subjects};
 use crate::model::{NodeName, ServiceName, Verb};
@@ -56,9 +57,10 @@ pub(crate) fn describe_failure(cx: &PlanContext<'_>, pacemaker: &PacemakerState,
 fn logged_message(cx: &PlanContext<'_>, failed: &FailedOperation) -> Option<String> {
     let FailedOperation { resource, task, node, reason, .. } = failed;
     let (node, _) = cx.spec.nodes.get_key_value(node.as_str())?;
-    let unit = all_resources(cx.spec).find(|entry| entry.id() == *resource)?.resource.settings().unit();
+    let settings = all_resources(cx.spec).find(|entry| entry.id() == *resource)?.resource.settings();
+    let (unit, secrets) = (settings.unit(), secret_paths(settings.files()));
     // For a unit, Pacemaker records its state, or the result of systemd's job. A longer reason says more than the log.
     let is_vague = reason.is_empty() || (unit.is_some() && (!reason.contains(' ') || reason.contains(" job ")));
     let is_logged = task == failure::REPORTED || (task == "start" && is_vague);
-    is_logged.then(|| cx.query(node, &failure::message(resource, task, unit.as_deref())))?.known()?.clone()
+    is_logged.then(|| cx.query(node, &failure::message(resource, task, unit.as_deref(), &secrets)))?.known()?.clone()
 }

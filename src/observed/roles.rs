@@ -16,6 +16,8 @@ pub(crate) struct StateRoles {
     pub(crate) takeover_checks: &'static [&'static dyn TakeoverCheck],
     pub(crate) lockstep: &'static dyn LockstepState,
     pub(crate) dependencies: &'static dyn DependencyState,
+    /// Why the files of its programs would keep a service from starting on a node.
+    pub(crate) unusable_files: fn(&PlanContext<'_>, &ServiceName, &NodeName) -> Option<String>,
     /// Replaces each volume of a spec that still has old bricks by the volume as it is now.
     pub(crate) stage_volumes: fn(&PlanContext<'_>, &mut Cow<'_, Spec>),
     /// Marks each mount of a spec whose files have yet to move into an image, or out of one.

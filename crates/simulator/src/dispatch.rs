@@ -128,6 +128,7 @@ fn program_fake(name: &str) -> Option<Fake> {
         "check-program-file" => programs::files::check,
         "change-program-file" => programs::files::change,
         "query-changes" => programs::files::query_changes,
+        "restart-program" => programs::files::restart,
         "reload-program" => programs::files::reload,
         "/usr/bin/python3" => programs::checks::probe,
         // Simulated programs log nothing, and their agents pass their messages on.

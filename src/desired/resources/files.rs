@@ -10,6 +10,10 @@ use crate::model::{AbsPath, AccountName, SecretRef};
 
 pub type ProgramFiles = BTreeMap<AbsPath, ProgramFile>;
 
+pub(crate) fn secret_paths(files: &ProgramFiles) -> Vec<&str> {
+    files.iter().filter(|(_, file)| file.secret.is_some()).map(|(path, _)| path.as_str()).collect()
+}
+
 /// A file on every node that may run the service. bricklayer writes it after it has installed the packages. A file that
 /// you leave out stays as it is.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

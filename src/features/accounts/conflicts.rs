@@ -63,6 +63,9 @@ pub(super) fn check_takeover(&Takeover { cx, service, from, to, .. }: &Takeover<
                 let first = if lookups::is_declared(cx.spec, account) { "" } else { "add it to `accounts`, and " };
                 gaps.on_node.push(format!("{to} has no {account}: {first}run {}", cx.suggest(Next::Apply)));
             }
+            // An owner opens its files with any group.
+            (Some(ids), Some(old))
+                if ids.uid.is_some() && ids.uid == old.uid && !lookups::is_declared(cx.spec, account) => {}
             (Some(ids), Some(old)) if ids != old => {
                 let hint = how_to_renumber(cx.spec, to, standby, account.name(), old, ids);
                 gaps.on_node.push(format!("{account} has {ids} on {from}, but {old} on {to}: {hint}"));

@@ -3,7 +3,7 @@
 mod commands;
 mod conflicts;
 mod lookups;
-pub(super) mod planner;
+mod planner;
 mod rules;
 
 use crate::desired::Spec;
@@ -13,6 +13,7 @@ use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
 use crate::plan::planner::{Assessment, Planner};
+use crate::plan::preflight::is_new_cluster;
 use crate::plan::roles::{ClusterCheck, ServiceRequirements};
 
 pub(super) struct Accounts;
@@ -31,7 +32,8 @@ impl Planner for Accounts {
 
 impl ClusterCheck for Accounts {
     fn obstacles(&self, cx: &PlanContext<'_>) -> Vec<Step> {
-        planner::obstacles(cx)
+        // In a running cluster, the planner blocks only what needs the account, so that repairs go on.
+        Some(planner::obstacles(cx)).filter(|all| !all.is_empty() && is_new_cluster(cx)).unwrap_or_default()
     }
 }
 

@@ -27,7 +27,7 @@ fn joined(name: &str, node: &NodeName) -> Condition {
 }
 
 /// The conditions that `node` has the section `accounts`.
-pub(crate) fn in_place(cx: &PlanContext<'_>, node: &NodeName) -> impl Iterator<Item = Condition> {
+pub(super) fn in_place(cx: &PlanContext<'_>, node: &NodeName) -> impl Iterator<Item = Condition> {
     cx.spec.accounts.keys().flat_map(|name| [created(name.as_str(), node), joined(name.as_str(), node)])
 }
 

@@ -2,7 +2,7 @@
 
 use super::planner;
 use super::state::ResourceFiles;
-use crate::desired::resources::files::OnChange;
+use crate::desired::resources::files::{OnChange, secret_paths};
 use crate::desired::{conditions, subjects, timing};
 use crate::model::{
     Cause, Difference, Hazard, Lane, Next, NodeName, Observed, Place, Risk, Sentence, Step, Subject, SubjectKind,
@@ -40,12 +40,18 @@ impl FileActivation<'_> {
         let (summary, place) =
             (format!("retry {} with its new files", reader.id), Place::On(self.pacemaker.node.clone()));
         let step = Step::run(&self.subject(), Verb::Cleanup, summary, place, pacemaker::cleanup(&reader.id));
-        if !planner::is_correcting(self.files, found) || cx.intent.ran.contains(&step.id) {
+        // A service that runs could move back to the node of the failure.
+        let is_down = self.files.running().is_none() && !self.pacemaker.cib.is_frozen(entry.service_name.as_str());
+        if !is_down || !planner::is_correcting(self.files, found) || cx.intent.ran.contains(&step.id) {
             return None;
         }
         let failed = subjects::service(entry.service_name).step_id(Verb::Start);
         found.steps.retain(|step| step.id != failed);
-        Some(step.because(Difference::state("start", "failed", "retried")).in_lane(Lane::Cib))
+        Some(
+            step.because(Difference::state("start", "failed", "retried"))
+                .in_lane(Lane::Cib)
+                .requires(conditions::pacemaker_configured(cx.spec)),
+        )
     }
 
     fn activate(&self, node: &NodeName, needed: &Observed<OnChange>) -> Option<Step> {
@@ -68,8 +74,9 @@ impl FileActivation<'_> {
         let step = match self.files.outdated_on(node).map(|(_, file)| file.on_change).fold(needed, Ord::max) {
             OnChange::Nothing => return None,
             OnChange::Reload => {
+                let secrets = secret_paths(self.files.entry.resource.settings().files());
                 let summary = Sentence::new(format!("reload {}", reader.id)).on(node);
-                Step::run(&self.subject(), Verb::Reload, summary, Place::On(node.clone()), reader.reload())
+                Step::run(&self.subject(), Verb::Reload, summary, Place::On(node.clone()), reader.reload(&secrets))
             }
             OnChange::Restart => self.restart(node),
         };
@@ -87,7 +94,7 @@ impl FileActivation<'_> {
         }
         let operations = u32::try_from(2 * (entry.service.resources.len() - entry.index)).unwrap_or(u32::MAX);
         let longest = timing::longest_operation(cx.spec, entry.service, &self.pacemaker.fence_times());
-        let command = pacemaker::restart(&reader.id, longest.saturating_mul(operations));
+        let command = reader.restart(node, longest.saturating_mul(operations));
         Step::run(&self.subject(), Verb::Restart, summary, Place::On(node.clone()), command)
             .in_lane(Lane::Cib)
             .endangers(Hazard::Cluster)

@@ -1,14 +1,17 @@
 //! Compares and changes the files of a resource on a node. `scripts/README.md` describes the scripts.
 
+use std::time::Duration;
+
 use crate::desired::resources::files::{FilePresence, OnChange, ProgramFile};
 use crate::desired::resources::permissions::ownership;
-use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, script};
+use crate::model::{AbsPath, Command, NodeName, Output, Program, Query, ReadError, Script, script};
 use crate::tools::succeeded;
 
 const CHECK: Script = script!("check-program-file", "scripts/check-program-file.sh");
 const CHANGE: Script =
     script!("change-program-file", "../../tools/node/put.sh", "scripts/run.sh", "scripts/change-program-file.sh");
 const QUERY_CHANGES: Script = script!("query-changes", "scripts/run.sh", "scripts/query-changes.sh");
+const RESTART: Script = script!("restart-program", "scripts/restart-program.sh");
 const RELOAD: Script =
     script!("reload-program", "../../tools/logs/cause.sh", "scripts/run.sh", "scripts/reload-program.sh");
 
@@ -95,7 +98,12 @@ impl FileReader {
         Query { command: Command::reads(Program::Script(QUERY_CHANGES), self.args()), read }
     }
 
-    pub(super) fn reload(&self) -> Command {
-        Command::changes(Program::Script(RELOAD), self.args())
+    pub(super) fn reload(&self, secrets: &[&str]) -> Command {
+        Command::changes(Program::Script(RELOAD), self.args().chain(secrets.iter().copied()))
+    }
+
+    pub(super) fn restart(&self, node: &NodeName, within: Duration) -> Command {
+        let args = [self.id.clone(), node.to_string(), within.as_secs().to_string()];
+        Command::changes(Program::Script(RESTART), args).within(within + Duration::from_secs(20))
     }
 }

@@ -5,7 +5,7 @@ mod commands;
 mod planner;
 mod rules;
 mod state;
-mod status;
+pub(super) mod status;
 
 use crate::desired::Spec;
 use crate::desired::roles::SpecRules;
@@ -14,6 +14,7 @@ use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
 use crate::plan::planner::{Assessment, Planner};
+use crate::plan::preflight::is_new_cluster;
 use crate::plan::roles::{ClusterCheck, ServiceRequirements};
 use crate::report::roles::Problems;
 use state::ResourceFiles;
@@ -34,7 +35,7 @@ impl Planner for FilesOfPrograms {
 
 impl ClusterCheck for FilesOfPrograms {
     fn obstacles(&self, cx: &PlanContext<'_>) -> Vec<Step> {
-        ResourceFiles::all(cx).flat_map(|files| planner::refusals(&files)).collect()
+        ResourceFiles::all(cx).flat_map(|files| planner::refusals(&files)).filter(|_| is_new_cluster(cx)).collect()
     }
 }
 

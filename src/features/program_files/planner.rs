@@ -4,9 +4,9 @@ use super::commands::FileOnNode;
 use super::state::ResourceFiles;
 use crate::desired::resources::files::{FilePresence, ProgramFile};
 use crate::desired::{conditions, subjects};
-use crate::features::accounts;
 use crate::model::{
-    AbsPath, Cause, Condition, Difference, Failure, NodeName, Observed, Place, Sentence, Step, UnknownReason, Verb,
+    AbsPath, Cause, Condition, Difference, Failure, NodeName, Observed, Place, Sentence, Step, SubjectKind,
+    UnknownReason, Verb,
 };
 use crate::plan::agent_secrets;
 use crate::plan::planner::Assessment;
@@ -16,7 +16,12 @@ pub(super) fn assess(files: &ResourceFiles<'_>, found: &mut Assessment) {
         // Packages bring owners and directories, and would replace or restore a file.
         let installation = subjects::node(node).step_id(Verb::Install);
         let packages = found.steps.iter().filter(|step| step.id == installation).flat_map(|step| step.provides.clone());
-        let first: Vec<Condition> = packages.chain(accounts::planner::in_place(files.cx, node)).collect();
+        let of_accounts = found
+            .steps
+            .iter()
+            .filter(|step| step.subject.kind == SubjectKind::Account && step.subject.node.as_ref() == Some(node));
+        let of_accounts = of_accounts.flat_map(|step| step.provides.clone());
+        let first: Vec<Condition> = packages.chain(of_accounts).collect();
         let awaits_packages = files
             .entry
             .resource

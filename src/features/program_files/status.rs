@@ -2,7 +2,7 @@
 
 use super::state::ResourceFiles;
 use crate::desired::resources::files::OnChange;
-use crate::model::{Next, NodeName, Observed, Risk};
+use crate::model::{Next, NodeName, Observed, Risk, ServiceName};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 
@@ -17,12 +17,20 @@ pub(super) fn check_takeover(&Takeover { cx, name, to, .. }: &Takeover<'_>, gaps
         for (.., seen) in files.on(to) {
             gaps.need(&seen);
         }
-        gaps.on_node.extend(outdated(&files, to));
-        // A reload that has failed leaves this state, and a start would fail too.
-        if files.running().is_some_and(|(_, needed)| gaps.need(&needed) == Some(&OnChange::Reload)) {
-            gaps.on_node.push(format!("{} has not accepted its new files", files.reader.id));
+        if let Some((_, needed)) = files.running() {
+            gaps.need(&needed);
         }
     }
+    gaps.on_node.extend(unusable(cx, name, to));
+}
+
+/// Why `service` must not move to `node`. After a reload has failed, a start would fail too.
+pub(crate) fn unusable(cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<String> {
+    ResourceFiles::all(cx).filter(|files| files.entry.service_name == service).find_map(|files| {
+        let is_rejected = files.running().is_some_and(|(_, needed)| needed.known() == Some(&OnChange::Reload));
+        outdated(&files, node)
+            .or_else(|| is_rejected.then(|| format!("{} has not accepted its new files", files.reader.id)))
+    })
 }
 
 pub(super) fn problems(cx: &PlanContext<'_>) -> Vec<String> {

@@ -25,7 +25,9 @@ pub(crate) fn why_only_on(
     for other in cx.spec.eligible_nodes(service).into_iter().filter(|other| *other != node) {
         if !pacemaker.state.member(other.as_str()).is_some_and(MemberState::takes_services) {
             reasons.push(format!("{other} is offline or in standby"));
-        } else if let Some(why) = database::misfit(cx, name, other) {
+        } else if let Some(why) =
+            database::misfit(cx, name, other).or_else(|| (StateRoles::of(cx).unusable_files)(cx, name, other))
+        {
             reasons.push(why);
         } else if let Some(volume) = gates::volume_with_closed_gate(pacemaker, cx.spec, service, other.as_str()) {
             reasons.push(format!("the replica of volume {volume} on {other} may be stale"));

@@ -61,11 +61,11 @@ fn a_brick_that_does_not_sync_and_a_missing_agent_are_reported_and_repaired() {
 #[test]
 fn an_image_is_not_healthy_between_an_io_error_and_its_check() {
     let cluster = Cluster::deployed(&with_image());
-    cluster.request(Request::Disable(node("db")));
+    assert_eq!(cluster.request(Request::Disable(node("db"))).verdict, Verdict::UpToDate);
     cluster
         .change_nodes(|it| it.directory_mut("/bricks/data/brick").unwrap().image.as_mut().unwrap().needs_check = true);
     assert_shows(&cluster.status_text(), &["degraded", "has had an I/O error"]);
-    cluster.request(Request::Enable(node("db")));
+    assert_eq!(cluster.request(Request::Enable(node("db"))).verdict, Verdict::UpToDate);
     cluster.pass(30);
     assert_eq!(cluster.status().health, Health::Healthy);
 }

@@ -62,7 +62,7 @@ fn a_reload_is_safe_and_a_restart_stays_planned_until_somebody_makes_it() {
     assert_eq!(apply_safely(&cluster).verdict, Verdict::Blocked);
     assert_shows(&cluster.status_text(), &["degraded", "db-nginx runs with its old files"]);
     assert_eq!(done(&cluster.clone().apply()), ["resource/db-nginx/restart"]);
-    cluster.request(Request::Restart(node("db")));
+    done(&cluster.request(Request::Restart(node("db"))));
     assert_eq!((cluster.plan().steps.len(), cluster.file("node02", "/etc/app/main")), (0, None));
 }
 
@@ -75,6 +75,10 @@ fn a_rejected_file_and_a_failing_check_are_not_healthy() {
     cluster.edit("first", "second");
     assert_eq!(cluster.apply().verdict, Verdict::Failed);
     assert_shows(&cluster.status_text(), &["cannot fail over", "has not accepted its new files"]);
+    let active = cluster.active_node().unwrap().to_string();
+    let standby = cluster.spec.nodes.keys().find(|it| it.as_str() != active).unwrap().clone();
+    let moved = cluster.request(Request::Relocate(node("db"), standby));
+    assert_shows(&report_text(&moved), &["has not accepted its new files"]);
 }
 
 #[test]

@@ -8,9 +8,12 @@ const QUERY_FAILURE: Script = script!("query-failure", "cause.sh", "query-failur
 /// The operation that `crm_resource --fail` records.
 pub(crate) const REPORTED: &str = "asyncmon";
 
-pub(crate) fn message(resource: &str, task: &str, unit: Option<&str>) -> Query<Option<String>> {
+pub(crate) fn message(resource: &str, task: &str, unit: Option<&str>, secrets: &[&str]) -> Query<Option<String>> {
     Query {
-        command: Command::reads(Program::Script(QUERY_FAILURE), [resource, task, unit.unwrap_or("-")]),
+        command: Command::reads(
+            Program::Script(QUERY_FAILURE),
+            [resource, task, unit.unwrap_or("-")].iter().chain(secrets).copied(),
+        ),
         read: |output| {
             succeeded(output, "systemd").map(|()| output.stdout.lines().next().map(|it| it.trim().to_owned()))
         },

@@ -33,8 +33,9 @@ get() {
 # complete_installation: apt-get refuses to work after an interrupted installation. Unlike apt-get, dpkg does not wait
 # for its lock.
 complete_installation() {
-  waited=0
-  until errors=$(dpkg --configure -a 2>&1 </dev/null); do
+  waited=0 dpkg=dpkg
+  if [ -e /etc/apt/apt.conf.d/61bricklayer ]; then dpkg=/usr/local/lib/bricklayer/dpkg; fi
+  until errors=$("$dpkg" --configure -a 2>&1 </dev/null); do
     case $errors in *'lock was locked'* | *'is locked'*) waited=$((waited + 2)) ;; *) waited=999 ;; esac
     if [ "$waited" -gt 120 ]; then
       printf '%s\n' "$errors" | grep -m 1 'locked' >&2 || printf '%s\n' "$errors" >&2

@@ -9,8 +9,9 @@ put() {
   trap 'rm -f -- "$tmp"' EXIT
   trap 'exit 143' HUP INT TERM
   exec 3>"$tmp"
-  chmod -- "$2" "$tmp"
+  # chown clears the bits setuid and setgid.
   if [ $# -gt 2 ]; then chown -- "$3" "$tmp"; fi
+  chmod -- "$2" "$tmp"
   cat >&3
   exec 3>&-
   sync -- "$tmp"

@@ -77,6 +77,12 @@ impl Office {
         self.run("apply --yes").exits(0).prints("reload web-nginx");
         assert!(self.get("text").starts_with("second"));
 
+        self.edit("max_connections", "max_conections");
+        self.run("apply --yes --allow disruptive --timeout 3m").exits(3).prints("max_conections");
+        self.edit("max_conections", "max_connections");
+        self.run("apply --yes").exits(0);
+        self.run("service relocate maria --to node01 --yes").exits(0);
+
         self.edit("= 50", "= 60");
         self.edit("content: one", "content: two");
         self.edit("secret: {file: ./token}", "content: public");

@@ -2,6 +2,7 @@
 
 use super::accounts;
 use crate::host::files::write_file;
+use crate::pacemaker::tools::crm_resource::crm_resource;
 use crate::program::{Call, failed, printed, silent};
 use crate::systemd::systemctl::systemctl;
 use crate::world::node::Node;
@@ -66,7 +67,7 @@ pub fn query_changes(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
 
 /// Simulates `reload-program RESOURCE UNIT`. A program that could not start cannot reload either.
 pub fn reload(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let [resource, unit] = call.args else { return failed(2, "reload-program: parameter not set\n") };
+    let [resource, unit, ..] = call.args else { return failed(2, "reload-program: parameter not set\n") };
     let node = world.node_mut(at);
     if current_run(node, resource).is_none() {
         return failed(75, format!("{unit} has stopped in the meantime\n"));
@@ -76,4 +77,11 @@ pub fn reload(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
     node.files.remove(&note(resource, "reload"));
     silent()
+}
+
+/// Simulates `restart-program RESOURCE NODE SECONDS`.
+pub fn restart(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [resource, _, seconds] = call.args else { return failed(2, "restart-program: parameter not set\n") };
+    let args = ["--restart", "--resource", resource, "--timeout", &format!("{seconds}s")];
+    crm_resource(world, at, &Call { args: &args, stdin: "" })
 }

@@ -3,7 +3,7 @@
 for action in restart reload; do
   [ -s "$notes.$action" ] || continue
   run=$(current_run)
-  if [ "$(cat -- "$notes.$action")" = "$run" ]; then
+  if [ "$run" = any ] || [ "$(cat -- "$notes.$action")" = "$run" ]; then
     echo "$action"
     exit
   fi

@@ -12,7 +12,11 @@ current_run() {
     # The status 105 means that there is no such element.
     last=$(cibadmin --query --xpath "//node_state[@uname='$node']//lrm_rsc_op[@id='${resource}_last_0']" 2>/dev/null) ||
       [ $? -eq 105 ] || return
-    printf %s "$last" | sed -n 's/.* transition-key="\([^"]*\)".*/\1/p'
+    # A probe replaces the record of the start, so the run can be any.
+    case $last in
+      *' operation="monitor"'*' rc-code="0"'*) echo any ;;
+      *' operation="start"'*) printf %s "$last" | sed -n 's/.* transition-key="\([^"]*\)".*/\1/p' ;;
+    esac
   fi
 }
 

@@ -15,6 +15,7 @@ from .probes import NO_ANSWER, NOTES, Check, read_checks
 from .storage_clock import StorageClock
 
 CHECK_INTERVAL = 5
+RESTART_SECONDS = 30.0
 
 
 def mounted_volumes() -> list[str]:
@@ -34,6 +35,7 @@ class CheckedResource:
         # A wrong check must not restart a program that was running before it.
         self.has_seen_start = False
         self.run = self.current_run()
+        self.recovered_at = -RESTART_SECONDS
 
     def current_run(self) -> str:
         with suppress(OSError):
@@ -47,6 +49,9 @@ class CheckedResource:
 
     def await_start(self) -> None:
         self.forget_failure()
+        # A start by somebody else can have a corrected file, and gets its whole time.
+        if time.monotonic() - self.recovered_at > RESTART_SECONDS:
+            self.check.note("overdue").unlink(missing_ok=True)
         self.has_passed, self.has_seen_start, self.run = False, True, self.current_run()
 
     def tick(self) -> None:
@@ -87,6 +92,7 @@ class CheckedResource:
         if check.unit and self.failure == NO_ANSWER:
             output_of("systemctl", "kill", "--signal=KILL", "--", check.unit)
         output_of("crm_resource", "--fail", "--resource", check.resource, "--node", check.node)
+        self.recovered_at = time.monotonic()
         self.await_start()
 
 
@@ -98,7 +104,9 @@ class Checks:
     def refresh(self) -> None:
         known, self.resources = self.resources, {}
         for name, check in read_checks().items():
-            self.resources[name] = known[name] if name in known and known[name].check == check else CheckedResource(check)
+            self.resources[name] = (
+                known[name] if name in known and known[name].check == check else CheckedResource(check)
+            )
         self.started = started_resources() if self.resources else None
 
     def tick(self, second: int) -> None:

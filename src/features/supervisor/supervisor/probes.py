@@ -64,7 +64,9 @@ def probe_http(address: str) -> None:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         connection = http.client.HTTPSConnection(url.netloc, context=context)
     try:
-        connection.request("GET", (url.path or "/") + (url.query and "?" + url.query), headers={"User-Agent": "bricklayer"})
+        connection.request(
+            "GET", (url.path or "/") + (url.query and "?" + url.query), headers={"User-Agent": "bricklayer"}
+        )
         response = connection.getresponse()
     except http.client.HTTPException as error:
         raise ProbeError(f"no valid HTTP: {error}") from None
@@ -75,7 +77,9 @@ def probe_http(address: str) -> None:
 def probe_command(*command: str) -> None:
     # A pipe would also wait for the children that the command leaves.
     with open(os.memfd_create("output"), errors="replace") as output:
-        child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+        child = subprocess.Popen(
+            command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
+        )
         try:
             status = child.wait()
         except ProbeError:
