@@ -13,8 +13,8 @@ use super::{AbsPath, InvalidValue, NodeName};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum SecretRef {
-    /// The path of a file with the secret, relative to the spec. Its mode must be 0600 or 0400; for a symbolic link,
-    /// that of its target. A byte order mark, and a line break after a password, are ignored.
+    /// The path of a file with the secret, relative to the spec: `./bmc.pw`. Its mode must be 0600 or 0400; for a
+    /// symbolic link, that of its target. A byte order mark, and a line break after a password, are ignored.
     File(#[serde(serialize_with = "lossy_path")] PathBuf),
     /// The name of an environment variable with the secret: `BMC_PASSWORD`. It must be set where bricklayer runs.
     Env(String),

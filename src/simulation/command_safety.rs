@@ -39,7 +39,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         ("gluster", [_, _, "volume", "stop", ..])
         | (
             "run-update" | "reboot-node" | "stonith_admin" | "stop-gluster" | "retire-node" | "retire-backups"
-            | "remove-mount" | "remove-traces" | "raise-op-version",
+            | "remove-mount" | "remove-traces" | "raise-op-version" | "restart-program",
             _,
         )
         | ("sbd", ["restart"])
@@ -55,8 +55,18 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         | ("sbd", ["configure" | "load", ..]) => Risk::Safe,
         ("systemctl", [verb, ..]) if ["stop", "restart", "disable", "kill"].contains(verb) => Risk::Disruptive,
         (
-            "gluster" | "replace-mount" | "systemctl" | "crm_resource" | "crm_attribute" | "corosync-cfgtool"
-            | "crm_node" | "runuser",
+            "gluster"
+            | "replace-mount"
+            | "systemctl"
+            | "crm_resource"
+            | "crm_attribute"
+            | "corosync-cfgtool"
+            | "crm_node"
+            | "runuser"
+            | "usermod"
+            | "make-account"
+            | "change-program-file"
+            | "reload-program",
             _,
         ) => Risk::Safe,
         (name, _) => {

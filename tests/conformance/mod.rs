@@ -169,6 +169,15 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // They need an image. The lab's tests of images run them.
     "query-image",
     "sync-shards",
+    // They need a program with its packages. The lab's tests of programs run them.
+    "query-accounts",
+    "make-account",
+    "check-program-file",
+    "change-program-file",
+    "query-changes",
+    "reload-program",
+    "restart-program",
+    "query-failure",
     // They need a stopped pool. `tests/scripts` tests them, and the lab's test of new storage addresses runs them.
     "query-store",
     "rewrite-store",

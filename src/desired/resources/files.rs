@@ -25,7 +25,7 @@ pub struct ProgramFile {
     /// A reference to the text, in place of `content`: `{file: ./site.key}`. No plan or log shows it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret: Option<SecretRef>,
-    /// The user that owns the file. The default is `root`.
+    /// The user that owns the file: `www-data`. The default is `root`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub owner: Option<AccountName>,
     /// The group of the file: `www-data`. The default is the primary group of its owner.

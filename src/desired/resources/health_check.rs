@@ -14,7 +14,7 @@ pub struct HealthCheck {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub tcp: Option<u16>,
-    /// The address for `tcp`. The default is `localhost`.
+    /// The address for `tcp`: `192.168.7.80`. The default is `localhost`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub host: Option<Address>,
     /// A URL that answers with a status below 400: `http://localhost/health`. The check follows no redirect, and

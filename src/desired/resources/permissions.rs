@@ -46,8 +46,7 @@ impl JsonSchema for FileMode {
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
-            "type": ["string", "integer"],
-            "pattern": "^(0o|0)?[0-7]{3,4}$",
+            "anyOf": [{ "type": "string", "pattern": "^(0o|0)?[0-7]{3,4}$" }, { "type": "integer" }],
             "description": "Permissions as three or four octal digits, as for `chmod`: `0640`.",
         })
     }

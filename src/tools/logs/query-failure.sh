@@ -14,5 +14,9 @@ else
   # This is the ID of systemd's message "Failed with result".
   run=$(log -n 1 --output-fields=INVOCATION_ID MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c "UNIT=$unit")
   [ -n "$run" ] || exit 0
-  log -n 200 "_SYSTEMD_INVOCATION_ID=$run" | cause "$@" | grep . || log -p notice "INVOCATION_ID=$run" | cause "$@"
+  # The output of a program that exits at once has no invocation ID, and can arrive late.
+  times=$(journalctl -qb -o short-unix "INVOCATION_ID=$run" | grep -oE '^[0-9]+\.[0-9]+')
+  first=$(echo "$times" | head -n 1) last=$(echo "$times" | tail -n 1)
+  log --since "@$((${first%.*} - 1))" --until "@$((${last%.*} + 2))" "_SYSTEMD_UNIT=$unit" | cause "$@" | grep . ||
+    log -p notice "INVOCATION_ID=$run" | cause "$@"
 fi

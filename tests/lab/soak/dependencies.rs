@@ -166,7 +166,7 @@ fn a_service_never_runs_without_the_mount_that_it_needs() {
     cluster.run("apply --yes").exits(3).prints(repair);
     lab.wait_for_service_on(second, SERVICE);
     lab.sh(first, repair);
-    lab.wait_until(first, "attrd_updater --query --name mounted-gldata00 | grep 'value=\"1\"'");
+    lab.wait_until(first, "crm_attribute --lifetime reboot --name mounted-gldata00 --query --quiet | grep -x 1");
     cluster.run("apply --yes").exits(0);
 
     // No command of bricklayer mounts the volume after a blackout.

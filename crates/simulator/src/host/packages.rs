@@ -5,6 +5,7 @@ use crate::corosync::conf::DEBIAN_COROSYNC_CONF;
 use crate::gluster::address_family;
 use crate::gluster::cli::options::GROUPS;
 use crate::program::{Call, failed, not_found, printed, silent};
+use crate::programs::accounts;
 use crate::systemd::state::{Active, Unit};
 use crate::world::node::Node;
 use crate::{NodeName, Output, World, postgresql};
@@ -56,6 +57,7 @@ pub fn install(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
             }
         }
     }
+    accounts::drop_packaged(node);
     if is_held(node) {
         node.files.remove(POLICY);
     }

@@ -41,6 +41,17 @@ fn store(node: &mut Node, kind: &str, entry: &str) {
     node.put(&path, &text, "644");
 }
 
+/// Forgets the entries that the installed packages would have created in the same way, so that equal nodes compare equal.
+pub(crate) fn drop_packaged(node: &mut Node) {
+    for kind in ["passwd", "group"] {
+        let Some(file) = node.files.remove(&format!("/etc/{kind}")) else { continue };
+        let packaged: Vec<String> = entries(node, kind).iter().map(|entry| entry.join(":")).collect();
+        for line in file.text.lines().filter(|line| packaged.iter().all(|it| it != line)) {
+            store(node, kind, line);
+        }
+    }
+}
+
 /// The user and the group that an argument of `chown` selects.
 pub(crate) fn resolve(node: &Node, owner: &str) -> Option<String> {
     let (user, group) = owner.split_once(':')?;
