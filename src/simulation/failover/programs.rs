@@ -32,7 +32,7 @@ fn done(report: &Report) -> Vec<&str> {
 
 fn set_broken(cluster: &Cluster, reason: Option<&str>) {
     cluster.change_nodes(|node| {
-        node.broken = reason.map(|it| ("db-nginx".to_owned(), it.to_owned())).into_iter().collect()
+        node.broken = reason.map(|it| ("db-nginx".to_owned(), it.to_owned())).into_iter().collect();
     });
 }
 

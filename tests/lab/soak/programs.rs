@@ -1,4 +1,4 @@
-//! Sets up nginx and MariaDB on bare nodes from a spec alone, changes their files, and breaks them.
+//! Sets up nginx and `MariaDB` on bare nodes from a spec alone, changes their files, and breaks them.
 
 use std::fs;
 use std::thread::sleep;

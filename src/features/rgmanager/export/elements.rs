@@ -14,7 +14,7 @@ pub(super) fn of(spec: &Spec, resource: &Resource, id: &str, warnings: &mut Vec<
     let keys =
         [("files", !resource.settings().files().is_empty()), ("check", resource.settings().health_check().is_some())];
     warnings.extend(keys.iter().filter(|(_, is_used)| *is_used).map(|(key, _)| format!("cluster.conf has no `{key}`")));
-    #[allow(unreachable_patterns, reason = "a new type of resource needs no element")]
+    #[allow(clippy::match_wildcard_for_single_variants, reason = "a new type of resource needs no element")]
     match resource {
         Resource::Ip(ip) => Some(of_ip(ip)),
         Resource::Mount(mount) => of_mount(spec, mount, id),
