@@ -59,6 +59,16 @@ fn a_job_does_not_block_and_its_result_does_not_count_in_another_epoch() {
 }
 
 #[test]
+fn limits_grow_only_after_many_slow_rounds_without_a_fault() {
+    let commands = r#"peer=member brick=up mode=alone
+        rounds() { for _ in $(seq "$1"); do note_pace "$2"; done; printf '%s ' "$slowness"; }
+        rounds 1 5000; rounds 30 650; rounds 30 9000; rounds 1 40
+        mode=paused; rounds 5 5000
+        mode=alone peer=unknown; rounds 5 5000"#;
+    assert_eq!(run(&Sandbox::new(), commands), "2 6 16 1 1 1 ");
+}
+
+#[test]
 fn a_fencing_from_before_the_peer_joined_stays_old_if_the_clock_is_set_back() {
     let sandbox = Sandbox::new();
     sandbox.fake_program("stonith_admin", "echo 'Node b last fenced at: Thu Jan  1 00:00:00 2037'");

@@ -76,7 +76,7 @@ release_locks_of_peer() {
 
 do_seal() {
   if [ "$client" = mounted ]; then
-    mode=paused paused_at=$now_ms cool_until=$((now_ms + longest_pause_ms + cooling_ms))
+    mode=paused paused_at=$now_ms cool_until=$((now_ms + longest_pause_ms * slowness + cooling_ms))
     save_state && pause_clients || return
   fi
   set_count 2 && set_reach both && sealed_epoch=$epoch

@@ -56,23 +56,6 @@ read_dump() {
   grep -qs '^DUMP-END-TIME' "$prefix".dump.* && dump=$(cat -- "$prefix".dump.*)
 }
 
-# within SECONDS COMMAND...: repeats the command until it succeeds. It may call this function again.
-within() {
-  read_clock
-  repeat_until "$((now_ms + $1 * 1000))" "$@"
-}
-
-repeat_until() {
-  until run_from_third "$@"; do
-    read_clock
-    if [ "$now_ms" -ge "$1" ]; then return 1; fi
-    beat
-    sleep 0.03
-  done
-}
-
-run_from_third() { shift 2 && "$@"; }
-
 # count_in_dump PATTERN: prints how many lines of the dump match.
 count_in_dump() { printf '%s\n' "$dump" | grep -c -e "$1"; }
 

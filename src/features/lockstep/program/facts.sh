@@ -4,11 +4,6 @@
 longest_pause_ms=8000
 longest_request_ms=60000
 
-read_clock() {
-  read -r now _ </proc/uptime
-  now_ms=${now%.*}${now#*.}0
-}
-
 # read_volume: sets bricks (the paths on this node) and sets (their number). Fails if the volume does not have two
 # replicas on these two hosts.
 read_volume() {
@@ -130,13 +125,15 @@ read_progress() {
   if [ "$client" = none ] || [ "$client" = waiting ] || [ "$reach" = current ]; then detached=true; fi
   if [ "$sealed_epoch" = "$epoch" ]; then sealed=true; fi
   read_clock
-  if [ "$((now_ms - paused_at))" -gt "$longest_pause_ms" ]; then overdue=true; fi
+  if [ "$((now_ms - paused_at))" -gt "$((longest_pause_ms * slowness))" ]; then overdue=true; fi
   if [ "$now_ms" -lt "$cool_until" ]; then cooling=true; fi
   if ! $asks; then asking_since=$now_ms; fi
   if [ "$((now_ms - asking_since))" -gt "$longest_request_ms" ]; then ignored=true; fi
 }
 
 gather_facts() {
+  read_clock
+  facts_began=$now_ms
   read_bricks
   load_record
   read_run
@@ -147,4 +144,5 @@ gather_facts() {
   read_links
   read_names
   read_progress
+  note_pace "$((now_ms - facts_began))"
 }

@@ -25,7 +25,7 @@ work() {
     job=$!
     # On a small volume, this is quicker than another round.
     read_clock
-    repeat_until "$((now_ms + 300))" - has_ended "$job"
+    repeat_until "$((now_ms + 300 * slowness))" - has_ended "$job"
   fi
   has_ended "$job" || return
   set -- "$job"

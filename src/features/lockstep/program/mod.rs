@@ -39,6 +39,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("../../../tools/gluster/brick.sh"),
     include_str!("rules.sh"),
     include_str!("state.sh"),
+    include_str!("pace.sh"),
     include_str!("client.sh"),
     include_str!("firewall.sh"),
     include_str!("inherit.sh"),

@@ -10,7 +10,7 @@ rest() {
   if [ "$client-$mode" = mounted-alone ] && { $behind || [ "$peer_behind" = true ]; }; then
     brake_clients
   elif [ "$now_ms" -lt "$quick_until" ] || [ "$client" = waiting ] || [ "$mode" = paused ] || $asks; then
-    nap 0.15
+    nap "$((150 * slowness))e-3"
   else
     doze_until=$((now_ms + longest_doze_ms))
     nap 1
