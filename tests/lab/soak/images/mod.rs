@@ -1,6 +1,7 @@
 //! Tests images on real nodes. `tests/soak/images` also runs tests of other features with an image.
 
 mod faults;
+mod large;
 mod moves;
 mod shapes;
 
