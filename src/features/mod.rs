@@ -39,7 +39,7 @@ use crate::desired::resources::postgresql::Postgresql;
 use crate::desired::roles::SpecRoles;
 use crate::drill::role::DatabaseDrill;
 use crate::model::Features;
-use crate::observed::database::DatabaseState;
+use crate::observed::database::{self, DatabaseState};
 use crate::observed::roles::StateRoles;
 use crate::plan::requests::RequestRoles;
 use crate::plan::roles::PlanRoles;
@@ -135,7 +135,7 @@ static STATE: StateRoles = StateRoles {
     ],
     lockstep: &Lockstep,
     dependencies: &Dependencies,
-    unusable_files: program_files::status::unusable,
+    node_obstacles: &[database::misfit, program_files::state::unusable, accounts::conflicts::other_owner],
     stage_volumes: migration::stage::apply,
     stage_mounts: images::state::stage,
 };

@@ -16,8 +16,7 @@ pub(crate) struct StateRoles {
     pub(crate) takeover_checks: &'static [&'static dyn TakeoverCheck],
     pub(crate) lockstep: &'static dyn LockstepState,
     pub(crate) dependencies: &'static dyn DependencyState,
-    /// Why the files of its programs would keep a service from starting on a node.
-    pub(crate) unusable_files: fn(&PlanContext<'_>, &ServiceName, &NodeName) -> Option<String>,
+    pub(crate) node_obstacles: &'static [NodeObstacle],
     /// Replaces each volume of a spec that still has old bricks by the volume as it is now.
     pub(crate) stage_volumes: fn(&PlanContext<'_>, &mut Cow<'_, Spec>),
     /// Marks each mount of a spec whose files have yet to move into an image, or out of one.
@@ -28,6 +27,14 @@ impl StateRoles {
     pub(crate) fn of(cx: &PlanContext<'_>) -> &'static Self {
         cx.spec.features.get()
     }
+}
+
+/// Why a service would fail to start on a node, according to one feature.
+type NodeObstacle = fn(&PlanContext<'_>, &ServiceName, &NodeName) -> Option<String>;
+
+/// Why `service` must not move to `node`: its programs, files or accounts do not fit.
+pub(crate) fn why_unfit(cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<String> {
+    StateRoles::of(cx).node_obstacles.iter().find_map(|obstacle| obstacle(cx, service, node))
 }
 
 pub(crate) trait TakeoverCheck: Sync {

@@ -3,9 +3,10 @@
 use super::commands::{AccountIds, NodeAccounts, Principal};
 use super::lookups;
 use crate::desired::{Spec, Volume, packages};
-use crate::model::{Blocked, Cause, Next, NodeName};
+use crate::model::{Blocked, Cause, Next, NodeName, ServiceName};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
+use crate::observed::pacemaker::PacemakerState;
 
 /// Why `node` cannot get `account` with `ids`.
 pub(super) fn of_ids(
@@ -73,6 +74,18 @@ pub(super) fn check_takeover(&Takeover { cx, service, from, to, .. }: &Takeover<
             _ => {}
         }
     }
+}
+
+/// Why `to` could not open the files that `service` has written on its current node.
+pub(crate) fn other_owner(cx: &PlanContext<'_>, service: &ServiceName, to: &NodeName) -> Option<String> {
+    let pacemaker = PacemakerState::observed(cx);
+    let (from, _) = cx.spec.nodes.get_key_value(pacemaker.known()?.state.owner(service.as_str())?)?;
+    let (active, standby) = lookups::observed(cx, from).zip(lookups::observed(cx, to))?;
+    let (active, standby) = active.known().zip(standby.known())?;
+    lookups::owners(cx.spec, cx.spec.services.get(service)?, active).iter().find_map(|account| {
+        let (ids, old) = active.ids(account).zip(standby.ids(account)).filter(|(ids, old)| ids.uid != old.uid)?;
+        Some(format!("{account} has {ids} on {from}, but {old} on {to}: see {}", cx.suggest(Next::Status)))
+    })
 }
 
 fn how_to_renumber(

@@ -1,7 +1,7 @@
 //! Keeps the ids of users and groups the same on all nodes, because the files on a volume belong to ids.
 
 mod commands;
-mod conflicts;
+pub(super) mod conflicts;
 mod lookups;
 mod planner;
 mod rules;

@@ -4,6 +4,7 @@ use super::state;
 use crate::desired::pacemaker_ids;
 use crate::model::{Blocked, Cause, Next, NodeName, ServiceName};
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::roles::why_unfit;
 use crate::observed::{PlanContext, gates};
 use crate::tools::pacemaker::relations::DependencyGraph;
 
@@ -86,7 +87,8 @@ impl PlannedMove<'_> {
             let hint = format!("run {} first", cx.suggest(Next::Unfreeze(name)));
             return Some(Blocked::new(Cause::Refused, "it is frozen", hint));
         }
-        state::why_not_on(cx, pacemaker, name, node).or_else(|| {
+        let unfit = || why_unfit(cx, name, node).map(|because| Blocked::new(Cause::Refused, because, ""));
+        state::why_not_on(cx, pacemaker, name, node).or_else(unfit).or_else(|| {
             let volume = gates::volume_with_closed_gate(pacemaker, cx.spec, &cx.spec.services[name], node.as_str())?;
             let hint = format!("try again after the heal: {} shows its progress", cx.suggest(Next::Status));
             Some(Blocked::new(Cause::Refused, format!("the replica of volume {volume} on {node} may be stale"), hint))

@@ -3,13 +3,14 @@
 use super::planner;
 use super::state::ResourceFiles;
 use crate::desired::resources::files::{OnChange, secret_paths};
-use crate::desired::{conditions, subjects, timing};
+use crate::desired::{conditions, subjects};
 use crate::model::{
     Cause, Difference, Hazard, Lane, Next, NodeName, Observed, Place, Risk, Sentence, Step, Subject, SubjectKind,
     UnknownReason, Verb,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
+use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker;
 
@@ -19,7 +20,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         // The status of a request needs this query too.
         let running = files.running();
         let (Observed::Known(pacemaker), None) = (PacemakerState::observed(cx), &cx.intent.request) else { continue };
-        let program = FileActivation { files: &files, pacemaker: &pacemaker };
+        let program = FileActivation { files: &files, cluster: RunningCluster { cx, pacemaker: &pacemaker } };
         let steps = [program.retry(found), running.and_then(|(node, needed)| program.activate(node, &needed))];
         found.steps.extend(steps.into_iter().flatten().map(|step| files.step(step, files.written())));
     }
@@ -27,7 +28,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
 
 struct FileActivation<'a> {
     files: &'a ResourceFiles<'a>,
-    pacemaker: &'a PacemakerState,
+    cluster: RunningCluster<'a>,
 }
 
 impl FileActivation<'_> {
@@ -37,11 +38,11 @@ impl FileActivation<'_> {
 
     fn retry(&self, found: &mut Assessment) -> Option<Step> {
         let ResourceFiles { cx, entry, reader } = self.files;
-        let (summary, place) =
-            (format!("retry {} with its new files", reader.id), Place::On(self.pacemaker.node.clone()));
+        let (summary, place) = (format!("retry {} with its new files", reader.id), self.cluster.place());
         let step = Step::run(&self.subject(), Verb::Cleanup, summary, place, pacemaker::cleanup(&reader.id));
         // A service that runs could move back to the node of the failure.
-        let is_down = self.files.running().is_none() && !self.pacemaker.cib.is_frozen(entry.service_name.as_str());
+        let is_down =
+            self.files.running().is_none() && !self.cluster.pacemaker.cib.is_frozen(entry.service_name.as_str());
         if !is_down || !planner::is_correcting(self.files, found) || cx.intent.ran.contains(&step.id) {
             return None;
         }
@@ -87,19 +88,18 @@ impl FileActivation<'_> {
     fn restart(&self, node: &NodeName) -> Step {
         let ResourceFiles { cx, entry, reader } = self.files;
         let (name, summary) = (entry.service_name, Sentence::new(format!("restart {}", reader.id)).on(node));
-        if self.pacemaker.cib.is_frozen(name.as_str()) {
+        if self.cluster.pacemaker.cib.is_frozen(name.as_str()) {
             let hint = format!("run {} first", cx.suggest(Next::Unfreeze(name)));
             let because = format!("service {name} is frozen");
             return Step::blocked(&self.subject(), Verb::Restart, summary, Cause::Refused, because, hint);
         }
-        let operations = u32::try_from(2 * (entry.service.resources.len() - entry.index)).unwrap_or(u32::MAX);
-        let longest = timing::longest_operation(cx.spec, entry.service, &self.pacemaker.fence_times());
-        let command = reader.restart(node, longest.saturating_mul(operations));
-        Step::run(&self.subject(), Verb::Restart, summary, Place::On(node.clone()), command)
+        let command = reader.restart(node, self.cluster.restart_time(name, entry.index));
+        let step = Step::run(&self.subject(), Verb::Restart, summary, Place::On(node.clone()), command)
             .in_lane(Lane::Cib)
             .endangers(Hazard::Cluster)
             .at_risk(Risk::Disruptive, Sentence::about(name).words(format!("is interrupted on {node}")))
             // A change of Pacemaker's configuration may restart it anyway.
-            .requires(conditions::pacemaker_configured(cx.spec))
+            .requires(conditions::pacemaker_configured(cx.spec));
+        self.cluster.interrupting_dependents(name, step)
     }
 }

@@ -4,8 +4,8 @@ pub(super) mod activation;
 mod commands;
 mod planner;
 mod rules;
-mod state;
-pub(super) mod status;
+pub(super) mod state;
+mod status;
 
 use crate::desired::Spec;
 use crate::desired::roles::SpecRules;

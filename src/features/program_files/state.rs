@@ -4,7 +4,7 @@ use super::commands::{self, FileOnNode, FileReader};
 use crate::desired::conditions;
 use crate::desired::resources::files::{OnChange, ProgramFile};
 use crate::desired::rules::services::{ServiceResource, all_resources};
-use crate::model::{AbsPath, Condition, NodeName, Observed, Step};
+use crate::model::{AbsPath, Condition, Next, NodeName, Observed, ServiceName, Step};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 
@@ -59,4 +59,19 @@ impl<'a> ResourceFiles<'a> {
         let mut failures = pacemaker.known().into_iter().flat_map(|it| &it.state.failures);
         failures.any(|failure| failure.resource == self.reader.id && failure.task == "start")
     }
+}
+
+pub(super) fn outdated(files: &ResourceFiles<'_>, node: &NodeName) -> Option<String> {
+    let paths: Vec<&str> = files.outdated_on(node).map(|(path, _)| path.as_str()).collect();
+    let apply = files.cx.suggest(Next::Apply);
+    (!paths.is_empty()).then(|| format!("{node} differs from the spec in {}: run {apply}", paths.join(", ")))
+}
+
+/// Why `service` must not move to `node`. After a reload has failed, a start would fail too.
+pub(crate) fn unusable(cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<String> {
+    ResourceFiles::all(cx).filter(|files| files.entry.service_name == service).find_map(|files| {
+        let is_rejected = files.running().is_some_and(|(_, needed)| needed.known() == Some(&OnChange::Reload));
+        outdated(&files, node)
+            .or_else(|| is_rejected.then(|| format!("{} has not accepted its new files", files.reader.id)))
+    })
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::desired::{Spec, conditions, subjects};
+use crate::desired::{Spec, conditions, subjects, timing};
 use crate::model::{Place, Risk, Sentence, ServiceName, Step, Subject, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -44,6 +44,17 @@ impl RunningCluster<'_> {
                 Sentence::about(it).words(format!("is interrupted, because it needs {name}")),
             )
         })
+    }
+
+    /// The longest time for a restart of the resources of a service from the index `first`, and of its dependents.
+    pub(crate) fn restart_time(&self, name: &ServiceName, first: usize) -> Duration {
+        let of_service = |name: &ServiceName, first: usize| {
+            let service = &self.cx.spec.services[name];
+            let longest = timing::longest_operation(self.cx.spec, service, &self.pacemaker.fence_times());
+            longest.saturating_mul(2 * u32::try_from(service.resources.len() - first).unwrap_or(1).max(1))
+        };
+        let of_dependents = self.dependents(name).map(|it| of_service(it, 0));
+        of_dependents.fold(of_service(name, first), Duration::saturating_add).min(Duration::from_secs(3600))
     }
 
     /// Adds a step to the plan, unless it already succeeded in this run of the reconcile loop.

@@ -5,8 +5,8 @@ use super::{desired_services, starts};
 use crate::model::{NodeName, ServiceName};
 use crate::observed::failures::describe_failure;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::roles::StateRoles;
-use crate::observed::{PlanContext, database, gates};
+use crate::observed::roles::{StateRoles, why_unfit};
+use crate::observed::{PlanContext, gates};
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker::MemberState;
 
@@ -25,9 +25,7 @@ pub(crate) fn why_only_on(
     for other in cx.spec.eligible_nodes(service).into_iter().filter(|other| *other != node) {
         if !pacemaker.state.member(other.as_str()).is_some_and(MemberState::takes_services) {
             reasons.push(format!("{other} is offline or in standby"));
-        } else if let Some(why) =
-            database::misfit(cx, name, other).or_else(|| (StateRoles::of(cx).unusable_files)(cx, name, other))
-        {
+        } else if let Some(why) = why_unfit(cx, name, other) {
             reasons.push(why);
         } else if let Some(volume) = gates::volume_with_closed_gate(pacemaker, cx.spec, service, other.as_str()) {
             reasons.push(format!("the replica of volume {volume} on {other} may be stale"));

@@ -6,8 +6,8 @@ use super::service;
 use crate::desired::subjects;
 use crate::model::{Cause, DesiredGroup, Next, NodeName, Score, ServiceName, Step, Verb, VolumeName};
 use crate::observed::failures::start_failure_of_this_run;
-use crate::observed::roles::StateRoles;
-use crate::observed::{PlanContext, database, gates};
+use crate::observed::roles::why_unfit;
+use crate::observed::{PlanContext, gates};
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::{gate_rules, starts};
 use crate::plan::planner::Assessment;
@@ -92,9 +92,7 @@ fn why_not_relocated(cluster: &RunningCluster<'_>, name: &ServiceName, to: &Node
             format!("{} shows the state of its members", cluster.cx.suggest(Next::Status)),
         ));
     }
-    if let Some(because) = database::misfit(cluster.cx, name, to)
-        .or_else(|| (StateRoles::of(cluster.cx).unusable_files)(cluster.cx, name, to))
-    {
+    if let Some(because) = why_unfit(cluster.cx, name, to) {
         return Some((because, String::new()));
     }
     if !spec.can_mount(spec.services.get(name)?, to) {

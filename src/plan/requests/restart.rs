@@ -1,10 +1,8 @@
 //! Plans `service restart`.
 
-use std::time::Duration;
-
 use super::request::RequestPlanner;
 use super::service;
-use crate::desired::{conditions, subjects, timing};
+use crate::desired::{conditions, subjects};
 use crate::model::{Hazard, Lane, NodeName, Score, ServiceName, Step, Verb};
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
@@ -32,16 +30,8 @@ impl RequestPlanner for Restart<'_> {
 }
 
 fn restart(cluster: &RunningCluster<'_>, name: &ServiceName) -> Step {
-    let restart_time = |name: &ServiceName| {
-        let service = &cluster.cx.spec.services[name];
-        let longest = timing::longest_operation(cluster.cx.spec, service, &cluster.pacemaker.fence_times());
-        let resources = u32::try_from(service.resources.len()).unwrap_or(1).max(1);
-        longest.saturating_mul(2 * resources)
-    };
-    let within = cluster.dependents(name).map(restart_time).fold(restart_time(name), Duration::saturating_add);
-    let within = within.min(Duration::from_secs(3600));
     let subject = subjects::service(name);
-    let command = pacemaker::restart(name.as_str(), within);
+    let command = pacemaker::restart(name.as_str(), cluster.restart_time(name, 0));
     let step = Step::run(&subject, Verb::Restart, format!("restart service {name}"), cluster.place(), command);
     step.in_lane(Lane::Cib).endangers(Hazard::Cluster)
 }

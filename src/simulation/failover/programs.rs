@@ -131,6 +131,7 @@ fn a_database_cannot_fail_over_to_other_ids_and_a_replaced_node_gets_the_same() 
     cluster.converge();
     let passwd = cluster.change_node("node02", |node| node.files.remove("/etc/passwd")).map(|file| file.text);
     assert_shows(&cluster.status_text(), &["cannot fail over", "user postgres has {uid: 121, gid: 120} on node01"]);
+    assert_shows(&report_text(&cluster.request(Request::Relocate(node("db"), node("node02")))), &["user postgres has"]);
     cluster.sim.world().reinstall(&node("node02"));
     cluster.sim.world().give_storage(&node("node02"), "/dev/vdb", "/bricks/data");
     cluster.pass(60);

@@ -1,7 +1,7 @@
 //! Applies changed settings to a running `PostgreSQL` server, by a reload or by a restart that interrupts the service.
 
 use super::roles;
-use crate::desired::{conditions, pacemaker_ids, timing};
+use crate::desired::{conditions, pacemaker_ids};
 use crate::features::postgresql::encryption::awaited_certificate;
 use crate::features::postgresql::lookups::{access_file, settings_file};
 use crate::features::postgresql::server::{self, ServerPrograms};
@@ -11,6 +11,7 @@ use crate::model::{
     SubjectKind, SubjectState, UnknownReason, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
+use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::{Assessment, POLL};
 use crate::tools::pacemaker;
 
@@ -47,8 +48,9 @@ impl RunningServer<'_> {
             found.add_step(certificate.into_iter().fold(self.reload(), Step::requires));
         }
         let settings = settings_awaiting_restart(&catalog, changes);
-        if !settings.is_empty() {
-            found.add_step(self.restart(settings));
+        let cx = self.database.cx;
+        if let Some(pacemaker) = PacemakerState::observed(cx).known().filter(|_| !settings.is_empty()) {
+            found.add_step(self.restart(&RunningCluster { cx, pacemaker }, settings));
         }
     }
 
@@ -79,12 +81,11 @@ impl RunningServer<'_> {
 
     /// The step that restarts `PostgreSQL` in place through Pacemaker, which would treat any other restart as a
     /// failure.
-    fn restart(&self, settings: Vec<Difference>) -> Step {
+    fn restart(&self, cluster: &RunningCluster<'_>, settings: Vec<Difference>) -> Step {
         let (cx, name) = (self.database.cx, self.database.name);
         let service = &cx.spec.services[name];
         let summary = Sentence::new("restart the database").of_service(name).on(self.node);
-        let pacemaker = PacemakerState::observed(cx);
-        if pacemaker.known().is_some_and(|pacemaker| pacemaker.cib.is_frozen(name.as_str())) {
+        if cluster.pacemaker.cib.is_frozen(name.as_str()) {
             let because = format!("service {name} is frozen");
             let hint = format!(
                 "run {unfreeze}, then {apply}",
@@ -97,9 +98,7 @@ impl RunningServer<'_> {
         let database = self.database.resource_id();
         let members = pacemaker_ids::members(name, service).into_iter();
         let after: Vec<String> = members.skip_while(|id| *id != database).skip(1).collect();
-        let times = pacemaker.known().map(PacemakerState::fence_times).unwrap_or_default();
-        let operations = u32::try_from(2 * (after.len() + 1)).unwrap_or(u32::MAX);
-        let within = timing::longest_operation(cx.spec, service, &times).saturating_mul(operations);
+        let within = cluster.restart_time(name, service.resources.len() - after.len() - 1);
         let impact = match after[..] {
             [] => format!("the database of service {name} is down for some seconds"),
             _ => format!("the database of service {name} is down for some seconds, together with {}", after.join(", ")),
@@ -113,6 +112,6 @@ impl RunningServer<'_> {
             // A change of Pacemaker's configuration may restart it anyway.
             .requires(conditions::pacemaker_configured(cx.spec))
             .provisional_if(!self.is_current);
-        Step { why: settings, ..step }
+        cluster.interrupting_dependents(name, Step { why: settings, ..step })
     }
 }
