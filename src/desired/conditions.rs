@@ -9,6 +9,11 @@ pub(crate) fn package_installed(node: &NodeName, package: &str) -> Condition {
     Subject::on(SubjectKind::Package, package, node).is(SubjectState::Installed)
 }
 
+/// The image of the container with this resource id is the same as on the other nodes.
+pub(crate) fn image_pulled(resource: &str, node: &NodeName) -> Condition {
+    Subject::on(SubjectKind::Resource, resource, node).is(SubjectState::Installed)
+}
+
 pub(crate) fn daemon_running(node: &NodeName, daemon: &str) -> Condition {
     Subject::on(SubjectKind::Unit, daemon, node).is(SubjectState::Running)
 }

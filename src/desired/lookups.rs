@@ -113,7 +113,7 @@ impl Spec {
     }
 
     pub(crate) fn storage(&self) -> StorageSections<'_> {
-        StorageSections { nodes: &self.nodes, volumes: &self.volumes, mounts: &self.mounts }
+        StorageSections { nodes: &self.nodes, volumes: &self.volumes, mounts: &self.mounts, services: &self.services }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Recognises the databases among the `ocf`, `systemd` and `lsb` resources.
+//! Recognises the databases among the `ocf`, `systemd`, `lsb` and `container` resources.
 
 use std::path::Path;
 
@@ -39,6 +39,12 @@ fn is_database(resource: &Resource) -> bool {
         Resource::Ocf(Ocf { database, .. })
         | Resource::Systemd(Systemd { database, .. })
         | Resource::Lsb(Lsb { database, .. }) => database.unwrap_or_else(|| is_well_known(resource.settings().label())),
+        Resource::Container(it) => it.database.unwrap_or_else(|| {
+            it.repository()
+                .rsplit('/')
+                .next()
+                .is_some_and(|name| is_well_known(name) || ["mongo", "postgres"].contains(&name))
+        }),
         _ => false,
     }
 }

@@ -113,7 +113,7 @@ impl SavedSpec {
                 spec.volumes.entry(mount.volume.clone()).or_insert_with(|| volume.clone());
             }
         }
-        let mut service = service.clone();
+        let mut service = Service { is_omitted: true, ..service.clone() };
         if let Some((name, domain)) = domain(&service, &self.failover_domains) {
             if spec.absent.failover_domains.contains(name) {
                 service.failover_domain = None;
@@ -140,7 +140,7 @@ fn without_references(mut service: Service) -> Service {
     for resource in &mut service.resources {
         resource.settings_mut().forget_secrets();
     }
-    service
+    Service { is_omitted: false, ..service }
 }
 
 fn cloned<K: Clone, V: Clone>((key, value): (&K, &V)) -> (K, V) {

@@ -27,7 +27,7 @@ impl NodeClient {
             Some(database) => {
                 database.client(cx, name, node).ok_or_else(|| format!("{node} has no database server"))?
             }
-            None => for_files(cx, service).ok_or_else(|| format!("service {name} mounts no volume"))?,
+            None => for_files(cx, name, service).ok_or_else(|| format!("service {name} mounts no volume"))?,
         };
         let address = service.resources.iter().find_map(|resource| match resource {
             Resource::Ip(ip) => Some(ip.address.address.to_string()),
@@ -50,12 +50,9 @@ impl NodeClient {
     }
 }
 
-fn for_files(cx: &PlanContext<'_>, service: &Service) -> Option<DrillClient> {
+fn for_files(cx: &PlanContext<'_>, name: &ServiceName, service: &Service) -> Option<DrillClient> {
     let (_, mount) = service.mounts(&cx.spec.mounts).find(|(_, mount)| cx.spec.volumes.contains_key(&mount.volume))?;
-    let unit = service.resources.iter().rev().find_map(|resource| match resource {
-        Resource::Systemd(systemd) => Some(systemd.full_name()).filter(|name| name.ends_with(".service")),
-        _ => None,
-    });
+    let unit = service.resources.iter().filter_map(|it| it.settings().unit(name)).rfind(|it| it.ends_with(".service"));
     Some(DrillClient {
         script: DRILL_FILES,
         mount: mount.clone(),

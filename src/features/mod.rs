@@ -10,6 +10,7 @@ pub mod access;
 mod accounts;
 pub(crate) mod addresses;
 pub mod backups;
+mod containers;
 mod dependencies;
 mod directories;
 pub mod images;
@@ -17,6 +18,7 @@ pub mod ipv6;
 pub(crate) mod key_rotation;
 pub(crate) mod lockstep;
 pub mod migration;
+mod nfs;
 mod ocf_parameters;
 pub(crate) mod other_databases;
 mod package_scratch;
@@ -27,6 +29,7 @@ mod program_files;
 pub(crate) mod removal;
 pub(crate) mod retire;
 pub mod rgmanager;
+mod samba;
 pub(crate) mod supervisor;
 pub mod tls;
 pub mod verify;
@@ -50,16 +53,19 @@ use accounts::Accounts;
 use addresses::StorageAddresses;
 use backups::Backups;
 use backups::role::DatabaseBackup;
+use containers::Containers;
 use dependencies::Dependencies;
 use directories::Directories;
 use images::Images;
 use ipv6::Ipv6;
 use lockstep::roles::Lockstep;
 use migration::Migrations;
+use nfs::NfsServers;
 use ocf_parameters::OcfAgents;
 use other_databases::OtherDatabases;
 use pool_upgrade::PoolUpgrade;
 use program_files::FilesOfPrograms;
+use samba::SambaServers;
 use supervisor::Supervisor;
 use supervisor::checks::HealthChecks;
 use tls::Encryption;
@@ -92,6 +98,9 @@ fn database(resource: &Resource) -> Option<&(dyn DatabaseRole + 'static)> {
         Resource::Ip(_)
         | Resource::Mount(_)
         | Resource::Directory(_)
+        | Resource::Samba(_)
+        | Resource::Nfs(_)
+        | Resource::Container(_)
         | Resource::Systemd(_)
         | Resource::Lsb(_)
         | Resource::Ocf(_) => None,
@@ -116,10 +125,14 @@ static SPEC: SpecRoles = SpecRoles {
         &Directories,
         &FilesOfPrograms,
         &HealthChecks,
+        &SambaServers,
+        &NfsServers,
+        &Containers,
     ],
     set_defaults: lockstep::defaults::set_defaults,
     packages: &[&Encryption, &Backups, &Images, &Dependencies],
     daemons: &[&postgresql::Servers, &Supervisor],
+    generated_files: &[&SambaServers, &NfsServers, &Containers],
 };
 
 static STATE: StateRoles = StateRoles {
@@ -131,11 +144,17 @@ static STATE: StateRoles = StateRoles {
         &Accounts,
         &Directories,
         &FilesOfPrograms,
+        &Containers,
         &Dependencies,
     ],
     lockstep: &Lockstep,
     dependencies: &Dependencies,
-    node_obstacles: &[database::misfit, program_files::state::unusable, accounts::conflicts::other_owner],
+    node_obstacles: &[
+        database::misfit,
+        program_files::state::unusable,
+        accounts::conflicts::other_owner,
+        containers::state::other_image,
+    ],
     stage_volumes: migration::stage::apply,
     stage_mounts: images::state::stage,
 };
@@ -146,6 +165,7 @@ static PLAN: PlanRoles = PlanRoles {
         &Images,
         &postgresql::Servers,
         &Directories,
+        &Containers,
         &FilesOfPrograms,
         &OcfAgents,
         &Ipv6,

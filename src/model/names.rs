@@ -243,6 +243,35 @@ name!(
     |s| is_id(s, 32)
 );
 
+name!(
+    /// The name of a share of Samba, or of an export of NFS.
+    ShareName,
+    "name of a share",
+    "letters, digits, inner spaces and `- _ . $`, starting with a letter or digit, at most 80 bytes",
+    "^[^/%]{1,80}$",
+    |s| s.len() <= 80
+        && s.starts_with(char::is_alphanumeric)
+        && !s.ends_with(' ')
+        && s.chars().all(|c| c.is_alphanumeric() || " -_.$".contains(c))
+);
+
+name!(
+    /// The name of a container. It is also a part of the names of its unit and of its image on the nodes.
+    ContainerName,
+    "container name",
+    "lower-case letters, digits and inner `-`, at most 63 characters",
+    "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$",
+    |s| is_word(s, b"-", 63) && !s.ends_with('-') && !s.contains(|c: char| c.is_ascii_uppercase())
+);
+
+name!(
+    VariableName,
+    "name of an environment variable",
+    "letters, digits, `_`, `-` and `.`, starting with a letter or `_`, at most 200 characters",
+    "^[A-Za-z_][A-Za-z0-9_.-]{0,199}$",
+    |s| is_id(s, 200)
+);
+
 /// Whether `s` can be an id in Pacemaker. Such an id is an XML `NCName`, which starts with a letter or `_`.
 fn is_id(s: &str, max_len: usize) -> bool {
     !s.starts_with(|c: char| c.is_ascii_digit()) && is_name(s, b"-_.", max_len)

@@ -57,8 +57,9 @@ pub(crate) fn describe_failure(cx: &PlanContext<'_>, pacemaker: &PacemakerState,
 fn logged_message(cx: &PlanContext<'_>, failed: &FailedOperation) -> Option<String> {
     let FailedOperation { resource, task, node, reason, .. } = failed;
     let (node, _) = cx.spec.nodes.get_key_value(node.as_str())?;
-    let settings = all_resources(cx.spec).find(|entry| entry.id() == *resource)?.resource.settings();
-    let (unit, secrets) = (settings.unit(), secret_paths(settings.files()));
+    let entry = all_resources(cx.spec).find(|entry| entry.id() == *resource)?;
+    let files = entry.files(cx.spec);
+    let (unit, secrets) = (entry.unit(), secret_paths(&files));
     // For a unit, Pacemaker records its state, or the result of systemd's job. A longer reason says more than the log.
     let is_vague = reason.is_empty() || (unit.is_some() && (!reason.contains(' ') || reason.contains(" job ")));
     let is_logged = task == failure::REPORTED || (task == "start" && is_vague);

@@ -65,6 +65,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
             | "runuser"
             | "usermod"
             | "make-account"
+            | "pull-container-image"
             | "change-program-file"
             | "reload-program",
             _,

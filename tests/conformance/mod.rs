@@ -178,6 +178,9 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "reload-program",
     "restart-program",
     "query-failure",
+    // They need a registry. The lab's test of containers runs them.
+    "query-container-image",
+    "pull-container-image",
     // They need a stopped pool. `tests/scripts` tests them, and the lab's test of new storage addresses runs them.
     "query-store",
     "rewrite-store",

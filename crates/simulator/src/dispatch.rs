@@ -128,6 +128,8 @@ fn program_fake(name: &str) -> Option<Fake> {
         "check-program-file" => programs::files::check,
         "change-program-file" => programs::files::change,
         "query-changes" => programs::files::query_changes,
+        "query-container-image" => programs::containers::query,
+        "pull-container-image" => programs::containers::pull,
         "restart-program" => programs::files::restart,
         "reload-program" => programs::files::reload,
         "/usr/bin/python3" => programs::checks::probe,

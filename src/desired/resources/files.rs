@@ -40,7 +40,25 @@ pub struct ProgramFile {
     pub state: FilePresence,
 }
 
+/// The files that bricklayer generates. Their paths consist of valid names.
+pub(crate) fn generated(files: impl IntoIterator<Item = (String, ProgramFile)>) -> ProgramFiles {
+    files.into_iter().map(|(path, file)| (AbsPath::new(path).expect("a valid path"), file)).collect()
+}
+
 impl ProgramFile {
+    pub(crate) fn of_text(text: impl Into<String>, on_change: OnChange) -> Self {
+        Self { content: Some(text.into()), on_change, ..Self::default() }
+    }
+
+    pub(crate) fn of_secret(secret: &SecretRef, on_change: OnChange) -> Self {
+        Self { secret: Some(secret.clone()), on_change, ..Self::default() }
+    }
+
+    /// A script of bricklayer. A new release replaces it without a restart.
+    pub(crate) fn of_script(text: &str) -> Self {
+        Self { mode: Some(FileMode(0o755)), ..Self::of_text(text, OnChange::Nothing) }
+    }
+
     pub(crate) fn mode(&self) -> FileMode {
         self.mode.unwrap_or(FileMode(match (&self.secret, &self.group) {
             (None, _) => 0o644,

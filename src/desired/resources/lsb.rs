@@ -70,8 +70,8 @@ impl ResourceType for Lsb {
         &self.files
     }
 
-    fn health_check(&self) -> Option<&HealthCheck> {
-        self.check.as_ref()
+    fn health_check(&self, _: &ServiceName) -> Option<HealthCheck> {
+        self.check.clone()
     }
 
     /// Long default timeouts, because rgmanager had no timeout for init scripts. It also checked them every 30 s.

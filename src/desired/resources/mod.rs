@@ -1,15 +1,18 @@
 //! The types of resources that a service can list. Each implements `ResourceType`, and has a line in `resource_types!`.
 
+pub(crate) mod container;
 pub(crate) mod directory;
 pub(crate) mod files;
 pub(crate) mod health_check;
 pub(crate) mod ip;
 pub(crate) mod lsb;
 pub(crate) mod mount;
+pub(crate) mod nfs;
 pub(crate) mod ocf;
 pub(crate) mod permissions;
 pub(crate) mod postgresql;
 pub(crate) mod resource_type;
+pub(crate) mod samba;
 pub(crate) mod systemd;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -19,15 +22,18 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::model::{InvalidValue, ResourceId};
 
+pub use container::Container;
 pub use directory::DirectoryResource;
 pub use ip::{Cidr, Ip};
 pub use lsb::Lsb;
 pub use mount::MountResource;
+pub use nfs::Nfs;
 pub use ocf::Ocf;
 pub use postgresql::Postgresql;
 pub(crate) use resource_type::{FileAccess, LocatedSecret, ResourceType, StorageSections};
 pub use resource_type::{Operations, Timeouts};
 use resource_type::{SpecForm, WordOr};
+pub use samba::Samba;
 pub use systemd::Systemd;
 
 /// Defines `Resource` and how it is read. For each type: its key in the spec, its variant with its settings, and how
@@ -101,6 +107,9 @@ resource_types! {
     "mount" => Mount(MountResource) read as WordOr<MountResource>,
     "directory" => Directory(DirectoryResource) read as DirectoryResource,
     "postgresql" => Postgresql(Postgresql) read as Postgresql,
+    "samba" => Samba(Samba) read as Samba,
+    "nfs" => Nfs(Nfs) read as Nfs,
+    "container" => Container(Container) read as Container,
     "systemd" => Systemd(Systemd) read as WordOr<Systemd>,
     "lsb" => Lsb(Lsb) read as WordOr<Lsb>,
     "ocf" => Ocf(Ocf) read as Ocf,

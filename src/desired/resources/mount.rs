@@ -71,7 +71,7 @@ impl MountResource {
         let mut agent = heartbeat("Filesystem");
         let Some(mount) = storage.mounts.get(&self.name) else { return (agent, BTreeMap::new()) };
         if mount.uses_image() {
-            return image_agent(mount, in_lockstep);
+            return image_agent(storage, mount, in_lockstep);
         }
         let mut options = mount.options.clone();
         if in_lockstep {
@@ -100,10 +100,15 @@ fn parameters(mount: &Mount, options: &[String]) -> BTreeMap<String, String> {
 }
 
 /// Only the options for the log apply to the client of an image. The others are about files.
-fn image_agent(mount: &Mount, in_lockstep: bool) -> (Agent, BTreeMap<String, String>) {
+fn image_agent(storage: StorageSections<'_>, mount: &Mount, in_lockstep: bool) -> (Agent, BTreeMap<String, String>) {
     let options = mount.options.iter().flat_map(|it| it.split(',')).filter(|it| it.starts_with("log-"));
     let mut parameters = parameters(mount, &options.map(str::to_owned).collect::<Vec<_>>());
     parameters.insert("lockstep".to_owned(), in_lockstep.to_string());
+    let resources = storage.services.values().flat_map(|service| &service.resources);
+    let mut shared = resources.flat_map(|it| it.settings().shared_directories(&SpecPath::default()));
+    if shared.any(|(_, path)| mount.path.contains(path)) {
+        parameters.insert("wsync".to_owned(), "true".to_owned());
+    }
     (Agent::Ocf(IMAGE_AGENT.0.to_owned(), IMAGE_AGENT.1.to_owned()), parameters)
 }
 

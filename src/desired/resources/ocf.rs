@@ -87,8 +87,8 @@ impl ResourceType for Ocf {
         &self.files
     }
 
-    fn health_check(&self) -> Option<&HealthCheck> {
-        self.check.as_ref()
+    fn health_check(&self, _: &ServiceName) -> Option<HealthCheck> {
+        self.check.clone()
     }
 
     fn helpers(&self) -> &'static [Helper] {

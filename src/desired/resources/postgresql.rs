@@ -137,13 +137,11 @@ impl ResourceType for Postgresql {
     }
 
     fn secrets(&self, path: &SpecPath) -> Vec<LocatedSecret<'_>> {
-        let located = self.roles.iter().map(|(name, role)| LocatedSecret {
-            path: path.at("roles").at(name).at("password"),
-            reference: &role.password,
-            is_password: true,
-            is_by_value: false,
-        });
-        located.collect()
+        let at = path.at("roles");
+        self.roles
+            .iter()
+            .map(|(name, role)| LocatedSecret::password(at.at(name).at("password"), &role.password))
+            .collect()
     }
 
     /// The server runs without its roles and databases, whose password files may be deleted together with the lines of

@@ -11,10 +11,10 @@ use serde::{Deserialize, Deserializer, Serialize};
 use super::files::ProgramFiles;
 use super::health_check::HealthCheck;
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::desired::{Mount, Node, Volume};
+use crate::desired::{Mount, Node, Service, Volume};
 use crate::model::{
-    Agent, Findings, Interval, InvalidValue, MountName, NodeName, PackageName, SecretRef, ServiceName, SpecPath,
-    VolumeName,
+    AbsPath, Agent, Findings, Interval, InvalidValue, MountName, NodeName, PackageName, SecretRef, ServiceName,
+    SpecPath, VolumeName,
 };
 use crate::tools::node::helpers::Helper;
 
@@ -39,13 +39,19 @@ pub(crate) trait ResourceType {
         &NONE
     }
 
-    fn health_check(&self) -> Option<&HealthCheck> {
+    fn health_check(&self, _service: &ServiceName) -> Option<HealthCheck> {
         None
     }
 
     /// The full name of the systemd unit that Pacemaker starts.
-    fn unit(&self) -> Option<String> {
+    fn unit(&self, _service: &ServiceName) -> Option<String> {
         None
+    }
+
+    /// The directories that it serves to other machines, by their position below the resource at `path`. They must be in
+    /// an image, which then syncs each change of a name: these clients cannot sync a directory.
+    fn shared_directories(&self, _path: &SpecPath) -> Vec<(SpecPath, &AbsPath)> {
+        Vec::new()
     }
 
     /// The TCP port for its clients.
@@ -96,10 +102,21 @@ pub(crate) trait ResourceType {
 pub(crate) struct LocatedSecret<'a> {
     pub(crate) path: SpecPath,
     pub(crate) reference: &'a SecretRef,
-    /// Whether the secret is the password of a database role, which has to be a single line.
+    /// Whether the secret is a password, which has to be a single line.
     pub(crate) is_password: bool,
     /// Whether Pacemaker reads the secret, and passes it to an agent as a value.
     pub(crate) is_by_value: bool,
+}
+
+impl<'a> LocatedSecret<'a> {
+    pub(super) fn password(path: SpecPath, reference: &'a SecretRef) -> Self {
+        Self { path, reference, is_password: true, is_by_value: false }
+    }
+}
+
+/// The packages that a type of resource always needs.
+pub(super) fn package_names(names: &[&str]) -> Vec<PackageName> {
+    names.iter().map(|name| PackageName::new(*name).expect("a valid name")).collect()
 }
 
 /// The secrets in the `files` of the resource at `path`.
@@ -117,6 +134,7 @@ pub(crate) struct StorageSections<'a> {
     pub(crate) nodes: &'a BTreeMap<NodeName, Node>,
     pub(crate) volumes: &'a BTreeMap<VolumeName, Volume>,
     pub(crate) mounts: &'a BTreeMap<MountName, Mount>,
+    pub(crate) services: &'a BTreeMap<ServiceName, Service>,
 }
 
 /// Whether operations on a resource wait for files on the volumes of its service.

@@ -16,6 +16,12 @@ use crate::model::{Agent, AgentName, Findings, InvalidValue, PackageName, Resour
 /// The systemd units of the cluster itself. They run on every node, so a service must not list them.
 const CLUSTER_UNITS: &[&str] = &["corosync", "pacemaker", "glusterd", "corosync-qdevice"];
 
+/// The default timeouts of a unit. A stop may take longer than the 90 s after which systemd kills a unit that does
+/// not stop (`DefaultTimeoutStopSec`, systemd-system.conf(5)), so that Pacemaker does not fence the node first.
+pub(super) const UNIT_OPERATIONS: Operations = Operations::seconds(120, 120, 60, 10);
+pub(super) const UNIT_MIN_STOP: (Duration, &str) =
+    (Duration::from_secs(90), "systemd waits 90 s before it kills a unit");
+
 /// A systemd service: `systemd: nginx`. To have bricklayer install it, or to set timeouts, write a map instead of the
 /// name:
 ///
@@ -126,18 +132,16 @@ impl ResourceType for Systemd {
         &self.files
     }
 
-    fn health_check(&self) -> Option<&HealthCheck> {
-        self.check.as_ref()
+    fn health_check(&self, _: &ServiceName) -> Option<HealthCheck> {
+        self.check.clone()
     }
 
-    fn unit(&self) -> Option<String> {
+    fn unit(&self, _: &ServiceName) -> Option<String> {
         Some(self.full_name())
     }
 
-    /// The default timeouts of a unit. A stop may take longer than the 90 s after which systemd kills a unit that does
-    /// not stop (`DefaultTimeoutStopSec`, systemd-system.conf(5)), so that Pacemaker does not fence the node first.
     fn default_operations(&self) -> Operations {
-        Operations::seconds(120, 120, 60, 10)
+        UNIT_OPERATIONS
     }
 
     fn is_database(&self) -> bool {
@@ -157,7 +161,7 @@ impl ResourceType for Systemd {
     }
 
     fn min_stop(&self) -> Option<(Duration, &'static str)> {
-        Some((Duration::from_secs(90), "systemd waits 90 s before it kills a unit"))
+        Some(UNIT_MIN_STOP)
     }
 
     fn check(&self, path: &SpecPath, findings: &mut Findings) {

@@ -1,12 +1,15 @@
 //! Checks services: their resources, and what two services cannot share.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use super::floating_addresses;
+use crate::desired::resources::files::ProgramFiles;
+use crate::desired::roles::SpecRoles;
 use crate::desired::{
-    Lsb, MountResource, MountState, Recovery, Resource, Service, ServiceState, Spec, VolumeState, pacemaker_ids,
+    Lsb, Mount, MountResource, MountState, Recovery, Resource, Service, ServiceState, Spec, VolumeState, pacemaker_ids,
 };
-use crate::model::{DomainName, Findings, MountName, NodeName, ServiceName, SpecPath};
+use crate::model::{AbsPath, DomainName, Findings, MountName, NodeName, ServiceName, SpecPath};
 
 /// A resource of a service, and its position in the spec.
 pub(crate) struct ServiceResource<'a> {
@@ -22,6 +25,34 @@ impl ServiceResource<'_> {
     /// Its id in Pacemaker.
     pub(crate) fn id(&self) -> String {
         pacemaker_ids::members(self.service_name, self.service).swap_remove(self.index)
+    }
+
+    pub(crate) fn unit(&self) -> Option<String> {
+        self.resource.settings().unit(self.service_name)
+    }
+
+    /// The files that the spec lists, and those that follow from its other keys. An omitted service has lost its
+    /// secrets, so its files stay as they are.
+    pub(crate) fn files(&self, spec: &Spec) -> ProgramFiles {
+        let features = SpecRoles::of(spec).generated_files.iter().filter(|_| !self.service.is_omitted);
+        features.flat_map(|it| it.files(spec, self)).chain(self.resource.settings().files().clone()).collect()
+    }
+
+    /// The innermost mount with `path`, if the service has it mounted when this resource starts.
+    pub(crate) fn mount_with<'a>(&self, spec: &'a Spec, path: &AbsPath) -> Option<(&'a MountName, &'a Mount)> {
+        let around = spec.mounts.iter().filter(|(_, it)| it.state == MountState::Mounted && it.path.contains(path));
+        let (name, mount) = around.max_by_key(|(_, mount)| &mount.path)?;
+        let mut earlier = self.service.resources[..self.index].iter();
+        let is_listed = earlier.any(|it| matches!(it, Resource::Mount(it) if it.name == *name));
+        (is_listed || self.service.needs_mounts.contains(name)).then_some((name, mount))
+    }
+
+    /// The floating addresses that the service has when this resource starts.
+    pub(crate) fn earlier_addresses(&self) -> impl Iterator<Item = IpAddr> {
+        self.service.resources[..self.index].iter().filter_map(|resource| match resource {
+            Resource::Ip(ip) => Some(ip.address.address),
+            _ => None,
+        })
     }
 }
 
@@ -42,6 +73,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     }
     for entry in all_resources(spec) {
         entry.resource.settings().check(&entry.path, findings);
+        check_shared_directories(spec, &entry, findings);
     }
     check_mounts(spec, findings);
     check_units(spec, findings);
@@ -118,6 +150,18 @@ fn check_mounts(spec: &Spec, findings: &mut Findings) {
     }
 }
 
+/// On a plain volume, file handles change with each failover, and ACLs and locks are incomplete.
+fn check_shared_directories(spec: &Spec, entry: &ServiceResource<'_>, findings: &mut Findings) {
+    for (at, path) in entry.resource.settings().shared_directories(&entry.path) {
+        let hint = match entry.mount_with(spec, path) {
+            Some((_, mount)) if mount.image.is_some() => continue,
+            Some((name, _)) => format!("add `image: {{size: 50GiB}}` to mount {name}, and apply that first"),
+            None => format!("write a path in a mount that the service lists before `{}`", entry.resource.key()),
+        };
+        findings.error(at, "share-without-image", format!("{path} is in no image of the service"), hint);
+    }
+}
+
 /// Checks that no two services can control the same systemd unit or init script on one node.
 fn check_units(spec: &Spec, findings: &mut Findings) {
     let mut taken: BTreeMap<(&str, &NodeName), &ServiceName> = BTreeMap::new();
@@ -125,6 +169,9 @@ fn check_units(spec: &Spec, findings: &mut Findings) {
         let (unit, key) = match entry.resource {
             Resource::Systemd(systemd) => (systemd.short_name(), "unit"),
             Resource::Lsb(Lsb { script, .. }) => (script.as_str(), "script"),
+            // These would need the same port as the unit of their package.
+            Resource::Samba(_) => ("smbd", "shares"),
+            Resource::Nfs(_) => ("nfs-ganesha", "exports"),
             _ => continue,
         };
         let mut other = None;

@@ -83,6 +83,9 @@ pub struct Service {
     /// The resources of the service, in the order in which they start. Required unless `state` is `absent`.
     #[serde(default)]
     pub resources: Vec<Resource>,
+    /// Whether the spec has lost the service, and this is the copy from the CIB.
+    #[serde(skip)]
+    pub(crate) is_omitted: bool,
 }
 
 impl Service {

@@ -27,6 +27,7 @@ fn pair(owner: Option<&AccountName>, group: Option<&AccountName>) -> impl Iterat
 fn of_directories(service: &Service) -> impl Iterator<Item = Principal> {
     service.resources.iter().flat_map(|resource| match resource {
         Resource::Directory(it) => pair(it.owner.as_ref(), it.group.as_ref()),
+        Resource::Samba(it) => pair(None, it.group.as_ref()),
         _ => pair(None, None),
     })
 }
@@ -38,7 +39,10 @@ fn of_databases(spec: &Spec, service: &Service) -> impl Iterator<Item = Principa
 
 fn units(spec: &Spec, service: &Service) -> impl Iterator<Item = String> {
     let has_volume = service.volumes(spec).next().is_some();
-    service.resources.iter().filter(move |_| has_volume).filter_map(|resource| resource.settings().unit())
+    service.resources.iter().filter(move |_| has_volume).filter_map(|resource| match resource {
+        Resource::Systemd(systemd) => Some(systemd.full_name()),
+        _ => None,
+    })
 }
 
 /// The accounts that the spec names as an owner or as a further group on `node`.

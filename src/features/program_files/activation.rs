@@ -37,7 +37,7 @@ impl FileActivation<'_> {
     }
 
     fn retry(&self, found: &mut Assessment) -> Option<Step> {
-        let ResourceFiles { cx, entry, reader } = self.files;
+        let ResourceFiles { cx, entry, reader, .. } = self.files;
         let (summary, place) = (format!("retry {} with its new files", reader.id), self.cluster.place());
         let step = Step::run(&self.subject(), Verb::Cleanup, summary, place, pacemaker::cleanup(&reader.id));
         // A service that runs could move back to the node of the failure.
@@ -75,7 +75,7 @@ impl FileActivation<'_> {
         let step = match self.files.outdated_on(node).map(|(_, file)| file.on_change).fold(needed, Ord::max) {
             OnChange::Nothing => return None,
             OnChange::Reload => {
-                let secrets = secret_paths(self.files.entry.resource.settings().files());
+                let secrets = secret_paths(&self.files.desired);
                 let summary = Sentence::new(format!("reload {}", reader.id)).on(node);
                 Step::run(&self.subject(), Verb::Reload, summary, Place::On(node.clone()), reader.reload(&secrets))
             }
@@ -86,7 +86,7 @@ impl FileActivation<'_> {
 
     /// Pacemaker would treat any other restart as a failure.
     fn restart(&self, node: &NodeName) -> Step {
-        let ResourceFiles { cx, entry, reader } = self.files;
+        let ResourceFiles { cx, entry, reader, .. } = self.files;
         let (name, summary) = (entry.service_name, Sentence::new(format!("restart {}", reader.id)).on(node));
         if self.cluster.pacemaker.cib.is_frozen(name.as_str()) {
             let hint = format!("run {} first", cx.suggest(Next::Unfreeze(name)));

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::desired::resources::files::{FilePresence, OnChange, ProgramFile};
 use crate::desired::rules::services::all_resources;
-use crate::desired::{Spec, Volume};
+use crate::desired::{Resource, Spec, Volume};
 use crate::model::{AbsPath, Findings, SpecPath};
 
 /// A boot empties these.
@@ -31,7 +31,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
         for (path, file) in entry.resource.settings().files() {
             let at = entry.path.at("files").at(path);
             check_text(file, &at, findings);
-            if file.on_change == OnChange::Reload && entry.resource.settings().unit().is_none() {
+            if file.on_change == OnChange::Reload && !matches!(entry.resource, Resource::Systemd(_)) {
                 let message = "only a `systemd` resource can be reloaded";
                 findings.error(at.at("onChange"), "bad-value", message, "write `restart` or `nothing`");
             }

@@ -2,7 +2,7 @@
 
 use super::commands::{self, FileOnNode, FileReader};
 use crate::desired::conditions;
-use crate::desired::resources::files::{OnChange, ProgramFile};
+use crate::desired::resources::files::{OnChange, ProgramFile, ProgramFiles};
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::model::{AbsPath, Condition, Next, NodeName, Observed, ServiceName, Step};
 use crate::observed::PlanContext;
@@ -11,14 +11,16 @@ use crate::observed::pacemaker::PacemakerState;
 pub(super) struct ResourceFiles<'a> {
     pub(super) cx: &'a PlanContext<'a>,
     pub(super) entry: ServiceResource<'a>,
+    pub(super) desired: ProgramFiles,
     pub(super) reader: FileReader,
 }
 
 impl<'a> ResourceFiles<'a> {
     pub(super) fn all(cx: &'a PlanContext<'a>) -> impl Iterator<Item = Self> {
-        all_resources(cx.spec).filter(|entry| !entry.resource.settings().files().is_empty()).map(move |entry| {
-            let reader = FileReader { id: entry.id(), unit: entry.resource.settings().unit() };
-            Self { cx, entry, reader }
+        all_resources(cx.spec).filter_map(move |entry| {
+            let desired = Some(entry.files(cx.spec)).filter(|it| !it.is_empty())?;
+            let reader = FileReader { id: entry.id(), unit: entry.unit() };
+            Some(Self { cx, entry, desired, reader })
         })
     }
 
@@ -31,19 +33,19 @@ impl<'a> ResourceFiles<'a> {
         self.cx.spec.eligible_nodes(self.entry.service)
     }
 
-    pub(super) fn on(&self, node: &NodeName) -> Vec<(&'a AbsPath, &'a ProgramFile, Observed<FileOnNode>)> {
-        let files = self.entry.resource.settings().files().iter();
+    pub(super) fn on(&self, node: &NodeName) -> Vec<(&AbsPath, &ProgramFile, Observed<FileOnNode>)> {
+        let files = self.desired.iter();
         files.map(|(path, file)| (path, file, self.cx.query(node, &commands::compare(path, file)))).collect()
     }
 
-    pub(super) fn outdated_on(&self, node: &NodeName) -> impl Iterator<Item = (&'a AbsPath, &'a ProgramFile)> {
+    pub(super) fn outdated_on(&self, node: &NodeName) -> impl Iterator<Item = (&AbsPath, &ProgramFile)> {
         let all = self.on(node).into_iter();
         all.filter_map(|(path, file, seen)| (!seen.known()?.matches(file)).then_some((path, file)))
     }
 
     /// The conditions that all nodes that answer have the files.
     pub(super) fn written(&self) -> Vec<Condition> {
-        let paths = || self.entry.resource.settings().files().keys();
+        let paths = || self.desired.keys();
         let nodes = self.nodes().into_iter().filter(|node| self.cx.answers(node));
         nodes.flat_map(|node| paths().map(move |path| conditions::file_written(path.as_str(), node))).collect()
     }

@@ -14,9 +14,9 @@ use crate::tools::pacemaker::link_attribute;
 use crate::tools::systemd;
 
 pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
-    let Takeover { cx, service, to, .. } = *takeover;
+    let Takeover { cx, name, service, to, .. } = *takeover;
     check_installation(takeover, gaps);
-    for unit in managed_units(service) {
+    for unit in managed_units(name, service) {
         if gaps.need(&cx.query(to, &systemd::managed_unit(&unit))).is_some_and(|unit| !unit.exists) {
             gaps.on_node.push(format!("{to} has no unit {unit}"));
         }
@@ -32,11 +32,10 @@ pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
 }
 
 /// The systemd units that Pacemaker starts for `service`, including those that systemd generates for init scripts.
-pub(crate) fn managed_units(service: &Service) -> impl Iterator<Item = String> {
+pub(crate) fn managed_units(name: &ServiceName, service: &Service) -> impl Iterator<Item = String> {
     service.resources.iter().filter_map(|resource| match resource {
-        Resource::Systemd(systemd) => Some(systemd.full_name()),
         Resource::Lsb(lsb) => Some(format!("{}.service", lsb.script.as_str().trim_end_matches(".sh"))),
-        _ => None,
+        other => other.settings().unit(name),
     })
 }
 

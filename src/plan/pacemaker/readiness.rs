@@ -80,7 +80,7 @@ pub(super) fn disable_units(cx: &PlanContext<'_>, found: &mut Assessment) {
     let pacemaker = PacemakerState::observed(cx);
     for (name, service) in cx.spec.present_services() {
         let is_adopted = pacemaker.known().is_some_and(|pacemaker| pacemaker.cib.is_adopted(name.as_str()));
-        for unit in failover::managed_units(service) {
+        for unit in failover::managed_units(name, service) {
             let enabling: Vec<&NodeName> =
                 cx.spec.nodes.keys().filter(|node| failover::started_at_boot(cx, node, &unit)).collect();
             for node in enabling {

@@ -63,7 +63,7 @@ fn summarize(Readiness { service, node, covers, gaps, awaits_upgrade }: Readines
 fn units_at_boot(cx: &PlanContext<'_>) -> Vec<String> {
     let mut reasons = Vec::new();
     for (name, service) in cx.spec.present_services() {
-        for unit in failover::managed_units(service) {
+        for unit in failover::managed_units(name, service) {
             for node in cx.spec.nodes.keys().filter(|node| failover::started_at_boot(cx, node, &unit)) {
                 reasons.push(format!(
                     "{node} starts {unit} at boot, so Pacemaker then restarts service {name}: run `systemctl disable \

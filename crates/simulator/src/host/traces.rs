@@ -10,7 +10,10 @@ use crate::{NodeName, Output, World, tls};
 
 const SECRETS: &str = "/etc/bricklayer/secrets/";
 /// The folders that the scripts list and delete as a whole.
-const FOLDERS: [&str; 7] = [
+const FOLDERS: [&str; 10] = [
+    "/etc/bricklayer/samba",
+    "/etc/bricklayer/nfs",
+    "/etc/bricklayer/containers",
     "/var/lib/bricklayer/verify",
     "/var/lib/bricklayer/upgrade",
     "/var/lib/bricklayer/drill",

@@ -2,4 +2,5 @@
 
 pub(crate) mod accounts;
 pub(crate) mod checks;
+pub(crate) mod containers;
 pub(crate) mod files;

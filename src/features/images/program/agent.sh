@@ -35,6 +35,11 @@ metadata() {
       <shortdesc lang="en">lockstep</shortdesc>
       <content type="boolean" default="false"/>
     </parameter>
+    <parameter name="wsync">
+      <longdesc lang="en">Whether the file system syncs each change of a name or of metadata.</longdesc>
+      <shortdesc lang="en">sync metadata</shortdesc>
+      <content type="boolean" default="false"/>
+    </parameter>
   </parameters>
   <actions>
     <action name="start" timeout="1800s"/>

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::desired::resources::Postgresql;
-use crate::desired::{Ip, MountResource, Ocf, Resource, Spec};
+use crate::desired::{Ip, Lsb, MountResource, Ocf, Resource, Spec, Systemd};
 use crate::features::postgresql::USER;
 use crate::tools::rgmanager::mappings::counterpart_of_agent;
 use crate::tools::xml::Element;
@@ -11,10 +11,14 @@ use crate::tools::xml::Element;
 /// The element with the name `id`. `None` if rgmanager has no agent for the resource. Adds a warning for everything that
 /// rgmanager does not support.
 pub(super) fn of(spec: &Spec, resource: &Resource, id: &str, warnings: &mut Vec<String>) -> Option<Element> {
-    let keys =
-        [("files", !resource.settings().files().is_empty()), ("check", resource.settings().health_check().is_some())];
-    warnings.extend(keys.iter().filter(|(_, is_used)| *is_used).map(|(key, _)| format!("cluster.conf has no `{key}`")));
-    #[allow(clippy::match_wildcard_for_single_variants, reason = "a new type of resource needs no element")]
+    if let Resource::Systemd(Systemd { files, check, .. })
+    | Resource::Lsb(Lsb { files, check, .. })
+    | Resource::Ocf(Ocf { files, check, .. }) = resource
+    {
+        let keys = [("files", !files.is_empty()), ("check", check.is_some())];
+        warnings
+            .extend(keys.iter().filter(|(_, is_used)| *is_used).map(|(key, _)| format!("cluster.conf has no `{key}`")));
+    }
     match resource {
         Resource::Ip(ip) => Some(of_ip(ip)),
         Resource::Mount(mount) => of_mount(spec, mount, id),

@@ -25,7 +25,7 @@ pub(super) fn nodes(spec: &Spec) -> impl Iterator<Item = &NodeName> {
 impl SpecRules for HealthChecks {
     fn check(&self, spec: &Spec, findings: &mut Findings) {
         for (check, entry) in settings::all(spec) {
-            rules::check(check, &entry.path.at("check"), findings);
+            rules::check(&check, &entry.path.at("check"), findings);
         }
     }
 }

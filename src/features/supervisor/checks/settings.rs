@@ -11,13 +11,13 @@ pub(super) const FILE: &str = "/etc/bricklayer/checks.json";
 const START_WITHIN: Interval = Interval::seconds(120);
 const FAIL_AFTER: Interval = Interval::seconds(30);
 
-pub(super) fn all(spec: &Spec) -> impl Iterator<Item = (&HealthCheck, ServiceResource<'_>)> {
-    all_resources(spec).filter_map(|entry| Some((entry.resource.settings().health_check()?, entry)))
+pub(super) fn all(spec: &Spec) -> impl Iterator<Item = (HealthCheck, ServiceResource<'_>)> {
+    all_resources(spec).filter_map(|entry| Some((entry.resource.settings().health_check(entry.service_name)?, entry)))
 }
 
 /// `None` if the node has no checks.
 pub(super) fn text(spec: &Spec, node: &NodeName) -> Option<String> {
-    let line = |(check, entry): (&HealthCheck, ServiceResource<'_>)| {
+    let line = |(check, entry): (HealthCheck, ServiceResource<'_>)| {
         let (kind, arguments) = match (check.tcp, &check.http) {
             (Some(port), _) => {
                 ("tcp", json!([check.host.as_ref().map_or("localhost", Address::as_str), port.to_string()]))
@@ -28,7 +28,7 @@ pub(super) fn text(spec: &Spec, node: &NodeName) -> Option<String> {
         let check = json!({
             "resource": entry.id(),
             "node": node,
-            "unit": entry.resource.settings().unit(),
+            "unit": entry.unit(),
             "kind": kind,
             "arguments": arguments,
             "start_seconds": entry.resource.timeouts().start.unwrap_or(START_WITHIN).duration().as_secs(),

@@ -35,7 +35,9 @@ def agent(action: str) -> int:
         volume, parameter("directory"), parameter("options"), in_lockstep=parameter("lockstep") == "true"
     )
     try:
-        return mount.start() if action == "start" else mount.stop() if action == "stop" else mount.monitor()
+        if action == "start":
+            return mount.start(wsync=parameter("wsync") == "true")
+        return mount.stop() if action == "stop" else mount.monitor()
     except (ImageError, LinkError, OSError) as error:
         print(f"ocf-exit-reason:{error}", file=sys.stderr)
         return 1

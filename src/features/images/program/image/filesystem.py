@@ -46,9 +46,9 @@ def take_image(places: Places, holder: Holder) -> int:
         os.close(disk)
 
 
-def mount_files(places: Places, files: Path, *, needs_check: bool) -> None:
+def mount_files(places: Places, files: Path, *, needs_check: bool, wsync: bool = False) -> None:
     # The kernel may still have the file system from before a failed unmount.
-    options = "nouuid"
+    options = "nouuid,wsync" if wsync else "nouuid"
     # With this context, the service needs the same permissions as on a plain volume.
     if Path("/sys/fs/selinux/enforce").exists():
         options += ",context=system_u:object_r:fusefs_t:s0"

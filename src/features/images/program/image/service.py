@@ -43,7 +43,7 @@ class ServiceMount:
             return (self.places.run / "claim").read_text().startswith(Holder.HAND.value)
         return False
 
-    def start(self, holder: Holder = Holder.SERVICE) -> int:
+    def start(self, holder: Holder = Holder.SERVICE, *, wsync: bool = False) -> int:
         if self.is_present():
             if str(self.files) in mount_points(self.places) and not self.is_by_hand():
                 return 0
@@ -63,7 +63,7 @@ class ServiceMount:
             header.state, header.equal_at = "live", ""
         # Without lockstep, only a flush syncs the marks that show which brick has missed a write.
         tune(self.places, writes_through=self.in_lockstep and do_bricks_sync(self.places.volume))
-        mount_files(self.places, self.files, needs_check=header.needs_check)
+        mount_files(self.places, self.files, needs_check=header.needs_check, wsync=wsync)
         return 0
 
     def monitor(self) -> int:

@@ -1,0 +1,45 @@
+//! Reads the `ports` and `volumes` of a container, which have the forms that Podman and Compose use.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+use crate::desired::rules::services::ServiceResource;
+use crate::model::AbsPath;
+
+pub(super) struct PublishedPort {
+    pub(super) outside: SocketAddr,
+    pub(super) inside: u16,
+    pub(super) protocol: &'static str,
+}
+
+/// Reads `[ADDRESS:]PORT:CONTAINER_PORT[/udp]`, and returns a port for each address.
+pub(super) fn ports(entry: &ServiceResource<'_>, text: &str) -> Option<Vec<PublishedPort>> {
+    let (numbers, protocol) = text.split_once('/').unwrap_or((text, "tcp"));
+    let protocol = ["tcp", "udp"].into_iter().find(|it| *it == protocol)?;
+    let (outside, inside) = numbers.rsplit_once(':')?;
+    let inside = inside.parse().ok().filter(|port| *port > 0)?;
+    let (mut addresses, port): (Vec<IpAddr>, u16) = match outside.parse::<SocketAddr>() {
+        Ok(socket) => (vec![socket.ip()], socket.port()),
+        Err(_) => (entry.earlier_addresses().collect(), outside.parse().ok()?),
+    };
+    if addresses.is_empty() {
+        addresses.push(Ipv4Addr::LOCALHOST.into());
+    }
+    let all = addresses.into_iter().map(|address| PublishedPort { outside: (address, port).into(), inside, protocol });
+    (port > 0).then(|| all.collect())
+}
+
+pub(super) struct BoundPath {
+    pub(super) outside: AbsPath,
+    pub(super) is_writable: bool,
+}
+
+/// Reads `PATH:CONTAINER_PATH[:ro]`.
+pub(super) fn volume(text: &str) -> Option<BoundPath> {
+    let (outside, inside, is_writable) = match text.split(':').collect::<Vec<_>>()[..] {
+        [outside, inside] | [outside, inside, "rw"] => (outside, inside, true),
+        [outside, inside, "ro"] => (outside, inside, false),
+        _ => return None,
+    };
+    AbsPath::as_typed(inside).ok()?;
+    Some(BoundPath { outside: AbsPath::as_typed(outside).ok()?, is_writable })
+}

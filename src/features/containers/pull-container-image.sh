@@ -1,0 +1,27 @@
+# pull-container-image NAME SOURCE ID: pulls an image, and gives it the name that its unit uses.
+set -eu
+name=$1
+login=$(mktemp /run/bricklayer-login.XXXXXX)
+trap 'rm -f -- "$login"' EXIT
+trap 'exit 143' HUP INT TERM
+cat >"$login"
+
+# Podman itself keeps an image that a container uses.
+remove_earlier_images() {
+  podman images --no-trunc --format '{{.Repository}}:{{.Tag}} {{.ID}}' | grep "^${name%:*}:" | while read -r old id; do
+    if [ "$old" = "$name" ] || grep -qsF -- "$old" /etc/systemd/system/bricklayer-container-*.service; then continue; fi
+    podman untag "$id" "$old"
+    podman image inspect --format '{{.RepoTags}}' "$id" | grep -q localhost/ || podman rmi "$id" || :
+  done
+}
+
+id=$(podman pull --quiet --authfile "$login" -- "docker://$2")
+if [ "$3" != - ] && [ "$3" != "$id" ]; then
+  echo "$2 is another image on this node: all nodes need the same type of processor" >&2
+  exit 1
+fi
+storage=$(podman info --format '{{.Store.GraphRoot}}')
+sync --file-system -- "$storage"
+podman tag "$id" "$name"
+remove_earlier_images >/dev/null
+sync --file-system -- "$storage"

@@ -1,0 +1,104 @@
+//! Finds mistakes in the resource `container`.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+
+use super::mappings;
+use crate::desired::resources::Container;
+use crate::desired::rules::services::{ServiceResource, all_resources};
+use crate::desired::{Resource, Spec};
+use crate::model::{Findings, SpecPath};
+
+/// The options of `podman run` that the unit relies on, or that have a key with its own checks.
+const OWN_OPTIONS: [&str; 7] = ["detach", "name", "pull", "replace", "restart", "rm", "volume"];
+
+pub(super) fn check(spec: &Spec, findings: &mut Findings) {
+    let (mut names, mut ports) = (BTreeSet::new(), BTreeSet::new());
+    for entry in all_resources(spec) {
+        let Resource::Container(container) = entry.resource else { continue };
+        if !names.insert(&container.name) {
+            let message = format!("another container has the name {}", container.name);
+            findings.error(entry.path.at("name"), "duplicate-unit", message, "choose another name");
+        }
+        check_image(container, entry.path.at("image"), findings);
+        check_ports(&entry, container, &mut ports, findings);
+        check_volumes(spec, &entry, container, findings);
+        check_words(container, &entry.path, findings);
+    }
+}
+
+fn check_image(container: &Container, at: SpecPath, findings: &mut Findings) {
+    let image = &container.image;
+    let is_reference = image.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && image.chars().all(|c| c.is_ascii_alphanumeric() || "._-:/@".contains(c))
+        && !image.contains("//");
+    let (message, hint) = match image.split_once('/') {
+        _ if !is_reference => ("this is not the name of an image", "write `REGISTRY/NAME:TAG`".to_owned()),
+        Some((registry, _)) if registry.contains(['.', ':']) => return,
+        Some(_) => ("the image has no registry", format!("for Docker Hub, write `docker.io/{image}`")),
+        None => ("the image has no registry", format!("for Docker Hub, write `docker.io/library/{image}`")),
+    };
+    findings.error(at, "container-image", message, hint);
+}
+
+fn check_ports(
+    entry: &ServiceResource<'_>,
+    container: &Container,
+    taken: &mut BTreeSet<(SocketAddr, &str)>,
+    findings: &mut Findings,
+) {
+    for (index, text) in container.ports.iter().enumerate() {
+        let at = entry.path.at("ports").at(index);
+        let Some(ports) = mappings::ports(entry, text) else {
+            let hint = "write `\"8080:80\"`, `\"53:53/udp\"` or `\"127.0.0.1:8080:80\"`";
+            findings.error(at, "container-port", "this is not a pair of ports", hint);
+            continue;
+        };
+        if let Some(port) = ports.iter().find(|it| !taken.insert((it.outside, it.protocol))) {
+            findings.error(at, "container-port", format!("{} is published twice", port.outside), "choose another port");
+        } else if let Some(port) = ports.iter().find(|it| it.outside.is_ipv6()) {
+            let message = format!("the default network of Podman cannot publish {}", port.outside);
+            let hint = "write an IPv4 address before the ports, or replace `ports` with `options: [--network=host]`";
+            findings.error(at, "container-port", message, hint);
+        }
+    }
+}
+
+fn check_volumes(spec: &Spec, entry: &ServiceResource<'_>, container: &Container, findings: &mut Findings) {
+    for (index, text) in container.volumes.iter().enumerate() {
+        let (message, hint) = match mappings::volume(text) {
+            None => {
+                ("this is not a pair of paths".to_owned(), "write `/PATH:/CONTAINER_PATH`, and `:ro` to forbid writes")
+            }
+            Some(it) if it.is_writable && entry.mount_with(spec, &it.outside).is_none() => (
+                format!("a failover would lose the files in {}", it.outside),
+                "write a path in a mount that the service lists before the container, or add `:ro`",
+            ),
+            Some(_) => continue,
+        };
+        findings.error(entry.path.at("volumes").at(index), "container-volume", message, hint);
+    }
+}
+
+fn check_words(container: &Container, at: &SpecPath, findings: &mut Findings) {
+    for (index, option) in container.options.iter().enumerate() {
+        let name = option.strip_prefix("--").and_then(|it| it.split('=').next());
+        let (message, hint) = match name.filter(|it| !it.is_empty() && !it.contains(' ')) {
+            None => ("this is not a long option", "write `--NAME` or `--NAME=VALUE`"),
+            Some(name) if OWN_OPTIONS.contains(&name) => ("bricklayer sets this option itself", "remove it"),
+            Some(_) => continue,
+        };
+        findings.error(at.at("options").at(index), "container-option", message, hint);
+    }
+    for name in container.environment.keys().filter(|name| container.secrets.contains_key(*name)) {
+        findings.error(
+            at.at("environment").at(name),
+            "bad-value",
+            format!("{name} is also in `secrets`"),
+            "remove one of them",
+        );
+    }
+    if container.environment.values().chain(&container.command).chain(&container.options).any(|it| it.contains('\0')) {
+        findings.error(at.clone(), "bad-value", "a variable or an argument contains NUL", "remove that character");
+    }
+}
