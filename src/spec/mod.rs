@@ -203,6 +203,7 @@ pub fn starter(cluster: &str) -> String {
 #[cfg(test)]
 mod example_tests;
 mod reader;
+pub mod templates;
 #[cfg(test)]
 mod tests;
 mod validation;

@@ -6,7 +6,7 @@
 #   qemu.lock    locked until QEMU has released the disks and cables
 
 # The cloud kernel has no drivers for real hardware. The tiny initramfs only loads modules and mounts the root disk.
-readonly MACHINE_PACKAGES=(linux-image-cloud-amd64 tiny-initramfs udev)
+readonly MACHINE_PACKAGES=(linux-image-cloud-amd64 tiny-initramfs udev nfs-common)
 readonly MACHINE_MEMORY_MIB=1024
 # The kernel's checks of its timers fail when QEMU waits for a processor. Its hardening only costs time here. With
 # random addresses, QEMU translates a program again each time it starts, which takes five times as long.
@@ -28,7 +28,8 @@ need_container() { ! node_is_machine "$1" || die "$1 is a virtual machine; 'lab 
 # Only a soak suite needs these systems, so they are installed when they are first used.
 machines_install() (
   local names
-  [[ $(release) == bookworm ]] || die "virtual machines run only Debian 12; unset LAB_RELEASE"
+  # shellcheck disable=SC2317 # system_install calls it
+  release() { printf bookworm; }
   [[ -n $(type -P mmdebstrap) ]] || die "mmdebstrap is not installed; run 'lab packages' first"
   mkdir -p "$SYSTEMS"
   exec 7>"$(machine_system).lock"

@@ -100,6 +100,7 @@ readonly KEEPER='ns=$1 addresses=$2 && shift 2
   while "$@"; status=$?; ip -n "$ns" -batch "$addresses"; ((status == 133)); do :; done
   exit "$status"'
 
+# NFS-Ganesha opens files by their handles.
 # A separate control group separates the services of the nodes and lists all processes of the node.
 node_start() {
   local node=$1 dir=$2 brick spare group
@@ -117,7 +118,8 @@ node_start() {
       "$(node_ns "$node")" "$dir/addresses" unshare --mount --propagation slave "$LAB_HOME/lab" spawn "$node" \
       --quiet --directory="$dir/root" --boot --machine="$(node_machine "$node")" --hostname="$node" \
       --register=no --keep-unit --settings=no --link-journal=no --resolv-conf=off --timezone=off \
-      --network-namespace-path="/run/netns/$(node_ns "$node")" --capability=all --system-call-filter=pidfd_getfd \
+      --network-namespace-path="/run/netns/$(node_ns "$node")" --capability=all \
+      --system-call-filter="pidfd_getfd open_by_handle_at" \
       --bind="$dir/journal:/var/log/journal" \
       --bind="$dir/loops:/dev/bricklayer" --bind=/dev/loop-control \
       --bind=/dev/fuse --bind="$brick:/dev/vdb" --bind="$spare:/dev/vdc" --console=pipe

@@ -9,7 +9,8 @@ readonly NODE_PACKAGES=(
   systemd systemd-sysv systemd-container dbus openssh-server openssh-client
   iproute2 iputils-arping iputils-ping nftables psmisc procps rsync
 )
-readonly PACKAGES=("${NODE_PACKAGES[@]}" curl dpkg-dev mmdebstrap openipmi python3 python3-psycopg2 snmpd tcpdump)
+readonly PACKAGES=("${NODE_PACKAGES[@]}" curl dpkg-dev mmdebstrap openipmi python3 python3-psycopg2 snmpd tcpdump
+  busybox-static mariadb-client smbclient)
 # Units that these packages would start when this machine boots.
 readonly PACKAGE_UNITS=(glusterfs-server:glusterd corosync:corosync pacemaker:pacemaker
   corosync-qdevice:corosync-qdevice corosync-qnetd:corosync-qnetd postgresql-15:postgresql

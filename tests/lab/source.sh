@@ -3,7 +3,11 @@
 
 readonly SOURCE_PORT=3142
 # The source has these in addition to the packages of a prepared node.
-readonly HELPER_PACKAGES=(ca-certificates e2fsprogs ipmitool jq mariadb-server nginx pgbackrest restic sbd snmp sshfs)
+readonly HELPER_PACKAGES=(ca-certificates e2fsprogs ipmitool jq nginx pgbackrest restic sbd snmp sshfs
+  mariadb-backup mariadb-server
+  acl samba nfs-ganesha nfs-ganesha-vfs
+  crun iptables netavark podman
+  apache2 libapache2-mod-php mediawiki php-mysql)
 
 source_dir() { printf '%s/%s-packages' "$SYSTEMS" "$(release)"; }
 source_url() { printf 'http://%s.1:%d/%s-packages' "${SUBNET[management]}" "$SOURCE_PORT" "$(release)"; }

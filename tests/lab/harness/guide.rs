@@ -47,7 +47,8 @@ impl Lab {
     /// Runs a shell command on the admin host, in the folder of the spec. It answers bricklayer's questions with yes.
     pub fn shell(&self, command: &str) -> FinishedCommand {
         let prepare = r#"cd "$1"; bricklayer() { case $1 in apply | fence) "$0" "$@" --yes ;; *) "$0" "$@" ;; esac; }"#;
-        let script = format!("{prepare}\n{command}");
+        let config = self.ssh_dir().join("config");
+        let script = format!("{prepare}\nexport no_proxy='*' RSYNC_RSH='ssh -F {}'\n{command}", config.display());
         self.run(&["admin", "sh", "-ec", &script, &super::binary(), &self.path("")])
     }
 }

@@ -1,0 +1,113 @@
+//! Runs the commands of a guide that begins with `bricklayer init --template`, and then causes failures.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::thread::{scope, sleep};
+use std::time::{Duration, Instant};
+
+use crate::lab::harness::{FinishedCommand, Lab, Release, report};
+
+pub const NODES: [&str; 2] = ["node01", "node02"];
+/// Only ends a hang.
+const RECOVERY: Duration = Duration::from_secs(300);
+
+pub struct Guide {
+    pub lab: Lab,
+    /// The name of the file that the guide creates.
+    pub spec: &'static str,
+}
+
+impl Guide {
+    pub fn on_bare_nodes(release: Release, spec: &'static str) -> Self {
+        let lab = Lab::up_bare(release, &NODES);
+        lab.run(&["pdu"]).exits(0);
+        Self { lab, spec }
+    }
+
+    /// Runs each block of commands on the admin host, or on node03 if its comment says that it is for a client.
+    pub fn follow(&self, page: &str) {
+        let parts: Vec<&str> = page.split("```").collect();
+        for [before, block] in parts.as_chunks().0 {
+            let Some(commands) = block.strip_prefix("sh\n") else { continue };
+            if before.trim_end().ends_with("for a client -->") {
+                self.lab.sh("node03", &format!("set -e\n{commands}"));
+            } else {
+                self.lab.shell(commands).exits(0);
+            }
+            if commands.starts_with("bricklayer init") {
+                self.adapt();
+            }
+        }
+    }
+
+    /// Changes what the comments of the template ask for.
+    pub fn adapt(&self) {
+        self.edit("simulated #", &format!("{{ssh: {}}} #", self.lab.ssh_login("known_hosts")));
+        self.edit("/data1/", "/glvol00/");
+        fs::write(self.lab.path("pdu.community"), "private\n").unwrap();
+    }
+
+    #[track_caller]
+    pub fn edit(&self, from: &str, to: &str) {
+        let text = fs::read_to_string(self.lab.path(self.spec)).unwrap();
+        assert!(text.contains(from), "the spec has no `{from}`");
+        fs::write(self.lab.path(self.spec), text.replace(from, to)).unwrap();
+    }
+
+    pub fn run(&self, command: &str) -> FinishedCommand {
+        self.lab.shell(&format!("bricklayer {command} {}", self.spec))
+    }
+
+    pub fn active_and_standby(&self, service: &str) -> [&'static str; 2] {
+        let [first, second] = NODES;
+        if self.lab.owner(first, service).expect("the service runs") == first { NODES } else { [second, first] }
+    }
+
+    /// Moves the service, and pulls the plug of each node while it is active. `write` stores a number durably, or fails.
+    /// Returns the numbers that it has stored.
+    pub fn write_through_failures(&self, service: &str, write: impl Fn(u64) -> bool + Sync) -> BTreeSet<u64> {
+        let count = AtomicUsize::new(0);
+        let await_writes = || {
+            let (goal, start) = (count.load(Relaxed) + 5, Instant::now());
+            while count.load(Relaxed) < goal {
+                assert!(start.elapsed() < RECOVERY, "the client cannot write");
+                sleep(Duration::from_millis(200));
+            }
+        };
+        scope(|threads| {
+            let failures = threads.spawn(|| self.cause_failures(service, await_writes));
+            let mut stored = BTreeSet::new();
+            for number in (1..u64::MAX).take_while(|_| !failures.is_finished()) {
+                stored.extend(write(number).then_some(number));
+                count.store(stored.len(), Relaxed);
+                sleep(Duration::from_millis(500));
+            }
+            report(&format!("service {service} has acknowledged {} writes", stored.len()));
+            stored
+        })
+    }
+
+    fn cause_failures(&self, service: &str, await_writes: impl Fn()) {
+        let [first, second] = self.active_and_standby(service);
+        await_writes();
+        self.run(&format!("service relocate {service} --to {second} --yes")).exits(0);
+        for (active, standby) in [(second, first), (first, second)] {
+            await_writes();
+            self.lab.run(&["unplug", active]).exits(0);
+            self.lab.wait_for_service_on(standby, service);
+            await_writes();
+            self.lab.run(&["plug", active]).exits(0);
+            self.lab.wait_until_within(RECOVERY, standby, &format!("crm_mon -1 | grep -q 'Online:.*{active}'"));
+            self.run("apply").exits(0);
+        }
+        self.run("status").exits(0);
+    }
+}
+
+/// `stored` has the numbers that the service has now, between white space.
+#[track_caller]
+pub fn assert_none_lost(acknowledged: &BTreeSet<u64>, stored: &str) {
+    let stored = stored.split_whitespace().filter_map(|number| number.parse().ok()).collect();
+    assert_eq!(acknowledged - &stored, BTreeSet::new(), "these acknowledged writes are lost");
+}

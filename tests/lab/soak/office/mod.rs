@@ -1,0 +1,6 @@
+//! Follows the guide of each template on bare nodes, and moves and unplugs them while a real client writes.
+
+mod container;
+pub mod guide;
+mod nfs;
+mod samba;
