@@ -17,6 +17,7 @@ pub mod images;
 pub mod ipv6;
 pub(crate) mod key_rotation;
 pub(crate) mod lockstep;
+mod mariadb;
 pub mod migration;
 mod nfs;
 mod ocf_parameters;
@@ -38,6 +39,7 @@ pub mod watchdog;
 use crate::bench::role::DatabaseBench;
 use crate::desired::Resource;
 use crate::desired::database::{DatabaseAs, DatabaseFiles};
+use crate::desired::resources::mariadb::Mariadb;
 use crate::desired::resources::postgresql::Postgresql;
 use crate::desired::roles::SpecRoles;
 use crate::drill::role::DatabaseDrill;
@@ -59,6 +61,7 @@ use directories::Directories;
 use images::Images;
 use ipv6::Ipv6;
 use lockstep::roles::Lockstep;
+use mariadb::MariadbServers;
 use migration::Migrations;
 use nfs::NfsServers;
 use ocf_parameters::OcfAgents;
@@ -91,10 +94,12 @@ pub(crate) static ALL: Features = Features(&[
 trait DatabaseRole: DatabaseFiles + DatabaseState + DatabaseBackup + DatabaseTls + DatabaseBench + DatabaseDrill {}
 
 impl DatabaseRole for Postgresql {}
+impl DatabaseRole for Mariadb {}
 
 fn database(resource: &Resource) -> Option<&(dyn DatabaseRole + 'static)> {
     match resource {
         Resource::Postgresql(server) => Some(server),
+        Resource::Mariadb(server) => Some(server),
         Resource::Ip(_)
         | Resource::Mount(_)
         | Resource::Directory(_)
@@ -110,6 +115,7 @@ fn database(resource: &Resource) -> Option<&(dyn DatabaseRole + 'static)> {
 static SPEC: SpecRoles = SpecRoles {
     rules: &[
         &postgresql::Servers,
+        &MariadbServers,
         &OtherDatabases,
         &Ipv6,
         &Dependencies,
@@ -131,13 +137,14 @@ static SPEC: SpecRoles = SpecRoles {
     ],
     set_defaults: lockstep::defaults::set_defaults,
     packages: &[&Encryption, &Backups, &Images, &Dependencies],
-    daemons: &[&postgresql::Servers, &Supervisor],
-    generated_files: &[&SambaServers, &NfsServers, &Containers],
+    daemons: &[&postgresql::Servers, &MariadbServers, &Supervisor],
+    generated_files: &[&MariadbServers, &SambaServers, &NfsServers, &Containers],
 };
 
 static STATE: StateRoles = StateRoles {
     takeover_checks: &[
         &postgresql::Servers,
+        &MariadbServers,
         &VolumeAccess,
         &Encryption,
         &Images,
@@ -167,6 +174,7 @@ static PLAN: PlanRoles = PlanRoles {
         &Directories,
         &Containers,
         &FilesOfPrograms,
+        &MariadbServers,
         &OcfAgents,
         &Ipv6,
         &Encryption,
@@ -216,7 +224,16 @@ static REQUESTS: RequestRoles = RequestRoles {
 };
 
 static REPORT: ReportRoles = ReportRoles {
-    problems: &[&postgresql::Servers, &Ipv6, &Watchdogs, &Migrations, &FilesOfPrograms, &HealthChecks, &Dependencies],
+    problems: &[
+        &postgresql::Servers,
+        &MariadbServers,
+        &Ipv6,
+        &Watchdogs,
+        &Migrations,
+        &FilesOfPrograms,
+        &HealthChecks,
+        &Dependencies,
+    ],
     notices: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess, &Supervisor, &Migrations],
     parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images],
     removal: removal::add_status,

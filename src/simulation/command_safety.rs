@@ -65,6 +65,8 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
             | "runuser"
             | "usermod"
             | "make-account"
+            | "make-mariadb"
+            | "control-mariadb"
             | "pull-container-image"
             | "change-program-file"
             | "reload-program",

@@ -10,7 +10,7 @@ pub fn benchmark(benchmark: &Benchmark, style: TextStyle) -> String {
         benchmark;
     let Effort { runs, clients, seconds } = *effort;
     let load = match tool {
-        LoadTool::Pgbench => format!("{tool}, {} for {seconds} s", count(clients.into(), "client")),
+        LoadTool::Pgbench | LoadTool::Mariadb => format!("{tool}, {} for {seconds} s", count(clients.into(), "client")),
         LoadTool::Fio | LoadTool::Coreutils => tool.to_string(),
     };
     let mut page = WrappedText::new(style);

@@ -181,6 +181,14 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // They need a registry. The lab's test of containers runs them.
     "query-container-image",
     "pull-container-image",
+    // They need an image with a database. The lab's test of MariaDB runs them.
+    "make-mariadb",
+    "query-mariadb-data",
+    "check-mariadb-settings",
+    "control-mariadb",
+    "drill-mariadb",
+    "query-bench-mariadb",
+    "bench-mariadb",
     // They need a stopped pool. `tests/scripts` tests them, and the lab's test of new storage addresses runs them.
     "query-store",
     "rewrite-store",

@@ -110,7 +110,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "lease" => lease::lease,
         "drill" => drill::scripts::drill,
         "query-drill" => drill::scripts::query,
-        "drill-rows" | "drill-files" => drill::scripts::client,
+        "drill-rows" | "drill-mariadb" | "drill-files" => drill::scripts::client,
         "switch-off" => drill::scripts::switch_off,
         _ => {
             let (fake, package) = cluster_fake(name).or_else(|| Some((program_fake(name)?, None)))?;
@@ -130,6 +130,10 @@ fn program_fake(name: &str) -> Option<Fake> {
         "query-changes" => programs::files::query_changes,
         "query-container-image" => programs::containers::query,
         "pull-container-image" => programs::containers::pull,
+        "query-mariadb-data" => programs::mariadb::query_data,
+        "make-mariadb" => programs::mariadb::make,
+        "check-mariadb-settings" => programs::mariadb::check_settings,
+        "control-mariadb" => programs::mariadb::control,
         "restart-program" => programs::files::restart,
         "reload-program" => programs::files::reload,
         "/usr/bin/python3" => programs::checks::probe,

@@ -6,6 +6,7 @@ pub(crate) mod files;
 pub(crate) mod health_check;
 pub(crate) mod ip;
 pub(crate) mod lsb;
+pub(crate) mod mariadb;
 pub(crate) mod mount;
 pub(crate) mod nfs;
 pub(crate) mod ocf;
@@ -26,6 +27,7 @@ pub use container::Container;
 pub use directory::DirectoryResource;
 pub use ip::{Cidr, Ip};
 pub use lsb::Lsb;
+pub use mariadb::Mariadb;
 pub use mount::MountResource;
 pub use nfs::Nfs;
 pub use ocf::Ocf;
@@ -107,6 +109,7 @@ resource_types! {
     "mount" => Mount(MountResource) read as WordOr<MountResource>,
     "directory" => Directory(DirectoryResource) read as DirectoryResource,
     "postgresql" => Postgresql(Postgresql) read as Postgresql,
+    "mariadb" => Mariadb(Mariadb) read as Mariadb,
     "samba" => Samba(Samba) read as Samba,
     "nfs" => Nfs(Nfs) read as Nfs,
     "container" => Container(Container) read as Container,

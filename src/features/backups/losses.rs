@@ -69,7 +69,8 @@ pub(super) fn warn_omitted(cx: &PlanContext<'_>, (name, nodes): (&BackupName, &[
         job.database.zip(job.service).is_some_and(|(database, (service, _))| {
             database.data_dir().as_str() == settings::value(&text, "data")
                 && text_of(&database.settings_file(service))
-                    .is_some_and(|config| !database.archives_to(cx.spec, service, &config).contains(name))
+                    .and_then(|config| database.archives_to(cx.spec, service, &config))
+                    .is_some_and(|backups| !backups.contains(name))
         })
     };
     let fate = Job::all(cx.spec).find(replaces).map_or_else(

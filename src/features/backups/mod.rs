@@ -1,4 +1,4 @@
-//! The section `backups`: pgBackRest for databases and restic for files.
+//! The section `backups`: pgBackRest for PostgreSQL, and restic for MariaDB and files.
 //!
 //! One script on the nodes does the work, also while bricklayer does not run. The planner installs it, and requests
 //! start its jobs.
@@ -12,7 +12,7 @@ pub(crate) mod report;
 pub(crate) mod request;
 mod restore;
 pub(crate) mod role;
-mod rules;
+pub(crate) mod rules;
 pub(crate) mod runbook;
 pub(crate) mod service_hold;
 mod settings;

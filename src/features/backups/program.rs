@@ -25,6 +25,10 @@ pub(super) const SCRIPT: Script = script!(
     "scripts/quiesce.sh",
     "scripts/extract.sh",
     "scripts/restore.sh",
+    "../mariadb/scripts/server.sh",
+    "../mariadb/backup/snapshots.sh",
+    "../mariadb/backup/archive.sh",
+    "../mariadb/backup/recovery.sh",
     "scripts/jobs.sh",
 );
 

@@ -25,7 +25,8 @@ pub(crate) trait DatabaseBackup: DatabaseFiles + DatabaseState {
     fn check_backup(&self, backup: (&BackupName, &Backup), path: &SpecPath, findings: &mut Findings);
 
     /// The backups to which a server with this text in its settings file sends its changes, once the spec is applied.
-    fn archives_to(&self, spec: &Spec, service: &ServiceName, settings: &str) -> BTreeSet<BackupName>;
+    /// `None` if it sends them to each backup on its node.
+    fn archives_to(&self, spec: &Spec, service: &ServiceName, settings: &str) -> Option<BTreeSet<BackupName>>;
 
     /// The restore without bricklayer, for the runbook. `list` is the text of its first step, which lists the backups.
     fn restore_by_hand(&self, spec: &Spec, service: &ServiceName, backup: &BackupName, list: String)

@@ -125,7 +125,11 @@ fn check_files(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
         let message = format!("no service has a program behind its mount of volume {}", job.mount.volume);
         findings.error(path.at("stop"), "backup-source", message, "remove `stop`");
     }
-    if matches!(&job.desired.repository, BackupRepository::S3(s3) if !restic_accepts(&s3.bucket)) {
+    check_bucket_for_restic(job.desired, path, findings);
+}
+
+pub(crate) fn check_bucket_for_restic(backup: &Backup, path: &SpecPath, findings: &mut Findings) {
+    if matches!(&backup.repository, BackupRepository::S3(s3) if !restic_accepts(&s3.bucket)) {
         let hint = "use 3 to 63 characters, with a letter or a digit at each end and around each dot";
         findings.error(
             path.at("repository").at("s3").at("bucket"),

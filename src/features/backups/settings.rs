@@ -8,6 +8,7 @@ use crate::desired::sections::backups::{BackupRepository, S3Server};
 use crate::desired::sections::retention::{Retention, RetentionPeriod, RetentionRules};
 use crate::model::{BackupName, NodeName};
 use crate::tools::MARK;
+use crate::tools::node::helpers::RESTIC;
 
 /// If several nodes mount a volume, each waits this many seconds longer for a due backup than the one before it.
 const TURN: usize = 600;
@@ -71,6 +72,7 @@ fn values(job: &Job<'_>, node: &NodeName) -> Vec<(&'static str, String)> {
     }
     if let Some((database, (service, _))) = job.database.zip(job.service) {
         values.extend(database.script_settings(service));
+        values.extend(lock_holders(job).filter(|_| database.tool() == RESTIC));
     } else {
         values.extend(of_files(job));
     }
@@ -78,10 +80,15 @@ fn values(job: &Job<'_>, node: &NodeName) -> Vec<(&'static str, String)> {
     values
 }
 
-fn of_files(job: &Job<'_>) -> impl Iterator<Item = (&'static str, String)> {
+/// The hosts whose locks in restic are stale for the node that has the volume.
+fn lock_holders(job: &Job<'_>) -> Option<(&'static str, String)> {
     let short_name = |node: &&NodeName| node.as_str().split('.').next().unwrap_or_default().to_ascii_lowercase();
+    job.service.map(|_| ("nodes", job.nodes.iter().map(short_name).collect::<Vec<_>>().join(" ")))
+}
+
+fn of_files(job: &Job<'_>) -> impl Iterator<Item = (&'static str, String)> {
     let values = [
-        job.service.map(|_| ("nodes", job.nodes.iter().map(short_name).collect::<Vec<_>>().join(" "))),
+        lock_holders(job),
         job.desired.before.as_ref().map(|_| ("before", "yes".to_owned())),
         job.first_program().filter(|_| job.desired.stop).map(|id| ("stop", id)),
         job.has_database_files().then(|| ("has_database", "yes".to_owned())),

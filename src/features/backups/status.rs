@@ -95,7 +95,8 @@ fn databases_without_backup(cx: &PlanContext<'_>) -> Vec<String> {
             let text = cx.query(node, &config);
             text.known()
                 .and_then(Option::as_deref)
-                .is_some_and(|it| !database.archives_to(cx.spec, name, it).is_empty())
+                .and_then(|it| database.archives_to(cx.spec, name, it))
+                .is_some_and(|backups| !backups.is_empty())
         };
         !cx.spec.backups.values().any(|backup| backup.service.as_ref() == Some(name))
             && !cx.spec.eligible_nodes(&cx.spec.services[name]).iter().any(archives)

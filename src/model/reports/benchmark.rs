@@ -54,6 +54,8 @@ pub struct Effort {
 #[serde(rename_all = "kebab-case")]
 pub enum LoadTool {
     Pgbench,
+    /// The client of MariaDB, with the transactions of pgbench.
+    Mariadb,
     Fio,
     /// `dd`, `split` and `ls`, on a node without fio.
     Coreutils,

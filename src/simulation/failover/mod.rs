@@ -12,6 +12,7 @@ mod gaps;
 mod images;
 mod links;
 mod lost_files;
+mod mariadb;
 mod new_servers;
 mod next_boot;
 pub(super) mod power;

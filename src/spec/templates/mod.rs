@@ -3,6 +3,7 @@
 /// The name of each template, and what follows the nodes in it.
 const ALL: &[(&str, &str)] = &[
     ("postgresql", include_str!("postgresql.yaml")),
+    ("mariadb", include_str!("mariadb.yaml")),
     ("samba", include_str!("samba.yaml")),
     ("nfs", include_str!("nfs.yaml")),
     ("container", include_str!("container.yaml")),

@@ -32,7 +32,7 @@ impl<'a> Installation<'a> {
     }
 
     pub(super) fn is_database(&self) -> bool {
-        self.setting("kind") == "database"
+        self.setting("kind") != "files"
     }
 
     pub(super) fn now(&self) -> u64 {
@@ -110,6 +110,10 @@ impl<'a> Installation<'a> {
     /// Whether the server has started with `archive_mode`. `None` if it does not run on this node.
     pub(super) fn archives(&self) -> Option<bool> {
         let mut resources = self.world.nodes[self.at].resources.values();
+        if self.setting("kind") == "mariadb" {
+            let unit = format!("bricklayer-mariadb-{}", self.setting("server"));
+            return resources.any(|it| it.agent == unit).then_some(true);
+        }
         let server =
             resources.find(|it| it.parameters.get("pgdata").is_some_and(|data| data == self.setting("data")))?;
         Some(server.config.contains("archive_mode = 'on'"))

@@ -89,7 +89,7 @@ impl Installation<'_> {
         self.archive();
         let (now, source) = (self.now(), self.source());
         let (keep, keeps_all) = (self.keep(), self.recorded("surplus").is_some());
-        let (is_forced, stops) = (is_forced || !self.is_database(), !self.setting("stop").is_empty());
+        let (is_forced, stops) = (is_forced || self.setting("kind") != "database", !self.setting("stop").is_empty());
         let repository = self.repository_mut()?;
         // A real backup takes more than a second.
         let now = repository.backups.last().map_or(now, |(last, _)| now.max(last + 1));

@@ -85,7 +85,7 @@ pub(crate) fn run_timers(world: &mut World, before_ms: u64) {
 impl Installation<'_> {
     fn configure(&mut self) -> Result<String, String> {
         self.record("checksums", None);
-        let tool = if self.is_database() { "pgbackrest" } else { "restic" };
+        let tool = if self.setting("kind") == "database" { "pgbackrest" } else { "restic" };
         if let Some(missing) = [tool, "jq"].iter().find(|it| !self.world.nodes[self.at].packages.contains_key(**it)) {
             return Err(format!("{missing}: not found"));
         }

@@ -10,9 +10,10 @@ use crate::{NodeName, Output, World, tls};
 
 const SECRETS: &str = "/etc/bricklayer/secrets/";
 /// The folders that the scripts list and delete as a whole.
-const FOLDERS: [&str; 10] = [
+const FOLDERS: [&str; 11] = [
     "/etc/bricklayer/samba",
     "/etc/bricklayer/nfs",
+    "/etc/bricklayer/mariadb",
     "/etc/bricklayer/containers",
     "/var/lib/bricklayer/verify",
     "/var/lib/bricklayer/upgrade",

@@ -45,7 +45,12 @@ pub(crate) fn database_at<'w>(world: &'w World, at: &NodeName, path: &str) -> Op
 
 /// The database as a client on `at` reads it: in each replica set, from a brick that no reachable brick marks as
 /// stale.
-fn database_on<'w>(world: &'w World, at: &NodeName, volume: &Volume, below: &str) -> Option<&'w DataDirectory> {
+pub(crate) fn database_on<'w>(
+    world: &'w World,
+    at: &NodeName,
+    volume: &Volume,
+    below: &str,
+) -> Option<&'w DataDirectory> {
     volume.bricks.chunks(volume.set_size()).find_map(|set| {
         let up: Vec<&BrickRef> =
             set.iter().filter(|brick| gluster::client::brick_answers(world, at, &brick.uuid, &brick.path)).collect();
@@ -87,7 +92,7 @@ pub fn query_database(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outp
 }
 
 /// The brick that contains `path`, and the rest of the path.
-pub(super) fn brick_above<'a>(world: &'a World, at: &NodeName, path: &'a str) -> Option<(&'a Directory, &'a str)> {
+pub(crate) fn brick_above<'a>(world: &'a World, at: &NodeName, path: &'a str) -> Option<(&'a Directory, &'a str)> {
     let directories = &world.nodes[at].filesystem(path)?.directories;
     let bricks = directories.iter().filter(|(above, _)| is_below(above, path) && above.as_str() != path);
     let (above, directory) = bricks.max_by_key(|(above, _)| above.len())?;

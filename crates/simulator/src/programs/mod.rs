@@ -4,3 +4,4 @@ pub(crate) mod accounts;
 pub(crate) mod checks;
 pub(crate) mod containers;
 pub(crate) mod files;
+pub(crate) mod mariadb;

@@ -73,7 +73,7 @@ upload() {
 }
 
 # Archives the WAL files that the old database of a restore has left, unless it is another database.
-archive_rest() {
+database_archive_rest() {
   old=$staging/old/data
   # Without the control file, pgBackRest still compares the identifier in each WAL file.
   case $(identifier_in "$old" 2>/dev/null) in '' | 0 | "$(saved_source)") ;; *) return 0 ;; esac

@@ -159,10 +159,13 @@ database_source() {
 }
 
 # The output changes when the server begins to stop, but not when one of its processes crashes.
-server_state() { [ "$kind" != database ] || sed -n '1,3p; /^stopping/p' "$data/postmaster.pid" 2>/dev/null || :; }
+database_state() { sed -n '1,3p; /^stopping/p' "$data/postmaster.pid" 2>/dev/null || :; }
+
+database_runs() { pg_isready -q -h "$sockets" -p "$port"; }
+database_identifier() { [ -e "$data/global/pg_control" ] && identifier_in "$data"; }
 
 # Whether the server archives to this backup. It begins to do so some time after the backup is installed.
-is_archiving() {
+database_is_archiving() {
   setting=$(ask 'show archive_command') || return
   case "$setting " in "$self"*" $name "*) return ;; esac
   if grep -q '^backup' "$state/catalog" && [ ! -e "$gap" ]; then mark_gap "$gap" replaced; fi

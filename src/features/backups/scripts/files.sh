@@ -41,19 +41,24 @@ logged_restic() {
 # locking_restic WHAT ARGUMENT...: with its working directory on the volume, restic is ended before that is unmounted.
 locking_restic() (cd "$root" && logged_restic "$@")
 
-files_catalog() {
+# list_snapshots TAGS: prints the line `repository`, and sets `info`. Returns 1 if the repository does not exist.
+list_snapshots() {
   make_scratch
-  if ! info=$(run_restic snapshots --no-lock --quiet --json --tag complete 2>&1); then
+  if ! info=$(run_restic snapshots --no-lock --quiet --json --tag "$1" 2>&1); then
     case $info in
       *'wrong password'*) fail 'the password does not open the repository' ;;
       *'config: no such file'* | *'specified key does not exist'*)
         printf 'repository\tempty\n'
-        return
+        return 1
         ;;
     esac
     fail "the repository cannot be read: $(printf '%s\n' "$info" | sed 's/^Fatal: //' | head -n 1)"
   fi
   printf 'repository\tready\n'
+}
+
+files_catalog() {
+  list_snapshots complete || return 0
   # All snapshots are made in UTC.
   printf '%s\n' "$info" | tail -n 1 | jq -r --arg has_database "$has_database" '
     def tagged($tag): any(.tags[]; . == $tag);
@@ -75,6 +80,7 @@ is_catalog_enough() {
 }
 
 files_connected() { :; }
+files_state() { :; }
 
 files_create() { logged_restic 'the repository cannot be created' init; }
 

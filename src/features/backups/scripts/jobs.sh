@@ -49,7 +49,7 @@ attempt() {
   stop_helpers
   if is_mounted; then start_programs; fi
   step starting
-  status=0 server=$(server_state)
+  status=0 at_start=$("${kind}_state")
   "$self" "$name" task "$@" >"$run/said" 2>"$run/error" 9>&- || status=$?
   if [ "$1" = backup ]; then start_programs || :; fi
   stop_helpers
@@ -63,7 +63,7 @@ attempt() {
   : "${said:=the job was ended}"
   case $1 in
     # A job that a move or a restore has interrupted is repeated at the next tick.
-    backup | verify) [ "$server" != "$(server_state)" ] || record "$state/failed-$1" "$(now)$tab$said" ;;
+    backup | verify) [ "$at_start" != "$("${kind}_state")" ] || record "$state/failed-$1" "$(now)$tab$said" ;;
     stage) if is_mounted && [ "$(phase)" = staging ]; then remove_staging; fi ;;
     beside) clean_scratch ;;
     finish) copy_phase ;;
@@ -163,19 +163,19 @@ ACTIVE
   fi
   # New, empty machines must not bury the backups of the lost ones.
   if grep '^source' "$state/catalog" | grep -qvx "source$tab$source"; then exit 0; fi
-  if [ "$kind" = database ] && { [ "$lag" = - ] || ! is_archiving; }; then exit 0; fi
+  if [ "$kind" != files ] && { [ "$lag" = - ] || ! "${kind}_is_archiving"; }; then exit 0; fi
   read_last_backup
   if [ -z "$label" ]; then
     # The node that has created the repository makes the first backup.
-    if [ "$kind" = database ] || ! is_locked; then scheduled backup full; fi
-  elif [ "$kind" = database ] && [ $((0x$backup_line)) -gt $((0x$line)) ] &&
+    if [ "$kind" != files ] || ! is_locked; then scheduled backup full; fi
+  elif [ "$kind" != files ] && [ $((0x$backup_line)) -gt $((0x$line)) ] &&
     ! grep -qsxE 'cancelled|upgraded' "$gap" "$common_gap"; then
     said='a restored copy of the database writes to the repository; end its backup, then make one here'
     record "$state/failed-backup" "$(now)$tab$said"
   elif [ "$backup_line" != "$line" ] || [ "$has_gap" = yes ]; then
     scheduled backup full
   elif is_due "$began" "$period" "$offset" "$delay"; then
-    if [ "$kind" = database ] || ! is_locked; then scheduled backup; fi
+    if [ "$kind" != files ] || ! is_locked; then scheduled backup; fi
   elif [ -n "$verify_period" ] && [ "$delay" -eq 0 ] && ! is_damaged && { grep -q '^good' "$state/catalog" ||
     is_due "$(grep -s . "$state/tested" || grep -s . "$state/verified" || echo 0)" "$verify_period" "$verify_offset" 0; }
   then
@@ -230,9 +230,7 @@ query() {
   entries=$(ls -A -- "$root")
   case $entries in *"${staging##*/}"*) echo leftovers ;; esac
   if [ -e "$staging/phase" ]; then printf 'restore\t%s\n' "$(cat "$staging/phase")"; fi
-  if [ "$kind" = database ] && [ -e "$data/global/pg_control" ]; then
-    printf 'identifier\t%s\n' "$(identifier_in "$data")"
-  fi
+  if [ "$kind" != files ] && identifier=$("${kind}_identifier"); then printf 'identifier\t%s\n' "$identifier"; fi
 }
 
 case $command in
@@ -240,13 +238,14 @@ case $command in
     config=${1:-$config}
     catalog
     ;;
-  configure | remove | query | tick | job | task | swap | fetch | deliver | expire | adopt) "$command" "$@" ;;
+  configure | remove | query | tick | job | task | swap | fetch | deliver | expire | adopt | archiver) "$command" "$@" ;;
   create) create_repository ;;
   accept-keep) rm -f -- "$surplus" ;;
   mount) mount_repository ;;
   probe) run_restic cat config --no-lock --no-cache ;;
   mount-snapshots) run_restic mount --no-lock "$snapshots" ;;
-  archive-rest) archive_rest ;;
+  archive-rest) "${kind}_archive_rest" ;;
+  start-archiver) start_archiver ;;
   start) start_job "$@" ;;
   swap-back) swap_back ;;
   # pgBackRest checks that the `archive_command` contains its name.

@@ -169,7 +169,7 @@ remove() {
   systemctl daemon-reload
   if [ -d "$mount_point" ]; then rmdir -- "$mount_point"; fi
   # A repository can be below this folder.
-  rm -rf -- "$scratch/cache" "$scratch/verify"
+  rm -rf -- "$scratch/cache" "$scratch/verify" "$scratch/work" "$scratch/binlog"
   if [ -d "$scratch" ]; then rmdir --ignore-fail-on-non-empty -- "$scratch"; fi
   # The settings go last, because they show that something is left.
   rm -rf -- "$state" "$run" "$live" "$folder/secrets"

@@ -108,7 +108,7 @@ prepare_move() {
   need_mount
   interrupt_jobs
   lock
-  if [ "$kind" = database ] && pg_isready -q -h "$sockets" -p "$port"; then fail 'the database is still running'; fi
+  if [ "$kind" != files ] && "${kind}_runs"; then fail 'the database is still running'; fi
 }
 
 swap() {
@@ -118,7 +118,7 @@ swap() {
       mkdir -p -- "$staging/old/data"
       copy_access "$root" "$staging/old/data"
     else
-      stamp_timeline
+      "${kind}_stamp"
     fi
     enter clearing
   fi
@@ -166,8 +166,8 @@ finish() {
   need_whole
   # `status` must no longer suggest continuing, which would restore again.
   rm -f -- "$state/restore"
-  if [ "$kind" = database ] && [ "$(phase)" = swapped ]; then
-    archive_rest
+  if [ "$kind" != files ] && [ "$(phase)" = swapped ]; then
+    "${kind}_archive_rest"
     # An unreachable second repository must not block the restore. It gets a full backup of the new timeline.
     for peer in $(peers | grep -vxF "$name"); do timeout 300 "$self" "$peer" archive-rest || :; done
   fi

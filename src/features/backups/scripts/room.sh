@@ -27,6 +27,6 @@ files_expire() {
   if [ -n "$expired" ]; then locking_restic "$failure" forget $expired; fi
   if [ "$1" = before ]; then locking_restic "$failure" prune --max-repack-size 0; fi
   # These are the incomplete snapshots. With `--prune`, restic prunes only if it has forgotten one.
-  locking_restic "$failure" forget --group-by '' --keep-tag complete --keep-within 1d --prune
+  locking_restic "$failure" forget --group-by '' --keep-tag complete --keep-tag binlog --keep-within 1d --prune
   if [ -n "$expired" ]; then locking_restic "$failure" prune; fi
 }

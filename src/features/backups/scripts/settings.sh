@@ -29,7 +29,7 @@ if [ ! -f "$folder/backup.settings" ]; then
   echo "backup $name is not installed" >&2
   exit 127
 fi
-keys='kind root volume data port server_config period offset delay verify_period verify_offset scratch nodes'
+keys='kind root volume data port server server_config period offset delay verify_period verify_offset scratch nodes'
 keys="$keys keep_days keep_hours keep_daily keep_weekly keep_monthly before stop has_database"
 keys="$keys type base below host host_port user host_key bucket region scheme uri_style"
 for key in $keys; do eval "$key=''"; done
@@ -44,7 +44,7 @@ done <"$folder/backup.settings"
 live=$folder/live
 case $kind in
   database) config=$live/pgbackrest.conf owner=postgres ;;
-  files) config=$live/restic.env owner=root ;;
+  files | mariadb) config=$live/restic.env owner=root ;;
   *) fail "backup $name has the unknown kind '$kind'" ;;
 esac
 scratch=$scratch/bricklayer/$name

@@ -9,7 +9,7 @@
 timeline_in() { find "$1/pg_wal" -maxdepth 1 -printf '%f\n' 2>/dev/null | grep -oE '^[0-9A-F]{8}' | sort | tail -n 1; }
 
 # Runs while the service is stopped, before the staged database has archived anything.
-stamp_timeline() {
+database_stamp() {
   new=$staging/new/data
   line=$(timeline_in "$new") previous=''
   [ -e "$new/pg_wal/$line.history" ] || return 0

@@ -58,8 +58,8 @@ impl DatabaseBackup for Postgresql {
         }
     }
 
-    fn archives_to(&self, spec: &Spec, service: &ServiceName, settings: &str) -> BTreeSet<BackupName> {
-        archiving::desired_backups(spec, service, &archiving::backups_in(settings))
+    fn archives_to(&self, spec: &Spec, service: &ServiceName, settings: &str) -> Option<BTreeSet<BackupName>> {
+        Some(archiving::desired_backups(spec, service, &archiving::backups_in(settings)))
     }
 
     fn restore_by_hand(&self, spec: &Spec, service: &ServiceName, name: &BackupName, list: String) -> Vec<ManualStep> {

@@ -1,5 +1,5 @@
 # make-certificate USE GENERATION DAYS NAME ALTERNATIVE_NAMES: replaces the key and the certificate for glusterfs or
-# postgresql. Both are in one file, so that a power cut cannot separate them.
+# a database. Both are in one file, so that a power cut cannot separate them.
 # shellcheck disable=SC2154 # see files.sh
 set -eu
 need_openssl

@@ -23,6 +23,7 @@ describe_files() {
   done
   certificate glusterfs '600 root:root'
   certificate postgresql '640 root:postgres'
+  certificate mariadb '600 root:root'
 }
 
 # The calls of openssl take longer than all other queries of a node, so their result is kept until a file changes.

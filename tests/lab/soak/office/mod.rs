@@ -2,5 +2,6 @@
 
 mod container;
 pub mod guide;
+mod mariadb;
 mod nfs;
 mod samba;

@@ -1,0 +1,69 @@
+//! The resource `mariadb`: a MariaDB server whose data is in an image. `README.md` describes its scripts and formats.
+//!
+//! Only a plan creates the data. Each start gives the server its users and databases from the files of its node, so they
+//! exist before any other service starts, also after a restore.
+
+mod commands;
+mod config;
+mod data_directory;
+mod planner;
+mod roles;
+mod rules;
+mod state;
+#[cfg(test)]
+mod tests;
+
+use crate::desired::resources::files::ProgramFiles;
+use crate::desired::roles::{Daemons, GeneratedFiles, SpecRules};
+use crate::desired::rules::services::ServiceResource;
+use crate::desired::{Resource, Spec};
+use crate::model::Findings;
+use crate::observed::PlanContext;
+use crate::observed::failover::takeover::{Gaps, Takeover};
+use crate::observed::roles::TakeoverCheck;
+use crate::plan::planner::{Assessment, Planner};
+use crate::report::roles::Problems;
+use state::MariadbServer;
+
+pub(super) struct MariadbServers;
+
+impl SpecRules for MariadbServers {
+    fn check(&self, spec: &Spec, findings: &mut Findings) {
+        config::all(spec).for_each(|(entry, server)| rules::check(spec, &entry, server, findings));
+    }
+}
+
+impl GeneratedFiles for MariadbServers {
+    fn files(&self, spec: &Spec, entry: &ServiceResource<'_>) -> ProgramFiles {
+        let Resource::Mariadb(server) = entry.resource else { return ProgramFiles::new() };
+        config::files(spec, entry.service_name, server)
+    }
+}
+
+impl Daemons for MariadbServers {
+    fn units(&self, spec: &Spec) -> &'static [&'static str] {
+        if config::all(spec).next().is_some() { &[state::PACKAGED_UNIT] } else { &[] }
+    }
+}
+
+/// Follows the planner of the files.
+impl Planner for MariadbServers {
+    fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        for server in MariadbServer::all(cx) {
+            data_directory::assess(&server, found);
+            planner::assess(&server, found);
+        }
+    }
+}
+
+impl TakeoverCheck for MariadbServers {
+    fn check_takeover(&self, &Takeover { cx, name, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
+        gaps.on_node.extend(MariadbServer::of_service(cx, name).and_then(|server| server.port_conflict(to)));
+    }
+}
+
+impl Problems for MariadbServers {
+    fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        MariadbServer::all(cx).filter_map(|server| server.problem()).collect()
+    }
+}

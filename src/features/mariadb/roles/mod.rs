@@ -1,0 +1,5 @@
+//! MariaDB in the role of a database.
+
+mod backup;
+mod clients;
+mod service;

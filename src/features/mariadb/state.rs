@@ -1,0 +1,99 @@
+//! The data of a MariaDB server on the bricks, and the server on its node.
+
+use super::commands::{self, MariadbData};
+use super::config::{self, PACKAGE, series};
+use crate::desired::resources::mariadb::{DEFAULT_PORT, Mariadb};
+use crate::desired::rules::services::ServiceResource;
+use crate::model::{Next, NodeName, Observed, ServiceName};
+use crate::observed::pacemaker::PacemakerState;
+use crate::observed::{PlanContext, systemd_units};
+use crate::tools::pacemaker::DATABASE;
+
+pub(super) const PACKAGED_UNIT: &str = "mariadb.service";
+
+pub(super) struct MariadbServer<'a> {
+    pub(super) cx: &'a PlanContext<'a>,
+    pub(super) name: &'a ServiceName,
+    pub(super) entry: ServiceResource<'a>,
+    pub(super) desired: &'a Mariadb,
+}
+
+impl<'a> MariadbServer<'a> {
+    pub(super) fn all(cx: &'a PlanContext<'a>) -> impl Iterator<Item = Self> {
+        config::all(cx.spec).map(move |(entry, desired)| Self { cx, name: entry.service_name, entry, desired })
+    }
+
+    pub(super) fn of_service(cx: &'a PlanContext<'a>, service: &ServiceName) -> Option<Self> {
+        Self::all(cx).find(|server| server.name == service)
+    }
+
+    pub(super) fn nodes(&self) -> Vec<&'a NodeName> {
+        self.cx.spec.eligible_nodes(self.entry.service)
+    }
+
+    pub(super) fn on_bricks(&self) -> Vec<Observed<Option<MariadbData>>> {
+        let Some((mount, below)) = self.cx.spec.data_mount(&self.desired.data_dir) else { return Vec::new() };
+        let Some(volume) = self.cx.spec.volumes.get(&mount.volume) else { return Vec::new() };
+        volume
+            .data_bricks()
+            .map(|it| self.cx.query(&it.node, &commands::data_in(mount.on_brick(&it.path, below))))
+            .collect()
+    }
+
+    pub(super) fn replicas(&self) -> Vec<MariadbData> {
+        self.on_bricks().iter().filter_map(|data| data.known()?.clone()).collect()
+    }
+
+    pub(super) fn saved_identifier(&self) -> Option<String> {
+        PacemakerState::observed(self.cx).known()?.cib.meta(self.name.as_str(), DATABASE).map(str::to_owned)
+    }
+
+    /// The identifier in the CIB, or else the one on which the bricks agree.
+    pub(super) fn identifier(&self) -> Option<String> {
+        self.saved_identifier().or_else(|| {
+            let mut replicas = self.replicas();
+            replicas.pop().map(|it| it.identifier).filter(|last| replicas.iter().all(|it| it.identifier == *last))
+        })
+    }
+
+    pub(super) fn installed_version(&self, node: &NodeName) -> Option<String> {
+        self.cx.node_facts(node).known()?.packages.get(PACKAGE).cloned()
+    }
+
+    /// Why the start on `node` would refuse the data.
+    pub(super) fn misfit(&self, node: &NodeName) -> Option<String> {
+        let stored = self.replicas().iter().filter_map(|data| series(&data.version)).max()?;
+        let installed = series(&self.installed_version(node)?).filter(|it| *it != stored)?;
+        let [from, to] = [stored, installed].map(|(major, minor)| format!("{major}.{minor}"));
+        let reason = format!("{node} has MariaDB {to}, but the database is from {from}");
+        if installed < stored {
+            return Some(reason);
+        }
+        (self.desired.upgrade_to.as_ref() != Some(&to)).then(|| format!("{reason}, and lacks `upgradeTo: \"{to}\"`"))
+    }
+
+    pub(super) fn port_conflict(&self, node: &NodeName) -> Option<String> {
+        let units = systemd_units::of_node(self.cx, node);
+        let unit = units.known()?.get(PACKAGED_UNIT).filter(|_| self.desired.port == DEFAULT_PORT)?;
+        (unit.active() || unit.enabled)
+            .then(|| format!("{node} starts {PACKAGED_UNIT}, which takes port {DEFAULT_PORT}"))
+    }
+
+    /// The node that runs the server, and the objects in which the server differs from the files there.
+    pub(super) fn outdated(&self) -> Option<(&'a NodeName, Observed<Vec<String>>)> {
+        let node = PacemakerState::observed(self.cx).known()?.node_running(self.cx.spec, &self.entry.id())?;
+        self.cx.answers(node).then(|| (node, self.cx.query(node, &commands::outdated(self.name))))
+    }
+
+    pub(super) fn problem(&self) -> Option<String> {
+        let (name, apply) = (self.name, self.cx.suggest(Next::Apply));
+        match self.outdated()?.1 {
+            Observed::Known(objects) if objects.is_empty() => None,
+            Observed::Known(objects) => {
+                Some(format!("MariaDB of service {name} differs from the spec in {}: run {apply}", objects.join(", ")))
+            }
+            Observed::Pending(_) => Some(format!("MariaDB of service {name} lacks its client: run {apply}")),
+            Observed::Unknown(why) => Some(format!("the users of MariaDB of service {name} are unknown: {why}")),
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Checks the plans and the status of the resource `mariadb`.
+
+use super::cluster::{Cluster, assert_shows, report_text};
+use crate::model::{Allow, Health, NodeFailure, Request, Rotation, Verdict};
+use crate::simulation::harness;
+
+fn deployed() -> Cluster {
+    Cluster::deployed(&crate::spec::templates::text("mariadb", "test").unwrap())
+}
+
+#[test]
+fn users_a_backup_and_a_new_certificate_need_no_restart() {
+    let mut cluster = deployed();
+    cluster.edit("7.0/24]", "7.0/24, 10.0.0.1]");
+    cluster
+        .edit("services:", "backups: {b: {service: db, repository: {directory: /nas}, password: {env: P}}}\nservices:");
+    let changed = harness::run_allowed(&cluster.sim, &cluster.spec, None, &Allow::default()).unwrap();
+    for report in [changed, cluster.request(Request::Rotate(Rotation::Certificates))] {
+        assert_eq!(report.verdict, Verdict::UpToDate, "{}", report_text(&report));
+        assert!(report.done.iter().any(|it| it.id.0.starts_with("database/db/")), "{}", report_text(&report));
+    }
+    assert_eq!(cluster.status().health, Health::Healthy, "{}", cluster.status_text());
+    assert!(cluster.status().backups[0].last_backup.is_some());
+    assert!(cluster.node_after(NodeFailure::Crash).is_some());
+}
+
+#[test]
+fn a_rejected_setting_reaches_no_node() {
+    let mut cluster = deployed();
+    cluster.edit("require_secure_transport", "no_such_setting");
+    assert_shows(&report_text(&cluster.apply()), &["unknown variable 'no_such_setting=ON'"]);
+    for node in ["node01", "node02"] {
+        assert!(!cluster.file(node, "/etc/bricklayer/mariadb/db/my.cnf").unwrap().contains("no_such"));
+    }
+}
+
+#[test]
+fn neither_a_lost_database_nor_another_directory_gets_an_empty_one() {
+    let mut cluster = deployed();
+    let lost = cluster.clone();
+    lost.change_nodes(|node| node.directory_mut("/data1/db").unwrap().databases.clear());
+    assert_shows(&report_text(&lost.apply()), &["is lost"]);
+    cluster.edit("/srv/db/mysql", "/srv/db/other");
+    assert_shows(&report_text(&cluster.apply()), &["correct `dataDir`"]);
+    assert!(!cluster.file("node01", "/etc/bricklayer/mariadb/db/my.cnf").unwrap().contains("/srv/db/other"));
+}
+
+#[test]
+fn a_node_with_a_newer_series_takes_over_only_with_upgrade_to() {
+    let mut cluster = deployed();
+    let standby = if cluster.active_node() == Some("node01".into()) { "node02" } else { "node01" };
+    cluster.change_node(standby, |node| node.packages.insert("mariadb-server".into(), "1:99.1.2-1".into()));
+    assert_shows(&cluster.status_text(), &["cannot fail over", "upgradeTo: \"99.1\""]);
+    cluster.edit("dataDir:", "upgradeTo: '99.1'\n          dataDir:");
+    cluster.converge();
+    assert_eq!(cluster.status().health, Health::Healthy, "{}", cluster.status_text());
+}

@@ -1,0 +1,115 @@
+//! Follows `docs/mariadb.md` with the client `mariadb`.
+
+use std::fs;
+
+use super::guide::{Guide, NODES, assert_none_lost};
+use crate::lab::harness::{FinishedCommand, Release};
+
+const DUMP: &str = "CREATE TABLE numbers (number bigint primary key, twice bigint);
+/*!50003 CREATE*/ /*!50017 DEFINER=`root`@`localhost`*/ /*!50003 TRIGGER doubles BEFORE INSERT ON numbers
+FOR EACH ROW SET new.twice = 2 * new.number */;
+INSERT INTO numbers VALUES (0, 0);
+";
+
+fn sql(guide: &Guide, statement: &str) -> FinishedCommand {
+    guide.lab.shell(&format!("timeout 15 mariadb --defaults-file=app.cnf --connect-timeout=3 -N app -e '{statement}'"))
+}
+
+fn numbers(guide: &Guide) -> String {
+    sql(guide, "select number from numbers where twice = 2 * number order by 1").exits(0).stdout.clone()
+}
+
+fn check_tls(guide: &Guide) {
+    guide.lab.shell("MYSQL_PWD=$(cat app.password) mariadb --skip-ssl -h 192.168.7.98 -u app -e 'do 1'").exits(1);
+    let expiry = || sql(guide, r#"show status like "ssl_server_not_after""#).exits(0).stdout.clone();
+    let before = expiry();
+    guide.run("key rotate certificates --yes").exits(0);
+    assert_ne!(expiry(), before);
+}
+
+fn change_users(guide: &Guide) {
+    let as_bob = |statement: &str| {
+        guide.lab.shell(&format!("MYSQL_PWD=$(cat bob.password) mariadb --ssl -h 192.168.7.98 -u bob -e '{statement}'"))
+    };
+    guide.lab.shell(r#"umask 077; printf '%s\n' "it's"' $(id) "\n#ü;' >bob.password"#).exits(0);
+    guide.edit("users:", "users:\n            bob: {password: {file: ./bob.password}, from: [192.168.7.1]}");
+    guide.edit("databases: {", "databases: {a_p: {owner: bob}, ");
+    guide.run("apply").exits(0);
+    as_bob("create table a_p.notes (id int)").exits(0);
+    as_bob("select * from app.numbers").exits(1).prints("denied");
+    guide.edit("[192.168.7.1]", "[192.168.7.2]");
+    guide.edit("settings: {", "settings: {max_conections: 9, ");
+    guide.run("apply --allow disruptive").exits(3).prints("max_conections");
+    as_bob("do 1").exits(1).prints("denied");
+    guide.edit("max_conections: 9", "max_connections: 90");
+    guide.run("apply --allow disruptive").exits(0);
+    sql(guide, "select @@max_connections").prints("90");
+}
+
+fn add_backup(guide: &Guide) {
+    let repository = guide.lab.run(&["repository", "ssh"]).exits(0).stdout.trim().to_owned();
+    let backup = format!("nightly: {{service: db, password: {{file: ./app.password}}, repository: {repository}}}");
+    guide.edit("\nservices:", &format!("\nbackups:\n  {backup}\nservices:"));
+    guide.run("apply").exits(0);
+    guide.run("backup run nightly").exits(0);
+}
+
+fn restore(guide: &Guide, to: &str) {
+    guide.run(&format!("backup restore nightly --to {to} --allow destructive --yes")).exits(0);
+}
+
+/// The archive has the logs that the pulled plugs have cut off.
+fn restore_to_a_time(guide: &Guide) {
+    let before = numbers(guide);
+    let time = guide.lab.shell("sleep 1; date -u +%FT%TZ").stdout.trim().to_owned();
+    sql(guide, "drop table numbers").exits(0);
+    guide.run("backup verify nightly").exits(0);
+    restore(guide, &time);
+    assert_eq!(numbers(guide), before);
+    guide.run("backup run nightly").exits(0);
+}
+
+/// Only the archiver can have saved the last row.
+fn restore_on_new_nodes(guide: &Guide) {
+    guide.run("backup run nightly").exits(0);
+    sql(guide, "insert into numbers (number) values (-1)").exits(0);
+    let (before, now) = (numbers(guide), jiff::Timestamp::now().as_second());
+    let is_archived = format!("test $(cut -d ' ' -f 3 /run/bricklayer-mariadb-db/archived.nightly) -gt {now}");
+    guide.lab.wait_until_within(std::time::Duration::from_secs(120), guide.active_and_standby("db")[0], &is_archived);
+    guide.lab.run(&["destroy", NODES[0], NODES[1]]).exits(0);
+    guide.lab.run(&["up", "--bare", NODES[0], NODES[1]]).exits(0);
+    guide.run("apply").exits(3).prints("another database");
+    restore(guide, "latest");
+    guide.lab.shell("rm -r app01").exits(0);
+    guide.run("key issue app01").exits(0);
+    assert_eq!(numbers(guide), before);
+    guide.run("apply").exits(0);
+    guide.run("status").exits(0);
+}
+
+fn run_all(release: Release) {
+    let guide = Guide::on_bare_nodes(release, "maria.yaml");
+    fs::write(guide.lab.path("old.sql"), DUMP).unwrap();
+    guide.follow(include_str!("../../../../docs/mariadb.md"));
+    check_tls(&guide);
+    add_backup(&guide);
+    change_users(&guide);
+    let insert = |number| sql(&guide, &format!("insert into numbers (number) values ({number})")).code == 0;
+    assert_none_lost(&guide.write_through_failures("db", insert), &numbers(&guide));
+    restore_to_a_time(&guide);
+    guide.run("drill db --only move,kill-process --yes").exits(0);
+    guide.run("bench db --size 15MiB --time 2s --runs 1 --yes").exits(0).prints("mariadb, 8 clients");
+    restore_on_new_nodes(&guide);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn on_debian_12_commits_survive_failures_and_restores() {
+    run_all(Release::Bookworm);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn on_debian_13_commits_survive_failures_and_restores() {
+    run_all(Release::Trixie);
+}
