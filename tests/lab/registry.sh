@@ -24,5 +24,9 @@ readonly PODMAN_SETUP='mkdir -p /etc/containers/registries.conf.d && cd /etc/con
   printf "%s\n" "[[registry]]" prefix=\"docker.io\" "location=\"$0\"" insecure=true >registries.conf.d/lab.conf
   printf "%s\n" "[storage]" driver=\"vfs\" runroot=\"/run/containers/storage\" \
     graphroot=\"/var/lib/containers/storage\" >storage.conf
-  printf "%s\n" "[containers]" keyring=false pids_limit=0 >containers.conf
+  printf "%s\n" "[containers]" keyring=false >containers.conf
+  printf "%s\n" "[Service]" Type=oneshot "ExecStart=mount --bind /proc/sys/net /proc/sys/net" \
+    "ExecStart=mount -o remount,bind,rw /proc/sys/net" "[Install]" WantedBy=multi-user.target \
+    >/etc/systemd/system/network-settings.service
+  systemctl --quiet enable --now network-settings.service
   sync --file-system .'

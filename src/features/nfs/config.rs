@@ -54,7 +54,7 @@ fn export(name: &ShareName, export: &NfsExport) -> String {
     let clients = clients.into_iter().map(|(client, access)| (String::from(client), access));
     let blocks = clients
         .chain([("127.0.0.1".to_owned(), "MDONLY_RO")])
-        .map(|(client, access)| format!("  CLIENT {{ Clients = {client}; Access_Type = {access}; }}\n"));
+        .map(|(client, access)| format!("  CLIENT {{ Clients = {client}; Protocols = 4; Access_Type = {access}; }}\n"));
     format!(
         "EXPORT {{\n  Export_Id = {};\n  Pseudo = \"/{name}\";\n  Path = \"{}\";\n  FSAL {{ Name = VFS; }}\n{}}}\n",
         export_id(name),

@@ -10,9 +10,9 @@ mounts:
     image: {size: 1GiB} # the room for your data; you can raise it at any time, but not lower it
 
 accounts:
-  staff: {gid: 3000}
-  ann: {uid: 3001, groups: [staff]} # your users, with ids that are free on the servers
-  bob: {uid: 3002, groups: [staff]}
+  team: {gid: 3000}
+  ann: {uid: 3001, groups: [team]} # your users, with ids that are free on the servers
+  bob: {uid: 3002, groups: [team]}
 
 services:
   files:
@@ -23,6 +23,6 @@ services:
             ann: {password: {file: ./ann.password}}
             bob: {password: {file: ./bob.password}}
           shares:
-            office: {path: /srv/files/office, write: [staff]}
+            office: {path: /srv/files/office, write: [team]}
             invoices: {path: /srv/files/invoices, write: [ann], read: [bob]}
       - ip: {address: 192.168.7.81/24} # a free address in the network of your clients
