@@ -112,6 +112,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
                 "drop-nfs-option",
                 "set-role-password",
                 "set-database-owner",
+                "make-extension",
             ];
             assert!(safe_programs.contains(&name), "add the risk of `{name}` to this function");
             Risk::Safe

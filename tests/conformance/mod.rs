@@ -106,6 +106,8 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "check-password",
     "set-role-password",
     "set-database-owner",
+    "query-extensions",
+    "make-extension",
     // Called by the resource agent of the database. `tests/scripts` tests it.
     "pg-ctl",
     // Prints nothing. The lab's test of a planned power outage runs it.

@@ -31,8 +31,17 @@ impl Server {
         let folder = server.sandbox.path("");
         fs::set_permissions(&folder, fs::Permissions::from_mode(0o755)).unwrap();
         assert!(Command::new("chown").args([USER, &server.sandbox.path(SOCKETS), &folder]).status().unwrap().success());
-        server
-            .run("initdb", &["-D", &server.data_dir(), "--no-sync", "--auth-local=peer", "--auth-host=scram-sha-256"]);
+        server.run(
+            "initdb",
+            &[
+                "-D",
+                &server.data_dir(),
+                "--no-sync",
+                "--locale=C.UTF-8",
+                "--auth-local=peer",
+                "--auth-host=scram-sha-256",
+            ],
+        );
         server.configure("");
         server.control("start");
         server
@@ -156,6 +165,22 @@ fn check_settings_reports_invalid_settings() {
     assert_eq!(reason("ssl = on\n"), format!("ssl is on, but {USER} cannot read the ssl_cert_file \"server.crt\"\n"));
     let missing = "could not access file \"nowhere\" of shared_preload_libraries\n";
     assert_eq!(reason("shared_preload_libraries = 'auto_explain, nowhere'\n"), missing);
+}
+
+#[test]
+#[ignore = "needs root and PostgreSQL"]
+fn a_database_gets_its_locale_and_its_extensions() {
+    let server = Server::start();
+    let run = |name, args: &[&str]| server.run_script(catalog::script(name), args, "");
+    assert!(run("set-database-owner", &["My-shop", USER, "de-XY"]).1.contains("has no locale de-XY"));
+    for _ in 0..2 {
+        assert_eq!(run("set-database-owner", &["My-shop", USER, "de-DE"]).0, 0);
+        assert_eq!(run("make-extension", &["My-shop", "uuid-ossp"]).0, 0);
+    }
+    assert!(run("make-extension", &["My-shop", "nothing"]).1.contains("is not available"));
+    assert_eq!(run("query-extensions", &["My-shop"]), (0, "de-DE\nplpgsql\nuuid-ossp\n".to_owned()));
+    let order = "do $$ begin assert 'adam' < U&'\\00C4rger' and U&'\\00C4rger' < 'Zorn'; end $$";
+    server.run("psql", &["-h", &server.sandbox.path(SOCKETS), "-p", PORT, "-d", "My-shop", "-c", order]);
 }
 
 /// The verifier that `PostgreSQL` 15 stores for the password `hunter2`.

@@ -213,6 +213,8 @@ fn cluster_fake(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "check-password" => (catalog::check_password, None),
         "set-role-password" => (catalog::set_role_password, None),
         "set-database-owner" => (catalog::set_database_owner, None),
+        "query-extensions" => (catalog::query_extensions, None),
+        "make-extension" => (catalog::make_extension, None),
         "query-upgrade" => (upgrade::query, None),
         "record-libc" => (upgrade::record_libc, None),
         "check-contents" => (upgrade::check_contents, None),

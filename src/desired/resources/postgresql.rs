@@ -1,6 +1,6 @@
 //! The resource `postgresql`: its settings in a spec, and its agent in Pacemaker.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::resource_type::{FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, heartbeat};
 use crate::desired::format::options_schema;
-use crate::model::{AbsPath, Agent, ResourceId, SecretRef, ServiceName, SpecPath, SqlName};
+use crate::model::{AbsPath, Agent, PackageName, ResourceId, SecretRef, ServiceName, SpecPath, SqlName};
 
 /// The system user that owns the data directories and runs the servers.
 pub const USER: &str = "postgres";
@@ -70,6 +70,9 @@ pub struct Postgresql {
     /// never drops a database.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub databases: BTreeMap<SqlName, SqlDatabase>,
+    /// The packages with further extensions, for every node that may run the server: `[postgresql-15-postgis-3]`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub packages: Vec<PackageName>,
     /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the resource
     /// type: `service01-postgresql`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -94,6 +97,13 @@ pub struct SqlRole {
 pub struct SqlDatabase {
     /// The owner of the database: a role from `roles`.
     pub owner: SqlName,
+    /// The language in whose order a new database sorts texts, as ICU names it: `de-DE`. It needs PostgreSQL 15, and
+    /// cannot be changed later. By default, texts are sorted by their bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub locale: Option<String>,
+    /// The extensions of the database: `[pg_trgm]`. bricklayer creates them, and never updates or drops one.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub extensions: BTreeSet<SqlName>,
 }
 
 impl Postgresql {
@@ -121,6 +131,10 @@ impl ResourceType for Postgresql {
     /// itself switches to `immediate` mode (`stop_escalate` in its metadata).
     fn default_operations(&self) -> Operations {
         Operations::seconds(300, 120, 60, 10)
+    }
+
+    fn packages(&self) -> &[PackageName] {
+        &self.packages
     }
 
     fn port(&self) -> Option<u16> {

@@ -18,4 +18,4 @@ services:
           dataDir: /srv/db/pgsql
           access: [hostssl all all 192.168.7.0/24 scram-sha-256] # the network of your clients
           roles: {app: {password: {file: ./app.password}}}
-          databases: {app: {owner: app}}
+          databases: {app: {owner: app, locale: en-US, extensions: [pg_trgm]}} # the language of your texts

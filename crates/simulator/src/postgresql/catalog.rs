@@ -116,9 +116,9 @@ pub fn set_role_password(world: &mut World, at: &NodeName, call: &Call<'_>) -> O
     change(world, at, port, |database| _ = database.roles.insert((*role).to_owned(), verifier))
 }
 
-/// Simulates `set-database-owner USER BIN PORT DATABASE OWNER`.
+/// Simulates `set-database-owner USER BIN PORT DATABASE OWNER [LOCALE]`.
 pub fn set_database_owner(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let [_user, _bin, port, name, owner] = call.args else {
+    let [_user, _bin, port, name, owner, locale @ ..] = call.args else {
         return failed(2, "set-database-owner: USER BIN PORT DATABASE OWNER\n");
     };
     let data = server(world, at, port).and_then(|server| server.parameters.get("pgdata"));
@@ -126,7 +126,28 @@ pub fn set_database_owner(world: &mut World, at: &NodeName, call: &Call<'_>) -> 
     if database.is_some_and(|database| !database.roles.contains_key(*owner)) {
         return failed(3, format!("ERROR:  role \"{owner}\" does not exist\n"));
     }
-    change(world, at, port, |database| _ = database.databases.insert((*name).to_owned(), (*owner).to_owned()))
+    change(world, at, port, |database| {
+        if let (None, [locale]) = (database.databases.insert((*name).to_owned(), (*owner).to_owned()), locale) {
+            database.locales.insert((*name).to_owned(), (*locale).to_owned());
+        }
+    })
+}
+
+/// Simulates `query-extensions USER BIN PORT DATABASE`.
+pub fn query_extensions(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [_user, _bin, port, name] = call.args else { return failed(2, "query-extensions: parameter not set\n") };
+    let data = server(world, at, port).and_then(|server| server.parameters.get("pgdata"));
+    let Some(data) = data.and_then(|data| data_directory::database_at(world, at, data)) else { return refused(port) };
+    let added: String = data.extensions.get(*name).into_iter().flatten().flat_map(|it| [it, "\n"]).collect();
+    printed(format!("{}\nplpgsql\n{added}", data.locales.get(*name).map_or("C.UTF-8", String::as_str)))
+}
+
+/// Simulates `make-extension USER BIN PORT DATABASE EXTENSION`. Every extension is available.
+pub fn make_extension(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [_user, _bin, port, name, added] = call.args else { return failed(2, "make-extension: parameter not set\n") };
+    change(world, at, port, |data| {
+        _ = data.extensions.entry((*name).to_owned()).or_default().insert((*added).to_owned())
+    })
 }
 
 /// Changes the database that is served on `port`. Writes to the volume only if `change` has changed something.

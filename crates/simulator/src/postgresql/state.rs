@@ -1,6 +1,6 @@
 //! The state of a database on a brick.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +21,12 @@ pub struct DataDirectory {
     /// Databases with their owners.
     #[serde(default)]
     pub databases: BTreeMap<String, String>,
+    /// The locales of the databases that have their own.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub locales: BTreeMap<String, String>,
+    /// The extensions that were added to each database.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub extensions: BTreeMap<String, BTreeSet<String>>,
     /// The version of glibc in the file `bricklayer-libc`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub libc: Option<String>,

@@ -6,8 +6,8 @@ use crate::desired::resources::postgresql::{SqlDatabase, SqlRole};
 use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms};
 use crate::features::postgresql::state::Database;
 use crate::model::{
-    Command, Condition, Difference, Failure, Next, NodeName, Observed, Place, Risk, Sentence, ServiceName, SpecPath,
-    SqlName, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
+    Cause, Command, Condition, Difference, Failure, Next, NodeName, Observed, Place, Risk, Sentence, ServiceName,
+    SpecPath, SqlName, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::agent_secrets;
@@ -91,6 +91,7 @@ impl DatabaseServer<'_> {
         }
         for (name, database) in &self.database.desired.databases {
             self.database(name, database, found);
+            self.locale_and_extensions(name, database, found);
         }
     }
 
@@ -133,7 +134,7 @@ impl DatabaseServer<'_> {
         });
     }
 
-    fn database(&self, name: &SqlName, SqlDatabase { owner }: &SqlDatabase, found: &mut Assessment) {
+    fn database(&self, name: &SqlName, desired @ SqlDatabase { owner, .. }: &SqlDatabase, found: &mut Assessment) {
         let (service, port) = (self.database.name, self.database.desired.port);
         let subject = subject(SubjectKind::SqlDatabase, service, name);
         let is = self.catalog.and_then(|catalog| catalog.databases.get(name.as_str()));
@@ -148,13 +149,54 @@ impl DatabaseServer<'_> {
                 Difference::new("owner", owner.as_str()),
             ),
         };
-        let command = server::set_database_owner(self.programs, port, name, owner);
+        let command = server::set_database_owner(self.programs, port, name, desired);
         let step = self.step(&subject, summary, command).because(why);
         let step = step.requires(up_to_date(&self::subject(SubjectKind::Role, service, owner)));
         found.add_step(match is {
             Some(is) => step.at_risk(Risk::Disruptive, format!("{is} no longer owns database {name}")),
             None => step,
         });
+    }
+
+    fn locale_and_extensions(&self, name: &SqlName, desired: &SqlDatabase, found: &mut Assessment) {
+        let (service, port) = (self.database.name, self.database.desired.port);
+        let subject = subject(SubjectKind::SqlDatabase, service, name);
+        let exists = self.catalog.is_some_and(|catalog| catalog.databases.contains_key(name.as_str()));
+        let is_needed = exists && (desired.locale.is_some() || !desired.extensions.is_empty());
+        let setup = match is_needed
+            .then(|| self.database.cx.query(self.node, &server::database_setup(self.programs, port, name)))
+        {
+            None => None,
+            Some(Observed::Known(setup)) => Some(setup),
+            Some(Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked)) => return,
+            Some(Observed::Unknown(_)) => {
+                let summary = format!("database {name} of service {service} to accept connections");
+                return found.add_step(Step::wait(&subject, Verb::Answer, summary, POLL));
+            }
+        };
+        if let Some((setup, locale)) =
+            setup.as_ref().zip(desired.locale.as_ref()).filter(|(it, locale)| it.locale != **locale)
+        {
+            let summary = Sentence::new(format!("give database {name} the locale {locale}")).of_service(service);
+            let because = format!("it was created with {}, and PostgreSQL cannot change that", setup.locale);
+            let hint = "remove `locale`, or add a database with another name and copy the data with pg_dump";
+            found.add_step(Step::blocked(&subject, Verb::Check, summary, Cause::Refused, because, hint));
+        }
+        let is_missing = |it: &&SqlName| setup.as_ref().is_none_or(|setup| !setup.extensions.contains(&it.to_string()));
+        let Database { desired: server, nodes, cx, .. } = self.database;
+        let on_node = |node| server.packages.iter().map(move |it| conditions::package_installed(node, it.as_str()));
+        let packages = nodes.iter().copied().filter(|node| cx.answers(node)).flat_map(on_node);
+        let mut first: Vec<Condition> = packages.chain((!exists).then(|| up_to_date(&subject))).collect();
+        for extension in desired.extensions.iter().filter(is_missing) {
+            let subject = Subject::new(SubjectKind::SqlDatabase, format!("{service}.{name}:{extension}"));
+            let summary = Sentence::new(format!("create extension {extension} in database {name}")).of_service(service);
+            let step = self.step(&subject, summary, server::make_extension(self.programs, port, name, extension));
+            found.add_step(
+                first.into_iter().fold(step.because(Difference::new("extension", "created")), Step::requires),
+            );
+            // Two extensions can need the same third one.
+            first = vec![up_to_date(&subject)];
+        }
     }
 
     fn step(&self, subject: &Subject, summary: impl Into<Sentence>, command: Command) -> Step {

@@ -17,6 +17,9 @@ pub(super) fn check_roles(server: &Postgresql, path: &SpecPath, findings: &mut F
             let message = format!("PostgreSQL copies each new database from `{database}`");
             findings.error(path.clone(), "reserved-name", message, "name the database after its application");
         }
+        if let Some(locale) = &written.locale {
+            check_locale(server, locale, path.at("locale"), findings);
+        }
         let owner = &written.owner;
         if !server.roles.contains_key(owner) {
             let message = format!("the owner `{owner}` is not one of `roles`");
@@ -28,5 +31,15 @@ pub(super) fn check_roles(server: &Postgresql, path: &SpecPath, findings: &mut F
         let message = "no role can log in from another machine: `access` is empty";
         let hint = "allow their network: `access: [host all all 192.168.7.0/24 scram-sha-256]`";
         findings.warn(path.at("roles"), "no-access", message, hint);
+    }
+}
+
+fn check_locale(server: &Postgresql, locale: &str, at: SpecPath, findings: &mut Findings) {
+    if !locale.starts_with(|c: char| c.is_ascii_lowercase())
+        || locale.contains(|c: char| !c.is_ascii_alphanumeric() && c != '-')
+    {
+        findings.error(at, "bad-value", "this is not a language tag", "write `de-DE` in place of `de_DE.UTF-8`");
+    } else if server.version.is_some_and(|version| version < 15) {
+        findings.error(at, "bad-value", "`locale` needs PostgreSQL 15 or later", "raise `version`, or remove `locale`");
     }
 }

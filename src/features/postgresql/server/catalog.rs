@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{ServerPrograms, USER};
+use crate::desired::resources::postgresql::SqlDatabase;
 use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, SecretRef, SqlName, script};
 use crate::tools::{field, succeeded};
 
@@ -25,6 +26,8 @@ const SET_ROLE_PASSWORD: Script = script!(
 );
 const SET_DATABASE_OWNER: Script =
     script!("set-database-owner", "../scripts/sql.sh", "../scripts/set-database-owner.sh");
+const QUERY_EXTENSIONS: Script = script!("query-extensions", "../scripts/sql.sh", "../scripts/query-extensions.sh");
+const MAKE_EXTENSION: Script = script!("make-extension", "../scripts/sql.sh", "../scripts/make-extension.sh");
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Catalog {
@@ -116,8 +119,37 @@ pub fn set_role_password(programs: &ServerPrograms, port: u16, role: &SqlName, p
 
 /// Creates `database` if it does not exist, and sets its owner.
 #[must_use]
-pub fn set_database_owner(programs: &ServerPrograms, port: u16, database: &SqlName, owner: &SqlName) -> Command {
+pub fn set_database_owner(programs: &ServerPrograms, port: u16, database: &SqlName, desired: &SqlDatabase) -> Command {
     let port = port.to_string();
-    let args = args(programs, &port, &[database.as_str(), owner.as_str()]);
+    let args = args(programs, &port, &[database.as_str(), desired.owner.as_str()])
+        .into_iter()
+        .chain(desired.locale.as_deref());
     Command::changes(Program::Script(SET_DATABASE_OWNER), args)
+}
+
+#[derive(Debug)]
+pub struct DatabaseSetup {
+    pub locale: String,
+    pub extensions: Vec<String>,
+}
+
+#[must_use]
+pub fn database_setup(programs: &ServerPrograms, port: u16, database: &SqlName) -> Query<DatabaseSetup> {
+    let read = |output: &Output| {
+        succeeded(output, "sh")?;
+        let mut lines = output.stdout.lines().map(str::to_owned);
+        let locale = lines.next().ok_or_else(|| ReadError::Garbled("expected a locale".to_owned()))?;
+        Ok(DatabaseSetup { locale, extensions: lines.collect() })
+    };
+    let port = port.to_string();
+    Query {
+        command: Command::reads(Program::Script(QUERY_EXTENSIONS), args(programs, &port, &[database.as_str()])),
+        read,
+    }
+}
+
+#[must_use]
+pub fn make_extension(programs: &ServerPrograms, port: u16, database: &SqlName, extension: &SqlName) -> Command {
+    let port = port.to_string();
+    Command::changes(Program::Script(MAKE_EXTENSION), args(programs, &port, &[database.as_str(), extension.as_str()]))
 }

@@ -16,7 +16,7 @@ use crate::model::{AbsPath, Command, Difference, Output, Program, Query, ReadErr
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::{field, rows, succeeded};
 
-pub use catalog::{Catalog, catalog, password, set_database_owner, set_role_password};
+pub use catalog::{Catalog, catalog, database_setup, make_extension, password, set_database_owner, set_role_password};
 pub use tuning::{PRELOAD_LIBRARIES, TunedSetting, Tuning};
 
 /// Writes a file that root and one group can read.
