@@ -3,7 +3,7 @@
 cause() {
   tr -d '\000-\010\013-\037' | awk -v files="$*" '
     NF { last = $0; text = tolower($0) }
-    !first && text ~ /error|emerg|fatal|fail|denied|cannot|can.t|unable/ && text !~ /warn|\[note/ { first = last }
+    !first && text ~ /error|emerg|fatal|fail|denied|cannot|can.t|unable/ && text !~ /warn|\[note|log level/ { first = last }
     END {
       rest = first ? first : last
       for (f = split(files, paths, " "); f; f--)
