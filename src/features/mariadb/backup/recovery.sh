@@ -64,7 +64,9 @@ fetch_binlog() {
     fail "the archive cannot be read: $(first_error <"$run/log")"
 }
 
-decode() { TZ=UTC mariadb-binlog --no-defaults --verify-binlog-checksum --start-position="$start" "$@" 2>"$run/errors"; }
+decode() {
+  TZ=UTC mariadb-binlog --no-defaults --verify-binlog-checksum --skip-gtid-strict-mode --start-position="$start" "$@" 2>"$run/errors"
+}
 
 # apply_binlog FILE TIME: sets `has_arrived` if the log goes beyond TIME. Each log has a session of its own, whose end
 # rolls back a transaction that a crash has cut off.

@@ -49,6 +49,7 @@ mariadb_backup() {
   mariadb_is_archiving || fail 'a restore is not finished; continue or cancel it first'
   step 'backing up the database'
   need_room
+  (lock_repository && remove_stale_locks)
   archive_binlogs
   began=$(now) line=$(read_note "$data" timeline) first=$(binlog_position)
   rm -f -- "$run/streamed"

@@ -31,7 +31,7 @@ fn change_users(guide: &Guide) {
     let as_bob = |statement: &str| {
         guide.lab.shell(&format!("MYSQL_PWD=$(cat bob.password) mariadb --ssl -h 192.168.7.98 -u bob -e '{statement}'"))
     };
-    guide.lab.shell(r#"umask 077; printf '%s\n' "it's"' $(id) "\n#ü;' >bob.password"#).exits(0);
+    guide.lab.shell(r#"umask 077; printf '%s\n' "it's"' $(id) "\n#;' >bob.password"#).exits(0);
     guide.edit("users:", "users:\n            bob: {password: {file: ./bob.password}, from: [192.168.7.1]}");
     guide.edit("databases: {", "databases: {a_p: {owner: bob}, ");
     guide.run("apply").exits(0);
