@@ -37,13 +37,15 @@ fn change_users(guide: &Guide) {
     guide.run("apply").exits(0);
     as_bob("create table a_p.notes (id int)").exits(0);
     as_bob("select * from app.numbers").exits(1).prints("denied");
+    // The former account has defined the trigger.
+    guide.edit("192.168.7.0/24]", "192.168.0.0/16]");
     guide.edit("[192.168.7.1]", "[192.168.7.2]");
     guide.edit("settings: {", "settings: {max_conections: 9, ");
     guide.run("apply --allow disruptive").exits(3).prints("max_conections");
     as_bob("do 1").exits(1).prints("denied");
     guide.edit("max_conections: 9", "max_connections: 90");
     guide.run("apply --allow disruptive").exits(0);
-    sql(guide, "select @@max_connections").prints("90");
+    sql(guide, "select @@max_connections").exits(0).prints("90");
 }
 
 fn add_backup(guide: &Guide) {
