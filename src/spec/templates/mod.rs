@@ -6,6 +6,7 @@ const ALL: &[(&str, &str)] = &[
     ("samba", include_str!("samba.yaml")),
     ("nfs", include_str!("nfs.yaml")),
     ("container", include_str!("container.yaml")),
+    ("mediawiki", include_str!("mediawiki.yaml")),
 ];
 
 pub fn names() -> impl Iterator<Item = &'static str> {

@@ -4,3 +4,4 @@ mod container;
 pub mod guide;
 mod nfs;
 mod samba;
+mod wiki;
