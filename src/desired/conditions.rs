@@ -9,8 +9,8 @@ pub(crate) fn package_installed(node: &NodeName, package: &str) -> Condition {
     Subject::on(SubjectKind::Package, package, node).is(SubjectState::Installed)
 }
 
-/// The image of the container with this resource id is the same as on the other nodes.
-pub(crate) fn image_pulled(resource: &str, node: &NodeName) -> Condition {
+/// The resource with this id could start on `node` with its new generated files. These wait for a step that provides this.
+pub(crate) fn ready_for_files(resource: &str, node: &NodeName) -> Condition {
     Subject::on(SubjectKind::Resource, resource, node).is(SubjectState::Installed)
 }
 

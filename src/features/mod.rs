@@ -165,6 +165,7 @@ static PLAN: PlanRoles = PlanRoles {
         &Images,
         &postgresql::Servers,
         &Directories,
+        &SambaServers,
         &Containers,
         &FilesOfPrograms,
         &OcfAgents,

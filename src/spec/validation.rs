@@ -59,7 +59,7 @@ fn follows_from(finding: &Finding, invalid: &BTreeSet<SpecPath>) -> bool {
         "failback-before-heal" => is_invalid("corosync"),
         "even-votes" | "watchdog-votes" => is_invalid("quorumDevice") || is_invalid("nodes"),
         "unmatched-access" => is_invalid("tls"),
-        "backup-source" | "lockstep-mount" | "nothing-to-do" => {
+        "backup-source" | "image" | "share-without-image" | "container-volume" | "lockstep-mount" | "nothing-to-do" => {
             ["volumes", "mounts", "services"].into_iter().any(has_invalid)
         }
         _ => false,

@@ -180,6 +180,7 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "reload-program",
     "restart-program",
     "query-failure",
+    "check-samba-settings",
     // They need a registry. The lab's test of containers runs them.
     "query-container-image",
     "pull-container-image",

@@ -30,7 +30,7 @@ def new_image():
     config = {
         "architecture": "amd64",
         "os": "linux",
-        "config": {"Labels": {"build": str(len(BLOBS))}},
+        "config": {"Labels": {"build": str(len(BLOBS))}, "Volumes": {"/data/cgi-bin": {}}},
         "rootfs": {"type": "layers", "diff_ids": [layer["digest"]]},
     }
     manifest = {"schemaVersion": 2, "config": store("config.v1+json", json.dumps(config).encode()), "layers": [layer]}

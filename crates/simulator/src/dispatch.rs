@@ -128,6 +128,7 @@ fn program_fake(name: &str) -> Option<Fake> {
         "check-program-file" => programs::files::check,
         "change-program-file" => programs::files::change,
         "query-changes" => programs::files::query_changes,
+        "check-samba-settings" => programs::checks::samba_settings,
         "query-container-image" => programs::containers::query,
         "pull-container-image" => programs::containers::pull,
         "restart-program" => programs::files::restart,

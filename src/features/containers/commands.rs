@@ -16,6 +16,8 @@ pub(super) struct PulledImage {
     pub(super) id: String,
     /// Identifies it in its registry.
     pub(super) digest: String,
+    /// The directories in which its program keeps data.
+    pub(super) volumes: Vec<String>,
 }
 
 /// The name on the nodes. No `podman pull` changes what it refers to.
@@ -27,9 +29,12 @@ pub(super) fn local_name(container: &Container) -> String {
 pub(super) fn query(container: &Container) -> Query<Option<PulledImage>> {
     let read = |output: &Output| {
         succeeded(output, "podman")?;
-        match output.stdout.split_whitespace().collect::<Vec<_>>()[..] {
+        match output.stdout.trim_end().split('\t').collect::<Vec<_>>()[..] {
             ["-"] => Ok(None),
-            [id, digest] => Ok(Some(PulledImage { id: id.to_owned(), digest: digest.to_owned() })),
+            [id, digest, ref volumes @ ..] => {
+                let volumes = volumes.iter().map(ToString::to_string).collect();
+                Ok(Some(PulledImage { id: id.to_owned(), digest: digest.to_owned(), volumes }))
+            }
             _ => Err(ReadError::Garbled("expected the id and the digest of an image".to_owned())),
         }
     };

@@ -1,7 +1,9 @@
 //! Reads the `ports` and `volumes` of a container, which have the forms that Podman and Compose use.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::Path;
 
+use crate::desired::resources::Container;
 use crate::desired::rules::services::ServiceResource;
 use crate::model::AbsPath;
 
@@ -42,4 +44,11 @@ pub(super) fn volume(text: &str) -> Option<BoundPath> {
     };
     AbsPath::as_typed(inside).ok()?;
     Some(BoundPath { outside: AbsPath::as_typed(outside).ok()?, is_writable })
+}
+
+/// Whether the spec says where the container keeps the files in `path`.
+pub(super) fn covers(container: &Container, path: &str) -> bool {
+    let bound = container.volumes.iter().filter_map(|it| it.split(':').nth(1));
+    let in_memory = container.options.iter().filter_map(|it| it.strip_prefix("--tmpfs=")?.split(':').next());
+    bound.chain(in_memory).any(|inside| Path::new(path).starts_with(inside))
 }

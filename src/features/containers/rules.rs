@@ -3,14 +3,17 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use super::mappings;
+use super::mappings::{self, PublishedPort};
 use crate::desired::resources::Container;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Resource, Spec};
-use crate::model::{Findings, SpecPath};
+use crate::model::{Address, Findings, SpecPath};
 
 /// The options of `podman run` that the unit relies on, or that have a key with its own checks.
-const OWN_OPTIONS: [&str; 7] = ["detach", "name", "pull", "replace", "restart", "rm", "volume"];
+const OWN_OPTIONS: &str =
+    "cgroups detach image-volume mount name publish publish-all pull replace restart rm sdnotify volume";
+/// systemd ends a stop after 90 s.
+const LONGEST_STOP_SECONDS: u32 = 80;
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     let (mut names, mut ports) = (BTreeSet::new(), BTreeSet::new());
@@ -54,7 +57,12 @@ fn check_ports(
             findings.error(at, "container-port", "this is not a pair of ports", hint);
             continue;
         };
-        if let Some(port) = ports.iter().find(|it| !taken.insert((it.outside, it.protocol))) {
+        check_probe(entry, container, &ports, findings);
+        let has_address = text.matches(':').count() > 1 || entry.earlier_addresses().next().is_some();
+        if !has_address && entry.service.resources.iter().any(|it| matches!(it, Resource::Ip(_))) {
+            let message = "the service has no address yet when the container starts";
+            findings.error(at, "container-port", message, "list `ip` before `container`");
+        } else if let Some(port) = ports.iter().find(|it| !taken.insert((it.outside, it.protocol))) {
             findings.error(at, "container-port", format!("{} is published twice", port.outside), "choose another port");
         } else if let Some(port) = ports.iter().find(|it| it.outside.is_ipv6()) {
             let message = format!("the default network of Podman cannot publish {}", port.outside);
@@ -64,7 +72,21 @@ fn check_ports(
     }
 }
 
+fn check_probe(entry: &ServiceResource<'_>, container: &Container, ports: &[PublishedPort], findings: &mut Findings) {
+    let Some((check, first)) = container.check.as_ref().zip(ports.first()) else { return };
+    let host = check.host.as_ref().map_or("127.0.0.1", Address::as_str);
+    let is_open = ports.iter().map(|it| it.outside.ip()).any(|ip| ip.is_unspecified() || ip.to_string() == host);
+    if check.tcp == Some(first.outside.port()) && !is_open {
+        let hint = format!("write `host: {}`", first.outside.ip());
+        findings.error(entry.path.at("check"), "bad-check", format!("this port is not published on {host}"), hint);
+    }
+}
+
 fn check_volumes(spec: &Spec, entry: &ServiceResource<'_>, container: &Container, findings: &mut Findings) {
+    if container.database == Some(true) && container.volumes.is_empty() {
+        let hint = "add its directory to `volumes`";
+        findings.error(entry.path.at("database"), "container-volume", "each stop would delete the database", hint);
+    }
     for (index, text) in container.volumes.iter().enumerate() {
         let (message, hint) = match mappings::volume(text) {
             None => {
@@ -83,9 +105,19 @@ fn check_volumes(spec: &Spec, entry: &ServiceResource<'_>, container: &Container
 fn check_words(container: &Container, at: &SpecPath, findings: &mut Findings) {
     for (index, option) in container.options.iter().enumerate() {
         let name = option.strip_prefix("--").and_then(|it| it.split('=').next());
+        let number = option.split_once('=').and_then(|(_, value)| value.parse::<u32>().ok());
         let (message, hint) = match name.filter(|it| !it.is_empty() && !it.contains(' ')) {
             None => ("this is not a long option", "write `--NAME` or `--NAME=VALUE`"),
-            Some(name) if OWN_OPTIONS.contains(&name) => ("bricklayer sets this option itself", "remove it"),
+            Some(name) if OWN_OPTIONS.split(' ').any(|own| own == name) => {
+                ("bricklayer sets this option itself", "remove it, or use `ports` and `volumes`")
+            }
+            Some(name) if ["cpu", "memory", "pids"].iter().any(|it| name.starts_with(it)) => (
+                "limits belong to the unit of the container",
+                "set `MemoryMax=` or `CPUQuota=` in a drop-in, with `files`",
+            ),
+            Some("stop-timeout") if number.is_none_or(|it| it > LONGEST_STOP_SECONDS) => {
+                ("systemd would end such a stop early", "write at most `--stop-timeout=80`")
+            }
             Some(_) => continue,
         };
         findings.error(at.at("options").at(index), "container-option", message, hint);

@@ -4,12 +4,13 @@ use super::program::ImagePhase;
 use super::rules;
 use super::state::ImageMount;
 use crate::desired::migration::BrickOperation;
+use crate::desired::rules::services::all_resources;
 use crate::desired::sections::images::ImageSize;
 use crate::desired::{Brick, MountState, Volume};
 use crate::features::lockstep::choice::unsupported_node;
 use crate::features::lockstep::program::switch::{self, ClientProblem};
 use crate::features::lockstep::state::MountAgent;
-use crate::model::{Blocked, Cause, Next, Step, Subject, SubjectKind, Verb, VolumeName, human_size};
+use crate::model::{Blocked, Cause, Next, Risk, Step, Subject, SubjectKind, Verb, VolumeName, human_size};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::tools::disks::BrickDir;
@@ -52,11 +53,22 @@ fn refusal(because: String, hint: impl Into<String>) -> Blocked {
     Blocked::new(Cause::Refused, because, hint)
 }
 
+/// A new file server would start before the move, on the plain volume.
+fn early_share(&ImageMount { cx, name, mount, .. }: &ImageMount<'_>) -> Option<Blocked> {
+    let entry = all_resources(cx.spec).filter(|_| mount.awaits_move).find(|entry| {
+        entry.resource.settings().shared_directories(&entry.path).iter().any(|(_, path)| mount.path.contains(path))
+    })?;
+    let (key, apply) = (entry.resource.key(), cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive])));
+    let because = format!("`{key}` needs the files of mount {name} in the image, and they have yet to move");
+    Some(refusal(because, format!("leave `{key}` out, run {apply}, and then add it")))
+}
+
 pub(super) fn find(image: &ImageMount<'_>) -> Option<Blocked> {
     if image.mount.image.is_none() && !image.mount.awaits_move && image.in_cib().is_none() {
         return None;
     }
     changed_bricks(image)
+        .or_else(|| early_share(image))
         .or_else(|| broken_rule(image))
         .or_else(|| sharded(image))
         .or_else(|| smaller(image))

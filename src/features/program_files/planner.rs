@@ -22,7 +22,7 @@ pub(super) fn assess(files: &ResourceFiles<'_>, found: &mut Assessment) {
             .filter(|step| step.subject.kind == SubjectKind::Account && step.subject.node.as_ref() == Some(node));
         let of_accounts = of_accounts.flat_map(|step| step.provides.clone());
         let first: Vec<Condition> = packages.chain(of_accounts).collect();
-        let image = Some(conditions::image_pulled(&files.reader.id, node)).filter(|it| found.is_planned(it));
+        let ready = Some(conditions::ready_for_files(&files.reader.id, node)).filter(|it| found.is_planned(it));
         let awaits_packages = files
             .entry
             .resource
@@ -38,10 +38,10 @@ pub(super) fn assess(files: &ResourceFiles<'_>, found: &mut Assessment) {
                 (None, Some(there)) if there.matches(file) && !may_appear => found.met(written),
                 (None, Some(there)) => {
                     let step = change(files, (path, node), file, there).provisional_if(may_appear).provides(written);
-                    // A unit must not name an image that its node lacks. The user's files may be needed to get it.
+                    // The user's files do not wait, because the pull of an image can need them.
                     let is_generated = !files.entry.resource.settings().files().contains_key(path);
-                    let image = image.iter().filter(|_| is_generated);
-                    found.add_step(files.step(step, first.iter().chain(image).cloned().collect()));
+                    let ready = ready.iter().filter(|_| is_generated);
+                    found.add_step(files.step(step, first.iter().chain(ready).cloned().collect()));
                 }
                 (None, None) => {}
             }

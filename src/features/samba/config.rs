@@ -32,7 +32,7 @@ fn group(samba: &Samba) -> &str {
     samba.group.as_ref().map_or("users", AccountName::as_str)
 }
 
-fn lines(settings: &BTreeMap<String, String>) -> String {
+pub(super) fn lines(settings: &BTreeMap<String, String>) -> String {
     settings.iter().flat_map(|(name, value)| [name, " = ", value, "\n"]).collect()
 }
 

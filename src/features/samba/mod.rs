@@ -4,6 +4,7 @@
 //! of the files. So a power cut can damage no database of Samba, and a backup of the files is complete.
 
 mod config;
+mod planner;
 mod rules;
 
 use crate::desired::resources::files::ProgramFiles;
@@ -11,6 +12,8 @@ use crate::desired::roles::{GeneratedFiles, SpecRules};
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Resource, Spec};
 use crate::model::Findings;
+use crate::observed::PlanContext;
+use crate::plan::planner::{Assessment, Planner};
 
 pub(super) struct SambaServers;
 
@@ -19,6 +22,16 @@ impl SpecRules for SambaServers {
         for entry in all_resources(spec).filter(|entry| !entry.service.is_omitted) {
             if let Resource::Samba(samba) = entry.resource {
                 rules::check(spec, samba, &entry.path, findings);
+            }
+        }
+    }
+}
+
+impl Planner for SambaServers {
+    fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        for entry in all_resources(cx.spec) {
+            if let Resource::Samba(samba) = entry.resource {
+                planner::assess(cx, &entry, samba, found);
             }
         }
     }

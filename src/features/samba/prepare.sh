@@ -4,17 +4,6 @@ set -eu
 folder=/etc/bricklayer/samba private=/run/bricklayer-samba/private
 export SMB_CONF_PATH="$folder/smb.conf"
 
-fail() {
-  printf 'error: %s\n' "$1" >&2
-  exit 1
-}
-
-# smbd would ignore an unknown setting.
-check_settings() {
-  report=$(testparm --suppress-prompt "$SMB_CONF_PATH" 2>&1 >/dev/null) || fail "$(printf '%s\n' "$report" | sed 1d | tr '\n' ' ')"
-  if mistake=$(printf '%s\n' "$report" | grep -m 1 -E '^Unknown parameter|found in service section'); then fail "$mistake"; fi
-}
-
 # `apply` may not have written the password yet. That must not stop a failover for the other users.
 add_user() {
   [ -e "$folder/passwords/$1" ] || return 0
@@ -32,7 +21,6 @@ make_directory() {
 mkdir -p /run/samba
 install -d -m 700 "$private"
 install -m 600 /dev/null "$private/new"
-check_settings
 while read -r kind name group; do
   case $kind in
     sid) net setlocalsid "$name" ;;

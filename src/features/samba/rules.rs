@@ -37,6 +37,7 @@ pub(super) fn check(spec: &Spec, samba: &Samba, at: &SpecPath, findings: &mut Fi
             );
         }
         check_users(spec, samba, share, &at, findings);
+        check_nesting(spec, samba, share, &at, findings);
         check_settings(&share.settings, &at, findings);
     }
 }
@@ -60,6 +61,19 @@ fn check_users(spec: &Spec, samba: &Samba, share: &SambaShare, at: &SpecPath, fi
                 let message = format!("{name} is neither one of `users` nor a group of one");
                 findings.error(at.at(key).at(index), "share-access", message, hint);
             }
+        }
+    }
+}
+
+fn check_nesting(spec: &Spec, samba: &Samba, inner: &SambaShare, at: &SpecPath, findings: &mut Findings) {
+    let rights =
+        |it: &SambaShare| [&it.write[..], &[&it.write[..], &it.read].concat()].map(|names| members(spec, samba, names));
+    for (name, outer) in samba.shares.iter().filter(|(_, it)| it.path != inner.path && it.path.contains(&inner.path)) {
+        if let Some(user) =
+            rights(outer).iter().zip(&rights(inner)).find_map(|(more, fewer)| more.difference(fewer).next())
+        {
+            let message = format!("{user} has more rights to these files through share {name}");
+            findings.warn(at.at("path"), "nested-share", message, "put the two directories side by side");
         }
     }
 }

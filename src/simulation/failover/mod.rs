@@ -23,6 +23,7 @@ mod secrets;
 mod service_changes;
 pub(crate) mod shapes;
 mod supervisor;
+mod templates;
 mod time_limit;
 mod tls;
 mod units;

@@ -18,3 +18,8 @@ pub fn probe(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         None => "failed\t[Errno 111] Connection refused\n".to_owned(),
     })
 }
+
+/// Simulates `check-samba-settings`. The simulator has no list of Samba's settings, and accepts all.
+pub fn samba_settings(_: &mut World, _: &NodeName, _: &Call<'_>) -> Output {
+    printed("")
+}

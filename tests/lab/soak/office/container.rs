@@ -18,6 +18,9 @@ fn change_image_and_variables(guide: &Guide) {
     guide.edit("busybox:1.37", "missing:1");
     guide.run("apply").exits(1).prints("missing");
     guide.edit("missing:1", "busybox:1.38");
+    guide.edit(":/data\"", ":/elsewhere\"");
+    guide.run("apply").exits(3).prints("the image keeps data in /data/cgi-bin");
+    guide.edit(":/elsewhere", ":/data");
     guide.edit("TZ: UTC", &format!("TEXT: {}", serde_json::json!(TEXT)));
     fs::write(guide.lab.path("admin.password"), format!("{SECRET}\r\n")).unwrap();
     guide.run("apply").exits(3).prints("restart app-site");

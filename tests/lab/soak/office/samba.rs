@@ -18,13 +18,14 @@ fn assert_access(guide: &Guide) {
     smb(guide, "bob", "office", "put old/letter.txt letter.txt").prints("ACCESS_DENIED");
     smb(guide, "bob", "office", "put old/letter.txt 2026/notes.txt").exits(0);
     smb(guide, "bob", "invoices", "put old/letter.txt new").prints("ACCESS_DENIED");
-    guide.lab.shell("smbclient -N //192.168.7.81/office -c ls").exits(1).prints("ACCESS_DENIED");
+    guide.lab.shell("smbclient -N //192.168.7.81/office -c ls").exits(1).prints("tree connect failed");
 }
 
 fn change_without_a_restart(guide: &Guide) {
     guide.lab.shell(r#"cp bob.password former; printf '%s\r\n' '$(id) "\n%U;' >bob.password"#).exits(0);
     guide.edit("shares:", "shares:\n            Büro 2: {path: /srv/files/two, write: [bob], settings: {coment: x}}");
-    guide.run("apply").exits(1).prints("coment");
+    guide.run("apply").exits(3).prints("Unknown parameter encountered: \"coment\"");
+    guide.lab.sh("node02", "! grep -r coment /etc/bricklayer/samba");
     guide.edit("coment", "comment");
     guide.run("apply").exits(0).prints("reload files-samba");
     smb(guide, "bob", "Büro 2", "put former").exits(0);
