@@ -2,6 +2,7 @@
 
 mod container;
 pub mod guide;
+mod mariadb;
 mod nfs;
 mod samba;
 mod wiki;
