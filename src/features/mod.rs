@@ -172,6 +172,7 @@ static PLAN: PlanRoles = PlanRoles {
         &Images,
         &postgresql::Servers,
         &Directories,
+        &SambaServers,
         &Containers,
         &FilesOfPrograms,
         &MariadbServers,

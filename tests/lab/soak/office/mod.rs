@@ -5,3 +5,4 @@ pub mod guide;
 mod mariadb;
 mod nfs;
 mod samba;
+mod wiki;
