@@ -33,6 +33,7 @@ const DEBIAN: &[Package] = &[
     ("pgbackrest", "2.45-1", &["postgresql-common"]),
     ("restic", "0.14.0-1+b5", &[]),
     ("sshfs", "3.7.3-1.1", &[]),
+    ("mariadb-backup", "1:10.11.14-0+deb12u2", &[]),
     ("mariadb-server", "1:10.11.14-0+deb12u2", &[]),
     ("postgresql-15", "15.18-0+deb12u1", &["postgresql-client-15", "postgresql-common"]),
     ("postgresql-client-15", "15.18-0+deb12u1", &[]),
@@ -46,6 +47,7 @@ pub(super) const TRIXIE: &[Package] = &[
     ("fence-agents-ipmilan", "4.16.0-3", &[]),
     ("fence-agents-virsh", "4.16.0-3", &[]),
     ("pgbackrest", "2.55.1-1", &["postgresql-common"]),
+    ("mariadb-backup", "1:11.8.9-0+deb13u1", &[]),
     ("mariadb-server", "1:11.8.9-0+deb13u1", &[]),
     ("postgresql-17", "17.12-0+deb13u1", &["postgresql-common"]),
 ];
