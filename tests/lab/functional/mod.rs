@@ -14,6 +14,7 @@ mod first_cluster;
 pub mod interrupted;
 pub mod membership;
 mod migration;
+mod office;
 pub mod quorum_device;
 pub mod recovery;
 mod ssh;

@@ -1,0 +1,46 @@
+//! Runs a share, an export, `MariaDB` and a container in one service. `soak/office` follows the guide of each.
+
+use crate::lab::harness::Release;
+use crate::lab::soak::office::guide::Guide;
+
+const OTHERS: &str = "      - nfs: {exports: {office: {path: /srv/files/office, read: [192.168.7.0/24]}}}
+      - mariadb:
+          dataDir: /srv/files/mysql
+          users: {app: {password: {file: ./bob.password}, from: [192.168.7.0/24]}}
+          databases: {app: {owner: app}}
+      - ip: {address: 192.168.7.81/24}
+      - container:
+          name: site
+          image: docker.io/library/busybox:1.37
+          command: [httpd, -f, -h, /data]
+          ports: ['80:80']
+          volumes: ['/srv/files/office:/data']";
+const SQL: &str = "MYSQL_PWD=$(cat bob.password) mariadb --no-defaults -h 192.168.7.81 -u app app -Ne";
+const SMB: &str = "PASSWD_FILE=ann.password smbclient -U ann //192.168.7.81/office -c";
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn all_types_start_on_bare_nodes_and_keep_their_data_through_a_pulled_plug() {
+    let guide = Guide::on_bare_nodes(Release::Bookworm, "files.yaml");
+    let lab = &guide.lab;
+    lab.run_for_all("registry").exits(0);
+    guide.run("init --template samba").exits(0);
+    guide.adapt();
+    guide.edit("      - ip: {address: 192.168.7.81/24}", OTHERS);
+    guide.run("apply").exits(0);
+    guide.run("status").exits(0);
+    lab.run(&["registry", "off"]).exits(0);
+
+    let [active, standby] = guide.active_and_standby("files");
+    lab.shell(&format!(
+        "{SQL} 'CREATE TABLE kept AS SELECT 42'; echo Dear >draft; {SMB} 'put draft; rename draft letter'"
+    ))
+    .exits(0);
+    lab.run(&["unplug", active]).exits(0);
+    lab.wait_for_service_on(standby, "files");
+    let read = format!(
+        "{SQL} 'SELECT * FROM kept'; {SMB} 'get letter -'; curl -fs --retry 9 --retry-all-errors 192.168.7.81/letter"
+    );
+    assert_eq!(lab.shell(&read).exits(0).stdout, "42\nDear\nDear\n");
+    lab.sh(standby, "/usr/local/lib/bricklayer/check-nfs");
+}
