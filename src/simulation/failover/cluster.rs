@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::desired::Spec;
+use crate::desired::{Spec, packages};
 use crate::model::{Allow, Facts, Intent, NodeFailure, Plan, Report, Request, Status, Verdict};
 use crate::observed::PlanContext;
 use crate::run::observe::observe;
@@ -45,6 +45,9 @@ impl Cluster {
     pub fn blank(text: &str) -> Self {
         let spec = parse(text);
         let mut world = cluster_gen::blank([&spec]);
+        for package in packages::listed_in(&spec) {
+            world.packages.entry(package.to_owned()).or_default().insert(format!("{package}.service"));
+        }
         world.packages.insert("nginx".to_owned(), ["nginx.service".to_owned()].into());
         Self { text: text.to_owned(), spec, sim: Simulated::new(world) }
     }
@@ -193,7 +196,7 @@ impl Cluster {
             world.advance(1000);
             world.cancel_boot(failed);
             let serving = self.serving_node(world)?;
-            (self.spec.volumes.is_empty() || world.write_files("data", 1).is_ok()).then_some(serving)
+            self.spec.volumes.keys().next().is_none_or(|it| world.write_files(it.as_str(), 1).is_ok()).then_some(serving)
         })
     }
 

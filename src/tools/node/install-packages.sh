@@ -18,8 +18,8 @@ hold() {
   sync -- "$policy.bricklayer"
   mv -f -- "$policy.bricklayer" "$policy"
 }
-# at_boot: prints the services that start at boot. Debian enables those of a package when it installs it.
-at_boot() { systemctl list-unit-files --no-legend --type=service --state=enabled 2>/dev/null | cut -d ' ' -f 1; }
+# at_boot: prints the services and sockets that start at boot. Debian enables those of a package when it installs it.
+at_boot() { systemctl list-unit-files --no-legend --type=service,socket --state=enabled 2>/dev/null | cut -d ' ' -f 1; }
 disable_new() {
   [ -n "$before" ] || return 0
   for unit in $(at_boot | grep -vxF -e "$before"); do systemctl --quiet disable "$unit" || :; done
