@@ -10,6 +10,7 @@ pub(crate) mod database;
 pub(crate) mod fence_coverage;
 pub(crate) mod fence_ids;
 pub(crate) mod format;
+pub(crate) mod generated_files;
 pub(crate) mod heal_gates;
 pub(crate) mod ipv6;
 pub mod lockstep;

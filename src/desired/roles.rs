@@ -1,8 +1,6 @@
 //! What features add to a spec.
 
 use super::Spec;
-use super::resources::files::ProgramFiles;
-use super::rules::services::ServiceResource;
 use crate::model::{Findings, NodeName};
 use crate::tools::node::NodeFacts;
 
@@ -12,7 +10,6 @@ pub(crate) struct SpecRoles {
     pub(crate) set_defaults: fn(&mut Spec),
     pub(crate) packages: &'static [&'static dyn Packages],
     pub(crate) daemons: &'static [&'static dyn Daemons],
-    pub(crate) generated_files: &'static [&'static dyn GeneratedFiles],
 }
 
 impl SpecRoles {
@@ -37,9 +34,4 @@ pub(crate) trait Packages: Sync {
 pub(crate) trait Daemons: Sync {
     /// The systemd units whose state it reads. Each node is asked for all units in one query.
     fn units(&self, spec: &Spec) -> &'static [&'static str];
-}
-
-pub(crate) trait GeneratedFiles: Sync {
-    /// The unit, the configuration and the secrets of a resource of its type. They are handled like the key `files`.
-    fn files(&self, spec: &Spec, entry: &ServiceResource<'_>) -> ProgramFiles;
 }

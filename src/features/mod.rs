@@ -39,6 +39,7 @@ pub mod watchdog;
 use crate::bench::role::DatabaseBench;
 use crate::desired::Resource;
 use crate::desired::database::{DatabaseAs, DatabaseFiles};
+use crate::desired::generated_files::FileGenerators;
 use crate::desired::resources::mariadb::Mariadb;
 use crate::desired::resources::postgresql::Postgresql;
 use crate::desired::roles::SpecRoles;
@@ -82,6 +83,7 @@ pub(crate) static ALL: Features = Features(&[
     &PLAN,
     &REQUESTS,
     &REPORT,
+    &FileGenerators(&[&MariadbServers, &SambaServers, &NfsServers, &Containers]),
     &DatabaseAs::<dyn DatabaseFiles>(|resource| Some(database(resource)?)),
     &DatabaseAs::<dyn DatabaseState>(|resource| Some(database(resource)?)),
     &DatabaseAs::<dyn DatabaseBackup>(|resource| Some(database(resource)?)),
@@ -138,7 +140,6 @@ static SPEC: SpecRoles = SpecRoles {
     set_defaults: lockstep::defaults::set_defaults,
     packages: &[&Encryption, &Backups, &Images, &Dependencies],
     daemons: &[&postgresql::Servers, &MariadbServers, &Supervisor],
-    generated_files: &[&MariadbServers, &SambaServers, &NfsServers, &Containers],
 };
 
 static STATE: StateRoles = StateRoles {

@@ -7,6 +7,50 @@ use crate::features::lockstep::program as lockstep;
 use crate::model::{Command, Risk, Stdin};
 use crate::transport::simulated::{Active, Directory, Machine, World};
 
+const SAFE_PROGRAMS: &[&str] = &[
+    "install-packages",
+    // It refuses to run on a node that is already in a pool.
+    "adopt-peer",
+    // It refuses to run beside glusterd.
+    "rewrite-store",
+    "release-hold",
+    "hold-daemons",
+    "heal-now",
+    "hand-over",
+    "start-glusterd",
+    "listen-on-ipv6",
+    "make-brick",
+    "make-logs",
+    "release-brick",
+    "write-hosts",
+    "write-file",
+    "remove-file",
+    "write-config",
+    "write-secret",
+    "write-cib-secret",
+    "set-key",
+    "make-authkey",
+    "rotate-authkey",
+    "make-authority",
+    "add-authority",
+    "keep-authorities",
+    "make-certificate",
+    "switch-tls",
+    "remove-tls",
+    "seed-cib",
+    "make-mount-point",
+    "make-database",
+    "record-libc",
+    // It refuses to change the side that has the files of the service.
+    "/usr/local/lib/bricklayer/image",
+    "sync-shards",
+    "convert-database",
+    "drop-nfs-option",
+    "set-role-password",
+    "set-database-owner",
+    "make-extension",
+];
+
 /// Classifies a command's risk from the simulated cluster's actual state, independently of the plan.
 pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
     let args: Vec<&str> = command.args.iter().map(String::as_str).collect();
@@ -73,50 +117,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
             _,
         ) => Risk::Safe,
         (name, _) => {
-            let safe_programs = [
-                "install-packages",
-                // It refuses to run on a node that is already in a pool.
-                "adopt-peer",
-                // It refuses to run beside glusterd.
-                "rewrite-store",
-                "release-hold",
-                "hold-daemons",
-                "heal-now",
-                "hand-over",
-                "start-glusterd",
-                "listen-on-ipv6",
-                "make-brick",
-                "make-logs",
-                "release-brick",
-                "write-hosts",
-                "write-file",
-                "remove-file",
-                "write-config",
-                "write-secret",
-                "write-cib-secret",
-                "set-key",
-                "make-authkey",
-                "rotate-authkey",
-                "make-authority",
-                "add-authority",
-                "keep-authorities",
-                "make-certificate",
-                "switch-tls",
-                "remove-tls",
-                "seed-cib",
-                "make-mount-point",
-                "make-database",
-                "record-libc",
-                // It refuses to change the side that has the files of the service.
-                "/usr/local/lib/bricklayer/image",
-                "sync-shards",
-                "convert-database",
-                "drop-nfs-option",
-                "set-role-password",
-                "set-database-owner",
-                "make-extension",
-            ];
-            assert!(safe_programs.contains(&name), "add the risk of `{name}` to this function");
+            assert!(SAFE_PROGRAMS.contains(&name), "add the risk of `{name}` to this function");
             Risk::Safe
         }
     }

@@ -1,4 +1,4 @@
-"""registry.py PORT PID_FILE: serves this machine's static BusyBox as an image. Each request for a tag makes a new one."""
+"""registry.py PORT PID_FILE: serves the static BusyBox as an image. Each request for a tag makes a new one."""
 
 import hashlib
 import io

@@ -104,9 +104,7 @@ fn image_agent(storage: StorageSections<'_>, mount: &Mount, in_lockstep: bool) -
     let options = mount.options.iter().flat_map(|it| it.split(',')).filter(|it| it.starts_with("log-"));
     let mut parameters = parameters(mount, &options.map(str::to_owned).collect::<Vec<_>>());
     parameters.insert("lockstep".to_owned(), in_lockstep.to_string());
-    let resources = storage.services.values().flat_map(|service| &service.resources);
-    let mut shared = resources.flat_map(|it| it.settings().shared_directories(&SpecPath::default()));
-    if shared.any(|(_, path)| mount.path.contains(path)) {
+    if storage.services.is_shared(mount) {
         parameters.insert("wsync".to_owned(), "true".to_owned());
     }
     (Agent::Ocf(IMAGE_AGENT.0.to_owned(), IMAGE_AGENT.1.to_owned()), parameters)

@@ -11,7 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use super::files::ProgramFiles;
 use super::health_check::HealthCheck;
 use crate::desired::format::short_form::{MapReader, word_or_map};
-use crate::desired::{Mount, Node, Service, Volume};
+use crate::desired::{Mount, Node, Volume};
 use crate::model::{
     AbsPath, Agent, Findings, Interval, InvalidValue, MountName, NodeName, PackageName, SecretRef, ServiceName,
     SpecPath, VolumeName,
@@ -134,7 +134,12 @@ pub(crate) struct StorageSections<'a> {
     pub(crate) nodes: &'a BTreeMap<NodeName, Node>,
     pub(crate) volumes: &'a BTreeMap<VolumeName, Volume>,
     pub(crate) mounts: &'a BTreeMap<MountName, Mount>,
-    pub(crate) services: &'a BTreeMap<ServiceName, Service>,
+    pub(crate) services: &'a dyn SharedMounts,
+}
+
+pub(crate) trait SharedMounts {
+    /// Whether a resource serves a directory of `mount` to other machines.
+    fn is_shared(&self, mount: &Mount) -> bool;
 }
 
 /// Whether operations on a resource wait for files on the volumes of its service.

@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::floating_addresses;
-use crate::desired::resources::files::ProgramFiles;
-use crate::desired::roles::SpecRoles;
 use crate::desired::{
     Lsb, Mount, MountResource, MountState, Recovery, Resource, Service, ServiceState, Spec, VolumeState, pacemaker_ids,
 };
@@ -29,13 +27,6 @@ impl ServiceResource<'_> {
 
     pub(crate) fn unit(&self) -> Option<String> {
         self.resource.settings().unit(self.service_name)
-    }
-
-    /// The files that the spec lists, and those that follow from its other keys. An omitted service has lost its
-    /// secrets, so its files stay as they are.
-    pub(crate) fn files(&self, spec: &Spec) -> ProgramFiles {
-        let features = SpecRoles::of(spec).generated_files.iter().filter(|_| !self.service.is_omitted);
-        features.flat_map(|it| it.files(spec, self)).chain(self.resource.settings().files().clone()).collect()
     }
 
     /// The innermost mount with `path`, if the service has it mounted when this resource starts.

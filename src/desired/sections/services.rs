@@ -7,7 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::desired::Mount;
-use crate::model::{DomainName, Interval, MountName, Relation, ServiceName};
+use crate::desired::resources::resource_type::SharedMounts;
+use crate::model::{DomainName, Interval, MountName, Relation, ServiceName, SpecPath};
 
 pub use crate::desired::resources::{Cidr, Ip, Lsb, MountResource, Ocf, Operations, Resource, Systemd, Timeouts};
 pub(crate) use crate::desired::resources::{FileAccess, StorageSections};
@@ -117,6 +118,14 @@ impl Service {
             Resource::Mount(mount) => all.get_key_value(&mount.name),
             _ => None,
         })
+    }
+}
+
+impl SharedMounts for BTreeMap<ServiceName, Service> {
+    fn is_shared(&self, mount: &Mount) -> bool {
+        let resources = self.values().flat_map(|service| &service.resources);
+        let mut shared = resources.flat_map(|it| it.settings().shared_directories(&SpecPath::default()));
+        shared.any(|(_, path)| mount.path.contains(path))
     }
 }
 

@@ -7,8 +7,9 @@ mod rules;
 pub(super) mod state;
 mod unit;
 
+use crate::desired::generated_files::GeneratedFiles;
 use crate::desired::resources::files::ProgramFiles;
-use crate::desired::roles::{GeneratedFiles, SpecRules};
+use crate::desired::roles::SpecRules;
 use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, Spec};
 use crate::model::Findings;

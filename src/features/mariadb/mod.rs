@@ -13,8 +13,9 @@ mod state;
 #[cfg(test)]
 mod tests;
 
+use crate::desired::generated_files::GeneratedFiles;
 use crate::desired::resources::files::ProgramFiles;
-use crate::desired::roles::{Daemons, GeneratedFiles, SpecRules};
+use crate::desired::roles::{Daemons, SpecRules};
 use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, Spec};
 use crate::model::Findings;

@@ -7,8 +7,9 @@ mod config;
 mod planner;
 mod rules;
 
+use crate::desired::generated_files::GeneratedFiles;
 use crate::desired::resources::files::ProgramFiles;
-use crate::desired::roles::{GeneratedFiles, SpecRules};
+use crate::desired::roles::SpecRules;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Resource, Spec};
 use crate::model::Findings;

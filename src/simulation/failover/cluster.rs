@@ -196,7 +196,12 @@ impl Cluster {
             world.advance(1000);
             world.cancel_boot(failed);
             let serving = self.serving_node(world)?;
-            self.spec.volumes.keys().next().is_none_or(|it| world.write_files(it.as_str(), 1).is_ok()).then_some(serving)
+            self.spec
+                .volumes
+                .keys()
+                .next()
+                .is_none_or(|it| world.write_files(it.as_str(), 1).is_ok())
+                .then_some(serving)
         })
     }
 

@@ -146,7 +146,7 @@ pub fn query_extensions(world: &mut World, at: &NodeName, call: &Call<'_>) -> Ou
 pub fn make_extension(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [_user, _bin, port, name, added] = call.args else { return failed(2, "make-extension: parameter not set\n") };
     change(world, at, port, |data| {
-        _ = data.extensions.entry((*name).to_owned()).or_default().insert((*added).to_owned())
+        _ = data.extensions.entry((*name).to_owned()).or_default().insert((*added).to_owned());
     })
 }
 
