@@ -34,7 +34,7 @@ pub struct Samba {
     pub users: BTreeMap<AccountName, SambaUser>,
     /// The shares, by name. A change interrupts no client.
     pub shares: BTreeMap<ShareName, SambaShare>,
-    /// The group of new files, which all users have while they use a share. The default is `users`.
+    /// The group of new files, which all users have while they use a share: `team`. The default is `users`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<AccountName>,
     /// Further lines for the section `[global]` of `smb.conf`: `{workgroup: OFFICE}`. A change restarts the server.

@@ -20,10 +20,10 @@ fn each_template_deploys_and_fails_over() {
 
 #[test]
 fn a_service_whose_lines_are_deleted_keeps_its_users_and_secrets() {
-    for (name, section) in [("samba", "\naccounts:"), ("container", "\nservices:")] {
+    for name in ["samba", "container", "mariadb"] {
         let text = template(name);
         let mut cluster = Cluster::deployed(&text);
-        cluster.set_spec(text.split_once(section).unwrap().0);
+        cluster.set_spec(text.split_once("\nmounts:").unwrap().0);
         assert!(cluster.plan().steps.is_empty(), "{}", cluster.plan_text());
     }
 }

@@ -48,9 +48,8 @@ impl RunningServer<'_> {
             found.add_step(certificate.into_iter().fold(self.reload(), Step::requires));
         }
         let settings = settings_awaiting_restart(&catalog, changes);
-        let cx = self.database.cx;
-        if let Some(pacemaker) = PacemakerState::observed(cx).known().filter(|_| !settings.is_empty()) {
-            found.add_step(self.restart(&RunningCluster { cx, pacemaker }, settings));
+        if !settings.is_empty() {
+            found.add_step(self.restart(settings));
         }
     }
 
@@ -81,11 +80,12 @@ impl RunningServer<'_> {
 
     /// The step that restarts `PostgreSQL` in place through Pacemaker, which would treat any other restart as a
     /// failure.
-    fn restart(&self, cluster: &RunningCluster<'_>, settings: Vec<Difference>) -> Step {
+    fn restart(&self, settings: Vec<Difference>) -> Step {
         let (cx, name) = (self.database.cx, self.database.name);
         let service = &cx.spec.services[name];
         let summary = Sentence::new("restart the database").of_service(name).on(self.node);
-        if cluster.pacemaker.cib.is_frozen(name.as_str()) {
+        let pacemaker = PacemakerState::observed(cx);
+        if pacemaker.known().is_some_and(|pacemaker| pacemaker.cib.is_frozen(name.as_str())) {
             let because = format!("service {name} is frozen");
             let hint = format!(
                 "run {unfreeze}, then {apply}",
@@ -98,7 +98,12 @@ impl RunningServer<'_> {
         let database = self.database.resource_id();
         let members = pacemaker_ids::members(name, service).into_iter();
         let after: Vec<String> = members.skip_while(|id| *id != database).skip(1).collect();
-        let within = cluster.restart_time(name, service.resources.len() - after.len() - 1);
+        let cluster = pacemaker.known().map(|pacemaker| RunningCluster { cx, pacemaker });
+        // The step waits for the state of Pacemaker, and is then planned again.
+        let within = cluster
+            .as_ref()
+            .map(|it| it.restart_time(name, service.resources.len() - after.len() - 1))
+            .unwrap_or_default();
         let impact = match after[..] {
             [] => format!("the database of service {name} is down for some seconds"),
             _ => format!("the database of service {name} is down for some seconds, together with {}", after.join(", ")),
@@ -112,6 +117,10 @@ impl RunningServer<'_> {
             // A change of Pacemaker's configuration may restart it anyway.
             .requires(conditions::pacemaker_configured(cx.spec))
             .provisional_if(!self.is_current);
-        cluster.interrupting_dependents(name, Step { why: settings, ..step })
+        let step = Step { why: settings, ..step };
+        match cluster {
+            Some(cluster) => cluster.interrupting_dependents(name, step),
+            None => step,
+        }
     }
 }
