@@ -66,16 +66,19 @@ fn complete(example: &str) -> String {
     let pacemaker_sections =
         ["corosync", "quorumDevice", "fenceDevices", "fencing", "watchdog", "failoverDomains", "services"];
     let needs_pacemaker = ["resources", "backups"].contains(&section) || pacemaker_sections.contains(&section);
+    let has_image = section == "resources" && example.contains("mount: gldata00");
+    let (replica, image) = if has_image { ("replica: 2, ", ", image: {size: 1GiB}") } else { ("", "") };
     let mut parts = vec![
         ("transport", "transport: simulated\n".to_owned()),
         ("nodes", "nodes: {node01: {id: 1}, node02: {id: 2}}\n".to_owned()),
-        ("volumes", format!("volumes: {{data00: {{{bricks}}}}}\n")),
+        ("volumes", format!("volumes: {{data00: {{{replica}{bricks}}}}}\n")),
     ];
     if section == "watchdog" {
         parts.push(("quorumDevice", "quorumDevice: {host: qd1}\n".to_owned()));
     }
     if needs_pacemaker {
-        parts.push(("mounts", "mounts: {gldata00: {volume: data00, path: /gldata00}}\n".to_owned()));
+        parts.push(("mounts", format!("mounts: {{gldata00: {{volume: data00, path: /gldata00{image}}}}}\n")));
+        parts.push(("accounts", "accounts: {ann: {uid: 3001}}\n".to_owned()));
         parts.push(("failoverDomains", "failoverDomains: {dom01: {nodes: {node01: 1, node02: 2}}}\n".to_owned()));
         parts.push(("services", "services: {service01: {resources: [{mount: gldata00}]}}\n".to_owned()));
         if section != "fencing" {

@@ -87,7 +87,7 @@ fn the_original_database_stops_its_backups_when_a_rehearsal_writes_to_its_reposi
     let node = node("kind=database", &backup(2, "0000000A"));
     let tick = |timeline: &str| {
         let source = format!("database_source() {{ printf 'active\\t7\\t{timeline}\\t0\\tno\\n'; }}");
-        printed(&node, &format!("{source}\nis_archiving() {{ :; }}\nscheduled() {{ echo \"$@\"; }}\ntick"))
+        printed(&node, &format!("{source}\ndatabase_is_archiving() {{ :; }}\nscheduled() {{ echo \"$@\"; }}\ntick"))
     };
     assert_eq!([tick("0000000A"), tick("0000000B"), tick("00000009")], ["backup\n", "backup full\n", ""]);
     assert!(node.read(&format!("{STATE}/failed-backup")).contains("a restored copy of the database writes"));

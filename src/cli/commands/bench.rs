@@ -31,8 +31,9 @@ const BUDGET: Duration = Duration::from_secs(240);
 /// Measure the speed of a service, and compare it with a local disk
 ///
 /// For a service with PostgreSQL, pgbench runs through the address of the service, and against a temporary server with
-/// the same settings on the same node. For other services, files are written, listed and read, with fio if the node has
-/// it. The benchmark uses its own database and folders, and removes them afterwards.
+/// the same settings on the same node. MariaDB is compared in the same way. For other services, files are written,
+/// listed and read, with fio if the node has it.
+/// The benchmark uses its own database and folders, and removes them afterwards.
 ///
 /// The service is slower meanwhile, and `apply` and `watch` cannot change its node.
 #[derive(Debug, Args)]

@@ -49,7 +49,7 @@ binlog_name() { printf 'binlog.%06d\n' "$1"; }
 # first_error: prints the line of a program's output that explains its failure.
 first_error() {
   awk 'NF { last = $0 } !first && /ERROR|[Ee]rror:|Unknown suffix/ { first = $0 } END { print first ? first : last }' |
-    sed 's/^.*\[ERROR\] //; s|^/usr/sbin/mariadbd: ||' | cut -c 1-300
+    sed 's/^.*\[ERROR\] //; s/^[^ ]*mariadbd: //' | cut -c 1-300
 }
 
 # install_database DATA: only root and mysql can log in, and only through the socket.
