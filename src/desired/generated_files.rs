@@ -1,0 +1,21 @@
+//! The files that a type of resource derives from its keys. They are handled like those in the key `files`.
+
+use super::Spec;
+use super::resources::files::ProgramFiles;
+use super::rules::services::ServiceResource;
+
+pub(crate) trait GeneratedFiles: Sync {
+    /// The unit, the configuration and the secrets of a resource of its type.
+    fn files(&self, spec: &Spec, entry: &ServiceResource<'_>) -> ProgramFiles;
+}
+
+pub(crate) struct FileGenerators(pub(crate) &'static [&'static dyn GeneratedFiles]);
+
+impl ServiceResource<'_> {
+    /// The files that the spec lists, and those that follow from its other keys. An omitted service has lost its
+    /// secrets, so its files stay as they are.
+    pub(crate) fn files(&self, spec: &Spec) -> ProgramFiles {
+        let features = spec.features.get::<FileGenerators>().0.iter().filter(|_| !self.service.is_omitted);
+        features.flat_map(|it| it.files(spec, self)).chain(self.resource.settings().files().clone()).collect()
+    }
+}
