@@ -3,6 +3,7 @@
 //! `observed/omitted.rs` restores the omitted objects from this saved copy.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write;
 
 use serde::{Deserialize, Serialize};
 
@@ -80,8 +81,16 @@ impl SavedSpec {
         serde_json::from_str(text).ok().filter(|_| newer_version(text).is_none())
     }
 
+    /// JSON in printable ASCII, because Pacemaker 2.1 damages other characters.
     pub(crate) fn text(&self) -> String {
-        serde_json::to_string(self).expect("names are strings")
+        let json = serde_json::to_string(self).expect("names are strings");
+        json.encode_utf16().fold(String::new(), |mut text, unit| {
+            match u8::try_from(unit) {
+                Ok(byte @ b' '..=b'~') => text.push(byte.into()),
+                _ => _ = write!(text, "\\u{unit:04x}"),
+            }
+            text
+        })
     }
 
     /// Removes a service from the saved spec, and the objects that only this service used.

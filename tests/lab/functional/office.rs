@@ -13,6 +13,7 @@ const OTHERS: &str = "      - nfs: {exports: {office: {path: /srv/files/office, 
           name: site
           image: docker.io/library/busybox:1.37
           command: [httpd, -f, -h, /data]
+          environment: {PLACE: Büro}
           ports: ['80:80']
           volumes: ['/srv/files/office:/data']";
 const SQL: &str = "MYSQL_PWD=$(cat bob.password) mariadb --no-defaults -h 192.168.7.81 -u app app -Ne";
