@@ -13,7 +13,8 @@ const OWN_SETTINGS: &str = "aria_log_dir_path basedir binlog_do_db binlog_expire
     init_file innodb innodb_data_file_path innodb_data_home_dir innodb_log_group_home_dir innodb_page_size \
     innodb_undo_directory log_basename log_bin log_bin_index log_error max_binlog_total_size name_resolve pid_file port \
     socket unix_socket user wsrep_on";
-const DURABLE: [(&str, &[&str]); 4] = [
+const DURABLE: [(&str, &[&str]); 5] = [
+    ("innodb_log_file_buffering", &["1", "on", "true"]),
     ("innodb_flush_log_at_trx_commit", &["1", "3"]),
     ("sync_binlog", &["1"]),
     ("innodb_doublewrite", &["1", "on", "true"]),
