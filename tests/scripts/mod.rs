@@ -53,12 +53,10 @@ fn every_script_parses_in_sh_and_bash() {
 #[test]
 #[ignore = "needs shellcheck"]
 fn every_script_passes_shellcheck() {
-    for script in catalog::all() {
-        let sandbox = Sandbox::new();
-        let file = sandbox.write(script.name, script.text);
-        let checked = Command::new("shellcheck").args(["-s", "sh", &file]).output().expect("shellcheck is installed");
-        assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stdout));
-    }
+    let sandbox = Sandbox::new();
+    let files = catalog::all().into_iter().map(|script| sandbox.write(script.name, script.text));
+    let checked = Command::new("shellcheck").args(["-s", "sh"]).args(files).output().expect("shellcheck is installed");
+    assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stdout));
 }
 
 #[test]

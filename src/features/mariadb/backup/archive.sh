@@ -106,8 +106,8 @@ archive_binlogs() (
   record "$runtime/timeline" "$line"
   moment=$(now) current=$(binlog_position)
   logs=$(binlogs_in .)
-  echo "$logs" | while read -r number bytes; do
-    if [ "$number" -lt "${current% *}" ]; then save_binlog "$number" "$bytes" closed 0; fi
+  echo "$logs" | while read -r binlog bytes; do
+    if [ "$binlog" -lt "${current% *}" ]; then save_binlog "$binlog" "$bytes" closed 0; fi
   done
   save_binlog "${current% *}" "${current#* }" open "$moment"
   if is_missing_before "${logs%% *}"; then has_gap=yes; fi
@@ -123,8 +123,8 @@ mariadb_archive_rest() (
   open_archive "$old"
   continues_archive . || exit 0
   last=$(binlogs_in . | last_number)
-  binlogs_in . | while read -r number bytes; do
-    save_binlog "$number" "$bytes" closed "$((number == last ? 0x$(read_note "$data" timeline) : 0))"
+  binlogs_in . | while read -r binlog bytes; do
+    save_binlog "$binlog" "$bytes" closed "$((binlog == last ? 0x$(read_note "$data" timeline) : 0))"
   done
 )
 

@@ -11,13 +11,14 @@ as_mysql() { setpriv --reuid mysql --regid mysql --init-groups -- "$@"; }
 
 # sql_at SOCKET [OPTION]...: runs standard input as root, whatever the settings of the server are.
 sql_at() (
-  socket=$1
+  sql_socket=$1
   shift
-  exec mariadb --no-defaults --socket="$socket" --user=root --skip-ssl --connect-timeout=6 --skip-reconnect --batch --raw \
-    --skip-column-names --loose-skip-print-query-on-error --default-character-set=utf8mb4 \
+  exec mariadb --no-defaults --socket="$sql_socket" --user=root --skip-ssl --connect-timeout=6 --skip-reconnect \
+    --batch --raw --skip-column-names --loose-skip-print-query-on-error --default-character-set=utf8mb4 \
     --init-command="set sql_mode = '', autocommit = 1, max_statement_time = 0" "$@"
 )
 
+# shellcheck disable=SC2120 # not every script passes options
 sql() { sql_at "$server_socket" "$@"; }
 
 sha1() { sha1sum | cut -c 1-40 | tr a-f A-F; }
