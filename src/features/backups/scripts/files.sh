@@ -29,6 +29,12 @@ run_restic() (
   restic "$@"
 )
 
+# Before 0.17.1, restic keeps the snapshots that another node has removed. A run that was killed leaves the other files.
+trim_cache() {
+  rm -rf -- "$scratch"/cache/restic-check-cache-*
+  find "$scratch/cache" -type f \( -path "$scratch/cache/*/snapshots/*" -o -name 'tmp-*' \) -mtime +7 -delete 2>/dev/null || :
+}
+
 restic_error() { grep -am 1 -i 'fatal\|error' "$run/log" | sed 's/^Fatal: //; s/^ignoring error for //' | grep . || :; }
 
 # logged_restic WHAT ARGUMENT...

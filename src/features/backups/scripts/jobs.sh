@@ -147,6 +147,7 @@ tick() {
   if [ "$kind" = database ]; then wake_checkpointer; fi
   lock -n || exit 0
   step 'reading the repository'
+  if [ "$kind" != database ]; then trim_cache; fi
   if is_mounted; then start_programs; fi
   copy_phase
   is_catalog_enough || refresh_catalog
