@@ -14,6 +14,7 @@ mod input;
 mod lab;
 mod layers;
 mod maintenance;
+mod notify;
 mod outage_history;
 mod postgresql;
 mod recovery;

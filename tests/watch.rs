@@ -229,7 +229,9 @@ fn each_change_runs_the_command_once_even_after_a_command_that_hangs() {
     let file = folder.path().join("changes");
     let hang_once = "[ -e hung ] || { touch hung; sleep 600; }";
     let command = format!("cd {} || exit; cat >> changes; {hang_once}", folder.path().display());
-    let (_watch, log) = start(folder.path(), &["--on-change", &command]);
+    let incidents = folder.path().join("incidents");
+    let on_incident = format!("cat >> {}", incidents.display());
+    let (_watch, log) = start(folder.path(), &["--on-change", &command, "--on-incident", &on_incident]);
     wait_for("the cluster is up to date", || logged(&log));
     bricklayer(0, &["simulate", "cut", "node01"]);
     let changes = || std::fs::read_to_string(&file).unwrap_or_default();
@@ -238,4 +240,7 @@ fn each_change_runs_the_command_once_even_after_a_command_that_hangs() {
     let count = |part: &str| moved.matches(part).count();
     assert_eq!(count(r#""changed":"node","node":"node01","reachable":false"#), 1, "{moved}");
     assert_eq!(count(r#""service":"db","state":"started","owner":"node02""#), 1, "{moved}");
+    let incidents = std::fs::read_to_string(incidents).unwrap();
+    assert!(incidents.contains("node01 does not answer"), "{incidents}");
+    assert_eq!(incidents.lines().filter(|it| !it.contains("healthy again")).count(), 1, "{incidents}");
 }

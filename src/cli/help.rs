@@ -11,7 +11,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Deploy and monitor", &["plan", "apply", "status", "watch"]),
     ("Operate", &["service", "volume", "node", "cluster", "key"]),
     ("Back up and recover", &["backup", "runbook"]),
-    ("Test and measure", &["fence", "drill", "bench", "simulate"]),
+    ("Test and measure", &["fence", "notify", "drill", "bench", "simulate"]),
     ("Set up your editor and shell", &["schema", "completions", "man"]),
 ];
 

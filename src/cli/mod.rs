@@ -32,8 +32,8 @@ use options::{GlobalOptions, LogFormat, OutputFormat};
 #[cfg(feature = "simulator")]
 use crate::cli::commands::simulate;
 use crate::cli::commands::{
-    apply, backup, bench, completions, drill, explain, fence, import, init, key, man, node, plan, power, render,
-    runbook, schema, service, status, validate, volume, watch,
+    apply, backup, bench, completions, drill, explain, fence, import, init, key, man, node, notify, plan, power,
+    render, runbook, schema, service, status, validate, volume, watch,
 };
 use crate::view::{Colour, Ui};
 
@@ -84,6 +84,7 @@ enum CliCommand {
     Drill(drill::DrillArgs),
     Backup(backup::BackupArgs),
     Key(key::KeyArgs),
+    Notify(notify::NotifyArgs),
     Bench(bench::BenchArgs),
     Runbook(runbook::RunbookArgs),
     #[cfg(feature = "simulator")]
@@ -149,6 +150,7 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
         CliCommand::Fence(args) => block_on(fence::run(&args, &mut ui, global)),
         CliCommand::Drill(args) => block_on(drill::run(&args, &mut ui, global)),
         CliCommand::Backup(args) => block_on(backup::run(&args, &mut ui, global)),
+        CliCommand::Notify(args) => block_on(notify::run(&args, &mut ui, global)),
         CliCommand::Key(args) => block_on(key::run(&args, &mut ui, global)),
         CliCommand::Bench(args) => block_on(bench::run(&args, &mut ui, global)),
         CliCommand::Runbook(args) => runbook::run(&args, &mut ui),

@@ -36,8 +36,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::model::{
-    AccountName, BackupName, ClusterName, DomainName, Features, FenceDeviceName, Findings, MountName, NodeName,
-    ServiceName, VolumeName,
+    AccountName, BackupName, ChannelName, ClusterName, DomainName, Features, FenceDeviceName, Findings, MountName,
+    NodeName, ServiceName, VolumeName,
 };
 use format::reader::SectionReader;
 use sections::absent::OrAbsent;
@@ -55,6 +55,7 @@ pub use sections::fencing::{FenceDevice, FenceLevels, Fencing};
 pub use sections::hosts::Hosts;
 pub use sections::mounts::{Mount, MountState};
 pub use sections::nodes::{Addresses, NetworkAddress, Node};
+pub use sections::notify::Channel;
 pub(crate) use sections::services::FileAccess;
 pub use sections::services::{
     Cidr, HealGate, Ip, Lsb, MountResource, Ocf, Operations, Recovery, Resource, Service, ServiceState, Systemd,
@@ -149,6 +150,10 @@ pub struct Spec {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "BTreeMap<BackupName, OrAbsent<Backup>>")]
     pub backups: BTreeMap<BackupName, Backup>,
+    /// The channels for notifications, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "BTreeMap<ChannelName, OrAbsent<Channel>>")]
+    pub notify: BTreeMap<ChannelName, Channel>,
     /// The rules that the cluster breaks on purpose, each with the reason: `{set-on-one-node: "a test cluster"}`.
     /// `bricklayer validate` then warns about them instead of reporting errors. It prints the name of each in brackets.
     ///
@@ -187,6 +192,7 @@ impl Spec {
             accounts: BTreeMap::new(),
             services: BTreeMap::new(),
             backups: BTreeMap::new(),
+            notify: BTreeMap::new(),
             exceptions: BTreeMap::new(),
             absent: Absent::default(),
             features,
@@ -217,6 +223,7 @@ impl Spec {
             accounts: reader.optional("accounts").unwrap_or_default(),
             services: reader.objects("services", None),
             backups: reader.objects("backups", None),
+            notify: reader.objects("notify", None),
             exceptions: reader.optional("exceptions").unwrap_or_default(),
             absent,
             features,

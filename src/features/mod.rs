@@ -20,6 +20,7 @@ pub(crate) mod lockstep;
 mod mariadb;
 pub mod migration;
 mod nfs;
+pub(crate) mod notify;
 mod ocf_parameters;
 pub(crate) mod other_databases;
 mod package_scratch;
@@ -65,6 +66,7 @@ use lockstep::roles::Lockstep;
 use mariadb::MariadbServers;
 use migration::Migrations;
 use nfs::NfsServers;
+use notify::Notifications;
 use ocf_parameters::OcfAgents;
 use other_databases::OtherDatabases;
 use pool_upgrade::PoolUpgrade;
@@ -136,9 +138,10 @@ static SPEC: SpecRoles = SpecRoles {
         &SambaServers,
         &NfsServers,
         &Containers,
+        &Notifications,
     ],
     set_defaults: lockstep::defaults::set_defaults,
-    packages: &[&Encryption, &Backups, &Images, &Dependencies],
+    packages: &[&Encryption, &Backups, &Images, &Dependencies, &Notifications],
     daemons: &[&postgresql::Servers, &MariadbServers, &Supervisor],
 };
 
@@ -192,6 +195,7 @@ static PLAN: PlanRoles = PlanRoles {
         &verify::planner::VerifyTimers,
         &program_files::activation::assess,
         &HealthChecks,
+        &Notifications,
     ],
     transitions: &[&migration::planner::assess, &retire::assess, &tls::switch::assess],
     removal: &removal::assess,
@@ -237,7 +241,7 @@ static REPORT: ReportRoles = ReportRoles {
         &Dependencies,
     ],
     notices: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess, &Supervisor, &Migrations],
-    parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images],
+    parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images, &Notifications],
     removal: removal::add_status,
     other_manager: &rgmanager::RgmanagerStatus,
     lockstep: &Lockstep,

@@ -15,6 +15,7 @@ pub(super) fn feature(path: &str) -> Option<(String, String)> {
     let copy = |key: &str| format!("copy `{key}` from the spec that has set it up");
     Some(match path.split('/').collect::<Vec<_>>()[1..] {
         ["etc", "bricklayer", "backups", name] => (format!("backup {name}"), copy("backups")),
+        ["etc", "bricklayer", "notify", file] => (format!("channel {}", file.strip_suffix(".json")?), copy("notify")),
         ["etc", "bricklayer", "tls", "ca.pem"] => ("certificate authority".to_owned(), copy("tls")),
         [.., "verify", volume, "schedule"] => (format!("scheduled comparison of volume {volume}"), copy("verify")),
         ["usr", .., "join"] => ("start after the heal".to_owned(), copy("corosync.start")),

@@ -40,9 +40,9 @@ pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPa
 pub use invalid_value::InvalidValue;
 pub use memo::Memo;
 pub use names::{
-    AbsPath, AccountName, Address, AgentName, BackupName, ClusterName, ContainerName, DomainName, FenceDeviceName,
-    InvalidName, ModuleName, MountName, NodeName, PackageName, RepositoryPath, ResourceId, ServiceName, ShareName,
-    SqlName, VariableName, VolumeName, canonical_host,
+    AbsPath, AccountName, Address, AgentName, BackupName, ChannelName, ClusterName, ContainerName, DomainName,
+    FenceDeviceName, InvalidName, MailAddress, ModuleName, MountName, NodeName, PackageName, RepositoryPath,
+    ResourceId, ServiceName, ShareName, SqlName, VariableName, VolumeName, canonical_host,
 };
 pub use pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Relation, Role, Score,

@@ -126,6 +126,22 @@ name!(
     |s| is_name(s, b"-_", 255)
 );
 name!(
+    /// The name of a channel for notifications.
+    ChannelName,
+    "channel name",
+    "letters, digits, `-` and `_`, starting with a letter or digit, at most 40 characters",
+    "^[A-Za-z0-9][A-Za-z0-9_-]{0,39}$",
+    |s| is_word(s, b"-_", 40)
+);
+name!(
+    /// A mail address without a display name.
+    MailAddress,
+    "mail address",
+    "one address in ASCII without a name in front, such as `admin@example.com`",
+    "^[A-Za-z0-9][A-Za-z0-9._+'=-]{0,63}@[A-Za-z0-9][A-Za-z0-9.-]{0,252}$",
+    |s| s.split_once('@').is_some_and(|(user, host)| is_word(user, b"._+'=-", 64) && is_word(host, b".-", 253))
+);
+name!(
     /// The name of a backup. It is also the name of its stanza in pgBackRest, and a part of the names of its units.
     BackupName,
     "backup name",

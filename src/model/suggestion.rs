@@ -80,19 +80,29 @@ impl fmt::Display for Next<'_> {
 
 /// The arguments that select the cluster, each after a space and quoted for a shell. Empty for the defaults.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SpecArguments(String);
+pub struct SpecArguments {
+    text: String,
+    file_name: String,
+}
 
 impl SpecArguments {
     #[must_use]
     pub fn of(spec: &Path, state_dir: Option<&Path>) -> Self {
         let state_dir = state_dir.map(|folder| format!(" --state-dir {}", shell_word(folder)));
+        let file_name = spec.file_name().filter(|name| *name != DEFAULT_SPEC).map(|name| shell_word(Path::new(name)));
         let spec = (spec.as_os_str() != DEFAULT_SPEC).then(|| format!(" {}", shell_word(spec)));
-        Self(state_dir.into_iter().chain(spec).collect())
+        Self { text: state_dir.into_iter().chain(spec).collect(), file_name: file_name.unwrap_or_default() }
+    }
+
+    /// The argument that a command needs in the folder of the spec. It can be empty.
+    #[must_use]
+    pub fn file_name(&self) -> &str {
+        &self.file_name
     }
 
     /// The complete command line for `words`, such as `apply --yes`.
     pub fn command(&self, words: impl fmt::Display) -> String {
-        format!("bricklayer {words}{}", self.0)
+        format!("bricklayer {words}{}", self.text)
     }
 
     /// The command in backticks, for a message.

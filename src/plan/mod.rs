@@ -27,6 +27,7 @@ pub(crate) mod roles;
 pub(crate) mod safety;
 pub(crate) mod sequence;
 mod split_brain;
+pub(crate) mod units;
 pub(crate) mod volumes;
 
 use std::borrow::Cow;

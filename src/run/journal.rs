@@ -3,7 +3,7 @@
 //!
 //! Each line is one JSON object. No decision of bricklayer depends on the journal.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
@@ -13,6 +13,9 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::model::{Command, NodeName, StepId};
+
+/// A larger journal gets the extension `1`, in place of the one before it.
+const LARGEST: u64 = 64 << 20;
 
 /// The append-only log of all commands that change a node. The default has no file and drops entries, for tests.
 #[derive(Debug, Default)]
@@ -47,6 +50,10 @@ impl Journal {
     /// # Errors
     /// If the file cannot be opened or is a symbolic link.
     pub fn open(path: &Path) -> io::Result<Self> {
+        if fs::symlink_metadata(path).is_ok_and(|it| it.len() > LARGEST) {
+            // Another run may have been first.
+            let _ = fs::rename(path, path.with_extension("1"));
+        }
         let no_follow = rustix::fs::OFlags::NOFOLLOW.bits().cast_signed();
         let mut options = OpenOptions::new();
         let mut file = options.create(true).read(true).append(true).mode(0o600).custom_flags(no_follow).open(path)?;
@@ -78,6 +85,15 @@ impl Journal {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_large_journal_is_kept_beside_a_new_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let paths = ["journal", "journal.1"].map(|name| folder.path().join(name));
+        File::create(&paths[0]).unwrap().set_len(LARGEST + 1).unwrap();
+        Journal::open(&paths[0]).unwrap();
+        assert_eq!(paths.map(|path| path.metadata().unwrap().len()), [0, LARGEST + 1]);
+    }
 
     #[test]
     fn opening_the_journal_completes_an_unfinished_last_line() {

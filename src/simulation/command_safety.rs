@@ -37,6 +37,7 @@ const SAFE_PROGRAMS: &[&str] = &[
     "make-certificate",
     "switch-tls",
     "remove-tls",
+    "remove-notify",
     "seed-cib",
     "make-mount-point",
     "make-database",

@@ -65,7 +65,8 @@ fn complete(example: &str) -> String {
     let bricks = "bricks: [node01:/bricks/data00/brick, node02:/bricks/data00/brick]";
     let pacemaker_sections =
         ["corosync", "quorumDevice", "fenceDevices", "fencing", "watchdog", "failoverDomains", "services"];
-    let needs_pacemaker = ["resources", "backups"].contains(&section) || pacemaker_sections.contains(&section);
+    let needs_pacemaker =
+        ["resources", "backups", "notify"].contains(&section) || pacemaker_sections.contains(&section);
     let has_image = section == "resources" && example.contains("mount: gldata00");
     let (replica, image) = if has_image { ("replica: 2, ", ", image: {size: 1GiB}") } else { ("", "") };
     let mut parts = vec![

@@ -58,8 +58,17 @@ fn refuse_newer_format(map: &YamlMap) -> Result<(), Box<Located>> {
 }
 
 /// The sections in which `state: absent` needs no other key. Volumes and services have a `state` of their own.
-const REMOVABLE: &[&str] =
-    &["nodes", "mounts", "quorumDevice", "fenceDevices", "fenceLevels", "watchdog", "failoverDomains", "backups"];
+const REMOVABLE: &[&str] = &[
+    "nodes",
+    "mounts",
+    "quorumDevice",
+    "fenceDevices",
+    "fenceLevels",
+    "watchdog",
+    "failoverDomains",
+    "backups",
+    "notify",
+];
 
 /// Whether a spec entry only removes an object with `state: absent`. A mount with a `path` is read as a normal entry.
 fn is_absent(section: &str, entry: &YamlEntry) -> bool {

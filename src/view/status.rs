@@ -18,6 +18,7 @@ type Cell = (Paint, String);
 #[must_use]
 pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String {
     let Status {
+        separate_problems: _,
         cluster,
         health,
         because,
@@ -429,6 +430,7 @@ pub(crate) mod tests {
                 archive_lag_seconds: Some(4),
             }],
             omitted: Vec::new(),
+            separate_problems: Vec::new(),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Runs the command of `--on-change` for each change in the state of a cluster.
+//! Runs the command of `--on-change` or `--on-incident` for each change in the state of a cluster.
 //!
 //! # Guarantees
 //! - The commands run one after the other, in the order of the changes, and never delay a reconcile.
@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 use super::state_changes::StateChange;
 
-/// How long the command of `--on-change` may take before it is killed.
+/// How long the command may take before it is killed.
 const LIMIT: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
@@ -25,9 +25,9 @@ pub struct Notifier(mpsc::UnboundedSender<StateChange>);
 impl Notifier {
     /// Starts a background task that runs the shell command `command` for each change passed to [`Self::send`].
     #[must_use]
-    pub fn start(command: String) -> Self {
+    pub fn start(flag: &'static str, command: String) -> Self {
         let (sender, changes) = mpsc::unbounded_channel();
-        tokio::spawn(run_for_each(command, changes, LIMIT));
+        tokio::spawn(run_for_each(flag, command, changes, LIMIT));
         Self(sender)
     }
 
@@ -37,7 +37,7 @@ impl Notifier {
     }
 }
 
-async fn run_for_each(command: String, mut changes: mpsc::UnboundedReceiver<StateChange>, limit: Duration) {
+async fn run_for_each(flag: &str, command: String, mut changes: mpsc::UnboundedReceiver<StateChange>, limit: Duration) {
     while let Some(change) = changes.recv().await {
         let json = serde_json::to_string(&change).expect("a change consists of texts") + "\n";
         let problem = match run(&command, &json, limit).await {
@@ -49,7 +49,7 @@ async fn run_for_each(command: String, mut changes: mpsc::UnboundedReceiver<Stat
         let (cluster, text) = (&change.cluster, &change.text);
         tracing::warn!(
             target: "bricklayer::watch", %cluster, what = "not-notified",
-            "the command of `--on-change` failed ({problem}) for: {text}"
+            "the command of `{flag}` failed ({problem}) for: {text}"
         );
     }
 }

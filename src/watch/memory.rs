@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::state_changes::{KnownState, StateChange};
+use super::state_changes::{HookInput, KnownState};
 use super::tick_pauses::TickResult;
 use crate::model::History;
 use crate::view::metrics::{Changes, Reconciles, Snapshot};
@@ -42,9 +42,8 @@ impl Record {
         self.observed.iter().flat_map(|observed| &observed.status.nodes).any(|node| !node.reachable)
     }
 
-    /// Records a reconcile pass that ended at `now`. Returns the changes of health, nodes and services, for
-    /// `--on-change`.
-    pub fn add(&mut self, tick: Tick, now: Timestamp) -> Vec<StateChange> {
+    /// Records a reconcile pass that ended at `now`.
+    pub fn add(&mut self, tick: Tick, now: Timestamp) -> HookInput {
         let Tick { result, observed, changes, history } = tick;
         self.history = history.or(self.history.take());
         if let Some(observed) = &observed {

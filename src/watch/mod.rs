@@ -78,6 +78,8 @@ pub struct WatchSettings {
     pub reads_history: bool,
     /// The shell command to run when the state of a cluster changes.
     pub on_change: Option<String>,
+    /// The same for the start and the end of an incident.
+    pub on_incident: Option<String>,
 }
 
 /// The state that `watch` keeps for one spec file and its cluster.
@@ -107,7 +109,8 @@ struct Watch<'a> {
     background: FuturesUnordered<LocalBoxFuture<'a, Completed>>,
     systemd: SystemdNotifier,
     durations: Histogram,
-    notifier: Option<Notifier>,
+    on_change: Option<Notifier>,
+    on_incident: Option<Notifier>,
 }
 
 /// Keeps the clusters of all specs at `path` up to date. When `stop` becomes `true`, returns after the running steps.
@@ -133,7 +136,8 @@ pub async fn run(
         background: FuturesUnordered::new(),
         systemd: SystemdNotifier::from_env(),
         durations: Histogram::new(DURATIONS),
-        notifier: settings.on_change.clone().map(Notifier::start),
+        on_change: settings.on_change.clone().map(|it| Notifier::start("--on-change", it)),
+        on_incident: settings.on_incident.clone().map(|it| Notifier::start("--on-incident", it)),
     };
     watch.check_files();
     let (files, dry_run) = (watch.files.len(), settings.dry_run);
@@ -274,11 +278,14 @@ impl Watch<'_> {
         if !matches!(result, TickResult::Interrupted | TickResult::NoSpec) {
             self.durations.observe(took.as_secs_f64());
         }
-        let changes = file.record.add(*tick, (self.settings.now)());
-        if let Some(notifier) = &self.notifier {
-            for change in changes {
+        let input = file.record.add(*tick, (self.settings.now)());
+        if let Some(notifier) = &self.on_change {
+            for change in input.changes {
                 notifier.send(change);
             }
+        }
+        if let Some((notifier, incident)) = self.on_incident.as_ref().zip(input.incident) {
+            notifier.send(incident);
         }
         if file.is_removed {
             self.remove(&path);
@@ -395,6 +402,7 @@ fn hash(path: &Path) -> u64 {
 }
 
 mod hook;
+mod incidents;
 mod memory;
 mod systemd;
 #[cfg(test)]

@@ -1,7 +1,7 @@
-//! Finds what has changed in the state of a cluster, for `--on-change`.
+//! Finds what has changed in the state of a cluster, for `--on-change` and `--on-incident`.
 //!
 //! # Guarantees
-//! - The first known state is not a change, so a restart of `watch` reports nothing.
+//! - The first known state is not a change, so a restart of `watch` reports only an incident again.
 //! - A node or service whose state is unknown for a while has changed only if it has another state afterwards.
 
 use std::collections::BTreeMap;
@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use jiff::{Timestamp, Unit};
 use serde::Serialize;
 
+use super::incidents::{IncidentNews, IncidentTracker};
 use crate::model::{ClusterName, Health, NodeName, ServiceName, ServicePhase, Status};
 
 /// A change of a cluster's health, a node's reachability or a service's state. `--on-change` gets it as JSON.
@@ -32,10 +33,18 @@ pub enum NewState {
     Service { service: ServiceName, state: ServicePhase, owner: Option<String> },
 }
 
+/// What one reconcile has to report.
+#[derive(Debug, Default)]
+pub struct HookInput {
+    pub changes: Vec<StateChange>,
+    pub incident: Option<StateChange>,
+}
+
 /// The last known state of a cluster.
 #[derive(Debug, Default)]
 pub struct KnownState {
     health: Option<Health>,
+    incidents: IncidentTracker,
     reachable: BTreeMap<NodeName, bool>,
     /// The state and the owner of each service.
     services: BTreeMap<ServiceName, (ServicePhase, Option<String>)>,
@@ -43,10 +52,14 @@ pub struct KnownState {
 
 impl KnownState {
     /// Remembers `status`, and returns how health, nodes and services differ from the last known state.
-    pub fn update(&mut self, status: &Status, at: Timestamp) -> Vec<StateChange> {
+    pub fn update(&mut self, status: &Status, at: Timestamp) -> HookInput {
+        let news = self.incidents.update(status, at);
+        let of_cluster = || NewState::Cluster { health: status.health, because: status.because.clone() };
         let mut changes = Vec::new();
-        if self.health.replace(status.health).is_some_and(|former| former != status.health) {
-            changes.push(NewState::Cluster { health: status.health, because: status.because.clone() });
+        if self.health.replace(status.health).is_some_and(|former| former != status.health)
+            || news == Some(IncidentNews::FurtherProblem)
+        {
+            changes.push(of_cluster());
         }
         for node in &status.nodes {
             let former = self.reachable.insert(node.name.clone(), node.reachable);
@@ -65,7 +78,7 @@ impl KnownState {
         }
         let (cluster, at) = (&status.cluster, at.round(Unit::Second).unwrap_or(at));
         let change = |new: NewState| StateChange { cluster: cluster.clone(), at, text: new.text(cluster), new };
-        changes.into_iter().map(change).collect()
+        HookInput { changes: changes.into_iter().map(change).collect(), incident: news.map(|_| change(of_cluster())) }
     }
 }
 
@@ -109,7 +122,7 @@ mod tests {
             };
             let manager = ManagerStatus { services: vec![service], ..ManagerStatus::default() };
             let status = Status { manager: Some(manager), ..degraded() };
-            texts.extend(known.update(&status, Timestamp::UNIX_EPOCH).into_iter().map(|change| change.text));
+            texts.extend(known.update(&status, Timestamp::UNIX_EPOCH).changes.into_iter().map(|change| change.text));
         }
         texts
     }
@@ -127,7 +140,7 @@ mod tests {
         let mut known = KnownState::default();
         let mut healthy = Status { health: Health::Healthy, because: vec![], ..degraded() };
         healthy.nodes[1].reachable = true;
-        let mut update = |status: &Status| known.update(status, Timestamp::UNIX_EPOCH);
+        let mut update = |status: &Status| known.update(status, Timestamp::UNIX_EPOCH).changes;
         assert!(update(&healthy).is_empty());
         let changes = update(&degraded());
         assert!(update(&degraded()).is_empty());

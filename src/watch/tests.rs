@@ -197,6 +197,7 @@ async fn watch_during(
         now: || Timestamp::UNIX_EPOCH,
         reads_history: false,
         on_change: None,
+        on_incident: None,
     };
     let open = |_: &Path, spec| -> Result<Box<dyn Cluster>, String> {
         clusters.borrow_mut().opened += 1;

@@ -66,6 +66,13 @@ const CASES: &[Case] = &[
     ("cluster start", "outcome", |it| it.prepare(&["cluster stop --yes"])),
     ("cluster readdress", "outcome", |it| it.prepare(&["cluster stop --yes"])),
     ("fence test node02", "outcome", |_| ()),
+    ("notify test", "outcome", |it| {
+        it.edit(
+            "\nbackups:",
+            "\nnotify: {admins: {mail: {server: relay, from: a@example.com, to: [b@example.com]}}}\nbackups:",
+        );
+        it.prepare(&["apply --yes"]);
+    }),
     ("drill db --only move", "drill", |_| ()),
     ("backup run nightly", "backup-outcome", |_| ()),
     ("backup verify nightly", "backup-outcome", |_| ()),

@@ -92,6 +92,10 @@ fn assert_lab_matches(list: &CommandList, test: &str) {
 const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // The lab's nodes have all packages already, and nothing parses the output of apt-get.
     "install-packages",
+    // They need servers, or an old certificate. The lab's tests of notifications run them.
+    "query-notify",
+    "remove-notify",
+    "certificates",
     // It prints the output of `gluster volume heal`. The lab's test of lost files runs it.
     "heal-now",
     // Only for a reinstalled machine. The lab's tests of `node replace` run it, and nothing parses its output.

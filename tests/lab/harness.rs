@@ -10,6 +10,7 @@ mod database_writer;
 mod failover_phases;
 mod guide;
 mod heals;
+pub mod inbox;
 mod kept_cluster;
 mod saved_volume;
 mod seed;

@@ -80,6 +80,12 @@ admin_daemon_runs() {
 
 admin_daemon_stop() { ! admin_daemon_runs "$1" || end_processes "$(<"$1/pid")"; }
 
+# The arguments are the directory of a daemon, and its address.
+admin_certificate() {
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj "/CN=$2" \
+    -addext "subjectAltName=IP:$2,DNS:$2" -keyout "$1/key.pem" -out "$1/cert.pem" 2>/dev/null
+}
+
 admin_listens() { [[ -n $(nsenter --net="/run/netns/$(admin_ns)" -- ss -Hlntu "sport = $1") ]]; }
 
 # Ends all processes on the admin host, except the command that called this.

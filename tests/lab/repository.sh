@@ -63,8 +63,7 @@ repository_s3() {
 
 repository_s3_files() (
   umask 077
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj "/CN=$2" \
-    -addext "subjectAltName=IP:$2,DNS:$2" -keyout "$1/key.pem" -out "$1/cert.pem" 2>/dev/null
+  admin_certificate "$@"
   echo lab-key >"$1/id"
   echo lab-secret >"$1/secret"
   cat >"$1/users.json" <<'USERS'

@@ -191,3 +191,19 @@ fn the_commands_of_the_runbook_make_a_valid_certificate() {
     files.shell(&format!("cd etc/bricklayer/tls {}", commands.replace(" new=", "\nnew=")));
     assert!(files.script("query-tls", &[], "").contains("certificate\tglusterfs\t1"));
 }
+
+#[test]
+#[ignore = "needs openssl"]
+fn a_node_renews_an_old_certificate_with_its_names_unless_a_run_has_the_lease() {
+    let files = Authorities::new();
+    files.script("make-authority", &["1", "3650", "authority"], "");
+    files.script("make-certificate", &["mariadb", "1", "700", "MariaDB server", "DNS:db,IP:fd00::1,IP:10.0.0.1"], "");
+    files.script("make-certificate", &["glusterfs", "1", "800", "node01", NAMES], "");
+    let names =
+        || files.shell("openssl x509 -in etc/bricklayer/tls/mariadb.pem -noout -subject -issuer -ext subjectAltName");
+    let (before, renew) = (names(), || files.script("certificates", &["renew", "730", "1095"], ""));
+    files.shell("mkdir run/bricklayer; echo other 9999999999 >run/bricklayer/lease");
+    assert_eq!(renew(), "");
+    files.shell("echo other 0 >run/bricklayer/lease");
+    assert_eq!([renew(), renew(), names()], ["renewed the certificate for mariadb\n", "", &before]);
+}

@@ -11,7 +11,7 @@ use crate::postgresql::{catalog, data_directory, upgrade};
 use crate::program::{self, Call};
 use crate::systemd::systemctl;
 use crate::tls::scripts as tls;
-use crate::{NodeName, Output, World, backups, drill, image, programs, rgmanager, verify};
+use crate::{NodeName, Output, World, backups, drill, image, notify, programs, rgmanager, verify};
 
 /// A fake program. It changes the simulated cluster and prints the same as the real program.
 type Fake = fn(&mut World, &NodeName, &Call<'_>) -> Output;
@@ -102,6 +102,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         backups::PROGRAM if world.nodes[node].files.contains_key(name) => backups::script,
         verify::PROGRAM if world.nodes[node].files.contains_key(name) => verify::program,
         image::PROGRAM if world.nodes[node].files.contains_key(name) => image::jobs::start,
+        notify::PROGRAM if world.nodes[node].files.contains_key(name) => notify::test,
         "query-image" => image::scripts::query,
         "sync-shards" if has("e2fsprogs") => image::scripts::sync_shards,
         "query-expiry" => backups::query_expiry,
@@ -196,6 +197,8 @@ fn cluster_fake(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "query-authkey" => (authkey::query_authkey, None),
         "make-authkey" => (authkey::make_authkey, None),
         "rotate-authkey" => (authkey::rotate_authkey, None),
+        "query-notify" => (notify::query, None),
+        "remove-notify" => (notify::remove, None),
         "query-tls" => (tls::query_tls, None),
         "check-authority" => (tls::check_authority, Some("openssl")),
         "make-authority" => (tls::make_authority, Some("openssl")),

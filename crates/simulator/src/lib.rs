@@ -23,6 +23,7 @@ mod heal_gate;
 mod host;
 mod image;
 mod lockstep;
+mod notify;
 mod pacemaker;
 mod postgresql;
 mod program;

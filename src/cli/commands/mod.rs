@@ -12,6 +12,7 @@ pub(crate) mod init;
 pub(crate) mod key;
 pub(crate) mod man;
 pub(crate) mod node;
+pub(crate) mod notify;
 pub(crate) mod plan;
 pub(crate) mod power;
 pub(crate) mod render;

@@ -70,6 +70,11 @@ pub struct WatchArgs {
     /// The command gets the change as JSON on its standard input, and is killed after 30 s. See `docs/metrics.md`.
     #[arg(long, value_name = "COMMAND")]
     on_change: Option<String>,
+    /// Run this shell command when an incident begins, for each further problem, and when all is well again
+    ///
+    /// The command gets the same JSON as that of `--on-change`.
+    #[arg(long, value_name = "COMMAND")]
+    on_incident: Option<String>,
     #[command(flatten)]
     pub options: ChangeArgs,
 }
@@ -104,6 +109,7 @@ pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliEr
         now: Timestamp::now,
         reads_history: args.listen.is_some(),
         on_change: args.on_change.clone(),
+        on_incident: args.on_incident.clone(),
     };
     let state_dir = global.state_dir.as_deref();
     let open = |file: &Path, spec| -> Result<Box<dyn Cluster>, String> {

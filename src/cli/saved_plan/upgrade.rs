@@ -13,7 +13,8 @@ use crate::features::verify;
 use crate::model::Interval;
 
 /// The paths of the files whose text is part of bricklayer, or their beginnings.
-const OWN_FILES: [&str; 7] = [
+const OWN_FILES: [&str; 8] = [
+    "/etc/systemd/system/bricklayer-certificates.",
     "/etc/apt/apt.conf.d/60bricklayer",
     "/etc/systemd/system/bricklayer-supervisor.service",
     "/etc/systemd/system/pacemaker.service.d/bricklayer.conf",
@@ -56,6 +57,7 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
         ("write-file", Some(path)) => !OWN_FILES.iter().any(|own| path.starts_with(own)),
         ("record-libc" | "make-logs", _) => false,
         ("systemctl", _) if step.id.starts_with("unit/bricklayer-supervisor.") => false,
+        ("systemctl", _) if step.id.starts_with("unit/bricklayer-certificates.") => false,
         // The single comparison after a takeover has the period 0.
         (verify::program::FILE, _) => command.args.get(2).is_none_or(|period| period != "0"),
         ("systemctl", Some(verb)) => !(verb == "daemon-reload" && step.id.starts_with("guard/")),

@@ -27,7 +27,7 @@ mod volumes;
 pub(crate) use cross_checks::check_measured;
 pub(crate) use fence_options::check_fence_options;
 
-pub(crate) use secrets::secrets;
+pub(crate) use secrets::{invalid_ca, secrets};
 pub(crate) use volumes::is_mitigated;
 
 use super::Spec;

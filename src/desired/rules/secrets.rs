@@ -6,7 +6,7 @@ use crate::desired::{Spec, agent_secrets};
 use crate::model::SpecPath;
 use crate::tools::secrets::CIB_SECRET;
 
-/// The secrets of all fence devices, resources, backups and of TLS.
+/// The secrets of all fence devices, resources, backups, channels and of TLS.
 pub(crate) fn secrets(spec: &Spec) -> Vec<LocatedSecret<'_>> {
     let of_devices = spec.fence_devices.iter().flat_map(|(name, device)| {
         let path = SpecPath::of(["fenceDevices"]).at(name).at("secrets");
@@ -18,7 +18,7 @@ pub(crate) fn secrets(spec: &Spec) -> Vec<LocatedSecret<'_>> {
         })
     });
     let of_resources = all_resources(spec).flat_map(|entry| entry.resource.settings().secrets(&entry.path));
-    of_devices.chain(of_resources).chain(of_tls(spec)).chain(of_backups(spec)).collect()
+    of_devices.chain(of_resources).chain(of_tls(spec)).chain(of_backups(spec)).chain(of_channels(spec)).collect()
 }
 
 fn of_tls(spec: &Spec) -> Vec<LocatedSecret<'_>> {
@@ -37,4 +37,21 @@ fn of_backups(spec: &Spec) -> Vec<LocatedSecret<'_>> {
         })
     });
     of_backups.collect()
+}
+
+fn of_channels(spec: &Spec) -> impl Iterator<Item = LocatedSecret<'_>> {
+    spec.notify.iter().flat_map(|(name, channel)| {
+        channel.secrets().into_iter().map(move |(key, reference)| LocatedSecret {
+            path: SpecPath::of(["notify", name.as_str(), channel.kind(), key]),
+            reference,
+            is_password: true,
+            is_by_value: false,
+        })
+    })
+}
+
+/// The message and the hint if the value of a key `ca` is not a certificate.
+pub(crate) fn invalid_ca(text: &str) -> Option<(&'static str, &'static str)> {
+    let is_valid = text.contains("-----BEGIN CERTIFICATE-----\n") && !text.contains("PRIVATE KEY");
+    (!is_valid).then_some(("this is not a certificate in PEM format", "write `ca: |`, and paste its lines below"))
 }

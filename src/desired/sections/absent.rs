@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 use super::nodes::{Addresses, Node};
 use crate::desired::format::reader::SectionReader;
-use crate::model::{BackupName, DomainName, FenceDeviceName, MountName, NodeName, SpecPath};
+use crate::model::{BackupName, ChannelName, DomainName, FenceDeviceName, MountName, NodeName, SpecPath};
 
 /// The names of the objects to remove.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,6 +27,7 @@ pub struct Absent {
     pub watchdog: bool,
     pub failover_domains: BTreeSet<DomainName>,
     pub backups: BTreeSet<BackupName>,
+    pub notify: BTreeSet<ChannelName>,
 }
 
 impl Absent {
@@ -46,6 +47,7 @@ impl Absent {
             watchdog: reader.is_absent("watchdog"),
             failover_domains: reader.absent_objects("failoverDomains"),
             backups: reader.absent_objects("backups"),
+            notify: reader.absent_objects("notify"),
         }
     }
 
@@ -66,6 +68,7 @@ impl Absent {
             watchdog,
             failover_domains,
             backups,
+            notify,
         } = self;
         let mut paths = Vec::new();
         paths.extend(nodes.iter().map(|name| SpecPath::of(["nodes"]).at(name)));
@@ -76,6 +79,7 @@ impl Absent {
         paths.extend(watchdog.then(|| SpecPath::of(["watchdog"])));
         paths.extend(failover_domains.iter().map(|name| SpecPath::of(["failoverDomains"]).at(name)));
         paths.extend(backups.iter().map(|name| SpecPath::of(["backups"]).at(name)));
+        paths.extend(notify.iter().map(|name| SpecPath::of(["notify"]).at(name)));
         paths
     }
 

@@ -13,6 +13,7 @@ pub(crate) mod hosts;
 pub(crate) mod images;
 pub(crate) mod mounts;
 pub(crate) mod nodes;
+pub(crate) mod notify;
 pub(crate) mod retention;
 pub(crate) mod schedule;
 pub(crate) mod services;

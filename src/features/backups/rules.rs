@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use super::lookups::Job;
 use crate::desired::Spec;
 use crate::desired::database::DatabaseFiles;
+use crate::desired::rules::invalid_ca;
 use crate::desired::sections::backups::{Backup, BackupRepository, S3Repository, SshRepository, UriStyle};
 use crate::model::{BackupName, Findings, SpecPath};
 
@@ -194,7 +195,7 @@ fn check_s3(s3: &S3Repository, path: &SpecPath, findings: &mut Findings) {
     if s3.region.as_ref().is_some_and(|region| !is_word(region, "-_.")) {
         error("region", "this is not the name of a region", "write a name such as `eu-central-1`");
     }
-    if s3.ca.as_ref().is_some_and(|ca| !ca.contains("-----BEGIN CERTIFICATE-----\n") || ca.contains("PRIVATE KEY")) {
-        error("ca", "this is not a certificate in PEM format", "write `ca: |`, and paste its lines below");
+    if let Some((message, hint)) = s3.ca.as_deref().and_then(invalid_ca) {
+        error("ca", message, hint);
     }
 }

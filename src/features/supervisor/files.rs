@@ -2,29 +2,25 @@
 
 use std::sync::LazyLock;
 
-use crate::tools::node::Family;
+use crate::tools::node::{Family, python};
 
 pub(super) const PROGRAM_FILE: &str = "/usr/local/lib/bricklayer/supervisor";
 pub(crate) const UNIT: &str = "bricklayer-supervisor.service";
 
-/// Each module follows those that it imports.
-const MODULES: [&str; 8] = [
+const MODULES: [&str; 9] = [
     include_str!("supervisor/process.py"),
     include_str!("supervisor/storage_clock.py"),
     include_str!("supervisor/postgresql.py"),
     include_str!("supervisor/memory.py"),
+    include_str!("supervisor/logs.py"),
     include_str!("supervisor/cluster.py"),
     include_str!("supervisor/probes.py"),
     include_str!("supervisor/checks.py"),
     include_str!("supervisor/__main__.py"),
 ];
 
-/// One file is replaced at once, so an interrupted run never leaves modules of two releases.
-pub(super) static PROGRAM: LazyLock<String> = LazyLock::new(|| {
-    let lines = MODULES.iter().flat_map(|module| ["\n\n"].into_iter().chain(module.split_inclusive('\n')));
-    let lines = lines.filter(|line| !line.starts_with("from .") && !line.starts_with("from __future__"));
-    [include_str!("supervisor/__init__.py")].into_iter().chain(lines).collect()
-});
+pub(super) static PROGRAM: LazyLock<String> =
+    LazyLock::new(|| python::single_file(include_str!("supervisor/__init__.py"), &MODULES));
 
 /// The paths and texts of the files that systemd reads.
 pub(super) const OF_SYSTEMD: [(&str, &str); 2] = [

@@ -1,4 +1,4 @@
-//! Protects services from hangs, the OOM killer, package updates and the order of a shutdown.
+//! Protects services from hangs, the OOM killer, growing logs, package updates and the order of a shutdown.
 //!
 //! Pacemaker's timeouts must outlast a slow fencing, so they find a hang only after minutes. A daemon beside Pacemaker
 //! finds it sooner. It is no part of a resource agent, because another agent or parameter would restart the service.
@@ -11,13 +11,14 @@ use std::collections::BTreeSet;
 use super::postgresql::lookups;
 use crate::desired::roles::Daemons;
 use crate::desired::{Spec, conditions};
-use crate::model::{Difference, Next, NodeName, Place, Sentence, Step, Subject, SubjectKind, Verb};
+use crate::model::{Next, NodeName, Step};
 use crate::observed::corosync::CorosyncState;
 use crate::observed::{PlanContext, systemd_units};
 use crate::plan::files::ensure_text;
 use crate::plan::planner::{Assessment, Planner};
+use crate::plan::units::activate;
 use crate::report::roles::Notices;
-use crate::tools::{node, pacemaker, systemd};
+use crate::tools::{node, pacemaker};
 use files::UNIT;
 
 pub(super) struct Supervisor;
@@ -76,23 +77,9 @@ fn start(cx: &PlanContext<'_>, name: &NodeName, found: &Assessment) -> Option<St
     let units = units.known()?;
     let unit = units.get(UNIT)?;
     let written = files::OF_SYSTEMD.map(|(path, _)| conditions::file_written(path, name));
-    let is_outdated = unit.needs_reload
-        || units.get(systemd_units::PACEMAKER).is_some_and(|unit| unit.needs_reload)
+    let is_outdated = units.get(systemd_units::PACEMAKER).is_some_and(|unit| unit.needs_reload)
         || written.iter().any(|condition| found.is_planned(condition));
-    let (action, why) = if !unit.active() {
-        let seen = if unit.loaded { unit.active_state.as_str() } else { "not installed" };
-        ("start", Difference::state(UNIT, seen, "active"))
-    } else if !unit.enabled {
-        ("enable", Difference::state("at boot", "disabled", "enabled"))
-    } else if is_outdated {
-        ("reload the units of", Difference::file(UNIT, true))
-    } else {
-        return None;
-    };
-    let summary = Sentence::new(format!("{action} the supervisor")).on(name);
-    let subject = Subject::on(SubjectKind::Unit, UNIT, name);
-    let step = Step::run(&subject, Verb::Start, summary, Place::On(name.clone()), systemd::enable_now(UNIT))
-        .because(why)
+    let step = activate((UNIT, name), "the supervisor", unit, is_outdated)?
         .requires(conditions::file_written(files::PROGRAM_FILE, name))
         // Its package depends on Python.
         .requires(conditions::package_installed(name, pacemaker::DAEMON));

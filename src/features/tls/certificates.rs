@@ -35,6 +35,9 @@ impl Planner for Certificates {
                 let Some(names) = database::names(cx.spec, purpose, node) else { continue };
                 issuer.assess(purpose, names, found);
             }
+            if tls.is_wanted {
+                program::renewal().assess(cx, node, &steps::issued(Purpose::Gluster, node), found);
+            }
         }
         authorities::forget_older(cx, &tls, signer, found);
     }

@@ -6,9 +6,21 @@ use super::report::{Generation, NodeTls, Purpose};
 use crate::model::{
     AbsPath, ClusterName, Command, NodeName, Output, Program, Query, ReadError, Script, SecretRef, script,
 };
+use crate::plan::units::RecurringJob;
 use crate::tools::{node, rows, succeeded};
 
-const QUERY_TLS: Script = script!("query-tls", "scripts/files.sh", "scripts/pem.sh", "scripts/query-tls.sh");
+const QUERY_TLS: Script =
+    script!("query-tls", "scripts/files.sh", "scripts/pem.sh", "scripts/records.sh", "scripts/query-tls.sh");
+const CERTIFICATES: Script = script!(
+    "certificates",
+    "scripts/header.sh",
+    "scripts/files.sh",
+    "../../tools/node/put.sh",
+    "scripts/pem.sh",
+    "scripts/records.sh",
+    "scripts/sign.sh",
+    "scripts/certificates.sh"
+);
 const CHECK_AUTHORITY: Script =
     script!("check-authority", "scripts/files.sh", "scripts/pem.sh", "scripts/sign.sh", "scripts/check-authority.sh");
 const MAKE_AUTHORITY: Script = script!(
@@ -59,10 +71,21 @@ pub(crate) const FOLDER: &str = "/etc/bricklayer/tls";
 pub(super) const SWITCH_FILE: &str = "/run/bricklayer/tls-switch";
 
 pub(super) const AUTHORITY_DAYS: i64 = 10 * 365;
-/// A cluster has to fail over also if nobody has run bricklayer for a long time.
+/// A node has to work also after it was off for a long time.
 pub(crate) const CERTIFICATE_DAYS: i64 = 3 * 365;
 /// A certificate or an authority is replaced once it has fewer days left.
 pub(super) const RENEWAL_DAYS: i64 = 2 * 365;
+
+pub(super) fn renewal() -> RecurringJob {
+    RecurringJob {
+        programs: vec![("/usr/local/lib/bricklayer/certificates", CERTIFICATES.text)],
+        unit_files: &[
+            ("/etc/systemd/system/bricklayer-certificates.service", include_str!("certificates.service")),
+            ("/etc/systemd/system/bricklayer-certificates.timer", include_str!("certificates.timer")),
+        ],
+        triggers: &[("bricklayer-certificates.timer", "the timer that renews the certificates")],
+    }
+}
 
 pub(super) fn on_or_off(is_on: bool) -> &'static str {
     if is_on { "on" } else { "off" }
@@ -169,4 +192,14 @@ pub(super) fn switch<'a>(with_tls: bool, volumes: impl IntoIterator<Item = &'a s
 
 pub(crate) fn remove() -> Command {
     Command::changes(Program::Script(REMOVE_TLS), [""; 0])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_timer_renews_a_certificate_when_and_as_apply_would() {
+        assert!(renewal().unit_files[0].1.contains(&format!(" renew {RENEWAL_DAYS} {CERTIFICATE_DAYS}\n")));
+    }
 }

@@ -1,7 +1,7 @@
 //! The certificates in `status`, and what would make the next connection fail.
 
 use super::database;
-use super::program::on_or_off;
+use super::program::{self, on_or_off};
 use super::report::{NodeTls, Purpose};
 use super::state::{ClusterTls, days_until};
 use crate::model::{CertificateStatus, Next, NodeName, Risk, Status};
@@ -33,6 +33,8 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
             "authority {next} is prepared, and the next {disruptive} changes to it; give the clients new files first"
         ));
     }
+    let unattended = tls.nodes.iter().filter(|(name, node)| node.is_on && program::renewal().is_off(cx, name));
+    status.notices.extend(unattended.map(|(name, _)| format!("{name} does not renew its certificates: run {apply}")));
     let missing = tls.nodes.iter().filter_map(|(name, node)| missing_file(&tls, name, node));
     degraded.extend(missing.map(|problem| format!("{problem}; run {apply}")));
     let unchecked = tls.unknown.iter().filter(|(node, _)| cx.answers(node));

@@ -94,7 +94,7 @@ impl SpecBuilder<'_> {
             ("rsc_defaults" | "op_defaults", "meta_attributes") => {
                 report.other_pairs(object, |_, _| Some("the spec has no such property".to_owned()));
             }
-            ("tags", "tag") if id.starts_with(OWNED) => {}
+            ("tags", "tag") | ("alerts", "alert") if id.starts_with(OWNED) => {}
             _ => report.unknown(object),
         }
     }

@@ -21,6 +21,9 @@ pub struct Status {
     pub health: Health,
     /// The reasons why the cluster is not healthy, one sentence each.
     pub because: Vec<String>,
+    /// Those of `because` that do not follow from the loss of a node or a replica.
+    #[serde(skip)]
+    pub separate_problems: Vec<String>,
     /// Problems that need attention soon, although everything works now, one sentence each.
     pub notices: Vec<String>,
     /// The nodes.

@@ -80,14 +80,18 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
         status.notices.extend(pacemaker::untested(cx, &manager));
         status.notices.extend(pacemaker::unended_drill(cx));
         status.notices.extend(roles.notices.iter().flat_map(|feature| feature.notices(cx)));
-        degraded.extend(roles.problems.iter().flat_map(|feature| feature.problems(cx)));
+        let problems: Vec<String> = roles.problems.iter().flat_map(|feature| feature.problems(cx)).collect();
+        status.separate_problems.extend_from_slice(&problems);
+        degraded.extend(problems);
         let reasons = Reasons { degraded: &mut degraded, unknown: &mut unknown, notices: &mut status.notices };
         status.manager = Some(ManagerStatus { failover: failover::status(cx, reasons), ..manager });
     }
     if !has_other_manager {
+        let first = degraded.len();
         disks::check(cx, status, &mut degraded, &mut unknown);
         boot::check(cx, &mut degraded, &mut status.notices);
         roles.parts.iter().for_each(|feature| feature.add_status(cx, status, &mut degraded));
+        status.separate_problems.extend_from_slice(&degraded[first..]);
     }
     match StoppedCluster::observed(cx) {
         // All other reasons follow from the stop.
@@ -111,6 +115,7 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
     } else {
         degraded.into_iter().chain(unknown).collect()
     };
+    status.separate_problems.retain(|problem| status.because.contains(problem));
 }
 
 /// Adds a reason to `degraded` for each brick that is down, unresponsive or full, and a notice if it is nearly full.
@@ -125,7 +130,9 @@ fn add_brick_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut 
             _ => {}
         }
         if let Some(dir) = gluster.brick_dir(node, path.as_str()) {
-            degraded.extend(brick_health::full_message(node, path.as_str(), dir));
+            let full = brick_health::full_message(node, path.as_str(), dir);
+            status.separate_problems.extend(full.clone());
+            degraded.extend(full);
             status.notices.extend(brick_health::nearly_full_message(node, path.as_str(), dir));
         }
     }

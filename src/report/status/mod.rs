@@ -60,6 +60,7 @@ fn of_nodes(cx: &PlanContext<'_>) -> Status {
         backups: Vec::new(),
         certificates: Vec::new(),
         omitted: Vec::new(),
+        separate_problems: Vec::new(),
     }
 }
 

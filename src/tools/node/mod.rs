@@ -3,6 +3,7 @@
 pub mod helpers;
 pub mod host;
 pub mod network;
+pub mod python;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +21,7 @@ pub(crate) const INSTALL_PACKAGES: Script = script!("install-packages", "install
 /// Allows services to start again after an interrupted `install-packages`.
 const RELEASE_HOLD: Script = script!("release-hold", "release-hold.sh");
 const RETIRE_BACKUPS: Script = script!("retire-backups", "retire-backups.sh");
-const RETIRE_NODE: Script = script!("retire-node", "../gluster/end-bricks.sh", "retire-node.sh");
+const RETIRE_NODE: Script = script!("retire-node", "../gluster/end-bricks.sh", "remove-notifier.sh", "retire-node.sh");
 
 /// How long the installation of packages may take.
 const INSTALL_DEADLINE: Duration = Duration::from_secs(900);

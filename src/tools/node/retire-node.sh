@@ -15,6 +15,7 @@ rm -f -- /etc/systemd/system/bricklayer-supervisor.service /etc/systemd/system/p
 systemctl stop 'bricklayer-verify-*' 'bricklayer-compare-*'
 rm -rf -- /etc/systemd/system/timers.target.wants/bricklayer-verify-* /etc/systemd/system/bricklayer-verify-* \
   /var/lib/bricklayer/verify /usr/local/lib/bricklayer/verify
+remove_notifier
 systemctl daemon-reload
 if [ "$1" = stop ]; then
   disable glusterd.service

@@ -16,6 +16,7 @@ pub(super) enum OverviewSection {
     Cluster,
     Service(String),
     Backup(String),
+    Notifications,
 }
 
 impl fmt::Display for OverviewSection {
@@ -29,6 +30,7 @@ impl fmt::Display for OverviewSection {
             Self::Cluster => f.write_str("cluster"),
             Self::Service(name) => write!(f, "service {name}"),
             Self::Backup(name) => write!(f, "backup {name}"),
+            Self::Notifications => f.write_str("notifications"),
         }
     }
 }
@@ -59,7 +61,10 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
     }
     let subject = &step.subject;
     let Subject { kind, name, node: _ } = subject;
+    let belongs_to = |job: &str| ["/", "-"].iter().any(|joint| name.contains(&format!("bricklayer{joint}{job}")));
     match kind {
+        _ if belongs_to("notify") || (*kind == SubjectKind::Section && name == "alerts") => OverviewSection::Notifications,
+        _ if belongs_to("certificates") => OverviewSection::Tls,
         SubjectKind::Node
         | SubjectKind::Account
         | SubjectKind::Hosts

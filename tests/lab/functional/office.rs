@@ -1,6 +1,8 @@
-//! Runs a share, an export, `MariaDB` and a container in one service. `soak/office` follows the guide of each.
+//! Runs a share, an export, `MariaDB` and a container in one service, with notifications. `soak/office` follows the
+//! guide of each.
 
 use crate::lab::harness::Release;
+use crate::lab::harness::inbox::Inbox;
 use crate::lab::soak::office::guide::Guide;
 
 const OTHERS: &str = "      - nfs: {exports: {office: {path: /srv/files/office, read: [192.168.7.0/24]}}}
@@ -28,6 +30,8 @@ fn all_types_start_on_bare_nodes_and_keep_their_data_through_a_pulled_plug() {
     guide.run("init --template samba").exits(0);
     guide.adapt();
     guide.edit("      - ip: {address: 192.168.7.81/24}", OTHERS);
+    let mut inbox = Inbox::open(lab);
+    guide.edit("\nservices:", &format!("\n{}services:", inbox.section));
     guide.run("apply").exits(0);
     guide.run("status").exits(0);
     lab.run(&["registry", "off"]).exits(0);
@@ -44,4 +48,5 @@ fn all_types_start_on_bare_nodes_and_keep_their_data_through_a_pulled_plug() {
     );
     assert_eq!(lab.shell(&read).exits(0).stdout, "42\nDear\nDear\n");
     lab.sh(standby, "/usr/local/lib/bricklayer/check-nfs");
+    inbox.expect(&[&format!("{active} was fenced"), "runs on one replica", "`bricklayer status files.yaml`"]);
 }

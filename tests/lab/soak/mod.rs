@@ -21,6 +21,7 @@ mod lifecycle;
 mod links;
 mod lockstep;
 mod migration;
+mod notify;
 pub mod office;
 mod power;
 mod power_cuts;

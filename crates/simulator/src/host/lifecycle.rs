@@ -3,7 +3,7 @@
 use crate::program::{Call, failed, silent};
 use crate::systemd::jobs::run_job;
 use crate::systemd::systemctl::systemctl;
-use crate::{NodeName, Output, World};
+use crate::{NodeName, Output, World, notify};
 
 /// The content of `/proc/sys/kernel/random/boot_id`.
 pub(super) fn boot_id(world: &World, at: &NodeName) -> String {
@@ -24,6 +24,7 @@ pub fn retire_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
     }
     // The script skips the units that do not exist.
     systemctl(world, at, &Call { args: &units, stdin: "" });
+    notify::remove(world, at, call);
     let node = world.node_mut(at);
     node.pacemaker.cib = None;
     node.units.remove("bricklayer-supervisor.service");

@@ -10,7 +10,9 @@ use crate::{NodeName, Output, World, tls};
 
 const SECRETS: &str = "/etc/bricklayer/secrets/";
 /// The folders that the scripts list and delete as a whole.
-const FOLDERS: [&str; 11] = [
+const FOLDERS: [&str; 13] = [
+    "/etc/bricklayer/notify",
+    "/var/lib/bricklayer/notify",
     "/etc/bricklayer/samba",
     "/etc/bricklayer/nfs",
     "/etc/bricklayer/mariadb",

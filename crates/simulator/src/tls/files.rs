@@ -12,6 +12,11 @@ pub(super) const TRUSTED: &str = "/etc/bricklayer/tls/ca.pem";
 pub(super) const LINKS: [&str; 3] =
     ["/usr/lib/ssl/glusterfs.pem", "/usr/lib/ssl/glusterfs.key", "/usr/lib/ssl/glusterfs.ca"];
 pub(super) const LINK: &str = "a link to /etc/bricklayer/tls\n";
+const RENEWAL: [&str; 3] = [
+    "/etc/systemd/system/bricklayer-certificates.service",
+    "/etc/systemd/system/bricklayer-certificates.timer",
+    "/usr/local/lib/bricklayer/certificates",
+];
 
 pub(super) struct FakeCertificate {
     pub(super) fingerprint: String,
@@ -67,6 +72,7 @@ pub(super) fn has_folder(node: &Node) -> bool {
 pub(crate) fn own_paths(node: &Node) -> Vec<&'static str> {
     let is_own =
         |path: &&str| node.files.get(*path).is_some_and(|it| it.text == LINK || it.text.starts_with("# bricklayer:"));
-    let all = LINKS.into_iter().chain([SECURE_ACCESS]).filter(is_own).chain([FOLDER]);
+    let renewal = RENEWAL.into_iter().filter(|path| node.files.contains_key(*path));
+    let all = LINKS.into_iter().chain([SECURE_ACCESS]).filter(is_own).chain(renewal).chain([FOLDER]);
     if has_folder(node) { all.collect() } else { Vec::new() }
 }

@@ -178,6 +178,7 @@ pub(crate) fn switch_tls(world: &mut World, at: &NodeName, call: &Call<'_>) -> O
 pub(crate) fn remove_tls(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let node = world.node_mut(at);
     let own = files::own_paths(node);
+    node.units.remove("bricklayer-certificates.timer");
     node.files.retain(|path, _| !own.iter().any(|own| is_below(own, path)));
     silent()
 }

@@ -81,6 +81,10 @@ update() {
   flock 9
   found=$(differences)
   if [ -n "$found" ]; then printf '%s\n' "$found" | cut -f 2 | sql; fi
+  load_certificate
+}
+
+load_certificate() {
   if has_current_certificate; then return; fi
   copy_certificate
   sql -e 'flush local ssl'
@@ -117,7 +121,12 @@ maintain() {
 
 case $action in
   prepare | run | await) "$action" ;;
-  maintain) maintain "$3" ;;
+  maintain)
+    maintain "$3"
+    # A timer renews the certificate.
+    exec 9>"$runtime/lock"
+    if flock -n 9; then load_certificate; fi
+    ;;
   query) if systemctl is-active --quiet "$server_unit"; then query; fi ;;
   update)
     systemctl is-active --quiet "$server_unit" || { echo 'the server has stopped in the meantime' >&2 && exit 75; }

@@ -11,7 +11,8 @@ for path in $files; do
   fi
 done
 systemctl stop bricklayer-supervisor.service 2>/dev/null || :
-systemctl stop 'bricklayer-verify-*' 'bricklayer-compare-*' 'bricklayer-clock-*'
+systemctl stop 'bricklayer-verify-*' 'bricklayer-compare-*' 'bricklayer-clock-*' 'bricklayer-notify.*' \
+  'bricklayer-certificates.*'
 # A drill that was killed leaves these.
 systemctl stop bricklayer-drill.service 2>/dev/null || :
 nft delete table inet bricklayer-drill 2>/dev/null || :

@@ -10,7 +10,7 @@ own_files() {
   for device in $1; do set -- "$@" /etc/bricklayer/secrets/"$device".*; done
   shift
   for unit in drill.service join.service supervisor.service 'lockstep-*' 'backup-*' 'repository-*' 'verify-*' \
-    samba.service nfs.service 'container-*' 'mariadb-*'; do
+    samba.service nfs.service 'container-*' 'mariadb-*' 'notify.*'; do
     # shellcheck disable=SC2086 # a pattern
     set -- "$@" "$units"/*.wants/bricklayer-$unit "$units"/bricklayer-$unit
   done
@@ -18,7 +18,7 @@ own_files() {
   for path in "$@" "$units/glusterd.service.d/bricklayer.conf" /etc/needrestart/conf.d/bricklayer.conf \
     "$units/pacemaker.service.d/bricklayer.conf" "$units/sbd.service.d/bricklayer.conf" /etc/apt/apt.conf.d/60bricklayer \
     /etc/apt/apt.conf.d/61bricklayer /etc/bricklayer/checks.json /etc/bricklayer/samba /etc/bricklayer/nfs \
-    /etc/bricklayer/containers /etc/bricklayer/mariadb \
+    /etc/bricklayer/containers /etc/bricklayer/mariadb /etc/bricklayer/notify /var/lib/bricklayer/notify \
     /etc/bricklayer/postgresql /etc/bricklayer/backups /usr/lib/ocf/resource.d/bricklayer /usr/local/lib/bricklayer \
     /var/lib/bricklayer/drill /var/lib/bricklayer/lockstep /var/lib/bricklayer/update /var/lib/bricklayer/upgrade \
     /var/lib/bricklayer/verify /run/bricklayer/* /run/bricklayer-lockstep-*.version /run/bricklayer-fence-checks; do

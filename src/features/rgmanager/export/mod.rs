@@ -189,6 +189,9 @@ fn report_missing_sections(spec: &Spec, findings: &mut Findings) {
 
 /// Reports the backups, and the keys of a volume that creating it with `gluster` does not replace.
 fn report_missing_objects(spec: &Spec, findings: &mut Findings) {
+    for name in spec.notify.keys() {
+        findings.warn(SpecPath::of(["notify"]).at(name), "not-in-rgmanager", "rgmanager sends no notifications", "");
+    }
     for name in spec.backups.keys() {
         findings.warn(SpecPath::of(["backups"]).at(name), "not-in-rgmanager", "rgmanager makes no backups", "");
     }

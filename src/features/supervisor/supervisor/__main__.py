@@ -1,9 +1,10 @@
 """`supervisor run` is the daemon. Pacemaker's unit runs `supervisor delay-shutdown` after its stop.
 
-`supervisor probe RESOURCE` runs the check of a resource once.
+`supervisor probe RESOURCE` runs the check of a resource once. The daemon runs `supervisor limit-logs` every hour.
 """
 
 import itertools
+import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -12,6 +13,7 @@ from pathlib import Path
 
 from .checks import Checks
 from .cluster import delay_shutdown, is_managed
+from .logs import limit_logs
 from .memory import protect, protect_daemons
 from .postgresql import Server, postmasters
 from .probes import probe
@@ -37,11 +39,14 @@ def run() -> None:
     installed = program.stat().st_mtime_ns
     servers: dict[tuple[int, int], Server] = {}
     checks = Checks()
+    log_limiter = None
     for second in itertools.count():
         if program.stat().st_mtime_ns != installed:
             return
         if second % 10 == 0:
             protect_daemons()
+        if second % 3600 == 3599 and (not log_limiter or log_limiter.poll() is not None):
+            log_limiter = subprocess.Popen([sys.executable, "-IS", program, "limit-logs"])
         known, servers = servers, {}
         for process, address in postmasters():
             # The process can exit at any time, which also empties its environment.
@@ -54,5 +59,10 @@ def run() -> None:
 
 
 if __name__ == "__main__":
-    commands: dict[str, Callable[..., None]] = {"run": run, "delay-shutdown": delay_shutdown, "probe": probe}
+    commands: dict[str, Callable[..., None]] = {
+        "run": run,
+        "delay-shutdown": delay_shutdown,
+        "probe": probe,
+        "limit-logs": limit_logs,
+    }
     commands[sys.argv[1]](*sys.argv[2:])

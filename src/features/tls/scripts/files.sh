@@ -23,7 +23,10 @@ tls_files() {
     if [ "$(readlink -- "$link")" = "$target" ]; then echo "$link"; fi
   done
   if grep -qs '^# bricklayer:' "$secure_access"; then echo "$secure_access"; fi
-  if [ -e "$tls_cache" ]; then echo "$tls_cache"; fi
+  for own_file in /etc/systemd/system/timers.target.wants/bricklayer-certificates.timer \
+    /etc/systemd/system/bricklayer-certificates.* /usr/local/lib/bricklayer/certificates "$tls_cache"; do
+    if [ -e "$own_file" ]; then echo "$own_file"; fi
+  done
   echo "$tls_folder"
 }
 

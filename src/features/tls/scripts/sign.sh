@@ -46,3 +46,11 @@ sign_leaf() {
   if is_deep "$1"; then certificates "$1"; else openssl x509 -in "$1"; fi
 }
 
+# install_certificate USE GENERATION DAYS NAME ALTERNATIVE_NAMES: the key and the certificate are in one file, so that a
+# power cut cannot separate them.
+install_certificate() {
+  text=$(shift && sign_leaf "$@")
+  if [ "$1" = postgresql ]; then set -- "$1" 0640 root:postgres; else set -- "$1" 0600 root:root; fi
+  printf '%s\n' "$text" | put "$tls_folder/$1.pem" "$2" "$3"
+}
+

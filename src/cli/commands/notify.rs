@@ -1,0 +1,86 @@
+//! `notify test`: has each node send a message to each channel.
+
+use clap::{Args, Subcommand};
+
+use crate::cli::change::ChangeArgs;
+use crate::cli::cluster::outcome::{print_actions, print_outcome};
+use crate::cli::cluster::session::{OpenCluster, open};
+use crate::cli::cluster::specs::single_spec;
+use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
+use crate::features::notify::{program, state};
+use crate::model::{ChangeOutcome, Next, NodeName, Verdict};
+use crate::run::cluster::Cluster;
+use crate::run::direct::DirectCommands;
+use crate::view::{Ui, apply_report};
+
+/// Test the notifications that the nodes send
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Examples:
+  bricklayer notify test clusters/db.yaml")]
+pub struct NotifyArgs {
+    #[command(subcommand)]
+    command: NotifyCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum NotifyCommand {
+    /// Send a message from each node to each channel
+    ///
+    /// Exits with 1 if a node does not answer, or a server does not accept its message.
+    Test(ChangeArgs),
+}
+
+pub async fn run(args: &NotifyArgs, ui: &mut Ui, global: &GlobalOptions) -> Result<Exit, CliError> {
+    let NotifyCommand::Test(options) = &args.command;
+    let file = single_spec(ui, &options.path)?;
+    let mut cluster = open(ui, &file, global)?;
+    let exit = test(options, ui, &cluster).await;
+    cluster.close().await;
+    exit
+}
+
+async fn test(options: &ChangeArgs, ui: &mut Ui, cluster: &OpenCluster) -> Result<Exit, CliError> {
+    let nodes = || cluster.spec().nodes.keys();
+    if cluster.spec().notify.is_empty() {
+        return Err(CliError::new("the spec has no channel").hint("`bricklayer explain notify` shows an example"));
+    }
+    if let Some(node) = cluster.query(|cx| nodes().find(|node| state::is_outdated(cx, node))).await {
+        let error = CliError::new(format!("the channels on {node} differ from the spec"));
+        return Err(error.hint(format!("run {} first", cluster.arguments().suggest(Next::Apply))));
+    }
+    if options.dry_run {
+        let actions = nodes().map(|node| format!("send a message from {node} to each channel"));
+        return print_actions(options, ui, cluster, actions.collect());
+    }
+    let (journal, interrupt) = (cluster.journal()?, Interrupt::listen()?);
+    let reconciler = cluster.reconciler(&journal, options.timeout, interrupt.stop());
+    let deadline = reconciler.transport.now() + options.timeout.duration();
+    let mut failures = Vec::new();
+    for node in nodes() {
+        if *reconciler.stop.borrow() || reconciler.transport.now() >= deadline {
+            let outcome = ChangeOutcome::new(cluster.name(), Verdict::Unfinished, format!("{node} was not tested"));
+            return print_outcome(options, ui, cluster, &outcome);
+        }
+        let mut commands = DirectCommands::new(&reconciler, "notify/test");
+        let results = send(&mut commands, node).await;
+        commands.release().await;
+        for (route, failure) in results.unwrap_or_else(|error| vec![(node.to_string(), Some(error))]) {
+            let line = format!("{route}: {}", failure.as_deref().unwrap_or("accepted"));
+            options.show(ui, &apply_report::result(&line, ui.data_style()))?;
+            failures.extend(failure.map(|_| route));
+        }
+    }
+    let (verdict, message) = match failures[..] {
+        [] => (Verdict::UpToDate, "all servers have accepted the messages; check that they have arrived".to_owned()),
+        _ => (Verdict::Failed, format!("the test has failed for {}", failures.join(", "))),
+    };
+    print_outcome(options, ui, cluster, &ChangeOutcome::new(cluster.name(), verdict, message))
+}
+
+/// Returns the route of each message, and why it has failed.
+async fn send(commands: &mut DirectCommands<'_>, node: &NodeName) -> Result<Vec<(String, Option<String>)>, String> {
+    let output = commands.run(node, &program::test()).await?;
+    let results = program::read_test(&output).map_err(|error| error.to_string())?;
+    Ok(results.into_iter().map(|(channel, failure)| (format!("{node} to {channel}"), failure)).collect())
+}

@@ -1,0 +1,42 @@
+"""The result of a check, and the names that its text needs."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import NamedTuple
+
+# Longer than the period of the timer, so that the findings of all nodes end up in one message.
+SETTLE_SECONDS = 45
+# A failover is reported with its result, unless it takes longer than this.
+RECOVERY_SECONDS = 120
+SLOW_SECONDS = 300
+
+
+class Finding(NamedTuple):
+    """Evidence for or against a problem. A check that cannot decide has no finding."""
+
+    key: str
+    text: str
+    is_fine: bool = False
+    delay: int = SETTLE_SECONDS
+    # The keys of the problems that explain this one.
+    causes: Sequence[str] = ()
+    can_be_planned: bool = False
+
+    def headline(self) -> str:
+        return re.split("[:;] ", self.text)[0]
+
+
+def fine(key: str, text: str) -> Finding:
+    return Finding(key, text, is_fine=True)
+
+
+class Site(NamedTuple):
+    cluster: str
+    node: str
+    # The argument that names the spec.
+    spec: str
+
+    def command(self, words: str) -> str:
+        return f"`bricklayer {words} {self.spec}".rstrip() + "`"

@@ -1,0 +1,4 @@
+# remove-notify: removes all channels and their program.
+set -eu
+remove_notifier
+systemctl daemon-reload

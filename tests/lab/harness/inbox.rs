@@ -1,0 +1,58 @@
+//! Reads the messages that the nodes have sent to `lab inbox`.
+
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use super::{Lab, report};
+
+const CHANNELS: [&str; 4] = ["starttls", "smtps", "ntfy", "slack"];
+/// Only ends a hang.
+const PATIENCE: Duration = Duration::from_secs(480);
+
+pub struct Inbox<'a> {
+    lab: &'a Lab,
+    read: usize,
+    /// The section `notify` for a spec.
+    pub section: String,
+}
+
+impl<'a> Inbox<'a> {
+    pub fn open(lab: &'a Lab) -> Self {
+        Self { lab, read: 0, section: lab.run(&["inbox", "on"]).exits(0).stdout.clone() }
+    }
+
+    pub fn of(&self, channel: &str) -> Vec<String> {
+        let all = std::fs::read_to_string(self.lab.ssh_dir().with_file_name("repository/inbox/received")).unwrap();
+        let lines = all.lines().filter_map(|line| serde_json::from_str::<[String; 2]>(line).ok());
+        lines.filter(|[name, _]| name == channel).map(|[_, text]| text).collect()
+    }
+
+    /// Waits until all channels have the next message.
+    #[track_caller]
+    pub fn next_message(&mut self) -> String {
+        let start = Instant::now();
+        while CHANNELS.iter().any(|channel| self.of(channel).len() <= self.read) {
+            assert!(start.elapsed() < PATIENCE, "no message has arrived: {:#?}", CHANNELS.map(|it| self.of(it)));
+            sleep(Duration::from_secs(1));
+        }
+        let [first, others @ ..] = CHANNELS.map(|channel| self.of(channel).swap_remove(self.read));
+        report(&format!("after {} s: {first}", start.elapsed().as_secs()));
+        assert!(others.iter().all(|it| it.lines().next() == first.lines().next()), "{others:#?}");
+        self.read += 1;
+        first
+    }
+
+    #[track_caller]
+    pub fn expect(&mut self, parts: &[&str]) {
+        let message = self.next_message();
+        assert!(parts.iter().all(|part| message.contains(part)), "expected {parts:?} in: {message}");
+    }
+
+    #[track_caller]
+    pub fn assert_quiet_for(&self, seconds: u64) {
+        sleep(Duration::from_secs(seconds));
+        for channel in CHANNELS {
+            assert_eq!(self.of(channel)[self.read..], [""; 0]);
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! Tests what the nodes do while bricklayer does not run: they report incidents, and renew their certificates.
+
+use std::fs;
+use std::time::Duration;
+
+use crate::lab::functional::backups::{BackedUp, NODES, SCHEDULED_WITHIN};
+use crate::lab::harness::Release;
+use crate::lab::harness::inbox::Inbox;
+use crate::lab::timing::failover::{SERVICE, VIP};
+
+/// In seconds: longer than the second node waits for the first.
+const LATE: u64 = 140;
+
+fn edit(cluster: &BackedUp, from: &str, to: &str) {
+    let text = fs::read_to_string(&cluster.spec).unwrap();
+    assert!(text.contains(from), "the spec has no `{from}`");
+    fs::write(&cluster.spec, text.replace(from, to)).unwrap();
+}
+
+fn deploy(cluster: &BackedUp) -> Inbox<'_> {
+    let mut inbox = Inbox::open(&cluster.lab);
+    edit(cluster, "\nservices:", &format!("\n{}services:", inbox.section));
+    cluster.run("apply --yes").exits(0);
+    cluster.run("plan").exits(0);
+    cluster.run("notify test").exits(0);
+    inbox.expect(&["test from node01"]);
+    inbox.expect(&["test from node02"]);
+    cluster.wait_for_backups(1);
+    // For a minute after a command, the nodes take a move for planned.
+    cluster.lab.wait_until("node02", "find /run/bricklayer/lock -mmin +1 | grep .");
+    inbox
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_power_cut_is_one_message_and_one_all_clear_even_if_the_servers_hang() {
+    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
+    lab.run(&["inbox", "hangs"]).exits(0);
+    cluster.fail_over();
+    lab.psql(VIP, "CREATE TABLE written ()");
+    lab.wait_until_within(SCHEDULED_WITHIN, "node02", "grep 'smtps.[12]' /run/bricklayer/notify/queues");
+    cluster.run("status -o json").exits(2).prints("smtps has failed: no answer within 20 s; undelivered");
+    lab.run(&["inbox", "on"]).exits(0);
+    inbox.expect(&["node01 was fenced", "has moved from node01 to node02"]);
+    inbox.expect(&["all clear: node01 is back"]);
+    let beats = inbox.of("heartbeat").len();
+    inbox.assert_quiet_for(LATE);
+    for address in ["192.168.8.11", "192.168.8.12"] {
+        assert!(inbox.of("heartbeat")[beats..].contains(&address.to_owned()));
+    }
+
+    fs::write(lab.ssh_dir().with_file_name("repository/inbox/password"), "wrong-secret").unwrap();
+    cluster.run("notify test").exits(1).prints("differ from the spec");
+    cluster.run("apply --yes").exits(0);
+    cluster.run("notify test").exits(1).prints("node02 to starttls: SMTP 535").prints("node01 to ntfy: HTTP 403");
+    assert!(!lab.sh_unlogged("node01", "journalctl -q; cibadmin -Q").contains("wrong-secret"));
+
+    let absent = ["starttls", "smtps", "ntfy", "slack", "heartbeat"].map(|it| format!("  {it}: {{state: absent}}\n"));
+    edit(&cluster, &inbox.section, &format!("notify:\n{}", absent.concat()));
+    cluster.run("apply --yes").exits(0);
+    let traces =
+        "{ cibadmin -Q; systemctl; find /etc /usr/local/lib/bricklayer /var/lib/bricklayer; } | grep bricklayer.notify";
+    assert_eq!(NODES.map(|node| lab.try_sh(node, traces).stdout), ["", ""]);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn failed_fencing_and_a_second_problem_are_reported_on_debian_13() {
+    let cluster = BackedUp::boot(Release::Trixie, "ssh");
+    edit(&cluster, "    path: /gldata00\n", "    path: /gldata00\n    image: {size: 600MiB}\n");
+    let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
+    lab.set_hypervisor_mode("refuses");
+    lab.run(&["cut", "node01"]).exits(0);
+    inbox.expect(&["service service01 is down", "fencing of node01 fails", "`bricklayer node confirm-off node01 "]);
+    lab.set_hypervisor_mode("only-off");
+    inbox.expect(&["resolved: ", "service service01 runs on node02", "Still open:\n- node01 is lost"]);
+    fill(&cluster, "node02", "/gldata00");
+    inbox.expect(&["the image on volume data00 is 9", "raise its `size`", "Still open:\n- node01 is lost"]);
+    lab.sh("node02", "rm /gldata00/filler");
+    inbox.expect(&["resolved: the image on volume data00 is less than 90% full"]);
+    lab.run(&["boot", "node01"]).exits(0);
+    inbox.expect(&["all clear: node01 is back"]);
+}
+
+fn fill(cluster: &BackedUp, node: &str, mount: &str) {
+    cluster.lab.sh(node, &format!("fallocate -l $(($(stat -fc '(%a - %b * 7 / 100) * %S' {mount}))) {mount}/filler"));
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn faults_of_disks_backups_replicas_and_certificates_get_past_a_node_without_access_to_the_servers() {
+    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    edit(&cluster, "\nnodes:", "\ntls: true\nnodes:");
+    let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
+    let firewall =
+        "nft 'table ip out { chain out { type filter hook output priority 0; tcp dport { PORTS } reject; }; }'";
+    lab.sh("node01", &firewall.replace("PORTS", "443"));
+    lab.sh("node02", &firewall.replace("PORTS", "465, 587"));
+    lab.sh("node01", "echo one >/gldata00/letter");
+    lab.sh("node02", "echo two >/glvol00/brick/letter");
+    cluster.run("volume verify data00").exits(2);
+    lab.run(&["repository", "ssh", "off"]).exits(0);
+    fill(&cluster, "node02", "/glvol00");
+    lab.sh("node01", "/usr/local/lib/bricklayer/certificates renew 2000 30");
+    let is_valid_for_a_year = format!(
+        "openssl s_client -starttls postgres -connect {VIP}:5432 </dev/null | openssl x509 -noout -checkend 31536000"
+    );
+    lab.shell(&is_valid_for_a_year).exits(1).prints("will expire");
+    let mut read_until = |parts: &[&str]| {
+        let mut all = String::new();
+        while !parts.iter().all(|part| all.contains(part)) {
+            all += &inbox.next_message();
+        }
+    };
+    read_until(&["data00 differ", "backup nightly fails", "/glvol00 on node02 is 9", "glusterfs on node01 expires"]);
+
+    lab.run(&["repository", "ssh"]).exits(0);
+    lab.sh("node02", "rm /glvol00/filler");
+    lab.sh("node01", "systemctl restart bricklayer-certificates.timer");
+    lab.wait_until("node01", &is_valid_for_a_year);
+    cluster.run("volume verify data00 --repair").exits(0);
+    read_until(&["are equal", "backup nightly works", "less than 90% full", "is valid until", "all clear"]);
+    cluster.run("plan").exits(0);
+    cluster.run(&format!("service relocate {SERVICE} --yes")).exits(0);
+
+    lab.sh("node02", "truncate -s 100M /var/log/gluster.log; python3 /usr/local/lib/bricklayer/supervisor limit-logs");
+    lab.sh("node02", "test $(stat -c %s /var/log/gluster.log) -lt 99999 -a -s /var/log/gluster.log.1");
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn planned_work_is_quiet_but_a_crash_right_after_it_is_not() {
+    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
+    for command in [
+        "fence test node02",
+        "drill service01",
+        "node reboot --only node01",
+        "node drain node02",
+        "service disable service01",
+    ] {
+        lab.start(&cluster.words(&format!("{command} --yes"))).end_within(Duration::from_mins(20)).exits(0);
+    }
+    lab.run(&["cut", "node02"]).exits(0);
+    inbox.assert_quiet_for(LATE);
+    lab.run(&["boot", "node02"]).exits(0);
+    cluster.run("node resume node02").exits(0);
+    cluster.run("service enable service01").exits(0);
+    lab.sh(cluster.nodes().0, "kill -9 $(head -n 1 /gldata00/pgsql/postmaster.pid)");
+    inbox.expect(&["service service01 had a failure: the monitor of service01-postgresql"]);
+    inbox.expect(&["all clear: service service01 runs on"]);
+}
