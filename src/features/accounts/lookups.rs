@@ -59,7 +59,12 @@ pub(super) fn named_on(spec: &Spec, node: &NodeName) -> BTreeSet<Principal> {
 /// The accounts that own files of `service` on its volumes, according to the spec and to the units of a node.
 pub(super) fn owners(spec: &Spec, service: &Service, on_node: &NodeAccounts) -> BTreeSet<Principal> {
     let of_units = units(spec, service).filter_map(|unit| on_node.users_of_units.get(&unit).cloned());
-    of_directories(service).chain(of_databases(spec, service)).chain(of_units.map(Principal::User)).collect()
+    certain_owners(spec, service).into_iter().chain(of_units.map(Principal::User)).collect()
+}
+
+/// The user of a unit may have no files on a volume.
+pub(super) fn certain_owners(spec: &Spec, service: &Service) -> BTreeSet<Principal> {
+    of_directories(service).chain(of_databases(spec, service)).collect()
 }
 
 /// `None` if the spec relies on no account.
