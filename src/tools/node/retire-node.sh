@@ -25,7 +25,7 @@ fi
 shift
 # The folder can also have files of the administrator.
 for device; do rm -f -- /etc/bricklayer/secrets/"$device".*; done
-rm -rf -- /var/lib/pacemaker/lrm/secrets
+rm -rf -- /var/lib/pacemaker/lrm/secrets /etc/bricklayer/containers /etc/bricklayer/mariadb /etc/bricklayer/samba
 rm -f -- /var/lib/pacemaker/cib/cib* /var/lib/bricklayer/drained /etc/corosync/authkey.next
 if grep -qs '^# bricklayer:' /etc/corosync/corosync.conf; then rm -f -- /etc/corosync/corosync.conf; fi
 sync --file-system /etc/ /var/lib/

@@ -44,7 +44,14 @@ pub fn retire_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
         let is_own_conf = path == "/etc/corosync/corosync.conf" && file.text.starts_with("# bricklayer:");
         let is_listed = ["/etc/corosync/authkey", "/var/lib/bricklayer/drained"].contains(&path.as_str());
         let is_of_verify = path.contains("/bricklayer/verify") || path.contains("/bricklayer-verify-");
-        !(is_secret || is_of_verify || is_own_conf || is_listed || path.starts_with("/var/lib/pacemaker/lrm/secrets/"))
+        let is_of_resource =
+            ["containers", "mariadb", "samba"].iter().any(|it| path.starts_with(&format!("/etc/bricklayer/{it}/")));
+        !(is_secret
+            || is_of_resource
+            || is_of_verify
+            || is_own_conf
+            || is_listed
+            || path.starts_with("/var/lib/pacemaker/lrm/secrets/"))
     });
     silent()
 }
