@@ -229,11 +229,15 @@ fn a_removed_node_leaves_pacemaker(cluster: &mut Cluster) {
 fn a_missing_certificate_is_reported(cluster: &Cluster) {
     const SETTINGS: &str = "/etc/bricklayer/postgresql/db/postgresql.conf";
     let lab = &cluster.lab;
-    let applied = cluster.try_edit("- postgresql:\n", "- postgresql:\n          settings: {ssl: \"on\"}\n", "apply");
+    let applied = cluster.try_edit(
+        "- postgresql:\n",
+        "- postgresql:\n          settings: {ssl_cert_file: /etc/lost.pem}\n",
+        "apply",
+    );
     applied.exits(3).prints("cannot read the ssl_cert_file");
 
     let standby = NODES.into_iter().find(|node| lab.owner(node, "db").as_deref() != Some(node)).unwrap();
-    lab.sh(standby, &format!("echo 'ssl = on' >>{SETTINGS}"));
+    lab.sh(standby, &format!("echo \"ssl_cert_file = '/etc/lost.pem'\" >>{SETTINGS}"));
     cluster.run("status").exits(2).prints(&format!("PostgreSQL rejects its settings on {standby}"));
     cluster.repair();
 
