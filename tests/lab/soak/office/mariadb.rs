@@ -115,3 +115,38 @@ fn on_debian_12_commits_survive_failures_and_restores() {
 fn on_debian_13_commits_survive_failures_and_restores() {
     run_all(Release::Trixie);
 }
+
+/// `InnoDB` fills the last block of its log while it writes that block, so a single client would miss its races.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn eight_clients_lose_no_commit_in_ten_power_cuts() {
+    let guide = Guide::on_bare_nodes(Release::Bookworm, "maria.yaml");
+    let lab = &guide.lab;
+    fs::write(lab.path("old.sql"), DUMP).unwrap();
+    guide.follow(include_str!("../../../../docs/mariadb.md"));
+    let [active, _] = guide.active_and_standby("db");
+    lab.sh(active, "/usr/local/lib/bricklayer/certificates renew 2000 1000");
+    lab.wait_until(active, "cmp /etc/bricklayer/tls/mariadb.pem /run/bricklayer-mariadb-db/loaded.pem");
+    let client = "timeout 60 mariadb --defaults-file=app.cnf --unbuffered --skip-reconnect -N app";
+    for round in 10..20 {
+        let [active, standby] = guide.active_and_standby("db");
+        let write = format!(
+            "for n in $(seq {round}1 {round}8); do seq ${{n}}000000 ${{n}}999999 | \
+             sed 's/.*/insert into numbers (number) values (&); select &;/' | {client} >>acknowledged & done; wait"
+        );
+        std::thread::scope(|threads| {
+            threads.spawn(|| lab.shell(&write));
+            lab.shell(&format!("timeout 50 sh -c 'until grep -qs ^{round}8000200 acknowledged; do sleep 1; done'"))
+                .exits(0);
+            lab.run(&["cut", active]).exits(0);
+            lab.wait_for_service_on(standby, "db");
+        });
+        lab.shell(&format!("{client} -e 'select number from numbers where twice = 2 * number' >stored")).exits(0);
+        let [acknowledged, stored] = ["acknowledged", "stored"].map(|it| fs::read_to_string(lab.path(it)).unwrap());
+        assert_none_lost(&acknowledged.lines().map(|it| it.parse().unwrap()).collect(), &stored);
+        lab.shell("wc -l acknowledged");
+        sql(&guide, "check table numbers").exits(0).prints("status\tOK");
+        lab.wait_until(standby, &format!("crm_mon -1 | grep -q 'Online:.*{active}'"));
+        guide.run("apply").exits(0);
+    }
+}
