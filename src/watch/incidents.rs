@@ -2,16 +2,16 @@
 //!
 //! The reasons in a status change all through a failover and the resync after it. They count as one problem.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::model::{Health, NodeName, ServicePhase, Status};
+use crate::model::{Health, NodeName, NodeStatus, ServicePhase, Status};
 
 /// A problem is reported once it has lasted this long, and is over once it has been gone this long.
 const SETTLE: SignedDuration = SignedDuration::from_secs(45);
 const FAILOVER: SignedDuration = SignedDuration::from_secs(120);
-/// How long a node may need to catch up after its maintenance.
+/// How long a node may need to catch up after its absence.
 const RESYNC: SignedDuration = SignedDuration::from_mins(30);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,18 +28,29 @@ struct ProblemTimes {
     is_reported: bool,
 }
 
+/// A node that is away, or may still be catching up.
+#[derive(Debug)]
+struct NodeAbsence {
+    last_away: Timestamp,
+    /// Whether it was drained or stopped when it last answered.
+    is_planned: bool,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct IncidentTracker {
     problems: BTreeMap<String, ProblemTimes>,
     is_open: bool,
-    /// When each node was last drained or stopped on purpose. A node that is off cannot report that.
-    maintenance: BTreeMap<NodeName, Timestamp>,
+    last_trouble: Timestamp,
+    absences: BTreeMap<NodeName, NodeAbsence>,
 }
 
 impl IncidentTracker {
     pub(super) fn update(&mut self, status: &Status, now: Timestamp) -> Option<IncidentNews> {
-        self.follow_maintenance(status, now);
-        let present = problems(status, &self.maintenance.keys().cloned().collect());
+        self.follow_absences(status, now);
+        if status.health != Health::Healthy {
+            self.last_trouble = now;
+        }
+        let present = self.present(status);
         self.problems.retain(|key, it| present.contains_key(key) || it.is_reported && now < it.last_seen + SETTLE);
         let mut is_due = false;
         for (key, delay) in &present {
@@ -56,37 +67,56 @@ impl IncidentTracker {
             let was_open = std::mem::replace(&mut self.is_open, true);
             return Some(if was_open { IncidentNews::FurtherProblem } else { IncidentNews::Begun });
         }
-        let is_calm = status.health == Health::Healthy && self.problems.is_empty();
+        let is_calm = now >= self.last_trouble + SETTLE;
         (is_calm && std::mem::take(&mut self.is_open)).then_some(IncidentNews::Ended)
     }
 
-    fn follow_maintenance(&mut self, status: &Status, now: Timestamp) {
+    fn is_planned(&self, node: &NodeStatus) -> bool {
+        let is_still_off = !node.reachable && self.absences.get(&node.name).is_some_and(|it| it.is_planned);
+        is_still_off || node.drained == Some(true) || node.stopped == Some(true)
+    }
+
+    fn follow_absences(&mut self, status: &Status, now: Timestamp) {
         for node in &status.nodes {
-            let is_still_off = !node.reachable && self.maintenance.contains_key(&node.name);
-            if is_still_off || node.drained == Some(true) || node.stopped == Some(true) {
-                self.maintenance.insert(node.name.clone(), now);
+            let is_planned = self.is_planned(node);
+            if is_planned || !node.reachable {
+                self.absences.insert(node.name.clone(), NodeAbsence { last_away: now, is_planned });
+            } else if let Some(absence) = self.absences.get_mut(&node.name) {
+                absence.is_planned = false;
             }
         }
-        self.maintenance.retain(|_, last| status.health != Health::Healthy && now < *last + RESYNC);
+        self.absences.retain(|_, it| status.health != Health::Healthy && now < it.last_away + RESYNC);
     }
-}
 
-/// A key for each problem, and how long it may last without a report.
-fn problems(status: &Status, in_maintenance: &BTreeSet<NodeName>) -> BTreeMap<String, SignedDuration> {
-    let mut all: BTreeMap<_, _> = status.separate_problems.iter().map(|it| (without_figures(it), SETTLE)).collect();
-    if in_maintenance.len() == status.nodes.len() {
-        return all;
+    /// A key for each problem, and how long it may last without a report.
+    fn present(&self, status: &Status) -> BTreeMap<String, SignedDuration> {
+        if status.nodes.iter().all(|it| self.is_planned(it)) {
+            return BTreeMap::new();
+        }
+        let lost = status.nodes.iter().filter(|it| !it.reachable && !self.is_planned(it));
+        let split = status.volumes.iter().filter(|it| it.split_brain > Some(0));
+        let down = status.manager.iter().flat_map(|it| &it.services).filter(|it| {
+            matches!(it.state, None | Some(ServicePhase::Starting | ServicePhase::Waiting | ServicePhase::Failed))
+        });
+        let key = |reason: &String| {
+            // It begins with its subject, such as `volume data`.
+            let subject = || reason.split(' ').take(2).collect::<Vec<_>>().join(" ");
+            if status.separate_problems.contains(reason) {
+                Some(without_figures(reason))
+            } else {
+                self.absences.is_empty().then(subject)
+            }
+        };
+        let mut all: BTreeMap<_, _> = status.because.iter().filter_map(key).map(|it| (it, SETTLE)).collect();
+        all.extend(split.map(|it| (format!("split-brain {}", it.name), SETTLE)));
+        all.extend(lost.map(|it| (format!("node {}", it.name), SignedDuration::ZERO)));
+        for service in down {
+            // That key stands for lesser problems, such as a standby that cannot take over.
+            all.remove(&format!("service {}", service.name));
+            all.insert(format!("down {}", service.name), FAILOVER);
+        }
+        all
     }
-    let lost = status.nodes.iter().filter(|it| !it.reachable && !in_maintenance.contains(&it.name));
-    all.extend(lost.map(|it| (format!("node {}", it.name), SignedDuration::ZERO)));
-    let down = status.manager.iter().flat_map(|it| &it.services).filter(|it| {
-        matches!(it.state, None | Some(ServicePhase::Starting | ServicePhase::Waiting | ServicePhase::Failed))
-    });
-    all.extend(down.map(|it| (format!("service {}", it.name), FAILOVER)));
-    if status.because.len() > status.separate_problems.len() && in_maintenance.is_empty() {
-        all.insert("redundancy".to_owned(), SETTLE);
-    }
-    all
 }
 
 /// Counts and times change while a problem lasts.
@@ -106,7 +136,8 @@ mod tests {
             let because: Vec<String> = reasons.split_terminator(';').map(str::to_owned).collect();
             let separate_problems = because.iter().filter(|it| it.starts_with("backup")).cloned().collect();
             let health = if because.is_empty() { Health::Healthy } else { Health::Degraded };
-            let mut status = Status { health, because, separate_problems, manager: None, ..degraded() };
+            let mut status =
+                Status { health, because, separate_problems, manager: None, volumes: Vec::new(), ..degraded() };
             status.nodes[1].reachable = !reasons.contains("lost");
             status.nodes[1].drained = reasons.contains("drained").then_some(true);
             Some((index, tracker.update(&status, Timestamp::from_second(30 * index).unwrap())?))
@@ -130,5 +161,6 @@ mod tests {
     #[test]
     fn a_drained_node_is_quiet_also_while_it_is_off() {
         assert_eq!(news(&["", "drained", "lost", "lost", "lost", "drained", "resync", "resync", "resync", "", ""]), []);
+        assert_eq!(news(&["drained", "resync", "lost"]), [(2, IncidentNews::Begun)]);
     }
 }

@@ -27,11 +27,12 @@ fn cell(text: &str) -> String {
 }
 
 /// The types of values that several keys share: the heading of each, and one key of that type.
-const SHARED_TYPES: [(&str, &str); 4] = [
+const SHARED_TYPES: [(&str, &str); 5] = [
     ("Address", "nodes.addresses.storage"),
     ("Brick", "volumes.bricks"),
     ("Secret", "backups.password"),
     ("Timeouts", "services.resources.ip.timeouts"),
+    ("Webhook", "notify.ntfy"),
 ];
 
 /// A type with a section of its own, so that no key refers to the description of another key.

@@ -11,13 +11,13 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from unittest.mock import patch
 
+from notifier.backups import BackupReport
 from notifier.channels import Channel
 from notifier.cluster_checks import check_cluster, find_events
 from notifier.findings import Finding, Site, fine
 from notifier.incidents import Review, Work
 from notifier.ledger import KEPT_MESSAGES, Ledger, Message
-from notifier.node_checks import judge_backup
-from notifier.pacemaker import Cluster
+from notifier.pacemaker import Cluster, time_of
 from notifier.system import in_children
 
 SITE = Site("db", "node02", "db.yaml")
@@ -115,17 +115,26 @@ class Checks(unittest.TestCase):
         cluster.services.update(web=members, other=members)
         self.assertEqual(problems(check_cluster(cluster, SITE, 2e9)), ["service other is down"])
 
+    def test_a_service_that_has_failed_twice_gets_no_early_all_clear(self):
+        cluster = recorded("76-service-started/crm_mon.txt")
+        failed = recorded("84-resource-cannot-start/crm_mon.txt").state
+        cluster.state.extend([failed.find("failures"), failed.find("node_history")])
+        last = time_of(failed.find("failures")[-1])
+        keys = [[it.key for it in check_cluster(cluster, SITE, last + age)] for age in (600, 2000)]
+        self.assertEqual(["failure service01" in it for it in keys], [False, True])
+
     def test_backups(self):
         healthy = "now 1000|backup one full 900|mounted|active id 1 0 no|"
         for line, expected in {
             "failed-backup 899 old": [],
-            "failed-backup 901 new": ["backup b fails"],
-            "active id 1 181 no": ["backup b fails"],
-            "now 1101": ["backup b fails"],
+            "failed-backup 901 new": ["backup b fails on node02"],
+            "active id 1 181 no": ["the archive of backup b is stuck"],
+            "active id 1 0 yes": ["the archive of backup b has a gap"],
+            "now 1101": ["backup b fails on node02"],
             "good one": ["backup b may be unusable"],
         }.items():
             report = (healthy + line).replace(" ", "\t").replace("|", "\n")
-            self.assertEqual(problems(judge_backup("b", 100, report, SITE)), expected, line)
+            self.assertEqual(problems(BackupReport("b", report, SITE).findings(100)), expected, line)
 
 
 class Receiver(BaseHTTPRequestHandler):

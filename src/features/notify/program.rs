@@ -12,11 +12,12 @@ const FILE: &str = "/usr/local/lib/bricklayer/notify";
 pub(super) const ALERT_AGENT: &str = "/usr/local/lib/bricklayer/notify-alert";
 const REMOVE: Script = script!("remove-notify", "../../tools/node/remove-notifier.sh", "remove-notify.sh");
 
-const MODULES: [&str; 12] = [
+const MODULES: [&str; 13] = [
     include_str!("notifier/system.py"),
     include_str!("notifier/findings.py"),
     include_str!("notifier/pacemaker.py"),
     include_str!("notifier/cluster_checks.py"),
+    include_str!("notifier/backups.py"),
     include_str!("notifier/node_checks.py"),
     include_str!("notifier/ledger.py"),
     include_str!("notifier/incidents.py"),

@@ -63,7 +63,9 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
     let Subject { kind, name, node: _ } = subject;
     let belongs_to = |job: &str| ["/", "-"].iter().any(|joint| name.contains(&format!("bricklayer{joint}{job}")));
     match kind {
-        _ if belongs_to("notify") || (*kind == SubjectKind::Section && name == "alerts") => OverviewSection::Notifications,
+        _ if belongs_to("notify") || (*kind == SubjectKind::Section && name == "alerts") => {
+            OverviewSection::Notifications
+        }
         _ if belongs_to("certificates") => OverviewSection::Tls,
         SubjectKind::Node
         | SubjectKind::Account

@@ -29,7 +29,7 @@ impl<'a> Inbox<'a> {
 
     /// Waits until all channels have the next message.
     #[track_caller]
-    pub fn next_message(&mut self) -> String {
+    fn next_message(&mut self) -> String {
         let start = Instant::now();
         while CHANNELS.iter().any(|channel| self.of(channel).len() <= self.read) {
             assert!(start.elapsed() < PATIENCE, "no message has arrived: {:#?}", CHANNELS.map(|it| self.of(it)));
@@ -46,6 +46,15 @@ impl<'a> Inbox<'a> {
     pub fn expect(&mut self, parts: &[&str]) {
         let message = self.next_message();
         assert!(parts.iter().all(|part| message.contains(part)), "expected {parts:?} in: {message}");
+    }
+
+    /// For problems that may or may not be close enough in time for one message.
+    #[track_caller]
+    pub fn read_until(&mut self, parts: &[&str]) {
+        let mut all = String::new();
+        while !parts.iter().all(|part| all.contains(part)) {
+            all += &self.next_message();
+        }
     }
 
     #[track_caller]

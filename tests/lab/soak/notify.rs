@@ -70,9 +70,9 @@ fn failed_fencing_and_a_second_problem_are_reported_on_debian_13() {
     let cluster = BackedUp::boot(Release::Trixie, "ssh");
     edit(&cluster, "    path: /gldata00\n", "    path: /gldata00\n    image: {size: 600MiB}\n");
     let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
-    lab.set_hypervisor_mode("refuses");
+    lab.set_hypervisor_mode("hangs");
     lab.run(&["cut", "node01"]).exits(0);
-    inbox.expect(&["service service01 is down", "fencing of node01 fails", "`bricklayer node confirm-off node01 "]);
+    inbox.read_until(&["service service01 is down", "fencing of node01 fails", "`bricklayer node confirm-off node01 "]);
     lab.set_hypervisor_mode("only-off");
     inbox.expect(&["resolved: ", "service service01 runs on node02", "Still open:\n- node01 is lost"]);
     fill(&cluster, "node02", "/gldata00");
@@ -107,20 +107,19 @@ fn faults_of_disks_backups_replicas_and_certificates_get_past_a_node_without_acc
         "openssl s_client -starttls postgres -connect {VIP}:5432 </dev/null | openssl x509 -noout -checkend 31536000"
     );
     lab.shell(&is_valid_for_a_year).exits(1).prints("will expire");
-    let mut read_until = |parts: &[&str]| {
-        let mut all = String::new();
-        while !parts.iter().all(|part| all.contains(part)) {
-            all += &inbox.next_message();
-        }
-    };
-    read_until(&["data00 differ", "backup nightly fails", "/glvol00 on node02 is 9", "glusterfs on node01 expires"]);
+    inbox.read_until(&[
+        "data00 differ",
+        "backup nightly fails",
+        "/glvol00 on node02 is 9",
+        "glusterfs on node01 expires",
+    ]);
 
     lab.run(&["repository", "ssh"]).exits(0);
     lab.sh("node02", "rm /glvol00/filler");
     lab.sh("node01", "systemctl restart bricklayer-certificates.timer");
     lab.wait_until("node01", &is_valid_for_a_year);
     cluster.run("volume verify data00 --repair").exits(0);
-    read_until(&["are equal", "backup nightly works", "less than 90% full", "is valid until", "all clear"]);
+    inbox.read_until(&["are equal", "backup nightly works", "less than 90% full", "is valid until", "all clear"]);
     cluster.run("plan").exits(0);
     cluster.run(&format!("service relocate {SERVICE} --yes")).exits(0);
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from .channels import Channel
 from .delivery import send_all
 from .findings import Site
-from .ledger import Message
+from .ledger import Ledger, Message
 from .rounds import Round
 from .system import SETTINGS, age_of
 
@@ -42,7 +42,7 @@ def test() -> None:
     site = read_site()
     body = f"{site.node} can reach you. There is nothing to do.\n"
     message = Message.unlisted(f"{site.cluster}: test from {site.node}", body)
-    for channel, (_, reason) in send_all(dict.fromkeys(read_channels(), message)).items():
+    for channel, (_, reason) in send_all(dict.fromkeys(read_channels(), message), Ledger()).items():
         print(channel.name, reason or "-", sep="\t")
 
 

@@ -40,13 +40,13 @@ class Channel:
         self.secrets += [value, base64.b64encode(value.encode()).decode()]
         return value
 
-    def send(self, message: Message) -> tuple[bool, str]:
+    def send(self, message: Message, blocks_others: bool = False) -> tuple[bool, str]:
         """Returns whether the channel is done with the message, and what has failed."""
         try:
             is_done, reason = True, self.mail(message) if self.settings["kind"] == "mail" else self.post(message)
         except smtplib.SMTPResponseException as error:
-            # A text that the server will never accept must not block later ones.
-            is_done = isinstance(error, smtplib.SMTPDataError) and error.smtp_code >= 500
+            # A spam filter may never accept this text.
+            is_done = blocks_others and isinstance(error, smtplib.SMTPDataError) and error.smtp_code >= 500
             reply = error.smtp_error
             reason = f"SMTP {error.smtp_code} {reply if isinstance(reply, str) else reply.decode(errors='replace')}"
         except smtplib.SMTPRecipientsRefused as error:

@@ -6,7 +6,7 @@ import html
 from collections.abc import Iterator
 from xml.etree.ElementTree import Element
 
-from .findings import RECOVERY_SECONDS, SLOW_SECONDS, Finding, Site, fine
+from .findings import EXPECTED_SECONDS, RECOVERY_SECONDS, SLOW_SECONDS, Finding, Site, fine
 from .pacemaker import Cluster, has, is_disabled, time_of
 from .system import one_line
 
@@ -50,13 +50,15 @@ def check_fencing(cluster: Cluster, site: Site, now: float) -> Iterator[Finding]
             yield Finding(key, text, delay=SLOW_SECONDS, causes=[*lost, "quorum"], can_be_planned=True)
 
 
-def check_services(cluster: Cluster) -> Iterator[Finding]:
+def check_services(cluster: Cluster, now: float) -> Iterator[Finding]:
     for name, members in cluster.services.items():
+        failures = cluster.failures(members)[-1:]
         if owner := cluster.owner(name):
-            for kind in ("service", "failure", "move"):
+            # A service that crashes again and again is one incident.
+            is_shaky = cluster.fail_count(members) > 1 and any(now - time_of(it) < EXPECTED_SECONDS for it in failures)
+            for kind in ("service", "move") if is_shaky else ("service", "move", "failure"):
                 yield fine(f"{kind} {name}", f"service {name} runs on {owner}")
         elif not cluster.is_stopped_on_purpose(name):
-            failures = cluster.failures(members)[-1:]
             text = ": ".join([f"service {name} is down", *map(describe_failure, failures)])
             can_be_planned = not failures and cluster.online | cluster.drained == set(cluster.nodes)
             yield Finding(f"service {name}", text, delay=RECOVERY_SECONDS, can_be_planned=can_be_planned)
@@ -88,7 +90,7 @@ def check_cluster(cluster: Cluster | None, site: Site, now: float) -> Iterator[F
         yield Finding("quorum", f"{site.node} has no quorum", delay=RECOVERY_SECONDS, can_be_planned=True)
     # Without a DC, Pacemaker reports every node as unclean.
     if cluster.has_dc:
-        yield from check_services(cluster)
+        yield from check_services(cluster, now)
         yield from check_fencing(cluster, site, now)
         yield from check_nodes(cluster)
         yield from check_lockstep(cluster)

@@ -18,8 +18,9 @@ LONGEST_BACKOFF = 600
 HEARTBEAT_SECONDS = 50
 
 
-def send_all(messages: dict[Channel, Message]) -> dict[Channel, tuple[bool, str]]:
-    outcomes = in_children({f"send.{it.name}": partial(it.send, messages[it]) for it in messages}, SEND_SECONDS)
+def send_all(messages: dict[Channel, Message], ledger: Ledger) -> dict[Channel, tuple[bool, str]]:
+    tasks = {f"send.{it.name}": partial(it.send, messages[it], len(ledger.waiting(it.name)) > 1) for it in messages}
+    outcomes = in_children(tasks, SEND_SECONDS)
     results = {channel: value or (False, error) for channel, (value, error) in zip(messages, outcomes.values())}
     for channel, (_, reason) in results.items():
         failure = VOLATILE / f"failed.{channel.name}"
@@ -59,7 +60,7 @@ class Courier:
             oldest = self.ledger.waiting(channel.name)[0]
             if oldest == posted or (has_turn and self.now - self.arrivals[oldest.id] > TURN_SECONDS):
                 chosen[channel] = oldest
-        for channel, (is_done, reason) in send_all(chosen).items():
+        for channel, (is_done, reason) in send_all(chosen, self.ledger).items():
             backoff = min(max(2 * self.retries.pop(channel.name, (0, 0))[1], TURN_SECONDS), LONGEST_BACKOFF)
             if channel.is_heartbeat:
                 self.retries[channel.name] = (self.now + HEARTBEAT_SECONDS, 0)

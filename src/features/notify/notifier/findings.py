@@ -11,6 +11,8 @@ SETTLE_SECONDS = 45
 # A failover is reported with its result, unless it takes longer than this.
 RECOVERY_SECONDS = 120
 SLOW_SECONDS = 300
+# A problem that planned work or an earlier incident explains is reported after all if it lasts this long.
+EXPECTED_SECONDS = 1800
 
 
 class Finding(NamedTuple):

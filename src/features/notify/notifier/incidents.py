@@ -5,11 +5,9 @@ from __future__ import annotations
 from enum import Enum
 from typing import NamedTuple
 
-from .findings import RECOVERY_SECONDS, SETTLE_SECONDS, Finding, Site
+from .findings import EXPECTED_SECONDS, RECOVERY_SECONDS, SETTLE_SECONDS, Finding, Site
 from .ledger import Ledger
 
-# A problem that planned work or an earlier incident explains is reported after all if it lasts this long.
-EXPECTED_SECONDS = 1800
 LONGEST_HOLD = RECOVERY_SECONDS + 30
 # An announced problem without any finding belongs to an object that was removed.
 FORGET_SECONDS = 86400

@@ -9,13 +9,13 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
+from .backups import BackupReport
 from .findings import RECOVERY_SECONDS, SLOW_SECONDS, Finding, Site, fine
 from .pacemaker import Cluster
-from .system import in_children, one_line, output_of, read_json
+from .system import in_children, output_of, read_json
 
 PROGRAMS = Path("/usr/local/lib/bricklayer")
 GLUSTERD = Path("/var/lib/glusterd")
-LONGEST_ARCHIVE_LAG = 180
 NEARLY_FULL_PERCENT = 90
 FULL_PERCENT = 99
 EXPIRY_WARNING_DAYS = (90, 14)
@@ -44,37 +44,6 @@ def brick_runs(pid_file: Path) -> bool:
 def used_percent(path: Path) -> float:
     room = os.statvfs(path)
     return 100 - 100 * min(room.f_bavail / room.f_blocks, room.f_favail / room.f_files if room.f_files else 1)
-
-
-def judge_backup(name: str, period: int, report: str, site: Site) -> Iterator[Finding]:
-    """`backups/scripts/README.md` has the lines of the report."""
-    rows = {kind: fields for kind, *fields in (line.split("\t") for line in report.splitlines())}
-    last = int(rows["backup"][2]) if "backup" in rows else 0
-    lag = rows["active"][2] if "active" in rows else "-"
-    reasons = []
-    if "failed-repository" in rows:
-        reasons.append(f"{site.node} cannot use the repository ({one_line(rows['failed-repository'][1])})")
-    if "failed-backup" in rows and int(rows["failed-backup"][0]) >= last:
-        reasons.append(f"its last job has failed on {site.node} ({one_line(rows['failed-backup'][1])})")
-    if lag != "-" and int(lag) > LONGEST_ARCHIVE_LAG:
-        reasons.append("the changes of the database are not archived")
-    if "mounted" in rows and int(rows["now"][0]) - (last or int(rows.get("since", rows["now"])[0])) > 2 * period:
-        reasons.append("it is overdue")
-    if reasons:
-        text = (
-            f"backup {name} fails: {', and '.join(reasons)}; after a repair, run {site.command(f'backup run {name}')}"
-        )
-        yield Finding(f"backup {name}", text, delay=RECOVERY_SECONDS)
-    elif "active" in rows and last:
-        yield fine(f"backup {name}", f"backup {name} works")
-    if "active" not in rows:
-        return
-    if "good" in rows or "failed-verify" in rows:
-        reason = one_line(rows["failed-verify"][1]) if "failed-verify" in rows else "it has found damage"
-        text = f"backup {name} may be unusable: {reason}; after a repair, run {site.command(f'backup verify {name}')}"
-        yield Finding(f"damage {name}", text)
-    else:
-        yield fine(f"damage {name}", f"backup {name} reports no damage")
 
 
 class NodeChecks:
@@ -159,7 +128,7 @@ class NodeChecks:
     def backups(self) -> Iterator[Finding]:
         for file in sorted(Path("/etc/bricklayer/backups").glob("*/backup.settings")):
             report = output_of(str(PROGRAMS / "backup"), file.parent.name, "query")
-            yield from judge_backup(file.parent.name, int(read_pairs(file)["period"]), report, self.site)
+            yield from BackupReport(file.parent.name, report, self.site).findings(int(read_pairs(file)["period"]))
 
     def certificates(self) -> Iterator[Finding]:
         """`tls/scripts/README.md` has the records."""

@@ -69,6 +69,10 @@ class Cluster:
         keyed = ((it, it.get("op_key", "").rsplit("_", 2)) for it in self.state.findall("failures/failure"))
         return sorted((it for it, key in keyed if key[0] in ids and key[1:] != ["monitor", "0"]), key=time_of)
 
+    def fail_count(self, members: list[Element]) -> float:
+        ids = {it.get("id") for it in members}
+        return sum(float(it.get("fail-count", 0)) for it in self.state.iter("resource_history") if it.get("id") in ids)
+
     def fencings(self, node: str) -> list[Element]:
         """Those that have ended, oldest first."""
         ended = (it for it in self.state.iter("fence_event") if it.get("status") in ("success", "failed"))

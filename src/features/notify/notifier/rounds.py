@@ -12,14 +12,15 @@ from pathlib import Path
 from .channels import Channel
 from .cluster_checks import check_cluster, find_events
 from .delivery import Courier
-from .findings import Finding, Site
-from .incidents import EXPECTED_SECONDS, Review, Work
+from .findings import EXPECTED_SECONDS, Finding, Site
+from .incidents import Review, Work
 from .ledger import Ledger, Message
 from .node_checks import NodeChecks
 from .pacemaker import is_watched_by_others, observe_cluster
 from .peers import Report, fetch_reports, publish
 from .system import STORED, VOLATILE, age_of, in_children, read_json, replace_file
 
+MARKERS = Path("/var/lib/bricklayer")
 # A node announces only what the nodes before it have missed for this long.
 HEAD_START = 90
 NODE_CHECK_SECONDS = 25
@@ -53,15 +54,18 @@ class Memory:
 
 def planned_work() -> Work:
     """Each use of the lease touches its lock. A run that was killed leaves the lease, or the folder of its drill."""
-    idle = age_of(Path("/run/bricklayer/lock"))
-    if idle > (EXPECTED_SECONDS if Path("/run/bricklayer/lease").exists() else AFTER_WORK_SECONDS):
-        return Work.NONE
-    return Work.DRILL if age_of(Path("/var/lib/bricklayer/drill/service")) < EXPECTED_SECONDS else Work.CHANGE
+    if age_of(MARKERS / "drill/service") < EXPECTED_SECONDS:
+        return Work.DRILL
+    limit = EXPECTED_SECONDS if Path("/run/bricklayer/lease").exists() else AFTER_WORK_SECONDS
+    return Work.CHANGE if age_of(Path("/run/bricklayer/lock")) < limit else Work.NONE
 
 
 class Round:
     def __init__(self, site: Site, channels: list[Channel]) -> None:
-        self.site, self.channels, self.memory = site, channels, Memory.load()
+        self.site, self.memory = site, Memory.load()
+        self.is_drained = (MARKERS / "drained").exists()
+        # A drained node does not watch the others, so its heartbeat would hide their loss.
+        self.channels = [it for it in channels if not (it.is_heartbeat and self.is_drained)]
         self.cluster = observe_cluster()
         self.ledger = Ledger()
         for folder in (STORED, VOLATILE):
@@ -73,8 +77,7 @@ class Round:
         site, memory, cluster = self.site, self.memory, self.cluster
         if not cluster:
             memory.joined = time.time()
-        is_out = any(Path("/var/lib/bricklayer", it).exists() for it in ("stopped", "drained"))
-        is_out = is_out or (not cluster and is_watched_by_others())
+        is_out = self.is_drained or (MARKERS / "stopped").exists() or (not cluster and is_watched_by_others())
         if is_out:
             memory = self.memory = Memory(retries=memory.retries, arrivals=memory.arrivals)
         elif time.monotonic() >= memory.next_check:

@@ -31,7 +31,9 @@ def rotate(log: Path) -> None:
         if status.st_size <= LARGEST_LOG or status.st_nlink > 1:
             return
         older.unlink(missing_ok=True)
-        with open(os.open(older, os.O_WRONLY | os.O_CREAT | os.O_EXCL, stat.S_IMODE(status.st_mode)), "wb") as copy:
+        flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL
+        # A full disk needs the room more than the copy.
+        with suppress(OSError), open(os.open(older, flags, stat.S_IMODE(status.st_mode)), "wb") as copy:
             os.fchown(copy.fileno(), status.st_uid, status.st_gid)
             current.seek(status.st_size - LARGEST_LOG)
             shutil.copyfileobj(current, copy)
