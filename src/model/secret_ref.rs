@@ -27,7 +27,7 @@ fn lossy_path<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Err
 
 /// A [`SecretRef`] before validation: a map that should have exactly one key.
 #[derive(Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename = "SecretRef", rename_all = "camelCase", deny_unknown_fields)]
 struct RawSecretRef {
     file: Option<PathBuf>,
     env: Option<String>,

@@ -255,10 +255,14 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
 
     fn deserialize_struct<V: Visitor<'de>>(
         self,
-        _: &'static str,
+        name: &'static str,
         _: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, ValueError> {
+        if name == "SecretRef" && matches!(self.0.value, YamlValue::Scalar { .. }) && !self.0.is_null() {
+            let hint = "put it into a file, and write `{file: ./PATH}`; or write `{env: NAME}`";
+            return Err(self.wrong("this value is a secret, which does not belong in the spec".to_owned(), hint));
+        }
         self.deserialize_map(visitor)
     }
 
