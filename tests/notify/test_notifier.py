@@ -62,6 +62,12 @@ class Incidents(unittest.TestCase):
         self.assertEqual(titles((900, LOST, ALONE, FULL), work=Work.CHANGE), ["disk is full"])
         self.assertEqual(titles((2000, LOST), work=Work.CHANGE), ["a is lost"])
 
+    def test_after_planned_work_a_resync_stays_quiet_but_a_missing_node_does_not(self):
+        for problem, is_reported in ((ALONE, False), (LOST, True)):
+            since = {}
+            Review(Ledger(), [problem], Work.CHANGE, since, 0)
+            self.assertEqual(bool(Review(Ledger(), [problem], Work.NONE, since, 600).announce(0)), is_reported)
+
     def test_the_second_node_reports_if_the_first_does_not(self):
         self.assertEqual(titles((300, FULL), head_starts=[90]), ["disk is full"])
 

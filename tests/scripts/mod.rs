@@ -54,7 +54,7 @@ fn every_script_parses_in_sh_and_bash() {
 #[ignore = "needs shellcheck"]
 fn every_script_passes_shellcheck() {
     let sandbox = Sandbox::new();
-    let files = catalog::all().into_iter().map(|script| sandbox.write(script.name, script.text));
+    let files = catalog::all().iter().map(|script| sandbox.write(script.name, script.text));
     let checked = Command::new("shellcheck").args(["-s", "sh"]).args(files).output().expect("shellcheck is installed");
     assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stdout));
 }

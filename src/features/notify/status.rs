@@ -22,12 +22,11 @@ impl StatusPart for Notifications {
                     untested.extend(is_untested.then(|| name.clone()));
                     continue;
                 };
-                let text = format!("the last delivery from {node} to channel {name} has failed: {failure}");
-                match waiting {
-                    0 => status.notices.push(format!("{text}; run `{test}`")),
-                    _ => {
-                        degraded.push(format!("{text}; undelivered messages: {waiting}; after a repair, run `{test}`"))
-                    }
+                let failed = format!("the last delivery from {node} to channel {name} has failed: {failure}");
+                if *waiting == 0 {
+                    status.notices.push(format!("{failed}; run `{test}`"));
+                } else {
+                    degraded.push(format!("{failed}; undelivered messages: {waiting}; after a repair, run `{test}`"));
                 }
             }
         }

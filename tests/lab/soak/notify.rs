@@ -134,12 +134,13 @@ fn planned_work_is_quiet_but_a_crash_right_after_it_is_not() {
     let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
     for command in [
         "fence test node02",
+        "apply",
         "drill service01",
         "node reboot --only node01",
         "node drain node02",
         "service disable service01",
     ] {
-        lab.start(&cluster.words(&format!("{command} --yes"))).end_within(Duration::from_mins(20)).exits(0);
+        lab.start(&cluster.words(&format!("{command} --yes"))).end_within(Duration::from_secs(1200)).exits(0);
     }
     lab.run(&["cut", "node02"]).exits(0);
     inbox.assert_quiet_for(LATE);

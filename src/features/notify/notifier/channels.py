@@ -73,6 +73,8 @@ class Channel:
         mail["Message-ID"] = f"<{message.id}.{self.name}@{settings['from'].partition('@')[2]}>"
         mail["Auto-Submitted"] = "auto-generated"
         mail.set_content(message.body, cte="quoted-printable")
+        # Python would fold a long subject before its first word, and encode a long ID.
+        mail.policy = mail.policy.clone(max_line_length=998)
         host, port, mode = settings["server"], settings["port"], settings["encryption"]
         server = smtplib.SMTP_SSL(host, port, context=self.tls()) if mode == "tls" else smtplib.SMTP(host, port)
         with closing(server):

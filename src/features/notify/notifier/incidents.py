@@ -59,7 +59,11 @@ class Review:
         # For how long each change has been due. This is negative before.
         self.changes: list[tuple[Finding, float]] = []
         for problem in (it for it in self.new if present.isdisjoint(it.causes)):
-            is_expected = work.explains(problem) or any(cause in announced for cause in problem.causes)
+            # A resync can outlast the command that has caused it.
+            is_planned = work.explains(problem) or f"planned {problem.key}" in former
+            if is_planned and problem.causes:
+                age("planned", problem.key)
+            is_expected = is_planned or any(cause in announced for cause in problem.causes)
             overdue = age("begun", problem.key) - (EXPECTED_SECONDS if is_expected else problem.delay)
             if overdue >= 0 or not is_expected:
                 self.changes.append((problem, overdue))
