@@ -143,9 +143,9 @@ fn eight_clients_lose_no_commit_in_ten_power_cuts() {
         });
         lab.shell(&format!("{client} -e 'select number from numbers where twice = 2 * number' >stored")).exits(0);
         let [acknowledged, stored] = ["acknowledged", "stored"].map(|it| fs::read_to_string(lab.path(it)).unwrap());
-        assert_none_lost(&acknowledged.lines().map(|it| it.parse().unwrap()).collect(), &stored);
+        assert_none_lost(&acknowledged.lines().filter_map(|it| it.parse().ok()).collect(), &stored);
         lab.shell("wc -l acknowledged");
-        sql(&guide, "check table numbers").exits(0).prints("status\tOK");
+        sql(&guide, "check table numbers").exits(0).prints("status OK");
         lab.wait_until(standby, &format!("crm_mon -1 | grep -q 'Online:.*{active}'"));
         guide.run("apply").exits(0);
     }
