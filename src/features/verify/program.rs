@@ -8,10 +8,8 @@ use crate::tools::node;
 
 pub(crate) const FILE: &str = "/usr/local/lib/bricklayer/verify";
 const REMOVE: Script = script!("remove-verify", "remove-verify.sh");
-/// Each module comes after those that it imports.
-const MODULES: &str = concat!(
-    "#!/usr/bin/python3 -I\n",
-    include_str!("verifier/__init__.py"),
+const HEAD: &str = concat!("#!/usr/bin/python3 -I\n", include_str!("verifier/__init__.py"));
+const MODULES: [&str; 7] = [
     include_str!("verifier/tree.py"),
     include_str!("verifier/pace.py"),
     include_str!("verifier/comparison.py"),
@@ -19,10 +17,8 @@ const MODULES: &str = concat!(
     include_str!("verifier/repair.py"),
     include_str!("verifier/job.py"),
     include_str!("verifier/__main__.py"),
-);
-/// The modules as one file, which can be replaced atomically.
-pub(super) static TEXT: LazyLock<String> =
-    LazyLock::new(|| MODULES.split_inclusive('\n').filter(|line| !line.starts_with("from .")).collect());
+];
+pub(super) static TEXT: LazyLock<String> = LazyLock::new(|| node::python::single_file(HEAD, &MODULES));
 
 pub(crate) fn install() -> Command {
     node::write_program(FILE, &TEXT)

@@ -8,6 +8,7 @@ use serde::Deserialize;
 use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::sections::images::ImageSize;
 use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, VolumeName, script};
+use crate::tools::node::python;
 use crate::tools::{field, rows, succeeded};
 
 const QUERY_IMAGE: Script = script!("query-image", "../scripts/sync-flag.sh", "../scripts/query-image.sh");
@@ -19,15 +20,12 @@ macro_rules! modules {
     ($($module:ident)*) => { [$(include_str!(concat!("image/", stringify!($module), ".py"))),*] };
 }
 
-/// The modules as one file, which can be replaced atomically. Each follows those that it imports.
 static TEXT: LazyLock<String> = LazyLock::new(|| {
     let modules = modules!(
         drain rpc volfile brick system header client loop claim crash outline filesystem errors service session jobs
         create move __main__
     );
-    let lines = modules.iter().flat_map(|module| ["\n\n"].into_iter().chain(module.split_inclusive('\n')));
-    let lines = lines.filter(|line| !line.starts_with("from .") && !line.starts_with("from __future__"));
-    ["#!/usr/bin/python3 -IS\n", include_str!("image/__init__.py")].into_iter().chain(lines).collect()
+    python::single_file(concat!("#!/usr/bin/python3 -IS\n", include_str!("image/__init__.py")), &modules)
 });
 
 /// The paths and texts of the programs that each node needs, because Pacemaker probes the mount on all of them.
