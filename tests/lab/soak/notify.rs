@@ -4,8 +4,8 @@ use std::fs;
 use std::time::Duration;
 
 use crate::lab::functional::backups::{BackedUp, NODES, SCHEDULED_WITHIN};
-use crate::lab::harness::Release;
 use crate::lab::harness::inbox::Inbox;
+use crate::lab::harness::{Lab, Release};
 use crate::lab::timing::failover::{SERVICE, VIP};
 
 /// In seconds: longer than the second node waits for the first.
@@ -150,4 +150,36 @@ fn planned_work_is_quiet_but_a_crash_right_after_it_is_not() {
     lab.sh(cluster.nodes().0, "kill -9 $(head -n 1 /gldata00/pgsql/postmaster.pid)");
     inbox.expect(&["service service01 had a failure: the monitor of service01-postgresql"]);
     inbox.expect(&["all clear: service service01 runs on"]);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn three_nodes_without_lockstep_report_a_dead_brick_once_and_a_stopped_cluster_never() {
+    let lab = Lab::up(&["node01", "node02", "node03"]);
+    let mut inbox = Inbox::open(&lab);
+    let third = "\n  node03: {id: 3, addresses: {management: 192.168.8.13, cluster: node03h, storage: node03m}}";
+    let spec = lab.spec_from(
+        "postgres-ha-tuned.yaml",
+        &[
+            ("\nnodes:", &format!("\n{}tls: true\nnodes:{third}", inbox.section)),
+            ("replica: 2", "replica: 3\n    arbiter: 1"),
+            ("/brick]", "/brick, node03:/glvol00/brick]"),
+            ("plugs: {", "plugs: {node03: RHCSvm03-gluster, "),
+        ],
+    );
+    lab.apply(&spec).exits(0);
+    inbox.assert_quiet_for(70);
+    lab.sh("node03", "kill -9 $(cat /run/gluster/vols/data00/node03m-*.pid)");
+    lab.psql(VIP, "CREATE TABLE written ()");
+    inbox.expect(&["volume data00 lacks its brick on node03"]);
+    lab.apply(&spec).exits(0);
+    inbox.expect(&["all clear: all bricks of volume data00 are up to date"]);
+
+    lab.bricklayer(&["cluster", "stop", "--yes", &spec]).exits(0);
+    inbox.assert_quiet_for(2 * LATE);
+    lab.bricklayer(&["cluster", "start", &spec]).exits(0);
+    fs::write(&spec, fs::read_to_string(&spec).unwrap() + "state: absent\n").unwrap();
+    lab.bricklayer(&["apply", "--yes", "--allow", "disruptive,destructive", &spec]).exits(0);
+    inbox.assert_quiet_for(0);
+    assert_eq!(lab.try_sh("node01", "{ systemctl; find /etc; } | grep -E 'bricklayer.(notify|certif)'").stdout, "");
 }
