@@ -8,10 +8,12 @@ use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::features::notify::{program, state};
-use crate::model::{ChangeOutcome, Next, NodeName, Verdict};
+use crate::model::{ChangeOutcome, Done, Failed, Next, NodeName, Sentence, StepId, Verdict};
 use crate::run::cluster::Cluster;
 use crate::run::direct::DirectCommands;
 use crate::view::{Ui, apply_report};
+
+const STEP: &str = "notify/test";
 
 /// Test the notifications that the nodes send
 #[derive(Debug, Args)]
@@ -56,26 +58,34 @@ async fn test(options: &ChangeArgs, ui: &mut Ui, cluster: &OpenCluster) -> Resul
     let (journal, interrupt) = (cluster.journal()?, Interrupt::listen()?);
     let reconciler = cluster.reconciler(&journal, options.timeout, interrupt.stop());
     let deadline = reconciler.transport.now() + options.timeout.duration();
-    let mut failures = Vec::new();
+    let success = "all servers have accepted the messages; check that they have arrived";
+    let mut outcome = ChangeOutcome::new(cluster.name(), Verdict::UpToDate, success);
     for node in nodes() {
-        if *reconciler.stop.borrow() || reconciler.transport.now() >= deadline {
-            let outcome = ChangeOutcome::new(cluster.name(), Verdict::Unfinished, format!("{node} was not tested"));
-            return print_outcome(options, ui, cluster, &outcome);
+        let start = reconciler.transport.now();
+        if *reconciler.stop.borrow() || start >= deadline {
+            (outcome.verdict, outcome.message) = (Verdict::Unfinished, format!("{node} was not tested"));
+            break;
         }
-        let mut commands = DirectCommands::new(&reconciler, "notify/test");
+        let mut commands = DirectCommands::new(&reconciler, STEP);
         let results = send(&mut commands, node).await;
+        let took = reconciler.transport.now() - start;
         commands.release().await;
         for (route, failure) in results.unwrap_or_else(|error| vec![(node.to_string(), Some(error))]) {
             let line = format!("{route}: {}", failure.as_deref().unwrap_or("accepted"));
             options.show(ui, &apply_report::result(&line, ui.data_style()))?;
-            failures.extend(failure.map(|_| route));
+            let (id, summary) = (StepId(STEP.to_owned()), Sentence::new(route));
+            match failure {
+                None => outcome.done.push(Done { id, summary, node: node.clone(), took, adopted: 0 }),
+                Some(why) => outcome.failed.push(Failed { id, summary, why }),
+            }
         }
     }
-    let (verdict, message) = match failures[..] {
-        [] => (Verdict::UpToDate, "all servers have accepted the messages; check that they have arrived".to_owned()),
-        _ => (Verdict::Failed, format!("the test has failed for {}", failures.join(", "))),
-    };
-    print_outcome(options, ui, cluster, &ChangeOutcome::new(cluster.name(), verdict, message))
+    if !outcome.failed.is_empty() {
+        let routes: Vec<String> = outcome.failed.iter().map(|it| it.summary.to_string()).collect();
+        (outcome.verdict, outcome.message) =
+            (Verdict::Failed, format!("the test has failed for {}", routes.join(", ")));
+    }
+    print_outcome(options, ui, cluster, &outcome)
 }
 
 /// Returns the route of each message, and why it has failed.
