@@ -49,6 +49,10 @@ class Incidents(unittest.TestCase):
         sent = titles((300, LOST), (300, LOST, FULL), (300, LOST, ROOM))
         self.assertEqual(sent, ["a is lost", "disk is full", "resolved: disk has room"])
 
+    def test_a_message_waits_for_another_problem_but_not_for_more_evidence_of_its_own(self):
+        self.assertEqual(titles((60, FULL, LOST._replace(delay=300))), [])
+        self.assertEqual(titles((60, FULL, FULL._replace(delay=300))), ["disk is full"])
+
     def test_only_evidence_ends_a_problem(self):
         self.assertEqual(titles((300, FULL), (100_000,)), ["disk is full"])
         self.assertEqual(titles((300, FULL), (300, FULL, ROOM)), ["disk is full"])

@@ -79,7 +79,8 @@ class Review:
         for key in self.forgotten:
             self.ledger.note(key, "")
         due = [finding for finding, overdue in self.changes if overdue >= head_start]
-        is_held = len(due) < len(self.changes) and all(it < head_start + LONGEST_HOLD for _, it in self.changes)
+        awaited = {it.key for it, _ in self.changes} - {it.key for it in due}
+        is_held = awaited and all(it < head_start + LONGEST_HOLD for _, it in self.changes)
         if not due or is_held:
             return None
         begun, ended = [it for it in due if not it.is_fine], [it for it in due if it.is_fine]
