@@ -32,6 +32,12 @@ fn in_image() -> (Vec<String>, bool) {
 }
 
 #[test]
+fn the_first_plan_with_an_image_has_no_blocked_step() {
+    let plan = Cluster::blank(&with_image()).plan_text();
+    assert!(plan.contains("create an image") && !plan.contains("blocked"), "{plan}");
+}
+
+#[test]
 fn a_new_image_fails_over_grows_and_never_shrinks() {
     let mut cluster = Cluster::deployed(&with_image());
     assert_eq!(on_brick(&cluster, "node02"), in_image());

@@ -8,6 +8,7 @@ use crate::features::images::state::ImageMount;
 use crate::model::{
     Blocked, Cause, Condition, Next, NodeName, NodeQuery, Place, Step, Subject, SubjectKind, SubjectState, Verb, Work,
 };
+use crate::observed::gluster::GlusterState;
 
 pub(super) const POLL: Duration = Duration::from_millis(500);
 
@@ -35,7 +36,9 @@ impl ImageJob {
         let mut required = super::nodes::installed(image, node);
         // The client of a job needs all bricks.
         required.extend(image.volume.bricks.iter().map(conditions::brick_served));
-        required.push(conditions::volume_healed(&image.mount.volume));
+        // A new volume has no heal state yet. The step is planned again once its bricks run.
+        let exists = GlusterState::observed(image.cx).volume(&image.mount.volume).is_some();
+        required.extend(exists.then(|| conditions::volume_healed(&image.mount.volume)));
         Self { start: required.into_iter().fold(start, Step::requires), outcome }
     }
 
