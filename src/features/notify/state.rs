@@ -31,10 +31,10 @@ pub(super) struct ChannelState {
 impl NotifierState {
     /// `None` if neither the spec nor the node is known to have a channel.
     pub(super) fn observed(cx: &PlanContext<'_>, name: &NodeName) -> Option<Observed<Self>> {
-        let is_installed = || cx.query(name, &node::text_of(SITE_FILE)).known().is_some_and(Option::is_some);
+        let is_installed = || cx.query(name, &node::exists(SITE_FILE)).known() == Some(&true);
+        let can_have_others = cx.spec.has_manager() || !cx.spec.absent.notify.is_empty();
         let query = || cx.query(name, &Query { command: Command::reads(Program::Script(QUERY), [""; 0]), read });
-        (!cx.spec.notify.is_empty() || (cx.spec.has_manager() || !cx.spec.absent.notify.is_empty()) && is_installed())
-            .then(query)
+        (!cx.spec.notify.is_empty() || (can_have_others && is_installed())).then(query)
     }
 
     pub(super) fn of_nodes<'a>(cx: &PlanContext<'a>) -> Vec<(&'a NodeName, Arc<Self>)> {
