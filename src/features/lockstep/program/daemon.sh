@@ -63,7 +63,7 @@ note_suspicion() {
 beat() {
   if [ "$now_ms" -lt "$next_beat" ]; then return; fi
   next_beat=$((now_ms + 2500))
-  write_heartbeat
+  echo "${now%.*}" 1<>"$volatile/heartbeat"
   systemd-notify WATCHDOG=1 2>/dev/null
 }
 
@@ -72,8 +72,6 @@ keep_alive() {
   read -r seconds_up _ </proc/uptime
   [ "${seconds_up%.*}000" -lt "$((next_beat + 2500))" ] || systemd-notify WATCHDOG=1 2>/dev/null
 }
-
-write_heartbeat() { echo "${now%.*}" 1<>"$volatile/heartbeat"; }
 
 # round: sets acted, to whether an action has succeeded, and calm, to whether the next round can wait for an event.
 round() {

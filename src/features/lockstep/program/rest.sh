@@ -12,10 +12,11 @@ rest() {
   elif [ "$now_ms" -lt "$quick_until" ] || [ "$client" = waiting ] || [ "$mode" = paused ] || $asks; then
     nap "$((150 * slowness))e-3"
   else
-    doze_until=$((now_ms + longest_doze_ms))
+    # A stalled disk shows no sign, so its next probe must not be late.
+    doze_until=$((probed_at + longest_doze_ms))
     nap 1
     while may_doze; do
-      write_heartbeat
+      beat
       nap 1
     done
   fi
