@@ -32,6 +32,7 @@ await() {
 
 deploy() {
   local keys=$LAB_DIR/ssh
+  [[ $BRICKLAYER != "$ROOT/"* ]] || cargo build --release --locked --manifest-path "$ROOT/Cargo.toml"
   lab packages
   lab up "${NODES[@]}"
   sed -e "s|{user: root}|{user: root, identityFile: $keys/id_ed25519, knownHosts: $keys/known_hosts}|" \
