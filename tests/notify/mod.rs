@@ -73,7 +73,7 @@ fn a_channel_is_untested_after_each_change_and_stays_until_the_spec_removes_it()
     cluster.run("apply --yes", 0, "");
     cluster.run("status", 0, "notifications to phone are not tested");
     cluster.run("notify test", 1, "failed for node01 to phone, node02 to phone");
-    cluster.run("status", 0, "the last delivery from node01 to channel phone has failed");
+    cluster.run("status", 2, "the last delivery from node01 to channel phone has failed");
 
     cluster.set("phone: {state: absent}");
     cluster.run("apply --yes", 0, "channel admins is not in the spec, and stays in use");

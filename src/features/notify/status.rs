@@ -23,10 +23,12 @@ impl StatusPart for Notifications {
                     continue;
                 };
                 let failed = format!("the last delivery from {node} to channel {name} has failed: {failure}");
-                if *waiting == 0 {
-                    status.notices.push(format!("{failed}; run `{test}`"));
-                } else {
+                if *waiting > 0 {
                     degraded.push(format!("{failed}; undelivered messages: {waiting}; after a repair, run `{test}`"));
+                } else if *is_untested {
+                    degraded.push(format!("{failed}; these settings have never worked; after a repair, run `{test}`"));
+                } else {
+                    status.notices.push(format!("{failed}; run `{test}`"));
                 }
             }
         }
