@@ -60,6 +60,7 @@ services:
               content: |
                 [mariadbd]
                 max_connections = 50
+                innodb_log_file_buffering = ON
             /etc/systemd/system/mariadb.service.d/first-start.conf:
               content: |
                 [Service]
