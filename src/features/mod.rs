@@ -142,13 +142,12 @@ static SPEC: SpecRoles = SpecRoles {
     ],
     set_defaults: lockstep::defaults::set_defaults,
     packages: &[&Encryption, &Backups, &Images, &Dependencies, &Notifications],
-    daemons: &[&postgresql::Servers, &MariadbServers, &Supervisor],
+    daemons: &[&postgresql::Servers, &Supervisor],
 };
 
 static STATE: StateRoles = StateRoles {
     takeover_checks: &[
         &postgresql::Servers,
-        &MariadbServers,
         &VolumeAccess,
         &Encryption,
         &Images,

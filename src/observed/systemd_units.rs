@@ -5,10 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanContext;
-use crate::desired::Spec;
 use crate::desired::brick_mounts::BrickMount;
 use crate::desired::lockstep::{self, unit_name};
 use crate::desired::roles::SpecRoles;
+use crate::desired::rules::services::all_resources;
+use crate::desired::{Resource, Spec};
 use crate::model::{NodeName, NodeQuery, Observed, Query};
 use crate::tools::corosync::join_unit;
 use crate::tools::gluster;
@@ -54,10 +55,24 @@ fn query(spec: &Spec, node: &NodeName) -> Query<BTreeMap<String, Unit>> {
         mounts.extend(bricks.filter_map(|it| BrickMount::of(name, it)).map(|it| systemd::mount_unit_name(&it.path)));
     }
     let cluster = if spec.has_manager() { &[COROSYNC, QDEVICE, SBD, PACEMAKER, join_unit::UNIT][..] } else { &[] };
-    let of_features = SpecRoles::of(spec).daemons.iter().flat_map(|feature| feature.units(spec)).copied();
+    let conflicting = all_resources(spec).flat_map(|entry| entry.resource.settings().conflicting_units());
+    let of_features = SpecRoles::of(spec).daemons.iter().flat_map(|it| it.units(spec)).chain(conflicting).copied();
     let daemons: Vec<String> = lockstep::volumes_on(spec, node).map(|name| unit_name(name.as_str())).collect();
     let mounts = mounts.iter().chain(&daemons).map(String::as_str);
     systemd::units(std::iter::once(gluster::UNIT).chain(mounts).chain(cluster.iter().copied()).chain(of_features))
+}
+
+/// A unit of `node` that takes the port of `resource`, now or after a boot, and a sentence about it.
+pub(crate) fn port_conflict(
+    cx: &PlanContext<'_>,
+    node: &NodeName,
+    resource: &Resource,
+) -> Option<(&'static str, String)> {
+    let (settings, units) = (resource.settings(), of_node(cx, node));
+    let (port, units) = (settings.port()?, units.known()?);
+    let starts = |name: &&str| units.get(*name).is_some_and(|unit| unit.active() || unit.enabled);
+    let unit = settings.conflicting_units().iter().copied().find(starts)?;
+    Some((unit, format!("{node} starts {unit}, which takes port {port}")))
 }
 
 /// glusterd's unit among those of a node.

@@ -102,6 +102,10 @@ impl ResourceType for Mariadb {
         "mariadb"
     }
 
+    fn conflicting_units(&self) -> &'static [&'static str] {
+        if self.port == DEFAULT_PORT { &["mariadb.service"] } else { &[] }
+    }
+
     fn port(&self) -> Option<u16> {
         Some(self.port)
     }

@@ -64,6 +64,10 @@ impl ResourceType for Nfs {
         "nfs"
     }
 
+    fn conflicting_units(&self) -> &'static [&'static str] {
+        &["nfs-ganesha.service", "nfs-server.service"]
+    }
+
     fn port(&self) -> Option<u16> {
         Some(2049)
     }

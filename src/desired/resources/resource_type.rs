@@ -54,6 +54,11 @@ pub(crate) trait ResourceType {
         Vec::new()
     }
 
+    /// The units of the distribution that listen on the same port.
+    fn conflicting_units(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     /// The TCP port for its clients.
     fn port(&self) -> Option<u16> {
         None

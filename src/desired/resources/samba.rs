@@ -81,6 +81,10 @@ impl ResourceType for Samba {
         "samba"
     }
 
+    fn conflicting_units(&self) -> &'static [&'static str] {
+        &["smbd.service"]
+    }
+
     fn port(&self) -> Option<u16> {
         Some(445)
     }

@@ -5,6 +5,7 @@ mod mappings;
 mod planner;
 mod rules;
 pub(super) mod state;
+mod takeover;
 mod unit;
 
 use crate::desired::generated_files::GeneratedFiles;
@@ -14,8 +15,6 @@ use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, Spec};
 use crate::model::Findings;
 use crate::observed::PlanContext;
-use crate::observed::failover::takeover::{Gaps, Takeover};
-use crate::observed::roles::TakeoverCheck;
 use crate::plan::planner::{Assessment, Planner};
 use state::ContainerImages;
 
@@ -37,14 +36,5 @@ impl GeneratedFiles for Containers {
 impl Planner for Containers {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         ContainerImages::all(cx).for_each(|images| planner::assess(&images, found));
-    }
-}
-
-impl TakeoverCheck for Containers {
-    fn check_takeover(&self, &Takeover { cx, name, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
-        for images in ContainerImages::all(cx).filter(|it| it.entry.service_name == name) {
-            gaps.need(&images.on(to));
-        }
-        gaps.on_node.extend(state::other_image(cx, name, to));
     }
 }

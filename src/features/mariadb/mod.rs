@@ -15,13 +15,11 @@ mod tests;
 
 use crate::desired::generated_files::GeneratedFiles;
 use crate::desired::resources::files::ProgramFiles;
-use crate::desired::roles::{Daemons, SpecRules};
+use crate::desired::roles::SpecRules;
 use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, Spec};
 use crate::model::Findings;
 use crate::observed::PlanContext;
-use crate::observed::failover::takeover::{Gaps, Takeover};
-use crate::observed::roles::TakeoverCheck;
 use crate::plan::planner::{Assessment, Planner};
 use crate::report::roles::Problems;
 use state::MariadbServer;
@@ -41,12 +39,6 @@ impl GeneratedFiles for MariadbServers {
     }
 }
 
-impl Daemons for MariadbServers {
-    fn units(&self, spec: &Spec) -> &'static [&'static str] {
-        if config::all(spec).next().is_some() { &[state::PACKAGED_UNIT] } else { &[] }
-    }
-}
-
 /// Follows the planner of the files.
 impl Planner for MariadbServers {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -54,12 +46,6 @@ impl Planner for MariadbServers {
             data_directory::assess(&server, found);
             planner::assess(&server, found);
         }
-    }
-}
-
-impl TakeoverCheck for MariadbServers {
-    fn check_takeover(&self, &Takeover { cx, name, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
-        gaps.on_node.extend(MariadbServer::of_service(cx, name).and_then(|server| server.port_conflict(to)));
     }
 }
 

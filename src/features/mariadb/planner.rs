@@ -1,6 +1,6 @@
 //! Keeps settings that cannot work off the nodes, and updates the users, databases and certificate of a running server.
 
-use super::state::{MariadbServer, PACKAGED_UNIT};
+use super::state::MariadbServer;
 use super::{commands, config};
 use crate::desired::conditions;
 use crate::features::tls;
@@ -8,6 +8,7 @@ use crate::model::{
     Blocked, Cause, Condition, Difference, NodeName, Observed, Place, Sentence, Step, Subject, SubjectKind,
     SubjectState, UnknownReason, Verb,
 };
+use crate::observed::systemd_units;
 use crate::plan::planner::Assessment;
 use crate::tools::node::text_of;
 
@@ -39,9 +40,8 @@ fn moves_data(server: &MariadbServer<'_>, node: &NodeName) -> bool {
 /// Why the server would not start on `node`.
 fn obstacle(server: &MariadbServer<'_>, node: &NodeName, has_new_settings: bool) -> Option<Blocked> {
     server.installed_version(node)?;
-    if let Some(because) = server.port_conflict(node) {
-        let hint =
-            format!("set another `port`, or dump its data and run `systemctl disable --now {PACKAGED_UNIT}` there");
+    if let Some((unit, because)) = systemd_units::port_conflict(server.cx, node, server.entry.resource) {
+        let hint = format!("set another `port`, or dump its data and run `systemctl disable --now {unit}` there");
         return Some(Blocked::new(Cause::Refused, because, hint));
     }
     let text = has_new_settings.then(|| config::settings(server.name, server.desired))?;

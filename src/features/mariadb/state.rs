@@ -2,14 +2,12 @@
 
 use super::commands::{self, MariadbData};
 use super::config::{self, PACKAGE, series};
-use crate::desired::resources::mariadb::{DEFAULT_PORT, Mariadb};
+use crate::desired::resources::mariadb::Mariadb;
 use crate::desired::rules::services::ServiceResource;
 use crate::model::{Next, NodeName, Observed, ServiceName};
+use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::{PlanContext, systemd_units};
 use crate::tools::pacemaker::DATABASE;
-
-pub(super) const PACKAGED_UNIT: &str = "mariadb.service";
 
 pub(super) struct MariadbServer<'a> {
     pub(super) cx: &'a PlanContext<'a>,
@@ -70,13 +68,6 @@ impl<'a> MariadbServer<'a> {
             return Some(reason);
         }
         (self.desired.upgrade_to.as_ref() != Some(&to)).then(|| format!("{reason}, and lacks `upgradeTo: \"{to}\"`"))
-    }
-
-    pub(super) fn port_conflict(&self, node: &NodeName) -> Option<String> {
-        let units = systemd_units::of_node(self.cx, node);
-        let unit = units.known()?.get(PACKAGED_UNIT).filter(|_| self.desired.port == DEFAULT_PORT)?;
-        (unit.active() || unit.enabled)
-            .then(|| format!("{node} starts {PACKAGED_UNIT}, which takes port {DEFAULT_PORT}"))
     }
 
     /// The node that runs the server, and the objects in which the server differs from the files there.

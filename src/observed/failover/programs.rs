@@ -8,7 +8,7 @@ use crate::desired::{Ip, Resource, Service, Spec, lockstep, packages};
 use crate::model::{Next, NodeName, ServiceName};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::roles::StateRoles;
-use crate::observed::{PlanContext, agent_secrets};
+use crate::observed::{PlanContext, agent_secrets, systemd_units};
 use crate::tools::node::{self, network};
 use crate::tools::pacemaker::link_attribute;
 use crate::tools::systemd;
@@ -22,6 +22,9 @@ pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
         }
     }
     for resource in &service.resources {
+        if let Some((unit, conflict)) = systemd_units::port_conflict(cx, to, resource) {
+            gaps.on_node.push(format!("{conflict}: run `systemctl disable --now {unit}` there"));
+        }
         if let Resource::Ip(ip) = resource {
             check_network(takeover, ip, gaps);
         }

@@ -195,11 +195,21 @@ fn read_text_or_none(output: &Output) -> Result<Option<String>, ReadError> {
 /// Whether there is a file at `path` that is not empty. Unlike [`text_of`], it is safe for secrets.
 #[must_use]
 pub fn has_file(path: &str) -> Query<bool> {
+    test_path("-s", path)
+}
+
+/// Whether there is a file of any type at `path`.
+#[must_use]
+pub fn has_path(path: &str) -> Query<bool> {
+    test_path("-e", path)
+}
+
+fn test_path(operator: &str, path: &str) -> Query<bool> {
     let read = |output: &Output| match output.status {
         0 | 1 => Ok(output.success()),
         _ => Err(ReadError::Refused(error_message(output))),
     };
-    Query { command: Command::reads(Program::Tool("test"), ["-s", path]), read }
+    Query { command: Command::reads(Program::Tool("test"), [operator, path]), read }
 }
 
 /// Writes a file that every user can read and execute.

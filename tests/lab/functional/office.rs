@@ -17,7 +17,7 @@ const OTHERS: &str = "      - nfs: {exports: {office: {path: /srv/files/office, 
           command: [httpd, -f, -h, /data]
           environment: {PLACE: Büro}
           ports: ['80:80']
-          volumes: ['/srv/files/office:/data']";
+          volumes: ['/srv/files/office:/data', '/mnt:/mnt:ro']";
 const SQL: &str = "MYSQL_PWD=$(cat bob.password) mariadb --no-defaults -h 192.168.7.81 -u app app -Ne";
 const SMB: &str = "PASSWD_FILE=ann.password smbclient -U ann //192.168.7.81/office -c";
 
@@ -37,6 +37,9 @@ fn all_types_start_on_bare_nodes_and_keep_their_data_through_a_pulled_plug() {
     lab.run(&["registry", "off"]).exits(0);
 
     let [active, standby] = guide.active_and_standby("files");
+    lab.sh(standby, "systemctl start smbd && systemctl enable nfs-ganesha && rmdir /mnt");
+    guide.run("status -o json").exits(2).prints("takes port 445").prints("takes port 2049").prints("lacks /mnt");
+    lab.sh(standby, "systemctl disable --now smbd nfs-ganesha && mkdir /mnt");
     lab.shell(&format!(
         "{SQL} 'CREATE TABLE kept AS SELECT 42'; echo Dear >draft; {SMB} 'put draft; rename draft letter'"
     ))

@@ -26,11 +26,15 @@ pub fn cat(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     output
 }
 
-/// Simulates `test -s FILE`.
+/// Simulates `test -s FILE` and `test -e PATH`.
 pub fn test(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let ["-s", path] = call.args else { return failed(2, "test: the simulator supports only -s\n") };
-    let has_text = world.nodes[at].files.get(*path).is_some_and(|file| !file.text.is_empty());
-    Output { status: i32::from(!has_text), ..silent() }
+    let node = &world.nodes[at];
+    let holds = match *call.args {
+        ["-s", path] => node.files.get(path).is_some_and(|file| !file.text.is_empty()),
+        ["-e", path] => node.files.contains_key(path) || node.is_directory(path),
+        _ => return failed(2, "test: the simulator supports only -s and -e\n"),
+    };
+    Output { status: i32::from(!holds), ..silent() }
 }
 
 /// Simulates `grep -rhs --include=*SUFFIX -e ^PREFIX... FOLDER`.
