@@ -19,7 +19,7 @@ impl TakeoverCheck for Containers {
                 let [here, there] = [from, to].map(|it| cx.query(it, &node::has_path(path.as_str())));
                 if (gaps.need(&here), gaps.need(&there)) == (Some(&true), Some(&false)) {
                     let container = &images.container.name;
-                    gaps.on_node.push(format!("{to} lacks {path} for container {container}: copy it from {from}"));
+                    gaps.on_node.push(format!("{to} lacks {path} for container {container}: provide it as on {from}"));
                 }
             }
         }
@@ -31,6 +31,7 @@ impl TakeoverCheck for Containers {
 fn local_paths(spec: &Spec, container: &Container) -> impl Iterator<Item = AbsPath> {
     let paths = container.volumes.iter().filter_map(|it| mappings::volume(it)).map(|it| it.outside);
     paths
-        .filter(|path| !container.files.contains_key(path) && !spec.mounts.values().any(|it| it.path.contains(path)))
+        .filter(|path| !container.files.keys().any(|file| path.contains(file)))
+        .filter(|path| !spec.mounts.values().any(|it| it.path.contains(path)))
         .filter(|path| !["/run", "/var/run"].iter().any(|it| Path::new(path.as_str()).starts_with(it)))
 }

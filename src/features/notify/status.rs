@@ -16,7 +16,9 @@ impl StatusPart for Notifications {
         degraded.extend(cx.spec.nodes.keys().filter(|node| cx.answers(node)).filter_map(|node| problem(cx, node)));
         let test = cx.intent.arguments.command("notify test");
         let mut untested = BTreeSet::new();
-        for (node, state) in NotifierState::of_nodes(cx) {
+        let nodes = NotifierState::of_nodes(cx);
+        let has_worked = |name| nodes.iter().filter_map(|(_, it)| it.channels.get(name)).any(|it| !it.is_untested);
+        for (node, state) in &nodes {
             for (name, ChannelState { failure, waiting, is_untested, .. }) in state.kept(cx) {
                 let Some(failure) = failure else {
                     untested.extend(is_untested.then(|| name.clone()));
@@ -25,8 +27,10 @@ impl StatusPart for Notifications {
                 let failed = format!("the last delivery from {node} to channel {name} has failed: {failure}");
                 if *waiting > 0 {
                     degraded.push(format!("{failed}; undelivered messages: {waiting}; after a repair, run `{test}`"));
-                } else if *is_untested {
-                    degraded.push(format!("{failed}; these settings have never worked; after a repair, run `{test}`"));
+                } else if !has_worked(name) {
+                    degraded.push(format!(
+                        "{failed}; none has succeeded since its last change; after a repair, run `{test}`"
+                    ));
                 } else {
                     status.notices.push(format!("{failed}; run `{test}`"));
                 }

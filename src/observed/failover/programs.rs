@@ -23,7 +23,7 @@ pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
     }
     for resource in &service.resources {
         if let Some((unit, conflict)) = systemd_units::port_conflict(cx, to, resource) {
-            gaps.on_node.push(format!("{conflict}: run `systemctl disable --now {unit}` there"));
+            gaps.on_node.push(format!("{conflict}: if nothing needs it, run `systemctl disable --now {unit}` there"));
         }
         if let Resource::Ip(ip) = resource {
             check_network(takeover, ip, gaps);
