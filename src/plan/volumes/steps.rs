@@ -181,8 +181,14 @@ pub(super) fn started(volume: &VolumeName) -> Condition {
 /// The step that triggers self-heal of a volume. `None` if it has already run during this reconcile run, or if
 /// the volume is set up for lockstep: the command fails without the self-heal daemon.
 pub(crate) fn heal_now(cx: &PlanContext<'_>, gluster: &GlusterState, name: &str) -> Option<Step> {
-    let place = Place::AnyOf(gluster.pool.connected.clone());
-    let summary = format!("heal volume {name} now");
+    // Only a node with heal marks can remove those of a symbolic link.
+    let has_marks = |node: &NodeName| {
+        let bricks = cx.spec.volumes.get(name).into_iter().flat_map(|it| &it.bricks).filter(|it| it.node == *node);
+        bricks.filter_map(|it| gluster.brick_dir(node, it.path.as_str())).any(|dir| dir.pending > Some(0))
+    };
+    let mut nodes = gluster.pool.connected.clone();
+    nodes.sort_by_key(|node| !has_marks(node));
+    let (place, summary) = (Place::AnyOf(nodes), format!("heal volume {name} now"));
     let now =
         Step::run(&Subject::new(SubjectKind::Volume, name), Verb::HealNow, summary, place, gluster::resume_heal(name));
     (!cx.intent.ran.contains(&now.id) && !StateRoles::of(cx).lockstep.has_options(gluster, name))

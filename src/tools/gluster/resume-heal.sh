@@ -5,6 +5,10 @@
 # the other replicas list it as stale, but not its directory. The self-heal daemon looks for the file by its ID, and
 # fails forever. Only a lookup by name creates it again. So this looks up each listed path, and crawls nothing else.
 #
+# A symbolic link needs more. If it has a heal mark, GlusterFS 10 and 11 assume that the stale replica has it, fail to
+# link to it there, and give up on its directory. So this removes the local marks of each link that a replica lacks. The
+# heal sets them again before it creates the link.
+#
 # The lookups need a new client, because a client that has cached a name does not look it up. It runs in separate mount
 # and process namespaces, which the kernel cleans up however it ends. They are slaves, so that they do not keep the
 # volume of a stopped service mounted.
@@ -13,7 +17,7 @@ restore_lost_files() {
   # shellcheck disable=SC2016 # expanded by the inner shell
   timeout -s KILL 60 unshare --mount --propagation slave --pid --fork --mount-proc --kill-child=KILL -- sh -c '
     volume=$1 place=/run/bricklayer/lost-files
-    glusterfs --read-only --volfile-server=localhost --volfile-id="$volume" --log-level=WARNING \
+    glusterfs --read-only --aux-gfid-mount --volfile-server=localhost --volfile-id="$volume" --log-level=WARNING \
       --log-file=/var/log/glusterfs/bricklayer-lost-files.log "$place" && cd "$place" || exit
     # A client starts with the first brick that answers, but creates a file only if it reaches all of them.
     left=50
@@ -23,7 +27,17 @@ restore_lost_files() {
         sleep 0.2
       done
     done
-    gluster --mode=script volume heal "$volume" info |
+    pending=$(gluster --mode=script volume heal "$volume" info)
+    set -- ".meta/graphs/active/$volume-replicate-0/subvolumes/"*
+    printf "%s\n" "$pending" | sed -n "s|^Brick [^/]*||p" | sort -u | while read -r brick; do
+      ls -U "$brick/.glusterfs/indices/xattrop" | sed -E "s|^(..)(..)|$brick/.glusterfs/\1/\2/&|"
+    done | while read -r handle; do
+      [ -L "$handle" ] && marks=$(getfattr -h -m "^trusted.afr.$volume-client-" "$handle" | grep ^trusted) &&
+        copies=$(getfattr -h -n trusted.glusterfs.pathinfo ".gfid/${handle##*/}" | grep -o "<POSIX(") &&
+        [ "$(echo "$copies" | wc -l)" -lt "$#" ] || continue
+      for mark in $marks; do setfattr -h -x "$mark" "$handle"; done
+    done
+    printf "%s\n" "$pending" |
       sed -n -e "s/ - Possibly undergoing heal\$/ /" -e "s|^\(/.*\) \$|.\1|p" |
       xargs -r -d "\n" -n 100 stat -- || :
   ' sh "$1" </dev/null >/dev/null 2>&1

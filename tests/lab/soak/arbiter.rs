@@ -11,6 +11,7 @@ use crate::lab::timing::lockstep::faults::Fault::{
     self, Blackout, BrickDies, DiskStalls, PowerCut, RootIsFull, VolumeIsFull,
 };
 
+/// This fails if the witness uses an old name that a heal has left behind, before the repair. See `docs/failures.md`.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn faults_of_bricks_and_nodes_lose_nothing_and_a_repair_leaves_equal_bricks() {

@@ -1,6 +1,6 @@
-//! Tests the heal of new files that a power cut has lost on one replica. Self-heal alone never restores them.
+//! Tests the heal of files that one replica lacks, and that self-heal alone never restores.
 
-use crate::lab::harness::Lab;
+use crate::lab::harness::{Lab, Release};
 
 const NODES: [&str; 3] = ["node01", "node02", "node03"];
 const VOLUMES: [&str; 3] = ["two", "three", "arbited"];
@@ -27,6 +27,10 @@ mounts:
   arbited: {volume: arbited, path: /mnt/arbited, nodes: [node01]}
 ";
 
+fn in_each_volume(lab: &Lab, command: &str) {
+    lab.sh("node01", &format!("for name in {}; do (cd /mnt/$name && {command}) & done; wait", VOLUMES.join(" ")));
+}
+
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn apply_restores_new_files_that_a_power_cut_lost_on_one_replica() {
@@ -35,13 +39,10 @@ fn apply_restores_new_files_that_a_power_cut_lost_on_one_replica() {
     lab.sh("node02", "umount /glvol00 && mount /dev/vdb /glvol00 && ! findmnt -O dirsync /glvol00");
     let spec = lab.spec(&NODES, BODY);
     lab.apply(&spec).exits(0);
-    let in_each_volume = |command: &str| {
-        lab.sh("node01", &format!("for name in {}; do (cd /mnt/$name && {command}) & done; wait", VOLUMES.join(" ")))
-    };
 
-    in_each_volume("mkdir -p new/folder && echo before | tee 'a file' new/folder/file");
+    in_each_volume(&lab, "mkdir -p new/folder && echo before | tee 'a file' new/folder/file");
     lab.run(&["cut", "node02"]).exits(0);
-    in_each_volume("echo after | tee -a 'a file' new/folder/file");
+    in_each_volume(&lab, "echo after | tee -a 'a file' new/folder/file");
     lab.run(&["boot", "node02"]).exits(0);
 
     lab.bricklayer(&["apply", "--yes", "--timeout", "2m", &spec]).exits(0);
@@ -49,5 +50,29 @@ fn apply_restores_new_files_that_a_power_cut_lost_on_one_replica() {
         lab.assert_healed(volume);
         let content = lab.sh("node02", &format!("cd /glvol00/{volume} && cat 'a file' new/folder/file"));
         assert_eq!(content, "before\nafter\n".repeat(2), "{volume}");
+    }
+}
+
+/// The stale replica has the link `old`, which therefore needs its mark.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn apply_heals_symbolic_links_that_got_an_owner_during_an_outage() {
+    for release in [Release::Bookworm, Release::Trixie] {
+        let lab = Lab::up_with(release, &NODES);
+        let spec = lab.spec(&NODES, BODY);
+        lab.apply(&spec).exits(0);
+        in_each_volume(&lab, "ln -s target old");
+        lab.sh("node01", "kill -KILL $(cat /run/gluster/vols/*/*.pid)");
+        in_each_volume(
+            &lab,
+            "mkdir new && ln -s target 'new/a\nlink' && ln -s target link && chown -h 7 old link new/*",
+        );
+
+        lab.bricklayer(&["apply", "--yes", "--timeout", "3m", &spec]).exits(0);
+        for volume in VOLUMES {
+            lab.assert_healed(volume);
+            let links = lab.sh("node01", &format!("cd /glvol00/{volume} && find old link new/* -printf '%U %l,'"));
+            assert_eq!(links, "7 target,".repeat(3), "{volume}");
+        }
     }
 }
