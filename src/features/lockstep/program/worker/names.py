@@ -6,6 +6,7 @@ import errno
 import os
 import stat
 import threading
+from uuid import uuid4
 
 from . import marks
 from .brick import ROOT, Brick, File, Name
@@ -65,7 +66,16 @@ def add(replica: Replica, name: Name, file: File) -> None:
         # A crash can leave a handle without a name. Such a file is in no listing, so nothing has compared it.
         if not found.links:
             marks.blame(replica, file.id, marks.everything(file.mode))
-        replica.peer.link(file.id, name)
+        link(replica, name, file)
+
+
+def link(replica: Replica, name: Name, file: File) -> None:
+    """A crash can leave the attribute `gfid2path` of a lost name. A link to that name then fails, but not a rename."""
+    with PARKING_LOCK:
+        replica.make_parking(replica.peer)
+    unused = Name(replica.parking, str(uuid4()).encode())
+    replica.peer.link(file.id, unused)
+    replica.peer.rename(unused, name)
 
 
 def create(replica: Replica, name: Name, file: File) -> None:
