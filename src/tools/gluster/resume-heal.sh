@@ -28,14 +28,18 @@ restore_lost_files() {
       done
     done
     pending=$(gluster --mode=script volume heal "$volume" info)
-    set -- ".meta/graphs/active/$volume-replicate-0/subvolumes/"*
+    replicas=$(ls ".meta/graphs/active/$volume-replicate-0/subvolumes" | wc -l)
     printf "%s\n" "$pending" | sed -n "s|^Brick [^/]*||p" | sort -u | while read -r brick; do
       ls -U "$brick/.glusterfs/indices/xattrop" | sed -E "s|^(..)(..)|$brick/.glusterfs/\1/\2/&|"
-    done | while read -r handle; do
-      [ -L "$handle" ] && marks=$(getfattr -h -m "^trusted.afr.$volume-client-" "$handle" | grep ^trusted) &&
-        copies=$(getfattr -h -n trusted.glusterfs.pathinfo ".gfid/${handle##*/}" | grep -o "<POSIX(") &&
-        [ "$(echo "$copies" | wc -l)" -lt "$#" ] || continue
-      for mark in $marks; do setfattr -h -x "$mark" "$handle"; done
+    done | while read -r handle; do [ ! -L "$handle" ] || echo "$handle"; done |
+      xargs -r getfattr -h --absolute-names -m "^trusted.afr.$volume-client-" | while read -r line; do
+      case $line in
+        "# file: "*)
+          handle=${line#*: }
+          copies=$(getfattr -h -n trusted.glusterfs.pathinfo ".gfid/${handle##*/}" | grep -o "<POSIX(" | wc -l)
+          ;;
+        trusted.*) [ "$copies" = 0 ] || [ "$copies" -ge "$replicas" ] || setfattr -h -x "$line" "$handle" ;;
+      esac
     done
     printf "%s\n" "$pending" |
       sed -n -e "s/ - Possibly undergoing heal\$/ /" -e "s|^\(/.*\) \$|.\1|p" |
