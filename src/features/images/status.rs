@@ -1,7 +1,9 @@
 //! The size and the free space of each image in `status`, and what needs attention.
 
 use super::program::{self, SyncedFiles};
+use super::rules;
 use super::state::ImageMount;
+use crate::desired::Spec;
 use crate::desired::sections::images::ImageSize;
 use crate::features::lockstep::state::MountAgent;
 use crate::model::{ImageStatus, Next, Risk, Status, UnknownReason, human_size};
@@ -14,6 +16,7 @@ const FULL_PERCENT: u64 = 1;
 const NEARLY_FULL_PERCENT: u64 = 10;
 
 pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    status.notices.extend(exposed_names(cx.spec));
     for image in ImageMount::all(cx) {
         status.notices.extend(unfinished(&image));
         let volume = &image.mount.volume;
@@ -47,6 +50,20 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
             status.notices.push(message("nearly full"));
         }
     }
+}
+
+/// With three bricks, GlusterFS itself heals the names on a plain volume, and can get them wrong. It never sees those
+/// in an image. Two replicas have lockstep instead, or its notice.
+fn exposed_names(spec: &Spec) -> impl Iterator<Item = String> {
+    let mounts = spec.present_services().flat_map(|(_, service)| service.mounts(&spec.mounts));
+    mounts.filter(|(_, mount)| mount.image.is_none()).filter_map(|(name, mount)| {
+        let volume = spec.volumes.get(&mount.volume).filter(|it| it.replica == Some(3))?;
+        let obstacle = rules::other_user(spec, name, mount).or_else(|| rules::unsuitable(spec, mount, volume));
+        obstacle.is_none().then(|| {
+            let risk = format!("a heal of volume {} can bring back the old name of a renamed file", mount.volume);
+            format!("{risk}: add `image` to mount {name}, unless other machines mount the volume")
+        })
+    })
 }
 
 /// A running service does not need the header, but its next start does.

@@ -77,6 +77,21 @@ fn an_image_is_not_healthy_between_an_io_error_and_its_check() {
 }
 
 #[test]
+fn status_recommends_an_image_where_glusterfs_would_heal_the_names() {
+    let recommends = |cluster: &Cluster| cluster.status().notices.iter().any(|it| it.contains("add `image` to mount"));
+    assert!(!recommends(&Cluster::deployed(&plain())));
+    let with_arbiter = include_str!("../../../specs/web-server.yaml");
+    let with_arbiter = replaced(with_arbiter, ", identity_file: /etc/cluster/fence_virsh_key", "");
+    let shared = replaced(&with_arbiter, "\nmounts:\n", "\nmounts:\n  shared: {volume: files, path: /shared}\n");
+    assert!(!recommends(&Cluster::deployed(&shared)));
+    let mut cluster = Cluster::deployed(&with_arbiter);
+    assert!(recommends(&cluster) && cluster.status().health == Health::Healthy);
+    cluster.edit("html/files}", "html/files, image: {size: 1GiB}}");
+    cluster.converge();
+    assert!(!recommends(&cluster) && cluster.status().health == Health::Healthy);
+}
+
+#[test]
 fn a_replaced_node_gets_the_image() {
     let cluster = Cluster::deployed(&with_image());
     cluster.sim.world().reinstall(&node("node02"));

@@ -1,4 +1,5 @@
 //! Causes faults on a volume with an arbiter, while the database client and the witness write.
+//! `tests/soak/images` repeats them with an image.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -11,14 +12,14 @@ use crate::lab::timing::lockstep::faults::Fault::{
     self, Blackout, BrickDies, DiskStalls, PowerCut, RootIsFull, VolumeIsFull,
 };
 
-/// This fails if the witness uses an old name that a heal has left behind, before the repair. See `docs/failures.md`.
+/// Without an image, this fails if the witness uses an old name that a heal has left behind. See `docs/failures.md`.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn faults_of_bricks_and_nodes_lose_nothing_and_a_repair_leaves_equal_bricks() {
     series(&[BrickDies, BrickDies, DiskStalls, RootIsFull, PowerCut, Blackout]);
 }
 
-/// This fails if the volume fills up during a rename, which then leaves both names. See `docs/failures.md`.
+/// Without an image, this fails if the volume fills up during a rename, which leaves both names. See `docs/failures.md`.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn full_bricks_leave_no_change_half_done() {
@@ -47,11 +48,8 @@ fn series(faults: &[Fault]) {
         fault.repair(lab, node);
         // A brick frees the space of a deleted file in the background.
         for node in NODES {
-            lab.wait_until_within(
-                Duration::from_secs(180),
-                node,
-                "[ $(df --output=pcent /glvol00 | tr -dc 0-9) -lt 50 ]",
-            );
+            let has_room = "[ $(df -m --output=avail /glvol00 | tail -n 1) -gt 500 ]";
+            lab.wait_until_within(Duration::from_secs(180), node, has_room);
         }
         cluster.run("apply --yes").exits(0);
         if fault == VolumeIsFull {
