@@ -53,7 +53,9 @@ impl From<LoadError> for CliError {
         match &error {
             LoadError::NotFound(path) if is_name(path) => Self::new(format!("there is no spec `{}`", path.display()))
                 .hint("the last argument is the path of a spec; the default is `bricklayer.yaml`"),
-            LoadError::NotFound(_) => Self::new(&error),
+            LoadError::NotFound(_) => {
+                Self::new(&error).hint("to use an existing spec, give its path as the last argument")
+            }
             LoadError::Unreadable { path: _, source } => Self::new(format!("{error}: {source}")),
         }
     }

@@ -65,6 +65,7 @@ fn a_channel_is_untested_after_each_change_and_stays_until_the_spec_removes_it()
     cluster.run(&format!("apply --yes --plan {plan}"), 0, "");
     cluster.run("status", 0, "notifications to admins, phone are not tested");
     cluster.run("notify test", 0, "node02 to phone: accepted");
+    cluster.run("notify test", 0, "simulated nodes send no messages");
     assert!(!cluster.run("status", 0, "").contains("notifications"));
 
     cluster.write("url", "hidden-topic");

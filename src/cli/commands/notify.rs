@@ -7,6 +7,7 @@ use crate::cli::cluster::outcome::{print_actions, print_outcome};
 use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
+use crate::desired::TransportSpec;
 use crate::features::notify::{program, state};
 use crate::model::{ChangeOutcome, Done, Failed, Next, NodeName, Sentence, StepId, Verdict};
 use crate::run::cluster::Cluster;
@@ -58,7 +59,11 @@ async fn test(options: &ChangeArgs, ui: &mut Ui, cluster: &OpenCluster) -> Resul
     let (journal, interrupt) = (cluster.journal()?, Interrupt::listen()?);
     let reconciler = cluster.reconciler(&journal, options.timeout, interrupt.stop());
     let deadline = reconciler.transport.now() + options.timeout.duration();
-    let success = "all servers have accepted the messages; check that they have arrived";
+    let success = if cluster.spec().transport == TransportSpec::Simulated {
+        "simulated nodes send no messages, so none will arrive"
+    } else {
+        "all servers have accepted the messages; check that they have arrived"
+    };
     let mut outcome = ChangeOutcome::new(cluster.name(), Verdict::UpToDate, success);
     for node in nodes() {
         let start = reconciler.transport.now();
