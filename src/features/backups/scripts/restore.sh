@@ -28,6 +28,12 @@ copy_phase() {
   fi
 }
 
+# Other nodes look for this folder. If they do so during the mkdir, the brick creates the folder's handle twice, and
+# GlusterFS 10 and 11 undo the mkdir with "File exists".
+make_staging() {
+  install -d -m 0711 -- "$staging" 2>/dev/null || { sleep 1 && install -d -m 0711 -- "$staging"; }
+}
+
 # Renames first, because a part of the directory would look like an unfinished restore.
 remove_staging() {
   rm -rf -- "$staging.old"
@@ -43,7 +49,7 @@ stage() {
   case $(phase) in none | staging | staged | returned) ;; *) fail 'another restore is not finished' ;; esac
   if [ "$1" = latest ] || [ "$(phase)" != staged ] || [ "$(cut -f 2 "$staging/phase")" != "$1" ] ||
     ! grep -qsxF "$name" "$staging/backup"; then
-    install -d -m 0711 -- "$staging"
+    make_staging
     enter staging "$1" "$2"
     record "$staging/backup" "$name"
     "${kind}_stage" "$staging/new" "$1"

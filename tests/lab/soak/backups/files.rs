@@ -34,6 +34,16 @@ fn during_a_backup_on_node02(cluster: &BackedUp, work: impl FnOnce()) -> String 
     lab.sh("node02", result)
 }
 
+/// Imitates the rare race that `make_staging` describes.
+fn with_a_failing_mkdir(cluster: &BackedUp, work: impl FnOnce()) {
+    let (lab, wrapper) = (&cluster.lab, "/usr/local/bin/install");
+    let text = "#!/bin/sh\ncase $* in */.bricklayer-restore) cp --remove-destination /usr/bin/install $0; exit 1; esac\n\
+                exec /usr/bin/install \"$@\"";
+    lab.sh("node01", &format!("mkdir -p /usr/local/bin && echo '{text}' >{wrapper} && chmod +x {wrapper}"));
+    work();
+    lab.sh("node01", &format!("cmp {wrapper} /usr/bin/install"));
+}
+
 fn assert_restores(release: Release, server: &str) {
     let cluster = deploy(BackedUp::boot(release, server));
     let lab = &cluster.lab;
@@ -59,7 +69,7 @@ fn assert_restores(release: Release, server: &str) {
     lab.run(&["source", NODES[0], NODES[1]]).exits(0);
     cluster.run("apply --yes").exits(3).prints("another volume");
     lab.sh("node01", "systemctl start bricklayer-backup-nightly");
-    cluster.restore("latest").exits(0);
+    with_a_failing_mkdir(&cluster, || _ = cluster.restore("latest").exits(0));
     assert_eq!(lab.sh("node02", LISTING), before);
     cluster.run("apply --yes").exits(0);
 
